@@ -3,11 +3,12 @@
 //
 // # Reading order
 //
-//	main.go, version.go     the program and the statistics of a sweep; its version
-//	tables.go, cost.go      listing rules and scenarios; measuring the cost of rules
-//	replaynode.go           replaying a recorded node
-//	replaynode_state.go     its state at a given time, and the text output
-//	replaynode_requests.go  tracing its requests
+//	main.go, version.go      the program and the statistics of a sweep; its version
+//	list_rules_scenarios.go  the commands that list rules and scenarios
+//	rule_cost.go             measuring the time spent in each rule
+//	replaynode.go            replaying a recorded node
+//	replaynode_state.go      its state at a given time, and the text output
+//	replaynode_requests.go   tracing its requests
 package main
 
 import (
@@ -47,8 +48,8 @@ a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule
 			return kvsim.Visualize(w, system, seed)
 		},
 		More: []*cobra.Command{
-			newRules(), newScenarios(), judgecmd.NewJudgeCommand(command.Exit), judgecmd.NewConvertCommand(command.Exit),
-			newReplayNode(), newVersion(),
+			newRulesCommand(), newScenariosCommand(), judgecmd.NewJudgeCommand(command.Exit), judgecmd.NewConvertCommand(command.Exit),
+			newReplayNodeCommand(), newVersionCommand(),
 		},
 	}))
 }
@@ -62,13 +63,13 @@ func (f *sweepStats) Add(r *lab.Result) { f.Stats.Add(kvsim.StatsOf(r)) }
 // Lines implements command.Stats.
 func (f *sweepStats) Lines() string {
 	s, b := &f.Stats, &strings.Builder{}
-	share := func(n uint64) string { return percent(n, s.Operations) }
+	share := func(n uint64) string { return formatPercent(n, s.Operations) }
 	fmt.Fprintf(b, "  operations   %s: %s succeeded, %s rejected, %s with unknown outcome, %s timed out\n",
 		words.Grouped(s.Operations), share(s.AtOnce+s.Waited+s.Proxied), share(s.Refused), share(s.Unknown), share(s.Unanswered))
 	fmt.Fprintf(b, "               %s waited for an earlier write, %s read from another replica, %s were forwarded to another node\n",
 		share(s.Waited), share(s.Proxied), share(s.Forwarded))
 	if s.Admin > 0 {
-		share := func(n uint64) string { return percent(n, s.Admin) }
+		share := func(n uint64) string { return formatPercent(n, s.Admin) }
 		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined, %s rejected, %s unknown or unfinished (%s more were skipped)\n",
 			words.Grouped(s.Admin), share(s.AdminDone), share(s.AdminDeclined), share(s.AdminRefused), share(s.AdminUnknown), words.Grouped(s.AdminWithheld))
 	}
@@ -80,8 +81,8 @@ func (f *sweepStats) Lines() string {
 	return b.String()
 }
 
-// percent formats a fraction as a percentage. A nonzero part is never shown as 0 %.
-func percent(part, whole uint64) string {
+// formatPercent formats a fraction as a percentage. A nonzero part is never shown as 0 %.
+func formatPercent(part, whole uint64) string {
 	switch {
 	case whole == 0 || part == 0:
 		return "0 %"

@@ -329,7 +329,7 @@ func TestPercent(t *testing.T) {
 		part, whole uint64
 		want        string
 	}{{0, 0, "0 %"}, {0, 9, "0 %"}, {1, 1000, "<1 %"}, {1, 2, "50 %"}, {3, 3, "100 %"}} {
-		if got := percent(test.part, test.whole); got != test.want {
+		if got := formatPercent(test.part, test.whole); got != test.want {
 			t.Errorf("percent(%d, %d) = %q, want %q", test.part, test.whole, got, test.want)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-func newReplayNode() *cobra.Command {
+func newReplayNodeCommand() *cobra.Command {
 	var request, key, until string
 	c := &cobra.Command{
 		Use:   "replay-node FILE|DIR",
@@ -51,20 +51,20 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			r := replay{File: path, key: key}
-			if err := r.begin(until, request); err != nil {
-				return fmt.Errorf("%s: %w", path, plainError(err))
+			r := nodeReplay{File: path, key: key}
+			if err := r.openRecording(until, request); err != nil {
+				return fmt.Errorf("%s: %w", path, trimPackagePrefixes(err))
 			}
 			failed := r.run()
 			if request != "" && until == "" && len(r.Told) == 0 && failed == nil {
 				return fmt.Errorf("%s: request %s is not among the %s that were replayed", path, request, words.Counted(r.Requests, "request"))
 			}
 			asJSON, _ := c.Flags().GetBool("json")
-			if err := r.print(c.OutOrStdout(), asJSON); err != nil {
+			if err := r.printResult(c.OutOrStdout(), asJSON); err != nil {
 				return fmt.Errorf("cannot write the result: %w", err)
 			}
 			if errors.Is(failed, recording.ErrDamaged) {
-				return fmt.Errorf("%s: %w", path, plainError(failed))
+				return fmt.Errorf("%s: %w", path, trimPackagePrefixes(failed))
 			}
 			if failed != nil {
 				return command.Exit(command.ExitViolated)
@@ -78,8 +78,8 @@ Exit codes:
 	return c
 }
 
-// plainError removes the package names from an error.
-func plainError(err error) error {
+// trimPackagePrefixes removes the package names from an error.
+func trimPackagePrefixes(err error) error {
 	return errors.New(strings.ReplaceAll(strings.ReplaceAll(err.Error(), "recording: ", ""), "core: ", ""))
 }
 
@@ -104,12 +104,12 @@ func newestRecording(path, request string) (string, error) {
 	})
 	if request != "" {
 		for _, file := range files {
-			if hasRequest(file, request) {
+			if recordingHasRequest(file, request) {
 				return file, nil
 			}
 		}
 		if _, err := strconv.ParseUint(request, 10, 64); err != nil { // a number may be a request ID in the recording
-			return "", noSuchRequest(request)
+			return "", requestNotFoundError(request)
 		}
 	}
 	newest := make(map[string]bool)
@@ -127,13 +127,13 @@ func newestRecording(path, request string) (string, error) {
 	return files[0], nil
 }
 
-func noSuchRequest(request string) error {
+func requestNotFoundError(request string) error {
 	return fmt.Errorf("request %q not found; use the X-Request-Id of its response, or a number listed by --key. A request is missing "+
 		"if it arrived outside the recorded period, or in the last second (not yet on disk), or was not a key operation", request)
 }
 
-// hasRequest reports whether a recording contains a request with this name.
-func hasRequest(path, name string) bool {
+// recordingHasRequest reports whether a recording contains a request with this name.
+func recordingHasRequest(path, name string) bool {
 	file, err := os.Open(path)
 	if err != nil {
 		return false
@@ -143,8 +143,8 @@ func hasRequest(path, name string) bool {
 	return err == nil && len(ids) > 0
 }
 
-// replay is the state of a replay. Its exported fields are the JSON result.
-type replay struct {
+// nodeReplay is the state of replaying one node's recording. Its exported fields are the JSON result.
+type nodeReplay struct {
 	File     string    `json:"file"`
 	Address  string    `json:"address"`
 	Program  string    `json:"recorded-by"`
@@ -162,21 +162,21 @@ type replay struct {
 
 	Longest []*requestTrace `json:"waited-longest"`
 	Told    []*requestTrace `json:"told"` // selected by --request or --key
-	State   *state          `json:"state,omitempty"`
+	State   *nodeSnapshot   `json:"state,omitempty"`
 
 	player       *recording.Player
 	key          string
 	wanted       map[core.RequestID]bool
-	until        time.Duration // on the machine's clock; 0: the end
+	until        time.Duration // time since the start at which to stop; 0 to replay everything
 	pending      map[core.RequestID]*requestTrace
 	tracing      []*requestTrace // the pending requests that are traced
 	awaitingSync []*requestTrace // traced requests whose responses wait for a sync
 }
 
-// maxLongest is the length of the list of requests that waited longest.
-const maxLongest = 5
+// maxSlowestRequests is the length of the list of requests that waited longest.
+const maxSlowestRequests = 5
 
-func (r *replay) begin(until, request string) error {
+func (r *nodeReplay) openRecording(until, request string) error {
 	file, err := os.Open(r.File)
 	if err != nil {
 		return err
@@ -190,7 +190,7 @@ func (r *replay) begin(until, request string) error {
 		if len(ids) == 0 {
 			number, err := strconv.ParseUint(request, 10, 64)
 			if err != nil {
-				return noSuchRequest(request)
+				return requestNotFoundError(request)
 			}
 			ids = append(ids, core.RequestID(number))
 		}
@@ -212,7 +212,7 @@ func (r *replay) begin(until, request string) error {
 }
 
 // parseUntil parses a duration or a clock time, and returns the time since the start of the recording.
-func (r *replay) parseUntil(text string) (time.Duration, error) {
+func (r *nodeReplay) parseUntil(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -222,9 +222,9 @@ func (r *replay) parseUntil(text string) (time.Duration, error) {
 	if at, err := time.Parse(time.RFC3339Nano, text); err == nil && at.After(r.Began) {
 		return at.Sub(r.Began), nil
 	}
-	at, err := time.Parse("15:04:05", text) // fractions are read, too
+	at, err := time.Parse("15:04:05", text) // also accepts fractional seconds
 	if err != nil {
-		return 0, fmt.Errorf("invalid --until %q: expected a duration such as 90s, or a time such as 15:04:05.250 that is after %s", text, clockTime(r.Began))
+		return 0, fmt.Errorf("invalid --until %q: expected a duration such as 90s, or a time such as 15:04:05.250 that is after %s", text, formatClockTime(r.Began))
 	}
 	day := r.Began.Truncate(24 * time.Hour)
 	at = day.Add(at.Sub(at.Truncate(24 * time.Hour)))
@@ -234,10 +234,10 @@ func (r *replay) parseUntil(text string) (time.Duration, error) {
 	return max(1, at.Sub(r.Began)), nil
 }
 
-func clockTime(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+func formatClockTime(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
 // run replays until the end of the recording or --until, and returns the player's error.
-func (r *replay) run() error {
+func (r *nodeReplay) run() error {
 	begin := time.Now()
 	in := &r.player.Input
 	var first core.Input
@@ -255,7 +255,7 @@ func (r *replay) run() error {
 	r.Inputs, r.Digests = r.player.Number, r.player.Digests
 	r.Recorded, r.Replayed = (in.Mono - first.Mono).Seconds(), time.Since(begin).Seconds()
 	if r.until != 0 {
-		r.State = r.state()
+		r.State = r.takeSnapshot()
 	}
 	switch panicked := (*recording.PanicError)(nil); {
 	case err == nil:
@@ -267,27 +267,27 @@ func (r *replay) run() error {
 	case errors.As(err, &panicked):
 		r.Differs = fmt.Sprintf("%v, at input %d\n%s", panicked, r.player.Number, panicked.Stack)
 	default:
-		r.Differs = plainError(err).Error()
+		r.Differs = trimPackagePrefixes(err).Error()
 	}
 	return err
 }
 
-// recordLongest adds a request to r.Longest if it is among the slowest.
-func (r *replay) recordLongest(a *requestTrace) {
+// recordIfAmongSlowest adds a request to r.Longest if it is among the slowest.
+func (r *nodeReplay) recordIfAmongSlowest(a *requestTrace) {
 	at, _ := slices.BinarySearchFunc(r.Longest, a, func(x, y *requestTrace) int { return cmp.Compare(y.Waited, x.Waited) })
-	if at < maxLongest {
+	if at < maxSlowestRequests {
 		r.Longest = slices.Insert(r.Longest, at, a)
-		r.Longest = r.Longest[:min(len(r.Longest), maxLongest)]
+		r.Longest = r.Longest[:min(len(r.Longest), maxSlowestRequests)]
 	}
 }
 
-func (r *replay) print(w io.Writer, asJSON bool) error {
+func (r *nodeReplay) printResult(w io.Writer, asJSON bool) error {
 	if asJSON {
 		encoder := json.NewEncoder(w)
 		encoder.SetEscapeHTML(false)
 		encoder.SetIndent("", "  ")
 		return encoder.Encode(r)
 	}
-	_, err := io.WriteString(w, r.text())
+	_, err := io.WriteString(w, r.formatResult())
 	return err
 }

@@ -26,7 +26,7 @@ type requestTrace struct {
 	traced bool
 	begin  time.Duration
 	wait   core.Wait
-	after  core.Position // must be durable before the response is sent
+	after  core.Position // log position that must be durable before the response is sent
 }
 
 // requestEvent is one event in the handling of a request.
@@ -44,7 +44,7 @@ func (a *requestTrace) addEvent(now time.Duration, format string, args ...any) {
 }
 
 // observeStep updates the request traces from the last input and its output.
-func (r *replay) observeStep() {
+func (r *nodeReplay) observeStep() {
 	in, out := &r.player.Input, &r.player.Output
 	switch in.Kind {
 	case core.InputRequest:
@@ -61,7 +61,7 @@ func (r *replay) observeStep() {
 	case core.InputWake, core.InputStop:
 	}
 	for i := range out.Replies {
-		r.reply(&out.Replies[i])
+		r.traceResponse(&out.Replies[i])
 	}
 	for _, a := range r.tracing {
 		if wait := r.player.Machine.WaitsFor(a.Number); wait != a.wait {
@@ -71,8 +71,8 @@ func (r *replay) observeStep() {
 			}
 		}
 	}
-	r.tracing = filter(r.tracing, func(a *requestTrace) bool { return r.pending[a.Number] == a })
-	r.awaitingSync = filter(r.awaitingSync, func(a *requestTrace) bool {
+	r.tracing = filterTraces(r.tracing, func(a *requestTrace) bool { return r.pending[a.Number] == a })
+	r.awaitingSync = filterTraces(r.awaitingSync, func(a *requestTrace) bool {
 		if in.Durable < a.after {
 			return true
 		}
@@ -81,11 +81,11 @@ func (r *replay) observeStep() {
 	})
 }
 
-// filter keeps the traces for which of returns true, in place.
-func filter(traces []*requestTrace, of func(*requestTrace) bool) []*requestTrace {
+// filterTraces removes, in place, the traces for which keep returns false.
+func filterTraces(traces []*requestTrace, keep func(*requestTrace) bool) []*requestTrace {
 	kept := traces[:0]
 	for _, a := range traces {
-		if of(a) {
+		if keep(a) {
 			kept = append(kept, a)
 		}
 	}
@@ -93,7 +93,7 @@ func filter(traces []*requestTrace, of func(*requestTrace) bool) []*requestTrace
 }
 
 // trackRequest starts tracking a request, unless it was handled immediately and is not selected for tracing.
-func (r *replay) trackRequest(q *core.Request) {
+func (r *nodeReplay) trackRequest(q *core.Request) {
 	in := &r.player.Input
 	traced := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.OnKey()
 	if replies := r.player.Output.Replies; !traced && len(replies) > 0 && replies[0].ID == q.ID {
@@ -115,7 +115,7 @@ func (r *replay) trackRequest(q *core.Request) {
 }
 
 // traceMessage adds an event to the requests that are waiting for a write or reply in message.
-func (r *replay) traceMessage(message *wire.Message) {
+func (r *nodeReplay) traceMessage(message *wire.Message) {
 	var writes []store.Version
 	switch body := message.Body.(type) {
 	case *wire.Batch:
@@ -152,20 +152,20 @@ func (r *replay) traceMessage(message *wire.Message) {
 
 // notFoundReason explains a not-found response that was caused by a deletion or expiry, if this node still has that
 // version.
-func (r *replay) notFoundReason(key string, dot causal.Dot) string {
+func (r *nodeReplay) notFoundReason(key string, dot causal.Dot) string {
 	switch v := r.player.Machine.Lookup(key); {
 	case v == nil || v.Dot != dot:
 		return ""
 	case v.TTL != 0:
-		return ", which expired at " + clockTime(time.UnixMilli(v.Expires().Millis()))
+		return ", which expired at " + formatClockTime(time.UnixMilli(v.Expires().Millis()))
 	case v.Deleted:
 		return ", which deleted it"
 	}
 	return ""
 }
 
-// reply completes the trace of a request.
-func (r *replay) reply(response *core.Response) {
+// traceResponse completes the trace of a request with its response.
+func (r *nodeReplay) traceResponse(response *core.Response) {
 	in := &r.player.Input
 	a := r.pending[response.ID]
 	if a == nil {
@@ -193,6 +193,6 @@ func (r *replay) reply(response *core.Response) {
 	}
 	if in.Mono > a.begin {
 		r.Waited++
-		r.recordLongest(a)
+		r.recordIfAmongSlowest(a)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// state is a snapshot of a replayed node.
-type state struct {
+// nodeSnapshot is a snapshot of a replayed node.
+type nodeSnapshot struct {
 	At       time.Time       `json:"at"`
-	Obstacle string          `json:"obstacle"` // why it does not serve
+	Obstacle string          `json:"obstacle"` // why the node is not serving
 	Shard    string          `json:"shard-id"`
 	Replica  uint32          `json:"replica"`
 	Epoch    uint64          `json:"epoch"`
@@ -21,14 +21,14 @@ type state struct {
 	Have     string          `json:"have"` // the applied vector, by groups of slots
 	Silent   []string        `json:"down"` // members presumed down
 	Waiting  []*requestTrace `json:"waiting"`
-	Value    string          `json:"value,omitempty"` // of the key given by --key
+	Value    string          `json:"value,omitempty"` // value of the key given by --key
 	Version  string          `json:"version,omitempty"`
 }
 
-func (r *replay) state() *state {
+func (r *nodeReplay) takeSnapshot() *nodeSnapshot {
 	m := r.player.Machine
 	figures := m.Stats()
-	s := &state{
+	s := &nodeSnapshot{
 		At: time.UnixMilli(r.player.Input.Wall).UTC(), Obstacle: m.NotServingReason(), Replica: uint32(m.Replica()),
 		Keys: figures.Keys, Deleted: figures.Tombstones, Have: m.Applied().String(),
 	}
@@ -55,13 +55,13 @@ func (r *replay) state() *state {
 	return s
 }
 
-// text formats the result for the terminal.
-func (r *replay) text() string {
+// formatResult formats the result for the terminal.
+func (r *nodeReplay) formatResult() string {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "%s\nnode %s, started %s with %s on disk, recorded by %s\n\n",
 		r.File, r.Address, r.Began.Format("2006-01-02 15:04:05.000 MST"), words.Counted(r.Records, "record"), r.Program)
 	for _, a := range r.Told {
-		r.describe(b, a)
+		r.describeRequest(b, a)
 	}
 	if len(r.Told) == 0 && (r.key != "" || len(r.wanted) > 0) {
 		b.WriteString("no matching request\n")
@@ -69,7 +69,7 @@ func (r *replay) text() string {
 	if len(r.Longest) > 0 && len(r.Told) == 0 {
 		b.WriteString("slowest requests\n")
 		for _, a := range r.Longest {
-			fmt.Fprintf(b, "  %s  %s\n", clockTime(a.At), a.line())
+			fmt.Fprintf(b, "  %s  %s\n", formatClockTime(a.At), a.summary())
 		}
 	}
 	if r.State != nil {
@@ -88,9 +88,9 @@ func (r *replay) text() string {
 	return b.String()
 }
 
-// line returns a one-line summary of the request.
-func (a *requestTrace) line() string {
-	text := fmt.Sprintf("request %d  %s %s  ", a.Number, a.Op, quoted(a.Key))
+// summary returns a one-line summary of the request.
+func (a *requestTrace) summary() string {
+	text := fmt.Sprintf("request %d  %s %s  ", a.Number, a.Op, quoteKey(a.Key))
 	if a.Answer == "" {
 		return text + fmt.Sprintf("waiting for %.1f ms: %s", a.Waited, a.wait.Why)
 	}
@@ -101,16 +101,16 @@ func (a *requestTrace) line() string {
 	return text + fmt.Sprintf(" after %.1f ms", a.Waited)
 }
 
-// quoted quotes a user-supplied key, so that it cannot contain terminal control codes.
-func quoted(key string) string {
+// quoteKey quotes a user-supplied key, so that it cannot contain terminal control codes.
+func quoteKey(key string) string {
 	if key == "" {
 		return ""
 	}
 	return fmt.Sprintf("%q", key)
 }
 
-func (r *replay) describe(b *strings.Builder, a *requestTrace) {
-	fmt.Fprintf(b, "%s  %s\n", clockTime(a.At), a.line())
+func (r *nodeReplay) describeRequest(b *strings.Builder, a *requestTrace) {
+	fmt.Fprintf(b, "%s  %s\n", formatClockTime(a.At), a.summary())
 	if !r.wanted[a.Number] {
 		return
 	}
@@ -124,8 +124,8 @@ func (r *replay) describe(b *strings.Builder, a *requestTrace) {
 	}
 }
 
-func (s *state) describe(b *strings.Builder, key string) {
-	fmt.Fprintf(b, "\nat %s\n", clockTime(s.At))
+func (s *nodeSnapshot) describe(b *strings.Builder, key string) {
+	fmt.Fprintf(b, "\nat %s\n", formatClockTime(s.At))
 	switch {
 	case s.Obstacle != "":
 		fmt.Fprintf(b, "  not serving: %s\n", s.Obstacle)
@@ -136,24 +136,24 @@ func (s *state) describe(b *strings.Builder, key string) {
 	}
 	fmt.Fprintf(b, "  holds %s and %s; has applied writes up to %s\n", words.Counted(s.Keys, "key"), words.Counted(s.Deleted, "tombstone"), s.Have)
 	if key != "" && s.Version != "" {
-		fmt.Fprintf(b, "  %q is %s, write %s\n", key, orDeleted(s.Value), s.Version)
+		fmt.Fprintf(b, "  %q is %s, write %s\n", key, valueOrDeleted(s.Value), s.Version)
 	}
 	if len(s.Silent) > 0 {
 		fmt.Fprintf(b, "  considers %s down\n", words.List(s.Silent))
 	}
 	for i, a := range s.Waiting {
-		if i == maxWaiting {
+		if i == maxListedWaitingRequests {
 			fmt.Fprintf(b, "  and %d more waiting\n", len(s.Waiting)-i)
 			break
 		}
-		fmt.Fprintf(b, "  %s\n", a.line())
+		fmt.Fprintf(b, "  %s\n", a.summary())
 	}
 }
 
-// maxWaiting bounds the waiting requests that are listed.
-const maxWaiting = 20
+// maxListedWaitingRequests bounds the waiting requests that are listed.
+const maxListedWaitingRequests = 20
 
-func orDeleted(value string) string {
+func valueOrDeleted(value string) string {
 	if value == "" {
 		return "deleted"
 	}

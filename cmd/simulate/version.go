@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/version"
 )
 
-func newVersion() *cobra.Command {
+func newVersionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version (replay-node needs the version that made the recording)",

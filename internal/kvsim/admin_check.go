@@ -20,7 +20,7 @@ const endOfLog uint64 = 1 << 40
 // initialAdminState returns the state of the cluster after bootstrap.
 func (r *run) initialAdminState() (first adminState) {
 	first.count = r.scenario.Shards
-	sizes, more := r.scenario.founders()/r.scenario.Shards, r.scenario.founders()%r.scenario.Shards
+	sizes, more := r.scenario.numInitialMembers()/r.scenario.Shards, r.scenario.numInitialMembers()%r.scenario.Shards
 	server := 0
 	for id := 1; id <= r.scenario.Shards; id++ {
 		size := sizes
@@ -49,7 +49,7 @@ func (r *run) finalAdminState() (s adminState) {
 // are marked as optional.
 func (r *run) adminHistory(until uint64) (history []adminOp) {
 	// Log indexes serve as time: an event that ends at an index precedes all events that begin after it.
-	put := func(e adminEvent, f adminOutput, at span) {
+	put := func(e adminEvent, f adminOutput, at logSpan) {
 		o := adminOp{event: e, output: f, from: 2*at.from + 1, to: 2 * at.to}
 		if at.to > until {
 			o.output.maybe, o.to = true, 0
@@ -63,7 +63,7 @@ func (r *run) adminHistory(until uint64) (history []adminOp) {
 		if !plan.Op.Administers() || !f.sent {
 			continue
 		}
-		e := adminEvent{kind: decision, op: plan.Op, number: int32(number + 1), shard: int8(plan.Shard), count: plan.Count}
+		e := adminEvent{kind: eventRequestDecided, op: plan.Op, number: int32(number + 1), shard: int8(plan.Shard), count: plan.Count}
 		if plan.Op == wire.OpAddMember && (plan.Shard == 0 || plan.Shard > math.MaxInt8) {
 			e.shard = math.MaxInt8 // a shard that no run has
 		}
@@ -71,45 +71,45 @@ func (r *run) adminHistory(until uint64) (history []adminOp) {
 			e.server = int(r.serverAt(f.member))
 		}
 		over := e
-		over.kind = conclusion
+		over.kind = eventChangeCompleted
 		switch {
 		case f.index != 0:
 			if plan.Op == wire.OpRemove && f.status == wire.StatusAnswered {
 				e.mark = 1 << (len(history) % 64) // at most 64 are pending at once
 				over.mark = e.mark
-				put(over, adminOutput{}, span{f.index - 1, max(f.index, f.known)})
+				put(over, adminOutput{}, logSpan{f.index - 1, max(f.index, f.known)})
 			}
-			put(e, adminOutput{result: f.result}, span{f.index - 1, f.index})
+			put(e, adminOutput{result: f.result}, logSpan{f.index - 1, f.index})
 			if at, ok := r.oracle.reshardEnd(f.index); ok && plan.Op == wire.OpReshard && f.result == view.Done {
 				put(over, adminOutput{aborted: f.status == wire.StatusRolledBack, either: f.outcome == unknown}, at)
 			}
 		case !f.delivered, f.outcome == refused: // had no effect
 		default:
-			at, ended := r.possibleSpans(f)
-			if at == (span{}) {
-				continue // cannot explain anything, and is expensive to search
+			at, ended := r.possibleDecisionSpans(f)
+			if at == (logSpan{}) {
+				continue // no log entry can have decided it, and it would only enlarge the search
 			}
 			put(e, adminOutput{result: view.Done, maybe: true}, at)
-			if plan.Op == wire.OpReshard && ended != (span{}) { // a leaving node may depart at any time anyway
+			if plan.Op == wire.OpReshard && ended != (logSpan{}) { // a leaving node may depart at any time anyway
 				put(over, adminOutput{maybe: true, either: true}, ended)
 			}
 		}
 	}
 	for i := range r.oracle.incarnations {
-		if b := &r.oracle.incarnations[i]; b.joined != (span{}) {
-			put(adminEvent{kind: joining, server: b.server}, adminOutput{maybe: b.unseen}, b.joined)
+		if b := &r.oracle.incarnations[i]; b.joined != (logSpan{}) {
+			put(adminEvent{kind: eventNodeJoined, server: b.server}, adminOutput{maybe: b.unseen}, b.joined)
 		}
 	}
 	if until == endOfLog {
-		put(adminEvent{kind: finalState, state: r.finalAdminState()}, adminOutput{}, span{endOfLog - 1, endOfLog})
+		put(adminEvent{kind: eventFinalState, state: r.finalAdminState()}, adminOutput{}, logSpan{endOfLog - 1, endOfLog})
 	}
 	return history
 }
 
 // linearizeAdmin checks the admin history up to a log index. It returns Undecided if the search exceeds its budget.
 func (r *run) linearizeAdmin(until uint64) lab.Verdict {
-	s := search{all: r.adminHistory(until), budget: administrationBudget}
-	return s.run(r.initialAdminState())
+	s := adminOrderSearch{all: r.adminHistory(until), budget: adminSearchBudget}
+	return s.findOrder(r.initialAdminState())
 }
 
 // checkAdministration checks the whole admin history. It returns nil if the history is linearizable.
@@ -117,17 +117,17 @@ func (r *run) checkAdministration() *lab.Failure {
 	if r.oracle.newest == nil {
 		return nil // the cluster never bootstrapped
 	}
-	order := r.decided()
+	order := r.decidedAdminRequests()
 	for i, number := range order {
 		switch f := &r.opStates[number]; {
 		case f.index <= f.since:
-			return r.misplaced(number, "a log entry that was committed before the request was sent")
+			return r.wrongLogEntryFailure(number, "a log entry that was committed before the request was sent")
 		case i > 0 && f.index == r.opStates[order[i-1]].index:
-			return r.misplaced(number, "the same log entry as the response to another request")
+			return r.wrongLogEntryFailure(number, "the same log entry as the response to another request")
 		}
 	}
 	until := endOfLog
-	if r.unrecoverable() != "" || r.impact.diskLied && r.lostQuorum() { // the cluster may never settle
+	if r.describeUnrecoverableDamage() != "" || r.impact.diskLied && r.hasLostQuorum() { // the cluster may never settle
 		until = r.oracle.newest.Index
 	}
 	switch r.linearizeAdmin(until) {
@@ -135,7 +135,7 @@ func (r *run) checkAdministration() *lab.Failure {
 		return nil
 	case lab.Undecided:
 		return &lab.Failure{Kind: lab.KindUndecided, Name: "administration", Explanation: fmt.Sprintf(
-			"the check of the admin requests is undecided: it exceeded its budget of %d steps; try another seed", administrationBudget)}
+			"the check of the admin requests is undecided: it exceeded its budget of %d steps; try another seed", adminSearchBudget)}
 	case lab.Violated:
 	}
 	first, _ := slices.BinarySearchFunc(order, lab.Violated, func(number int32, _ lab.Verdict) int {
@@ -147,16 +147,16 @@ func (r *run) checkAdministration() *lab.Failure {
 	failure := &lab.Failure{Kind: lab.KindLinearizability, Name: "administration"}
 	const heading = "the admin requests are not linearizable: no order of the requests explains "
 	if first == len(order) {
-		failure.Explanation = heading + "the final members and shards: " + r.finalAdminState().describe(r.names) + r.administrationUntil(endOfLog)
+		failure.Explanation = heading + "the final members and shards: " + r.finalAdminState().describe(r.names) + r.formatAdminRequests(endOfLog)
 		return failure
 	}
 	failure.Operation = int(order[first]) + 1
-	failure.Explanation = heading + "the response to the last of these:" + r.administrationUntil(r.opStates[order[first]].index)
+	failure.Explanation = heading + "the response to the last of these:" + r.formatAdminRequests(r.opStates[order[first]].index)
 	return failure
 }
 
-// decided returns the requests whose responses name the deciding log entry, in log order.
-func (r *run) decided() (order []int32) {
+// decidedAdminRequests returns the requests whose responses name the deciding log entry, in log order.
+func (r *run) decidedAdminRequests() (order []int32) {
 	for number := range r.plan {
 		if f := &r.opStates[number]; r.plan[number].Op.Administers() && f.sent && f.index != 0 {
 			order = append(order, int32(number))
@@ -166,16 +166,16 @@ func (r *run) decided() (order []int32) {
 	return order
 }
 
-// misplaced returns the failure for a response that names a log entry which cannot have decided the request.
-func (r *run) misplaced(number int32, entry string) *lab.Failure {
+// wrongLogEntryFailure returns the failure for a response that names a log entry which cannot have decided the request.
+func (r *run) wrongLogEntryFailure(opIndex int32, entry string) *lab.Failure {
 	return &lab.Failure{
-		Kind: lab.KindLinearizability, Name: "administration", Operation: int(number) + 1,
-		Explanation: fmt.Sprintf("the admin requests are not linearizable: %s, and the response refers to %s", r.describeOperation(number), entry),
+		Kind: lab.KindLinearizability, Name: "administration", Operation: int(opIndex) + 1,
+		Explanation: fmt.Sprintf("the admin requests are not linearizable: %s, and the response refers to %s", r.describeOperation(opIndex), entry),
 	}
 }
 
-// administrationUntil formats the requests and their outcomes up to a log index, one per line.
-func (r *run) administrationUntil(until uint64) string {
+// formatAdminRequests formats the requests and their outcomes up to a log index, one per line.
+func (r *run) formatAdminRequests(until uint64) string {
 	place := func(number int32) uint64 { // an undecided request sorts after the entries known when it was sent
 		f := &r.opStates[number]
 		return cmp.Or(2*f.index, 2*f.since+1)
@@ -190,7 +190,7 @@ func (r *run) administrationUntil(until uint64) string {
 	var b strings.Builder
 	for _, number := range order {
 		f := &r.opStates[number]
-		fmt.Fprintf(&b, "\n    %s to %s   %s", seconds(f.invoked), seconds(f.returned), r.describeOperation(number))
+		fmt.Fprintf(&b, "\n    %s to %s   %s", formatSeconds(f.invoked), formatSeconds(f.returned), r.describeOperation(number))
 	}
 	return b.String()
 }
@@ -214,27 +214,27 @@ func (s adminState) describe(names []string) string {
 // configuration records, per member, the entry that decided that member's last request. The harness therefore needs
 // no timestamps to order events, and loses nothing when a server applies several entries in one step.
 
-// span is the range (from, to] of log indexes in which an event happened.
-type span struct{ from, to uint64 }
+// logSpan is the range (from, to] of log indexes in which an event happened.
+type logSpan struct{ from, to uint64 }
 
 // grantedEntry is a log entry that granted a request.
 type grantedEntry struct {
 	by    view.IncarnationID // the incarnation that received the request
-	at    span
+	at    logSpan
 	exact bool // if false, such an entry may or may not exist
 }
 
-// reshardSeen is the state of the latest reshard as observed in one step.
-type reshardSeen struct {
-	at      span
+// observedReshard is the state of the latest reshard as observed in one step.
+type observedReshard struct {
+	at      logSpan
 	started uint64 // index of the entry that started it
 	copying bool
 }
 
-// observe records the admin events between two successive values of the newest configuration.
-func (g *oracle) observe(before, now *view.Configuration) {
-	at := span{before.Index, now.Index}
-	for m := range each(now.Members) {
+// recordAdminEvents records the admin events between two successive values of the newest configuration.
+func (g *oracle) recordAdminEvents(before, now *view.Configuration) {
+	at := logSpan{before.Index, now.Index}
+	for m := range pointersTo(now.Members) {
 		last := uint64(0)
 		if was := before.MemberOf(m.Life); was >= 0 {
 			last = before.Members[was].LastRequest
@@ -244,10 +244,10 @@ func (g *oracle) observe(before, now *view.Configuration) {
 			continue
 		}
 		if before.Index < o.Index-1 { // an earlier request that timed out may precede it
-			g.grantedEntries = append(g.grantedEntries, grantedEntry{by: m.Life, at: span{before.Index, o.Index - 1}})
+			g.grantedEntries = append(g.grantedEntries, grantedEntry{by: m.Life, at: logSpan{before.Index, o.Index - 1}})
 		}
 		if o.Result == view.Done {
-			g.grantedEntries = append(g.grantedEntries, grantedEntry{by: m.Life, at: span{o.Index - 1, o.Index}, exact: true})
+			g.grantedEntries = append(g.grantedEntries, grantedEntry{by: m.Life, at: logSpan{o.Index - 1, o.Index}, exact: true})
 		}
 	}
 	for i := range before.Members {
@@ -256,32 +256,33 @@ func (g *oracle) observe(before, now *view.Configuration) {
 		}
 	}
 	if is, was := &now.Reshard, &before.Reshard; is.Started != was.Started || is.Phase != was.Phase {
-		g.reshards = append(g.reshards, reshardSeen{at: at, started: is.Started, copying: is.Phase == view.Copying})
+		g.reshards = append(g.reshards, observedReshard{at: at, started: is.Started, copying: is.Phase == view.Copying})
 	}
-	for b := range each(g.incarnations) {
-		if b.joined == (span{}) && before.MemberOf(b.life) < 0 && (now.MemberOf(b.life) >= 0 || now.HasEnded(b.life)) {
+	for b := range pointersTo(g.incarnations) {
+		if b.joined == (logSpan{}) && before.MemberOf(b.life) < 0 && (now.MemberOf(b.life) >= 0 || now.HasEnded(b.life)) {
 			b.joined, b.unseen = at, now.HasEnded(b.life)
 		}
 	}
 }
 
-// index returns the index of the newest configuration, or zero if there is none.
-func (g *oracle) index() uint64 {
+// newestConfigIndex returns the index of the newest configuration, or zero if there is none.
+func (g *oracle) newestConfigIndex() uint64 {
 	if g.newest == nil {
 		return 0
 	}
 	return g.newest.Index
 }
 
-// possibleSpans returns where the log may have decided a request with an unknown outcome, and where a reshard started
-// by that request may have ended. Only entries that no response names are considered. A zero span means nowhere.
-func (r *run) possibleSpans(f *opState) (at, ended span) {
+// possibleDecisionSpans returns where the log may have decided a request with an unknown outcome, and where a reshard
+// started by that request may have ended. Only entries that no response names are considered. A zero span means
+// nowhere.
+func (r *run) possibleDecisionSpans(state *opState) (at, ended logSpan) {
 	g := &r.oracle
 	for _, d := range g.grantedEntries {
-		if d.by != f.life || d.at.to <= f.since || d.exact && r.answeredWith(d.at.to) {
+		if d.by != state.life || d.at.to <= state.since || d.exact && r.isIndexInAnyResponse(d.at.to) {
 			continue
 		}
-		at = at.union(span{max(d.at.from, f.since), d.at.to})
+		at = at.union(logSpan{max(d.at.from, state.since), d.at.to})
 		if d.exact {
 			if over, ok := g.reshardEnd(d.at.to); ok {
 				ended = ended.union(over)
@@ -299,25 +300,26 @@ func (r *run) possibleSpans(f *opState) (at, ended span) {
 }
 
 // union returns the smallest span that contains s and t.
-func (s span) union(t span) span {
-	if s == (span{}) {
+func (s logSpan) union(t logSpan) logSpan {
+	if s == (logSpan{}) {
 		return t
 	}
-	return span{min(s.from, t.from), max(s.to, t.to)}
+	return logSpan{min(s.from, t.from), max(s.to, t.to)}
 }
 
-// answeredWith reports whether any response names the given log index.
-func (r *run) answeredWith(index uint64) bool {
+// isIndexInAnyResponse reports whether any response names the given log index.
+func (r *run) isIndexInAnyResponse(index uint64) bool {
 	return slices.ContainsFunc(r.opStates, func(f opState) bool { return f.index == index })
 }
 
-// reshardEnd returns where the reshard started by the given entry ended. ok is false if it is still running.
-func (g *oracle) reshardEnd(started uint64) (at span, ok bool) {
-	i := slices.IndexFunc(g.reshards, func(r reshardSeen) bool {
+// reshardEnd returns the range of log indexes in which the reshard started by the given entry ended. ok is false if it
+// is still running.
+func (g *oracle) reshardEnd(started uint64) (at logSpan, ok bool) {
+	i := slices.IndexFunc(g.reshards, func(r observedReshard) bool {
 		return r.at.to >= started && (r.started != started || !r.copying)
 	})
 	if i < 0 {
-		return span{}, false
+		return logSpan{}, false
 	}
 	at = g.reshards[i].at
 	at.from = max(at.from, started-1)

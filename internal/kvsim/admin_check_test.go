@@ -47,12 +47,12 @@ func administered(requests []asked, gone int) *run {
 		}
 		if a.op == wire.OpReshard && a.result == view.Done {
 			r.oracle.reshards = append(r.oracle.reshards,
-				reshardSeen{at: span{a.at - 1, a.at}, started: a.at, copying: true}, reshardSeen{at: span{a.to - 1, a.to}, started: a.at})
+				observedReshard{at: logSpan{a.at - 1, a.at}, started: a.at, copying: true}, observedReshard{at: logSpan{a.to - 1, a.to}, started: a.at})
 		}
 		switch a.status {
 		case 0:
 			f.outcome, f.index = timedOut, 0
-			r.oracle.grantedEntries = append(r.oracle.grantedEntries, grantedEntry{at: span{a.at - 1, a.at}, exact: true})
+			r.oracle.grantedEntries = append(r.oracle.grantedEntries, grantedEntry{at: logSpan{a.at - 1, a.at}, exact: true})
 		case wire.StatusAnswered:
 			f.outcome = succeeded
 		case wire.StatusUnfinished, wire.StatusUnknown:
@@ -205,31 +205,31 @@ func TestObserveSeveralEntriesInOneStep(t *testing.T) {
 	now, _ = now.Apply(3, view.Request{By: 2, Number: 1, Operation: view.Remove{Address: "n4"}})
 	now, _ = now.Apply(4, view.Request{By: 3, Number: 1, Operation: view.Invite{Address: "n1"}})
 	now, _ = now.Apply(5, view.Request{By: 1, Number: 2, Operation: view.Remove{Address: "n3", Down: []view.IncarnationID{3}}})
-	g.incarnations = []incarnation{{life: 2}, {life: 9}, {life: 4}}
-	g.observe(before, now)
+	g.incarnations = []incarnationRecord{{life: 2}, {life: 9}, {life: 4}}
+	g.recordAdminEvents(before, now)
 	want := []grantedEntry{
-		{by: 1, at: span{1, 4}}, {by: 1, at: span{4, 5}, exact: true}, // only n1's last request is visible
-		{by: 2, at: span{1, 2}}, {by: 2, at: span{2, 3}, exact: true},
-		{by: 3, at: span{1, 5}}, // n3's last request left with n3
+		{by: 1, at: logSpan{1, 4}}, {by: 1, at: logSpan{4, 5}, exact: true}, // only n1's last request is visible
+		{by: 2, at: logSpan{1, 2}}, {by: 2, at: logSpan{2, 3}, exact: true},
+		{by: 3, at: logSpan{1, 5}}, // n3's last request left with n3
 	}
 	if !slices.Equal(g.grantedEntries, want) {
 		t.Errorf("observed are %v, want %v", g.grantedEntries, want)
 	}
 
 	reshards, _ := now.Apply(6, view.Request{By: 1, Number: 3, Operation: view.StartReshard{Count: 1, Up: []string{"n1", "n2"}}})
-	g.observe(now, reshards)
+	g.recordAdminEvents(now, reshards)
 	if _, over := g.reshardEnd(6); over != (reshards.Reshard.Phase != view.Copying) {
 		t.Errorf("a reshard is over: %v, and is %v", over, reshards.Reshard)
 	}
 	next, _ := reshards.Apply(7, view.Request{By: 2, Number: 2, Operation: view.Abort{Started: 6}})
 	next, _ = next.Apply(8, view.Request{By: 1, Number: 4, Operation: view.StartReshard{Count: 1, Up: []string{"n1", "n2"}}})
-	g.observe(reshards, next)
-	if at, over := g.reshardEnd(6); !over || at != (span{6, 8}) {
+	g.recordAdminEvents(reshards, next)
+	if at, over := g.reshardEnd(6); !over || at != (logSpan{6, 8}) {
 		t.Errorf("a reshard is over: %v at %v", over, at)
 	}
 	joined, _ := next.Apply(9, view.Enter{Address: "n4", Life: 4})
-	g.observe(next, joined)
-	if g.incarnations[0].joined != (span{}) || g.incarnations[1].joined != (span{}) || g.incarnations[2].joined != (span{8, 9}) {
+	g.recordAdminEvents(next, joined)
+	if g.incarnations[0].joined != (logSpan{}) || g.incarnations[1].joined != (logSpan{}) || g.incarnations[2].joined != (logSpan{8, 9}) {
 		t.Errorf("joined: %v", g.incarnations)
 	}
 }

@@ -14,8 +14,8 @@ import (
 // Changes that the cluster makes by itself (a removed node departs after its handover, a reshard ends, an incarnation
 // joins) are part of the order too, but no response says when they happened.
 
-// administrationBudget is the maximum number of search steps.
-const administrationBudget = 3_000_000
+// adminSearchBudget is the maximum number of steps in the search for a linearization of the admin requests.
+const adminSearchBudget = 3_000_000
 
 // maxAdminNodes is the number of nodes that an adminState can hold.
 const maxAdminNodes = 9
@@ -42,10 +42,10 @@ type adminState struct {
 type adminEventKind uint8
 
 const (
-	decision   adminEventKind = iota // a request is decided
-	conclusion                       // the change that a request started completes
-	joining                          // an incarnation becomes a member
-	finalState                       // the state at the end of the run
+	eventRequestDecided  adminEventKind = iota // a request is decided
+	eventChangeCompleted                       // the change that a request started completes
+	eventNodeJoined                            // an incarnation becomes a member
+	eventFinalState                            // the state at the end of the run
 )
 
 // adminEvent is one event of the admin history. It corresponds to an input in Porcupine.
@@ -57,41 +57,41 @@ type adminEvent struct {
 	shard  int8
 	count  int
 	mark   uint64     // unique bit for a removal whose response reports completion
-	state  adminState // for finalState
+	state  adminState // for eventFinalState
 }
 
 // adminOutput is the known result of an event. It corresponds to an output in Porcupine.
 type adminOutput struct {
-	result  view.Result // for a decision
+	result  view.Result // result of an eventRequestDecided
 	maybe   bool        // the event may not have happened
 	aborted bool        // the reshard was rolled back
 	either  bool        // the reshard may or may not have been rolled back
 }
 
-// after returns the states that can follow s by event e with output f. The result is empty if the event is impossible
-// in s.
-func (s adminState) after(e *adminEvent, f *adminOutput) (next []adminState) {
+// successors returns the states that can follow s when event e happens with output f. The result is empty if the event
+// is impossible in s.
+func (s adminState) successors(e *adminEvent, output *adminOutput) (next []adminState) {
 	for _, from := range s.afterDepartures() {
-		if f.maybe {
-			next = add(next, from)
+		if output.maybe {
+			next = appendUniqueState(next, from)
 		}
 		switch e.kind {
-		case decision:
-			next = from.decide(e, f, next)
-		case conclusion:
-			next = from.end(e, f, next)
-		case joining:
-			next = from.join(e, next)
-		case finalState:
-			if from.agrees(&e.state) {
-				next = add(next, from)
+		case eventRequestDecided:
+			next = from.applyDecision(e, output, next)
+		case eventChangeCompleted:
+			next = from.applyCompletion(e, output, next)
+		case eventNodeJoined:
+			next = from.applyJoin(e, next)
+		case eventFinalState:
+			if from.matchesFinalState(&e.state) {
+				next = appendUniqueState(next, from)
 			}
 		}
 	}
 	return next
 }
 
-func add(list []adminState, s adminState) []adminState {
+func appendUniqueState(list []adminState, s adminState) []adminState {
 	if slices.Contains(list, s) {
 		return list
 	}
@@ -113,15 +113,15 @@ func (s adminState) afterDepartures() []adminState {
 	return list
 }
 
-// decide appends to next the states that follow when request e is decided with output f.
-func (s adminState) decide(e *adminEvent, f *adminOutput, next []adminState) []adminState {
+// applyDecision appends to next the states that follow when request e is decided with output f.
+func (s adminState) applyDecision(e *adminEvent, output *adminOutput, next []adminState) []adminState {
 	n := &s.nodes[e.server]
-	if f.result != view.Done {
-		if s.declines(e, f.result) {
-			if f.result == view.Already {
+	if output.result != view.Done {
+		if s.canDecline(e, output.result) {
+			if output.result == view.Already {
 				n.shard = e.shard
 			}
-			next = add(next, s)
+			next = appendUniqueState(next, s)
 		}
 		return next
 	}
@@ -129,7 +129,7 @@ func (s adminState) decide(e *adminEvent, f *adminOutput, next []adminState) []a
 	case wire.OpInvite:
 		if !n.present {
 			*n = adminNode{present: true}
-			next = add(next, s)
+			next = appendUniqueState(next, s)
 		}
 	case wire.OpRemove:
 		if !n.present {
@@ -138,34 +138,34 @@ func (s adminState) decide(e *adminEvent, f *adminOutput, next []adminState) []a
 		took := n.copies
 		s.pendingRemovals |= e.mark
 		n.leaving = true
-		next = add(next, s)
+		next = appendUniqueState(next, s)
 		*n = adminNode{}
-		next = add(next, s)
+		next = appendUniqueState(next, s)
 		if took {
 			s.copying = 0
-			next = add(next, s)
+			next = appendUniqueState(next, s)
 		}
 	case wire.OpAddMember:
 		if n.present && !n.leaving && s.copying == 0 && n.shard == 0 && int(e.shard) <= s.count {
 			n.shard, n.seen = e.shard, true
-			next = add(next, s)
+			next = appendUniqueState(next, s)
 		}
 	case wire.OpReshard:
 		if s.copying != 0 {
 			return next
 		}
 		s.copying = e.number
-		for m := range each(s.nodes[:]) {
+		for m := range pointersTo(s.nodes[:]) {
 			m.copies = m.present && m.seen && !m.leaving
 		}
-		next = add(next, s)
+		next = appendUniqueState(next, s)
 	default: // a query, which changes nothing
 	}
 	return next
 }
 
-// declines reports whether request e can be declined with the given result in this state.
-func (s *adminState) declines(e *adminEvent, result view.Result) bool {
+// canDecline reports whether request e can be declined with the given result in this state.
+func (s *adminState) canDecline(e *adminEvent, result view.Result) bool {
 	n := &s.nodes[e.server]
 	switch result {
 	case view.Exists:
@@ -195,60 +195,60 @@ func (s *adminState) declines(e *adminEvent, result view.Result) bool {
 	}
 }
 
-// end appends to next the states that follow when the change started by a request completes.
-func (s adminState) end(e *adminEvent, f *adminOutput, next []adminState) []adminState {
+// applyCompletion appends to next the states that follow when the change started by a request completes.
+func (s adminState) applyCompletion(e *adminEvent, output *adminOutput, next []adminState) []adminState {
 	if e.op == wire.OpRemove {
 		if s.pendingRemovals&e.mark != 0 && !s.nodes[e.server].leaving {
 			s.pendingRemovals &^= e.mark
-			next = add(next, s)
+			next = appendUniqueState(next, s)
 		}
 		return next
 	}
 	if s.copying != e.number { // already aborted, along with one of its participants
-		if f.aborted || f.either {
-			next = add(next, s)
+		if output.aborted || output.either {
+			next = appendUniqueState(next, s)
 		}
 		return next
 	}
 	s.copying = 0
-	if f.aborted || f.either {
+	if output.aborted || output.either {
 		given := s
 		for i := range given.nodes {
 			given.nodes[i].copies = false
 		}
-		next = add(next, given)
+		next = appendUniqueState(next, given)
 	}
-	if f.aborted {
+	if output.aborted {
 		return next
 	}
 	s.count = e.count
-	for n := range each(s.nodes[:]) {
+	for n := range pointersTo(s.nodes[:]) {
 		n.shard = 0
 		if n.copies {
 			n.shard = unknownShard
 		}
 		n.copies = false
 	}
-	return add(next, s)
+	return appendUniqueState(next, s)
 }
 
-// join appends to next the states that follow when an incarnation joins or replaces a member.
-func (s adminState) join(e *adminEvent, next []adminState) []adminState {
+// applyJoin appends to next the states that follow when an incarnation joins or replaces a member.
+func (s adminState) applyJoin(e *adminEvent, next []adminState) []adminState {
 	n := &s.nodes[e.server]
 	if n.copies { // a participant in the reshard was replaced
 		given := s
 		given.copying = 0
-		next = add(next, given)
+		next = appendUniqueState(next, given)
 	}
 	if !n.present {
 		*n = adminNode{present: true}
 	}
 	n.seen = true
-	return add(next, s)
+	return appendUniqueState(next, s)
 }
 
-// agrees reports whether s is consistent with the observed final state.
-func (s *adminState) agrees(found *adminState) bool {
+// matchesFinalState reports whether s is consistent with the observed final state.
+func (s *adminState) matchesFinalState(found *adminState) bool {
 	for i := range s.nodes {
 		n, is := &s.nodes[i], &found.nodes[i]
 		if n.present != is.present || n.leaving || n.shard != is.shard && (n.shard != unknownShard || is.shard == 0) {

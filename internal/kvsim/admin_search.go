@@ -16,11 +16,11 @@ type adminOp struct {
 	from, to uint64
 }
 
-// endpoint is the start or the end of an adminOp's interval.
-type endpoint struct {
-	at   uint64
-	over bool
-	of   int
+// intervalEndpoint is the start or the end of an adminOp's interval.
+type intervalEndpoint struct {
+	at      uint64
+	isEnd   bool
+	opIndex int
 }
 
 // searchState is the result of one order of the operations so far: a model state, and the bit set of open mandatory
@@ -30,16 +30,18 @@ type searchState struct {
 	done  uint64
 }
 
-// frontier is the set of reachable search states. Each has the bit sets of optional operations that were used to
+// searchFrontier is the set of reachable search states. Each has the bit sets of optional operations that were used to
 // reach it. Only minimal sets are kept, because a subset leaves more choices open.
-type frontier struct {
+type searchFrontier struct {
 	used  map[searchState][]uint64
 	order []searchState // in order of discovery, to keep the search deterministic
 }
 
-func newFrontier() *frontier { return &frontier{used: map[searchState][]uint64{}} }
+func newFrontier() *searchFrontier { return &searchFrontier{used: map[searchState][]uint64{}} }
 
-func (f *frontier) add(at searchState, used uint64) bool {
+// add records that a state is reachable by using the given optional operations. It returns false if the state was
+// already reachable with a subset of them.
+func (f *searchFrontier) add(at searchState, used uint64) bool {
 	known, found := f.used[at]
 	if !found {
 		f.order = append(f.order, at)
@@ -51,10 +53,10 @@ func (f *frontier) add(at searchState, used uint64) bool {
 	return true
 }
 
-// search looks for an order of operations that is legal from an initial state and includes all mandatory operations.
-// Open operations are ordered only when one of them ends, so those that may never have happened cost little. The
-// verdict is Undecided if the budget runs out.
-type search struct {
+// adminOrderSearch looks for an order of operations that is legal from an initial state and includes all mandatory
+// operations. Open operations are ordered only when one of them ends, so those that may never have happened cost
+// little. The verdict is Undecided if the budget runs out.
+type adminOrderSearch struct {
 	all    []adminOp
 	bit    []uint64 // bit assigned to each open operation
 	open   []int
@@ -62,29 +64,30 @@ type search struct {
 	budget int
 }
 
-func (s *search) run(first adminState) lab.Verdict {
-	turns := make([]endpoint, 0, 2*len(s.all))
+// findOrder searches from the initial state. It returns Holds if there is a legal order, and Violated if there is none.
+func (s *adminOrderSearch) findOrder(initial adminState) lab.Verdict {
+	endpoints := make([]intervalEndpoint, 0, 2*len(s.all))
 	for i := range s.all {
-		turns = append(turns, endpoint{s.all[i].from, false, i})
+		endpoints = append(endpoints, intervalEndpoint{s.all[i].from, false, i})
 		if to := s.all[i].to; to != 0 {
-			turns = append(turns, endpoint{to, true, i})
+			endpoints = append(endpoints, intervalEndpoint{to, true, i})
 		}
 	}
-	slices.SortFunc(turns, func(a, b endpoint) int { return cmp.Compare(a.at, b.at) }) // a start and an end never coincide
+	slices.SortFunc(endpoints, func(a, b intervalEndpoint) int { return cmp.Compare(a.at, b.at) }) // a start and an end never coincide
 	s.bit = make([]uint64, len(s.all))
 	now := newFrontier()
-	now.add(searchState{state: first}, 0)
-	for _, m := range turns {
-		if !m.over {
+	now.add(searchState{state: initial}, 0)
+	for _, m := range endpoints {
+		if !m.isEnd {
 			if s.taken == 1<<64-1 {
 				return lab.Undecided
 			}
-			s.bit[m.of] = 1 << bits.TrailingZeros64(^s.taken)
-			s.taken |= s.bit[m.of]
-			s.open = append(s.open, m.of)
+			s.bit[m.opIndex] = 1 << bits.TrailingZeros64(^s.taken)
+			s.taken |= s.bit[m.opIndex]
+			s.open = append(s.open, m.opIndex)
 			continue
 		}
-		now = s.pass(now, m.of)
+		now = s.endOperation(now, m.opIndex)
 		if s.budget < 0 {
 			return lab.Undecided
 		}
@@ -95,16 +98,17 @@ func (s *search) run(first adminState) lab.Verdict {
 	return lab.Holds
 }
 
-// pass returns the frontier after the operation with index over has ended.
-func (s *search) pass(now *frontier, over int) *frontier {
-	bit, next := s.bit[over], newFrontier()
+// endOperation returns the states that are reachable from current once the interval of the operation with index ended
+// is over.
+func (s *adminOrderSearch) endOperation(current *searchFrontier, ended int) *searchFrontier {
+	bit, next := s.bit[ended], newFrontier()
 	type step struct {
 		searchState
 		used uint64
 	}
 	var steps []step
-	for _, at := range now.order {
-		for _, used := range now.used[at] {
+	for _, at := range current.order {
+		for _, used := range current.used[at] {
 			steps = append(steps, step{at, used})
 		}
 	}
@@ -116,10 +120,10 @@ func (s *search) pass(now *frontier, over int) *frontier {
 			next.add(at.searchState, at.used&^bit)
 			continue
 		}
-		if s.all[over].output.maybe {
+		if s.all[ended].output.maybe {
 			next.add(at.searchState, at.used)
 		}
-		if !slices.Contains(now.used[at.searchState], at.used) {
+		if !slices.Contains(current.used[at.searchState], at.used) {
 			continue // a subset has been found since
 		}
 		for _, i := range s.open {
@@ -130,10 +134,10 @@ func (s *search) pass(now *frontier, over int) *frontier {
 			s.budget--
 			finding := o.output
 			finding.maybe = false // only the case in which it happens needs ordering
-			for _, state := range at.state.after(&o.event, &finding) {
+			for _, state := range at.state.successors(&o.event, &finding) {
 				then := step{searchState{state, at.done}, at.used}
 				switch {
-				case i == over:
+				case i == ended:
 					next.add(then.searchState, then.used)
 					continue
 				case o.output.maybe:
@@ -141,13 +145,13 @@ func (s *search) pass(now *frontier, over int) *frontier {
 				default:
 					then.done |= s.bit[i]
 				}
-				if now.add(then.searchState, then.used) {
+				if current.add(then.searchState, then.used) {
 					steps = append(steps, then)
 				}
 			}
 		}
 	}
-	s.open = slices.DeleteFunc(s.open, func(i int) bool { return i == over })
+	s.open = slices.DeleteFunc(s.open, func(i int) bool { return i == ended })
 	s.taken &^= bit
 	return next
 }

@@ -8,16 +8,16 @@ type arena struct {
 	rest   []byte
 }
 
-const blockSize = 64 << 10
+const arenaBlockSize = 64 << 10
 
-// keep returns a copy of data that stays valid until release.
-func (a *arena) keep(data []byte) []byte {
+// clone returns a copy of data that stays valid until the arena is released.
+func (a *arena) clone(data []byte) []byte {
 	if len(data) > len(a.rest) {
-		if len(data) > blockSize/4 {
+		if len(data) > arenaBlockSize/4 {
 			return append([]byte(nil), data...)
 		}
 		if a.used == len(a.blocks) {
-			a.blocks = append(a.blocks, make([]byte, blockSize))
+			a.blocks = append(a.blocks, make([]byte, arenaBlockSize))
 		}
 		a.rest = a.blocks[a.used]
 		a.used++

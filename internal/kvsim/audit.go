@@ -19,9 +19,9 @@ import (
 // auditTimeout is the timeout of audit reads. No faults are active by then.
 const auditTimeout = 2 * netsim.Second
 
-// writeGap is the delay between the clients' audit writes. Because some disks are slow, these writes time out only
-// writeGap before the end of the run.
-const writeGap = 50 * netsim.Millisecond
+// auditWriteGap is the delay between the clients' audit writes. Because some disks are slow, these writes time out only
+// auditWriteGap before the end of the run.
+const auditWriteGap = 50 * netsim.Millisecond
 
 // longSync is the sync time above which the leader lease for a conditional write may not be acquired in time.
 const longSync = 200 * netsim.Millisecond
@@ -73,25 +73,25 @@ func (r *run) planAudit(plan []Operation) []Operation {
 func (r *run) auditWrite(client int) Operation {
 	s, draw := r.scenario, r.seed.Stream("audit write", uint64(client))
 	o := Operation{
-		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*s.auditGap() + netsim.Time(client)*writeGap,
+		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*s.auditGap() + netsim.Time(client)*auditWriteGap,
 		Node: int(draw.Below(uint64(s.Servers))), Op: wire.OpPut, Key: r.keys[draw.Below(uint64(len(r.keys)))], Value: `"` + clientName(client) + `-last"`,
 		Copies: core.Copies(draw.Below(3)),
 	}
-	o.Timeout = s.End - o.At - writeGap
+	o.Timeout = s.End - o.At - auditWriteGap
 	if s.Workload.isConditional(o.Key) {
-		o.If = s.Workload.conditionOf(r.seed, client, o.Number)
+		o.If = s.Workload.chooseCondition(r.seed, client, o.Number)
 	}
 	return o
 }
 
-func (r *run) isAudit(number int32) bool { return number >= r.audits && !r.isImport(number) }
+func (r *run) isAudit(opIndex int32) bool { return opIndex >= r.audits && !r.isImport(opIndex) }
 
 // auditTokenSource picks the operation whose token an audit read sends, or returns -1.
-func (r *run) auditTokenSource(number int32) int32 {
-	if r.plan[number].Op != wire.OpGet || len(r.withTokens) == 0 {
+func (r *run) auditTokenSource(opIndex int32) int32 {
+	if r.plan[opIndex].Op != wire.OpGet || len(r.withTokens) == 0 {
 		return -1
 	}
-	audit := &r.plan[number]
+	audit := &r.plan[opIndex]
 	key := netsim.Seed(r.seed.Draw("audited", uint64(audit.Client), uint64(audit.Number)))
 	// The highest score wins, so that removing an operation affects only the reads that used its token.
 	best, score := int32(-1), uint64(0)
@@ -104,7 +104,8 @@ func (r *run) auditTokenSource(number int32) int32 {
 	return best
 }
 
-// beginAudit checks the settled machines. Only the first call has an effect.
+// beginAudit runs the rules that inspect the nodes once the cluster has had time to settle. Only the first call has an
+// effect.
 func (r *run) beginAudit() {
 	if r.settled {
 		return
@@ -118,31 +119,31 @@ func (r *run) beginAudit() {
 	r.checkRules(atSettled, observation{})
 }
 
-// mayBeDeclined reports whether an audit write may end with the given status although all faults have ended.
-func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
+// mayAuditWriteFail reports whether an audit write may end with the given status although all faults have ended.
+func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 	switch status {
 	case wire.StatusUnmet:
-		return o.If != always
+		return o.If != unconditional
 	case wire.StatusUnconfirmed:
-		return (r.lostQuorum() || r.scenario.Varies) && r.excused(auditDeclined, 0) || // a node's timeout may be too short
+		return (r.hasLostQuorum() || r.scenario.VariesSettings) && r.excused(auditDeclined, 0) || // a node's timeout may be too short
 			r.excused(cannotWait, o.At)
 	case wire.StatusOverloaded:
-		return (r.scenario.Varies || r.overloadsNode(o)) && r.excused(overloaded, 0)
+		return (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.excused(overloaded, 0)
 	case wire.StatusUnknown, wire.StatusNoMajority:
 		return status == wire.StatusUnknown && fewCounters.holds(r, o.At) && r.excused(inDoubt, o.At) ||
-			o.If != always && (r.lostQuorum() || status == wire.StatusNoMajority && r.changeIsStuck() || r.scenario.disk(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
+			o.If != unconditional && (r.hasLostQuorum() || status == wire.StatusNoMajority && r.isConfigChangeStuck() || r.scenario.chooseDiskModel(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
 	default:
 		return false
 	}
 }
 
-// forwardSyncs is the number of syncs that a forwarded write may wait for. Its counter waits at the sender and its
-// response at the owner, each for the running sync and the next.
+// forwardSyncs is the number of syncs that a forwarded write may wait for. The sender must persist the request's
+// sequence number, and the owner must persist the write. Each may wait for the sync in progress and for the next one.
 const forwardSyncs = 4
 
-// syncsOutlast reports whether a forwarded write ended with an unknown outcome after a timeout that its syncs alone
-// could exceed.
-func (r *run) syncsOutlast(o *observation) bool {
+// timedOutOnSlowSyncs reports whether a forwarded write ended with an unknown outcome because the disks are so slow
+// that its syncs alone could exceed the forwarding timeout.
+func (r *run) timedOutOnSlowSyncs(o *observation) bool {
 	f := &r.opStates[o.number]
 	if o.status() != wire.StatusUnknown || !f.forwarded {
 		return false
@@ -151,10 +152,11 @@ func (r *run) syncsOutlast(o *observation) bool {
 	return r.world.Now()-f.invoked >= timeout && forwardSyncs*r.disk.Sync.Max > timeout && r.excused(forwardOutlasted, f.invoked)
 }
 
-// awaitsVote reports whether a member lacks only its vote, while a slow log is still replacing lost voters.
-func (r *run) awaitsVote(complaint string) bool {
+// isAwaitingVoterStatus reports whether a member is unready only because it is not yet a Raft voter, while a slow
+// configuration log is still replacing lost voters.
+func (r *run) isAwaitingVoterStatus(notReadyReason string) bool {
 	since := r.world.Now() - r.aftermath()
-	return strings.HasPrefix(complaint, "This node has no vote yet") && r.impact.votersChanged >= since && throttled.holds(r, since) &&
+	return strings.HasPrefix(notReadyReason, "This node has no vote yet") && r.impact.votersChanged >= since && throttled.holds(r, since) &&
 		r.excused(voteIsLate, 0)
 }
 
@@ -162,22 +164,22 @@ func (r *run) awaitsVote(complaint string) bool {
 func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
 	for _, e := range r.impact.early {
 		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.key && held.Version == e.dot.String() })
-		if w := r.oracle.lookup(e.dot); at >= 0 && w != nil && r.excusedAt(expiredAlone, 0, netsim.Nodes(e.server)) {
-			list[at] = r.deletion(e.key, w.order, true)
+		if w := r.oracle.lookupWrite(e.dot); at >= 0 && w != nil && r.excusedAt(expiredAlone, 0, netsim.Nodes(e.server)) {
+			list[at] = r.deletionEntry(e.key, w.order, true)
 		}
 	}
 	return list
 }
 
-// overloadsNode reports whether more than MaxWaiting audit writes may queue at a node where last waits. All
-// conditional writes go to the leaseholder, which can be any owner.
-func (r *run) overloadsNode(last *Operation) bool {
+// mayOverloadNode reports whether more than MaxWaiting audit writes may queue at a node that handles the given write.
+// All conditional writes go to the leaseholder, which can be any owner.
+func (r *run) mayOverloadNode(last *Operation) bool {
 	together, owner := 0, r.oracle.newest.Layout.Owner(shard.SlotOf(last.Key))
 	mayDecide := func(node int) bool {
-		return last.If != always && r.isMember(node) && r.servers[node].machine.Shard() == owner
+		return last.If != unconditional && r.isMember(node) && r.servers[node].machine.Shard() == owner
 	}
 	for number := r.audits; number < r.backups.first; number++ {
-		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != always || mayDecide(o.Node)) {
+		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != unconditional || mayDecide(o.Node)) {
 			together++
 		}
 	}
@@ -203,7 +205,7 @@ func (r *run) countKeys() keyCounts {
 		early := slices.ContainsFunc(r.impact.early, func(e earlyExpiry) bool {
 			return e.key == key && e.due > r.rightTime() && (v == nil || v.Dot == e.dot)
 		})
-		if disputed := early || r.isDisputed(key); disputed || v != nil && !v.Deleted {
+		if disputed := early || r.mayReplicasDisagree(key); disputed || v != nil && !v.Deleted {
 			c.live[id]++
 			if disputed || v.TTL != 0 {
 				c.transient[id]++
@@ -213,8 +215,8 @@ func (r *run) countKeys() keyCounts {
 	return c
 }
 
-// mostAdded returns the maximum number of keys that the audit writes can have added.
-func (r *run) mostAdded() (n uint64) {
+// maxKeysAddedByAudit returns the maximum number of keys that the audit writes can have added.
+func (r *run) maxKeysAddedByAudit() (n uint64) {
 	for number := r.audits; number < r.backups.first; number++ {
 		if r.plan[number].Op.Writes() && r.opStates[number].sent {
 			n++

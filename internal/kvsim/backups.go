@@ -15,15 +15,15 @@ import (
 
 // All backups are taken from the same earlier cluster, so several may contain the same write.
 const (
-	savedWrites = 60
-	savedSince  = 60 * netsim.Second // maximum age at the start of the run
+	numBackupWrites = 60
+	maxBackupAge    = 60 * netsim.Second // maximum age at the start of the run
 )
 
-// saved generates a write of the cluster that the backups come from.
-func (s *Scenario) saved(seed netsim.Seed, number int, keys []string) Operation {
+// generateBackupWrite generates a write of the cluster that the backups come from.
+func (s *Scenario) generateBackupWrite(seed netsim.Seed, number int, keys []string) Operation {
 	draw := seed.Stream("saved", uint64(number))
 	o := Operation{Op: wire.OpPut, Key: keys[draw.Below(uint64(len(keys)))], Value: fmt.Sprintf(`"saved-%d"`, number)}
-	at := draw.Between(0, savedSince) - savedSince
+	at := draw.Between(0, maxBackupAge) - maxBackupAge
 	if draw.Below(2) == 0 {
 		at = draw.Between(0, s.Late.Max)
 	}
@@ -38,29 +38,29 @@ func (s *Scenario) saved(seed netsim.Seed, number int, keys []string) Operation 
 	return o
 }
 
-// backups tracks the imports of a run.
-type backups struct {
+// importState tracks the writes of a run that no client requested: imports from backups, and rewrites by leaseholders.
+type importState struct {
 	first        int32   // plan index of the first import; imports follow all client operations
 	of           []int32 // plan index of each server's first import, plus an end index; empty without imports
 	recorded     map[causal.Dot]bool
-	firstRewrite int32 // plan index of the first rewrite; see noteRewrite
+	firstRewrite int32 // plan index of the first rewrite; see recordRewrite
 	rewrites     int32 // number of rewrites so far
 }
 
 // planImports appends the imports of each node. No import is newer than the start of its node.
 func (r *run) planImports(plan []Operation) []Operation {
 	s, b := r.scenario, &r.backups
-	*b = backups{first: int32(len(plan))}
+	*b = importState{first: int32(len(plan))}
 	if s.Restores.Num == 0 {
 		return plan
 	}
 	b.recorded = make(map[causal.Dot]bool)
-	starts := s.startAt(r.seed)
+	starts := s.chooseStartTimes(r.seed)
 	keys := r.keys[s.Workload.Conditional:] // imports are unconditional
 	for node := range s.Servers {
 		b.of = append(b.of, int32(len(plan)))
 		draw := r.seed.Stream("backup", uint64(node))
-		late := node >= s.founders() && !s.Core.KeepTombstones // its import could resurrect a key whose tombstone was collected
+		late := node >= s.numInitialMembers() && !s.Core.KeepTombstones // its import could resurrect a key whose tombstone was collected
 		if late || len(keys) == 0 || !draw.Chance(s.Restores) && r.seed.Draw("restores")%uint64(s.Servers) != uint64(node) {
 			continue
 		}
@@ -74,7 +74,7 @@ func (r *run) planImports(plan []Operation) []Operation {
 			count *= 20 // more than a node imports at a time
 		}
 		for number := range count {
-			o := s.saved(r.seed, int(draw.Below(savedWrites)), keys)
+			o := s.generateBackupWrite(r.seed, int(draw.Below(numBackupWrites)), keys)
 			o.Node, o.Number = node, int(number)+1
 			if o.Time < newest {
 				plan = append(plan, o)
@@ -85,41 +85,42 @@ func (r *run) planImports(plan []Operation) []Operation {
 	return plan
 }
 
-// isImport reports whether a planned operation is an import or a rewrite, not a client request.
-func (r *run) isImport(number int32) bool { return number >= r.backups.first }
+// isImport reports whether a planned operation is an import from a backup or a leaseholder's rewrite of a value, rather
+// than a client request.
+func (r *run) isImport(opIndex int32) bool { return opIndex >= r.backups.first }
 
 // resurrectsKey reports whether an import restores a key whose tombstone was collected while the importing node was
 // removed from the cluster (SPEC §27). Sessions that saw the deletion have no guarantees after that.
-func (r *run) resurrectsKey(s *server, w *write) bool {
-	if r.isRewrite(w.operation) || !ofRun[deleted](r).servers.Has(netsim.NodeID(r.plan[w.operation].Node)) {
+func (r *run) resurrectsKey(s *server, w *writeRecord) bool {
+	if r.isRewrite(w.operation) || !runState[deleted](r).servers.Has(netsim.NodeID(r.plan[w.operation].Node)) {
 		return false
 	}
 	gone := r.droppedTombstone(s, w.key)
 	return gone != nil && gone.order.clock > w.order.clock && r.excused(backupRevives, 0)
 }
 
-// importsAt returns the range [from, to) of plan indexes of a server's imports.
-func (r *run) importsAt(server int) (from, to int32) {
+// importRange returns the range [from, to) of plan indexes of a server's imports.
+func (r *run) importRange(server int) (from, to int32) {
 	if len(r.backups.of) == 0 {
 		return 0, 0
 	}
 	return r.backups.of[server], r.backups.of[server+1]
 }
 
-// restores reports whether s is a member and still has keys to import.
-func (s *server) restores() bool {
+// isRestoring reports whether s is a member and still has keys to import.
+func (s *server) isRestoring() bool {
 	type done bool
-	if from, to := s.run.importsAt(s.index); from == to || s.adopted == nil || bool(*ofProcess[done](s)) {
+	if from, to := s.run.importRange(s.index); from == to || s.adopted == nil || bool(*processState[done](s)) {
 		return false
 	}
-	*ofProcess[done](s) = s.machine.Stats().ToRestore == 0
-	return !bool(*ofProcess[done](s))
+	*processState[done](s) = s.machine.Stats().ToRestore == 0
+	return !bool(*processState[done](s))
 }
 
-// stored returns the records that "kvnode restore" leaves on a server's disk, grouped by step, or nil if the server
-// has no backup.
-func (r *run) stored(server int) (steps [][]core.Record) {
-	from, to := r.importsAt(server)
+// restoredRecords returns the records that "kvnode restore" leaves on a server's disk, grouped by step, or nil if the
+// server has no backup.
+func (r *run) restoredRecords(server int) (steps [][]core.Record) {
+	from, to := r.importRange(server)
 	if from == to {
 		return nil
 	}
@@ -137,14 +138,14 @@ func (r *run) stored(server int) (steps [][]core.Record) {
 	return append(steps, end(uint64(to-from)))
 }
 
-// disks returns the initial contents of the nodes' disks.
-func (r *run) disks() (disks [][][]byte) {
+// initialDisks returns the initial contents of the nodes' disks.
+func (r *run) initialDisks() (disks [][][]byte) {
 	if r.scenario.Restores.Num == 0 {
 		return nil
 	}
 	for server := range r.scenario.Servers {
 		var disk [][]byte
-		for _, step := range r.stored(server) {
+		for _, step := range r.restoredRecords(server) {
 			disk = append(disk, shell.AppendRecords(nil, &core.Output{Records: step}))
 		}
 		disks = append(disks, disk)
@@ -152,21 +153,21 @@ func (r *run) disks() (disks [][][]byte) {
 	return disks
 }
 
-// importMark distinguishes the request IDs of imports from those of clients; see core.RequestID.
-const importMark = 1 << 63
+// importRequestBit distinguishes the request IDs of imports from those of clients; see core.RequestID.
+const importRequestBit = 1 << 63
 
-// origin maps a request ID used by an incarnation to the plan index of its operation plus one. It returns zero if
-// there is no such operation.
-func (r *run) origin(life view.IncarnationID, request uint64) uint64 {
-	if request < importMark {
+// planNumberOfRequest maps a request ID used by an incarnation to the plan index of its operation plus one. It returns
+// zero if there is no such operation.
+func (r *run) planNumberOfRequest(incarnation view.IncarnationID, request uint64) uint64 {
+	if request < importRequestBit {
 		return request
 	}
-	server := r.oracle.serverOf(life)
+	server := r.oracle.serverOf(incarnation)
 	if server < 0 {
 		return 0
 	}
-	from, to := r.importsAt(server)
-	if number := request - importMark; number > 0 && number <= uint64(to-from) {
+	from, to := r.importRange(server)
+	if number := request - importRequestBit; number > 0 && number <= uint64(to-from) {
 		return uint64(from) + number
 	}
 	return 0
@@ -188,11 +189,11 @@ func (r *run) planRewrites(plan []Operation) []Operation {
 	return append(plan, make([]Operation, maxRewrites)...)
 }
 
-// isRewrite reports whether a planned operation is a rewrite.
-func (r *run) isRewrite(number int32) bool { return number >= r.backups.firstRewrite }
+// isRewrite reports whether a planned operation stands for a new leaseholder's rewrite of an existing value.
+func (r *run) isRewrite(opIndex int32) bool { return opIndex >= r.backups.firstRewrite }
 
-// noteRewrite records a write that a node made on its own, and returns its plan index.
-func (r *run) noteRewrite(s *server, v *store.Version) int32 {
+// recordRewrite records a write that a node made on its own, and returns its plan index.
+func (r *run) recordRewrite(s *server, v *store.Version) int32 {
 	b := &r.backups
 	number := b.firstRewrite + min(b.rewrites, maxRewrites-1)
 	b.rewrites++

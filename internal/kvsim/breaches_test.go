@@ -19,7 +19,7 @@ import (
 func stopsOf(t *testing.T, faults string) (*run, lab.Result) {
 	t.Helper()
 	s := Standard()
-	schedule, err := netsim.ParseSchedule(faults, s.names())
+	schedule, err := netsim.ParseSchedule(faults, s.nodeNames())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func beyond(v causal.Vector, replica causal.ReplicaID) causal.Vector {
 func fresh(r *run, o *observation) (causal.Dot, bool) {
 	for _, p := range o.server.machine.Applied() {
 		for _, dot := range p.Vector {
-			if w := r.oracle.lookup(dot); w != nil && p.Slots.Has(w.slot) && !o.server.have.At(w.slot).Covers(dot) {
+			if w := r.oracle.lookupWrite(dot); w != nil && p.Slots.Has(w.slot) && !o.server.have.At(w.slot).Covers(dot) {
 				return dot, true
 			}
 		}
@@ -171,7 +171,7 @@ func coversNothing(r *run, o *observation) func() {
 		if v == nil || s.adopted == nil || s.adopted.Assignment(v.Dot.Replica) == nil {
 			continue
 		}
-		for p := range each(s.machine.Applied()) {
+		for p := range pointersTo(s.machine.Applied()) {
 			if p.Slots.Has(shard.SlotOf(key)) && p.Vector.Covers(v.Dot) {
 				return replace(&p.Vector, nil)
 			}

@@ -83,7 +83,7 @@ func TestCapsuleIsEasyToWrite(t *testing.T) {
 	if len(c.Faults) != 1 || c.Faults[0].Kind != netsim.Isolate || len(c.Operations) != 3 {
 		t.Fatalf("%+v", c)
 	}
-	plan := operations(&c.Case)
+	plan := planOfCase(&c.Case)
 	a, b := plan[0], plan[1]
 	if a.Client != 0 || a.Value != `{"a":[1,2]}` || a.Timeout != 2500*netsim.Millisecond || b.Client != 1 || !b.Fresh || !b.Both || b.Node != 1 {
 		t.Errorf("%+v\n%+v", a, b)

@@ -30,17 +30,17 @@ type opState struct {
 	hungUp        bool // the client closed the connection
 	replies       int
 	forwarded     bool   // forwarded to an owner of the key
-	counter       uint64 // counter of the target's latest forward
+	counter       uint64 // sequence number with which the target last forwarded it
 	target        int32  // server to which the request is sent
 	member        string // address that an admin request refers to
-	proxied       bool   // a read that an owner passed to a sibling
-	denied        bool   // a late response says that it had no effect
-	waited        bool   // parked until its dependencies arrived
-	waitExplained bool   // the trace already says why it waits
+	proxied       bool   // a read that an owner passed to another replica
+	denied        bool   // a late response reported that the operation had no effect
+	waited        bool   // it had to wait for the writes that it depends on
+	waitExplained bool   // the failure trace already explains why it waits
 
 	server  int                // server that received the request
-	life    view.IncarnationID // its incarnation at that time
-	process *server            // its process at that time
+	life    view.IncarnationID // incarnation of that server at that time
+	process *server            // process of that server at that time
 
 	invoked, returned netsim.Time
 	outcome           opOutcome
@@ -53,8 +53,8 @@ type opState struct {
 	token             string         // token of the response
 	got               causal.Context // causal context of that token
 	tokenErr          error          // why the token could not be decoded
-	tombstoneDropped  bool           // not found, where a deletion's tombstone was collected
-	expects           expectation    // condition of a conditional write
+	tombstoneDropped  bool           // the key was not found, and its tombstone had been collected
+	expects           valueCondition // condition of a conditional write
 	observed          string         // the key's value according to the response; "" if none
 	keys              int            // number of keys on a page
 }
@@ -65,22 +65,22 @@ type client struct {
 	index      int
 	operations []int32 // indexes into run.plan, in order
 	next       int     // index into operations
-	waiting    bool    // for the response to operations[next]
+	waiting    bool    // true while it awaits the response to operations[next]
 	deadline   netsim.Time
 
 	session      int               // current session in the history
-	last, before int32             // operations whose tokens it keeps, or -1
+	last, before int32             // the last two operations that returned tokens, or -1
 	seen         map[string]string // last seen values, for conditional writes
 	cursor       listCursor
 	txnState     txnState
-	replicas     map[topic]watchReplica
+	replicas     map[watchTopic]watchReplica
 }
 
 // Start implements netsim.Node.
-func (c *client) Start(now netsim.Clock, out *netsim.Outbox[Packet]) { c.proceed(now, out) }
+func (c *client) Start(now netsim.Clock, out *netsim.Outbox[Packet]) { c.advance(now, out) }
 
 // Wake implements netsim.Node.
-func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) { c.proceed(now, out) }
+func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) { c.advance(now, out) }
 
 // Receive implements netsim.Node.
 func (c *client) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, out *netsim.Outbox[Packet]) {
@@ -90,14 +90,14 @@ func (c *client) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 		return // the request has already timed out
 	}
 	c.handleResponse(now, int(from), packet.response)
-	c.proceed(now, out)
+	c.advance(now, out)
 }
 
-// proceed handles a timeout, sends the next operation if it is due, and sets the timer.
-func (c *client) proceed(now netsim.Clock, out *netsim.Outbox[Packet]) {
+// advance handles a timeout, sends the next operation if it is due, and sets the timer.
+func (c *client) advance(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	if c.waiting && now.Mono >= c.deadline {
-		c.hangUp(out)
-		c.expire(now)
+		c.disconnect(out)
+		c.timeOutOperation(now)
 	}
 	if !c.waiting && c.next < len(c.operations) {
 		if due := c.run.plan[c.operations[c.next]].At; due > now.Mono {
@@ -119,12 +119,12 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	r := c.run
 	number := c.operations[c.next]
 	plan, f := &r.plan[number], &r.opStates[number]
-	node := r.target(number)
+	node := r.targetServer(number)
 	f.target = int32(node)
 	// A client that is far behind its plan skips the rest, and after the faults end operators send only repairs.
 	// After unrecoverable losses, nodes may wait longer than the client does.
 	wait := plan.Timeout
-	if r.unrecoverable() != "" {
+	if r.describeUnrecoverableDamage() != "" {
 		wait = max(wait, netsim.Time(r.scenario.Core.DependencyWait+r.scenario.Core.ForwardTimeout)+netsim.Second)
 	}
 	if r.scenario.Workload.Conditional > 0 { // these take longer, because other replicas must learn of the last write
@@ -137,7 +137,7 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 		return false
 	}
 	if plan.Op.Administers() {
-		return c.administer(now, number, out)
+		return c.sendAdminRequest(now, number, out)
 	}
 	if r.isAudit(number) {
 		r.beginAudit()
@@ -159,29 +159,29 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	}
 	if plan.Op == wire.OpList {
 		c.fillListRequest(number)
-		if r.isAudit(number) && r.lostQuorum() { // a value may depend on a write that cannot be declared lost, so the page ends torn
+		if r.isAudit(number) && r.hasLostQuorum() { // a value may depend on a write that cannot be declared lost, so the page stays causally incomplete
 			c.deadline += completionTimeout
 		}
 	}
 	if c.fillCondition(number); plan.Op == wire.OpChange {
 		c.fillTxnRequest(number)
 	}
-	r.checkRules(atAsk, observation{number: number})
+	r.checkRules(atClientSend, observation{number: number})
 	out.Send(netsim.NodeID(node), Packet{request: &r.requests[number]}, 0)
 	return true
 }
 
 // newSession discards the client's tokens and starts a new session.
 func (c *client) newSession() {
-	c.session = c.run.history.begin(sessionName(c.index, len(c.run.history.sessions)))
+	c.session = c.run.history.beginSession(sessionName(c.index, len(c.run.history.sessions)))
 	c.last, c.before = -1, -1
 }
 
-// administer sends an admin request. It returns false if the request is skipped.
-func (c *client) administer(now netsim.Clock, number int32, out *netsim.Outbox[Packet]) bool {
+// sendAdminRequest sends an admin request. It returns false if the request is skipped.
+func (c *client) sendAdminRequest(now netsim.Clock, opIndex int32, out *netsim.Outbox[Packet]) bool {
 	r := c.run
-	plan, f := &r.plan[number], &r.opStates[number]
-	address, ok := r.address(plan)
+	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
+	address, ok := r.adminSubjectAddress(plan)
 	if !ok {
 		f.outcome = skipped
 		c.next++
@@ -191,12 +191,12 @@ func (c *client) administer(now netsim.Clock, number int32, out *netsim.Outbox[P
 	if plan.Op == wire.OpRemove {
 		r.removing[r.serverAt(address)] = true
 	}
-	f.sent, f.invoked, f.since = true, now.Mono, r.oracle.index()
+	f.sent, f.invoked, f.since = true, now.Mono, r.oracle.newestConfigIndex()
 	c.waiting, c.deadline = true, now.Mono+plan.Timeout
-	r.requests[number].request = core.Request{
-		ID: core.RequestID(number + 1), Op: plan.Op, Member: address, Shard: plan.Shard, Count: plan.Count,
+	r.requests[opIndex].request = core.Request{
+		ID: core.RequestID(opIndex + 1), Op: plan.Op, Member: address, Shard: plan.Shard, Count: plan.Count,
 	}
-	out.Send(netsim.NodeID(f.target), Packet{request: &r.requests[number]}, 0)
+	out.Send(netsim.NodeID(f.target), Packet{request: &r.requests[opIndex]}, 0)
 	return true
 }
 
@@ -208,29 +208,29 @@ func sessionName(client, session int) string {
 	return clientName(client) + strconv.Itoa(session)
 }
 
-// expire times out the current operation.
-func (c *client) expire(now netsim.Clock) {
-	number := c.finish(now, timedOut)
-	c.run.ended(number, nil)
+// timeOutOperation times out the current operation.
+func (c *client) timeOutOperation(now netsim.Clock) {
+	number := c.finishOperation(now, timedOut)
+	c.run.checkEndedOperation(number, nil)
 	if c.run.isAudit(number) {
 		c.run.checkRules(atAudit, observation{number: number})
 	} else if c.run.plan[number].Op.Writes() {
-		c.run.record(c.session, number, nil, checker.Indeterminate)
+		c.run.recordInHistory(c.session, number, nil, checker.Indeterminate)
 	}
 }
 
-// current returns the operation that the client is waiting for, or -1.
-func (c *client) current() int32 {
+// currentOperation returns the operation that the client is waiting for, or -1.
+func (c *client) currentOperation() int32 {
 	if !c.waiting {
 		return -1
 	}
 	return c.operations[c.next]
 }
 
-func (c *client) finish(now netsim.Clock, how opOutcome) int32 {
+func (c *client) finishOperation(now netsim.Clock, outcome opOutcome) int32 {
 	number := c.operations[c.next]
 	f := &c.run.opStates[number]
-	f.outcome, f.returned = how, now.Mono
+	f.outcome, f.returned = outcome, now.Mono
 	c.waiting = false
 	c.next++
 	return number
@@ -253,7 +253,7 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 	r := c.run
 	response := &answer.response
 	how := outcomeOf(response.Status)
-	number := c.finish(now, how)
+	number := c.finishOperation(now, how)
 	if r.plan[number].Op.Administers() {
 		r.recordAdminResponse(number, response)
 		return
@@ -261,16 +261,16 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 	if !r.isAudit(number) && r.plan[number].Op.OnKey() { // record before checking, since the history explains a failure best
 		switch how {
 		case succeeded:
-			r.record(c.session, number, response, checker.Acknowledged)
+			r.recordInHistory(c.session, number, response, checker.Acknowledged)
 		case unknown:
-			r.record(c.session, number, nil, checker.Indeterminate)
+			r.recordInHistory(c.session, number, nil, checker.Indeterminate)
 		case pending, refused, timedOut, skipped:
 		}
 	}
 	if r.plan[number].Kind == listChanges {
 		whole := *answer
 		answer, response = &whole, &whole.response
-		c.applyWatchEvents(topicOf(&r.plan[number]), response)
+		c.applyWatchEvents(watchTopicOf(&r.plan[number]), response)
 	}
 	if r.scenario.Workload.Conditional > 0 && how == succeeded {
 		c.recordValue(number, response)
@@ -278,46 +278,46 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 	if how == succeeded && r.plan[number].isTxn() {
 		c.recordTxnResponse(number, response)
 	}
-	r.ended(number, response)
-	r.answered(server, number, answer)
+	r.checkEndedOperation(number, response)
+	r.observeResponse(server, number, answer)
 	if how == succeeded && r.plan[number].Op == wire.OpList {
 		c.recordPage(number, response)
 	}
-	if how == succeeded && !r.stopped() && !r.isAudit(number) && r.plan[number].Op.Follows() {
+	if how == succeeded && !r.isStopped() && !r.isAudit(number) && r.plan[number].Op.Follows() {
 		c.before, c.last = c.last, number
 		r.withTokens = append(r.withTokens, number)
 	}
 }
 
-// hangsUp reports whether clients close their connection on a timeout.
-func (s *Scenario) hangsUp() bool {
-	return s.Varies || s.GivenUp > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0 || hasTxns(s)
+// disconnectsOnTimeout reports whether clients close their connection on a timeout.
+func (s *Scenario) disconnectsOnTimeout() bool {
+	return s.VariesSettings || s.MaxLateWriteDelay > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0 || hasTxns(s)
 }
 
-// hangUp notifies the target server that the client is no longer waiting.
-func (c *client) hangUp(out *netsim.Outbox[Packet]) {
-	if number := c.operations[c.next]; c.run.scenario.hangsUp() {
+// disconnect notifies the target server that the client is no longer waiting.
+func (c *client) disconnect(out *netsim.Outbox[Packet]) {
+	if number := c.operations[c.next]; c.run.scenario.disconnectsOnTimeout() {
 		out.Send(netsim.NodeID(c.run.opStates[number].target), Packet{cancelled: core.RequestID(number + 1)}, 0)
 	}
 }
 
-// handleLateResponse processes a response that arrives after the client has hung up. It must be as correct as any
-// other.
+// handleLateResponse processes a response that arrives after the client has disconnected. The rules require it to be as
+// correct as a timely response.
 func (c *client) handleLateResponse(response *core.Response) {
 	r, number := c.run, int32(response.ID)-1
-	if r.scenario.hangsUp() {
-		r.checkRules(atLateAnswer, observation{number: number, response: response})
+	if r.scenario.disconnectsOnTimeout() {
+		r.checkRules(atLateResponse, observation{number: number, response: response})
 		r.opStates[number].denied = r.opStates[number].denied || outcomeOf(response.Status) == refused
 	}
 }
 
-// ended runs the rules for a completed operation. response is nil if the client timed out. Requests with an invalid
-// token and queries about a nonexistent shard are skipped, since they have no service guarantee.
-func (r *run) ended(number int32, response *core.Response) {
-	if plan := &r.plan[number]; plan.Sends.isWrong() || isQuestion(plan.Op) && response != nil && response.Status == wire.StatusNoShard {
+// checkEndedOperation runs the rules for a completed operation. response is nil if the client timed out. Requests with
+// an invalid token and queries about a nonexistent shard are skipped, since they have no service guarantee.
+func (r *run) checkEndedOperation(opIndex int32, response *core.Response) {
+	if plan := &r.plan[opIndex]; plan.Sends.isInvalid() || isQuestion(plan.Op) && response != nil && response.Status == wire.StatusNoShard {
 		return
 	}
-	if s := r.opStates[number].process; s != nil && !r.isAudit(number) {
-		r.checkRules(atEnding, observation{server: s, number: number, response: response})
+	if s := r.opStates[opIndex].process; s != nil && !r.isAudit(opIndex) {
+		r.checkRules(atOperationEnd, observation{server: s, number: opIndex, response: response})
 	}
 }

@@ -15,8 +15,8 @@ import (
 // and the replica that it maintains from watch events.
 
 // recordValue records the value of a key that a response reveals.
-func (c *client) recordValue(number int32, response *core.Response) {
-	plan, f := &c.run.plan[number], &c.run.opStates[number]
+func (c *client) recordValue(opIndex int32, response *core.Response) {
+	plan, f := &c.run.plan[opIndex], &c.run.opStates[opIndex]
 	switch response.Status {
 	case wire.StatusFound, wire.StatusUnmet:
 		f.observed = string(response.Value)
@@ -32,9 +32,9 @@ func (c *client) recordValue(number int32, response *core.Response) {
 	c.seen[plan.Key] = f.observed
 }
 
-// shown returns the status of the read that is equivalent to a response. A write with an unmet condition reveals the
-// key's value, like a read.
-func shown(status wire.Status, value []byte) wire.Status {
+// equivalentReadStatus returns the status of the read that is equivalent to a response. A write with an unmet condition
+// reveals the key's value, like a read.
+func equivalentReadStatus(status wire.Status, value []byte) wire.Status {
 	switch {
 	case status != wire.StatusUnmet:
 		return status
@@ -52,32 +52,32 @@ type listCursor struct {
 
 // fillListRequest makes a request ask for the next page, or for the first if the previous listing ended or had
 // another prefix.
-func (c *client) fillListRequest(number int32) {
+func (c *client) fillListRequest(opIndex int32) {
 	r := c.run
-	switch r.requests[number].request.Count = r.plan[number].Count; r.plan[number].Kind {
+	switch r.requests[opIndex].request.Count = r.plan[opIndex].Count; r.plan[opIndex].Kind {
 	case listKeys:
 		return
 	case listChanges:
-		if r.scenario.Workload.Forgetful && r.plan[number].Number%burstLength == 0 {
+		if r.scenario.Workload.Forgetful && r.plan[opIndex].Number%burstLength == 0 {
 			clear(c.replicas)
 		}
-		kept := c.replicas[topicOf(&r.plan[number])]
-		r.requests[number].request.Member = kept.token
-		r.requests[number].request.Value = binary.BigEndian.AppendUint64(nil, uint64(kept.expired))
+		kept := c.replicas[watchTopicOf(&r.plan[opIndex])]
+		r.requests[opIndex].request.Member = kept.token
+		r.requests[opIndex].request.Value = binary.BigEndian.AppendUint64(nil, uint64(kept.expired))
 		return
 	case listRange:
 	}
-	if prefix := r.plan[number].Key; c.cursor.prefix != prefix || r.isAudit(number) || r.plan[number].After != "" {
-		c.cursor = listCursor{prefix: prefix, up: r.plan[number].After}
+	if prefix := r.plan[opIndex].Key; c.cursor.prefix != prefix || r.isAudit(opIndex) || r.plan[opIndex].After != "" {
+		c.cursor = listCursor{prefix: prefix, up: r.plan[opIndex].After}
 	}
-	r.requests[number].request.Value = []byte(c.cursor.up)
+	r.requests[opIndex].request.Value = []byte(c.cursor.up)
 }
 
 // recordPage advances the cursor to the end of a page.
-func (c *client) recordPage(number int32, response *core.Response) {
-	list, up, last := c.run.listed(response)
-	c.run.opStates[number].keys = len(list)
-	if c.run.plan[number].Kind != listRange {
+func (c *client) recordPage(opIndex int32, response *core.Response) {
+	list, up, last := c.run.decodePage(response)
+	c.run.opStates[opIndex].keys = len(list)
+	if c.run.plan[opIndex].Kind != listRange {
 		return
 	}
 	c.cursor.up = up
@@ -86,13 +86,13 @@ func (c *client) recordPage(number int32, response *core.Response) {
 	}
 }
 
-// topic identifies what a client watches.
-type topic struct {
+// watchTopic identifies the keys that a client watches, and whether it wants their values.
+type watchTopic struct {
 	key         string
 	named, bare bool
 }
 
-func topicOf(o *Operation) topic { return topic{o.Key, o.Named, o.Bare} }
+func watchTopicOf(o *Operation) watchTopic { return watchTopic{o.Key, o.Named, o.OmitValues} }
 
 // watchReplica is a client's replica of the keys of a topic.
 type watchReplica struct {
@@ -103,7 +103,7 @@ type watchReplica struct {
 
 // applyWatchEvents applies the events in response to the client's replica. It then rewrites response to contain the
 // whole replica, so that it can be checked like a page.
-func (c *client) applyWatchEvents(of topic, response *core.Response) {
+func (c *client) applyWatchEvents(of watchTopic, response *core.Response) {
 	if response.Status == wire.StatusUncovered { // the deletions since the token are no longer known
 		delete(c.replicas, of)
 	}
@@ -126,7 +126,7 @@ func (c *client) applyWatchEvents(of topic, response *core.Response) {
 		}
 	}
 	kept.token, kept.expired = string(response.Token), response.Clock
-	put(&c.replicas, of, kept)
+	setMapEntry(&c.replicas, of, kept)
 	response.Value = nil
 	for _, key := range slices.Sorted(maps.Keys(kept.entries)) {
 		e := kept.entries[key]
@@ -135,48 +135,50 @@ func (c *client) applyWatchEvents(of topic, response *core.Response) {
 	response.Value = wire.AppendEnd(response.Value, "", true)
 }
 
-// listed is one entry of a page.
-type listed struct {
+// pageEntry is one entry of a page.
+type pageEntry struct {
 	key string
-	w   *write // nil if no such write exists
+	w   *writeRecord // nil if no such write exists
 }
 
-// listed decodes a page and looks up the write behind each entry.
-func (r *run) listed(response *core.Response) (list []listed, up string, last bool) {
+// decodePage decodes a listing page and looks up the write behind each entry. It also returns the key at which the page
+// ends, and whether it is the last page.
+func (r *run) decodePage(response *core.Response) (list []pageEntry, up string, last bool) {
 	p, err := wire.ReadPart(response.Value)
 	if err != nil {
 		return nil, "", false
 	}
-	bare := response.ID > 0 && r.plan[response.ID-1].Bare
+	bare := response.ID > 0 && r.plan[response.ID-1].OmitValues
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
 		if isTxnKey(string(e.Key)) && response.ID > 0 && !r.plan[response.ID-1].isTxn() {
 			continue
 		}
-		list = append(list, listed{key: string(e.Key), w: r.writeOf(string(e.Key), string(e.Value), e.Expires, bare)})
+		list = append(list, pageEntry{key: string(e.Key), w: r.findWriteOfValue(string(e.Key), string(e.Value), e.Expires, bare)})
 	}
 	return list, p.Up, p.Last
 }
 
-// writeOf returns the newest write of a value. On a page without values, any value matches.
-func (r *run) writeOf(key, value string, expires hlc.Time, bare bool) (found *write) {
+// findWriteOfValue returns the newest write of the given value and expiry time to a key, or nil. If keysOnly is true,
+// any value matches.
+func (r *run) findWriteOfValue(key, value string, expires hlc.Time, keysOnly bool) (found *writeRecord) {
 	at := slices.Index(r.keys, key)
-	if at < 0 || bare && value != "" {
+	if at < 0 || keysOnly && value != "" {
 		return nil
 	}
 	for _, dot := range r.oracle.byKey[at] {
-		w := r.oracle.lookup(dot)
+		w := r.oracle.lookupWrite(dot)
 		written := &r.plan[w.operation]
-		if written.Op == wire.OpPut && (bare || written.Value == value) && r.expires(w) == expires && (found == nil || found.order.compare(w.order) < 0) {
+		if written.Op == wire.OpPut && (keysOnly || written.Value == value) && r.expiryTime(w) == expires && (found == nil || found.order.compare(w.order) < 0) {
 			found = w
 		}
 	}
 	return found
 }
 
-// pageAfter returns the key after which an operation's page begins.
-func (r *run) pageAfter(number int32) string {
-	if r.plan[number].Kind != listRange {
+// pageStartKey returns the key after which an operation's page begins.
+func (r *run) pageStartKey(opIndex int32) string {
+	if r.plan[opIndex].Kind != listRange {
 		return ""
 	}
-	return string(r.requests[number].request.Value)
+	return string(r.requests[opIndex].request.Value)
 }

@@ -17,14 +17,14 @@ import (
 // cluster has settled.
 type clientLog struct {
 	txns    []*txn
-	txnOf   map[int32]*txn // by plan index, including retries
-	reads   []txnRead      // in response order
-	entries []entry        // in response order
+	txnOf   map[int32]*txn   // by plan index, including retries
+	reads   []txnRead        // in response order
+	entries []clientLogEntry // in response order
 	addends map[string][]addend
 }
 
-// entry is one response that a session received, either to a transaction or to a read.
-type entry struct {
+// clientLogEntry is one response that a session received, either to a transaction or to a read.
+type clientLogEntry struct {
 	number  int32
 	session int
 	txn     *txn
@@ -58,7 +58,7 @@ type addend struct {
 	txn    *txn
 }
 
-// txnRead is what one response shows of the transaction keys.
+// txnRead holds the values of the transaction keys that one read returned.
 type txnRead struct {
 	number int32    // plan index, or -1 for the state of the settled cluster
 	about  uint64   // bit set of the txnKeys that the response covers
@@ -66,47 +66,52 @@ type txnRead struct {
 	torn   bool
 }
 
-func (s *txnRead) shows(key string) (value string, ok bool) {
+// valueOf returns the value of a key in the response. ok is false if the response does not cover the key.
+func (s *txnRead) valueOf(key string) (value string, ok bool) {
 	at := slices.Index(txnKeys, key)
 	return s.values[at], s.about&(1<<at) != 0
 }
 
-func (s *txnRead) show(key, value string) {
+func (s *txnRead) setValue(key, value string) {
 	at := slices.Index(txnKeys, key)
 	s.values[at], s.about = value, s.about|1<<at
 }
 
-// succeeded reports whether the client learned that the transaction was applied; failed, that it was not.
+// succeeded reports whether the client learned that the transaction was applied.
 func (a *txn) succeeded() bool { return len(a.answers) > 0 && !a.failed() }
+
+// failed reports whether the client learned that the transaction was not applied.
 func (a *txn) failed() bool {
 	return len(a.answers) > 0 && (a.answers[0].status == wire.StatusUnmet || a.answers[0].status == wire.StatusUnfit)
 }
 
-// isDecided reports whether a quorum holds the transaction by the time of its response.
-func (a *txn) isDecided() bool { return a.NeedsQuorum() || a.ID != "" && !a.Alone }
+// usesQuorum reports whether a quorum holds the transaction by the time of its response.
+func (a *txn) usesQuorum() bool { return a.NeedsQuorum() || a.ID != "" && !a.Alone }
 
 // mayVanish reports whether a reader may see the transaction and later not see it, which happens when a leaseholder
 // applies it but fails to reach a quorum.
-func (a *txn) mayVanish() bool { return a.isDecided() && len(a.Changes) == 1 }
+func (a *txn) mayVanish() bool { return a.usesQuorum() && len(a.Changes) == 1 }
 
 // wasRefused reports whether every request for a transaction was rejected without effect.
 func (r *run) wasRefused(a *txn) bool {
 	return !slices.ContainsFunc(a.requests, func(number int32) bool { return r.opStates[number].outcome != refused })
 }
 
-// began returns when a transaction was first sent; finished, when its first response arrived.
-func (r *run) began(a *txn) netsim.Time    { return r.opStates[a.requests[0]].invoked }
-func (r *run) finished(a *txn) netsim.Time { return r.opStates[a.answers[0].number].returned }
+// txnStartTime returns when a transaction was first sent.
+func (r *run) txnStartTime(a *txn) netsim.Time { return r.opStates[a.requests[0]].invoked }
 
-// keysOf returns the keys of an operation.
-func (r *run) keysOf(number int32) []string {
-	if a := r.clientLog.txnOf[number]; a != nil {
+// txnResponseTime returns when the first response to a transaction arrived.
+func (r *run) txnResponseTime(a *txn) netsim.Time { return r.opStates[a.answers[0].number].returned }
+
+// operationKeys returns the keys of an operation.
+func (r *run) operationKeys(opIndex int32) []string {
+	if a := r.clientLog.txnOf[opIndex]; a != nil {
 		return a.plan.changedKeys()
 	}
-	return []string{r.plan[number].Key}
+	return []string{r.plan[opIndex].Key}
 }
 
-// txnState is what a client remembers between transactions.
+// txnState is the state that a client keeps between transactions.
 type txnState struct {
 	seen     map[string]string
 	last     *txn // last transaction with an idempotency key
@@ -119,14 +124,14 @@ const txnLinger = 5 * second
 
 // skipsTxn reports whether the client skips a planned transaction, because it could outlast the settling phase or
 // because there is nothing to retry, remove or renew.
-func (c *client) skipsTxn(plan *Operation, now netsim.Time) bool {
-	switch kind, g := plan.Deed.Kind, &c.txnState; {
+func (c *client) skipsTxn(op *Operation, now netsim.Time) bool {
+	switch kind, g := op.Txn.Kind, &c.txnState; {
 	case kind == 0:
 		return false
-	case now+plan.Timeout+txnLinger >= c.run.scenario.Settled:
+	case now+op.Timeout+txnLinger >= c.run.scenario.Settled:
 		return true
 	case kind == txnRetry:
-		return g.last == nil || len(g.last.answers) > 0 && !plan.Deed.Anyway
+		return g.last == nil || len(g.last.answers) > 0 && !op.Txn.Anyway
 	case kind == txnRemove:
 		return g.inserted == nil
 	default:
@@ -135,59 +140,59 @@ func (c *client) skipsTxn(plan *Operation, now netsim.Time) bool {
 }
 
 // fillTxnRequest encodes a planned transaction into its request.
-func (c *client) fillTxnRequest(number int32) {
+func (c *client) fillTxnRequest(opIndex int32) {
 	r, b := c.run, &c.run.clientLog
-	plan, a := &r.plan[number], c.txnState.last
-	if plan.Deed.Kind != txnRetry {
+	plan, a := &r.plan[opIndex], c.txnState.last
+	if plan.Txn.Kind != txnRetry {
 		a = c.txnState.newTxn(plan)
 		b.txns = append(b.txns, a)
-		b.noteAddends(a)
+		b.recordAddends(a)
 	}
-	a.requests, a.sessions = append(a.requests, number), append(a.sessions, c.session)
-	put(&b.txnOf, number, a)
+	a.requests, a.sessions = append(a.requests, opIndex), append(a.sessions, c.session)
+	setMapEntry(&b.txnOf, opIndex, a)
 	write := a.Write
 	write.Alone = write.Alone && len(a.requests) == 1
-	request := &r.requests[number].request
+	request := &r.requests[opIndex].request
 	request.Key, request.If, request.Value = "", core.Condition{}, wire.AppendWrite(nil, &write)
 }
 
 // newTxn builds the transaction for plan from the client's current state.
-func (g *txnState) newTxn(plan *Operation) *txn {
-	d := &plan.Deed
-	a := &txn{plan: plan, Write: wire.Write{Alone: d.Alone}}
+func (g *txnState) newTxn(op *Operation) *txn {
+	d := &op.Txn
+	a := &txn{plan: op, Write: wire.Write{Alone: d.Alone}}
 	if d.ID {
-		a.ID, g.last = plan.name(), a
+		a.ID, g.last = op.name(), a
 	}
-	for i, key := range plan.changedKeys() {
-		change, amount := wire.Change{Key: key}, amountAt(plan, i)
+	for i, key := range op.changedKeys() {
+		change, amount := wire.Change{Key: key}, amountAt(op, i)
 		switch d.Kind {
 		case txnTransfer, txnAdd, txnFencedAdd:
 			if change.Action, change.Amount = wire.Add, amount; d.Bounded && amount < 0 {
-				change.Bounds = &wire.Bounds{Min: overdraft, Max: wire.MaxCount}
+				change.Bounds = &wire.Bounds{Min: overdraftLimit, Max: wire.MaxCount}
 			}
 			if d.Kind == txnFencedAdd && i == 0 {
-				a.lease = leaseNumber(g.lease)
+				a.lease = parseFencingToken(g.lease)
 				change = wire.Change{Key: key, Action: wire.Check, Lease: a.lease}
 			}
 		case txnSwap:
-			change.Action, change.Value, change.If = wire.Put, strconv.AppendInt(nil, sumOf(g.seen[key])+amount, 10), ifValue(g.seen[key])
+			change.Action, change.Value, change.If = wire.Put, strconv.AppendInt(nil, parseCounter(g.seen[key])+amount, 10), conditionForValue(g.seen[key])
 		case txnInsert:
-			change.Action, change.Insert, g.inserted = wire.Amend, [][]byte{[]byte(plan.Value)}, a
+			change.Action, change.Insert, g.inserted = wire.Amend, [][]byte{[]byte(op.Value)}, a
 		case txnRemove:
 			change.Action, change.Remove, a.undoes, g.inserted = wire.Amend, g.inserted.Changes[0].Insert, g.inserted, nil
 		case txnWrite:
-			change.Action, change.Value = wire.Put, []byte(plan.Value)
+			change.Action, change.Value = wire.Put, []byte(op.Value)
 		case txnAcquire:
-			change.Action, change.Value, change.TTL = wire.Acquire, []byte(plan.Value), leaseSeconds
+			change.Action, change.Value, change.TTL = wire.Acquire, []byte(op.Value), leaseSeconds
 		case txnRenew:
 			change.Action, change.Value, change.TTL = wire.Put, []byte(g.lease), leaseSeconds
 		case txnDelete, txnRelease, txnRetry:
 			change.Action = wire.Delete
 		}
 		if d.Kind == txnRenew || d.Kind == txnRelease {
-			a.lease, change.If = leaseNumber(g.lease), ifValue(g.lease)
+			a.lease, change.If = parseFencingToken(g.lease), conditionForValue(g.lease)
 		} else if d.IfSeen {
-			a.expects, change.If = g.seen[key], ifValue(g.seen[key])
+			a.expects, change.If = g.seen[key], conditionForValue(g.seen[key])
 		}
 		a.Changes = append(a.Changes, change)
 	}
@@ -195,32 +200,32 @@ func (g *txnState) newTxn(plan *Operation) *txn {
 }
 
 // amountAt returns the amount that a transaction adds to its key with the given index.
-func amountAt(plan *Operation, key int) int64 {
-	switch kind := plan.Deed.Kind; {
+func amountAt(op *Operation, key int) int64 {
+	switch kind := op.Txn.Kind; {
 	case key > 0 || kind == txnAdd:
-		return plan.Deed.Amount
+		return op.Txn.Amount
 	case kind == txnFencedAdd:
 		return 0
 	default:
-		return -plan.Deed.Amount
+		return -op.Txn.Amount
 	}
 }
 
-// ifValue returns the condition that a key has the given value, or no value if value is "".
-func ifValue(value string) wire.Condition {
+// conditionForValue returns the condition that a key has the given value, or no value if value is "".
+func conditionForValue(value string) wire.Condition {
 	if value == "" {
 		return wire.Condition{Asked: true, Not: true}
 	}
 	return wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf([]byte(value))}}
 }
 
-// sumOf parses a counter. A missing counter is 0.
-func sumOf(value string) int64 {
+// parseCounter parses a counter. A missing counter is 0.
+func parseCounter(value string) int64 {
 	sum, _ := strconv.ParseInt(value, 10, 64)
 	return sum
 }
 
-func leaseNumber(value string) uint64 {
+func parseFencingToken(value string) uint64 {
 	var lease struct{ Number uint64 }
 	_ = json.Unmarshal([]byte(value), &lease) // zero means no lease
 	return lease.Number
@@ -228,57 +233,57 @@ func leaseNumber(value string) uint64 {
 
 func lowestBit(amount int64) int { return bits.TrailingZeros64(uint64(amount)) }
 
-// noteAddends records the amounts of a transaction, keeping each key's addends sorted by lowest set bit.
-func (b *clientLog) noteAddends(a *txn) {
+// recordAddends records the amounts of a transaction, keeping each key's addends sorted by lowest set bit.
+func (b *clientLog) recordAddends(a *txn) {
 	for i := range a.Changes {
 		if key, amount := a.Changes[i].Key, amountAt(a.plan, i); amount != 0 {
 			at, _ := slices.BinarySearchFunc(b.addends[key], amount, func(t addend, amount int64) int { return lowestBit(t.amount) - lowestBit(amount) })
-			put(&b.addends, key, slices.Insert(b.addends[key], at, addend{amount, a}))
+			setMapEntry(&b.addends, key, slices.Insert(b.addends[key], at, addend{amount, a}))
 		}
 	}
 }
 
-// txnsIn returns the transactions whose amounts add up to the value of a key. exact is false if no subset does.
-func (b *clientLog) txnsIn(key, value string) (acts []*txn, exact bool) {
+// txnsIncludedIn returns the transactions whose amounts add up to the value of a key. exact is false if no subset does.
+func (b *clientLog) txnsIncludedIn(key, value string) (txns []*txn, exact bool) {
 	sum, err := strconv.ParseInt(value, 10, 64)
 	for _, t := range b.addends[key] {
 		if sum&(1<<lowestBit(t.amount)) != 0 {
-			sum, acts = sum-t.amount, append(acts, t.txn)
+			sum, txns = sum-t.amount, append(txns, t.txn)
 		}
 	}
-	return acts, sum == 0 && (err == nil || value == "")
+	return txns, sum == 0 && (err == nil || value == "")
 }
 
 // recordTxnResponse logs the response to a transaction or to a read of transaction keys.
-func (c *client) recordTxnResponse(number int32, response *core.Response) {
+func (c *client) recordTxnResponse(opIndex int32, response *core.Response) {
 	r, b := c.run, &c.run.clientLog
-	if a := b.txnOf[number]; a != nil {
+	if a := b.txnOf[opIndex]; a != nil {
 		outcome, err := wire.ReadOutcome(response.Value)
 		if err != nil {
 			panic(fmt.Errorf("the outcome of a write does not decode: %w", err))
 		}
-		a.answers = append(a.answers, txnResponse{outcome, number, response.Status, response.Clock})
-		b.entries = append(b.entries, entry{number: number, session: c.session, txn: a})
-		if a.plan.Deed.Kind == txnAcquire && a.succeeded() {
+		a.answers = append(a.answers, txnResponse{outcome, opIndex, response.Status, response.Clock})
+		b.entries = append(b.entries, clientLogEntry{number: opIndex, session: c.session, txn: a})
+		if a.plan.Txn.Kind == txnAcquire && a.succeeded() {
 			c.txnState.lease = string(a.answers[0].Effects[0].Value)
 		}
 		return
 	}
-	s := r.decodeRead(number, response)
+	s := r.decodeRead(opIndex, response)
 	for _, key := range txnKeys {
-		if value, ok := s.shows(key); ok {
-			put(&c.txnState.seen, key, value)
+		if value, ok := s.valueOf(key); ok {
+			setMapEntry(&c.txnState.seen, key, value)
 		}
 	}
-	b.entries, b.reads = append(b.entries, entry{number: number, session: c.session, read: len(b.reads)}), append(b.reads, s)
+	b.entries, b.reads = append(b.entries, clientLogEntry{number: opIndex, session: c.session, read: len(b.reads)}), append(b.reads, s)
 }
 
 // decodeRead decodes the response to a GET, a listing page, or a watcher's replica.
-func (r *run) decodeRead(number int32, response *core.Response) txnRead {
-	plan := &r.plan[number]
-	s := txnRead{number: number, values: make([]string, len(txnKeys)), torn: response.Reason == tornPage}
+func (r *run) decodeRead(opIndex int32, response *core.Response) txnRead {
+	plan := &r.plan[opIndex]
+	s := txnRead{number: opIndex, values: make([]string, len(txnKeys)), torn: response.Reason == tornPage}
 	if plan.Op == wire.OpGet {
-		s.show(plan.Key, string(response.Value))
+		s.setValue(plan.Key, string(response.Value))
 		return s
 	}
 	part, err := wire.ReadPart(response.Value)
@@ -286,10 +291,10 @@ func (r *run) decodeRead(number int32, response *core.Response) txnRead {
 		panic(fmt.Errorf("a page does not decode: %w", err))
 	}
 	for e, ok := part.Next(); ok; e, ok = part.Next() {
-		s.show(string(e.Key), string(e.Value))
+		s.setValue(string(e.Key), string(e.Value))
 	}
 	for i, key := range txnKeys {
-		if key > r.pageAfter(number) && (part.Last || key <= part.Up) && plan.isAbout(key) {
+		if key > r.pageStartKey(opIndex) && (part.Last || key <= part.Up) && plan.selectsKey(key) {
 			s.about |= 1 << i
 		}
 	}

@@ -16,9 +16,9 @@ import (
 // A configuration is the result of applying the log entries in order. A node that applies several entries in one step
 // exposes only the final result, so the harness replays the entries and checks each intermediate configuration.
 
-// followLog checks the log entries that took a server from configuration before to now. It stops if the server no
+// replayConfigLog checks the log entries that took a server from configuration before to now. It stops if the server no
 // longer has one of them.
-func (r *run) followLog(s *server, before, now *view.Configuration) {
+func (r *run) replayConfigLog(s *server, before, now *view.Configuration) {
 	c := before
 	for index := before.Index + 1; index <= now.Index; index++ {
 		entry, ok := s.machine.LogEntry(index)
@@ -33,9 +33,9 @@ func (r *run) followLog(s *server, before, now *view.Configuration) {
 			return
 		}
 		c = next
-		logged := ofRun[[]view.Entry](r)
+		logged := runState[[]view.Entry](r)
 		*logged = append(*logged, entry)
-		if !r.checkRules(atEntry, r.lateEntry(s, c, *logged)) {
+		if !r.checkRules(atEntry, r.redeliverRandomEntry(s, c, *logged)) {
 			return
 		}
 	}
@@ -44,24 +44,24 @@ func (r *run) followLog(s *server, before, now *view.Configuration) {
 	}
 }
 
-// lateEntry returns the observation for a redelivered earlier entry. An Enter entry may be changed to that of an
-// incarnation that came and went in the meantime.
-func (r *run) lateEntry(s *server, c *view.Configuration, logged []view.Entry) observation {
+// redeliverRandomEntry applies a random earlier log entry again, as if it had been delayed, and returns the observation
+// to check. A join entry (view.Enter) may be changed to that of an incarnation that came and went in the meantime.
+func (r *run) redeliverRandomEntry(s *server, c *view.Configuration, logged []view.Entry) observation {
 	draw := netsim.Seed(r.sampleSeed.At(c.Index)).Stream("late entry")
 	entry := logged[draw.Below(uint64(len(logged)))]
 	if enter, ok := entry.(view.Enter); ok && draw.Below(2) == 0 {
 		enter.Life++
 		entry = enter
 	}
-	if stale(c, entry) == "" {
+	if staleEntryReason(c, entry) == "" {
 		return observation{server: s, before: c, after: c, entry: entry}
 	}
 	after, _ := c.Apply(c.Index+1, entry)
 	return observation{server: s, before: c, after: after, entry: entry}
 }
 
-// stale returns the reason why an entry must have no effect, or "" if it may have one.
-func stale(c *view.Configuration, entry view.Entry) string {
+// staleEntryReason returns the reason why an entry must have no effect, or "" if it may have one.
+func staleEntryReason(c *view.Configuration, entry view.Entry) string {
 	leaving := func(life view.IncarnationID) bool {
 		i := c.MemberOf(life)
 		return i >= 0 && c.Members[i].Leaving
@@ -88,28 +88,28 @@ func stale(c *view.Configuration, entry view.Entry) string {
 			return "the incarnation is not being removed"
 		}
 	case view.Report:
-		if last := reportOf(c, e.Life); c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch || last != nil && e.Epoch < last.Epoch {
+		if last := lastReportOf(c, e.Life); c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch || last != nil && e.Epoch < last.Epoch {
 			return "the incarnation is not a member, or its report is from the wrong epoch"
 		}
 	}
 	return ""
 }
 
-// version identifies a configuration that a server has adopted.
-type version struct {
+// configFingerprint identifies a configuration that a server has adopted, by its log index, epoch and hashes.
+type configFingerprint struct {
 	index, epoch    uint64
 	content, owners uint32 // hashes
 }
 
-// versions holds the adopted configurations, sorted by index.
-type versions []version
+// configFingerprints holds the fingerprints of all adopted configurations, sorted by index.
+type configFingerprints []configFingerprint
 
 // add records an adopted configuration. It returns an error if two configurations with the same index differ, if two
 // of the same epoch have different members or owners, or if epochs decrease.
-func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
+func (all *configFingerprints) add(c *view.Configuration, scratch *[]byte) error {
 	*scratch = view.AppendConfiguration((*scratch)[:0], c)
-	v := version{index: c.Index, epoch: c.Epoch, content: crc32.ChecksumIEEE(*scratch)}
-	at, known := slices.BinarySearchFunc(*all, v.index, func(v version, index uint64) int {
+	v := configFingerprint{index: c.Index, epoch: c.Epoch, content: crc32.ChecksumIEEE(*scratch)}
+	at, known := slices.BinarySearchFunc(*all, v.index, func(v configFingerprint, index uint64) int {
 		return int(int64(v.index) - int64(index))
 	})
 	if known {
@@ -138,13 +138,13 @@ func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
 
 // appendOwners appends an encoding of the members and the slot ownership.
 func appendOwners(buf []byte, c *view.Configuration) []byte {
-	for m := range each(c.Members) {
+	for m := range pointersTo(c.Members) {
 		buf = codec.AppendString(buf, m.Address)
 		buf = codec.AppendFixed64(buf, uint64(m.Life))
 		buf = codec.AppendBool(buf, m.Leaving)
 	}
 	buf = shard.AppendLayout(buf, c.Layout)
-	for a := range each(c.Assignments) {
+	for a := range pointersTo(c.Assignments) {
 		buf = codec.AppendUint(buf, uint64(a.Replica))
 		buf = codec.AppendFixed64(buf, uint64(a.Life))
 		buf = shard.AppendSet(buf, &a.Slots)
@@ -155,8 +155,8 @@ func appendOwners(buf []byte, c *view.Configuration) []byte {
 }
 
 // A run produces only a few of the possible orders of log entries. The harness therefore extends some configurations
-// with random synthetic entries, and checks each like a real one. Finally all members report what the log is waiting
-// for, and the configuration must settle.
+// with random synthetic entries, and checks each like a real one. Finally all members send the progress reports that
+// the configuration is waiting for, after which no change may be pending.
 
 const (
 	fuzzEvery = 16 // one in this many configuration changes is fuzzed
@@ -179,15 +179,15 @@ func (r *run) fuzzLog(c *view.Configuration) {
 		return
 	}
 	for range fuzzSteps {
-		if !w.step(w.entry()) {
+		if !w.applyEntry(w.randomEntry()) {
 			return
 		}
 	}
 	w.quiesce()
 }
 
-// step applies an entry and checks the result. It returns false if the run must stop.
-func (w *logFuzzer) step(entry view.Entry) bool {
+// applyEntry applies an entry and checks the result. It returns false if the run must stop.
+func (w *logFuzzer) applyEntry(entry view.Entry) bool {
 	if entry == nil {
 		return true
 	}
@@ -206,20 +206,20 @@ func (w *logFuzzer) quiesce() {
 		before := w.c
 		for _, m := range before.Members {
 			if m.Leaving && !m.Unseated {
-				if !w.step(view.Unseat{Life: m.Life}) {
+				if !w.applyEntry(view.Unseat{Life: m.Life}) {
 					return
 				}
 			}
 			if m.Life == 0 || w.c.MemberOf(m.Life) < 0 {
 				continue
 			}
-			report := w.report(m.Life, true)
+			report := w.randomReport(m.Life, true)
 			wanted := w.c.Awaits(m.Life, report.Have)
 			report.Ready = wanted.Copy
 			if len(wanted.Seal)+len(wanted.Copy) == 0 && !wanted.Report {
 				continue
 			}
-			if !w.step(report) {
+			if !w.applyEntry(report) {
 				return
 			}
 		}
@@ -227,12 +227,12 @@ func (w *logFuzzer) quiesce() {
 			break
 		}
 	}
-	w.run.checkRules(atWalk, observation{after: w.c})
+	w.run.checkRules(atFuzzedLogSettled, observation{after: w.c})
 }
 
-// unsettled describes a pending change in a configuration. It returns "" if there is none, or if no member is left to
-// complete it.
-func unsettled(c *view.Configuration) string {
+// describePendingChange describes a pending change in a configuration. It returns "" if there is none, or if no member
+// is left to complete it.
+func describePendingChange(c *view.Configuration) string {
 	var kept shard.Set
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Stage != view.Closed {
@@ -253,13 +253,13 @@ func unsettled(c *view.Configuration) string {
 	return ""
 }
 
-// entry returns a random entry, or nil.
-func (w *logFuzzer) entry() view.Entry {
+// randomEntry returns a random entry, or nil.
+func (w *logFuzzer) randomEntry() view.Entry {
 	m := &w.c.Members[w.draw.Below(uint64(len(w.c.Members)))]
 	switch w.draw.Below(24) {
 	case 0, 1:
 		if by := w.c.MemberOf(m.Life); by >= 0 {
-			return view.Request{By: m.Life, Number: m.LastRequest + 1, Operation: w.operation()}
+			return view.Request{By: m.Life, Number: m.LastRequest + 1, Operation: w.randomAdminOperation()}
 		}
 	case 2:
 		w.born++
@@ -272,13 +272,13 @@ func (w *logFuzzer) entry() view.Entry {
 		return view.Unseat{Life: m.Life}
 	default:
 		if m.Life != 0 {
-			return w.report(m.Life, false)
+			return w.randomReport(m.Life, false)
 		}
 	}
 	return nil
 }
 
-func (w *logFuzzer) operation() view.Operation {
+func (w *logFuzzer) randomAdminOperation() view.Operation {
 	var down []view.IncarnationID
 	var up []string
 	for i := range w.c.Members {
@@ -303,8 +303,8 @@ func (w *logFuzzer) operation() view.Operation {
 	return view.StartReshard{Count: int(1 + w.draw.Below(3)), Up: up}
 }
 
-// last returns the total number of writes that a replica id makes in the synthetic history.
-func (w *logFuzzer) last(a *view.Assignment) uint64 {
+// totalWritesOf returns the total number of writes that a replica id makes in the synthetic history.
+func (w *logFuzzer) totalWritesOf(a *view.Assignment) uint64 {
 	if n, ok := w.wrote[a.Replica]; ok {
 		return n
 	}
@@ -326,19 +326,19 @@ func (w *logFuzzer) last(a *view.Assignment) uint64 {
 	return n
 }
 
-// report returns a plausible report of an incarnation. Unless all is set, the report may be partial or predate the
-// last change.
-func (w *logFuzzer) report(life view.IncarnationID, all bool) view.Report {
-	e := view.Report{Life: life, Epoch: w.c.Epoch}
-	if last := reportOf(w.c, life); !all && w.draw.Below(4) == 0 && (last == nil || last.Epoch < e.Epoch) {
+// randomReport returns a plausible progress report from an incarnation. Unless complete is true, the report may be
+// partial or predate the last configuration change.
+func (w *logFuzzer) randomReport(incarnation view.IncarnationID, complete bool) view.Report {
+	e := view.Report{Life: incarnation, Epoch: w.c.Epoch}
+	if last := lastReportOf(w.c, incarnation); !complete && w.draw.Below(4) == 0 && (last == nil || last.Epoch < e.Epoch) {
 		e.Epoch--
 	}
-	held := heldSince(w.c, life, e.Epoch)
+	held := slotsHeldSince(w.c, incarnation, e.Epoch)
 	e.Have = e.Have.Hold(&held)
-	for a := range each(w.c.Assignments) {
-		own, n := a.Life == life, w.last(a)
+	for a := range pointersTo(w.c.Assignments) {
+		own, n := a.Life == incarnation, w.totalWritesOf(a)
 		if common := a.Slots.Intersect(&held); !common.IsEmpty() && n > 0 {
-			if !own && !all && w.draw.Below(3) == 0 {
+			if !own && !complete && w.draw.Below(3) == 0 {
 				n = w.draw.Below(n + 1)
 			}
 			if n > 0 {
@@ -349,7 +349,7 @@ func (w *logFuzzer) report(life view.IncarnationID, all bool) view.Report {
 		case !own || a.Born > e.Epoch:
 		case a.Stage == view.Closed && !a.Fixed && a.Round <= e.Epoch:
 			e.Sealed = append(e.Sealed, causal.Dot{Replica: a.Replica, Seq: n})
-		case a.Stage == view.Learning && a.Since <= e.Epoch && !all && w.draw.Below(2) == 0:
+		case a.Stage == view.Learning && a.Since <= e.Epoch && !complete && w.draw.Below(2) == 0:
 			e.Ready = append(e.Ready, a.Replica)
 		}
 	}

@@ -16,15 +16,15 @@ import (
 // corruptEvery is the sampling rate of corruption tests: one in this many received messages is tested.
 const corruptEvery = 32
 
-// innerCorruptions is how many times the encoded payload of such a message is corrupted. These payloads are rare and
-// have many fields.
-const innerCorruptions = 20
+// payloadCorruptions is the number of corruptions that are tried on the encoded payload inside a sampled message. Such
+// payloads are rare and have many fields.
+const payloadCorruptions = 20
 
-// decoding lets a test substitute another function for reencodeMessage.
-type decoding struct{ again func([]byte) ([]byte, bool) }
+// decoderOverride lets a test substitute another function for reencodeMessage.
+type decoderOverride struct{ again func([]byte) ([]byte, bool) }
 
-// corrupts reports whether the message of the current step is sampled for a corruption test.
-func (s *server) corrupts() bool { return s.chance>>32%corruptEvery == 0 }
+// isSampledForCorruption reports whether the message of the current step is sampled for a corruption test.
+func (s *server) isSampledForCorruption() bool { return s.chance>>32%corruptEvery == 0 }
 
 func reencodeMessage(data []byte) ([]byte, bool) {
 	m, err := wire.Decode(data)
@@ -47,36 +47,36 @@ func reencodeConfiguration(data []byte) ([]byte, bool) {
 	if reader.Close() != nil {
 		return nil, false
 	}
-	if !isConsistent(c) {
+	if !isPossibleConfiguration(c) {
 		return nil, true // matches no encoding
 	}
 	return view.AppendConfiguration(make([]byte, 0, len(data)), c), true
 }
 
-// isConsistent reports whether some log could produce c: every retirement is recognized as one, and only closed
-// assignments are dead or have finals.
-func isConsistent(c *view.Configuration) bool {
+// isPossibleConfiguration reports whether some sequence of log entries could produce c. Every retirement must be
+// recognized as one, and only closed assignments may be dead or have last sequence numbers.
+func isPossibleConfiguration(c *view.Configuration) bool {
 	return !slices.ContainsFunc(c.Retirements, func(r view.Retirement) bool { return !c.Retired(r.Replica, r.Epoch) }) &&
 		!slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
 			return a.Stage > view.Closed || a.Stage != view.Closed && (a.Dead || a.Fixed || len(a.Finals) > 0)
 		})
 }
 
-// isCanonical corrupts data the given number of times, and reports whether each result is either rejected or
-// re-encoded to the same bytes. again decodes and re-encodes its input, and returns false if it rejects it.
-func isCanonical(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, bool), times int) bool {
+// survivesCorruption corrupts data the given number of times, and reports whether each result is either rejected or
+// re-encoded to the same bytes. reencode decodes and re-encodes its input, and returns false if it rejects it.
+func survivesCorruption(draw *netsim.Stream, data []byte, reencode func([]byte) ([]byte, bool), times int) bool {
 	var damaged []byte
 	for range times {
-		damaged = corrupt(draw, damaged[:0], data)
-		if written, ok := again(damaged); ok && !bytes.Equal(written, damaged) {
+		damaged = appendCorrupted(draw, damaged[:0], data)
+		if written, ok := reencode(damaged); ok && !bytes.Equal(written, damaged) {
 			return false
 		}
 	}
 	return true
 }
 
-// corrupt appends to buf a copy of data that is truncated, or has one byte removed, changed or inserted.
-func corrupt(draw *netsim.Stream, buf, data []byte) []byte {
+// appendCorrupted appends to buf a copy of data that is truncated, or has one byte removed, changed or inserted.
+func appendCorrupted(draw *netsim.Stream, buf, data []byte) []byte {
 	at := int(draw.Below(uint64(len(data) + 1)))
 	buf = append(slices.Grow(buf, len(data)+1), data[:at]...)
 	switch kind := draw.Below(4); {

@@ -18,7 +18,7 @@ type Costs struct {
 	Rules    []Cost        `json:"rules"`  // rules that were called, most expensive first
 }
 
-// Cost is the time spent in one rule's check and notes.
+// Cost is the time spent in one rule's check and state updates.
 type Cost struct {
 	Name  string        `json:"name"`
 	Calls uint64        `json:"calls"`
@@ -32,20 +32,20 @@ const costRounds = 3
 // MeasureRules times the rules over the seeds first to last of a system returned by Find. now reads a monotonic
 // clock. The measurement stops when ctx is done, but always completes the first seed.
 func MeasureRules(ctx context.Context, of lab.System, first, last uint64, now func() time.Duration) Costs {
-	return measure(ctx, of, rules, first, last, now)
+	return measureRuleCosts(ctx, of, rules, first, last, now)
 }
 
-func measure(ctx context.Context, of lab.System, all []*rule, first, last uint64, now func() time.Duration) Costs {
+func measureRuleCosts(ctx context.Context, of lab.System, all []*rule, first, last uint64, now func() time.Duration) Costs {
 	costs := Costs{Scenario: of.Name(), Rules: make([]Cost, len(all))}
-	meters, metered := make([]meter, len(all)), make([]*rule, len(all))
+	meters, metered := make([]ruleTimer, len(all)), make([]*rule, len(all))
 	for i, rule := range all {
-		costs.Rules[i].Name, metered[i] = rule.name, meters[i].around(rule, now)
+		costs.Rules[i].Name, metered[i] = rule.name, meters[i].wrapRule(rule, now)
 	}
 	for seed := first; ; seed++ {
 		scenario := scenarioOf(of, seed)
-		plain, timed := runnerWith(scenario, all), runnerWith(scenario, metered)
+		plain, timed := newRunnerWithRules(scenario, all), newRunnerWithRules(scenario, metered)
 		var whole [costRounds]time.Duration
-		var least []meter
+		var least []ruleTimer
 		var verdict lab.Verdict
 		for round := range whole {
 			begin := now()
@@ -53,7 +53,7 @@ func measure(ctx context.Context, of lab.System, all []*rule, first, last uint64
 			whole[round] = now() - begin
 			clear(meters)
 			timed.Run(seed)
-			least = minMeters(least, meters)
+			least = minTimers(least, meters)
 		}
 		costs.add(verdict, slices.Min(whole[:]), least)
 		if seed == last || ctx.Err() != nil {
@@ -61,7 +61,7 @@ func measure(ctx context.Context, of lab.System, all []*rule, first, last uint64
 		}
 	}
 	costs.Rules = slices.DeleteFunc(costs.Rules, func(c Cost) bool { return c.Calls == 0 })
-	for c := range each(costs.Rules) {
+	for c := range pointersTo(costs.Rules) {
 		c.Time = max(0, c.Time) // a rule may cost less than the measurement error
 	}
 	slices.SortStableFunc(costs.Rules, func(a, b Cost) int { return cmp.Compare(b.Time, a.Time) })
@@ -69,7 +69,7 @@ func measure(ctx context.Context, of lab.System, all []*rule, first, last uint64
 }
 
 // add adds the measurements of one seed.
-func (c *Costs) add(verdict lab.Verdict, whole time.Duration, meters []meter) {
+func (c *Costs) add(verdict lab.Verdict, whole time.Duration, meters []ruleTimer) {
 	c.Seeds++
 	c.Time += whole
 	if verdict != lab.Holds {
@@ -83,28 +83,28 @@ func (c *Costs) add(verdict lab.Verdict, whole time.Duration, meters []meter) {
 
 // scenarioOf returns the scenario that a system runs for a seed.
 func scenarioOf(of lab.System, seed uint64) Scenario {
-	if w, ok := of.(swarm); ok {
-		return w.mix(seed)
+	if w, ok := of.(swarmSystem); ok {
+		return w.chooseScenario(seed)
 	}
-	return of.(system).Scenario
+	return of.(scenarioSystem).Scenario
 }
 
-// runnerWith returns a runner that checks only the given rules.
-func runnerWith(s Scenario, all []*rule) *Runner {
+// newRunnerWithRules returns a runner that checks only the given rules.
+func newRunnerWithRules(s Scenario, all []*rule) *Runner {
 	r := NewRunner(s)
 	r.run.ruleSet = newRuleSet(&r.scenario, all)
 	return r
 }
 
-// meter times the calls of a rule in one run. Reading the clock takes longer than most calls, so each call is
+// ruleTimer times the calls of a rule in one run. Reading the clock takes longer than most calls, so each call is
 // followed by an empty measurement that estimates this overhead.
-type meter struct {
+type ruleTimer struct {
 	calls           uint64
 	gross, overhead time.Duration
 }
 
-// around returns a copy of a rule whose calls are timed by m.
-func (m *meter) around(original *rule, now func() time.Duration) *rule {
+// wrapRule returns a copy of a rule whose calls are timed by m.
+func (m *ruleTimer) wrapRule(original *rule, now func() time.Duration) *rule {
 	count := func(begin, end, again time.Duration) {
 		m.calls++
 		m.gross += end - begin
@@ -117,7 +117,7 @@ func (m *meter) around(original *rule, now func() time.Duration) *rule {
 		count(begin, now(), now())
 		return err
 	}
-	timed.notes = notes{}
+	timed.notes = stateUpdates{}
 	for when, note := range original.notes {
 		timed.notes[when] = func(r *run, o *observation) {
 			begin := now()
@@ -128,8 +128,8 @@ func (m *meter) around(original *rule, now func() time.Duration) *rule {
 	return &timed
 }
 
-// minMeters returns the element-wise minimum of least and round. least is nil in the first round.
-func minMeters(least, round []meter) []meter {
+// minTimers returns the element-wise minimum of least and round. least is nil in the first round.
+func minTimers(least, round []ruleTimer) []ruleTimer {
 	if least == nil {
 		return slices.Clone(round)
 	}

@@ -19,28 +19,28 @@ func TestCosts(t *testing.T) {
 	all := []*rule{
 		{name: "free", at: atHeal, check: takes(0, nil)},
 		{name: "idle", at: atOverrun, check: takes(1000, nil)},
-		{name: "broken", at: atSettled, severity: minor, check: takes(7, errors.New("it is broken"))},
-		{name: "noting", at: atHeal, check: takes(10, nil), notes: notes{atSettled: func(*run, *observation) {
+		{name: "broken", at: atSettled, severity: severityMinor, check: takes(7, errors.New("it is broken"))},
+		{name: "noting", at: atHeal, check: takes(10, nil), notes: stateUpdates{atSettled: func(*run, *observation) {
 			if clock += 100; noted < 2 { // simulate interference in the first round
 				clock += time.Second
 			}
 			noted++
 		}}},
 	}
-	costs := measure(context.Background(), brief().System(), all, 1, 2, now)
+	costs := measureRuleCosts(context.Background(), brief().System(), all, 1, 2, now)
 	want := []Cost{{"noting", 4, 220}, {"broken", 2, 14}, {"free", 2, 0}}
 	if !slices.Equal(costs.Rules, want) || costs.Seeds != 2 || costs.Failed != 2 || costs.Time != 2*(25+117) {
 		t.Errorf("%+v, want the rules %v", costs, want)
 	}
 	ended, end := context.WithCancel(context.Background())
 	end()
-	if costs := measure(ended, brief().System(), nil, 1, 1000, now); costs.Seeds != 1 || costs.Failed != 0 {
+	if costs := measureRuleCosts(ended, brief().System(), nil, 1, 1000, now); costs.Seeds != 1 || costs.Failed != 0 {
 		t.Errorf("after the end of its context: %+v", costs)
 	}
 }
 
 // TestCallsOfRules limits the rule calls per event, because a rule that runs on every step slows every sweep. See
-// rule.go for narrower moments.
+// rule.go for narrower hooks.
 func TestCallsOfRules(t *testing.T) {
 	const most = 35
 	var calls uint64

@@ -13,12 +13,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// describeMember explains why a member should no longer be one.
-func (r *run) describeMember(m *view.Member) string {
+// describeStaleMember explains why a member should no longer be one.
+func (r *run) describeStaleMember(m *view.Member) string {
 	server := int(r.serverAt(m.Address))
 	why := ""
 	switch {
-	case r.dead(server):
+	case r.isDead(server):
 		why = "although it is permanently down"
 	case m.Life == 0:
 		why = "although it has not contacted the cluster since it was added to the view"
@@ -48,7 +48,7 @@ func (r *run) describeAssignment(a *view.Assignment) string {
 	return fmt.Sprintf("%s, as replica %d of shard %s, %s", r.names[r.oracle.serverOf(a.Life)], a.Replica, a.Shard, what)
 }
 
-// describeQuery describes what a read-only operation requests.
+// describeQuery describes the data that a read-only operation requests.
 func describeQuery(o *Operation) string {
 	switch o.Op {
 	case wire.OpKeyCount:
@@ -85,13 +85,13 @@ func (o *Operation) formatKeys() string {
 	if o.Kind == listKeys || o.Named {
 		return o.Key
 	}
-	return keyWord(o.Key)
+	return escapeKey(o.Key)
 }
 
 // printableFailure escapes the keys in the explanation of f, which may be nil.
 func printableFailure(f *lab.Failure) *lab.Failure {
 	if f != nil {
-		f.Explanation = printable(f.Explanation)
+		f.Explanation = escapeUnprintable(f.Explanation)
 	}
 	return f
 }
@@ -104,8 +104,8 @@ func formatValue(value string) string {
 	return strconv.Quote(value)
 }
 
-// formatCoverage formats a coverage as "1.4 and 2.1" or, if it differs between slots, as "1.4 in 512 slots, 2.1 in
-// 512 slots".
+// formatCoverage formats an applied vector as "1.4 and 2.1" or, if it differs between slots, as "1.4 in 512 slots, 2.1
+// in 512 slots".
 func formatCoverage(c causal.Coverage) string {
 	parts := make([]string, len(c))
 	for i := range c {
@@ -127,21 +127,21 @@ func formatCoverage(c causal.Coverage) string {
 	return strings.Join(parts, ", ")
 }
 
-// saying describes a node's reason for not serving.
-func saying(obstacle string) string {
-	if obstacle == "" {
+// describeNotServingReason describes a node's reason for not serving.
+func describeNotServingReason(reason string) string {
+	if reason == "" {
 		return "reports no reason for not serving"
 	}
-	return "reports: " + obstacle
+	return "reports: " + reason
 }
 
-// because formats a reason for the end of a sentence. It returns "" if there is none.
-func because(reason string) string {
+// reasonSuffix formats a reason for the end of a sentence. It returns "" if there is none.
+func reasonSuffix(reason string) string {
 	if reason == "" {
 		return ""
 	}
 	return ": " + reason
 }
 
-// seconds formats a duration for display, such as "2 s" or "150 ms".
-func seconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
+// formatSeconds formats a duration for display, such as "2 s" or "150 ms".
+func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration()) }

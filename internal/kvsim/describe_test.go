@@ -46,11 +46,11 @@ func TestDescribeUnsettledState(t *testing.T) {
 		says("assignment", r.describeAssignment(&a), "n1, as replica 1 of shard 1, "+test.want)
 	}
 	m.Leaving = true
-	says("leaving", r.describeMember(&m), "n1 is still a member, although it was removed")
+	says("leaving", r.describeStaleMember(&m), "n1 is still a member, although it was removed")
 	m.Life++
-	says("amnesiac", r.describeMember(&m), "n1 is still a member, under the incarnation that lost its data instead of its new one")
+	says("amnesiac", r.describeStaleMember(&m), "n1 is still a member, under the incarnation that lost its data instead of its new one")
 	m.Life = 0
-	says("invited", r.describeMember(&m), "n1 is still a member, although it has not contacted the cluster since it was added to the view")
+	says("invited", r.describeStaleMember(&m), "n1 is still a member, although it has not contacted the cluster since it was added to the view")
 
 	coverage := causal.Coverage{{Vector: causal.Vector{{Replica: 1, Seq: 4}, {Replica: 2, Seq: 1}}}}
 	says("coverage", formatCoverage(coverage), "1.4 and 2.1")
@@ -63,6 +63,6 @@ func TestDescribeUnsettledState(t *testing.T) {
 
 	killed := NewRunner(Standard())
 	runWithFaults(t, killed, 1, "at 40s kill n1..n3")
-	says("dead", killed.run.describeMember(&killed.run.oracle.newest.Members[0]), "n1 is still a member, although it is permanently down")
-	says("quiet", seconds(1500*netsim.Millisecond), "1.5 s")
+	says("dead", killed.run.describeStaleMember(&killed.run.oracle.newest.Members[0]), "n1 is still a member, although it is permanently down")
+	says("quiet", formatSeconds(1500*netsim.Millisecond), "1.5 s")
 }

@@ -2,9 +2,8 @@
 // sessions, the faults, and the rules that check each run. A run is a pure function of its scenario
 // and seed.
 //
-// Exported names and rule names use some older terms, which docs/glossary.md lists: an addition is a
-// scenario modifier, a deed is a transaction, a situation is a coverage probe, and an excuse is an
-// exemption from a rule.
+// Rule names, JSON fields and some identifiers use older terms, which docs/glossary.md lists: a deed is a transaction,
+// a situation is a coverage probe, an excuse is an exemption from a rule, and a life is an incarnation of a node.
 //
 // # Reading order
 //
@@ -39,9 +38,9 @@
 //
 // Rules:
 //
-//	rule.go                     the rule type, and the moments at which rules are checked
+//	rule.go                     the rule type, and the hooks at which rules are checked
 //	rule_state.go               the private state of rules
-//	observe.go, check.go        detecting those moments; running rules and handling violations
+//	observe.go, check.go        detecting when each hook fires; running rules and handling violations
 //	rules_sessions.go           causality, tokens, correct responses, w=
 //	rules_requests.go           exactly one timely response; forwarding
 //	rules_conditions.go         conditional writes and leader leases
@@ -75,8 +74,8 @@
 //
 // State and checks shared by rules:
 //
-//	oracle.go, history.go       every write that was made; what the sessions saw
-//	client_log.go               what clients saw of transactions
+//	oracle.go, history.go       every write that was made; the history that clients observed
+//	client_log.go               the clients' transactions and their responses
 //	txn_versions.go             the versions that transactions create
 //	write_ahead.go              a process's disk records, and the outputs that must wait for them
 //	coverage.go                 comparisons of applied vectors

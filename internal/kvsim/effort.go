@@ -22,31 +22,31 @@ import (
 // Sweeps therefore measure work and latency against the last release, and fail if a metric doubles.
 
 const (
-	effortPrefix = "effort " // prefix of tally rows that hold a sum and a sample count
-	timePrefix   = "time "   // prefix of geometric means, which a few long waits do not dominate
-	steps        = "steps per operation"
-	perOperation = " per operation"
-	minSeeds     = 30 // minimum sweep size for checking any metric
-	logUnit      = 64 // fixed-point units per doubling
+	effortPrefix      = "effort " // prefix of tally rows that hold a sum and a sample count
+	timePrefix        = "time "   // prefix of geometric means, which a few long waits do not dominate
+	stepsMetric       = "steps per operation"
+	perOperation      = " per operation"
+	minSeedsForEffort = 30 // minimum sweep size for checking any metric
+	logUnit           = 64 // fixed-point units per doubling
 )
 
-// effort accumulates the work done in a run.
-type effort struct {
-	sent                []traffic
+// effortCounters accumulates the work done in a run.
+type effortCounters struct {
+	sent                []messageCount
 	heartbeats          uint64 // half of all messages; added to sent at the end of the run
 	steps, syncs, bytes uint64
 	elections, leases   uint64
 	times               lab.Tally
 }
 
-// traffic counts the messages of one type.
-type traffic struct {
+// messageCount counts the messages of one type.
+type messageCount struct {
 	kind  reflect.Type
 	count uint64
 }
 
-// step counts the work of a server's latest step.
-func (e *effort) step(s *server) {
+// countStep counts the work of a server's latest step.
+func (e *effortCounters) countStep(s *server) {
 	out := &s.run.output
 	e.steps++
 	if len(out.Records) > 0 {
@@ -56,7 +56,7 @@ func (e *effort) step(s *server) {
 		if _, beat := out.Sends[i].Message.Body.(*wire.Heartbeat); beat {
 			e.heartbeats++
 		} else {
-			e.count(reflect.TypeOf(out.Sends[i].Message.Body))
+			e.countMessage(reflect.TypeOf(out.Sends[i].Message.Body))
 		}
 	}
 	if slices.Contains(out.Probes, core.ProbeMandateSought) {
@@ -73,24 +73,24 @@ func (e *effort) step(s *server) {
 		if s.times.entered == s.times.started {
 			what = "to be ready, after a restart"
 		}
-		e.took(what, s.times.ready-s.times.started)
+		e.recordDuration(what, s.times.ready-s.times.started)
 	}
 }
 
-// count counts a message. Frequent types move to the front, to shorten the search.
-func (e *effort) count(kind reflect.Type) {
-	at := slices.IndexFunc(e.sent, func(s traffic) bool { return s.kind == kind })
+// countMessage counts a message. Frequent types move to the front, to shorten the search.
+func (e *effortCounters) countMessage(kind reflect.Type) {
+	at := slices.IndexFunc(e.sent, func(s messageCount) bool { return s.kind == kind })
 	if at < 0 {
-		at, e.sent = len(e.sent), append(e.sent, traffic{kind: kind})
+		at, e.sent = len(e.sent), append(e.sent, messageCount{kind: kind})
 	}
 	if e.sent[at].count++; at > 0 && e.sent[at].count > e.sent[at-1].count {
 		e.sent[at-1], e.sent[at] = e.sent[at], e.sent[at-1]
 	}
 }
 
-// took records a duration, rounded up to at least one millisecond.
-func (e *effort) took(what string, long netsim.Time) {
-	e.times.Count(what, uint64(math.Round(logUnit*math.Log2(float64(max(long, milli))/float64(milli)))), 1)
+// recordDuration records a duration, rounded up to at least one millisecond.
+func (e *effortCounters) recordDuration(metric string, duration netsim.Time) {
+	e.times.Count(metric, uint64(math.Round(logUnit*math.Log2(float64(max(duration, milli))/float64(milli)))), 1)
 }
 
 // tallyEffort adds a run's effort to its tally. Runs that did not pass are skipped, since they ended early.
@@ -109,9 +109,9 @@ func (r *run) tallyEffort(result *lab.Result) {
 		requests++
 		if f.outcome != succeeded {
 			failed++
-		} else if what := timedAs(&r.plan[number], f); what != "" {
-			e.took(what, f.returned-f.invoked)
-			if !r.plan[number].Op.Administers() && !overlaps(f, result.Faults) {
+		} else if what := latencyMetricName(&r.plan[number], f); what != "" {
+			e.recordDuration(what, f.returned-f.invoked)
+			if !r.plan[number].Op.Administers() && !overlapsFault(f, result.Faults) {
 				slow.Count(what, uint64(min(1, (f.returned-f.invoked)/(promptHops*r.hop()))), 1)
 			}
 		}
@@ -126,7 +126,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 		t.Count(effortPrefix+"share of slow ones without a fault, "+what, slow.At(what, 0), slow.At(what, 1))
 	}
 	if e.heartbeats > 0 {
-		e.sent = append(e.sent, traffic{reflect.TypeFor[*wire.Heartbeat](), e.heartbeats})
+		e.sent = append(e.sent, messageCount{reflect.TypeFor[*wire.Heartbeat](), e.heartbeats})
 	}
 	for _, s := range e.sent {
 		t.Count(effortPrefix+"messages per operation: "+messageLabel(s.kind), s.count)
@@ -134,7 +134,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 			t.Count(effortPrefix+"tries per forwarded operation", s.count, forwarded)
 		}
 	}
-	t.Count(effortPrefix+steps, e.steps, requests)
+	t.Count(effortPrefix+stepsMetric, e.steps, requests)
 	t.Count(effortPrefix+"bytes per operation", e.bytes)
 	t.Count(effortPrefix+"records per operation", e.syncs)
 	t.Count(effortPrefix+"elections per operation", e.elections)
@@ -155,11 +155,11 @@ func messageLabel(kind reflect.Type) string {
 	return kind.Elem().Name()
 }
 
-// timedAs returns the name of the latency metric for a successful operation, or "" if its latency says nothing about
-// the cluster.
-func timedAs(o *Operation, f *opState) string {
+// latencyMetricName returns the name of the latency metric for a successful operation, or "" if its latency says
+// nothing about the cluster.
+func latencyMetricName(o *Operation, state *opState) string {
 	switch {
-	case o.Op.Administers() && f.index == 0, o.Waits:
+	case o.Op.Administers() && state.index == 0, o.Waits:
 		return ""
 	case o.Op.Administers():
 		return "of a change: " + o.Op.String()
@@ -167,11 +167,11 @@ func timedAs(o *Operation, f *opState) string {
 		return "of a page"
 	case o.Op == wire.OpChange:
 		return "of a deed"
-	case o.If != always:
+	case o.If != unconditional:
 		return "of a conditional write"
 	case o.Copies != core.CopiesOne:
 		return "of a write with w="
-	case f.waited:
+	case state.waited:
 		return "of a request that waits"
 	case o.TTL != 0:
 		return "of a write that expires"
@@ -186,8 +186,8 @@ func timedAs(o *Operation, f *opState) string {
 func metricsOf(t lab.Tally) map[string]float64 {
 	metrics := make(map[string]float64)
 	for name := range t {
-		if metric, ok := strings.CutPrefix(name, effortPrefix); ok && samplesOf(t, metric) > 0 {
-			metrics[metric] = float64(t.At(name, 0)) / float64(samplesOf(t, metric))
+		if metric, ok := strings.CutPrefix(name, effortPrefix); ok && sampleCountOf(t, metric) > 0 {
+			metrics[metric] = float64(t.At(name, 0)) / float64(sampleCountOf(t, metric))
 			if strings.HasPrefix(metric, timePrefix) {
 				metrics[metric] = math.Exp2(metrics[metric] / logUnit)
 			}
@@ -196,10 +196,10 @@ func metricsOf(t lab.Tally) map[string]float64 {
 	return metrics
 }
 
-// samplesOf returns the divisor of a metric. All per-operation metrics use the operation count of the steps row.
-func samplesOf(t lab.Tally, metric string) uint64 {
+// sampleCountOf returns the divisor of a metric. All per-operation metrics use the operation count of the steps row.
+func sampleCountOf(t lab.Tally, metric string) uint64 {
 	if strings.Contains(metric, perOperation) {
-		metric = steps
+		metric = stepsMetric
 	}
 	return t.At(effortPrefix+metric, 1)
 }
@@ -207,15 +207,15 @@ func samplesOf(t lab.Tally, metric string) uint64 {
 //go:embed effort.txt
 var baseline string
 
-// bound is the value of a metric in the last release.
-type bound struct {
+// baselineMetric is the value of a metric in the last release.
+type baselineMetric struct {
 	metric string
 	value  float64
-	seeds  uint64 // sweep size from which chance alone does not double it
+	seeds  uint64 // minimum number of seeds at which random variation cannot double the value
 }
 
-// boundsOf returns the baseline metrics of a scenario and the release in which they were measured.
-func boundsOf(scenario string) (release string, all []bound) {
+// baselineMetricsOf returns the baseline metrics of a scenario and the release in which they were measured.
+func baselineMetricsOf(scenario string) (release string, all []baselineMetric) {
 	ours := false
 	for line := range strings.Lines(baseline) {
 		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); {
@@ -225,7 +225,7 @@ func boundsOf(scenario string) (release string, all []bound) {
 			ours = rest == scenario
 		case ours && word != "":
 			seeds, metric, _ := strings.Cut(strings.TrimSpace(rest), " ")
-			b := bound{metric: metric}
+			b := baselineMetric{metric: metric}
 			b.value, _ = strconv.ParseFloat(word, 64) // a test validates the file
 			b.seeds, _ = strconv.ParseUint(seeds, 10, 64)
 			all = append(all, b)
@@ -237,18 +237,18 @@ func boundsOf(scenario string) (release string, all []bound) {
 // reviewEffort compares the metrics of a sweep with those of the last release.
 func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.ReviewSection {
 	chapter, metrics := lab.ReviewSection{Name: "effort", Unsteered: true}, metricsOf(t)
-	release, bounds := boundsOf(scenario)
+	release, bounds := baselineMetricsOf(scenario)
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(w, "now\t%s\tratio\t  metric (times in ms, geometric means)\n", release)
 	checked, highest, worst := 0, 0.0, ""
 	for _, name := range slices.Sorted(maps.Keys(metrics)) {
-		at := slices.IndexFunc(bounds, func(b bound) bool { return b.metric == name })
+		at := slices.IndexFunc(bounds, func(b baselineMetric) bool { return b.metric == name })
 		if at < 0 {
-			if len(bounds) > 0 && seeds >= minSeeds && strings.Contains(name, perOperation) && metrics[name] >= 1 {
-				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, but was rare in %s", name, digits(metrics[name]), release))
+			if len(bounds) > 0 && seeds >= minSeedsForEffort && strings.Contains(name, perOperation) && metrics[name] >= 1 {
+				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, but was rare in %s", name, formatThreeDigits(metrics[name]), release))
 			}
-			fmt.Fprintf(w, "%s\t\t\t  %s\n", digits(metrics[name]), name)
+			fmt.Fprintf(w, "%s\t\t\t  %s\n", formatThreeDigits(metrics[name]), name)
 			continue
 		}
 		b, remark := bounds[at], ""
@@ -260,10 +260,10 @@ func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.ReviewSection 
 				highest, worst = ratio, name
 			}
 			if ratio >= 2 {
-				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × its value in %s", name, digits(metrics[name]), ratio, release))
+				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × its value in %s", name, formatThreeDigits(metrics[name]), ratio, release))
 			}
 		}
-		fmt.Fprintf(w, "%s\t%s\t%.2f\t  %s%s\n", digits(metrics[name]), digits(b.value), ratio, name, remark)
+		fmt.Fprintf(w, "%s\t%s\t%.2f\t  %s%s\n", formatThreeDigits(metrics[name]), formatThreeDigits(b.value), ratio, name, remark)
 	}
 	_ = w.Flush()
 	chapter.Table = table.String()
@@ -278,8 +278,8 @@ func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.ReviewSection 
 	return chapter
 }
 
-// digits formats x with three significant digits, or with all digits before the decimal point.
-func digits(x float64) string {
+// formatThreeDigits formats x with three significant digits, or with all digits before the decimal point.
+func formatThreeDigits(x float64) string {
 	if x >= 100 {
 		return strconv.FormatFloat(x, 'f', 0, 64)
 	}

@@ -45,10 +45,10 @@ func measured(system lab.System, seeds uint64) string {
 	})
 	text, figures := "\nscenario "+system.Name()+"\n", metricsOf(swept.Tally)
 	for _, name := range slices.Sorted(maps.Keys(figures)) {
-		samples := float64(samplesOf(swept.Tally, name))
+		samples := float64(sampleCountOf(swept.Tally, name))
 		mean, squares, with := float64(swept.Tally.At(effortPrefix+name, 0))/samples, 0.0, 0
 		for _, run := range runs {
-			off := float64(run.At(effortPrefix+name, 0)) - mean*float64(samplesOf(run, name))
+			off := float64(run.At(effortPrefix+name, 0)) - mean*float64(sampleCountOf(run, name))
 			if squares += off * off; run.At(effortPrefix+name, 0) > 0 {
 				with++
 			}
@@ -59,7 +59,7 @@ func measured(system lab.System, seeds uint64) string {
 		}
 		needed := float64(seeds) * 64 * squares / (samples * samples * doubling * doubling)
 		if with >= 30 && needed <= 5*float64(seeds) {
-			text += fmt.Sprintf("%s %.0f %s\n", digits(figures[name]), max(minSeeds, math.Ceil(needed)), name)
+			text += fmt.Sprintf("%s %.0f %s\n", formatThreeDigits(figures[name]), max(minSeedsForEffort, math.Ceil(needed)), name)
 		}
 	}
 	return text
@@ -69,12 +69,12 @@ func measured(system lab.System, seeds uint64) string {
 // checked there.
 func TestEffortHasBounds(t *testing.T) {
 	for _, row := range append(Rows(), Row{Name: SwarmName, Seeds: SwarmSeeds}) {
-		release, bounds := boundsOf(row.Name)
-		judged := slices.DeleteFunc(slices.Clone(bounds), func(b bound) bool { return b.seeds > uint64(row.Seeds) })
+		release, bounds := baselineMetricsOf(row.Name)
+		judged := slices.DeleteFunc(slices.Clone(bounds), func(b baselineMetric) bool { return b.seeds > uint64(row.Seeds) })
 		if row.Seeds > 0 && (release == "" || len(judged) < 10) {
 			t.Errorf("%s: %d figures of the release %q are judged in %d seeds", row.Name, len(judged), release, row.Seeds)
 		}
-		if at := slices.IndexFunc(bounds, func(b bound) bool { return b.value <= 0 || b.seeds == 0 || b.metric == "" }); at >= 0 {
+		if at := slices.IndexFunc(bounds, func(b baselineMetric) bool { return b.value <= 0 || b.seeds == 0 || b.metric == "" }); at >= 0 {
 			t.Errorf("%s: a line of effort.txt reads %+v", row.Name, bounds[at])
 		}
 	}

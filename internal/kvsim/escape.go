@@ -8,35 +8,35 @@ import (
 	"unicode/utf8"
 )
 
-// This file escapes arbitrary keys and long values as capsule words, such as k%FF, "A-3~{500}", and "" for the empty
-// string.
+// This file escapes arbitrary keys and long values as single words for replay files (capsules), such as k%FF,
+// "A-3~{500}", and "" for the empty string.
 
 // maxPadding bounds the padding that one ~{N} can expand to.
 const maxPadding = 1 << 20
 
-// folded replaces each long run of padding with ~{N}.
-func folded(text string) string {
+// compressPadding replaces each long run of padding with ~{N}.
+func compressPadding(text string) string {
 	before, _, found := strings.Cut(text, padding+padding+padding+padding)
 	if !found {
 		return text
 	}
 	rest := strings.TrimLeft(text[len(before):], padding)
-	return fmt.Sprintf("%s%s{%d}%s", before, padding, len(text)-len(before)-len(rest), folded(rest))
+	return fmt.Sprintf("%s%s{%d}%s", before, padding, len(text)-len(before)-len(rest), compressPadding(rest))
 }
 
-// unfolded is the inverse of folded.
-func unfolded(word string) string {
+// expandPadding is the inverse of compressPadding.
+func expandPadding(word string) string {
 	before, after, _ := strings.Cut(word, padding+"{")
 	count, rest, closed := strings.Cut(after, "}")
 	n, err := strconv.Atoi(count)
 	if !closed || err != nil || n < 0 || n > maxPadding {
 		return word
 	}
-	return before + strings.Repeat(padding, n) + unfolded(rest)
+	return before + strings.Repeat(padding, n) + expandPadding(rest)
 }
 
-// keyWord escapes a key or prefix as a word without spaces, quotes or commas.
-func keyWord(key string) string {
+// escapeKey escapes a key or prefix as a word without spaces, quotes or commas.
+func escapeKey(key string) string {
 	if key == "" {
 		return `""`
 	}
@@ -48,15 +48,15 @@ func keyWord(key string) string {
 			word = append(word, c)
 		}
 	}
-	return folded(string(word))
+	return compressPadding(string(word))
 }
 
-// keyOf is the inverse of keyWord. A percent sign that is not followed by two hex digits is literal.
-func keyOf(word string) string {
+// unescapeKey is the inverse of escapeKey. A percent sign that is not followed by two hex digits is literal.
+func unescapeKey(word string) string {
 	if word == `""` {
 		return ""
 	}
-	if word = unfolded(word); !strings.Contains(word, "%") {
+	if word = expandPadding(word); !strings.Contains(word, "%") {
 		return word
 	}
 	var key []byte
@@ -72,28 +72,28 @@ func keyOf(word string) string {
 	return string(key)
 }
 
-// keyList formats keys as one word, sorted and without duplicates.
-func keyList(keys []string) string {
+// formatKeyList formats keys as one word, sorted and without duplicates.
+func formatKeyList(keys []string) string {
 	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	for i := range keys {
-		keys[i] = keyWord(keys[i])
+		keys[i] = escapeKey(keys[i])
 	}
 	return strings.Join(keys, ",")
 }
 
-// keysOf is the inverse of keyList.
-func keysOf(list string) []string {
+// parseKeyList is the inverse of formatKeyList.
+func parseKeyList(list string) []string {
 	keys := strings.Split(list, ",")
 	for i := range keys {
-		keys[i] = keyOf(keys[i])
+		keys[i] = unescapeKey(keys[i])
 	}
 	return keys
 }
 
-// printable folds the padding in text and escapes unprintable bytes.
-func printable(text string) string {
+// escapeUnprintable abbreviates runs of padding in text, and escapes unprintable bytes.
+func escapeUnprintable(text string) string {
 	var b strings.Builder
-	for text = folded(text); text != ""; {
+	for text = compressPadding(text); text != ""; {
 		c, size := utf8.DecodeRuneInString(text)
 		if c == utf8.RuneError && size == 1 || c < ' ' && c != '\n' && c != '\t' {
 			fmt.Fprintf(&b, "%%%02X", text[0])

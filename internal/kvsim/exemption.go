@@ -58,11 +58,11 @@ func (r *run) excused(e *excuse, since netsim.Time) bool { return r.excusedAt(e,
 func (r *run) excusedAt(e *excuse, since netsim.Time, nodes netsim.NodeSet) bool {
 	since -= cmp.Or(e.fades, r.aftermath())
 	var nearest *netsim.FaultReport
-	for f := range each(r.faults()) {
+	for f := range pointersTo(r.faults()) {
 		switch {
 		case !slices.Contains(e.faults, f.Effect.Kind), !r.counted(e, f), !hits(&f.Effect, nodes):
 		case !e.forGood && f.Ended != 0 && f.Ended+lingers(&f.Effect) < since:
-		case nearest == nil || r.endOf(f) > r.endOf(nearest):
+		case nearest == nil || r.faultEndTime(f) > r.faultEndTime(nearest):
 			nearest = f
 		}
 	}
@@ -96,7 +96,7 @@ func (r *run) counted(e *excuse, f *netsim.FaultReport) bool {
 	case slices.Contains(ofProcesses, kind):
 		return true // it keeps a process down that another fault has ended
 	case slices.Contains(slowing, kind) && !e.slight:
-		return f.Touched > 0 && f.Effect.Amount > r.scenario.slowdowns().Strongest
+		return f.Touched > 0 && f.Effect.Amount > r.scenario.slowdownFaults().Strongest
 	case kind == netsim.Skew || kind == netsim.Jump:
 		return f.Touched > 0 && max(f.Effect.Amount, -f.Effect.Amount) > slightSkew
 	default:
@@ -154,7 +154,7 @@ func (r *run) tallyExcuses(result *lab.Result) {
 		if g.rule != nil {
 			where = " in " + g.rule.name
 		}
-		result.Excused = append(result.Excused, fmt.Sprintf("%s, first at %s%s: justified by %s", g.excuse.name, seconds(g.at), where, cause))
+		result.Excused = append(result.Excused, fmt.Sprintf("%s, first at %s%s: justified by %s", g.excuse.name, formatSeconds(g.at), where, cause))
 	}
 	if len(r.impact.grants) > 0 {
 		result.Tally.Count(excusePrefix, 1)

@@ -20,7 +20,7 @@ const longBacklog = 12
 // noteGrounds notes when the grounds last held that show in a step.
 func (r *run) noteGrounds(s *server) {
 	h, c, now := &r.impact, s.adopted, r.world.Now()
-	part, copies := received[*wire.State](r)
+	part, copies := receivedBody[*wire.State](r)
 	switch {
 	case c == nil:
 	case c != s.former && c.Epoch > 1, copies && len(part.Versions) > 0 && !c.Settled():
@@ -121,23 +121,23 @@ func (r *run) needsLog(plan *Operation) bool {
 		return plan.Op.Administers()
 	}
 	retires := func(a view.Assignment) bool { return a.Stage == view.Closed && a.Slots.Has(shard.SlotOf(plan.Key)) }
-	return slices.ContainsFunc(c.Members, func(m view.Member) bool { return r.isLost(&m) }) ||
-		plan.If != always && slices.ContainsFunc(c.Assignments, retires)
+	return slices.ContainsFunc(c.Members, func(m view.Member) bool { return r.isMemberLost(&m) }) ||
+		plan.If != unconditional && slices.ContainsFunc(c.Assignments, retires)
 }
 
 // trustedLostLife tells whether a server has forwarded a request to a life that is over, before it could miss that life.
 func (r *run) trustedLostLife(s *server, f *opState) bool {
-	way, ok := r.forwards[forward{f.life, f.counter}]
+	way, ok := r.forwards[forwardID{f.life, f.counter}]
 	if !ok || way.sent > s.times.entered+netsim.Time(s.settings.SuspectAfter) {
 		return false
 	}
 	target := r.servers[r.oracle.serverOf(way.to)]
-	return (target.life != way.to || target.wiped()) && r.excusedAt(sentToLostLife, 0, netsim.Nodes(target.id()))
+	return (target.life != way.to || target.isWiped()) && r.excusedAt(sentToLostLife, 0, netsim.Nodes(target.id()))
 }
 
 // lossesBegan is since when faults had lost messages without a break, at a moment. It is that moment if none did then.
 func (r *run) lossesBegan(at netsim.Time) netsim.Time {
-	for f := range each(r.faults()) {
+	for f := range pointersTo(r.faults()) {
 		if slices.Contains(askedInVain.faults, f.Effect.Kind) && f.Touched > 0 && f.Began < at && (f.Ended == 0 || f.Ended >= at) {
 			return r.lossesBegan(f.Began)
 		}

@@ -36,16 +36,16 @@ var (
 		return r.disk.Sync.Max > slowSync && r.impact.slowSync >= max(1, since)
 	}}
 	lowLimit = ground{"a low limit of waiting requests", func(r *run, _ netsim.Time) bool {
-		return r.scenario.Varies || r.settings().MaxWaiting != 0
+		return r.scenario.VariesSettings || r.machineConfig().MaxWaiting != 0
 	}}
 	fewOperators = ground{"a low limit of administrative requests", func(r *run, _ netsim.Time) bool {
-		return r.scenario.Varies || r.settings().Limits.AdminRequests != 0
+		return r.scenario.VariesSettings || r.machineConfig().Limits.AdminRequests != 0
 	}}
 	fullQueue = ground{"a node that had no room for one more waiting write", func(r *run, since netsim.Time) bool {
 		return r.impact.crowded >= max(1, since)
 	}}
 	shortLease = ground{"a lease of the addition limits that slight slowness outlasts", (*run).outlastsLease}
-	withdrawal = ground{"an invitation that an operator has deleted", func(r *run, _ netsim.Time) bool { return ofRun[deleted](r).invited != 0 }}
+	withdrawal = ground{"an invitation that an operator has deleted", func(r *run, _ netsim.Time) bool { return runState[deleted](r).invited != 0 }}
 	longLease  = ground{"a new leaseholder, and leases that last about as long as a write waits", func(r *run, since netsim.Time) bool {
 		return r.impact.sought >= max(1, since) && slices.ContainsFunc(r.servers, func(s *server) bool {
 			return s != nil && 2*r.scenario.Core.RetryInterval > s.settings.ForwardTimeout
@@ -57,10 +57,10 @@ var (
 			r.excused(leaderIsLost, since-mostElections*netsim.Time(r.scenario.Core.SuspectAfter))
 	}}
 	throttled = ground{"a log of the addition limits on disks that take more than 100 ms", func(r *run, since netsim.Time) bool {
-		return r.scenario.Varies && slowDisk.holds(r, since)
+		return r.scenario.VariesSettings && slowDisk.holds(r, since)
 	}}
 	backlog = ground{"a log of the addition limits with many entries that wait for their commit", func(r *run, since netsim.Time) bool {
-		return r.scenario.Varies && r.impact.backlog >= max(1, since)
+		return r.scenario.VariesSettings && r.impact.backlog >= max(1, since)
 	}}
 	importing = ground{"a write that comes from a backup, or that a leaseholder makes anew", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
 	shortWait = ground{"a change of members, and requests that wait no longer than a question for holdings", func(r *run, since netsim.Time) bool {
@@ -68,19 +68,19 @@ var (
 	}}
 	lateWatch   = ground{"a subscriber that has only just asked", func(r *run, _ netsim.Time) bool { return r.lateSubscribers() > 0 }}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
-		return r.scenario.Varies && r.impact.tooOld >= max(1, since)
+		return r.scenario.VariesSettings && r.impact.tooOld >= max(1, since)
 	}}
 	outside     = ground{"an operator's deletion of that node, or a node that has not joined yet", func(*run, netsim.Time) bool { return true }} // see isOutside
 	oldHoldings = ground{"holdings of that member from before the return, which arrived after it", func(*run, netsim.Time) bool { return true }} // see noteOldHoldings
-	impatience  = ground{"the short time-outs of the addition limits", func(r *run, _ netsim.Time) bool { return r.scenario.Varies }}
+	impatience  = ground{"the short time-outs of the addition limits", func(r *run, _ netsim.Time) bool { return r.scenario.VariesSettings }}
 	liar        = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.impact.diskLied }}
-	crippling   = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.lostQuorumOrShard() || r.cannotBootstrap() }}
+	crippling   = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.hasLostQuorumOrShard() || r.cannotBootstrap() }}
 )
 
 // deletesNothing tells whether a write is a deletion that no client has asked for, of a key that never had a value.
-func (r *run) deletesNothing(w *write) bool {
+func (r *run) deletesNothing(w *writeRecord) bool {
 	return r.isImport(w.operation) && !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
-		other := r.oracle.lookup(dot)
+		other := r.oracle.lookupWrite(dot)
 		return other != nil && other.made <= w.made && r.plan[other.operation].Value != ""
 	}) && r.excused(noChange, 0)
 }
@@ -107,7 +107,7 @@ func (s *server) isLeader() bool {
 // outlastsLease tells whether a fault has slowed the store so much since a time that a vote may outlast the
 // shortest lease. A vote takes two messages and two syncs, and a lease is renewed when half of it is left.
 func (r *run) outlastsLease(since netsim.Time) bool {
-	return r.scenario.Varies && slices.ContainsFunc(r.faults(), func(f netsim.FaultReport) bool {
+	return r.scenario.VariesSettings && slices.ContainsFunc(r.faults(), func(f netsim.FaultReport) bool {
 		return slices.Contains(slowing, f.Effect.Kind) && f.Touched > 0 && (f.Ended == 0 || f.Ended >= since) &&
 			slices.ContainsFunc(r.servers, func(s *server) bool { return s != nil && 4*f.Effect.Amount > netsim.Time(s.settings.RetryInterval) })
 	})

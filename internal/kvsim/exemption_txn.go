@@ -14,7 +14,7 @@ import (
 var (
 	contention   = ground{"a write that has waited for a locked key", func(r *run, since netsim.Time) bool { return r.impact.locked >= max(1, since) }}
 	openDecision = ground{"a request that has waited for an intent, in a store with a shard of two owners, or with new owners", func(r *run, since netsim.Time) bool {
-		return max(r.impact.held, r.impact.locked) >= max(1, since) && (ofRun[service](r).rearranged >= since ||
+		return max(r.impact.held, r.impact.locked) >= max(1, since) && (runState[service](r).rearranged >= since ||
 			slices.ContainsFunc(r.oracle.newest.Shards, func(s view.Shard) bool { return len(s.Members) == 2 }))
 	}}
 )
@@ -63,10 +63,10 @@ func (r *run) takesItsSteps(o *observation) bool {
 	case wire.StatusBusy:
 		return r.excused(keyIsLocked, f.invoked) || stepWasIgnored()
 	case wire.StatusUnconfirmed: // its steps crowd a node that has room for a few
-		return stepWasIgnored() || (r.scenario.Varies || r.scenario.Core.MaxWaiting <= fewWaiting) && r.excused(overloaded, f.invoked)
+		return stepWasIgnored() || (r.scenario.VariesSettings || r.scenario.Core.MaxWaiting <= fewWaiting) && r.excused(overloaded, f.invoked)
 	case wire.StatusNoMajority: // the clock of the leaseholder is behind, or a short lease has ended during the wait for a lock
 		return strings.HasPrefix(o.response.Reason, "An earlier lease") && r.excused(clockLooksWrong, f.invoked) ||
-			r.scenario.Varies && r.excused(keyIsLocked, f.invoked)
+			r.scenario.VariesSettings && r.excused(keyIsLocked, f.invoked)
 	default:
 		return false
 	}
@@ -97,5 +97,5 @@ type fewOwners bool
 // mayBeLost tells whether lost disks excuse what has become of an act. One that a quorum has outlives any one loss.
 func (r *run) mayBeLost(decided bool) bool {
 	losses := max(r.impact.wipes+r.world.Killed().Len(), len(r.oracle.newest.Ended))
-	return (!decided || losses > 1 || bool(*ofRun[fewOwners](r))) && r.oracle.anyLost() && r.bereaved()
+	return (!decided || losses > 1 || bool(*runState[fewOwners](r))) && r.oracle.hasLostWrites() && r.bereaved()
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// resharding is a reshard scenario in which every order of events is explored, starting at a coverage probe.
-type resharding struct {
+// reshardExploration is a reshard scenario in which every order of events is explored, starting at a coverage probe.
+type reshardExploration struct {
 	kind string
 	Scenario
 	from string
@@ -22,22 +22,22 @@ type resharding struct {
 // The kinds of reshard. A merge turns two shards into one, so every slot has two old owners and two new ones. A split
 // turns one shard into two, so two of a slot's four owners leave.
 const (
-	merge = "merge"
-	split = "split"
+	mergeReshard = "merge"
+	splitReshard = "split"
 )
 
 // Reshards returns small four-node scenarios for exhaustive exploration. One session writes and reads a key whose
 // slot moves, at each node in turn, while the layout changes. At any point one node may crash or lose its data, and
 // stay down for five seconds.
 func Reshards() []lab.Explorable {
-	return []lab.Explorable{resharding{kind: merge}, resharding{kind: split}}
+	return []lab.Explorable{reshardExploration{kind: mergeReshard}, reshardExploration{kind: splitReshard}}
 }
 
 // Name implements lab.Explorable.
-func (x resharding) Name() string { return x.kind }
+func (x reshardExploration) Name() string { return x.kind }
 
 // Situations implements lab.Explorable. The probes are in the order in which a reshard reaches them.
-func (x resharding) Situations() []string {
+func (x reshardExploration) Situations() []string {
 	return []string{probeReshardStarted, probeReshardSwitched, probeRetired}
 }
 
@@ -45,21 +45,21 @@ func (x resharding) Situations() []string {
 const exploredSeed = 1
 
 // Explore implements lab.Explorable.
-func (x resharding) Explore(from string, depth, departures int) lab.Exploration {
+func (x reshardExploration) Explore(from string, depth, departures int) lab.Exploration {
 	s := Standard()
 	s.Name = x.kind
 	s.Servers, s.Shards = 4, 2
-	if x.kind == split {
+	if x.kind == splitReshard {
 		s.Shards = 1
 	}
 	s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ChunkBytes = 0, 0, 0
 	s.Core.AdministrationWait, s.Core.ReshardPatience = 5*time.Second, 6*time.Second
 	s.Workload = Workload{Clients: 1, Keys: 2}
-	s.Administration = Administration{Clients: 1, MostShards: 2}
+	s.Administration = AdminWorkload{Clients: 1, MostShards: 2}
 	s.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond, Max: 2 * netsim.Millisecond}}
 	s.Disk = netsim.DiskModel{Sync: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}}
 	s.SlowDisks, s.StartWithin = netsim.Ratio{}, 0
-	s.Faults, s.Lags, s.Losses, s.Reaches = netsim.Swarm{}, netsim.Swarm{}, Losses{}, nil
+	s.Faults, s.Lags, s.Losses, s.RequiredProbes = netsim.Swarm{}, netsim.Swarm{}, Losses{}, nil
 	s.Phases = lab.Phases{ChaosEnd: 10 * netsim.Second, Settled: 24 * netsim.Second, End: 28 * netsim.Second}
 	x.Scenario, x.from = s, from
 	orders := lab.Exploration{
@@ -73,19 +73,19 @@ func (x resharding) Explore(from string, depth, departures int) lab.Exploration 
 			})
 		}
 	}
-	plan := x.planned()
+	plan := x.sharedOperations()
 	orders.Walker = func() lab.Walk {
 		runner := NewRunner(x.Scenario)
 		return func(e *explore.Explorer, path explore.Path, o lab.Options) lab.Walked {
-			return x.walk(runner, e, plan, path, o)
+			return x.runPath(runner, e, plan, path, o)
 		}
 	}
 	return orders
 }
 
-// plan returns the operations for an exploration that starts at the given time. With two shards, k0 belongs to the
-// shard of n1 and n2, and k1 to that of n3 and n4.
-func (x *resharding) plan(begins netsim.Time) []Operation {
+// operationsStartingAt returns the operations for an exploration that starts at the given time. With two shards, k0
+// belongs to the shard of n1 and n2, and k1 to that of n3 and n4.
+func (x *reshardExploration) operationsStartingAt(begins netsim.Time) []Operation {
 	const patience = 8 * netsim.Second
 	key, shards := "k0", 1
 	if x.Scenario.Shards == shards {
@@ -108,47 +108,47 @@ func (x *resharding) plan(begins netsim.Time) []Operation {
 	})
 }
 
-// planned returns the plan shared by all paths. The session's last operations start when the exploration does.
-func (x *resharding) planned() []Operation {
+// sharedOperations returns the plan shared by all paths. The session's last operations start when the exploration does.
+func (x *reshardExploration) sharedOperations() []Operation {
 	begins := x.Scenario.ChaosEnd
 	r := NewRunner(x.Scenario)
-	r.RunWith(exploredSeed, Options{Plan: x.plan(begins), Schedule: netsim.Schedule{}, walk: func(w *netsim.World[Packet]) bool {
-		x.begin(w)
+	r.RunWith(exploredSeed, Options{Plan: x.operationsStartingAt(begins), Schedule: netsim.Schedule{}, walk: func(w *netsim.World[Packet]) bool {
+		x.advanceToStartProbe(w)
 		if w.Met(x.from) > 0 {
 			begins = w.Now()
 		}
 		w.Stop()
 		return true
 	}})
-	return x.plan(begins)
+	return x.operationsStartingAt(begins)
 }
 
-// begin advances the simulation to the probe at which the exploration starts.
-func (x *resharding) begin(w *netsim.World[Packet]) {
+// advanceToStartProbe advances the simulation to the probe at which the exploration starts.
+func (x *reshardExploration) advanceToStartProbe(w *netsim.World[Packet]) {
 	for w.Met(x.from) == 0 && w.Step() {
 	}
 }
 
-func (x *resharding) walk(r *Runner, e *explore.Explorer, plan []Operation, path explore.Path, o lab.Options) (done lab.Walked) {
+func (x *reshardExploration) runPath(r *Runner, e *explore.Explorer, plan []Operation, path explore.Path, o lab.Options) (done lab.Walked) {
 	done.Result = r.RunWith(exploredSeed, Options{Options: o, Plan: plan, Schedule: netsim.Schedule{}, walk: func(w *netsim.World[Packet]) bool {
-		x.begin(w)
+		x.advanceToStartProbe(w)
 		done.Trail = explore.Walk(w, e, path)
 		return done.Trail.Joined
 	}})
-	done.Met = *ofRun[outages](r.run)
+	done.Met = *runState[probesDuringOutage](r.run)
 	return done
 }
 
-// outages lists the configuration probes that were reached while a node was down.
-type outages []string
+// probesDuringOutage lists the configuration probes that were reached while a node was down.
+type probesDuringOutage []string
 
-// metWhileDown records a probe once for each node that is down.
-func (r *run) metWhileDown(probe string) {
+// recordProbeDuringOutage records a probe once for each node that is down.
+func (r *run) recordProbeDuringOutage(probe string) {
 	for i := range r.servers {
 		if r.world.Up(netsim.NodeID(i)) {
 			continue
 		}
-		if met, name := ofRun[outages](r), probe+" while "+r.names[i]+" is down"; !slices.Contains(*met, name) {
+		if met, name := runState[probesDuringOutage](r), probe+" while "+r.names[i]+" is down"; !slices.Contains(*met, name) {
 			*met = append(*met, name)
 		}
 	}

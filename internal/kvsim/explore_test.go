@@ -13,7 +13,7 @@ import (
 
 // reshard returns an exploration, with a reduced depth on slow builds and with -short.
 func reshard(kind, from string, depth, departures int) lab.Exploration {
-	return resharding{kind: kind}.Explore(from, int(seeds(uint64(depth))), departures)
+	return reshardExploration{kind: kind}.Explore(from, int(seeds(uint64(depth))), departures)
 }
 
 // TestReshardInEveryOrder checks that no write is lost and the session reads its writes during a reshard, for any
@@ -27,18 +27,18 @@ func TestReshardInEveryOrder(t *testing.T) {
 		reached           []string
 	}{
 		{
-			name: "one crash at any place", kind: merge, from: probeReshardStarted, depth: 125, states: 15_000,
+			name: "one crash at any place", kind: mergeReshard, from: probeReshardStarted, depth: 125, states: 15_000,
 			reached: []string{
 				probeReshardSwitched, probeReshardAborted, probeRetired, probeKilled, probeCrashUnsynced,
 				probeReshardSwitched + " while n2 is down",
 			},
 		},
 		{
-			name: "one message late", kind: split, from: probeReshardStarted, depth: 60, departures: 1, calm: true, states: 5_000,
+			name: "one message late", kind: splitReshard, from: probeReshardStarted, depth: 60, departures: 1, calm: true, states: 5_000,
 			reached: []string{probeReshardSwitched, "write.after_switch_by_unaware_owner"},
 		},
 		{
-			name: "every order of the next", kind: merge, from: probeReshardSwitched, depth: 2, departures: 2, states: 150,
+			name: "every order of the next", kind: mergeReshard, from: probeReshardSwitched, depth: 2, departures: 2, states: 150,
 			reached: []string{probeReshardSwitched, probeRetired},
 		},
 	} {
@@ -73,7 +73,7 @@ func TestReshardInEveryOrder(t *testing.T) {
 // TestExplorationRepeats checks that the result is independent of the number of workers, and that a path is
 // reproducible.
 func TestExplorationRepeats(t *testing.T) {
-	x := reshard(merge, probeReshardSwitched, 15, 0)
+	x := reshard(mergeReshard, probeReshardSwitched, 15, 0)
 	one := lab.Explore(context.Background(), x, lab.ExploreOptions{Workers: 1, Budget: 100})
 	three := lab.Explore(context.Background(), x, lab.ExploreOptions{Workers: 3, Budget: 100})
 	if !reflect.DeepEqual(one, three) {
@@ -95,7 +95,7 @@ func TestExplorationRepeats(t *testing.T) {
 
 // TestUnfinishedExplorations checks that an incomplete exploration is undecided.
 func TestUnfinishedExplorations(t *testing.T) {
-	x := reshard(merge, probeReshardStarted, 30, 0)
+	x := reshard(mergeReshard, probeReshardStarted, 30, 0)
 	short := lab.Explore(context.Background(), x, lab.ExploreOptions{Budget: 10})
 	if short.Verdict() != lab.Undecided || short.Walked != 10 || short.Left == 0 {
 		t.Errorf("after its budget it is %s with %+v", short.Verdict(), short.Progress)

@@ -9,10 +9,10 @@ import (
 
 // Schedule generates the fault schedule for a seed.
 func (s *Scenario) Schedule(seed netsim.Seed) netsim.Schedule {
-	if s.Turns.Hits(seed.Draw("in turns")) {
-		return s.drawRollingRestart(seed)
+	if s.RollingRestarts.Hits(seed.Draw("in turns")) {
+		return s.generateRollingRestartFaults(seed)
 	}
-	schedule := s.drawAll(seed)
+	schedule := s.generateAllFaults(seed)
 	if !s.FewFaults {
 		return schedule
 	}
@@ -24,19 +24,19 @@ func (s *Scenario) Schedule(seed netsim.Seed) netsim.Schedule {
 	return few
 }
 
-func (s *Scenario) drawAll(seed netsim.Seed) netsim.Schedule {
-	schedule := append(s.drawFaults(s.Faults, seed, netsim.FirstNodes(s.Servers)), s.Losses.draw(seed, s)...)
-	schedule = append(schedule, s.drawReplacement(seed)...)
-	schedule = append(schedule, s.drawForgetting(seed)...)
-	for _, draw := range s.More {
+func (s *Scenario) generateAllFaults(seed netsim.Seed) netsim.Schedule {
+	schedule := append(s.generateFaults(s.Faults, seed, netsim.FirstNodes(s.Servers)), s.Losses.generateFaults(seed, s)...)
+	schedule = append(schedule, s.generateReplacementFaults(seed)...)
+	schedule = append(schedule, s.generateForgettingFaults(seed)...)
+	for _, draw := range s.ExtraFaults {
 		schedule = append(schedule, draw(s, seed)...)
 	}
-	schedule = append(schedule, s.drawFalseSyncs(seed)...)
+	schedule = append(schedule, s.generateFalseSyncFaults(seed)...)
 	if s.Lags.Count == 0 {
 		return schedule
 	}
 	// The initial members are assigned to shards in contiguous groups, larger groups first.
-	small, more := s.founders()/s.Shards, s.founders()%s.Shards
+	small, more := s.numInitialMembers()/s.Shards, s.numInitialMembers()%s.Shards
 	first := 0
 	for shard := range s.Shards {
 		size := small
@@ -44,14 +44,14 @@ func (s *Scenario) drawAll(seed netsim.Seed) netsim.Schedule {
 			size++
 		}
 		members := netsim.FirstNodes(first+size) &^ netsim.FirstNodes(first)
-		schedule = append(schedule, s.drawFaults(s.Lags, netsim.Seed(seed.Draw("lags", uint64(shard))), members)...)
+		schedule = append(schedule, s.generateFaults(s.Lags, netsim.Seed(seed.Draw("lags", uint64(shard))), members)...)
 		first += size
 	}
 	slices.SortStableFunc(schedule, func(a, b netsim.Fault) int { return cmp.Compare(a.At, b.At) })
 	return schedule
 }
 
-func (s *Scenario) drawFaults(swarm netsim.Swarm, seed netsim.Seed, targets netsim.NodeSet) netsim.Schedule {
+func (s *Scenario) generateFaults(swarm netsim.Swarm, seed netsim.Seed, targets netsim.NodeSet) netsim.Schedule {
 	if swarm.Count == 0 {
 		return nil
 	}
@@ -63,8 +63,8 @@ func (s *Scenario) drawFaults(swarm netsim.Swarm, seed netsim.Seed, targets nets
 // faultGenerator generates the faults specific to a scenario.
 type faultGenerator func(s *Scenario, seed netsim.Seed) netsim.Schedule
 
-// pauses generates node pauses that can outlast client timeouts. They may overlap.
-func pauses(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
+// pauseFaults generates node pauses that can outlast client timeouts. They may overlap.
+func pauseFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	for i := range 6 {
 		draw := seed.Stream("pause", uint64(i))
 		f := netsim.Fault{Kind: netsim.Pause, For: draw.Between(2*netsim.Second, 15*netsim.Second)}
@@ -75,19 +75,19 @@ func pauses(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// stalls generates either pauses or disk hangs.
-func stalls(s *Scenario, seed netsim.Seed) netsim.Schedule {
+// stallFaults generates either pauses or disk hangs.
+func stallFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	if seed.Draw("stalls")%2 == 0 {
-		return hangs(s, seed)
+		return diskHangFaults(s, seed)
 	}
-	return pauses(s, seed)
+	return pauseFaults(s, seed)
 }
 
-// stops generates graceful shutdowns, at random times or while a node is in the middle of a task. The last one may
-// also replace the disk.
-func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	schedule := s.drawFaults(netsim.Swarm{
-		Count: 6, Kinds: kinds{netsim.Stop}, Triggered: share(1, 2),
+// shutdownFaults generates graceful shutdowns, at random times or while a node is in the middle of a task. The last one
+// may also replace the disk.
+func shutdownFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	schedule := s.generateFaults(netsim.Swarm{
+		Count: 6, Kinds: kinds{netsim.Stop}, Triggered: ratio(1, 2),
 		Situations: slices.Concat(exchangeTriggers(), configurationTriggers(), leaseTriggers(), []string{probeRestores, probeWaitsForChange, probeNextPage}),
 	}, netsim.Seed(seed.Draw("stops")), netsim.FirstNodes(s.Servers))
 	if last := &schedule[len(schedule)-1]; s.Servers > 1 && last.Nodes.Len() == 1 && seed.Draw("new disk")%3 == 0 {
@@ -96,11 +96,11 @@ func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
-// targetedFaults generates faults triggered by the scenario's required probes. If the scenario has losses, the last
-// fault may be a loss.
+// targetedFaults generates faults triggered by the scenario's required probes. If the scenario allows permanent losses,
+// the last fault may erase a disk or kill a node.
 func targetedFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	schedule := s.drawFaults(netsim.Swarm{
-		Count: 12, Longest: s.ChaosEnd / 8, Situations: probeNames(s.Reaches...), Triggered: share(1, 1),
+	schedule := s.generateFaults(netsim.Swarm{
+		Count: 12, Longest: s.ChaosEnd / 8, Situations: probeNames(s.RequiredProbes...), Triggered: ratio(1, 1),
 		Kinds: kinds{netsim.Crash, netsim.Isolate, netsim.Pause, netsim.Clog, netsim.Stop, netsim.SlowSync},
 	}, netsim.Seed(seed.Draw("ambushes")), netsim.FirstNodes(s.Servers))
 	if draw := seed.Stream("ambush"); s.Losses.Wipes > 0 && draw.Below(3) == 0 {
@@ -116,15 +116,15 @@ func targetedFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 
 // memoryFaults generates memory shortages.
 func memoryFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	return s.drawFaults(netsim.Swarm{
-		Count: 8, Longest: s.ChaosEnd / 8, Kinds: kinds{netsim.ShortMemory, netsim.FillMemory}, Triggered: share(1, 2),
+	return s.generateFaults(netsim.Swarm{
+		Count: 8, Longest: s.ChaosEnd / 8, Kinds: kinds{netsim.ShortMemory, netsim.FillMemory}, Triggered: ratio(1, 2),
 		Situations: slices.Concat(exchangeTriggers(), configurationTriggers(), []string{probeRestores}),
 	}, netsim.Seed(seed.Draw("shortages")), netsim.FirstNodes(s.Servers))
 }
 
-// hangs makes one disk at a time hang. Each sync is delayed by the length of the fault, so it completes when the
-// fault ends.
-func hangs(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
+// diskHangFaults makes one disk at a time hang. Each sync is delayed by the length of the fault, so it completes when
+// the fault ends.
+func diskHangFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	draw := seed.Stream("hangs")
 	for at := draw.Between(5*netsim.Second, 10*netsim.Second); ; {
 		f := netsim.Fault{Kind: netsim.SlowSync, At: at, For: draw.Between(3*netsim.Second, 15*netsim.Second)}
@@ -136,8 +136,8 @@ func hangs(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	}
 }
 
-// echoes generates consecutive faults that redeliver messages much later, on all links between servers.
-func echoes(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
+// redeliveryFaults generates consecutive faults that redeliver messages much later, on all links between servers.
+func redeliveryFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	draw := seed.Stream("echoes")
 	all := netsim.FirstNodes(s.Servers)
 	for at := draw.Between(0, 2*netsim.Second); at < s.ChaosEnd; {
@@ -151,8 +151,8 @@ func echoes(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// wrongClock skews the clock of one node once or twice, possibly from its start.
-func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
+// wrongClockFaults skews the clock of one node once or twice, possibly from its start.
+func wrongClockFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	draw := seed.Stream("wrong clock")
 	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
 	for i := range 1 + draw.Below(2) {
@@ -173,9 +173,9 @@ func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// slowClockAndWipe wipes the disk of a node whose clock is behind. The skew lasts at least until the node can be an
-// owner again.
-func slowClockAndWipe(s *Scenario, seed netsim.Seed) netsim.Schedule {
+// slowClockAndWipeFaults wipes the disk of a node whose clock is behind. The skew lasts at least until the node can be
+// an owner again.
+func slowClockAndWipeFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("slow amnesiac")
 	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
 	slow := netsim.Fault{Kind: netsim.Skew, Nodes: node, Amount: -(2 * 60 * netsim.Second << draw.Below(7)), At: draw.Between(5*netsim.Second, s.ChaosEnd/3)}
@@ -186,14 +186,14 @@ func slowClockAndWipe(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return netsim.Schedule{slow, loss}
 }
 
-// neverStarts prevents the last node from ever running.
-func neverStarts(s *Scenario, _ netsim.Seed) netsim.Schedule {
+// lastNodeNeverStarts prevents the last node from ever running.
+func lastNodeNeverStarts(s *Scenario, _ netsim.Seed) netsim.Schedule {
 	return netsim.Schedule{{Kind: netsim.Kill, Nodes: netsim.Nodes(netsim.NodeID(s.Servers - 1))}}
 }
 
-// interruptions generates faults that are triggered during a restore.
-func interruptions(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	return s.drawFaults(netsim.Swarm{
+// restoreFaults generates faults that are triggered during a restore.
+func restoreFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	return s.generateFaults(netsim.Swarm{
 		Count: 6, Longest: 6 * netsim.Second,
 		Kinds: []netsim.FaultKind{
 			netsim.Crash, netsim.Tear, netsim.Isolate, netsim.Pause, netsim.SlowSync, netsim.FillDisk, netsim.ShortMemory, netsim.Stop,
@@ -202,15 +202,16 @@ func interruptions(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	}, netsim.Seed(seed.Draw("interruptions")), netsim.FirstNodes(s.Servers))
 }
 
-// drawFalseSyncs generates the faults of the one node whose disk falsely reports syncs.
-func (s *Scenario) drawFalseSyncs(seed netsim.Seed) netsim.Schedule {
+// generateFalseSyncFaults generates the faults of the one node whose disk falsely reports syncs.
+func (s *Scenario) generateFalseSyncFaults(seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("liar")
 	liar := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
-	schedule := s.drawFaults(s.Liar, netsim.Seed(draw.Uint64()), liar)
-	if s.Liar.Count == 0 || !draw.Chance(netsim.Ratio{Num: 1, Den: 4}) {
+	schedule := s.generateFaults(s.FalseSyncs, netsim.Seed(draw.Uint64()), liar)
+	if s.FalseSyncs.Count == 0 || !draw.Chance(netsim.Ratio{Num: 1, Den: 4}) {
 		return schedule
 	}
-	// The disk of a new incarnation lies while the node rejoins, so it keeps little more than the incarnation's ID.
+	// The disk of a new incarnation falsely reports syncs while the node rejoins, so it keeps little more than the
+	// incarnation's ID.
 	wipe := netsim.Fault{Kind: netsim.Wipe, Nodes: liar, At: draw.Between(4*netsim.Second, s.ChaosEnd/2), For: draw.Between(netsim.Millisecond, netsim.Second)}
 	lie := netsim.Fault{Kind: netsim.FalseSync, Nodes: liar, At: wipe.At + wipe.For + draw.Between(10*netsim.Millisecond, 2*netsim.Second)}
 	lie.For = draw.Between(100*netsim.Millisecond, 5*netsim.Second)
@@ -227,12 +228,12 @@ type Losses struct {
 	Alone netsim.Ratio // fraction of losses preceded by a partition, so that unreplicated writes are lost
 }
 
-// draw generates the losses for a seed.
-func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) {
+// generateFaults generates the disk losses and permanent node failures for a seed.
+func (l *Losses) generateFaults(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) {
 	choice := seed.Stream("losses")
 	switch {
 	case l.Wipes > 1 && choice.Chance(l.Share) && choice.Chance(netsim.Ratio{Num: 1, Den: 4}):
-		return l.pair(&choice, s)
+		return l.wipeTwoReplicas(&choice, s)
 	case choice.Chance(l.Share):
 		for i := range 1 + choice.Below(uint64(max(1, l.Wipes))) {
 			draw := seed.Stream("wipe", i)
@@ -242,15 +243,15 @@ func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) 
 				f.At = draw.Between(0, s.ChaosEnd*9/10)
 				schedule = append(schedule, l.isolateBefore(&draw, s, f.Nodes, f.At)...)
 			} else {
-				l.trigger(&draw, &f)
+				l.triggerOnConfigChange(&draw, &f)
 			}
 			schedule = append(schedule, f)
 		}
 	case choice.Chance(l.Kills):
-		// Not before bootstrap, which needs all initial members.
+		// The trigger delays the kill until after bootstrap, which needs all initial members.
 		draw := seed.Stream("kill")
 		f := netsim.Fault{Kind: netsim.Kill, Nodes: netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))}
-		l.trigger(&draw, &f)
+		l.triggerOnConfigChange(&draw, &f)
 		schedule = append(schedule, f)
 	}
 	return schedule
@@ -266,10 +267,10 @@ func (l *Losses) isolateBefore(draw *netsim.Stream, s *Scenario, nodes netsim.No
 	return netsim.Schedule{{Kind: netsim.Partition, At: loss - before, For: before + netsim.Millisecond, Groups: []netsim.NodeSet{nodes, rest}}}
 }
 
-// pair wipes two nodes of a shard that may have been partitioned off together. The second is wiped just after it has
-// reported which of the first node's writes it holds.
-func (l *Losses) pair(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedule) {
-	size := s.founders() / s.Shards
+// wipeTwoReplicas wipes two nodes of a shard that may have been partitioned off together. The second is wiped just
+// after it has reported which of the first node's writes it holds.
+func (l *Losses) wipeTwoReplicas(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedule) {
+	size := s.numInitialMembers() / s.Shards
 	first := size * int(draw.Below(uint64(s.Shards)))
 	one := int(draw.Below(uint64(size)))
 	other := (one + 1 + int(draw.Below(uint64(size-1)))) % size
@@ -292,8 +293,9 @@ func (l *Losses) pair(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedul
 	return schedule
 }
 
-// trigger makes a loss wait for a configuration change, and sometimes aims it at the node that reached the probe.
-func (l *Losses) trigger(draw *netsim.Stream, f *netsim.Fault) {
+// triggerOnConfigChange makes the fault f wait for a configuration change, and sometimes aims it at the node that first
+// sees the change.
+func (l *Losses) triggerOnConfigChange(draw *netsim.Stream, f *netsim.Fault) {
 	situations := configurationTriggers()
 	f.At = 0
 	f.When = netsim.Trigger{Probe: situations[draw.Below(uint64(len(situations)))]}

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// history is the history of all sessions, in the checker's format.
-type history struct {
+// sessionHistory is the history of all sessions, in the checker's format.
+type sessionHistory struct {
 	operations []checker.Operation
 	of         []int32      // plan index of each operation
 	versions   []causal.Dot // version named by each operation
@@ -24,26 +24,26 @@ type history struct {
 }
 
 // reset clears the history and starts one session per client.
-func (h *history) reset(clients int) {
-	*h = history{h.operations[:0], h.of[:0], h.versions[:0], h.sessions[:0], h.expiries[:0]}
+func (h *sessionHistory) reset(clients int) {
+	*h = sessionHistory{h.operations[:0], h.of[:0], h.versions[:0], h.sessions[:0], h.expiries[:0]}
 	for i := range clients {
-		h.begin(clientName(i))
+		h.beginSession(clientName(i))
 	}
 }
 
-// begin adds a session, and returns its number.
-func (h *history) begin(name string) int {
+// beginSession adds a session, and returns its number.
+func (h *sessionHistory) beginSession(name string) int {
 	h.sessions = append(h.sessions, name)
 	return len(h.sessions) - 1
 }
 
-func (h *history) add(o checker.Operation, number int32, version causal.Dot) {
-	h.operations, h.of, h.versions = append(h.operations, o), append(h.of, number), append(h.versions, version)
+func (h *sessionHistory) add(o checker.Operation, opIndex int32, version causal.Dot) {
+	h.operations, h.of, h.versions = append(h.operations, o), append(h.of, opIndex), append(h.versions, version)
 }
 
-// record adds an operation to the history.
-func (r *run) record(session int, number int32, response *core.Response, outcome checker.Outcome) {
-	plan, f := &r.plan[number], &r.opStates[number]
+// recordInHistory adds an operation to the history.
+func (r *run) recordInHistory(session int, opIndex int32, response *core.Response, outcome checker.Outcome) {
+	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
 	if plan.isTxn() {
 		return // transactions go to the clientLog
 	}
@@ -52,7 +52,7 @@ func (r *run) record(session int, number int32, response *core.Response, outcome
 		Invoked: int64(f.invoked), Returned: int64(f.returned), Node: r.names[f.target],
 	}
 	switch {
-	case plan.Op == wire.OpGet || response != nil && (shown(response.Status, response.Value) == wire.StatusNotFound || r.oracle.dotOf[number] != response.Dot):
+	case plan.Op == wire.OpGet || response != nil && (equivalentReadStatus(response.Status, response.Value) == wire.StatusNotFound || r.oracle.dotOf[opIndex] != response.Dot):
 		o.Kind, o.Value = checker.Read, "" // deleting a missing key is a read
 	case plan.Op == wire.OpPut:
 		o.Kind = checker.Write
@@ -63,22 +63,22 @@ func (r *run) record(session int, number int32, response *core.Response, outcome
 	if response != nil && response.Dot != version {
 		version = response.Dot
 		o.Version = response.Dot.String()
-		o.Stamp = stampOf(order{response.Clock, response.Dot})
-		if shown(response.Status, response.Value) == wire.StatusFound {
+		o.Stamp = stampOf(writeOrder{response.Clock, response.Dot})
+		if equivalentReadStatus(response.Status, response.Value) == wire.StatusFound {
 			o.Value = string(response.Value)
 		}
-		if r.hasExpired(response) {
-			r.noteExpiry(response.Dot)
-			o.Version, o.Stamp = expiredName(response.Dot), expiredStamp(order{response.Clock, response.Dot})
+		if r.isExpiredResponse(response) {
+			r.recordExpiry(response.Dot)
+			o.Version, o.Stamp = expiryVersionName(response.Dot), expiryStamp(writeOrder{response.Clock, response.Dot})
 		}
 	}
-	r.history.add(o, number, version)
+	r.history.add(o, opIndex, version)
 }
 
 // checkedHistory returns the part of the history to which the guarantees apply. It omits lost writes and reads of
 // them, and ends at the crash that exposed a false sync. of holds the plan indexes of the remaining operations.
 func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
-	if !r.impact.diskLied && !r.oracle.anyLost() {
+	if !r.impact.diskLied && !r.oracle.hasLostWrites() {
 		return r.history.operations, r.history.of
 	}
 	for i := range r.history.operations {
@@ -87,33 +87,33 @@ func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
 			version = r.oracle.dotOf[r.history.of[i]]
 		}
 		o := r.history.operations[i]
-		if r.impact.diskLied && o.Returned >= int64(r.impact.diskLiedAt) { // no guarantees after that crash
+		if r.impact.diskLied && o.Returned >= int64(r.impact.diskLiedAt) { // the guarantees end at the crash that exposed a false sync
 			if o.Invoked >= int64(r.impact.diskLiedAt) || o.Kind == checker.Read {
 				continue
 			}
 			o.Outcome = checker.Indeterminate
 		}
-		if version == (causal.Dot{}) || !r.oracle.erased(version) {
+		if version == (causal.Dot{}) || !r.oracle.isOmittedFromHistory(version) {
 			kept, of = append(kept, o), append(of, r.history.of[i])
 		}
 	}
 	return kept, of
 }
 
-func stampOf(o order) checker.Stamp {
-	return checker.Stamp{Clock: uint64(o.clock), Tie: 2 * uint64(o.dot.Replica)} // see expiredStamp
+func stampOf(o writeOrder) checker.Stamp {
+	return checker.Stamp{Clock: uint64(o.clock), Tie: 2 * uint64(o.dot.Replica)} // see expiryStamp
 }
 
-// complete adds the imports to the history, and fills in the versions of writes whose clients never learned their
-// dots.
-func (r *run) complete() {
+// completeHistory adds the imports to the history, and fills in the versions of writes whose clients never learned
+// their dots.
+func (r *run) completeHistory() {
 	r.recordImports()
 	for i := range r.history.operations {
 		o := &r.history.operations[i]
 		if o.Outcome != checker.Indeterminate {
 			continue
 		}
-		if w := r.oracle.lookup(r.oracle.dotOf[r.history.of[i]]); w != nil {
+		if w := r.oracle.lookupWrite(r.oracle.dotOf[r.history.of[i]]); w != nil {
 			o.Version, o.Stamp = w.order.dot.String(), stampOf(w.order)
 		}
 	}
@@ -121,12 +121,12 @@ func (r *run) complete() {
 
 // closeHistory adds the writes that are in flight at the end of the run, since they may have taken effect.
 func (r *run) closeHistory() {
-	for c := range each(r.clients) {
-		if number := c.current(); number >= 0 && !r.isAudit(number) && r.plan[number].Op.Writes() {
-			r.record(c.session, number, nil, checker.Indeterminate)
+	for c := range pointersTo(r.clients) {
+		if number := c.currentOperation(); number >= 0 && !r.isAudit(number) && r.plan[number].Op.Writes() {
+			r.recordInHistory(c.session, number, nil, checker.Indeterminate)
 		}
 	}
-	r.complete()
+	r.completeHistory()
 }
 
 // recordImports adds the imported writes to the history, each in a new session that has read nothing.
@@ -136,7 +136,7 @@ func (r *run) recordImports() {
 	}
 	for _, dots := range r.oracle.byKey[:len(r.keys)] {
 		for _, dot := range dots {
-			if w := r.oracle.lookup(dot); w != nil && r.isImport(w.operation) && !r.backups.recorded[dot] {
+			if w := r.oracle.lookupWrite(dot); w != nil && r.isImport(w.operation) && !r.backups.recorded[dot] {
 				r.backups.recorded[dot] = true
 				r.recordImport(dot, w)
 			}
@@ -144,7 +144,7 @@ func (r *run) recordImports() {
 	}
 }
 
-func (r *run) recordImport(dot causal.Dot, w *write) {
+func (r *run) recordImport(dot causal.Dot, w *writeRecord) {
 	plan := &r.plan[w.operation]
 	o := checker.Operation{
 		Session: len(r.history.sessions), Kind: checker.Write, Key: w.key, Value: plan.Value, Version: dot.String(),
@@ -157,53 +157,55 @@ func (r *run) recordImport(dot causal.Dot, w *write) {
 	if r.isRewrite(w.operation) {
 		from = "the lease of "
 	}
-	r.history.begin(from + r.names[plan.Node])
+	r.history.beginSession(from + r.names[plan.Node])
 	r.history.add(o, w.operation, dot)
 }
 
-// expiredName returns the version name of the deletion that represents a write's expiry.
-func expiredName(dot causal.Dot) string { return dot.String() + " expired" }
+// expiryVersionName returns the version name of the deletion that represents a write's expiry.
+func expiryVersionName(dot causal.Dot) string { return dot.String() + " expired" }
 
-// expiredStamp orders that deletion after the write and before all later writes.
-func expiredStamp(o order) checker.Stamp {
+// expiryStamp returns the stamp of the deletion that represents a write's expiry. It sorts after that write and before
+// all later writes.
+func expiryStamp(o writeOrder) checker.Stamp {
 	stamp := stampOf(o)
 	stamp.Tie++
 	return stamp
 }
 
-// noteExpiry adds the expiry of a write to the history, as a new session that reads the write and then deletes the
+// recordExpiry adds the expiry of a write to the history, as a new session that reads the write and then deletes the
 // key.
-func (r *run) noteExpiry(dot causal.Dot) {
-	w := r.oracle.lookup(dot)
+func (r *run) recordExpiry(dot causal.Dot) {
+	w := r.oracle.lookupWrite(dot)
 	if w == nil || slices.Contains(r.history.expiries, dot) {
 		return
 	}
 	r.history.expiries = append(r.history.expiries, dot)
-	session := r.history.begin("the expiry of " + w.key)
+	session := r.history.beginSession("the expiry of " + w.key)
 	o := checker.Operation{
 		Session: session, Kind: checker.Read, Key: w.key, Value: r.plan[w.operation].Value, Version: dot.String(),
 		Stamp: stampOf(w.order), Outcome: checker.Acknowledged, Invoked: int64(r.world.Now()), Returned: int64(r.world.Now()),
 	}
 	gone := o
-	gone.Kind, gone.Value, gone.Version, gone.Stamp = checker.Delete, "", expiredName(dot), expiredStamp(w.order)
+	gone.Kind, gone.Value, gone.Version, gone.Stamp = checker.Delete, "", expiryVersionName(dot), expiryStamp(w.order)
 	r.history.add(o, w.operation, dot)
 	r.history.add(gone, w.operation, dot)
 }
 
-// entries returns a server's plain keys in sorted order, including the tombstones that it has collected.
-func (r *run) entries(s *server) []checker.Entry {
+// storedEntries returns a server's keys in sorted order, including the tombstones that it has collected. It omits
+// system keys and transaction keys.
+func (r *run) storedEntries(s *server) []checker.Entry {
 	var list []checker.Entry
 	for _, key := range r.keys {
 		if gone := r.droppedTombstone(s, key); gone != nil && s.machine.Lookup(key) == nil {
-			list = append(list, r.deletion(key, gone.order, r.expires(gone) != 0))
+			list = append(list, r.deletionEntry(key, gone.order, r.expiryTime(gone) != 0))
 		}
 	}
 	s.machine.Versions(func(v *store.Version) bool {
-		if !isPlain(v.Key) {
+		if !isPlainKey(v.Key) {
 			return true
 		}
 		if v.Deleted {
-			list = append(list, r.deletion(v.Key, orderOf(v), v.TTL != 0))
+			list = append(list, r.deletionEntry(v.Key, orderOf(v), v.TTL != 0))
 			return true
 		}
 		list = append(list, checker.Entry{
@@ -215,20 +217,20 @@ func (r *run) entries(s *server) []checker.Entry {
 	return list
 }
 
-// deletion returns the entry for a key that was deleted or has expired.
-func (r *run) deletion(key string, o order, expired bool) checker.Entry {
+// deletionEntry returns the entry for a key that was deleted or has expired.
+func (r *run) deletionEntry(key string, o writeOrder, expired bool) checker.Entry {
 	if !expired {
 		return checker.Entry{Key: key, Version: o.dot.String(), Stamp: stampOf(o), Deleted: true}
 	}
-	r.noteExpiry(o.dot)
-	return checker.Entry{Key: key, Version: expiredName(o.dot), Stamp: expiredStamp(o), Deleted: true}
+	r.recordExpiry(o.dot)
+	return checker.Entry{Key: key, Version: expiryVersionName(o.dot), Stamp: expiryStamp(o), Deleted: true}
 }
 
-// final returns the final contents of all shards, sorted by key.
-func (r *run) final() (final []checker.Final) {
-	for dot, w := range r.oracle.all {
-		if w.collected && r.expires(w) != 0 && r.oracle.lost(dot) {
-			r.noteExpiry(dot) // no remaining server may have an entry for it
+// finalContents returns the final contents of all shards, sorted by key.
+func (r *run) finalContents() (final []checker.Final) {
+	for dot, w := range r.oracle.allWrites {
+		if w.collected && r.expiryTime(w) != 0 && r.oracle.isWriteLost(dot) {
+			r.recordExpiry(dot) // no remaining server may have an entry for it
 		}
 	}
 	seen := make([]bool, len(r.oracle.newest.Shards)+1)
@@ -238,12 +240,12 @@ func (r *run) final() (final []checker.Final) {
 			continue
 		}
 		seen[id] = true
-		for _, e := range r.entries(s) {
-			if gone := r.droppedTombstone(s, e.Key); e.Deleted && gone != nil && r.oracle.erased(gone.order.dot) {
+		for _, e := range r.storedEntries(s) {
+			if gone := r.droppedTombstone(s, e.Key); e.Deleted && gone != nil && r.oracle.isOmittedFromHistory(gone.order.dot) {
 				continue // no node has any earlier version either
 			}
 			if v := s.machine.Lookup(e.Key); !e.Deleted && slices.Contains(r.history.expiries, v.Dot) && r.expiresTooFarAhead(s, v.Expires()) {
-				e = r.deletion(e.Key, orderOf(v), true)
+				e = r.deletionEntry(e.Key, orderOf(v), true)
 			}
 			final = append(final, checker.Final{Key: e.Key, Version: e.Version, Stamp: e.Stamp})
 		}
@@ -252,8 +254,8 @@ func (r *run) final() (final []checker.Final) {
 	return final
 }
 
-// accesses returns the history as register accesses, for the linearizability check.
-func (r *run) accesses() (all []lab.Access) {
+// registerAccesses returns the history as register accesses, for the linearizability check.
+func (r *run) registerAccesses() (all []lab.Access) {
 	for i := range r.history.operations {
 		o := &r.history.operations[i]
 		if o.Outcome == checker.Failed {
@@ -268,7 +270,7 @@ func (r *run) accesses() (all []lab.Access) {
 		if o.Kind == checker.Delete {
 			a.Value = ""
 		}
-		if w := r.oracle.lookup(r.history.versions[i]); o.Node == "" && o.Invoked == 0 && w != nil { // not a client request
+		if w := r.oracle.lookupWrite(r.history.versions[i]); o.Node == "" && o.Invoked == 0 && w != nil { // not a client request
 			a.Invoked, a.Returned = w.made, w.made
 		}
 		if o.Node == "" && o.Invoked != 0 { // an expiry, which may have happened any time between its write and its observation
@@ -294,5 +296,5 @@ func (r *run) clientNames() []string {
 func Visualize(w io.Writer, s lab.System, seed uint64) error {
 	r := s.Runner().(*Runner)
 	result := r.Run(seed)
-	return lab.DrawRegisters(w, r.run.accesses(), r.run.scenario.End, result.Faults, r.run.names)
+	return lab.DrawRegisters(w, r.run.registerAccesses(), r.run.scenario.End, result.Faults, r.run.names)
 }

@@ -9,24 +9,25 @@ import (
 
 // This file plans the scenarios "forgetting" and "replaced", which take away the initial members of a cluster.
 
-// forgets reports whether a shard loses all its data in this seed, and which. If not, the initial members are removed
-// instead.
-func (s *Scenario) forgets(seed netsim.Seed) (id shard.ID, ok bool) {
+// chooseShardToWipe reports whether a shard loses all its data in this seed, and which. If not, the initial members are
+// removed instead.
+func (s *Scenario) chooseShardToWipe(seed netsim.Seed) (id shard.ID, ok bool) {
 	draw := seed.Stream("forgets")
 	ok = draw.Below(2) == 0
 	return shard.ID(1 + draw.Below(uint64(s.Shards))), ok
 }
 
-// foundersOf returns the initial members of a shard. Shards get contiguous groups of equal size.
-func (s *Scenario) foundersOf(id shard.ID) netsim.NodeSet {
-	size := s.founders() / s.Shards
+// initialMembersOf returns the initial members of a shard. Shards get contiguous groups of equal size.
+func (s *Scenario) initialMembersOf(id shard.ID) netsim.NodeSet {
+	size := s.numInitialMembers() / s.Shards
 	return netsim.FirstNodes(size*int(id)) &^ netsim.FirstNodes(size*int(id-1))
 }
 
-// planForgetting appends the admin requests: late nodes are added to shards, and then the initial members are removed
-// or the cluster is resharded. Requests are repeated, at random nodes, because some come too early.
-func (s *Scenario) planForgetting(seed netsim.Seed, into []Operation) []Operation {
-	if !s.Forgets {
+// planForgettingScenario appends the admin requests of the scenario "forgetting": late nodes are added to shards, and
+// then the initial members are removed or the cluster is resharded. Requests are repeated, at random nodes, because
+// some come too early.
+func (s *Scenario) planForgettingScenario(seed netsim.Seed, into []Operation) []Operation {
+	if !s.LosesInitialMembers {
 		return into
 	}
 	first := len(into)
@@ -35,9 +36,9 @@ func (s *Scenario) planForgetting(seed netsim.Seed, into []Operation) []Operatio
 			into = append(into, operations...)
 		}
 	}
-	late := s.founders()
+	late := s.numInitialMembers()
 	last := s.Servers - 1
-	if id, ok := s.forgets(seed); ok {
+	if id, ok := s.chooseShardToWipe(seed); ok {
 		draw := seed.Stream("learners")
 		for node := late; node < last; node++ {
 			to := id
@@ -60,21 +61,21 @@ func (s *Scenario) planForgetting(seed netsim.Seed, into []Operation) []Operatio
 		add(3, leave...)
 		add(2, Operation{Op: wire.OpRemove, Member: last}, Operation{Op: wire.OpInvite, Member: last})
 	}
-	s.spread(into[first:], seed, "forgetting", s.ChaosEnd*9/10)
+	s.scheduleAdminRequests(into[first:], seed, "forgetting", s.ChaosEnd*9/10)
 	return into
 }
 
-// drawForgetting generates the faults that wipe a shard, or that kill each initial member once it learns of its
-// removal. In some seeds one late node is down meanwhile.
-func (s *Scenario) drawForgetting(seed netsim.Seed) (schedule netsim.Schedule) {
-	if !s.Forgets {
+// generateForgettingFaults generates the faults that wipe a shard, or that kill each initial member once it learns of
+// its removal. In some seeds one late node is down meanwhile.
+func (s *Scenario) generateForgettingFaults(seed netsim.Seed) (schedule netsim.Schedule) {
+	if !s.LosesInitialMembers {
 		return nil
 	}
 	draw := seed.Stream("forgetters")
-	if id, ok := s.forgets(seed); ok {
+	if id, ok := s.chooseShardToWipe(seed); ok {
 		when := netsim.Trigger{Probe: probeLearns, Skip: uint32(draw.Below(3))}
-		for node := range netsim.NodeID(s.founders()) {
-			if !s.foundersOf(id).Has(node) {
+		for node := range netsim.NodeID(s.numInitialMembers()) {
+			if !s.initialMembersOf(id).Has(node) {
 				continue
 			}
 			when.After = draw.Between(0, 600*netsim.Millisecond)
@@ -84,38 +85,38 @@ func (s *Scenario) drawForgetting(seed netsim.Seed) (schedule netsim.Schedule) {
 		}
 		if draw.Below(2) == 0 { // also crash a node that may have copied part of the shard
 			when.After = draw.Between(0, 600*netsim.Millisecond)
-			away := netsim.NodeID(s.founders() + int(draw.Below(uint64(s.Servers-s.founders()))))
+			away := netsim.NodeID(s.numInitialMembers() + int(draw.Below(uint64(s.Servers-s.numInitialMembers()))))
 			schedule = append(schedule, netsim.Fault{
 				Kind: netsim.Crash, When: when, Nodes: netsim.Nodes(away), For: draw.Between(4*netsim.Second, 15*netsim.Second),
 			})
 		}
 		return schedule
 	}
-	for node := range netsim.NodeID(s.founders()) {
+	for node := range netsim.NodeID(s.numInitialMembers()) {
 		schedule = append(schedule, netsim.Fault{
 			Kind: netsim.Kill, Nodes: netsim.Nodes(node),
 			When: netsim.Trigger{Probe: string(core.ProbeExcluded), By: netsim.Nodes(node), After: draw.Between(0, 2*netsim.Second)},
 		})
 	}
 	if draw.Below(2) == 0 {
-		away := netsim.NodeID(s.founders() + int(draw.Below(uint64(s.Servers-s.founders()))))
+		away := netsim.NodeID(s.numInitialMembers() + int(draw.Below(uint64(s.Servers-s.numInitialMembers()))))
 		at := draw.Between(s.Late.Max, s.ChaosEnd/2)
 		schedule = append(schedule, netsim.Fault{Kind: netsim.Crash, Nodes: netsim.Nodes(away), At: at, For: s.ChaosEnd - at})
 	}
 	return schedule
 }
 
-// replacement specifies which initial member is absent, and how the others disappear.
-type replacement struct {
+// replacementPlan specifies which initial member is absent, and how the others disappear.
+type replacementPlan struct {
 	away   int
 	others []int
 	way    uint64 // 0: removed, 1: wiped, 2: killed
 }
 
-func (s *Scenario) replacement(seed netsim.Seed) replacement {
+func (s *Scenario) chooseReplacementPlan(seed netsim.Seed) replacementPlan {
 	draw := seed.Stream("replaced")
-	r := replacement{away: int(draw.Below(uint64(s.founders()))), way: draw.Below(3)}
-	for i := range s.founders() {
+	r := replacementPlan{away: int(draw.Below(uint64(s.numInitialMembers()))), way: draw.Below(3)}
+	for i := range s.numInitialMembers() {
 		if i != r.away {
 			r.others = append(r.others, i)
 		}
@@ -126,13 +127,13 @@ func (s *Scenario) replacement(seed netsim.Seed) replacement {
 // planReplacement appends the requests that add the late nodes to the shard and, depending on the seed, remove the
 // other initial members. Requests are repeated, at random nodes, because some come too early.
 func (s *Scenario) planReplacement(seed netsim.Seed, into []Operation) []Operation {
-	if !s.Replaces {
+	if !s.ReplacesMembers {
 		return into
 	}
 	const rounds = 3
-	r, first := s.replacement(seed), len(into)
+	r, first := s.chooseReplacementPlan(seed), len(into)
 	for range rounds {
-		for late := s.founders(); late < s.Servers; late++ {
+		for late := s.numInitialMembers(); late < s.Servers; late++ {
 			into = append(into, Operation{Op: wire.OpAddMember, Member: late, Shard: 1})
 		}
 		for _, founder := range r.others {
@@ -141,13 +142,13 @@ func (s *Scenario) planReplacement(seed netsim.Seed, into []Operation) []Operati
 			}
 		}
 	}
-	s.spread(into[first:], seed, "replacement", s.ChaosEnd)
+	s.scheduleAdminRequests(into[first:], seed, "replacement", s.ChaosEnd)
 	return into
 }
 
-// spread assigns each admin request a random target node and a time. The times increase from the start of the late
-// nodes until end.
-func (s *Scenario) spread(requests []Operation, seed netsim.Seed, stream string, end netsim.Time) {
+// scheduleAdminRequests assigns each admin request a random target node and a time. The times increase from the start
+// of the late nodes until end.
+func (s *Scenario) scheduleAdminRequests(requests []Operation, seed netsim.Seed, stream string, end netsim.Time) {
 	begin := s.Late.Min + 2*netsim.Second
 	length := (end - begin) / netsim.Time(len(requests))
 	for number := range requests {
@@ -159,13 +160,13 @@ func (s *Scenario) spread(requests []Operation, seed netsim.Seed, stream string,
 	}
 }
 
-// drawReplacement generates the fault that keeps one initial member away until the chaos phase ends, and those that
-// wipe or kill the others.
-func (s *Scenario) drawReplacement(seed netsim.Seed) (schedule netsim.Schedule) {
-	if !s.Replaces {
+// generateReplacementFaults generates the fault that keeps one initial member away until the chaos phase ends, and
+// those that wipe or kill the others.
+func (s *Scenario) generateReplacementFaults(seed netsim.Seed) (schedule netsim.Schedule) {
+	if !s.ReplacesMembers {
 		return nil
 	}
-	r := s.replacement(seed)
+	r := s.chooseReplacementPlan(seed)
 	draw := seed.Stream("away")
 	away := netsim.Nodes(netsim.NodeID(r.away))
 	f := netsim.Fault{Kind: netsim.Crash, Nodes: away, At: draw.Between(4*netsim.Second, s.Late.Min)}

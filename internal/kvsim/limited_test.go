@@ -12,11 +12,11 @@ import (
 // at least one initial member has the shard count set.
 func TestNodesDiffer(t *testing.T) {
 	s := scenarioNamed("limited")
-	names := s.names()[:s.founders()]
+	names := s.nodeNames()[:s.numInitialMembers()]
 	settings := func(seed netsim.Seed, node int) core.Config {
 		c := s.Core
 		c.Address, c.View, c.ShardCount = names[node], names, s.Shards
-		s.vary(seed, node, &c)
+		s.varyNodeSettings(seed, node, &c)
 		return c
 	}
 	silent := 0

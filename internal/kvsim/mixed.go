@@ -17,8 +17,8 @@ var mixedRows = []struct {
 	{"mixed-four", 4, 2, "the same on two shards of two nodes, where a quorum is both nodes"},
 }
 
-// mixedRuns is the row of a tally that counts the runs of these scenarios.
-const mixedRuns = "mixed runs"
+// mixedRunsCounter is the row of a tally that counts the runs of these scenarios.
+const mixedRunsCounter = "mixed runs"
 
 // findMixed returns the mixed scenario with a name, or nil.
 func findMixed(name string) lab.System {

@@ -14,24 +14,24 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// This file formats and parses operations as capsule lines.
+// This file formats and parses operations as lines of a replay file (capsule).
 
-// request is an Operation without the fields common to all systems: client, number, time, node and timeout.
-type request Operation
+// capsuleRequest is an Operation without the fields common to all systems: client, number, time, node and timeout.
+type capsuleRequest Operation
 
-// planned converts o to a lab.Operation.
-func (o *Operation) planned() lab.Operation {
-	r := request(*o)
+// toLabOperation converts o to a lab.Operation.
+func (o *Operation) toLabOperation() lab.Operation {
+	r := capsuleRequest(*o)
 	r.Client, r.Number, r.At, r.Node, r.Timeout = 0, 0, 0, 0, 0
 	return lab.Operation{Client: o.Client, Number: o.Number, At: o.At, Node: o.Node, Timeout: o.Timeout, Request: r}
 }
 
-// operations returns the plan of a case.
-func operations(c *lab.Case) []Operation {
+// planOfCase returns the plan of a case.
+func planOfCase(c *lab.Case) []Operation {
 	plan := make([]Operation, len(c.Operations))
 	for i := range plan {
 		o := &c.Operations[i]
-		plan[i] = Operation(o.Request.(request))
+		plan[i] = Operation(o.Request.(capsuleRequest))
 		plan[i].Client, plan[i].Number, plan[i].At, plan[i].Node, plan[i].Timeout = o.Client, o.Number, o.At, o.Node, o.Timeout
 	}
 	return plan
@@ -44,7 +44,7 @@ var queryNames = []string{
 }
 
 // Text implements lab.Request.
-func (r request) Text() (ask, flags string) {
+func (r capsuleRequest) Text() (ask, flags string) {
 	if r.Op == wire.OpChange {
 		return r.txnText()
 	}
@@ -53,7 +53,7 @@ func (r request) Text() (ask, flags string) {
 	case wire.OpGet:
 		ask = "get " + key
 	case wire.OpPut:
-		ask = fmt.Sprintf("put %s %s", key, folded(r.Value))
+		ask = fmt.Sprintf("put %s %s", key, compressPadding(r.Value))
 	case wire.OpDelete:
 		ask = "delete " + key
 	case wire.OpInvite:
@@ -71,8 +71,8 @@ func (r request) Text() (ask, flags string) {
 	}
 	words := []string{
 		wordIf(r.Fresh, "fresh"), wordIf(r.Waits, "waiting"), wordIf(r.Both, "both"), tokenModeNames[r.Sends],
-		conditionNames()[r.If], r.Tags.word(), copiesNames()[r.Copies], formatTTL(r.TTL),
-		wordIf(r.Bare, "bare"), wordIf(r.After != "", "after="+keyWord(r.After)), wordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
+		conditionNames()[r.If], r.Tags.format(), copiesNames()[r.Copies], formatTTL(r.TTL),
+		wordIf(r.OmitValues, "bare"), wordIf(r.After != "", "after="+escapeKey(r.After)), wordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
 	}
 	return ask, strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
@@ -85,13 +85,13 @@ func wordIf(is bool, word string) string {
 }
 
 // Simpler implements lab.Simplifier.
-func (r request) Simpler() []lab.Request {
+func (r capsuleRequest) Simpler() []lab.Request {
 	if r.Op == wire.OpChange {
 		return r.simplerTxns()
 	}
-	less := slices.Repeat([]request{r}, 12)
+	less := slices.Repeat([]capsuleRequest{r}, 12)
 	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
-	less[4].Sends, less[5].Tags, less[6].Bare, less[7].After, less[8].Bytes = lastToken, tagList{}, false, "", 0
+	less[4].Sends, less[5].Tags, less[6].OmitValues, less[7].After, less[8].Bytes = lastToken, tagList{}, false, "", 0
 	less[9].Value = strings.ReplaceAll(r.Value, padding, "")
 	if r.Tags.Count > 2 {
 		less[10].Tags = tagList{Count: 2, Place: min(r.Tags.Place, 2)}
@@ -109,22 +109,22 @@ func (r request) Simpler() []lab.Request {
 }
 
 // ParseRequest implements lab.System.
-func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Request, error) {
-	r := request{}
+func (s scenarioSystem) ParseRequest(o *lab.Operation, words, flags []string) (lab.Request, error) {
+	r := capsuleRequest{}
 	if len(words) < 2 {
 		return nil, fmt.Errorf("incomplete operation %q; example: get k1", strings.Join(words, " "))
 	}
 	if kind := txnKindNamed(words[0]); kind != 0 {
 		return s.parseTxn(kind, words[1:], flags)
 	}
-	read := s.onKey
+	read := s.parseWorkloadRequest
 	switch words[0] {
 	case "invite", "remove", "add-member", "reshard":
 		if o.Client < s.Workload.Clients {
 			return nil, fmt.Errorf("client %s cannot send admin requests; only the clients after %s can",
 				clientName(o.Client), clientName(s.Workload.Clients-1))
 		}
-		read = s.administration
+		read = s.parseAdminRequest
 	}
 	rest, err := read(&r, words[0], words[1:])
 	if err != nil {
@@ -142,7 +142,7 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 }
 
 // parseWriteFlag parses a flag of a write, and reports whether word is one.
-func (r *request) parseWriteFlag(word string) bool {
+func (r *capsuleRequest) parseWriteFlag(word string) bool {
 	if copies, ok := parseCopies(word); ok {
 		r.Copies = copies
 	} else if when, ok := parseCondition(word); ok {
@@ -158,15 +158,15 @@ func (r *request) parseWriteFlag(word string) bool {
 }
 
 // parseListFlag parses a flag of a listing, and reports whether word is one.
-func (r *request) parseListFlag(word string) bool {
+func (r *capsuleRequest) parseListFlag(word string) bool {
 	name, value, _ := strings.Cut(word, "=")
 	switch bytes, _ := strconv.Atoi(value); {
 	case word == "waiting":
 		r.Waits = true
 	case word == "bare":
-		r.Bare = true
+		r.OmitValues = true
 	case name == "after" && value != "" && r.Kind == listRange:
-		r.After = keyOf(value)
+		r.After = unescapeKey(value)
 	case name == "bytes" && bytes > 0 && r.Kind == listRange:
 		r.Bytes = bytes
 	default:
@@ -176,13 +176,13 @@ func (r *request) parseListFlag(word string) bool {
 }
 
 // parseTokenFlag parses a flag that selects a request's tokens, and reports whether word is one.
-func (r *request) parseTokenFlag(word string) bool {
+func (r *capsuleRequest) parseTokenFlag(word string) bool {
 	switch at := slices.Index(tokenModeNames, word); {
 	case word == "fresh":
 		r.Fresh = true
 	case word == "both":
 		r.Both = true
-	case at > 0 && r.Op.Follows() && (r.Kind != listChanges || !tokenMode(at).isWrong()):
+	case at > 0 && r.Op.Follows() && (r.Kind != listChanges || !tokenMode(at).isInvalid()):
 		r.Sends = tokenMode(at)
 	default:
 		return false
@@ -190,21 +190,21 @@ func (r *request) parseTokenFlag(word string) bool {
 	return true
 }
 
-// onKey parses the request of a workload client.
-func (s system) onKey(r *request, word string, words []string) (rest []string, err error) {
+// parseWorkloadRequest parses the request of a workload client.
+func (s scenarioSystem) parseWorkloadRequest(r *capsuleRequest, word string, words []string) (rest []string, err error) {
 	rest = words[1:]
 	switch word {
 	case "list":
-		return s.listing(r, words)
+		return s.parseRangeListing(r, words)
 	case "read":
-		return s.several(r, listKeys, words)
+		return s.parseMultiKeyRequest(r, listKeys, words)
 	case "watch-keys":
-		return s.several(r, listChanges, words)
+		return s.parseMultiKeyRequest(r, listChanges, words)
 	case "watch":
-		r.Op, r.Kind, r.Key, r.Count = wire.OpList, listChanges, keyOf(words[0]), len(s.Workload.allKeys())
+		r.Op, r.Kind, r.Key, r.Count = wire.OpList, listChanges, unescapeKey(words[0]), len(s.Workload.allKeys())
 		return rest, nil
 	case "ask":
-		return r.question(words)
+		return r.parseClusterQuery(words)
 	case "get":
 		r.Op = wire.OpGet
 	case "delete":
@@ -214,35 +214,35 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 		if len(rest) == 0 {
 			return nil, fmt.Errorf("put needs a value; example: put %s \"text\"", words[0])
 		}
-		r.Value, rest = unfolded(rest[0]), rest[1:]
+		r.Value, rest = expandPadding(rest[0]), rest[1:]
 		if !json.Valid([]byte(r.Value)) {
 			return nil, fmt.Errorf("%s is not a JSON value; enclose a string in double quotes", r.Value)
 		}
 	default:
 		return nil, fmt.Errorf("unknown operation %q (known: get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member, reshard)", word)
 	}
-	if r.Key = keyOf(words[0]); !slices.Contains(s.Workload.allKeys(), r.Key) {
-		return nil, fmt.Errorf("unknown key %q (the scenario has: %s)", r.Key, printable(strings.Join(s.Workload.keys(), ", ")))
+	if r.Key = unescapeKey(words[0]); !slices.Contains(s.Workload.allKeys(), r.Key) {
+		return nil, fmt.Errorf("unknown key %q (the scenario has: %s)", r.Key, escapeUnprintable(strings.Join(s.Workload.keys(), ", ")))
 	}
 	return rest, nil
 }
 
-// listing parses the prefix and page size of a range listing.
-func (s system) listing(r *request, words []string) (rest []string, err error) {
+// parseRangeListing parses the prefix and page size of a range listing.
+func (s scenarioSystem) parseRangeListing(r *capsuleRequest, words []string) (rest []string, err error) {
 	if len(words) < 2 {
 		return nil, errors.New("list needs a prefix and a page size; example: list k1 5")
 	}
-	r.Op, r.Key = wire.OpList, keyOf(words[0])
+	r.Op, r.Key = wire.OpList, unescapeKey(words[0])
 	if r.Count, err = strconv.Atoi(words[1]); err != nil || r.Count < 1 {
 		return nil, fmt.Errorf("the page size must be a positive integer, got %q", words[1])
 	}
 	return words[2:], nil
 }
 
-// several parses the keys of a multi-key read or watch.
-func (s system) several(r *request, kind listKind, words []string) (rest []string, err error) {
-	keys := keysOf(words[0])
-	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == listChanges, keyList(keys), len(s.Workload.allKeys())
+// parseMultiKeyRequest parses the keys of a multi-key read or watch.
+func (s scenarioSystem) parseMultiKeyRequest(r *capsuleRequest, kind listKind, words []string) (rest []string, err error) {
+	keys := parseKeyList(words[0])
+	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == listChanges, formatKeyList(keys), len(s.Workload.allKeys())
 	for _, key := range keys {
 		if !slices.Contains(s.Workload.allKeys(), key) && !slices.Contains(missingKeys, key) {
 			return nil, fmt.Errorf("unknown key %q; separate the scenario's keys with commas, as in: read k1,k2", key)
@@ -251,22 +251,22 @@ func (s system) several(r *request, kind listKind, words []string) (rest []strin
 	return words[1:], nil
 }
 
-// question parses a cluster query.
-func (r *request) question(words []string) (rest []string, err error) {
+// parseClusterQuery parses a cluster query.
+func (r *capsuleRequest) parseClusterQuery(words []string) (rest []string, err error) {
 	at := slices.Index(queryNames, words[0])
 	if at < 0 {
 		return nil, fmt.Errorf("unknown query %q (known: view, shards, shard, members, count, progress)", words[0])
 	}
 	if r.Op = core.Op(at); namesShard(r.Op) {
-		return r.shard(words[1:], "missing shard id; example: ask "+words[0]+" 2")
+		return r.parseShardID(words[1:], "missing shard id; example: ask "+words[0]+" 2")
 	}
 	return words[1:], nil
 }
 
-// shard parses a shard ID. Zero represents a request with a malformed ID.
-func (r *request) shard(words []string, missing string) (rest []string, err error) {
+// parseShardID parses a shard ID. Zero represents a request with a malformed ID.
+func (r *capsuleRequest) parseShardID(words []string, missingMessage string) (rest []string, err error) {
 	if len(words) == 0 {
-		return nil, errors.New(missing)
+		return nil, errors.New(missingMessage)
 	}
 	var ok bool
 	if r.Shard, ok = shard.ParseID(words[0]); !ok && words[0] != "0" {
@@ -275,9 +275,9 @@ func (r *request) shard(words []string, missing string) (rest []string, err erro
 	return words[1:], nil
 }
 
-// administration parses an admin request.
-func (s system) administration(r *request, word string, words []string) (rest []string, err error) {
-	servers := s.names()[:s.Servers]
+// parseAdminRequest parses an admin request.
+func (s scenarioSystem) parseAdminRequest(r *capsuleRequest, word string, words []string) (rest []string, err error) {
+	servers := s.nodeNames()[:s.Servers]
 	rest = words[1:]
 	if word == "reshard" {
 		r.Op = wire.OpReshard
@@ -296,7 +296,7 @@ func (s system) administration(r *request, word string, words []string) (rest []
 		r.Op = wire.OpRemove
 	default:
 		r.Op = wire.OpAddMember
-		return r.shard(rest, "missing shard id; example: add-member "+words[0]+" 2")
+		return r.parseShardID(rest, "missing shard id; example: add-member "+words[0]+" 2")
 	}
 	return rest, nil
 }
@@ -313,9 +313,9 @@ func parseCopies(word string) (core.Copies, bool) {
 // conditionNames returns the capsule names of the conditions.
 func conditionNames() []string { return []string{"", "if-none", "if-seen", "if-any", "if-other"} }
 
-func parseCondition(word string) (condition, bool) {
+func parseCondition(word string) (writeCondition, bool) {
 	at := slices.Index(conditionNames(), word)
-	return condition(max(at, 0)), at > 0
+	return writeCondition(max(at, 0)), at > 0
 }
 
 // ttlPrefix starts the capsule flag for a time to live, as in for=5s.

@@ -17,14 +17,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// write is the oracle's record of a write, from the time its dot was assigned.
-type write struct {
+// writeRecord is the oracle's record of a write. It is created when the write is assigned its dot (replica id and
+// sequence number).
+type writeRecord struct {
 	operation int32 // plan index of the operation that requested it
 	key       string
 	slot      shard.Slot // slot of the key
-	order     order
+	order     writeOrder
 	context   causal.Context // as stored; zero if it was overwritten in the same step and never visible
-	version   *store.Version // set for keys that are not plain; see txn_versions.go
+	version   *store.Version // set only for system keys and transaction keys; see txn_versions.go
 	at        core.Position  // disk position of the step that created it
 	server    int            // index of the node that created it
 	made      netsim.Time    // creation time
@@ -33,15 +34,15 @@ type write struct {
 	collected bool           // its tombstone was collected, so no server of its slot has an older version
 }
 
-// order is the position of a write among the writes of its key, in the order that core uses for versions.
-type order struct {
+// writeOrder is the position of a write among the writes of its key, in the order that core uses for versions.
+type writeOrder struct {
 	clock hlc.Time
 	dot   causal.Dot
 }
 
-func orderOf(v *store.Version) order { return order{v.Clock(), v.Dot} }
+func orderOf(v *store.Version) writeOrder { return writeOrder{v.Clock(), v.Dot} }
 
-func (o order) compare(p order) int {
+func (o writeOrder) compare(p writeOrder) int {
 	return cmp.Or(
 		cmp.Compare(o.clock, p.clock),
 		cmp.Compare(o.dot.Replica, p.dot.Replica),
@@ -52,13 +53,13 @@ func (o order) compare(p order) int {
 // oracle holds global knowledge that no node has: every write ever made, and everything that was revealed to a peer
 // or client.
 type oracle struct {
-	writes    [][]write      // by replica id, then by sequence number - 1
-	byKey     [][]causal.Dot // by key index
-	others    map[string]int // indexes of the keys that are not plain
-	collected [][]causal.Dot // by key index: deletions whose tombstones some node collected
+	writes    [][]writeRecord // by replica id, then by sequence number - 1
+	byKey     [][]causal.Dot  // by key index
+	others    map[string]int  // indexes of system keys and transaction keys
+	collected [][]causal.Dot  // by key index: deletions whose tombstones some node collected
 	shown     []causal.Coverage
-	// shown[server] is the coverage that the server's current incarnation claimed in messages that were delivered. It
-	// must survive a crash.
+	// shown[server] is the applied vector that the server's current incarnation claimed in messages that were
+	// delivered. It must survive a crash.
 	left    []droppedSlots // by server: slots that were not continuously assigned to it
 	answers [][]causal.Dot // by server: local versions that its current incarnation returned to clients
 	expired [][]causal.Dot // by server: versions that its current incarnation reported as expired
@@ -72,12 +73,12 @@ type oracle struct {
 	clock          int64                // latest time that any server has used or read from its clock, in milliseconds
 	lives          []view.IncarnationID // by server: the current incarnation
 	lifeShown      []bool               // by server: a message from that incarnation was delivered
-	incarnations   []incarnation        // all incarnations, in order of creation
-	replicas       []replica            // by replica id: all that were ever assigned
+	incarnations   []incarnationRecord  // all incarnations, in order of creation
+	replicas       []replicaRecord      // by replica id: all that were ever assigned
 	newest         *view.Configuration  // the newest that any server has adopted
 	grantedEntries []grantedEntry       // in order of observation
-	reshards       []reshardSeen        // changes of the latest reshard, in order of observation
-	lowered        bool                 // the newest configuration lowered the finals of a dead replica
+	reshards       []observedReshard    // changes of the latest reshard, in order of observation
+	lowered        bool                 // the newest configuration lowered a dead replica's last sequence number
 	founded        bool
 	founder        int  // the server that bootstrapped first
 	witnessed      bool // another node or a client knows of the bootstrap, so it must survive a crash
@@ -85,36 +86,37 @@ type oracle struct {
 	tokens         token.Codec
 }
 
-// droppedSlots marks slots for which a server's claims before epoch are no longer binding.
+// droppedSlots holds slots that a server has given up. The server need not retain the writes that it claimed for them
+// before epoch.
 type droppedSlots struct {
 	slots shard.Set
 	epoch uint64
 }
 
-// incarnation records on which server an incarnation ran and when it joined.
-type incarnation struct {
+// incarnationRecord records on which server an incarnation ran and when it joined.
+type incarnationRecord struct {
 	life   view.IncarnationID
 	server int
-	joined span // where the log made it a member; zero if never, or if it was an initial member
-	unseen bool // it ended before it was seen as a member, and may never have been one
+	joined logSpan // log indexes in which it joined; zero if it never did, or is an initial member
+	unseen bool    // it ended before it was seen as a member, and may never have been one
 }
 
-// replica is the history of a replica id.
-type replica struct {
+// replicaRecord is the history of a replica id.
+type replicaRecord struct {
 	life   view.IncarnationID // zero if not yet assigned
 	server int                // server of that incarnation
 	shown  uint64             // highest sequence number that was revealed
-	fixed  bool               // it is dead, and finals says which of its writes count
+	fixed  bool               // the replica is dead, and finals holds its last valid sequence numbers
 	finals []view.Extent
 }
 
 func (g *oracle) reset(servers, keys, operations int) {
-	g.writes, g.byKey, g.collected = emptied(g.writes, servers+1), emptied(g.byKey, keys), emptied(g.collected, keys)
+	g.writes, g.byKey, g.collected = resetLists(g.writes, servers+1), resetLists(g.byKey, keys), resetLists(g.collected, keys)
 	g.shown, g.others = resize(g.shown, servers), nil
 	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
 	g.lifeShown, g.lastHeartbeat = resize(g.lifeShown, servers), resize(g.lastHeartbeat, servers)
 	for i := range g.shown {
-		g.resetShown(i)
+		g.forgetRevealedState(i)
 	}
 	g.dotOf = resize(g.dotOf, operations)
 	clear(g.dotOf)
@@ -125,8 +127,8 @@ func (g *oracle) reset(servers, keys, operations int) {
 	g.founded, g.founder, g.witnessed, g.cluster, g.tokens = false, 0, false, 0, token.Codec{}
 }
 
-// resetShown forgets what a server has revealed, when it starts a new incarnation.
-func (g *oracle) resetShown(server int) {
+// forgetRevealedState forgets what a server has revealed, when it starts a new incarnation.
+func (g *oracle) forgetRevealedState(server int) {
 	g.shown[server], g.answers[server], g.lifeShown[server] = g.shown[server][:0], g.answers[server][:0], false
 	g.expired[server], g.left[server] = g.expired[server][:0], droppedSlots{}
 	clear(g.lastHeartbeat)
@@ -137,8 +139,8 @@ func resize[T any](s []T, n int) []T {
 	return slices.Grow(s[:0], n)[:n]
 }
 
-// emptied returns n empty lists, reusing the memory of lists.
-func emptied[T any](lists [][]T, n int) [][]T {
+// resetLists returns n empty lists, reusing the memory of lists.
+func resetLists[T any](lists [][]T, n int) [][]T {
 	lists = resize(lists, n)
 	for i := range lists {
 		lists[i] = lists[i][:0]
@@ -146,8 +148,8 @@ func emptied[T any](lists [][]T, n int) [][]T {
 	return lists
 }
 
-// all yields every write that was made.
-func (g *oracle) all(yield func(causal.Dot, *write) bool) {
+// allWrites yields every write that was made.
+func (g *oracle) allWrites(yield func(causal.Dot, *writeRecord) bool) {
 	for id := range g.writes {
 		for i := range g.writes[id] {
 			if !yield(causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}, &g.writes[id][i]) {
@@ -158,76 +160,76 @@ func (g *oracle) all(yield func(causal.Dot, *write) bool) {
 }
 
 // addIncarnation records the current incarnation of a server.
-func (g *oracle) addIncarnation(life view.IncarnationID, server int) {
-	g.lives[server] = life
+func (g *oracle) addIncarnation(incarnation view.IncarnationID, server int) {
+	g.lives[server] = incarnation
 	clear(g.lastHeartbeat)
-	if g.serverOf(life) < 0 {
-		g.incarnations = append(g.incarnations, incarnation{life: life, server: server})
+	if g.serverOf(incarnation) < 0 {
+		g.incarnations = append(g.incarnations, incarnationRecord{life: incarnation, server: server})
 	}
 }
 
 // serverOf returns the server of a current or past incarnation, or -1.
-func (g *oracle) serverOf(life view.IncarnationID) int {
+func (g *oracle) serverOf(incarnation view.IncarnationID) int {
 	for i := range g.incarnations {
-		if g.incarnations[i].life == life {
+		if g.incarnations[i].life == incarnation {
 			return g.incarnations[i].server
 		}
 	}
 	return -1
 }
 
-// noteBootstrap reports whether c is the bootstrap of a new cluster, and if so resets the oracle's state for it.
-func (g *oracle) noteBootstrap(server int, c *view.Configuration) bool {
+// observeBootstrap reports whether c is the bootstrap of a new cluster, and if so resets the oracle's state for it.
+func (g *oracle) observeBootstrap(server int, c *view.Configuration) bool {
 	if g.founded && (server != g.founder || g.witnessed || c.Cluster == g.cluster) {
 		return false
 	}
 	g.founder, g.founded, g.witnessed, g.cluster, g.tokens = server, true, false, c.Cluster, c.Tokens
 	for id := range g.writes { // replica ids restart, since no node knows the old cluster
-		g.forget(causal.ReplicaID(id), 0)
+		g.dropWritesAfter(causal.ReplicaID(id), 0)
 	}
 	g.replicas, g.newest, g.grantedEntries, g.reshards = g.replicas[:0], nil, g.grantedEntries[:0], g.reshards[:0]
 	for i := range g.incarnations {
-		g.incarnations[i].joined, g.incarnations[i].unseen = span{}, false
+		g.incarnations[i].joined, g.incarnations[i].unseen = logSpan{}, false
 	}
 	return true
 }
 
-// adopted records that a server has adopted a configuration.
-func (g *oracle) adopted(server int, c *view.Configuration) {
+// recordAdoptedConfig records that a server has adopted a configuration.
+func (g *oracle) recordAdoptedConfig(server int, c *view.Configuration) {
 	clear(g.lastHeartbeat)
 	g.witnessed = g.witnessed || server != g.founder
 	if c.Cluster != g.cluster || g.newest != nil && c.Index <= g.newest.Index {
 		return
 	}
 	g.newest = c
-	for a := range each(c.Assignments) {
+	for a := range pointersTo(c.Assignments) {
 		for int(a.Replica) >= len(g.replicas) {
-			g.replicas = append(g.replicas, replica{})
+			g.replicas = append(g.replicas, replicaRecord{})
 		}
 		if of := &g.replicas[a.Replica]; of.life == 0 {
-			*of = replica{life: a.Life, server: g.serverOf(a.Life)}
+			*of = replicaRecord{life: a.Life, server: g.serverOf(a.Life)}
 		}
 	}
 }
 
 // replica returns the history of a replica id, or nil if it was never assigned.
-func (g *oracle) replica(id causal.ReplicaID) *replica {
+func (g *oracle) replica(id causal.ReplicaID) *replicaRecord {
 	if int(id) >= len(g.replicas) || g.replicas[id].life == 0 {
 		return nil
 	}
 	return &g.replicas[id]
 }
 
-// made returns the number of writes made under a replica id.
-func (g *oracle) made(id causal.ReplicaID) uint64 {
+// countWritesOf returns the number of writes made under a replica id.
+func (g *oracle) countWritesOf(id causal.ReplicaID) uint64 {
 	if int(id) >= len(g.writes) {
 		return 0
 	}
 	return uint64(len(g.writes[id]))
 }
 
-// lookup returns the write with the given dot, or nil if there is none.
-func (g *oracle) lookup(dot causal.Dot) *write {
+// lookupWrite returns the write with the given dot, or nil if there is none.
+func (g *oracle) lookupWrite(dot causal.Dot) *writeRecord {
 	if int(dot.Replica) >= len(g.writes) || dot.Seq == 0 || dot.Seq > uint64(len(g.writes[dot.Replica])) {
 		return nil
 	}
@@ -236,7 +238,7 @@ func (g *oracle) lookup(dot causal.Dot) *write {
 
 // checkNextDot returns an error unless dot is the next in its replica's sequence.
 func (g *oracle) checkNextDot(dot causal.Dot) error {
-	switch made := g.made(dot.Replica); {
+	switch made := g.countWritesOf(dot.Replica); {
 	case dot.Replica == 0 || dot.Seq == 0:
 		return fmt.Errorf("a write has the invalid dot %s", dot)
 	case dot.Seq <= made:
@@ -248,15 +250,15 @@ func (g *oracle) checkNextDot(dot causal.Dot) error {
 }
 
 // addWrite records a write whose dot has passed checkNextDot.
-func (g *oracle) addWrite(dot causal.Dot, w write, key int) {
+func (g *oracle) addWrite(dot causal.Dot, w writeRecord, key int) {
 	for int(dot.Replica) >= len(g.writes) {
 		g.writes = append(g.writes, nil)
 	}
 	g.writes[dot.Replica], g.byKey[key] = append(g.writes[dot.Replica], w), append(g.byKey[key], dot)
 }
 
-// forget drops the writes of a replica after seq, which a crash lost before they were revealed.
-func (g *oracle) forget(replica causal.ReplicaID, seq uint64) {
+// dropWritesAfter drops the writes of a replica after seq, which a crash lost before they were revealed.
+func (g *oracle) dropWritesAfter(replica causal.ReplicaID, seq uint64) {
 	if int(replica) >= len(g.writes) || uint64(len(g.writes[replica])) <= seq {
 		return
 	}
@@ -274,14 +276,14 @@ func (g *oracle) forget(replica causal.ReplicaID, seq uint64) {
 	}
 }
 
-// latest returns the latest write of a key that a vector covers and that is not lost, or nil.
-func (g *oracle) latest(key int, covered causal.Vector) *write {
-	var best *write
+// latestCoveredWrite returns the latest write of a key that a vector covers and that is not lost, or nil.
+func (g *oracle) latestCoveredWrite(key int, covered causal.Vector) *writeRecord {
+	var best *writeRecord
 	for _, dot := range g.byKey[key] {
-		if !covered.Covers(dot) || g.lost(dot) {
+		if !covered.Covers(dot) || g.isWriteLost(dot) {
 			continue
 		}
-		w := g.lookup(dot)
+		w := g.lookupWrite(dot)
 		if w != nil && (best == nil || best.order.compare(w.order) < 0) {
 			best = w
 		}
@@ -289,8 +291,8 @@ func (g *oracle) latest(key int, covered causal.Vector) *write {
 	return best
 }
 
-// see records the coverage that a server claimed for itself in an epoch.
-func (g *oracle) see(server int, epoch uint64, claim causal.Coverage) {
+// recordClaimedWrites records the applied vector that a server claimed for itself in a message of the given epoch.
+func (g *oracle) recordClaimedWrites(server int, epoch uint64, claim causal.Coverage) {
 	if left := &g.left[server]; epoch < left.epoch {
 		slots := claim.Slots()
 		slots = slots.Minus(&left.slots)
@@ -301,23 +303,24 @@ func (g *oracle) see(server int, epoch uint64, claim causal.Coverage) {
 	}
 }
 
-// seeContext records that dots were revealed, which implies that each was durable at its origin.
-func (g *oracle) seeContext(dots causal.Vector) {
+// recordRevealedDots records that these writes were revealed to a peer or client, which implies that each was durable
+// at its origin.
+func (g *oracle) recordRevealedDots(dots causal.Vector) {
 	for _, dot := range dots {
-		g.seeDot(dot)
+		g.recordRevealedDot(dot)
 	}
 }
 
-func (g *oracle) seeDot(dot causal.Dot) {
+func (g *oracle) recordRevealedDot(dot causal.Dot) {
 	if of := g.replica(dot.Replica); of != nil {
 		of.shown = max(of.shown, dot.Seq)
 	}
 }
 
-// seePacked is seeContext for the context of a version.
-func (g *oracle) seePacked(context causal.Packed) {
+// recordRevealedContext is recordRevealedDots for the context of a version.
+func (g *oracle) recordRevealedContext(context causal.Packed) {
 	for dot := range context.Dots {
-		g.seeDot(dot)
+		g.recordRevealedDot(dot)
 	}
 }
 
@@ -336,10 +339,10 @@ func (g *oracle) observeMessage(from int, m *wire.Message) {
 	g.witnessed = g.witnessed || m.Cluster != 0
 	claims := func(have causal.Coverage, own bool) {
 		if present && own {
-			g.see(from, m.Epoch, have)
+			g.recordClaimedWrites(from, m.Epoch, have)
 		}
 		for i := range have {
-			g.seeContext(have[i].Vector)
+			g.recordRevealedDots(have[i].Vector)
 		}
 	}
 	switch b := m.Body.(type) {
@@ -347,24 +350,24 @@ func (g *oracle) observeMessage(from int, m *wire.Message) {
 		claims(b.Have, true)
 	case *wire.DurabilityReport:
 		claims(b.Have, true)
-		g.seeContext(b.Watermark.Vector)
+		g.recordRevealedDots(b.Watermark.Vector)
 	case *wire.LeaderLease:
 		claims(b.Have, b.Answer)
 	case *wire.Batch:
-		g.seeDot(causal.Dot{Replica: b.Replica, Seq: b.To})
+		g.recordRevealedDot(causal.Dot{Replica: b.Replica, Seq: b.To})
 		for i := range b.Writes {
-			g.seePacked(b.Writes[i].Context)
+			g.recordRevealedContext(b.Writes[i].Context)
 		}
 	case *wire.Pull:
-		g.seeContext(b.Have)
+		g.recordRevealedDots(b.Have)
 	case *wire.State:
 		claims(b.To, true)
 		for i := range b.Versions {
-			g.seePacked(b.Versions[i].Context)
+			g.recordRevealedContext(b.Versions[i].Context)
 		}
 	case *wire.Forward:
-		g.seeContext(b.Context.Vector)
+		g.recordRevealedDots(b.Context.Vector)
 	case *wire.Reply:
-		g.seePacked(b.Context)
+		g.recordRevealedContext(b.Context)
 	}
 }

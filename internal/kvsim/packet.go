@@ -90,13 +90,13 @@ func describePacket(p Packet) string {
 		if r.Op.Administers() {
 			return fmt.Sprintf("request %d: %s %s shard %s count %d", r.ID, r.Op, r.Member, r.Shard, r.Count)
 		}
-		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, printable(r.Key), folded(string(r.Value)))
+		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, escapeUnprintable(r.Key), compressPadding(string(r.Value)))
 	case p.response != nil:
 		r := &p.response.response
 		if r.Outcome != (view.Outcome{}) {
 			return fmt.Sprintf("response %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
 		}
-		return fmt.Sprintf("response %d: %s %s, dot %s at %s %s", r.ID, r.Status, printable(folded(string(r.Value))), r.Dot, r.Clock, r.Reason)
+		return fmt.Sprintf("response %d: %s %s, dot %s at %s %s", r.ID, r.Status, escapeUnprintable(compressPadding(string(r.Value))), r.Dot, r.Clock, r.Reason)
 	}
 	if p.cancelled != 0 {
 		return fmt.Sprintf("request %d cancelled: the client disconnected", p.cancelled)
@@ -105,7 +105,7 @@ func describePacket(p Packet) string {
 	if err != nil {
 		return err.Error()
 	}
-	return printable(describeMessage(m))
+	return escapeUnprintable(describeMessage(m))
 }
 
 // describeMessage describes a peer message, for traces.
@@ -131,11 +131,11 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("state for pull %d, %d versions, up to %s, last %t", b.Transfer, len(b.Versions), b.To, b.Last)
 	case *wire.Forward:
 		if b.Op == wire.OpStep {
-			return fmt.Sprintf("forward %d: %s", b.Counter, describePhase(b))
+			return fmt.Sprintf("forwarded request %d: %s", b.Counter, describeTxnPhase(b))
 		}
-		return fmt.Sprintf("forward %d of request %d: %s %s", b.Counter, b.Request, b.Op, b.Key)
+		return fmt.Sprintf("forwarded request %d (client request %d): %s %s", b.Counter, b.Request, b.Op, b.Key)
 	case *wire.Reply:
-		return fmt.Sprintf("reply to forward %d: %s, dot %s", b.Counter, b.Status, b.Dot)
+		return fmt.Sprintf("reply to forwarded request %d: %s, dot %s", b.Counter, b.Status, b.Dot)
 	case *wire.Hello:
 		return "hello"
 	case *wire.Welcome:
@@ -176,11 +176,11 @@ func describeFirstWrite(writes []store.Version) string {
 type messagePurpose struct {
 	what string // "" if the message is not counted
 	of   uint64 // distinguishes concurrent instances
-	most int    // limit per link, heartbeat interval and epoch; two or three times the usual rate under faults
+	most int    // limit per link, heartbeat interval and epoch; 2 to 3 times the usual rate under faults
 }
 
-// purposeOf classifies a message.
-func purposeOf(m *wire.Message, c *view.Configuration) messagePurpose {
+// classifyMessage returns the purpose of a message and the rate limit that applies to it.
+func classifyMessage(m *wire.Message, c *view.Configuration) messagePurpose {
 	switch b := m.Body.(type) {
 	case *wire.Hello:
 		return messagePurpose{what: "for its identity", most: 8}

@@ -12,12 +12,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// The machine returns listings in parts. The shell of the node that received the request assembles them into a page,
-// with the same code as a real node.
+// The state machine returns a listing in parts, each from one shard. The simulated node that received the client's
+// request assembles the parts into a page, with the same code as a real node.
 
 const (
-	// firstPart is the first request ID used for parts, well above the IDs of client requests.
-	firstPart core.RequestID = 1 << 40
+	// firstPartRequestID is the first request ID used for parts, well above the IDs of client requests.
+	firstPartRequestID core.RequestID = 1 << 40
 	// pageTimeout is the time after which a page is returned with the keys collected so far.
 	pageTimeout = 500 * netsim.Millisecond
 	// movedPause is the delay before a page restarts, to let the nodes agree on slot ownership.
@@ -32,8 +32,8 @@ const (
 	tornPage = "torn"
 )
 
-// listing is a page that a server is assembling.
-type listing struct {
+// pendingPage is a page that a server is assembling.
+type pendingPage struct {
 	number  int32 // plan index of the operation
 	request *core.Request
 	since   netsim.Time
@@ -48,28 +48,28 @@ type listing struct {
 }
 
 // receiveListing handles a client's request for a page.
-func (s *server) receiveListing(now netsim.Clock, number int32, request *core.Request, out *netsim.Outbox[Packet]) {
-	l := &listing{number: number, request: request, since: now.Mono}
-	s.restart(l)
+func (s *server) receiveListing(now netsim.Clock, opIndex int32, request *core.Request, out *netsim.Outbox[Packet]) {
+	l := &pendingPage{number: opIndex, request: request, since: now.Mono}
+	s.restartPage(l)
 	s.shell.listings = append(s.shell.listings, l)
 	if len(request.Value) > 0 {
 		out.Probe(probeNextPage)
 	}
-	if s.run.plan[number].Waits && request.Member != "" && s.machine.Configuration() != nil { // otherwise there is already something to return
-		s.awaitChange(now, l, out)
+	if s.run.plan[opIndex].Waits && request.Member != "" && s.machine.Configuration() != nil { // otherwise there is already something to return
+		s.awaitWatchEvent(now, l, out)
 	}
 	s.advancePages(now, out)
 }
 
-// restart starts or restarts a page.
-func (s *server) restart(l *listing) {
+// restartPage starts or restarts a page.
+func (s *server) restartPage(l *pendingPage) {
 	c := s.machine.Configuration()
-	q := l.query(&s.run.plan[l.number])
+	q := l.pageQuery(&s.run.plan[l.number])
 	if q.Since != nil && c != nil && l.request.Member != "" {
 		q.Since, _ = page.Resume(c, l.request.Member)
 		q.Since.Expired = hlc.Time(binary.BigEndian.Uint64(l.request.Value))
 	}
-	if r := s.run; r.scenario.Varies {
+	if r := s.run; r.scenario.VariesSettings {
 		q.Rounds = 1 + int(r.seed.Draw("rounds of a page", uint64(s.index))%maxPageRounds)
 	}
 	l.page = page.New(c, q, l.request.Tokens)
@@ -86,8 +86,8 @@ func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 		if !s.advancePage(now, l, out) {
 			continue
 		}
-		s.shell.listings = slices.DeleteFunc(s.shell.listings, func(other *listing) bool { return other == l })
-		s.finish(l, out)
+		s.shell.listings = slices.DeleteFunc(s.shell.listings, func(other *pendingPage) bool { return other == l })
+		s.sendPage(l, out)
 	}
 	s.shell.advancing = false
 	wake := netsim.Time(s.waits.wake)
@@ -105,11 +105,11 @@ func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	out.WakeAt(s.flushBatches(now, wake, out))
 }
 
-// awaitChange asks all shards to report their next change, as a real node does for watchers.
-func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
+// awaitWatchEvent asks all shards to report their next change, as a real node does for watchers.
+func (s *server) awaitWatchEvent(now netsim.Clock, l *pendingPage, out *netsim.Outbox[Packet]) {
 	for i := range l.page.Sources {
 		if l.waits = append(l.waits, 0); l.page.Sources[i].Lacks() { // otherwise the shard has none of the keys
-			l.waits[i] = firstPart + core.RequestID(s.shell.partRequests)
+			l.waits[i] = firstPartRequestID + core.RequestID(s.shell.partRequests)
 			s.shell.partRequests++
 		}
 	}
@@ -130,9 +130,9 @@ func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 	}
 }
 
-// cancelParts cancels requests to the shards.
-func (s *server) cancelParts(now netsim.Clock, asked []core.RequestID, out *netsim.Outbox[Packet]) {
-	for _, id := range asked {
+// cancelPartRequests cancels the given requests for parts of a listing.
+func (s *server) cancelPartRequests(now netsim.Clock, ids []core.RequestID, out *netsim.Outbox[Packet]) {
+	for _, id := range ids {
 		if id != 0 {
 			s.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
 		}
@@ -140,30 +140,30 @@ func (s *server) cancelParts(now netsim.Clock, asked []core.RequestID, out *nets
 }
 
 // advancePage advances a page and reports whether it is finished.
-func (s *server) advancePage(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) (over bool) {
+func (s *server) advancePage(now netsim.Clock, l *pendingPage, out *netsim.Outbox[Packet]) (over bool) {
 	if len(l.waits) > 0 {
 		if !l.changed {
 			return false
 		}
-		s.cancelParts(now, l.waits, out)
+		s.cancelPartRequests(now, l.waits, out)
 		l.waits = nil
-		s.restart(l)
+		s.restartPage(l)
 	}
 	if l.resumes != 0 && now.Mono >= l.resumes {
 		out.Probe(probePageAnew)
-		s.restart(l)
+		s.restartPage(l)
 	}
 	for range maxPageIterations {
 		late := now.Mono >= l.since+pageTimeout && l.page.MayEndEarly() && s.run.plan[l.number].Kind != listChanges // watch events are all or nothing
 		if l.closes != 0 && now.Mono >= l.closes {
-			s.stopCompleting(now, l, out)
+			s.abandonCausalCompletion(now, l, out)
 		}
 		if l.after > s.durable && l.failed == nil {
-			return false // what this node returned must be durable before another node hears of it
+			return false // this node's part must be durable before a request reveals it to another node
 		}
 		for i := range l.asked {
 			if l.resumes == 0 && l.failed == nil && l.asked[i] == 0 && l.page.Sources[i].Lacks() && (!late || l.closes != 0) {
-				s.askForPart(now, l, i, out)
+				s.requestPart(now, l, i, out)
 			}
 		}
 		if l.failed != nil {
@@ -183,8 +183,9 @@ func (s *server) advancePage(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 	panic("a page asks for parts without end, though each is there at once")
 }
 
-// stopCompleting gives up on the shards that have not returned their later changes.
-func (s *server) stopCompleting(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
+// abandonCausalCompletion stops waiting for the shards that have not returned the later changes which the page's values
+// may depend on.
+func (s *server) abandonCausalCompletion(now netsim.Clock, l *pendingPage, out *netsim.Outbox[Packet]) {
 	for i, id := range l.asked {
 		if id != 0 {
 			s.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
@@ -197,21 +198,21 @@ func (s *server) stopCompleting(now netsim.Clock, l *listing, out *netsim.Outbox
 	}
 }
 
-func (s *server) askForPart(now netsim.Clock, l *listing, source int, out *netsim.Outbox[Packet]) {
+func (s *server) requestPart(now netsim.Clock, l *pendingPage, source int, out *netsim.Outbox[Packet]) {
 	question := l.page.Question(&l.page.Sources[source])
 	if question.Since != nil && l.closes == 0 {
 		l.closes = now.Mono + completionTimeout
 		out.Probe(probePageCloses)
 	}
-	l.asked[source] = firstPart + core.RequestID(s.shell.partRequests)
+	l.asked[source] = firstPartRequestID + core.RequestID(s.shell.partRequests)
 	s.shell.partRequests++
 	s.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
 		ID: l.asked[source], Op: wire.OpList, Shard: l.page.Sources[source].Shard, Tokens: l.page.Tokens(), Value: wire.AppendListing(nil, &question),
 	}}, out)
 }
 
-// takePart handles a part returned by the machine.
-func (s *server) takePart(now netsim.Clock, response *core.Response) {
+// handlePartResponse adds one shard's part of a listing, as returned by the machine, to the page that requested it.
+func (s *server) handlePartResponse(now netsim.Clock, response *core.Response) {
 	for _, l := range s.shell.listings {
 		if at := slices.Index(l.waits, response.ID); at >= 0 {
 			if l.waits[at], l.changed = 0, true; response.Status == wire.StatusAnswered {
@@ -245,7 +246,7 @@ func (s *server) takePart(now netsim.Clock, response *core.Response) {
 			return
 		}
 		s.run.checkRules(atPart, observation{server: s, response: response, number: l.number, question: &question})
-		if err := from.Take(s.run.buffers.arena.keep(response.Value), s.run.buffers.arena.keep(response.Have), response.Clock); err != nil {
+		if err := from.Take(s.run.buffers.arena.clone(response.Value), s.run.buffers.arena.clone(response.Have), response.Clock); err != nil {
 			panic(fmt.Errorf("a part of a listing does not decode: %w", err))
 		}
 		l.page.See(string(response.Token))
@@ -254,8 +255,8 @@ func (s *server) takePart(now netsim.Clock, response *core.Response) {
 	}
 }
 
-// finish sends the page to the client.
-func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
+// sendPage sends the page to the client.
+func (s *server) sendPage(l *pendingPage, out *netsim.Outbox[Packet]) {
 	response := core.Response{ID: core.RequestID(l.number) + 1, Status: wire.StatusAnswered, After: l.after}
 	if l.failed != nil {
 		response.Status, response.Reason = l.failed.Status, l.failed.Reason
@@ -285,20 +286,20 @@ func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
 }
 
 // dropListing discards a page whose client has disconnected.
-func (s *server) dropListing(now netsim.Clock, number int32, out *netsim.Outbox[Packet]) {
-	at := slices.IndexFunc(s.shell.listings, func(l *listing) bool { return l.number == number })
+func (s *server) dropListing(now netsim.Clock, opIndex int32, out *netsim.Outbox[Packet]) {
+	at := slices.IndexFunc(s.shell.listings, func(l *pendingPage) bool { return l.number == opIndex })
 	if at < 0 {
 		return // an earlier process received the request
 	}
 	l := s.shell.listings[at]
 	s.shell.listings = slices.Delete(s.shell.listings, at, at+1)
-	s.cancelParts(now, slices.Concat(l.asked, l.waits), out)
+	s.cancelPartRequests(now, slices.Concat(l.asked, l.waits), out)
 }
 
-// query returns the page query for an operation.
-func (l *listing) query(o *Operation) page.Query {
-	q := page.Query{Prefix: l.request.Key, After: string(l.request.Value), Limit: l.request.Count, Bytes: o.Bytes, Values: !o.Bare}
-	if q.Keys = o.named(); q.Keys != nil {
+// pageQuery returns the page query for an operation.
+func (l *pendingPage) pageQuery(o *Operation) page.Query {
+	q := page.Query{Prefix: l.request.Key, After: string(l.request.Value), Limit: l.request.Count, Bytes: o.Bytes, Values: !o.OmitValues}
+	if q.Keys = o.namedKeys(); q.Keys != nil {
 		q.Prefix, q.Limit = "", len(q.Keys)
 	}
 	if o.Kind == listChanges {

@@ -18,8 +18,8 @@ func TestPairsMeetInTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		result := capsule.Run(nil)
-		if got := result.Tally; got.At("pair quorum × pause", inRuns) != want || got.At("pair quorum × pause", ofSucceeded) != want ||
-			got.At("pair condition × pause", inRuns) != 0 {
+		if got := result.Tally; got.At("pair quorum × pause", columnRuns) != want || got.At("pair quorum × pause", columnSucceeded) != want ||
+			got.At("pair condition × pause", columnRuns) != 0 {
 			t.Errorf("a write at %s: %v", at, got)
 		}
 	}
@@ -27,18 +27,18 @@ func TestPairsMeetInTime(t *testing.T) {
 
 func TestPartiesAreWhole(t *testing.T) {
 	for i := range factors {
-		if by := factors[i].modifier; by != "" && !slices.ContainsFunc(modifiers, func(a Addition) bool { return a.Name == by }) {
+		if by := factors[i].modifier; by != "" && !slices.ContainsFunc(modifiers, func(a Modifier) bool { return a.Name == by }) {
 			t.Errorf("%s names no addition: %s", factors[i].name, by)
 		}
 	}
 	for name := range impossiblePairs {
-		if !slices.ContainsFunc(pairs, func(p *pair) bool { return p.name == name }) {
+		if !slices.ContainsFunc(pairs, func(p *factorPair) bool { return p.name == name }) {
 			t.Errorf("%s is no pair", name)
 		}
 	}
 	for seed := range uint64(2000) {
 		for _, f := range Swarm().Draw(seed).Faults {
-			if !slices.ContainsFunc(factors, func(p factor) bool { return p.name == f.Kind.String() }) {
+			if !slices.ContainsFunc(factors, func(p coverageFactor) bool { return p.name == f.Kind.String() }) {
 				t.Fatalf("the meetings of %s are not counted", f.Kind)
 			}
 		}
@@ -87,11 +87,11 @@ func TestSwarmDrawsMixes(t *testing.T) {
 		drawn := false
 		for seed := range uint64(100) {
 			drawn = drawn || strings.Contains(Swarm().(lab.Swarm).Of(seed).Name()+"+", "+"+a.Name+"+")
-			mix := w.mix(seed)
-			if !slices.Contains(mix.Has, a.Name) {
+			mix := w.chooseScenario(seed)
+			if !slices.Contains(mix.Modifiers, a.Name) {
 				t.Fatalf("%s draws %s", w.Name(), mix.Name)
 			}
-			if _, err := netsim.ParseSchedule(mix.Schedule(netsim.Seed(seed)).Format(mix.names()), mix.names()); err != nil {
+			if _, err := netsim.ParseSchedule(mix.Schedule(netsim.Seed(seed)).Format(mix.nodeNames()), mix.nodeNames()); err != nil {
 				t.Fatalf("%s, seed %d: %v", mix.Name, seed, err)
 			}
 		}

@@ -34,7 +34,7 @@ const (
 	probeFinalLowered    = "final.lowered_again"
 	probeFinalBelow      = "rid.writes_lost"
 
-	// Step probes; see probeDetectors.
+	// Probes that are detected in a machine's step; see probeDetectors.
 	probeLeads         = "log.leads"
 	probeCompacted     = "log.compacted"
 	probeLongCopy      = "copy.in_many_parts"
@@ -45,7 +45,7 @@ const (
 	probeTooFew        = "reshard.too_few_nodes"
 	probeRestores      = "restore.goes_on"
 
-	// Probes of the shell's page assembly.
+	// Probes that a node reaches while it assembles a listing page.
 	probeNextPage       = "listing.next_page"
 	probePageAnew       = "listing.begun_anew"
 	probePageCloses     = "listing.closes"
@@ -85,11 +85,11 @@ func probeNames(probes ...core.Probe) []string {
 	return names
 }
 
-// crash holds the probes that a process reached by crashing. The next process reports them when it starts.
-type crash []core.Probe
+// crashProbes holds the probes that a process reached by crashing. The next process reports them when it starts.
+type crashProbes []core.Probe
 
-// probesOfCrash derives those probes from what is left on the disk.
-func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crash) {
+// probesOfCrash returns the coverage probes that a crash reached, judging by the records left on the disk.
+func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crashProbes) {
 	if old.position > s.position {
 		met = append(met, probeCrashUnsynced)
 	}
@@ -120,18 +120,18 @@ const (
 // probeDetectors run only in scenarios that require their probe. The detector of probeLeads also runs in every
 // scenario with admin clients.
 var probeDetectors = []probeDetector{
-	{probeTooFew, beforeSends, eachReply(func(_ *run, response *core.Response) bool { return response.Outcome.Result == view.TooFew })},
-	{probeInvitedInVain, beforeSends, eachReply(func(r *run, response *core.Response) bool {
+	{probeTooFew, beforeSends, countReplies(func(_ *run, response *core.Response) bool { return response.Outcome.Result == view.TooFew })},
+	{probeInvitedInVain, beforeSends, countReplies(func(r *run, response *core.Response) bool {
 		return response.ID <= core.RequestID(len(r.plan)) && r.plan[response.ID-1].Op == wire.OpInvite &&
-			response.Status == wire.StatusAnswered && r.dead(int(r.serverAt(r.opStates[response.ID-1].member)))
+			response.Status == wire.StatusAnswered && r.isDead(int(r.serverAt(r.opStates[response.ID-1].member)))
 	})},
-	{probeLeads, beforeProbes, once(func(s *server, _ *core.Output) bool {
-		l := ofProcess[leadership](s)
+	{probeLeads, beforeProbes, countIf(func(s *server, _ *core.Output) bool {
+		l := processState[logLeadership](s)
 		before := l.leads
 		l.leads = view.IncarnationID(s.log.Leader) == s.life
 		return l.leads && !before
 	})},
-	{probeCompacted, afterProbes, once(func(_ *server, out *core.Output) bool {
+	{probeCompacted, afterProbes, countIf(func(_ *server, out *core.Output) bool {
 		snapshot, dropped := false, false
 		for _, record := range out.Records {
 			log := len(record.Key) > 1 && record.Key[0] == recordLog
@@ -140,45 +140,45 @@ var probeDetectors = []probeDetector{
 		}
 		return snapshot && dropped
 	})},
-	{probeShardForgot, afterProbes, once(func(s *server, _ *core.Output) bool {
+	{probeShardForgot, afterProbes, countIf(func(s *server, _ *core.Output) bool {
 		return s.adopted != nil && s.adopted != s.former && slices.ContainsFunc(s.adopted.Shards, func(now view.Shard) bool {
 			return len(now.Serving) == 0 && (s.former == nil || s.former.Shard(now.ID) == nil || len(s.former.Shard(now.ID).Serving) > 0)
 		})
 	})},
-	{probeViewGone, afterProbes, once(func(s *server, _ *core.Output) bool {
+	{probeViewGone, afterProbes, countIf(func(s *server, _ *core.Output) bool {
 		type begun struct{ life view.IncarnationID }
-		b := ofProcess[begun](s)
+		b := processState[begun](s)
 		before := b.life
 		b.life = s.life
-		return before != s.life && s.knowsNobody()
+		return before != s.life && s.areAllKnownPeersDead()
 	})},
-	{probeLongCopy, afterProbes, once(func(s *server, _ *core.Output) bool {
+	{probeLongCopy, afterProbes, countIf(func(s *server, _ *core.Output) bool {
 		type counted struct{ transfer, parts uint64 }
-		part, ok := received[*wire.State](s.run)
+		part, ok := receivedBody[*wire.State](s.run)
 		if !ok {
 			return false
 		}
-		c := ofProcess[counted](s)
+		c := processState[counted](s)
 		if c.transfer != part.Transfer || part.First {
 			*c = counted{transfer: part.Transfer}
 		}
 		c.parts++
 		return part.Last && c.parts > 4
 	})},
-	{probeCopyingSource, afterProbes, once(func(s *server, out *core.Output) bool {
-		pull, ok := received[*wire.Pull](s.run)
+	{probeCopyingSource, afterProbes, countIf(func(s *server, out *core.Output) bool {
+		pull, ok := receivedBody[*wire.Pull](s.run)
 		return ok && pull.Full && slices.ContainsFunc(out.Sends, func(send core.Send) bool {
 			part, ok := send.Message.Body.(*wire.State)
 			return ok && part.First && !part.Whole.Contains(&pull.Slots)
 		})
 	})},
-	{probeRestores, afterProbes, once(func(s *server, _ *core.Output) bool { return s.restores() })},
+	{probeRestores, afterProbes, countIf(func(s *server, _ *core.Output) bool { return s.isRestoring() })},
 }
 
-// leadership records whether a process led the configuration log after its latest step.
-type leadership struct{ leads bool }
+// logLeadership records whether a process led the configuration log after its latest step.
+type logLeadership struct{ leads bool }
 
-func once(met func(s *server, out *core.Output) bool) func(*server, *core.Output) int {
+func countIf(met func(s *server, out *core.Output) bool) func(*server, *core.Output) int {
 	return func(s *server, out *core.Output) int {
 		if met(s, out) {
 			return 1
@@ -187,7 +187,7 @@ func once(met func(s *server, out *core.Output) bool) func(*server, *core.Output
 	}
 }
 
-func eachReply(meets func(r *run, response *core.Response) bool) func(*server, *core.Output) int {
+func countReplies(meets func(r *run, response *core.Response) bool) func(*server, *core.Output) int {
 	return func(s *server, out *core.Output) (n int) {
 		for i := range out.Replies {
 			if meets(s.run, &out.Replies[i]) {
@@ -201,33 +201,33 @@ func eachReply(meets func(r *run, response *core.Response) bool) func(*server, *
 // detectorsOf returns the detectors that a scenario uses, by phase.
 func detectorsOf(s *Scenario) (picked [detectorPhases][]probeDetector) {
 	for _, sight := range probeDetectors {
-		if slices.Contains(s.Reaches, sight.probe) || sight.probe == probeLeads && s.Administration.Clients > 0 {
+		if slices.Contains(s.RequiredProbes, sight.probe) || sight.probe == probeLeads && s.Administration.Clients > 0 {
 			picked[sight.phase] = append(picked[sight.phase], sight)
 		}
 	}
 	return picked
 }
 
-// report runs the detectors of one phase and reports the probes that the step reached.
-func (s *server) report(turn int, outbox *netsim.Outbox[Packet]) {
-	if sightings := s.run.ruleSet.detectors[turn]; len(sightings) > 0 { // small enough to be inlined
-		s.look(sightings, outbox)
+// reportDetectedProbes runs the detectors of one phase and reports the probes that the step reached.
+func (s *server) reportDetectedProbes(phase int, outbox *netsim.Outbox[Packet]) {
+	if detectors := s.run.ruleSet.detectors[phase]; len(detectors) > 0 { // small enough to be inlined
+		s.runProbeDetectors(detectors, outbox)
 	}
 }
 
-func (s *server) look(sightings []probeDetector, outbox *netsim.Outbox[Packet]) {
-	for _, sight := range sightings {
-		for range sight.times(s, &s.run.output) {
-			outbox.Probe(string(sight.probe))
+func (s *server) runProbeDetectors(detectors []probeDetector, outbox *netsim.Outbox[Packet]) {
+	for _, detector := range detectors {
+		for range detector.times(s, &s.run.output) {
+			outbox.Probe(string(detector.probe))
 		}
 	}
 }
 
-// knowsNobody reports whether all other nodes in a node's VIEW are dead.
-func (s *server) knowsNobody() bool {
+// areAllKnownPeersDead reports whether all other nodes in a node's VIEW are dead.
+func (s *server) areAllKnownPeersDead() bool {
 	return !slices.ContainsFunc(s.settings.View, func(address string) bool {
 		other := int(s.run.serverAt(address))
-		return other != s.index && !s.run.dead(other)
+		return other != s.index && !s.run.isDead(other)
 	})
 }
 
@@ -235,7 +235,7 @@ func (s *server) knowsNobody() bool {
 func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox *netsim.Outbox[Packet]) {
 	when := func(met bool, probe string) {
 		if met {
-			r.metWhileDown(probe)
+			r.recordProbeDuringOutage(probe)
 			outbox.Probe(probe)
 		}
 	}
@@ -250,7 +250,7 @@ func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 	when(len(now.Members) < len(before.Members), probeMemberLeft)
 	when(len(now.Retirements) > len(before.Retirements), probeRetired)
 	var learns, serves, killed, sealed, complete, below bool
-	for a := range each(now.Assignments) {
+	for a := range pointersTo(now.Assignments) {
 		was := before.Assignment(a.Replica)
 		if was == nil {
 			was = &view.Assignment{Stage: view.Closed + 1}
@@ -261,7 +261,7 @@ func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 		sealed = sealed || a.Dead && !was.Dead && was.Stage == view.Closed
 		if a.Dead && a.Fixed && !was.Fixed {
 			complete = true
-			below = below || r.someLost(a)
+			below = below || r.hasLostWritesOf(a)
 		}
 	}
 	when(learns, probeLearns)
@@ -274,10 +274,10 @@ func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 	r.oracle.lowered = false
 }
 
-// someLost reports whether any write of a dead replica is lost.
-func (r *run) someLost(a *view.Assignment) bool {
-	for seq := uint64(1); seq <= r.oracle.made(a.Replica); seq++ {
-		if r.oracle.lost(causal.Dot{Replica: a.Replica, Seq: seq}) {
+// hasLostWritesOf reports whether any write of a dead replica is lost.
+func (r *run) hasLostWritesOf(a *view.Assignment) bool {
+	for seq := uint64(1); seq <= r.oracle.countWritesOf(a.Replica); seq++ {
+		if r.oracle.isWriteLost(causal.Dot{Replica: a.Replica, Seq: seq}) {
 			return true
 		}
 	}

@@ -61,7 +61,7 @@ func replayed(t *testing.T, name string, s Scenario) *Runner {
 func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	r := replayed(t, "expired-for-one-token", scenarioNamed("standard+expiry+wrong-clock")).run
 	read := slices.IndexFunc(r.plan, func(o Operation) bool { return o.name() == "A-1" })
-	at := r.expires(r.oracle.lookup(r.opStates[read].dot))
+	at := r.expiryTime(r.oracle.lookupWrite(r.opStates[read].dot))
 	if !r.expiresTooFarAhead(r.servers[0], at) {
 		t.Error("a plain read is no excuse")
 	}
@@ -98,7 +98,7 @@ func TestReplacementExemption(t *testing.T) {
 func TestDisputedKeysAreFew(t *testing.T) {
 	disputed := func(r *run) (keys []string) {
 		for _, key := range r.keys {
-			if r.isDisputed(key) {
+			if r.mayReplicasDisagree(key) {
 				keys = append(keys, key)
 			}
 		}

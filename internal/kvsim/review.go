@@ -2,27 +2,28 @@ package kvsim
 
 import "github.com/sequitur-kv/sequitur/netsim/lab"
 
-// A review checks what no single run can show: pairwise coverage, the use of exemptions, and effort.
+// A review checks properties of a whole sweep: pairwise coverage of features, how often rules grant exemptions, and the
+// number of messages and latency compared with the last release.
 
-// tally adds the counts of a finished run to its result.
-func (r *run) tally(result *lab.Result) {
+// addSweepCounters adds the counters of a finished run to its result, for the checks of the whole sweep.
+func (r *run) addSweepCounters(result *lab.Result) {
 	r.tallyPairs(result)
 	r.tallyExcuses(result)
 	r.tallyEffort(result)
 }
 
 // Review implements lab.Reviewed.
-func (s system) Review(seeds uint64, t lab.Tally) lab.Review {
-	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPairSeeds), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
+func (s scenarioSystem) Review(seeds uint64, t lab.Tally) lab.Review {
+	return lab.Review{reviewPairs(t, s.requiredPairs(), seeds >= scenarioPairSeeds), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
 }
 
 // Review implements lab.Reviewed. A swarm with fixed modifiers requires the same pairs as a scenario with those
 // modifiers.
-func (w swarm) Review(seeds uint64, t lab.Tally) lab.Review {
-	seeds -= t.At(mixedRuns, 0) // they count nothing that is reviewed
-	promised := w.promised()
+func (w swarmSystem) Review(seeds uint64, t lab.Tally) lab.Review {
+	seeds -= t.At(mixedRunsCounter, 0) // runs of package mixed have no counters to review
+	promised := w.requiredPairs()
 	if len(w.always) > 0 {
-		promised = (&Scenario{Has: w.always}).promised()
+		promised = (&Scenario{Modifiers: w.always}).requiredPairs()
 	}
 	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// In a rolling restart, an operator restarts one node at a time and waits for each to become ready. A run is orderly
-// as long as no other fault takes anything away. Until then, rules_stops.go tolerates no failures.
+// In a rolling restart, an operator restarts one node at a time and waits for each to become ready. A run is called
+// orderly as long as no other fault makes a node or its data unavailable. While a run is orderly, the rules in
+// rules_stops.go allow no request to fail.
 
 // rollingRestart tracks the graceful shutdowns of a run.
 type rollingRestart struct {
@@ -32,8 +33,8 @@ func newRollingRestart(schedule netsim.Schedule) rollingRestart {
 	}
 }
 
-// stopping is the readiness and shutdown state of a process.
-type stopping struct {
+// shutdownState is the readiness and shutdown state of a process.
+type shutdownState struct {
 	readyAt netsim.Time // when it first became ready; zero if not yet
 	asked   bool        // shutdown was requested
 	since   netsim.Time // time of that request
@@ -43,16 +44,16 @@ type stopping struct {
 func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.stopping.asked, s.stopping.since = true, now.Mono
 	// An initial member that does not know its cluster yet cannot announce its shutdown.
-	if r := s.run; (s.adopted == nil && r.belongs(s.index) || !r.allReadyExcept(s)) && r.othersHaveCause(s) {
+	if r := s.run; (s.adopted == nil && r.isAddressInCluster(s.index) || !r.allReadyExcept(s)) && r.isUnreadinessJustified(s) {
 		r.markDisorderly()
 	}
 	s.run.rolling.begun = true
 	s.step(now, core.Input{Kind: core.InputStop}, out)
 }
 
-// othersHaveCause reports whether a member has a reason to be unready when s is stopped, other than that stop.
-func (r *run) othersHaveCause(s *server) bool {
-	return s.adopted == nil || r.excusedAt(notReady, r.world.Now(), anywhere&^netsim.Nodes(s.id())) || r.disturbed(r.world.Now()-r.aftermath())
+// isUnreadinessJustified reports whether a member has a reason to be unready when s is stopped, other than that stop.
+func (r *run) isUnreadinessJustified(s *server) bool {
+	return s.adopted == nil || r.excusedAt(notReady, r.world.Now(), anywhere&^netsim.Nodes(s.id())) || r.wasDisturbedSince(r.world.Now()-r.aftermath())
 }
 
 // advanceRestart reports the readiness probes, and exits a stopping process once it may end.
@@ -66,16 +67,16 @@ func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {
 		r.rolling.next = 0
 		out.Probe(probeTurn)
 	}
-	r.noteDeletions()
+	r.observeRemovalsDuringRestart()
 	if !s.stopping.asked || len(s.shell.listings) > 0 || !s.machine.CanExit() {
 		return
 	}
 	s.shell.flushAt = 0
 	s.flushBatches(now, 0, out)
-	if r.disturbed(s.stopping.since) {
+	if r.wasDisturbedSince(s.stopping.since) {
 		r.markDisorderly()
 	}
-	r.effort.took("to stop", r.world.Now()-s.stopping.since)
+	r.effort.recordDuration("to stop", r.world.Now()-s.stopping.since)
 	r.checkRules(atExit, observation{server: s})
 	if r.rolling.awaitsReady && r.rolling.orderly {
 		out.Probe(probeLeft)
@@ -100,19 +101,19 @@ func (r *run) isReady(s *server) bool {
 	return s != nil && r.world.Up(s.id()) && s.stepped && !s.stopping.asked && s.machine.NotReadyReason() == ""
 }
 
-// allReadyExcept reports whether all members other than but are ready.
-func (r *run) allReadyExcept(but *server) bool {
+// allReadyExcept reports whether all members other than except are ready.
+func (r *run) allReadyExcept(except *server) bool {
 	for i, s := range r.servers {
-		if s != but && !r.isReady(s) && r.belongs(i) {
+		if s != except && !r.isReady(s) && r.isAddressInCluster(i) {
 			return false
 		}
 	}
 	return true
 }
 
-// belongs reports whether some incarnation is a member at a server's address, or the cluster has not bootstrapped
-// yet.
-func (r *run) belongs(server int) bool {
+// isAddressInCluster reports whether some incarnation is a member at a server's address, or the cluster has not
+// bootstrapped yet.
+func (r *run) isAddressInCluster(server int) bool {
 	c := r.oracle.newest
 	if c == nil {
 		return true
@@ -127,15 +128,15 @@ func (r *run) markDisorderly() {
 	r.rolling.orderly = false
 }
 
-// noteDeletions marks the run as disorderly after two kinds of member removal. One leaves a stopping server as the
-// only owner of its shard. The other ends the incarnation of a server that is down, which hands nothing over, and may
-// return and accept writes before it learns of its removal.
-func (r *run) noteDeletions() {
+// observeRemovalsDuringRestart marks the run as disorderly after two kinds of member removal. One leaves a stopping
+// server as the only owner of its shard. The other ends the incarnation of a server that is down, which hands nothing
+// over, and may return and accept writes before it learns of its removal.
+func (r *run) observeRemovalsDuringRestart() {
 	c := r.oracle.newest
 	if !r.rolling.orderly || !r.rolling.begun || c == nil || r.scenario.Administration.Clients == 0 {
 		return
 	}
-	for a := range each(c.Assignments) {
+	for a := range pointersTo(c.Assignments) {
 		alone := a.Stage == view.Serving && len(c.Shard(a.Shard).Serving) == 1
 		if (alone || a.Dead) && slices.ContainsFunc(r.servers, func(s *server) bool { return s != nil && s.life == a.Life && (a.Dead || s.stopping.asked) }) {
 			r.markDisorderly()
@@ -143,9 +144,9 @@ func (r *run) noteDeletions() {
 	}
 }
 
-// disturbed reports whether any fault other than a slowdown was active since the given time, or so shortly before
-// that nodes may still suspect their peers.
-func (r *run) disturbed(since netsim.Time) bool { return r.excused(stopDisturbed, since) }
+// wasDisturbedSince reports whether any fault other than a slowdown was active since the given time, or so shortly
+// before that nodes may still suspect their peers.
+func (r *run) wasDisturbedSince(since netsim.Time) bool { return r.excused(stopDisturbed, since) }
 
 // rollingRestartFaults stops all nodes one after another, and may replace their disks. In half of the seeds there are
 // no pauses: each node returns as soon as it can, and the next one stops at once.
@@ -153,7 +154,7 @@ func rollingRestartFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedu
 	draw := seed.Stream("turns")
 	lost := min(draw.Below(4), 2) // disks lost: 0 none, 1 some, 2 all
 	hurries := draw.Below(2) == 0
-	order := s.drawOrder(&draw)
+	order := s.chooseRestartOrder(&draw)
 	for i, node := range order {
 		f := netsim.Fault{Kind: netsim.Stop, Nodes: netsim.Nodes(node), For: 2 * netsim.Second, When: netsim.Trigger{Probe: probeReady}}
 		if lost == 2 || lost == 1 && draw.Below(2) == 0 {
@@ -175,8 +176,8 @@ func rollingRestartFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedu
 	return schedule
 }
 
-// drawOrder picks the restart order: either random, or by name, which restarts one shard after another.
-func (s *Scenario) drawOrder(draw *netsim.Stream) []netsim.NodeID {
+// chooseRestartOrder picks the restart order: either random, or by name, which restarts one shard after another.
+func (s *Scenario) chooseRestartOrder(draw *netsim.Stream) []netsim.NodeID {
 	order := make([]netsim.NodeID, s.Servers)
 	for i := range order {
 		order[i] = netsim.NodeID(i)
@@ -191,20 +192,20 @@ func (s *Scenario) drawOrder(draw *netsim.Stream) []netsim.NodeID {
 	return order
 }
 
-// drawRollingRestart generates all faults of a rolling restart seed. The stops are those of rollingRestartFaults,
-// scaled to the scenario's length. Each waits until all members are ready, because the membership may have changed
-// since the last one.
-func (s *Scenario) drawRollingRestart(seed netsim.Seed) netsim.Schedule {
+// generateRollingRestartFaults generates all faults of a rolling restart seed. The stops are those of
+// rollingRestartFaults, scaled to the scenario's length. Each waits until all members are ready, because the membership
+// may have changed since the last one.
+func (s *Scenario) generateRollingRestartFaults(seed netsim.Seed) netsim.Schedule {
 	stops := rollingRestartFaults(s, seed)
 	for i := range stops {
 		stops[i].When = netsim.Trigger{Probe: probeTurn, Skip: uint32(i)}
 		stops[i].For = s.ChaosEnd/15 + stops[i].For/8
 	}
-	return append(s.drawFaults(s.slowdowns(), seed, netsim.FirstNodes(s.Servers)), stops...)
+	return append(s.generateFaults(s.slowdownFaults(), seed, netsim.FirstNodes(s.Servers)), stops...)
 }
 
-// slowdowns returns faults that lose nothing and are too mild to make a node appear down.
-func (s *Scenario) slowdowns() netsim.Swarm {
+// slowdownFaults returns faults that lose nothing and are too mild to make a node appear down.
+func (s *Scenario) slowdownFaults() netsim.Swarm {
 	return netsim.Swarm{
 		Count: 8, Strongest: netsim.Time(s.Core.SuspectAfter) / 15,
 		Kinds: []netsim.FaultKind{netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Slow},
@@ -214,16 +215,16 @@ func (s *Scenario) slowdowns() netsim.Swarm {
 // diskModel returns the disk model for the run's seed. A change of leaseholder or a page takes about ten consecutive
 // syncs, and during a rolling restart these must fit within a request's timeout.
 func (r *run) diskModel() netsim.DiskModel {
-	disk := r.scenario.disk(r.seed)
-	if w := &r.scenario.Workload; r.rolling.awaitsAllReady || r.rolling.awaitsReady && (w.Conditional > 0 || w.Listing.Num > 0 || w.Deeds > 0) {
+	disk := r.scenario.chooseDiskModel(r.seed)
+	if w := &r.scenario.Workload; r.rolling.awaitsAllReady || r.rolling.awaitsReady && (w.Conditional > 0 || w.Listing.Num > 0 || w.TxnBursts > 0) {
 		disk.Sync.Max = min(disk.Sync.Max, 30*netsim.Millisecond)
 	}
 	return disk
 }
 
-// settings returns the configuration of the machines. During a rolling restart every rejection is checked, so none
+// machineConfig returns the configuration of the machines. During a rolling restart every rejection is checked, so none
 // may be caused by a low limit or a short timeout.
-func (r *run) settings() core.Config {
+func (r *run) machineConfig() core.Config {
 	config := r.scenario.Core
 	if r.rolling.awaitsAllReady {
 		config.MaxWaiting = 0

@@ -1,10 +1,10 @@
 package kvsim
 
-// memory holds the private state of rules: at most one value of each type.
-type memory []any
+// ruleStates holds the private state of rules: at most one value of each type.
+type ruleStates []any
 
 // stateOf returns the value of type T in m, creating a zero value on first use.
-func stateOf[T any](m *memory) *T {
+func stateOf[T any](m *ruleStates) *T {
 	for _, kept := range *m {
 		if value, ok := kept.(*T); ok {
 			return value
@@ -15,15 +15,15 @@ func stateOf[T any](m *memory) *T {
 	return value
 }
 
-// ofRun returns rule state that lasts for the whole run.
-func ofRun[T any](r *run) *T { return stateOf[T](&r.memory) }
+// runState returns rule state that lasts for the whole run.
+func runState[T any](r *run) *T { return stateOf[T](&r.memory) }
 
-// ofProcess returns rule state that lasts as long as a server's process.
-func ofProcess[T any](s *server) *T { return stateOf[T](&s.memory) }
+// processState returns rule state that lasts as long as a server's process.
+func processState[T any](s *server) *T { return stateOf[T](&s.memory) }
 
-// hotState holds the per-process state of rules that run on most steps. Fields avoid the linear search of ofProcess,
-// which must not be used with these types.
-type hotState struct {
+// hotRuleState holds the per-process state of rules that run on most steps. Fields avoid the linear search of
+// processState, which must not be used with these types.
+type hotRuleState struct {
 	logBefore      logBefore
 	holdingsOwed   holdingsOwed
 	logTimes       logTimes
@@ -41,8 +41,8 @@ type hotState struct {
 	hearing        hearing
 }
 
-// put sets a map element, allocating the map if it is nil.
-func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
+// setMapEntry sets a map element, allocating the map if it is nil.
+func setMapEntry[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
 	if *m == nil {
 		*m = make(M)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestHotStateIsNotDuplicated checks that ofProcess is not used with a type in hotState. That would create a second value,
-// which no rule updates.
+// TestHotStateIsNotDuplicated checks that processState is not used with a type in hotRuleState. That would create a
+// second value, which no rule updates.
 func TestHotStateIsNotDuplicated(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
@@ -18,9 +18,9 @@ func TestHotStateIsNotDuplicated(t *testing.T) {
 	}
 	for _, file := range files {
 		source := read(t, file)
-		for field := range reflect.TypeFor[hotState]().Fields() {
-			if call := "ofProcess[" + field.Type.Name() + "]"; strings.Contains(source, call) {
-				t.Errorf("%s calls %s; use the field often.%s of the server", file, call, field.Name)
+		for field := range reflect.TypeFor[hotRuleState]().Fields() {
+			if call := "processState[" + field.Type.Name() + "]"; strings.Contains(source, call) {
+				t.Errorf("%s calls %s; use the field hot.%s of the server", file, call, field.Name)
 			}
 		}
 	}
@@ -30,13 +30,13 @@ func TestHotStateIsNotDuplicated(t *testing.T) {
 // freshly built ones.
 func TestFaultReportsStayCurrent(t *testing.T) {
 	var kept []netsim.FaultReport
-	follows := &rule{notes: notes{atTimer: func(r *run, _ *observation) {
+	follows := &rule{notes: stateUpdates{atTimer: func(r *run, _ *observation) {
 		before := kept
 		if kept = r.world.UpdateFaults(kept); !reflect.DeepEqual(kept, r.world.Faults()) || before != nil && &before[0] != &kept[0] {
-			t.Fatalf("at %s the reports are not current, or are made anew", seconds(r.world.Now()))
+			t.Fatalf("at %s the reports are not current, or are made anew", formatSeconds(r.world.Now()))
 		}
 	}}}
-	runnerWith(scenarioNamed("situations"), []*rule{follows}).Run(1)
+	newRunnerWithRules(scenarioNamed("situations"), []*rule{follows}).Run(1)
 	if len(kept) == 0 {
 		t.Error("the run has no faults")
 	}

@@ -62,7 +62,7 @@ func TestRulesAreComplete(t *testing.T) {
 		case !strings.Contains(spec, fmt.Sprintf("\n## %d. ", r.spec)):
 			t.Errorf("%s: SPEC.md has no section %d", r.name, r.spec)
 		case !strings.HasSuffix(r.says, ".") || r.at == 0 || r.check == nil:
-			t.Errorf("%s lacks its sentence, its moments or its check", r.name)
+			t.Errorf("%s lacks its sentence, its hooks or its check", r.name)
 		case err != nil || r.only != nil && !r.only(&s):
 			t.Errorf("%s is not judged in the scenario that aims at it: %v", r.name, err)
 		case len(breachesOf[r.name]) == 0 && wreckOf[r.name] == nil:
@@ -165,7 +165,7 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 			s := scenarioNamed(cmp.Or(rule.scenario, "standard"))
 			s.Audits = 0 // check the state as it was when the cluster settled
 			r := finishedOf(t, s)
-			o := &observation{moment: rule.at, server: r.servers[0]}
+			o := &observation{hook: rule.at, server: r.servers[0]}
 			if err := rule.check(r, o); err != nil {
 				t.Fatalf("it fails in a healthy run: %v", err)
 			}
@@ -175,10 +175,10 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 	}
 }
 
-// TestEveryMomentComes checks that every moment occurs, since a rule whose moment never occurs cannot fail.
-func TestEveryMomentComes(t *testing.T) {
-	var come moment
-	listens := []*rule{{notes: notes{1<<moments - 1: func(_ *run, o *observation) { come |= o.moment }}}}
+// TestEveryHookFires checks that every hook fires, since a rule whose hook never fires cannot fail.
+func TestEveryHookFires(t *testing.T) {
+	var come hook
+	listens := []*rule{{notes: stateUpdates{1<<numHooks - 1: func(_ *run, o *observation) { come |= o.hook }}}}
 	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "changes"} {
 		runner := NewRunner(scenarioNamed(name))
 		runner.run.ruleSet = newRuleSet(&runner.scenario, listens)
@@ -186,14 +186,14 @@ func TestEveryMomentComes(t *testing.T) {
 			runner.Run(seed)
 		}
 	}
-	if missed := (1<<moments - 1) &^ come &^ atOverrun; missed != 0 { // see TestMessageStormIsDetected
-		t.Errorf("the moments %b never come", missed)
+	if missed := (1<<numHooks - 1) &^ come &^ atOverrun; missed != 0 { // see TestMessageStormIsDetected
+		t.Errorf("the hooks %b never fire", missed)
 	}
 }
 
 // TestSeverities checks, for each severity, whether a violation stops the run and which violation is reported.
 func TestSeverities(t *testing.T) {
-	fails := func(name string, w severity, at moment) *rule {
+	fails := func(name string, w severity, at hook) *rule {
 		return &rule{name: name, severity: w, at: at, check: func(*run, *observation) error { return errors.New("it is broken") }}
 	}
 	for _, test := range []struct {
@@ -201,11 +201,11 @@ func TestSeverities(t *testing.T) {
 		named   string
 		settles bool
 	}{
-		{[]*rule{fails("a", stop, atStep), fails("b", guard, atStep)}, "b", false},
-		{[]*rule{fails("a", nonFatal, atStep), fails("b", stop, atMint)}, "a", true},
-		{[]*rule{fails("a", minor, atStep), fails("b", stop, atMint)}, "b", false},
-		{[]*rule{fails("a", minor, atStep)}, "a", true},
-		{[]*rule{fails("a", minor, atHeal)}, "a", true}, // atHeal has no server
+		{[]*rule{fails("a", severityFatal, atStep), fails("b", severityGuard, atStep)}, "b", false},
+		{[]*rule{fails("a", severityNonFatal, atStep), fails("b", severityFatal, atNewWrite)}, "a", true},
+		{[]*rule{fails("a", severityMinor, atStep), fails("b", severityFatal, atNewWrite)}, "b", false},
+		{[]*rule{fails("a", severityMinor, atStep)}, "a", true},
+		{[]*rule{fails("a", severityMinor, atHeal)}, "a", true}, // atHeal has no server
 	} {
 		runner := NewRunner(brief())
 		runner.run.ruleSet = newRuleSet(&runner.scenario, test.rules)

@@ -14,14 +14,14 @@ import (
 )
 
 // Backups: a restore brings every saved key into the store, unless a newer write is there.
-const backupsRules promise = "backups"
+const backupsRules ruleGroup = "backups"
 
 var _ = backupsRules.define(rule{
 	name: "restore.starts_whole", spec: 27, scenario: "restoring", at: atBoot,
 	says: "No node starts from a restore that was cut short.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		steps := r.stored(s.index)
+		steps := r.restoredRecords(s.index)
 		if len(steps) == 0 || s.position != core.Position(len(steps)) {
 			return nil // it has nothing to import, or has started before
 		}
@@ -63,8 +63,8 @@ var _ = backupsRules.define(rule{
 	check: func(r *run, o *observation) error {
 		plan, dot := &r.plan[o.accepted.Request-1], o.accepted.Dot
 		for _, other := range r.oracle.byKey[r.keyIndex(plan.Key)] {
-			w := r.oracle.lookup(other)
-			if w == nil || w.order.clock < plan.Time || w.collected || r.oracle.lost(other) {
+			w := r.oracle.lookupWrite(other)
+			if w == nil || w.order.clock < plan.Time || w.collected || r.oracle.isWriteLost(other) {
 				continue
 			}
 			if gone := r.droppedTombstone(o.server, plan.Key); gone != nil && gone.order.compare(w.order) >= 0 && r.excused(backupRevives, 0) {
@@ -80,11 +80,11 @@ var _ = backupsRules.define(rule{
 })
 
 var _ = backupsRules.define(rule{
-	name: "restore.comes_before_leaving", spec: 27, scenario: "restoring", at: atChange,
+	name: "restore.comes_before_leaving", spec: 27, scenario: "restoring", at: atNewestConfig,
 	says: "A member that is up leaves only after it has brought its backup into the store.",
 	check: func(r *run, o *observation) error {
 		c := r.oracle.newest
-		for m := range each(c.Members) {
+		for m := range pointersTo(c.Members) {
 			at := o.before.MemberOf(m.Life)
 			if !m.Unseated || at < 0 || o.before.Members[at].Unseated {
 				continue
@@ -101,7 +101,7 @@ var _ = backupsRules.define(rule{
 // leaderHears tells whether whoever leads the configuration log has heard from another member for a while.
 func (r *run) leaderHears(life view.IncarnationID) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool {
-		return s != nil && s.adopted != nil && ofProcess[leadership](s).leads && s.adopted.MemberOf(life) >= 0 && s.machine.Up(s.adopted.MemberOf(life)) &&
+		return s != nil && s.adopted != nil && processState[logLeadership](s).leads && s.adopted.MemberOf(life) >= 0 && s.machine.Up(s.adopted.MemberOf(life)) &&
 			s.times.peerChanged+netsim.Second < r.world.Now()
 	})
 }
@@ -111,7 +111,7 @@ var _ = backupsRules.define(rule{
 	says: "No member of a settled store has anything left to import.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
-			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.lacksOwners() && !r.excused(restoreCrawls, r.world.Now()) {
+			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.hasAbandonedShard() && !r.excused(restoreCrawls, r.world.Now()) {
 				return fmt.Errorf("%s has restored %d of %s", r.names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
 			}
 		}
@@ -126,20 +126,20 @@ var _ = backupsRules.define(rule{
 	name: "restore.brings_everything", spec: 27, scenario: "restoring", at: atSettled, atRest: true,
 	says: "All owners have each restored key, in the saved version or a later one. Imports that went with a lost " +
 		"disk are not demanded.",
-	notes: notes{atFounding: func(r *run, _ *observation) { // what was imported into an earlier store is gone with it
+	notes: stateUpdates{atBootstrap: func(r *run, _ *observation) { // what was imported into an earlier store is gone with it
 		for i := range r.servers {
-			if from, to := r.importsAt(i); from < to && r.impact.wipes > 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(netsim.NodeID(i))) {
-				ofRun[interruptedRestores](r).servers |= netsim.Nodes(netsim.NodeID(i))
+			if from, to := r.importRange(i); from < to && r.impact.wipes > 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(netsim.NodeID(i))) {
+				runState[interruptedRestores](r).servers |= netsim.Nodes(netsim.NodeID(i))
 			}
 		}
 	}, atWipe: func(r *run, o *observation) {
 		if o.server.machine.Stats().ToRestore != 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(o.server.id())) {
-			ofRun[interruptedRestores](r).servers |= netsim.Nodes(o.server.id())
+			runState[interruptedRestores](r).servers |= netsim.Nodes(o.server.id())
 		}
 	}},
 	check: func(r *run, _ *observation) error {
 		for i := range r.servers {
-			if from, to := r.importsAt(i); from < to && r.hasRestored(i) {
+			if from, to := r.importRange(i); from < to && r.hasRestored(i) {
 				for number := from; number < to; number++ {
 					if err := r.isThere(&r.plan[number]); err != nil {
 						return err
@@ -153,18 +153,18 @@ var _ = backupsRules.define(rule{
 
 // hasRestored tells whether a server has done all its imports, whatever became of it since.
 func (r *run) hasRestored(server int) bool {
-	return !ofRun[interruptedRestores](r).servers.Has(netsim.NodeID(server)) && r.servers[server].machine.Configuration() != nil && r.servers[server].machine.Stats().ToRestore == 0
+	return !runState[interruptedRestores](r).servers.Has(netsim.NodeID(server)) && r.servers[server].machine.Configuration() != nil && r.servers[server].machine.Stats().ToRestore == 0
 }
 
 // isThere judges what became of an import.
 func (r *run) isThere(o *Operation) error {
 	for _, dot := range r.oracle.byKey[r.keyIndex(o.Key)] {
-		if r.oracle.lost(dot) {
+		if r.oracle.isWriteLost(dot) {
 			return nil // it may have been what was newer
 		}
 	}
 	for i, s := range r.servers {
-		if !r.isMember(i) || !holds(s.machine, shard.SlotOf(o.Key)) {
+		if !r.isMember(i) || !isSlotAssigned(s.machine, shard.SlotOf(o.Key)) {
 			continue
 		}
 		v := s.machine.Lookup(o.Key)

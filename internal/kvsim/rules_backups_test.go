@@ -10,7 +10,7 @@ import (
 )
 
 var _ = breaks("restore.starts_whole", func(r *run, o *observation) func() {
-	if len(r.stored(o.server.index)) == 0 {
+	if len(r.restoredRecords(o.server.index)) == 0 {
 		return nil
 	}
 	return replace(&o.server.settings.Address, "") // the complaint is another one
@@ -45,7 +45,7 @@ func imported(r *run, o *observation) *Operation {
 var _ = breaks("import.beats_nothing_newer", func(r *run, o *observation) func() {
 	plan := &r.plan[o.accepted.Request-1]
 	if !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(plan.Key)], func(dot causal.Dot) bool {
-		return dot.Replica == o.accepted.Dot.Replica && !r.oracle.lost(dot)
+		return dot.Replica == o.accepted.Dot.Replica && !r.oracle.isWriteLost(dot)
 	}) {
 		return nil
 	}
@@ -89,7 +89,7 @@ var _ = wrecks("restore.brings_everything", restoredLater)
 // restoredLater has a backup that is newer than all that there is.
 func restoredLater(t *testing.T, r *run) {
 	for i := range r.servers {
-		if from, to := r.importsAt(i); from < to && r.hasRestored(i) {
+		if from, to := r.importRange(i); from < to && r.hasRestored(i) {
 			r.plan[from].Time = 1 << 62
 			return
 		}

@@ -17,7 +17,7 @@ import (
 
 // Conditions: the conditional writes of a key are linearizable. One owner, the leaseholder, decides
 // them, with the votes of a quorum.
-const conditionsRules promise = "conditions"
+const conditionsRules ruleGroup = "conditions"
 
 var _ = conditionsRules.define(rule{
 	name: "write.takes_the_place_it_names", spec: 34, scenario: "contended", at: atEnd,
@@ -44,16 +44,16 @@ var _ = conditionsRules.define(rule{
 	check: func(r *run, _ *observation) error {
 		switch {
 		case r.scenario.Linearizable:
-			return r.atItsClient(lab.CheckRegisters(r.accesses(), r.clientNames(), r.scenario.End))
+			return r.failureAtClient(lab.CheckRegisters(r.registerAccesses(), r.clientNames(), r.scenario.End))
 		case r.scenario.Workload.Conditional > 0 && r.keepsRegisters():
-			return r.atItsClient(lab.CheckRegisters(r.registers(), r.clientNames(), r.scenario.End))
+			return r.failureAtClient(lab.CheckRegisters(r.registers(), r.clientNames(), r.scenario.End))
 		}
 		return nil
 	},
 })
 
 var _ = conditionsRules.define(rule{
-	name: "condition.agrees_with_its_answer", spec: 34, scenario: "contended+variety", at: atAnswer | atLateAnswer,
+	name: "condition.agrees_with_its_answer", spec: 34, scenario: "contended+variety", at: atClientResponse | atLateResponse,
 	says: "A condition is called unmet only beside a value that does not meet it. A write that finds no value has a " +
 		"condition that allows this, and one that finds a value does not ask for none.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
@@ -61,11 +61,11 @@ var _ = conditionsRules.define(rule{
 		plan, expects, agrees := &r.plan[o.number], r.opStates[o.number].expects, true
 		switch o.response.Status {
 		case wire.StatusUnmet:
-			agrees = plan.If != always && !expects.Holds(string(o.response.Value))
+			agrees = plan.If != unconditional && !expects.Holds(string(o.response.Value))
 		case wire.StatusCreated, wire.StatusNotFound:
-			agrees = plan.If == always || expects.Holds("")
+			agrees = plan.If == unconditional || expects.Holds("")
 		case wire.StatusReplaced, wire.StatusDeleted:
-			agrees = plan.If == always || expects.Holds(cmp.Or(expects.value, "one")) || expects.Holds("another")
+			agrees = plan.If == unconditional || expects.Holds(cmp.Or(expects.value, "one")) || expects.Holds("another")
 		default:
 		}
 		if !agrees {
@@ -78,8 +78,8 @@ var _ = conditionsRules.define(rule{
 
 // keepsRegisters tells whether all acknowledged writes are left: no quorum has lost its disks.
 func (r *run) keepsRegisters() bool {
-	return !r.impact.diskLied && r.unrecoverable() == "" && !slices.ContainsFunc(r.opStates, func(f opState) bool {
-		return f.dot != (causal.Dot{}) && f.outcome == succeeded && r.oracle.erased(f.dot)
+	return !r.impact.diskLied && r.describeUnrecoverableDamage() == "" && !slices.ContainsFunc(r.opStates, func(f opState) bool {
+		return f.dot != (causal.Dot{}) && f.outcome == succeeded && r.oracle.isOmittedFromHistory(f.dot)
 	})
 }
 
@@ -117,11 +117,11 @@ func (r *run) registers() (all []lab.Access) {
 // that its client knows to hold has taken the place of the value that it was to replace, or that had expired.
 func (r *run) takesItsPlace(key string) error {
 	dots := slices.Clone(r.oracle.byKey[r.keyIndex(key)])
-	slices.SortFunc(dots, func(a, b causal.Dot) int { return r.oracle.lookup(a).order.compare(r.oracle.lookup(b).order) })
-	var last *write // nil: nothing was there, or nobody knows what held
+	slices.SortFunc(dots, func(a, b causal.Dot) int { return r.oracle.lookupWrite(a).order.compare(r.oracle.lookupWrite(b).order) })
+	var last *writeRecord // nil: nothing was there, or nobody knows what held
 	sure := true
 	for _, dot := range dots {
-		w := r.oracle.lookup(dot)
+		w := r.oracle.lookupWrite(dot)
 		f := &r.opStates[w.operation]
 		holds := f.outcome == succeeded && f.dot == dot
 		if holds && sure {
@@ -154,11 +154,11 @@ const (
 )
 
 // endsBetween tells whether a write had expired when another one was made. By a second or so a node may go by another time than it writes.
-func (r *run) endsBetween(earlier, later *write) likelihood {
-	if earlier == nil || r.expires(earlier) == 0 {
+func (r *run) endsBetween(earlier, later *writeRecord) likelihood {
+	if earlier == nil || r.expiryTime(earlier) == 0 {
 		return no
 	}
-	switch left := r.expires(earlier).Millis() - later.order.clock.Millis(); {
+	switch left := r.expiryTime(earlier).Millis() - later.order.clock.Millis(); {
 	case left > 1000:
 		return no
 	case left < -1000:
@@ -176,17 +176,17 @@ type tenure struct {
 }
 
 var _ = conditionsRules.define(rule{
-	name: "write.is_later_than_earlier_mandates", spec: 34, scenario: "contended", at: atMint, needsHonestDisk: true,
+	name: "write.is_later_than_earlier_mandates", spec: 34, scenario: "contended", at: atNewWrite, needsHonestDisk: true,
 	says: "A write under a later lease beats all writes under earlier leases, also those of a leaseholder that has " +
 		"not noticed the end of its lease.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, o *observation) error {
 		owners, ballot := o.server.machine.LeaderLease()
 		number := int32(o.accepted.Request) - 1
-		if ballot == (mandate.Ballot{}) || o.accepted.Anew == nil && (number < 0 || r.plan[number].If == always) {
+		if ballot == (mandate.Ballot{}) || o.accepted.Anew == nil && (number < 0 || r.plan[number].If == unconditional) {
 			return nil
 		}
-		tenures, date, own := ofRun[[]tenure](r), o.minted.order.clock, -1
+		tenures, date, own := runState[[]tenure](r), o.newWrite.order.clock, -1
 		for i := range *tenures {
 			switch other := &(*tenures)[i]; {
 			case other.owners != owners:
@@ -216,10 +216,10 @@ var _ = conditionsRules.define(rule{
 		if v == nil || v.Deleted {
 			return nil
 		}
-		var was *write // that had this value last
+		var was *writeRecord // that had this value last
 		for _, dot := range r.oracle.byKey[r.keyIndex(v.Key)] {
-			w := r.oracle.lookup(dot)
-			if r.plan[w.operation].Op == wire.OpPut && r.plan[w.operation].Value == string(v.Value) && w.order.compare(o.minted.order) < 0 &&
+			w := r.oracle.lookupWrite(dot)
+			if r.plan[w.operation].Op == wire.OpPut && r.plan[w.operation].Value == string(v.Value) && w.order.compare(o.newWrite.order) < 0 &&
 				(was == nil || was.order.compare(w.order) < 0) {
 				was = w
 			}
@@ -227,8 +227,8 @@ var _ = conditionsRules.define(rule{
 		switch {
 		case was == nil:
 			return fmt.Errorf("%s writes %s = %s anew, which nobody has written", r.names[o.server.index], v.Key, v.Value)
-		case (v.TTL == 0) != (r.expires(was) == 0), v.TTL != 0 && v.Expires() > r.expires(was)+hlc.At(1000):
-			return fmt.Errorf("%s writes %s anew, and it expires at %s then, instead of at %s", r.names[o.server.index], was.order.dot, v.Expires(), r.expires(was))
+		case (v.TTL == 0) != (r.expiryTime(was) == 0), v.TTL != 0 && v.Expires() > r.expiryTime(was)+hlc.At(1000):
+			return fmt.Errorf("%s writes %s anew, and it expires at %s then, instead of at %s", r.names[o.server.index], was.order.dot, v.Expires(), r.expiryTime(was))
 		}
 		return nil
 	},
@@ -263,14 +263,14 @@ func (b *ballots) ownersFor(r *run, s *server, number int32) int {
 
 // follow notes what a step takes and sends.
 func (b *ballots) follow(r *run) {
-	if said, ok := received[*wire.LeaderLease](r); ok && said.Answer && b.answered != nil {
+	if said, ok := receivedBody[*wire.LeaderLease](r); ok && said.Answer && b.answered != nil {
 		if said.Ballot == b.ballot {
 			b.answered[r.received.From] = max(b.answered[r.received.From], said.Round)
 		} else if said.Ballot.Compare(b.ballot) > 0 {
 			b.refused[r.received.From] = true
 		}
 	}
-	for _, question := range sends[*wire.LeaderLease](r) {
+	for _, question := range sentBodies[*wire.LeaderLease](r) {
 		if question.Answer || question.Ballot == (mandate.Ballot{}) {
 			continue
 		}
@@ -293,26 +293,26 @@ var _ = conditionsRules.define(rule{
 	says: "A leaseholder answers that a condition does not hold only after a quorum has confirmed its lease since " +
 		"the request came.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
-	notes: notes{
-		atStep: func(r *run, o *observation) { ofProcess[ballots](o.server).follow(r) },
-		atSituation: func(r *run, o *observation) {
-			if b := ofProcess[ballots](o.server); slices.Contains(r.output.Probes, core.ProbeConfirming) {
+	notes: stateUpdates{
+		atStep: func(r *run, o *observation) { processState[ballots](o.server).follow(r) },
+		atProbe: func(r *run, o *observation) {
+			if b := processState[ballots](o.server); slices.Contains(r.output.Probes, core.ProbeConfirming) {
 				b.held = append(b.held, heldBack{r.world.Now(), o.server.owners()})
 			}
 		},
-		atNewLife: func(_ *run, o *observation) { *ofProcess[ballots](o.server) = ballots{} },
+		atNewIncarnation: func(_ *run, o *observation) { *processState[ballots](o.server) = ballots{} },
 		atRequest: func(_ *run, o *observation) {
-			b := ofProcess[ballots](o.server)
-			put(&b.before, o.number, b.asked)
+			b := processState[ballots](o.server)
+			setMapEntry(&b.before, o.number, b.asked)
 		},
 	},
 	check: func(r *run, o *observation) error {
 		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
 		status := o.response.Status
-		if plan.If == always || f.forwarded || f.proxied || status != wire.StatusUnmet && status != wire.StatusNotFound {
+		if plan.If == unconditional || f.forwarded || f.proxied || status != wire.StatusUnmet && status != wire.StatusNotFound {
 			return nil
 		}
-		b, fresh := ofProcess[ballots](s), 1
+		b, fresh := processState[ballots](s), 1
 		for _, round := range b.answered {
 			if round > b.before[o.number] {
 				fresh++
@@ -332,12 +332,12 @@ var _ = conditionsRules.define(rule{
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, o *observation) error {
 		s := o.server
-		said, ok := received[*wire.LeaderLease](r)
+		said, ok := receivedBody[*wire.LeaderLease](r)
 		lost := slices.Index(r.output.Probes, core.ProbeMandateLost)
 		if !ok || !said.Answer || lost < 0 || !slices.Contains(r.output.Probes[lost:], core.ProbeConditionUnknown) {
 			return nil
 		}
-		if owners, refused := s.owners(), len(ofProcess[ballots](s).refused); 2*(owners-refused) > owners {
+		if owners, refused := s.owners(), len(processState[ballots](s).refused); 2*(owners-refused) > owners {
 			return fmt.Errorf("%s gives up what it has made under its lease, and only %d of %d owners vote for somebody else", r.names[s.index], refused, owners)
 		}
 		return nil
@@ -364,29 +364,29 @@ var _ = conditionsRules.define(rule{
 	says: "A voter has all writes that the other owners had when they became owners, and has heard from them what " +
 		"these are.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
-	notes: notes{
+	notes: stateUpdates{
 		atAdopt: func(r *run, o *observation) {
-			s, v := o.server, ofRun[voters](r)
+			s, v := o.server, runState[voters](r)
 			owners, _ := s.machine.LeaderLease()
 			at := electorate{owners, s.life}
 			if _, known := v.had[at]; owners != 0 && !known {
-				put(&v.had, at, s.synced.Clone())
+				setMapEntry(&v.had, at, s.synced.Clone())
 				all := s.adopted.Assignments // founders that are the only owners ever need not ask, in whatever epoch they wake up
 				if len(all)+1 != int(s.adopted.NextReplica) || slices.ContainsFunc(all, func(a view.Assignment) bool { return a.Born > 1 }) {
-					put(&v.since, at, r.world.Now())
+					setMapEntry(&v.since, at, r.world.Now())
 				}
 			}
 		},
 		atReceiveWork: func(r *run, o *observation) {
 			s, m := o.server, r.received
 			if _, ok := m.Body.(*wire.DurabilityReport); ok && s.adopted != nil && m.Epoch == s.adopted.Epoch && m.To == s.life {
-				put(ofProcess[heardHoldings](s), [2]view.IncarnationID{s.life, m.From}, r.world.Now())
+				setMapEntry(processState[heardHoldings](s), [2]view.IncarnationID{s.life, m.From}, r.world.Now())
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
 		s, c := o.server, o.server.adopted
-		for _, vote := range sends[*wire.LeaderLease](r) {
+		for _, vote := range sentBodies[*wire.LeaderLease](r) {
 			if !vote.Answer || c == nil || c.Shard(s.machine.Shard()) == nil {
 				continue
 			}
@@ -394,13 +394,13 @@ var _ = conditionsRules.define(rule{
 				continue // it repeats a vote among former owners
 			}
 			home := c.Shard(s.machine.Shard())
-			since, isNew := ofRun[voters](r).since[electorate{vote.Owners, s.life}]
+			since, isNew := runState[voters](r).since[electorate{vote.Owners, s.life}]
 			for _, member := range home.Serving {
 				life := c.Members[member].Life
-				if isNew && since > s.hot.comeback.at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.IncarnationID{s.life, life}] < since {
+				if isNew && since > s.hot.comeback.at && life != s.life && (*processState[heardHoldings](s))[[2]view.IncarnationID{s.life, life}] < since {
 					return fmt.Errorf("%s votes on who decides, and %s has not told what it holds since both are owners", r.names[s.index], c.Members[member].Address)
 				}
-				for _, p := range ofRun[voters](r).had[electorate{vote.Owners, life}] {
+				for _, p := range runState[voters](r).had[electorate{vote.Owners, life}] {
 					common := p.Slots.Intersect(&home.Slots)
 					slot, some := common.First()
 					if !some {
@@ -430,26 +430,26 @@ var _ = conditionsRules.define(rule{
 	name: "vote.waits_for_retirement", spec: 34, scenario: "conditional-membership", at: atSendWork,
 	says: "While a replica id of its slots is closed and has not retired, an owner grants no lease: it repeats its last vote at most.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
-	notes: notes{atSendWork: func(r *run, o *observation) {
-		votes := ofProcess[lastVotes](o.server)
+	notes: stateUpdates{atSendWork: func(r *run, o *observation) {
+		votes := processState[lastVotes](o.server)
 		votes.before = votes.now
-		for _, vote := range sends[*wire.LeaderLease](r) {
+		for _, vote := range sentBodies[*wire.LeaderLease](r) {
 			if vote.Answer && vote.Ballot != (mandate.Ballot{}) { // else it only yields
 				votes.now = lastVote{true, vote.Ballot, vote.Until}
 			}
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		s, c, last := o.server, o.server.adopted, ofProcess[lastVotes](o.server).before
-		asked, _ := received[*wire.LeaderLease](r)
-		for _, vote := range sends[*wire.LeaderLease](r) {
+		s, c, last := o.server, o.server.adopted, processState[lastVotes](o.server).before
+		asked, _ := receivedBody[*wire.LeaderLease](r)
+		for _, vote := range sentBodies[*wire.LeaderLease](r) {
 			if !vote.Answer {
 				continue
 			}
 			grants := asked != nil && !asked.Answer && asked.Ballot != mandate.Ballot{} && vote.Ballot == asked.Ballot && vote.Until >= asked.Until
 			if grants && last.sent && (vote.Ballot != last.ballot || vote.Until > last.until) && c != nil && c == s.former {
 				home := c.Shard(s.machine.Shard())
-				for a := range each(c.Assignments) {
+				for a := range pointersTo(c.Assignments) {
 					if a.Stage == view.Closed && home != nil && a.Slots.Intersects(&home.Slots) {
 						return fmt.Errorf("%s grants a lease, and the closed replica id %d has not retired", r.names[s.index], a.Replica)
 					}

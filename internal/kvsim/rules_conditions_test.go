@@ -15,20 +15,20 @@ var _ = wrecks("write.takes_the_place_it_names", expectsAnother)
 // expectsAnother has all conditional writes expect a value that no client has written.
 func expectsAnother(_ *testing.T, r *run) {
 	for number := range r.opStates {
-		r.opStates[number].expects = expectation{value: `"another"`}
+		r.opStates[number].expects = valueCondition{value: `"another"`}
 	}
 }
 
 var _ = wrecks("linearizability", expectsAnother)
 
 var _ = breaks("condition.agrees_with_its_answer",
-	expectsAt(wire.StatusUnmet, expectation{not: true}), expectsAt(wire.StatusCreated, expectation{any: true}),
-	expectsAt(wire.StatusReplaced, expectation{not: true, any: true}))
+	expectsAt(wire.StatusUnmet, valueCondition{not: true}), expectsAt(wire.StatusCreated, valueCondition{any: true}),
+	expectsAt(wire.StatusReplaced, valueCondition{not: true, any: true}))
 
 // expectsAt gives another condition to a write that is answered so.
-func expectsAt(status wire.Status, e expectation) breach {
+func expectsAt(status wire.Status, e valueCondition) breach {
 	return func(r *run, o *observation) func() {
-		if o.response.Status != status || r.plan[o.number].If == always {
+		if o.response.Status != status || r.plan[o.number].If == unconditional {
 			return nil
 		}
 		return replace(&r.opStates[o.number].expects, e)
@@ -40,10 +40,10 @@ var _ = breaks("write.is_later_than_earlier_mandates", decidedLater)
 // decidedLater has an earlier holder of the mandate have dated its writes later.
 func decidedLater(r *run, o *observation) func() {
 	owners, ballot := o.server.machine.LeaderLease()
-	if ballot == (mandate.Ballot{}) || r.plan[o.accepted.Request-1].If == always {
+	if ballot == (mandate.Ballot{}) || r.plan[o.accepted.Request-1].If == unconditional {
 		return nil
 	}
-	return replace(ofRun[[]tenure](r), []tenure{{owners: owners, ballot: mandate.Ballot{Time: 1}, first: 1, last: o.minted.order.clock}})
+	return replace(runState[[]tenure](r), []tenure{{owners: owners, ballot: mandate.Ballot{Time: 1}, first: 1, last: o.newWrite.order.clock}})
 }
 
 var _ = breaks("write.anew_changes_nothing", livesLonger)
@@ -61,7 +61,7 @@ var _ = breaks("condition.is_judged_with_fresh_votes", func(r *run, o *observati
 	if o.response.Status != wire.StatusUnmet || f.forwarded || f.proxied || o.server.owners() < 2 {
 		return nil
 	}
-	return replace(&ofProcess[ballots](o.server).answered, nil)
+	return replace(&processState[ballots](o.server).answered, nil)
 })
 
 var _ = breaks("mandate.is_kept", func(r *run, o *observation) func() {
@@ -71,7 +71,7 @@ var _ = breaks("mandate.is_kept", func(r *run, o *observation) func() {
 	if said, ok := r.received.Body.(*wire.LeaderLease); !ok || !said.Answer {
 		return nil
 	}
-	return all(replace(&ofProcess[ballots](o.server).refused, nil),
+	return all(replace(&processState[ballots](o.server).refused, nil),
 		replace(&r.output.Probes, []core.Probe{core.ProbeMandateLost, core.ProbeConditionUnknown}))
 })
 
@@ -81,21 +81,21 @@ var _ = breaks("vote.is_of_who_has_everything", func(r *run, o *observation) fun
 		return nil
 	}
 	at := electorate{vote.Message.Body.(*wire.LeaderLease).Owners, s.life}
-	had := ofRun[voters](r).had[at]
-	ofRun[voters](r).had[at] = causal.Coverage{{Slots: s.adopted.Shard(s.machine.Shard()).Slots, Vector: beyond(nil, s.machine.Replica()).Raise(
+	had := runState[voters](r).had[at]
+	runState[voters](r).had[at] = causal.Coverage{{Slots: s.adopted.Shard(s.machine.Shard()).Slots, Vector: beyond(nil, s.machine.Replica()).Raise(
 		causal.Dot{Replica: s.machine.Replica(), Seq: 1 << 40})}}
-	return func() { ofRun[voters](r).had[at] = had }
+	return func() { runState[voters](r).had[at] = had }
 }, func(r *run, o *observation) func() {
 	vote, s := sent[*wire.LeaderLease](r, -1), o.server
 	if vote == nil || !vote.Message.Body.(*wire.LeaderLease).Answer || s.owners() < 2 {
 		return nil
 	}
 	at := electorate{vote.Message.Body.(*wire.LeaderLease).Owners, s.life}
-	since, isNew := ofRun[voters](r).since[at]
-	put(&ofRun[voters](r).since, at, r.world.Now()+1)
+	since, isNew := runState[voters](r).since[at]
+	setMapEntry(&runState[voters](r).since, at, r.world.Now()+1)
 	return func() {
-		if ofRun[voters](r).since[at] = since; !isNew {
-			delete(ofRun[voters](r).since, at)
+		if runState[voters](r).since[at] = since; !isNew {
+			delete(runState[voters](r).since, at)
 		}
 	}
 })
@@ -106,5 +106,5 @@ var _ = breaks("vote.waits_for_retirement", func(r *run, o *observation) func() 
 		return nil
 	}
 	return ifJudged("vote.waits_for_retirement", r, o, all(
-		replace(&ofProcess[lastVotes](s).before, lastVote{sent: true}), replace(&s.adopted.Assignment(s.machine.Replica()).Stage, view.Closed)))
+		replace(&processState[lastVotes](s).before, lastVote{sent: true}), replace(&s.adopted.Assignment(s.machine.Replica()).Stage, view.Closed)))
 })

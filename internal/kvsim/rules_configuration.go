@@ -17,7 +17,7 @@ import (
 
 // Configuration: one store forms, all members agree on its configuration, and changes of it are
 // linearizable.
-const configurationRules promise = "configuration"
+const configurationRules ruleGroup = "configuration"
 
 var _ = configurationRules.define(rule{
 	name: "form.one_founding", spec: 4, at: atStep,
@@ -35,33 +35,33 @@ var _ = configurationRules.define(rule{
 type deletion struct{ known bool }
 
 var _ = configurationRules.define(rule{
-	name: "settled.all_formed", spec: 4, at: atSettled, severity: guard,
+	name: "settled.all_formed", spec: 4, at: atSettled, severity: severityGuard,
 	says: "Every node of a settled store serves. A deleted node says that it was deleted.",
-	notes: notes{
-		atAdopt: func(_ *run, o *observation) { ofProcess[deletion](o.server).known = false },
-		atSituation: func(r *run, o *observation) {
+	notes: stateUpdates{
+		atAdopt: func(_ *run, o *observation) { processState[deletion](o.server).known = false },
+		atProbe: func(r *run, o *observation) {
 			if slices.Contains(r.output.Probes, core.ProbeExcluded) {
-				ofProcess[deletion](o.server).known = true
+				processState[deletion](o.server).known = true
 			}
 		},
 	},
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
-			if r.dead(i) {
+			if r.isDead(i) {
 				continue
 			}
 			c, obstacle := s.machine.Configuration(), s.machine.NotServingReason()
 			deleted := r.oracle.newest != nil && r.oracle.newest.MemberAt(r.names[i]) < 0
 			switch {
-			case obstacle != "" && r.neverFound(s):
-			case !r.isMember(i) && r.lostQuorum():
+			case obstacle != "" && r.cannotFindCluster(s):
+			case !r.isMember(i) && r.hasLostQuorum():
 				if obstacle == "" || c != nil {
-					return fmt.Errorf("%s is no member of the store any more, cannot become one, and does not say so: it %s", r.names[i], saying(obstacle))
+					return fmt.Errorf("%s is no member of the store any more, cannot become one, and does not say so: it %s", r.names[i], describeNotServingReason(obstacle))
 				}
-			case deleted && (c != nil || obstacle == "" || !ofProcess[deletion](s).known):
-				return fmt.Errorf("%s was deleted from the view and does not know: it %s", r.names[i], saying(obstacle))
+			case deleted && (c != nil || obstacle == "" || !processState[deletion](s).known):
+				return fmt.Errorf("%s was deleted from the view and does not know: it %s", r.names[i], describeNotServingReason(obstacle))
 			case !deleted && (c == nil || obstacle != ""):
-				return fmt.Errorf("%s does not serve: it %s", r.names[i], saying(obstacle))
+				return fmt.Errorf("%s does not serve: it %s", r.names[i], describeNotServingReason(obstacle))
 			}
 		}
 		return nil
@@ -69,7 +69,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "settled.configurations_agree", spec: 17, at: atSettled, severity: guard,
+	name: "settled.configurations_agree", spec: 17, at: atSettled, severity: severityGuard,
 	says: "All members of a settled store have the same configuration. Nothing in it copies, leaves or waits to " +
 		"retire.",
 	check: func(r *run, _ *observation) error {
@@ -82,21 +82,21 @@ var _ = configurationRules.define(rule{
 			if !r.isMember(i) || own == nil || own.Index == c.Index {
 				continue
 			}
-			if own.Epoch != c.Epoch || !r.lostQuorumOrShard() && !r.excused(reportsDrain, r.world.Now()) {
+			if own.Epoch != c.Epoch || !r.hasLostQuorumOrShard() && !r.excused(reportsDrain, r.world.Now()) {
 				return fmt.Errorf("the newest configuration is that of index %d, epoch %d; %s has that of index %d, epoch %d",
 					c.Index, c.Epoch, r.names[i], own.Index, own.Epoch)
 			}
 		}
-		if r.lostQuorum() || r.changeIsStuck() {
+		if r.hasLostQuorum() || r.isConfigChangeStuck() {
 			return nil
 		}
-		for m := range each(c.Members) {
+		for m := range pointersTo(c.Members) {
 			at := int(r.serverAt(m.Address))
-			if m.Life == 0 && r.neverFound(r.servers[at]) {
+			if m.Life == 0 && r.cannotFindCluster(r.servers[at]) {
 				continue
 			}
-			if (m.Leaving || r.dead(at) || r.servers[at].machine.Incarnation() != m.Life) && !r.abandoned(m.Shard) {
-				return errors.New(r.describeMember(m))
+			if (m.Leaving || r.isDead(at) || r.servers[at].machine.Incarnation() != m.Life) && !r.isShardAbandoned(m.Shard) {
+				return errors.New(r.describeStaleMember(m))
 			}
 		}
 		for i := range c.Assignments {
@@ -134,12 +134,12 @@ var _ = configurationRules.define(rule{
 	name: "configuration.is_the_same_everywhere", spec: 17, at: atAdopt, needsHonestDisk: true,
 	says: "Configurations of one index are equal byte by byte. Those of one epoch have the same members, layout and " +
 		"owners.",
-	notes: notes{atFounding: func(r *run, _ *observation) { *ofRun[versions](r) = nil }},
+	notes: stateUpdates{atBootstrap: func(r *run, _ *observation) { *runState[configFingerprints](r) = nil }},
 	check: func(r *run, o *observation) error {
 		if o.server.adopted.Cluster != r.oracle.cluster {
 			return nil // form.one_founding says so
 		}
-		return ofRun[versions](r).add(o.server.adopted, &r.buffers.scratch)
+		return runState[configFingerprints](r).add(o.server.adopted, &r.buffers.scratch)
 	},
 })
 
@@ -155,11 +155,11 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "configuration.comes_to_rest", spec: 17, scenario: "membership", at: atWalk,
+	name: "configuration.comes_to_rest", spec: 17, scenario: "membership", at: atFuzzedLogSettled,
 	says: "A configuration comes to rest once all members have reported what it waits for. From one configuration " +
 		"in 16, 40 made-up entries lead there first.",
 	check: func(_ *run, o *observation) error {
-		if why := unsettled(o.after); why != "" {
+		if why := describePendingChange(o.after); why != "" {
 			return errors.New("by entries that nobody has made, but could have, a configuration is reached in which everybody has told what is waited for, and " + why)
 		}
 		return nil
@@ -173,7 +173,7 @@ var _ = configurationRules.define(rule{
 		if o.before == o.after {
 			return nil
 		}
-		if why := stale(o.before, o.entry); why != "" {
+		if why := staleEntryReason(o.before, o.entry); why != "" {
 			return fmt.Errorf("entry %d of the log has changed the configuration, though %s", o.after.Index, why)
 		}
 		return nil
@@ -211,7 +211,7 @@ var _ = configurationRules.define(rule{
 	says: "The administrative requests are linearizable: one order of them explains all answers, and the members " +
 		"and shards in the end.",
 	only:  func(s *Scenario) bool { return s.Administration.Clients > 0 },
-	check: func(r *run, _ *observation) error { return asError(r.checkAdministration()) },
+	check: func(r *run, _ *observation) error { return failureAsError(r.checkAdministration()) },
 })
 
 var _ = configurationRules.define(rule{
@@ -249,7 +249,7 @@ var _ = configurationRules.define(rule{
 	name: "change.is_refused_at_once", spec: 23, scenario: "membership", at: atWait,
 	says: "A node that misses a quorum of the voters refuses a change at once.",
 	check: func(r *run, o *observation) error {
-		if !r.plan[o.number].Op.Administers() || o.server.adopted == nil || !o.server.takes(o.number) {
+		if !r.plan[o.number].Op.Administers() || o.server.adopted == nil || !o.server.justReceived(o.number) {
 			return nil // or a majority was there when the change was asked for
 		}
 		missing, present, over := o.server.missesVoters()
@@ -289,7 +289,7 @@ func (s *server) missesVoters() (missing []string, present, over int) {
 		switch i := c.MemberOf(view.IncarnationID(id)); {
 		case i < 0:
 			missing = append(missing, "a former member")
-		case s.run.isLost(&c.Members[i]) && s.machine.Silent(i) <= s.settings.SuspectAfter:
+		case s.run.isMemberLost(&c.Members[i]) && s.machine.Silent(i) <= s.settings.SuspectAfter:
 			over++
 		case view.IncarnationID(id) != s.life && (s.machine.Silent(i) > s.settings.SuspectAfter || s.machine.Full(i)):
 			missing = append(missing, c.Members[i].Address)
@@ -306,15 +306,15 @@ type skippedEntries struct{ at netsim.Time }
 var _ = configurationRules.define(rule{
 	name: "change.outcome_is_known", spec: 23, scenario: "membership", at: atReply,
 	says: "A node that has seen every entry of the log since a request came says how that request ended.",
-	notes: notes{atAdopt: func(r *run, o *observation) {
-		_, handed := received[*wire.Configuration](r)
-		_, welcomed := received[*wire.Welcome](r)
+	notes: stateUpdates{atAdopt: func(r *run, o *observation) {
+		_, handed := receivedBody[*wire.Configuration](r)
+		_, welcomed := receivedBody[*wire.Welcome](r)
 		if s := o.server; handed || welcomed || s.former == nil || s.machine.LogStatus().Snapshot > s.former.Index {
-			ofProcess[skippedEntries](s).at = r.world.Now()
+			processState[skippedEntries](s).at = r.world.Now()
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		if o.response.Status != wire.StatusUnknown || o.response.Outcome.Result != view.Done || ofProcess[skippedEntries](o.server).at >= r.opStates[o.number].invoked {
+		if o.response.Status != wire.StatusUnknown || o.response.Outcome.Result != view.Done || processState[skippedEntries](o.server).at >= r.opStates[o.number].invoked {
 			return nil
 		}
 		return fmt.Errorf("%s has seen all that became of %s, and does not say how it ended", r.names[o.server.index], r.plan[o.number].name())
@@ -335,7 +335,7 @@ var _ = configurationRules.define(rule{
 // members lists the addresses of all who belong to the store and are not lost: what a view shows.
 func (r *run) members() (addresses []string) {
 	for i := range r.oracle.newest.Members {
-		if m := &r.oracle.newest.Members[i]; !r.isLost(m) && (m.Life != 0 || !r.impact.stuck && !r.neverFound(r.servers[r.serverAt(m.Address)])) {
+		if m := &r.oracle.newest.Members[i]; !r.isMemberLost(m) && (m.Life != 0 || !r.impact.stuck && !r.cannotFindCluster(r.servers[r.serverAt(m.Address)])) {
 			addresses = append(addresses, m.Address)
 		}
 	}

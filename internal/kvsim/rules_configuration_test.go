@@ -128,7 +128,7 @@ var _ = breaks("change.outcome_is_known", forgetsOutcome)
 
 // forgetsOutcome has a node not know how a change ended that it has seen end.
 func forgetsOutcome(r *run, o *observation) func() {
-	if o.response.Outcome.Result != view.Done || ofProcess[skippedEntries](o.server).at >= r.opStates[o.number].invoked {
+	if o.response.Outcome.Result != view.Done || processState[skippedEntries](o.server).at >= r.opStates[o.number].invoked {
 		return nil
 	}
 	return replace(&o.response.Status, wire.StatusUnknown)

@@ -14,10 +14,10 @@ import (
 
 // Deeds: a write of several keys is whole in every view, and leaves nothing open. rules_once.go has the rules of ids,
 // counters, sets and leases.
-const deedsRules promise = "deeds"
+const deedsRules ruleGroup = "deeds"
 
 // ofBooks defines a rule that judges the books when the store has settled: only then is it known which writes are lost.
-func (p promise) ofBooks(r rule) *rule {
+func (p ruleGroup) ofBooks(r rule) *rule {
 	r.scenario, r.at, r.only, r.needsHonestDisk = "changes", atSettled, hasTxns, true
 	return p.define(r)
 }
@@ -27,7 +27,7 @@ func (r *run) blame(number int32, format string, args ...any) error {
 	if number < 0 {
 		return fmt.Errorf("the settled store "+format, args...)
 	}
-	return r.atItsClient(&lab.Failure{
+	return r.failureAtClient(&lab.Failure{
 		Kind: lab.KindInvariant, Name: r.ruleSet.rules[r.ruleSet.running].name, At: r.world.Now(), Operation: int(number) + 1,
 		Explanation: "the answer to " + r.plan[number].name() + " " + fmt.Sprintf(format, args...),
 	})
@@ -38,7 +38,7 @@ func (r *run) settledSight() txnRead {
 	s := txnRead{number: -1, values: make([]string, len(txnKeys))}
 	for _, key := range txnKeys {
 		if owners := r.ownersOf(key); len(owners) > 0 {
-			s.show(key, liveValue(owners[0].machine.Lookup(key)))
+			s.setValue(key, liveValue(owners[0].machine.Lookup(key)))
 		}
 	}
 	return s
@@ -46,11 +46,11 @@ func (r *run) settledSight() txnRead {
 
 // ownersOf are the members that serve a key in a store that has come to rest.
 func (r *run) ownersOf(key string) (owners []*server) {
-	if r.lostQuorumOrShard() {
+	if r.hasLostQuorumOrShard() {
 		return nil
 	}
 	for i, s := range r.servers {
-		if r.isMember(i) && holdsAs(s.adopted, s.life, shard.SlotOf(key), view.Serving) {
+		if r.isMember(i) && holdsSlotAtStage(s.adopted, s.life, shard.SlotOf(key), view.Serving) {
 			owners = append(owners, s)
 		}
 	}
@@ -66,7 +66,7 @@ func liveValue(v *store.Version) string {
 
 // wholeSights yields all sights but torn pages. The last one is that of the settled store.
 func (r *run) wholeSights(yield func(*txnRead) bool) {
-	for s := range each(r.clientLog.reads) {
+	for s := range pointersTo(r.clientLog.reads) {
 		if !s.torn && !yield(s) {
 			return
 		}
@@ -75,17 +75,17 @@ func (r *run) wholeSights(yield func(*txnRead) bool) {
 
 // settledValue is what the settled store has of a key.
 func (b *clientLog) settledValue(key string) (value string, ok bool) {
-	return b.reads[len(b.reads)-1].shows(key)
+	return b.reads[len(b.reads)-1].valueOf(key)
 }
 
 var _ = deedsRules.ofBooks(rule{
 	name: "transfer.keeps_the_sum", spec: 37,
 	says: "The accounts of a bank add up to zero: on each page that is not torn, in each read of several keys, after each " +
 		"step of a subscriber, and in the end.",
-	notes: notes{
+	notes: stateUpdates{
 		atSettled: func(r *run, _ *observation) { r.clientLog.reads = append(r.clientLog.reads, r.settledSight()) },
 		atAdopt: func(r *run, o *observation) {
-			few := ofRun[fewOwners](r)
+			few := runState[fewOwners](r)
 			*few = *few || fewOwners(slices.ContainsFunc(o.server.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }))
 		},
 	},
@@ -94,8 +94,8 @@ var _ = deedsRules.ofBooks(rule{
 			for _, bank := range banks {
 				sum, whole := int64(0), true
 				for _, key := range bank {
-					value, ok := s.shows(key)
-					sum, whole = sum+sumOf(value), whole && ok
+					value, ok := s.valueOf(key)
+					sum, whole = sum+parseCounter(value), whole && ok
 				}
 				if whole && sum != 0 && !r.mayBeLost(true) {
 					return r.blame(s.number, "has accounts %s… that add up to %s: %s", bank[0][:2], formatAmount(sum), s)
@@ -122,13 +122,13 @@ var _ = deedsRules.ofBooks(rule{
 func (r *run) showsTransfersWhole(s *txnRead) error {
 	in := make(map[string][]*txn)
 	for _, key := range slices.Concat(banks...) {
-		if value, ok := s.shows(key); ok {
-			in[key], _ = r.clientLog.txnsIn(key, value)
+		if value, ok := s.valueOf(key); ok {
+			in[key], _ = r.clientLog.txnsIncludedIn(key, value)
 		}
 	}
 	for _, key := range slices.Concat(banks...) {
 		for _, a := range in[key] {
-			for change := range each(a.Changes) {
+			for change := range pointersTo(a.Changes) {
 				if others, ok := in[change.Key]; ok && !slices.Contains(others, a) && !r.mayBeLost(true) {
 					return r.blame(s.number, "has the transfer %s in %s, and not in %s", a.plan.name(), key, change.Key)
 				}
@@ -141,8 +141,8 @@ func (r *run) showsTransfersWhole(s *txnRead) error {
 func (r *run) showsGroupWhole(s *txnRead) error {
 	for i, key := range groupKeys {
 		other := groupKeys[(i+1)%len(groupKeys)]
-		value, ok := s.shows(key)
-		if otherValue, also := s.shows(other); ok && also && value != otherValue && !r.mayBeLost(false) {
+		value, ok := s.valueOf(key)
+		if otherValue, also := s.valueOf(other); ok && also && value != otherValue && !r.mayBeLost(false) {
 			return r.blame(s.number, "has %s at %s and %s at %s, which are only written together", formatSum(value), key, formatSum(otherValue), other)
 		}
 	}
@@ -158,21 +158,21 @@ var _ = deedsRules.ofBooks(rule{
 		for _, e := range b.entries {
 			knows := &known[e.session]
 			if e.txn != nil {
-				if e.txn.succeeded() && e.txn.plan.Deed.Amount != 0 {
+				if e.txn.succeeded() && e.txn.plan.Txn.Amount != 0 {
 					*knows = append(*knows, e.txn)
 				}
 				continue
 			}
 			s, before := &b.reads[e.read], *knows
 			for _, key := range txnKeys {
-				value, ok := s.shows(key)
+				value, ok := s.valueOf(key)
 				if !ok || s.torn || len(b.addends[key]) == 0 {
 					continue
 				}
-				in, _ := b.txnsIn(key, value)
+				in, _ := b.txnsIncludedIn(key, value)
 				for _, t := range b.addends[key] {
 					switch has := slices.Contains(in, t.txn); {
-					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.isDecided()):
+					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.usesQuorum()):
 						return r.blame(e.number, "lacks %s in %s, and its session has made or seen that", t.txn.plan.name(), key)
 					case has && !t.txn.mayVanish() && !slices.Contains(*knows, t.txn):
 						*knows = append(*knows, t.txn)
@@ -193,7 +193,7 @@ var _ = deedsRules.ofBooks(rule{
 		if failure == nil || r.mayBeLost(false) {
 			return nil
 		}
-		return r.atItsClient(failure)
+		return r.failureAtClient(failure)
 	},
 })
 
@@ -206,7 +206,7 @@ func (r *run) transactions() (h checker.History, of []int32) {
 		o.Transaction, o.Invoked, o.Returned, o.Node = int(number)+1, int64(f.invoked), int64(f.returned), r.names[f.target]
 		h.Operations, of = append(h.Operations, o), append(of, number)
 	}
-	sights := make(map[int32]entry)
+	sights := make(map[int32]clientLogEntry)
 	for _, e := range b.entries {
 		if e.txn == nil && !b.reads[e.read].torn {
 			sights[e.number] = e
@@ -215,7 +215,7 @@ func (r *run) transactions() (h checker.History, of []int32) {
 	for number := range r.repairs { // in the order of each client
 		if e, ok := sights[number]; ok {
 			for _, key := range overlappingKeys {
-				if value, shown := b.reads[e.read].shows(key); shown {
+				if value, shown := b.reads[e.read].valueOf(key); shown {
 					add(number, checker.Operation{Session: e.session, Kind: checker.Read, Outcome: checker.Acknowledged, Key: key, Version: value})
 				}
 			}
@@ -231,7 +231,7 @@ func (r *run) transactions() (h checker.History, of []int32) {
 		case a.succeeded() && !slices.ContainsFunc(r.plan[number:a.answers[0].number], func(o Operation) bool { return o.Op != a.plan.Op }):
 			o.Outcome = checker.Acknowledged
 		}
-		for change := range each(a.Changes) {
+		for change := range pointersTo(a.Changes) {
 			o.Key = change.Key
 			add(number, o)
 		}
@@ -260,7 +260,7 @@ var _ = deedsRules.ofBooks(rule{
 	says: "A settled store has no intent, and no decision that is still to be finished.",
 	check: func(r *run, _ *observation) (err error) {
 		for i, s := range r.servers {
-			if !r.isMember(i) || r.lostQuorumOrShard() {
+			if !r.isMember(i) || r.hasLostQuorumOrShard() {
 				continue
 			}
 			s.machine.Versions(func(v *store.Version) bool {

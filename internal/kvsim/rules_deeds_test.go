@@ -15,7 +15,7 @@ import (
 func ofSight(settled bool, key string, falsify func(r *run, s *txnRead, value string) string) breach {
 	return func(r *run, _ *observation) func() {
 		for s := range r.wholeSights {
-			if value, ok := s.shows(key); ok && settled == (s.number < 0) {
+			if value, ok := s.valueOf(key); ok && settled == (s.number < 0) {
 				if wrong := falsify(r, s, value); wrong != value {
 					return replace(&s.values[slices.Index(txnKeys, key)], wrong)
 				}
@@ -28,10 +28,10 @@ func ofSight(settled bool, key string, falsify func(r *run, s *txnRead, value st
 // counting counts an act so many times more in a sum: the first one for which something holds.
 func counting(more int64, key string, such func(r *run, a *txn, has bool) bool) func(*run, *txnRead, string) string {
 	return func(r *run, _ *txnRead, value string) string {
-		in, _ := r.clientLog.txnsIn(key, value)
+		in, _ := r.clientLog.txnsIncludedIn(key, value)
 		for _, t := range r.clientLog.addends[key] {
 			if such(r, t.txn, slices.Contains(in, t.txn)) {
-				return strconv.FormatInt(sumOf(value)+more*t.amount, 10)
+				return strconv.FormatInt(parseCounter(value)+more*t.amount, 10)
 			}
 		}
 		return value
@@ -43,7 +43,7 @@ func isIn(_ *run, a *txn, has bool) bool { return has && a.succeeded() }
 // showingAll falsifies only sights that speak of all of some keys.
 func showingAll(keys []string, falsify func(*run, *txnRead, string) string) func(*run, *txnRead, string) string {
 	return func(r *run, s *txnRead, value string) string {
-		if slices.ContainsFunc(keys, func(key string) bool { _, ok := s.shows(key); return !ok }) {
+		if slices.ContainsFunc(keys, func(key string) bool { _, ok := s.valueOf(key); return !ok }) {
 			return value
 		}
 		return falsify(r, s, value)
@@ -61,30 +61,30 @@ var _ = breaks("transfer.keeps_the_sum", halfTransfer(false, addedAccounts), hal
 var _ = breaks("joint.is_seen_whole", halfTransfer(false, mixedAccounts), ofSight(false, groupKeys[1], showingAll(groupKeys, nothing)))
 
 // forgetting takes an act out of a GET, if the answer before it in its session has something to do with the act.
-func forgetting(key string, knows func(b *clientLog, before entry, a *txn) bool) breach {
+func forgetting(key string, knows func(b *clientLog, before clientLogEntry, a *txn) bool) breach {
 	return ofSight(false, key, func(r *run, s *txnRead, value string) string {
 		b := &r.clientLog
-		at := slices.IndexFunc(b.entries, func(e entry) bool { return e.number == s.number })
+		at := slices.IndexFunc(b.entries, func(e clientLogEntry) bool { return e.number == s.number })
 		return counting(-1, key, func(_ *run, a *txn, has bool) bool {
-			return has && slices.ContainsFunc(b.entries[:at], func(e entry) bool { return e.session == b.entries[at].session && knows(b, e, a) })
+			return has && slices.ContainsFunc(b.entries[:at], func(e clientLogEntry) bool { return e.session == b.entries[at].session && knows(b, e, a) })
 		})(r, s, value)
 	})
 }
 
 var _ = breaks("session.keeps_its_additions",
-	forgetting(counterKeys[1], func(_ *clientLog, before entry, a *txn) bool { return before.txn == a && a.succeeded() }),
-	forgetting(addedAccounts[0], func(b *clientLog, before entry, a *txn) bool { // it has seen the other account
+	forgetting(counterKeys[1], func(_ *clientLog, before clientLogEntry, a *txn) bool { return before.txn == a && a.succeeded() }),
+	forgetting(addedAccounts[0], func(b *clientLog, before clientLogEntry, a *txn) bool { // it has seen the other account
 		other := a.Changes[1].Key
 		if before.txn != nil || other == addedAccounts[0] || b.reads[before.read].torn {
 			return false
 		}
-		value, _ := b.reads[before.read].shows(other)
-		in, _ := b.txnsIn(other, value)
+		value, _ := b.reads[before.read].valueOf(other)
+		in, _ := b.txnsIncludedIn(other, value)
 		return slices.Contains(in, a)
 	}))
 
 var _ = breaks("transactions.are_causal", ofSight(false, overlappingKeys[0], func(_ *run, s *txnRead, value string) string {
-	if other, _ := s.shows(overlappingKeys[1]); other != value {
+	if other, _ := s.valueOf(overlappingKeys[1]); other != value {
 		return value
 	}
 	return "" // of two keys that one write has made

@@ -18,14 +18,14 @@ import (
 )
 
 // Durability: a crash takes nothing back that a client or a node has seen.
-const durabilityRules promise = "durability"
+const durabilityRules ruleGroup = "durability"
 
 var _ = durabilityRules.define(rule{
 	name: "settled.nothing_lost", spec: 24, at: atSettled, needsHonestDisk: true, atRest: true,
 	says: "Every acknowledged write is there in the end, or a later write of its key.",
 	check: func(r *run, _ *observation) error {
-		final := r.final()
-		r.complete()
+		final := r.finalContents()
+		r.completeHistory()
 		operations, _ := r.checkedHistory()
 		history := checker.History{Operations: operations, Sessions: r.history.sessions}
 		losses, err := checker.CheckNothingLost(history, final)
@@ -33,7 +33,7 @@ var _ = durabilityRules.define(rule{
 			return err
 		}
 		if losses.Status == checker.Violated {
-			return explained(func(w io.Writer) error { return losses.Explain(w, history) })
+			return errorFromExplanation(func(w io.Writer) error { return losses.Explain(w, history) })
 		}
 		return nil // undecided: the verdict on causal consistency says why
 	},
@@ -71,7 +71,7 @@ var _ = durabilityRules.define(rule{
 			if c == nil || c.Assignment(own) == nil {
 				return fmt.Errorf("after its crash %s knows nothing of replica id %d, under which it wrote", r.names[s.index], id)
 			}
-			if has, held := leastOf(have, c.Assignment(own)); held && has < of.shown {
+			if has, held := minAppliedSeq(have, c.Assignment(own)); held && has < of.shown {
 				return fmt.Errorf("after its crash %s has %s of its own replica id %d, but it had shown %d", r.names[s.index], words.Counted(int(has), "write"), id, of.shown)
 			}
 		}
@@ -85,15 +85,15 @@ var _ = durabilityRules.define(rule{
 	check: func(r *run, o *observation) error {
 		s := o.server
 		for _, dot := range r.oracle.answers[s.index] {
-			w := r.oracle.lookup(dot)
-			if w == nil || s.machine.Applied().At(w.slot) == nil && !holds(s.machine, w.slot) {
+			w := r.oracle.lookupWrite(dot)
+			if w == nil || s.machine.Applied().At(w.slot) == nil && !isSlotAssigned(s.machine, w.slot) {
 				continue // said elsewhere; or it is in charge of other slots now
 			}
 			dropped := slices.ContainsFunc(r.output.Collected, func(c core.Collected) bool { // in this very step: see collects
-				gone := r.oracle.lookup(c.Dot)
+				gone := r.oracle.lookupWrite(c.Dot)
 				return gone != nil && gone.key == w.key && gone.order.compare(w.order) >= 0
 			})
-			if !dropped && !r.hasAtLeast(s, w) {
+			if !dropped && !r.hasWriteOrNewer(s, w) {
 				return fmt.Errorf("after its crash %s does not have %s, a write of %s that it had answered with", r.names[s.index], dot, w.key)
 			}
 		}
@@ -137,18 +137,18 @@ var _ = durabilityRules.define(rule{
 	check: func(r *run, o *observation) error {
 		s, response := o.server, o.response
 		plan := &r.plan[o.number]
-		if err := s.configurationWaits(response.After, 0); err != nil {
+		if err := s.checkWaitsForConfiguration(response.After, 0); err != nil {
 			return err
 		}
 		if own := !r.opStates[o.number].forwarded; own && plan.Op == wire.OpKeyCount && response.Status == wire.StatusAnswered {
-			return s.everythingWaits(response.After, "the number of its keys")
+			return s.checkWaitsForEarlierRecords(response.After, "the number of its keys")
 		}
 		own := r.oracle.replica(response.Dot.Replica)
 		confirmed := (plan.Copies != core.CopiesOne || plan.Op == wire.OpChange) && own != nil && own.life != s.life // its owner answered long ago
-		if response.Dot == (causal.Dot{}) || r.relays(response.Dot) || r.opStates[o.number].tombstoneDropped || confirmed {
+		if response.Dot == (causal.Dot{}) || r.isRelayingReplyAbout(response.Dot) || r.opStates[o.number].tombstoneDropped || confirmed {
 			return nil
 		}
-		return s.versionWaits(r, response.After, response.Dot)
+		return s.checkWaitsForVersion(r, response.After, response.Dot)
 	},
 })
 
@@ -161,7 +161,7 @@ var _ = durabilityRules.define(rule{
 			if i > 0 && tellsTheSame(&r.output.Sends[i-1], send) {
 				continue
 			}
-			if err := o.server.messageWaits(r, send.After, send.Message); err != nil {
+			if err := o.server.checkMessageWaitsForSync(r, send.After, send.Message); err != nil {
 				return fmt.Errorf("%s sends %s to %s too early: %w", r.names[o.server.index], describeBody(send.Message.Body), send.To, err)
 			}
 		}
@@ -182,13 +182,13 @@ var _ = durabilityRules.define(rule{
 	says: "A part of a listing waits until its keys, and the deletions that it leaves out, are durable.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if _, passed := received[*wire.Reply](r); passed {
+		if _, passed := receivedBody[*wire.Reply](r); passed {
 			return nil // by another node, on whose disk all of it was
 		}
-		if err := s.configurationWaits(o.response.After, 0); err != nil {
+		if err := s.checkWaitsForConfiguration(o.response.After, 0); err != nil {
 			return err
 		}
-		return s.listingWaits(o.response.After, o.question, o.response.Value)
+		return s.checkListingWaitsForSync(o.response.After, o.question, o.response.Value)
 	},
 })
 
@@ -208,7 +208,7 @@ var _ = durabilityRules.define(rule{
 // onlyReserves tells whether all records of a step of a read-only server are reservations that its forwards need.
 func (r *run) onlyReserves(s *server) bool {
 	records, writes := r.output.Records, 0
-	for _, f := range sends[*wire.Forward](r) {
+	for _, f := range sentBodies[*wire.Forward](r) {
 		if f.Op.Writes() {
 			writes++
 		}
@@ -218,7 +218,7 @@ func (r *run) onlyReserves(s *server) bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "disk.is_blamed_rightly", spec: 8, at: atSituation, needsHonestDisk: true,
+	name: "disk.is_blamed_rightly", spec: 8, at: atProbe, needsHonestDisk: true,
 	says: "A node gives up its data for a disk that lost durable records only if that disk has lied.",
 	check: func(r *run, o *observation) error {
 		if slices.Contains(r.output.Probes, core.ProbeRollback) {
@@ -230,13 +230,13 @@ var _ = durabilityRules.define(rule{
 })
 
 var _ = durabilityRules.define(rule{
-	name: "memory.short_makes_no_values", spec: 3, at: atMint | atImport,
+	name: "memory.short_makes_no_values", spec: 3, at: atNewWrite | atImport,
 	says: "A node that is short of memory writes no value for a client.",
 	check: func(r *run, o *observation) error {
 		if o.server.input.Memory == core.MemoryFree || r.plan[o.accepted.Request-1].Op != wire.OpPut {
 			return nil
 		}
-		return fmt.Errorf("%s was told that its memory is short and writes a value of %s", r.names[o.server.index], o.minted.key)
+		return fmt.Errorf("%s was told that its memory is short and writes a value of %s", r.names[o.server.index], o.newWrite.key)
 	},
 })
 
@@ -276,12 +276,12 @@ type hanging struct {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "hang.others_serve", spec: 3, scenario: "hanging", at: atEnding, severity: minor,
+	name: "hang.others_serve", spec: 3, scenario: "hanging", at: atOperationEnd, severity: severityMinor,
 	says: "While a disk hangs, requests at other nodes are answered within 5 s. They succeed once the disk has hung " +
 		"for 5 s.",
-	only: func(s *Scenario) bool { return s.Hanging > 0 },
-	notes: notes{atStep: func(r *run, o *observation) {
-		s, h := o.server, ofProcess[hanging](o.server)
+	only: func(s *Scenario) bool { return s.DiskHangTolerance > 0 },
+	notes: stateUpdates{atStep: func(r *run, o *observation) {
+		s, h := o.server, processState[hanging](o.server)
 		if s.durable >= s.position {
 			*h = hanging{}
 		} else if h.since == 0 || h.durable != s.durable {
@@ -289,14 +289,14 @@ var _ = durabilityRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		f, plan, most := &r.opStates[o.number], &r.plan[o.number], r.scenario.Hanging
+		f, plan, most := &r.opStates[o.number], &r.plan[o.number], r.scenario.DiskHangTolerance
 		if !r.oracle.witnessed || !plan.Op.OnKey() || f.outcome == succeeded || f.waited { // forming takes the disks of all founders
 			return nil
 		}
 		hangs, known := false, false
 		for _, s := range r.servers {
 			if s != nil {
-				since := ofProcess[hanging](s).since
+				since := processState[hanging](s).since
 				known = known || since != 0 && f.invoked >= since+most
 			}
 		}
@@ -311,9 +311,9 @@ var _ = durabilityRules.define(rule{
 		}
 		switch name := r.names[f.server]; {
 		case hangs && f.outcome == timedOut && f.returned-f.invoked > most:
-			return fmt.Errorf("%s had no answer to %s for %s, though only the disk of another node hangs", name, plan.name(), seconds(f.returned-f.invoked))
+			return fmt.Errorf("%s had no answer to %s for %s, though only the disk of another node hangs", name, plan.name(), formatSeconds(f.returned-f.invoked))
 		case hangs && known && f.outcome != timedOut:
-			return fmt.Errorf("%s answers %s with \"%s\", though the disk of another node has hung for more than %s", name, plan.name(), o.status(), seconds(most))
+			return fmt.Errorf("%s answers %s with \"%s\", though the disk of another node has hung for more than %s", name, plan.name(), o.status(), formatSeconds(most))
 		}
 		return nil
 	},
@@ -329,7 +329,7 @@ func (s *server) looksInside() bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "machine.agrees_with_itself", spec: 3, at: atSample, severity: minor,
+	name: "machine.agrees_with_itself", spec: 3, at: atSample, severity: severityMinor,
 	says: "The counts, heaps and lists of a machine follow from the rest of its state. One step in 128 is tried.",
 	check: func(r *run, o *observation) error {
 		if err := o.server.machine.Check(); err != nil {
@@ -348,7 +348,7 @@ func (r *run) restarts(s *server) bool {
 		return false
 	}
 	for i := range r.output.Replies {
-		if reply := &r.output.Replies[i]; int(reply.ID) <= len(r.plan) && r.hasExpired(reply) {
+		if reply := &r.output.Replies[i]; int(reply.ID) <= len(r.plan) && r.isExpiredResponse(reply) {
 			return true
 		}
 	}
@@ -356,7 +356,7 @@ func (r *run) restarts(s *server) bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "machine.agrees_with_its_records", spec: 10, at: atSample | atReplies, severity: minor,
+	name: "machine.agrees_with_its_records", spec: 10, at: atSample | atReplies, severity: severityMinor,
 	says: "A process that starts from the records of a node has its durable state, field by field. One step in " +
 		"1,024 is tried.",
 	check: func(r *run, o *observation) error {
@@ -387,29 +387,29 @@ var _ = durabilityRules.define(rule{
 	name: "part.is_of_who_had_room", spec: 28, scenario: "roomless", at: atSendWork | atReplies, needsHonestDisk: true,
 	says: "An owner that has dropped a write for want of room lists no keys until it has that write.",
 	only: func(s *Scenario) bool { return s.Workload.Listing.Num > 0 },
-	notes: notes{
-		atAdopt: func(_ *run, o *observation) { *ofProcess[dropped](o.server) = nil },
+	notes: stateUpdates{
+		atAdopt: func(_ *run, o *observation) { *processState[dropped](o.server) = nil },
 		atReceiveBatch: func(r *run, o *observation) {
 			s := o.server
-			b, ok := received[*wire.Batch](r)
+			b, ok := receivedBody[*wire.Batch](r)
 			if !ok || !s.input.Full && s.input.Memory != core.MemoryFull || s.adopted == nil || r.received.To != s.life || r.received.Epoch != s.adopted.Epoch {
 				return
 			}
-			for v := range each(b.Writes) {
+			for v := range pointersTo(b.Writes) {
 				if !v.Deleted && s.adopted.MemberOf(r.received.From) >= 0 {
-					*ofProcess[dropped](s) = append(*ofProcess[dropped](s), v.Dot)
+					*processState[dropped](s) = append(*processState[dropped](s), v.Dot)
 				}
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, lacks := o.server, ofProcess[dropped](o.server)
+		s, lacks := o.server, processState[dropped](o.server)
 		if len(*lacks) == 0 || s.adopted == nil {
 			return nil
 		}
 		*lacks = slices.DeleteFunc(*lacks, func(dot causal.Dot) bool {
-			w := r.oracle.lookup(dot)
-			return w == nil || !holdsAs(s.adopted, s.life, w.slot, view.Serving) || s.machine.Applied().At(w.slot).Covers(dot) || r.oracle.lost(dot)
+			w := r.oracle.lookupWrite(dot)
+			return w == nil || !holdsSlotAtStage(s.adopted, s.life, w.slot, view.Serving) || s.machine.Applied().At(w.slot).Covers(dot) || r.oracle.isWriteLost(dot)
 		})
 		if len(*lacks) > 0 && s.lists() {
 			return fmt.Errorf("%s lists keys, and lacks the write %s, for which it had no room", r.names[s.index], (*lacks)[0])
@@ -421,8 +421,8 @@ var _ = durabilityRules.define(rule{
 // lists tells whether the latest step has made a part of a listing, for another node or for its own shell.
 func (s *server) lists() bool {
 	r := s.run
-	for send, reply := range sends[*wire.Reply](r) {
-		if way := r.forwards[forward{send.Message.To, reply.Counter}]; reply.Status == wire.StatusAnswered && way.listing != nil && way.listing.Since == nil {
+	for send, reply := range sentBodies[*wire.Reply](r) {
+		if way := r.forwards[forwardID{send.Message.To, reply.Counter}]; reply.Status == wire.StatusAnswered && way.listing != nil && way.listing.Since == nil {
 			return true
 		}
 	}
@@ -434,12 +434,12 @@ func (s *server) lists() bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendForward, severity: minor,
+	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendForward, severity: severityMinor,
 	says: "No new forward of a write goes to an owner whose disk is known to be full.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		for send, f := range sends[*wire.Forward](r) {
-			if _, again := r.forwards[forward{s.life, f.Counter}]; again || !f.Op.Writes() || s.adopted == nil || s.adopted != s.former {
+		for send, f := range sentBodies[*wire.Forward](r) {
+			if _, again := r.forwards[forwardID{s.life, f.Counter}]; again || !f.Op.Writes() || s.adopted == nil || s.adopted != s.former {
 				continue
 			}
 			if to := s.adopted.MemberOf(send.Message.To); to >= 0 && s.machine.Full(to) && (r.received == nil || r.received.From != send.Message.To) {

@@ -35,7 +35,7 @@ var _ = breaks("crash.keeps_what_was_shown", func(r *run, o *observation) func()
 	if own == 0 {
 		return nil
 	}
-	return replace(&r.oracle.replicas[own].shown, r.oracle.made(own)+1)
+	return replace(&r.oracle.replicas[own].shown, r.oracle.countWritesOf(own)+1)
 })
 
 var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) func() {
@@ -43,7 +43,7 @@ var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) fun
 	if !ok {
 		return nil
 	}
-	undo := replace(&r.oracle.lookup(dot).order.clock, 1<<62)
+	undo := replace(&r.oracle.lookupWrite(dot).order.clock, 1<<62)
 	r.oracle.answers[o.server.index] = append(r.oracle.answers[o.server.index], dot)
 	return func() {
 		undo()
@@ -55,7 +55,7 @@ var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) fun
 func anyWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
 	for _, p := range o.server.machine.Applied() {
 		for _, last := range p.Vector {
-			if w := r.oracle.lookup(last); w != nil && p.Slots.Has(w.slot) {
+			if w := r.oracle.lookupWrite(last); w != nil && p.Slots.Has(w.slot) {
 				return last, true
 			}
 		}
@@ -131,7 +131,7 @@ func partWaitsAt(o *observation, after core.Position) error {
 	if o.server.run.received != nil {
 		return nil
 	}
-	return o.server.listingWaits(after, o.question, o.response.Value)
+	return o.server.checkListingWaitsForSync(after, o.question, o.response.Value)
 }
 
 var _ = breaks("disk.full_writes_nothing", func(r *run, o *observation) func() {
@@ -195,8 +195,8 @@ func forgetsName(r *run, o *observation) func() {
 // TestHangingDisks: who asks others is served, as soon as they can know.
 func TestHangingDisks(t *testing.T) {
 	r, _ := stopsOf(t, "at 20s for 10s slow-sync 10s n1")
-	r.scenario.Hanging = 5 * netsim.Second
-	ofProcess[hanging](r.servers[0]).since = 20 * netsim.Second
+	r.scenario.DiskHangTolerance = 5 * netsim.Second
+	processState[hanging](r.servers[0]).since = 20 * netsim.Second
 	f := &r.opStates[1]
 	for _, test := range []struct {
 		server          int
@@ -223,14 +223,14 @@ func TestHangingDisks(t *testing.T) {
 
 var _ = breaks("part.is_of_who_had_room", func(r *run, o *observation) func() { // it has dropped any write that it lacks
 	var every dropped
-	for dot := range r.oracle.all {
+	for dot := range r.oracle.allWrites {
 		every = append(every, dot)
 	}
-	return ifJudged("part.is_of_who_had_room", r, o, replace(ofProcess[dropped](o.server), every))
+	return ifJudged("part.is_of_who_had_room", r, o, replace(processState[dropped](o.server), every))
 })
 
 var _ = breaks("forward.avoids_full_disks", func(r *run, o *observation) func() { // a read for such an owner is a write
-	for _, f := range sends[*wire.Forward](r) {
+	for _, f := range sentBodies[*wire.Forward](r) {
 		return ifJudged("forward.avoids_full_disks", r, o, replace(&f.Op, wire.OpPut))
 	}
 	return nil

@@ -18,7 +18,7 @@ import (
 
 // Duties: the store has a second way to most of its ends, so a node that skips a step of the protocol
 // is only slower, or safe by luck. These rules demand the step itself.
-const dutiesRules promise = "duties"
+const dutiesRules ruleGroup = "duties"
 
 // works tells whether a server is a member with room, whose configuration the step has not changed.
 func (s *server) works() bool {
@@ -48,7 +48,7 @@ func (s *server) stoodStill(since time.Duration) bool {
 
 // sendsAny tells whether the step sends a kind of body.
 func sendsAny[B wire.Body](r *run) bool {
-	for range sends[B](r) {
+	for range sentBodies[B](r) {
 		return true
 	}
 	return false
@@ -77,11 +77,11 @@ func (d *debt) isOverdue(s *server, intervals time.Duration) bool {
 type holdingsOwed struct{ debt }
 
 var _ = dutiesRules.define(rule{
-	name: "holdings.are_sent_while_wanted", spec: 29, scenario: "collecting", at: atTimer, severity: minor,
+	name: "holdings.are_sent_while_wanted", spec: 29, scenario: "collecting", at: atTimer, severity: severityMinor,
 	says: "A member that hears of tombstones at another one sends its holdings with its next heartbeat.",
-	notes: notes{atStep: func(r *run, o *observation) {
+	notes: stateUpdates{atStep: func(r *run, o *observation) {
 		s, d := o.server, &o.server.hot.holdingsOwed
-		if said, ok := received[*wire.DurabilityReport](r); ok && said.Wanted && s.sender() >= 0 && r.received.Epoch == s.adopted.Epoch {
+		if said, ok := receivedBody[*wire.DurabilityReport](r); ok && said.Wanted && s.sender() >= 0 && r.received.Epoch == s.adopted.Epoch {
 			d.owe(s)
 		}
 		if d.since != 0 && (!s.works() || sendsAny[*wire.Heartbeat](r) && sendsAny[*wire.DurabilityReport](r)) {
@@ -100,12 +100,12 @@ var _ = dutiesRules.define(rule{
 type handedAt map[view.IncarnationID]time.Duration
 
 var _ = dutiesRules.define(rule{
-	name: "configuration.is_handed_on", spec: 18, scenario: "membership", at: atOtherEpoch, severity: minor,
+	name: "configuration.is_handed_on", spec: 18, scenario: "membership", at: atOtherEpoch, severity: severityMinor,
 	says: "A member answers a heartbeat of an older epoch with its configuration, unless it has just sent it. It " +
 		"adopts a later configuration that it is sent.",
-	notes: notes{atSendWork: func(r *run, o *observation) {
-		for send := range sends[*wire.Configuration](r) {
-			put(ofProcess[handedAt](o.server), send.Message.To, o.server.input.Mono)
+	notes: stateUpdates{atSendWork: func(r *run, o *observation) {
+		for send := range sentBodies[*wire.Configuration](r) {
+			setMapEntry(processState[handedAt](o.server), send.Message.To, o.server.input.Mono)
 		}
 	}},
 	check: func(r *run, o *observation) error {
@@ -115,9 +115,9 @@ var _ = dutiesRules.define(rule{
 		}
 		switch b := m.Body.(type) {
 		case *wire.Heartbeat:
-			last, sent := (*ofProcess[handedAt](s))[m.From]
+			last, sent := (*processState[handedAt](s))[m.From]
 			if m.Epoch < s.adopted.Epoch && (!sent || s.input.Mono-last > s.settings.HeartbeatInterval/8) &&
-				!answers(r, func(*wire.Configuration) bool { return true }) {
+				!repliesWith(r, func(*wire.Configuration) bool { return true }) {
 				return fmt.Errorf("%s is in epoch %d, and leaves a member in epoch %d", r.names[s.index], s.adopted.Epoch, m.Epoch)
 			}
 		case *wire.Configuration:
@@ -146,12 +146,12 @@ type logTimes struct {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "log.keeps_its_times", spec: 18, at: atStep, severity: minor,
+	name: "log.keeps_its_times", spec: 18, at: atStep, severity: severityMinor,
 	says: "The leader sends to its followers every heartbeat interval. Only the voter with the lowest life starts " +
 		"an election before it has waited for a leader.",
-	notes: notes{atStep: func(r *run, o *observation) {
+	notes: stateUpdates{atStep: func(r *run, o *observation) {
 		s, t := o.server, &o.server.hot.logTimes
-		if _, ok := received[*wire.Raft](r); ok {
+		if _, ok := receivedBody[*wire.Raft](r); ok {
 			t.heard = true
 		}
 		if !s.isLeader() || s.stopping.asked || !s.works() || sendsAny[*wire.Raft](r) || !s.hasFollower() {
@@ -163,11 +163,11 @@ var _ = dutiesRules.define(rule{
 	check: func(r *run, o *observation) error {
 		s, t := o.server, &o.server.hot.logTimes
 		if t.heartbeat.isOverdue(s, 1) {
-			return fmt.Errorf("%s leads the log, and has sent nothing for %s", r.names[s.index], seconds(netsim.Time(s.input.Mono-t.heartbeat.since)))
+			return fmt.Errorf("%s leads the log, and has sent nothing for %s", r.names[s.index], formatSeconds(netsim.Time(s.input.Mono-t.heartbeat.since)))
 		}
 		if waited := r.world.Now() - s.times.entered; !t.heard && waited.Duration() < s.settings.SuspectAfter && sendsAny[*wire.Raft](r) &&
 			len(s.log.Voters) > 0 && view.IncarnationID(slices.Min(s.log.Voters)) != s.life {
-			return fmt.Errorf("%s starts an election after %s, and its life is not the lowest", r.names[s.index], seconds(waited))
+			return fmt.Errorf("%s starts an election after %s, and its life is not the lowest", r.names[s.index], formatSeconds(waited))
 		}
 		return nil
 	},
@@ -183,15 +183,15 @@ type firstForward struct {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "forward.is_tried_again", spec: 9, at: atTimer, severity: minor,
+	name: "forward.is_tried_again", spec: 9, at: atTimer, severity: severityMinor,
 	says: "A node that hears nothing of a forwarded plain read or write sends it again after RetryInterval.",
-	notes: notes{atStep: func(r *run, o *observation) {
+	notes: stateUpdates{atStep: func(r *run, o *observation) {
 		s, open := o.server, &o.server.hot.unanswered
 		if len(*open) > 0 {
-			reply, replied := received[*wire.Reply](r)
+			reply, replied := receivedBody[*wire.Reply](r)
 			*open = slices.DeleteFunc(*open, func(f firstForward) bool {
 				return s.adopted != s.former || replied && reply.Counter == f.counter || r.forwardOf(f.number) != nil ||
-					!slices.ContainsFunc(s.waits.open, func(w wait) bool { return w.number == f.number })
+					!slices.ContainsFunc(s.waits.open, func(w waitingRequest) bool { return w.number == f.number })
 			})
 		}
 		if number := int32(s.input.Request.ID) - 1; s.input.Kind == core.InputRequest && s.input.Request.Op.OnKey() && !s.input.Request.If.Asked {
@@ -204,7 +204,7 @@ var _ = dutiesRules.define(rule{
 		s := o.server
 		for _, f := range s.hot.unanswered {
 			if waited := s.input.Mono - f.sent; waited > s.settings.RetryInterval+pauseThreshold && r.opStates[f.number].replies == 0 && !s.stoodStill(f.sent) {
-				return fmt.Errorf("%s has forwarded %s once, and has heard nothing for %s", r.names[s.index], r.plan[f.number].name(), seconds(netsim.Time(waited)))
+				return fmt.Errorf("%s has forwarded %s once, and has heard nothing for %s", r.names[s.index], r.plan[f.number].name(), formatSeconds(netsim.Time(waited)))
 			}
 		}
 		return nil
@@ -213,7 +213,7 @@ var _ = dutiesRules.define(rule{
 
 // forwardOf is the forward of an operation that the step sends, nil for none.
 func (r *run) forwardOf(number int32) *wire.Forward {
-	for _, f := range sends[*wire.Forward](r) {
+	for _, f := range sentBodies[*wire.Forward](r) {
 		if f.Request == uint64(number)+1 {
 			return f
 		}
@@ -230,10 +230,10 @@ type mending struct {
 
 func (p *mending) note(r *run, s *server) {
 	if b := p.last; b != nil {
-		put(&p.came, b.Replica, max(b.To, p.came[b.Replica]))
+		setMapEntry(&p.came, b.Replica, max(b.To, p.came[b.Replica]))
 	}
-	p.last, _ = received[*wire.Batch](r)
-	for _, pull := range sends[*wire.Pull](r) {
+	p.last, _ = receivedBody[*wire.Batch](r)
+	for _, pull := range sentBodies[*wire.Pull](r) {
 		if !pull.Full {
 			p.asked = s.input.Mono
 		}
@@ -241,12 +241,12 @@ func (p *mending) note(r *run, s *server) {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "gap.starts_a_repair", spec: 8, at: atReceiveBatch, severity: minor,
+	name: "gap.starts_a_repair", spec: 8, at: atReceiveBatch, severity: severityMinor,
 	says:  "An owner that finds a gap in the stream of another owner pulls the missing writes, unless a repair is under way.",
-	notes: notes{atReceiveWork | atSendWork: func(r *run, o *observation) { o.server.hot.mending.note(r, o.server) }},
+	notes: stateUpdates{atReceiveWork | atSendWork: func(r *run, o *observation) { o.server.hot.mending.note(r, o.server) }},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		b, ok := received[*wire.Batch](r)
+		b, ok := receivedBody[*wire.Batch](r)
 		if !ok || s.input.Mono-s.hot.mending.asked <= 2*s.settings.RetryInterval || s.sender() < 0 ||
 			s.input.Memory == core.MemoryFull || r.received.Epoch != s.adopted.Epoch || !s.adopted.Settled() {
 			return nil
@@ -270,22 +270,22 @@ type restartNews struct {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "write.waits_for_siblings", spec: 8, at: atMint,
+	name: "write.waits_for_siblings", spec: 8, at: atNewWrite,
 	says: "A restarted owner makes no write before the other owners have said what they hold, for a heartbeat interval.",
-	notes: notes{
-		atRestored: func(_ *run, o *observation) { ofProcess[restartNews](o.server).under = o.server.adopted },
+	notes: stateUpdates{
+		atRestored: func(_ *run, o *observation) { processState[restartNews](o.server).under = o.server.adopted },
 		atReceiveWork: func(r *run, o *observation) {
-			if _, ok := received[*wire.DurabilityReport](r); ok {
-				put(&ofProcess[restartNews](o.server).holdings, r.received.From, true)
+			if _, ok := receivedBody[*wire.DurabilityReport](r); ok {
+				setMapEntry(&processState[restartNews](o.server).holdings, r.received.From, true)
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, back := o.server, ofProcess[restartNews](o.server)
+		s, back := o.server, processState[restartNews](o.server)
 		if (r.world.Now()-s.times.started).Duration() >= s.settings.HeartbeatInterval || back.under != s.adopted || s.adopted == nil || s.stoodStill(0) {
 			return nil
 		}
-		for _, i := range s.adopted.Shard(s.adopted.Layout.Owner(o.minted.slot)).Serving {
+		for _, i := range s.adopted.Shard(s.adopted.Layout.Owner(o.newWrite.slot)).Serving {
 			if m := &s.adopted.Members[i]; m.Life != s.life && !back.holdings[m.Life] {
 				return fmt.Errorf("%s has just restarted and makes a write, and %s has not said what it holds", r.names[s.index], m.Address)
 			}
@@ -295,20 +295,20 @@ var _ = dutiesRules.define(rule{
 })
 
 var _ = dutiesRules.define(rule{
-	name: "ready.is_prompt", spec: 32, scenario: "rolling", at: atUnready, severity: minor,
+	name: "ready.is_prompt", spec: 32, scenario: "rolling", at: atUnready, severity: severityMinor,
 	says: "With no fault near, a restarted node does not wait for a time-out to be sure of its clock, or to take " +
 		"part in conditional writes.",
 	check: func(r *run, o *observation) error {
 		s, most := o.server, 2*netsim.Time(o.server.settings.HeartbeatInterval)+promptHops*r.hop()
 		took := r.world.Now() - s.times.started
-		if s.times.ready != 0 || took <= most || s.adopted == nil || ofProcess[restartNews](s).under != s.adopted || !s.adopted.Settled() {
+		if s.times.ready != 0 || took <= most || s.adopted == nil || processState[restartNews](s).under != s.adopted || !s.adopted.Settled() {
 			return nil
 		}
 		why := s.machine.NotReadyReason()
 		if !strings.Contains(why, "clock") && !strings.Contains(why, "conditional") {
 			return nil
 		}
-		for m := range each(s.adopted.Members) { // all others have been there all the time
+		for m := range pointersTo(s.adopted.Members) { // all others have been there all the time
 			at := r.serverAt(m.Address)
 			if other := r.servers[at]; other != s && (other == nil || !r.world.Up(at) || other.stopping.asked || other.adopted == nil ||
 				other.adopted.Epoch != s.adopted.Epoch || max(other.times.entered, other.times.epoch) >= s.times.started) {
@@ -318,7 +318,7 @@ var _ = dutiesRules.define(rule{
 		if r.excused(slowReturn, s.times.started) {
 			return nil
 		}
-		return unexcused(slowReturn, "%s is back for %s, and says: %s", r.names[s.index], seconds(took), why)
+		return unexcused(slowReturn, "%s is back for %s, and says: %s", r.names[s.index], formatSeconds(took), why)
 	},
 })
 
@@ -334,21 +334,21 @@ const farOff = 10_000
 var _ = dutiesRules.define(rule{
 	name: "clock.jump_is_confirmed", spec: 31, scenario: "clocks", at: atStep,
 	says: "The time of a ready node that knows the clock of another member jumps only when a notice comes.",
-	notes: notes{atStep: func(r *run, o *observation) {
+	notes: stateUpdates{atStep: func(r *run, o *observation) {
 		s, t := o.server, &o.server.hot.timeKept
 		ahead := s.machine.Wall() - s.input.Mono.Milliseconds()
 		if t.ahead, t.jump = ahead, ahead-t.ahead; !t.knows {
 			t.jump = 0
 		}
 		if t.knows = t.knows && s.adopted == s.former; !t.knows && s.times.ready != 0 && s.adopted == s.former {
-			for _, f := range sends[*wire.Forward](r) {
+			for _, f := range sentBodies[*wire.Forward](r) {
 				t.knows = t.knows || f.Sent != 0
 			}
 		}
 	}},
 	check: func(r *run, o *observation) error {
 		t := &o.server.hot.timeKept
-		if _, notice := received[*wire.Notice](r); max(t.jump, -t.jump) > 2*farOff && t.knows && !notice {
+		if _, notice := receivedBody[*wire.Notice](r); max(t.jump, -t.jump) > 2*farOff && t.knows && !notice {
 			return fmt.Errorf("the time of %s jumps by %d s, and no member has confirmed that", r.names[o.server.index], t.jump/1000)
 		}
 		return nil
@@ -365,11 +365,11 @@ type candidacy struct {
 
 // note follows the votes that a step takes and asks for.
 func (c *candidacy) note(r *run, s *server) {
-	if said, ok := received[*wire.LeaderLease](r); ok && said.Answer {
-		put(&c.yielded, r.received.From, true)
+	if said, ok := receivedBody[*wire.LeaderLease](r); ok && said.Answer {
+		setMapEntry(&c.yielded, r.received.From, true)
 	}
 	c.overruled = 0
-	for _, asks := range sends[*wire.LeaderLease](r) {
+	for _, asks := range sentBodies[*wire.LeaderLease](r) {
 		switch {
 		case asks.Answer || asks.Ballot == c.ballot && asks.Ballot.Replica != 0:
 		case asks.Ballot.Replica == 0:
@@ -407,7 +407,7 @@ type abdication struct {
 // note looks whether a step has taken an announcement, or the request to stop.
 func (t *abdication) note(r *run, s *server) {
 	t.ended = t.ends
-	said, ok := received[*wire.LeaderLease](r)
+	said, ok := receivedBody[*wire.LeaderLease](r)
 	if !ok && s.input.Kind != core.InputStop {
 		return
 	}
@@ -417,35 +417,35 @@ func (t *abdication) note(r *run, s *server) {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "mandate.is_handed_over", spec: 34, scenario: "contended", at: atSendWork | atMint, severity: minor,
+	name: "mandate.is_handed_over", spec: 34, scenario: "contended", at: atSendWork | atNewWrite, severity: severityMinor,
 	says: "A candidate asks for votes when the other owners have answered its announcement, or after RetryInterval. " +
 		"A leaseholder decides nothing more once it has heard an announcement, or is told to stop.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
-	notes: notes{atStep: func(r *run, o *observation) {
-		ofProcess[candidacy](o.server).note(r, o.server)
-		ofProcess[abdication](o.server).note(r, o.server)
+	notes: stateUpdates{atStep: func(r *run, o *observation) {
+		processState[candidacy](o.server).note(r, o.server)
+		processState[abdication](o.server).note(r, o.server)
 	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if life := ofProcess[candidacy](s).overruled; life != 0 {
+		if life := processState[candidacy](s).overruled; life != 0 {
 			return fmt.Errorf("%s asks for votes, and has not waited for life %s to make way", r.names[s.index], life)
 		}
-		if o.moment != atMint || r.plan[o.minted.operation].If == always {
+		if o.hook != atNewWrite || r.plan[o.newWrite.operation].If == unconditional {
 			return nil
 		}
-		if _, ballot := s.machine.LeaderLease(); ballot == ofProcess[abdication](s).ended && ballot.Replica == o.accepted.Dot.Replica {
-			return fmt.Errorf("%s makes %s under a lease that it is to hand over", r.names[s.index], r.plan[o.minted.operation].name())
+		if _, ballot := s.machine.LeaderLease(); ballot == processState[abdication](s).ended && ballot.Replica == o.accepted.Dot.Replica {
+			return fmt.Errorf("%s makes %s under a lease that it is to hand over", r.names[s.index], r.plan[o.newWrite.operation].name())
 		}
 		return nil
 	},
 })
 
 var _ = dutiesRules.define(rule{
-	name: "stop.is_agreed", spec: 32, scenario: "rolling", at: atSendWork, severity: minor,
+	name: "stop.is_agreed", spec: 32, scenario: "rolling", at: atSendWork, severity: severityMinor,
 	says: "A node that stops asks the members to confirm that. A member that knows of the stop hands it no new request.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		for send, n := range sends[*wire.Notice](r) {
+		for send, n := range sentBodies[*wire.Notice](r) {
 			if n.Stopping && !n.Asked && s.input.Kind == core.InputStop && !slices.ContainsFunc(r.output.Sends, func(other core.Send) bool {
 				asks, ok := other.Message.Body.(*wire.Notice) // a write that is sent back has a notice of its own
 				return ok && other.To == send.To && asks.Asked
@@ -453,7 +453,7 @@ var _ = dutiesRules.define(rule{
 				return fmt.Errorf("%s tells %s that it stops, and asks for no answer", r.names[s.index], send.To)
 			}
 		}
-		for send, f := range sends[*wire.Forward](r) {
+		for send, f := range sentBodies[*wire.Forward](r) {
 			if !s.works() || f.Final && !f.Op.Writes() { // a proxied read waits here, too
 				continue
 			}
@@ -461,7 +461,7 @@ var _ = dutiesRules.define(rule{
 			if to < 0 || s.machine.Up(to) || to == s.sender() || slices.Contains(r.output.Probes, core.ProbePeerDown) {
 				continue
 			}
-			if _, again := r.forwards[forward{s.life, f.Counter}]; !again {
+			if _, again := r.forwards[forwardID{s.life, f.Counter}]; !again {
 				return fmt.Errorf("%s forwards a request to %s, which stops or is down", r.names[s.index], send.To)
 			}
 		}
@@ -476,12 +476,12 @@ type numbering struct{ needs, blocks int }
 const leastBlock = 500
 
 var _ = dutiesRules.define(rule{
-	name: "counters.come_in_blocks", spec: 9, at: atRecord, severity: minor,
+	name: "counters.come_in_blocks", spec: 9, at: atRecord, severity: severityMinor,
 	says: "A node reserves the counters of its forwards in large blocks, so that few forwards wait for its disk.",
-	only: func(s *Scenario) bool { return !s.Varies },
-	notes: notes{
-		atSendWork: func(r *run, o *observation) { o.server.hot.numbering.needs += len(r.output.Sends) },
-		atNewLife:  func(_ *run, o *observation) { o.server.hot.numbering.blocks = 0 },
+	only: func(s *Scenario) bool { return !s.VariesSettings },
+	notes: stateUpdates{
+		atSendWork:       func(r *run, o *observation) { o.server.hot.numbering.needs += len(r.output.Sends) },
+		atNewIncarnation: func(_ *run, o *observation) { o.server.hot.numbering.blocks = 0 },
 		atRecord: func(r *run, o *observation) {
 			if s := o.server; s.adopted != nil && s.former != nil && r.records(recordCounters) { // a first configuration brings a block
 				s.hot.numbering.blocks++
@@ -500,17 +500,17 @@ var _ = dutiesRules.define(rule{
 type closings map[int32]bool
 
 var _ = dutiesRules.define(rule{
-	name: "page.is_torn_as_a_last_resort", spec: 35, scenario: "paging", at: atPage, severity: minor,
+	name: "page.is_torn_as_a_last_resort", spec: 35, scenario: "paging", at: atPage, severity: severityMinor,
 	says: "A page is torn only if its node has asked a shard for the changes, or its time is over.",
-	notes: notes{atBusy: func(r *run, o *observation) {
+	notes: stateUpdates{atBusy: func(r *run, o *observation) {
 		for _, l := range o.server.shell.listings {
 			if l.closes != 0 || netsim.Time(o.server.input.Mono) >= l.since+pageTimeout {
-				put(ofRun[closings](r), l.number, true)
+				setMapEntry(runState[closings](r), l.number, true)
 			}
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		if o.response.Reason == tornPage && !(*ofRun[closings](r))[o.number] {
+		if o.response.Reason == tornPage && !(*runState[closings](r))[o.number] {
 			return fmt.Errorf("%s is torn, and no shard was asked for its changes", r.plan[o.number].name())
 		}
 		return nil
@@ -518,12 +518,12 @@ var _ = dutiesRules.define(rule{
 })
 
 var _ = dutiesRules.define(rule{
-	name: "situation.is_true", spec: 25, at: atSituation, severity: minor,
+	name: "situation.is_true", spec: 25, at: atProbe, severity: severityMinor,
 	says: "A node counts no greeting or pledge as a foreign message, nor a request to enter that is meant for it. It " +
 		"reports a changed founder only when it pledges anew.",
 	check: func(r *run, o *observation) error {
 		s, m := o.server, r.received
-		if slices.Contains(r.output.Probes, core.ProbeFormLifeChanged) && !r.records(recordPledge) {
+		if slices.Contains(r.output.Probes, core.ProbeFormLifeChanged) && !r.records(recordBootstrapVote) {
 			return fmt.Errorf("%s reports that the life of a founder has changed, and keeps its pledge", r.names[s.index])
 		}
 		if m == nil || !slices.Contains(r.output.Probes, core.ProbeForeignMessage) {

@@ -35,7 +35,7 @@ var _ = breaksWhereJudged("holdings.are_sent_while_wanted", func(_ *run, o *obse
 })
 
 var _ = breaksWhereJudged("configuration.is_handed_on", sendsNothing, func(r *run, o *observation) func() {
-	if _, handed := received[*wire.Configuration](r); !handed {
+	if _, handed := receivedBody[*wire.Configuration](r); !handed {
 		return nil
 	}
 	return replace(&o.server.adopted, o.server.former)
@@ -56,7 +56,7 @@ var _ = breaksWhereJudged("gap.starts_a_repair", func(_ *run, o *observation) fu
 
 var _ = breaksWhereJudged("write.waits_for_siblings", func(r *run, o *observation) func() {
 	s := o.server
-	return all(replace(ofProcess[restartNews](s), restartNews{under: s.adopted}), replace(&s.times.started, r.world.Now()))
+	return all(replace(processState[restartNews](s), restartNews{under: s.adopted}), replace(&s.times.started, r.world.Now()))
 })
 
 var _ = breaksWhereJudged("ready.is_prompt", func(_ *run, o *observation) func() {
@@ -71,17 +71,17 @@ var _ = breaksWhereJudged("mandate.is_handed_over",
 	func(r *run, o *observation) func() { // it has announced nothing
 		c := new(candidacy)
 		c.note(r, o.server)
-		return replace(ofProcess[candidacy](o.server), *c)
+		return replace(processState[candidacy](o.server), *c)
 	},
 	func(_ *run, o *observation) func() {
 		_, ballot := o.server.machine.LeaderLease()
-		return replace(&ofProcess[abdication](o.server).ended, ballot)
+		return replace(&processState[abdication](o.server).ended, ballot)
 	},
 )
 
 var _ = breaksWhereJudged("stop.is_agreed",
 	func(r *run, _ *observation) func() {
-		for _, n := range sends[*wire.Notice](r) {
+		for _, n := range sentBodies[*wire.Notice](r) {
 			return replace(&n.Asked, false)
 		}
 		return nil

@@ -15,7 +15,7 @@ import (
 
 // Excuses: the store may lose, refuse, doubt and suspect only for a cause in this run. Other rules
 // take such things as given; these ask what they rest on. exemption_table.go has the causes that count.
-const excusesRules promise = "excuses"
+const excusesRules ruleGroup = "excuses"
 
 // unexcused is the error of something that has no cause.
 func unexcused(e *excuse, format string, args ...any) error {
@@ -23,12 +23,12 @@ func unexcused(e *excuse, format string, args ...any) error {
 }
 
 var _ = excusesRules.define(rule{
-	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, severity: guard,
+	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, severity: severityGuard,
 	says: "A write that a client was told of is given up only if a disk or a node was lost, or a member was deleted " +
 		"while a fault kept it from handing over.",
 	check: func(r *run, _ *observation) error {
-		for dot, w := range r.oracle.all {
-			if w.told && r.oracle.lost(dot) && !r.bereaved() {
+		for dot, w := range r.oracle.allWrites {
+			if w.told && r.oracle.isWriteLost(dot) && !r.bereaved() {
 				return unexcused(lostForGood, "the write %s of %s counts as lost", dot, w.key)
 			}
 		}
@@ -40,7 +40,7 @@ var _ = excusesRules.define(rule{
 func (r *run) bereaved() bool { return r.impact.expelled || r.excused(lostForGood, 0) }
 
 var _ = excusesRules.define(rule{
-	name: "life.ends_for_a_cause", spec: 19, scenario: "membership", at: atChange,
+	name: "life.ends_for_a_cause", spec: 19, scenario: "membership", at: atNewestConfig,
 	says: "The life of an owner ends without a handover only if its disk or its node was lost, or an operator has " +
 		"deleted it during a fault.",
 	check: func(r *run, o *observation) error {
@@ -61,7 +61,7 @@ var _ = excusesRules.define(rule{
 
 // noteExpelled notes whether a deleted member has just ended without a handover, for a cause.
 func (r *run) noteExpelled(before *view.Configuration) {
-	for m := range each(before.Members) {
+	for m := range pointersTo(before.Members) {
 		if m.Life == 0 || !r.oracle.newest.HasEnded(m.Life) {
 			continue
 		}
@@ -75,7 +75,7 @@ func (r *run) noteExpelled(before *view.Configuration) {
 func (r *run) died(before *view.Configuration) func(yield func(view.IncarnationID) bool) {
 	return func(yield func(view.IncarnationID) bool) {
 		now := r.oracle.newest
-		for a := range each(before.Assignments) {
+		for a := range pointersTo(before.Assignments) {
 			if !now.HasEnded(a.Life) || before.HasEnded(a.Life) {
 				continue
 			}
@@ -108,7 +108,7 @@ type deleted struct {
 
 // note notes the members that an entry or a change deletes.
 func (d *deleted) note(r *run, before, after *view.Configuration) {
-	for m := range each(before.Members) {
+	for m := range pointersTo(before.Members) {
 		switch server := netsim.Nodes(r.serverAt(m.Address)); {
 		case after.MemberAt(m.Address) >= 0:
 		case m.Life == 0:
@@ -122,22 +122,22 @@ func (d *deleted) note(r *run, before, after *view.Configuration) {
 var _ = excusesRules.define(rule{
 	name: "join.has_a_cause", spec: 19, scenario: "membership", at: atEntry,
 	says: "A deleted node comes back only by an invitation, unless it has lost the disk that knew of its deletion.",
-	notes: notes{atChange: func(r *run, o *observation) { // the log may lack the entries by now
-		ofRun[deleted](r).note(r, o.before, r.oracle.newest)
+	notes: stateUpdates{atNewestConfig: func(r *run, o *observation) { // the log may lack the entries by now
+		runState[deleted](r).note(r, o.before, r.oracle.newest)
 	}},
 	check: func(r *run, o *observation) error {
 		if o.server != nil {
-			ofRun[deleted](r).note(r, o.before, o.after)
+			runState[deleted](r).note(r, o.before, o.after)
 		}
 		enter, ok := o.entry.(view.Enter)
 		if !ok || o.server == nil || o.before.MemberAt(enter.Address) >= 0 || o.after.MemberAt(enter.Address) < 0 {
 			return nil
 		}
 		server := r.serverAt(enter.Address)
-		if ofRun[deleted](r).invited.Has(server) && r.excused(wasInvited, 0) {
+		if runState[deleted](r).invited.Has(server) && r.excused(wasInvited, 0) {
 			return nil
 		}
-		if ofRun[deleted](r).servers.Has(server) && !r.excusedAt(lifeIsOver, 0, netsim.Nodes(server)) {
+		if runState[deleted](r).servers.Has(server) && !r.excusedAt(lifeIsOver, 0, netsim.Nodes(server)) {
 			return unexcused(lifeIsOver, "%s was deleted from the view, and joins again without an invitation", enter.Address)
 		}
 		return nil
@@ -165,14 +165,14 @@ func excuseFor(op core.Op, status wire.Status) *excuse {
 }
 
 var _ = excusesRules.define(rule{
-	name: "failure.has_a_cause", spec: 2, at: atEnding | atReply, severity: minor,
+	name: "failure.has_a_cause", spec: 2, at: atOperationEnd | atReply, severity: severityMinor,
 	says: "A member refuses a request, leaves it in doubt or lets it wait in vain only for a cause in this run. That " +
 		"is judged where the client hears it, whichever node has said it first.",
 	check: func(r *run, o *observation) error {
 		plan, f, s := &r.plan[o.number], &r.opStates[o.number], o.server
 		e := excuseFor(plan.Op, o.status())
 		switch {
-		case e == nil, plan.Op.Administers() != (o.moment == atReply), r.isAudit(o.number):
+		case e == nil, plan.Op.Administers() != (o.hook == atReply), r.isAudit(o.number):
 			return nil // an operator's request is judged when it is answered: a change may take longer than the operator waits
 		case o.response == nil && (plan.Waits || f.returned-f.invoked < second):
 			return nil
@@ -184,7 +184,7 @@ var _ = excusesRules.define(rule{
 			return nil
 		case r.excusedAt(e, f.invoked, r.concerned(o.number)), o.status() == wire.StatusUnconfirmed && r.excused(cannotWait, f.invoked):
 			return nil
-		case o.status() == wire.StatusNoMajority && plan.If != always && r.excused(leaseMisfits, f.invoked):
+		case o.status() == wire.StatusNoMajority && plan.If != unconditional && r.excused(leaseMisfits, f.invoked):
 			return nil
 		case r.awaitsClock(o), r.takesItsSteps(o), r.heardFullEcho(o):
 			return nil
@@ -197,19 +197,19 @@ var _ = excusesRules.define(rule{
 		case o.response == nil && plan.Op.Writes() && r.excused(inDoubt, f.invoked):
 			return nil // its client has left before the node would say so
 		case o.response == nil:
-			return unexcused(e, "%s has no answer to %s for %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked))
+			return unexcused(e, "%s has no answer to %s for %s", r.names[s.index], plan.name(), formatSeconds(f.returned-f.invoked))
 		}
-		return unexcused(e, "%s answers %s with \"%s\"%s", r.names[s.index], plan.name(), o.status(), because(o.response.Reason))
+		return unexcused(e, "%s answers %s with \"%s\"%s", r.names[s.index], plan.name(), o.status(), reasonSuffix(o.response.Reason))
 	},
 })
 
 // noteHearsay notes what a server has just heard of a full disk, or of a lease that lasts longer than any that begins now.
 func (r *run) noteHearsay(s *server) {
 	h, now := &r.impact, r.world.Now()
-	if beat, ok := received[*wire.Heartbeat](r); ok && beat.Full {
+	if beat, ok := receivedBody[*wire.Heartbeat](r); ok && beat.Full {
 		h.fullSaid = now
 	}
-	if vote, ok := received[*wire.LeaderLease](r); ok && vote.Answer {
+	if vote, ok := receivedBody[*wire.LeaderLease](r); ok && vote.Answer {
 		if left := netsim.Time(vote.Before.Millis()-s.input.Wall) * milli; left > netsim.Time(r.scenario.Core.RetryInterval) && left <= longestLead {
 			h.leaseEnd = max(h.leaseEnd, now+left)
 		}
@@ -223,7 +223,7 @@ const longestLead = 60 * second
 func (r *run) awaitsClock(o *observation) bool {
 	fits := o.response == nil || o.status() == wire.StatusUnknown ||
 		o.status() == wire.StatusNoMajority && strings.HasPrefix(o.response.Reason, "An earlier lease")
-	return fits && r.plan[o.number].If != always && r.impact.leaseEnd > r.opStates[o.number].invoked && r.excused(leaseIsAhead, 0)
+	return fits && r.plan[o.number].If != unconditional && r.impact.leaseEnd > r.opStates[o.number].invoked && r.excused(leaseIsAhead, 0)
 }
 
 // heardFullEcho tells whether a write was refused right after an echo of a disk that was full before.
@@ -246,15 +246,15 @@ func (r *run) isOutside(s *server, f *opState) bool {
 // outwaited tells whether a server has given up on a conditional write that waits for the lease, for a cause.
 func (r *run) outwaited(s *server, number int32) bool {
 	f := &r.opStates[number]
-	return r.scenario.Varies && r.plan[number].If != always && f.returned-f.invoked >= netsim.Time(s.settings.ForwardTimeout) &&
+	return r.scenario.VariesSettings && r.plan[number].If != unconditional && f.returned-f.invoked >= netsim.Time(s.settings.ForwardTimeout) &&
 		(r.excusedAt(unavailable, f.invoked, r.concerned(number)) || r.excused(leaseMisfits, f.invoked)) && r.excused(senderIsShorter, f.invoked)
 }
 
 // madeTooLate tells whether a leaseholder has waited all its time for a conditional write, and has made it so late that a
 // slowness may have kept the votes away. These take two round trips, as a question may be under way, and four syncs.
 func (r *run) madeTooLate(number int32) bool {
-	f, w := &r.opStates[number], r.oracle.lookup(r.oracle.dotOf[number])
-	if w == nil || r.plan[number].If == always {
+	f, w := &r.opStates[number], r.oracle.lookupWrite(r.oracle.dotOf[number])
+	if w == nil || r.plan[number].If == unconditional {
 		return false
 	}
 	timeout := r.servers[w.server].settings.ForwardTimeout
@@ -290,7 +290,7 @@ func (r *run) missedNotices(s *server, probe core.Probe) bool {
 	return probe == core.ProbeClockOff && r.excused(clockLooksWrong, 0) && r.excused(staleClock, since) ||
 		probe == core.ProbeForwardLate && (r.excusedAt(staleStamp, since, netsim.Nodes(s.id())) ||
 			r.excusedAt(staleStamp, r.lossesBegan(since-period), netsim.Nodes(s.id())) && r.excused(askedInVain, since-period) ||
-			r.scenario.Varies && r.excused(tooLate, since)) // the sender may have taken a slower notice than this node would
+			r.scenario.VariesSettings && r.excused(tooLate, since)) // the sender may have taken a slower notice than this node would
 }
 
 // heardEcho tells whether a server may have heard an echo of a member whose life is over, and misses it only now.
@@ -300,7 +300,7 @@ func (r *run) heardEcho(s *server, probe core.Probe) bool {
 	}
 	for i := range s.adopted.Members {
 		justMissed := !s.machine.Up(i) && s.machine.Silent(i) <= s.settings.SuspectAfter+s.settings.HeartbeatInterval
-		if justMissed && r.isLost(&s.adopted.Members[i]) && r.excused(downAgain, r.world.Now()) {
+		if justMissed && r.isMemberLost(&s.adopted.Members[i]) && r.excused(downAgain, r.world.Now()) {
 			return true
 		}
 	}
@@ -320,7 +320,7 @@ var suspicions = map[core.Probe]struct {
 }
 
 var _ = excusesRules.define(rule{
-	name: "suspicion.has_a_cause", spec: 4, at: atSituation, severity: minor,
+	name: "suspicion.has_a_cause", spec: 4, at: atProbe, severity: severityMinor,
 	says: "A node takes a member for down, its clock for wrong, its disk for hanging, a write for late or a reshard " +
 		"for stuck only for a cause in this run.",
 	check: func(r *run, o *observation) error {
@@ -347,7 +347,7 @@ type (
 )
 
 var _ = excusesRules.define(rule{
-	name: "unready.has_a_cause", spec: 32, at: atTimer, severity: minor,
+	name: "unready.has_a_cause", spec: 32, at: atTimer, severity: severityMinor,
 	says: "A member is ready, unless a cause in this run is a few seconds old at most.",
 	check: func(r *run, o *observation) error {
 		s, now, asked := o.server, r.world.Now(), &o.server.hot.readinessAsked
@@ -363,17 +363,17 @@ var _ = excusesRules.define(rule{
 })
 
 var _ = excusesRules.define(rule{
-	name: "change.goes_on", spec: 21, scenario: "membership", at: atTimer, severity: minor,
+	name: "change.goes_on", spec: 21, scenario: "membership", at: atTimer, severity: severityMinor,
 	says: "While members or owners change, the configuration or a copy makes progress every few seconds, unless a " +
 		"fault is in the way.",
 	check: func(r *run, _ *observation) error {
-		c, now, asked := r.oracle.newest, r.world.Now(), ofRun[progressAsked](r)
+		c, now, asked := r.oracle.newest, r.world.Now(), runState[progressAsked](r)
 		if c == nil || now < netsim.Time(*asked)+second || now < r.impact.changed+2*r.aftermath() {
 			return nil
 		}
 		open := slices.IndexFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving })
 		if open >= 0 && !r.excused(standsStill, now-r.aftermath()) {
-			return unexcused(standsStill, "nothing has moved for %s: %s", seconds(now-r.impact.changed), r.describeAssignment(&c.Assignments[open]))
+			return unexcused(standsStill, "nothing has moved for %s: %s", formatSeconds(now-r.impact.changed), r.describeAssignment(&c.Assignments[open]))
 		}
 		*asked = progressAsked(now)
 		return nil
@@ -381,10 +381,10 @@ var _ = excusesRules.define(rule{
 })
 
 var _ = excusesRules.define(rule{
-	name: "refusal.is_passed_on", spec: 3, scenario: "roomless", at: atReply, severity: minor,
+	name: "refusal.is_passed_on", spec: 3, scenario: "roomless", at: atReply, severity: severityMinor,
 	says: "An owner that is short of memory refuses a write for good. The sender does not turn that into a doubt.",
 	check: func(r *run, o *observation) error {
-		reply, ok := received[*wire.Reply](r)
+		reply, ok := receivedBody[*wire.Reply](r)
 		if !ok || reply.Status != wire.StatusFull || reply.Reason == "" || o.response.Status != wire.StatusUnknown || o.server.adopted != o.server.former ||
 			r.opStates[o.number].counter != reply.Counter || slices.Contains(r.output.Probes, core.ProbeForwardUnknown) {
 			return nil // or it has just given the forward up by its timer

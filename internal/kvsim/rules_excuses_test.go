@@ -16,7 +16,7 @@ func withoutCause(name string) bool {
 		quiet := r.impact
 		quiet.reports, quiet.reported = []netsim.FaultReport{}, r.world.Events()
 		quiet.expelled, quiet.changed, quiet.formed = false, -r.scenario.End, -r.scenario.End
-		asks := func() func() { return replace(ofRun[progressAsked](r), 0) }
+		asks := func() func() { return replace(runState[progressAsked](r), 0) }
 		if name == "unready.has_a_cause" {
 			asks = func() func() { return replace(&o.server.hot.readinessAsked, 0) }
 		}
@@ -40,7 +40,7 @@ var _ = breaks("join.has_a_cause", func(r *run, o *observation) func() { // a no
 	if !ok || o.server == nil {
 		return nil
 	}
-	return ifJudged("join.has_a_cause", r, o, replace(ofRun[deleted](r), deleted{servers: netsim.Nodes(r.serverAt(enter.Address))}))
+	return ifJudged("join.has_a_cause", r, o, replace(runState[deleted](r), deleted{servers: netsim.Nodes(r.serverAt(enter.Address))}))
 })
 
 // TestWhatAnExcuseRestsOn: only a fault of its kinds that has touched something counts, at the right node and not long ago.

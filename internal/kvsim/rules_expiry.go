@@ -16,20 +16,20 @@ import (
 
 // Expiry: a key exists until its time is over, one wrong clock changes nothing about that, and a
 // tombstone is dropped only when no older write can come back.
-const expiryRules promise = "expiry"
+const expiryRules ruleGroup = "expiry"
 
 var _ = expiryRules.define(rule{
 	name: "key.expires_on_time", spec: 30, scenario: "expiring", at: atReply,
 	says: "A key exists until its time is over by at least one clock. A node does not return it once its own clock " +
 		"and half of all clocks are past that time, nor after it has called the key expired.",
-	only: func(s *Scenario) bool { return s.Tolerance == 0 },
+	only: func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
 	check: func(r *run, o *observation) error {
-		w := r.oracle.lookup(o.response.Dot)
-		if w == nil || r.expires(w) == 0 {
+		w := r.oracle.lookupWrite(o.response.Dot)
+		if w == nil || r.expiryTime(w) == 0 {
 			return nil
 		}
-		s, at := o.server, r.expires(w)
-		switch shown(o.response.Status, o.response.Value) {
+		s, at := o.server, r.expiryTime(w)
+		switch equivalentReadStatus(o.response.Status, o.response.Value) {
 		case wire.StatusFound:
 			if f := &r.opStates[o.number]; f.forwarded || f.proxied || o.response.Status == wire.StatusUnmet {
 				return nil // the owner goes by what it knows, and others have to confirm that first
@@ -84,7 +84,7 @@ func (r *run) foundExpiredPlainly(at hlc.Time) bool {
 	for number := range r.opStates {
 		f := &r.opStates[number]
 		heard := core.Response{ID: core.RequestID(number + 1), Status: f.status, Dot: f.dot}
-		if r.plan[number].If == always && r.hasExpired(&heard) && r.expires(r.oracle.lookup(f.dot)) == at {
+		if r.plan[number].If == unconditional && r.isExpiredResponse(&heard) && r.expiryTime(r.oracle.lookupWrite(f.dot)) == at {
 			return true
 		}
 	}
@@ -105,11 +105,11 @@ func (r *run) earlierHalf() int64 {
 }
 
 var _ = expiryRules.define(rule{
-	name: "key.stays_expired", spec: 30, scenario: "expiring", at: atAnswer, severity: nonFatal,
+	name: "key.stays_expired", spec: 30, scenario: "expiring", at: atClientResponse, severity: severityNonFatal,
 	says: "A key does not come back for a client whose token has passed the time of its expiry.",
 	check: func(r *run, o *observation) error {
-		w := r.oracle.lookup(o.response.Dot)
-		if w == nil || shown(o.response.Status, o.response.Value) != wire.StatusFound || r.expires(w) == 0 || r.expires(w) > r.opStates[o.number].need.Clock {
+		w := r.oracle.lookupWrite(o.response.Dot)
+		if w == nil || equivalentReadStatus(o.response.Status, o.response.Value) != wire.StatusFound || r.expiryTime(w) == 0 || r.expiryTime(w) > r.opStates[o.number].need.Clock {
 			return nil
 		}
 		return fmt.Errorf("a read of %s returned %s, and its token knows a time at which that has expired", w.key, w.order.dot)
@@ -117,10 +117,10 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "key.says_when_it_expires", spec: 30, scenario: "expiring", at: atAnswer,
+	name: "key.says_when_it_expires", spec: 30, scenario: "expiring", at: atClientResponse,
 	says: "An answer about a value says when that value expires, whatever the key had before.",
 	check: func(r *run, o *observation) error {
-		w, status := r.oracle.lookup(o.response.Dot), o.response.Status
+		w, status := r.oracle.lookupWrite(o.response.Dot), o.response.Status
 		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
 			return nil
 		}
@@ -130,7 +130,7 @@ var _ = expiryRules.define(rule{
 		if w.order.clock == 0 { // it was replaced in the step that made it, and its answer has waited
 			w.order.clock = o.response.Clock
 		}
-		if want := r.expires(w); o.response.Expires != want {
+		if want := r.expiryTime(w); o.response.Expires != want {
 			return fmt.Errorf("the answer to %s says that %s expires at %s, and it does at %s", r.plan[o.number].name(), w.key, o.response.Expires, want)
 		}
 		return nil
@@ -148,28 +148,28 @@ var _ = expiryRules.define(rule{
 	name: "key.lives_its_time", spec: 31, scenario: "clocks", at: atReply,
 	says: "With one wrong clock, a key still lives its time, within 10 s. Writes of a node that could not know of " +
 		"its wrong clock are not judged.",
-	only: func(s *Scenario) bool { return s.Tolerance > 0 },
-	notes: notes{atMint | atImport: func(r *run, o *observation) {
-		m, in := ofRun[misdated](r), &o.server.input
+	only: func(s *Scenario) bool { return s.ExpiryTolerance > 0 },
+	notes: stateUpdates{atNewWrite | atImport: func(r *run, o *observation) {
+		m, in := runState[misdated](r), &o.server.input
 		now := r.rightTime()
 		wrong := max(in.Wall-now, now-in.Wall) > time.Second.Milliseconds() && o.server.hearsNobody() &&
 			r.excusedAt(misdatedWrite, r.world.Now(), netsim.Nodes(o.server.id()))
 		if wrong {
-			m.until = max(m.until, o.minted.order.clock.Millis())
+			m.until = max(m.until, o.newWrite.order.clock.Millis())
 		}
-		put(&m.writes, o.accepted.Dot, wrong || now < m.until || o.moment == atImport) // which has its time of long ago
+		setMapEntry(&m.writes, o.accepted.Dot, wrong || now < m.until || o.hook == atImport) // which has its time of long ago
 	}},
 	check: func(r *run, o *observation) error {
-		w := r.oracle.lookup(o.response.Dot)
-		if w == nil || ofRun[misdated](r).writes[o.response.Dot] || r.plan[w.operation].TTL == 0 {
+		w := r.oracle.lookupWrite(o.response.Dot)
+		if w == nil || runState[misdated](r).writes[o.response.Dot] || r.plan[w.operation].TTL == 0 {
 			return nil
 		}
 		lived, life := r.world.Now()-w.made, netsim.Time(r.plan[w.operation].TTL)*netsim.Second
 		switch {
-		case o.response.Status == wire.StatusNotFound && lived < life-r.scenario.Tolerance:
-			return fmt.Errorf("%s says that %s has expired, which was written for %s, %s ago", r.names[o.server.index], w.key, seconds(life), seconds(lived))
-		case o.response.Status == wire.StatusFound && lived > life+r.scenario.Tolerance:
-			return fmt.Errorf("%s returns %s, which was written for %s, %s ago", r.names[o.server.index], w.key, seconds(life), seconds(lived))
+		case o.response.Status == wire.StatusNotFound && lived < life-r.scenario.ExpiryTolerance:
+			return fmt.Errorf("%s says that %s has expired, which was written for %s, %s ago", r.names[o.server.index], w.key, formatSeconds(life), formatSeconds(lived))
+		case o.response.Status == wire.StatusFound && lived > life+r.scenario.ExpiryTolerance:
+			return fmt.Errorf("%s returns %s, which was written for %s, %s ago", r.names[o.server.index], w.key, formatSeconds(life), formatSeconds(lived))
 		}
 		return nil
 	},
@@ -194,11 +194,11 @@ type timeKnown struct {
 }
 
 var _ = expiryRules.define(rule{
-	name: "write.waits_for_the_time", spec: 31, at: atMint,
+	name: "write.waits_for_the_time", spec: 31, at: atNewWrite,
 	says: "A node that has just come makes no write before another member has confirmed its clock, for half a " +
 		"heartbeat interval.",
-	notes: notes{atReceiveWork: func(r *run, o *observation) {
-		if _, ok := received[*wire.Notice](r); ok {
+	notes: stateUpdates{atReceiveWork: func(r *run, o *observation) {
+		if _, ok := receivedBody[*wire.Notice](r); ok {
 			o.server.hot.timeKnown.heard = true
 		}
 	}},
@@ -227,7 +227,7 @@ var _ = expiryRules.define(rule{
 		}
 		why := s.machine.NotReadyReason()
 		if known.sure = why == ""; strings.HasPrefix(why, "This node is comparing its clock") && !r.clockWasSet(s) {
-			return fmt.Errorf("%s is back for %s, and says: %s", r.names[s.index], seconds(since), why)
+			return fmt.Errorf("%s is back for %s, and says: %s", r.names[s.index], formatSeconds(since), why)
 		}
 		return nil
 	},
@@ -245,21 +245,21 @@ var _ = expiryRules.define(rule{
 	name: "tombstone.did_its_work", spec: 29, scenario: "confirming", at: atCollect, needsHonestDisk: true,
 	says: "A tombstone is dropped only when all owners of its slot have it, and all writes that it beats.",
 	check: func(r *run, o *observation) error {
-		c, gone := o.server.machine.Configuration(), o.minted
-		for a := range each(c.Assignments) {
+		c, gone := o.server.machine.Configuration(), o.newWrite
+		for a := range pointersTo(c.Assignments) {
 			if a.Stage != view.Serving || !a.Slots.Has(gone.slot) {
 				continue
 			}
 			s := r.servers[r.oracle.serverOf(a.Life)]
-			if s == nil || s.life != a.Life || s.wiped() || r.dead(s.index) || r.oracle.newest.HasEnded(a.Life) || !r.keepsSlot(s, gone.slot) {
+			if s == nil || s.life != a.Life || s.isWiped() || r.isDead(s.index) || r.oracle.newest.HasEnded(a.Life) || !r.willKeepSlot(s, gone.slot) {
 				continue
 			}
 			for _, dot := range r.oracle.byKey[r.keyIndex(gone.key)] {
 				if c.Assignment(dot.Replica) == nil {
 					continue // it has retired: see servingHoldsRetired
 				}
-				if w := r.oracle.lookup(dot); w.order.compare(gone.order) <= 0 && !r.oracle.lost(dot) &&
-					!s.ledger.have.At(w.slot).Covers(dot) && !r.survives(s, w, dot) {
+				if w := r.oracle.lookupWrite(dot); w.order.compare(gone.order) <= 0 && !r.oracle.isWriteLost(dot) &&
+					!s.ledger.have.At(w.slot).Covers(dot) && !r.isWriteSafeOn(s, w, dot) {
 					return fmt.Errorf("%s drops the tombstone %s of %s, though %s may lack %s",
 						r.names[o.server.index], gone.order.dot, gone.key, r.names[s.index], dot)
 				}
@@ -273,28 +273,28 @@ var _ = expiryRules.define(rule{
 	name: "tombstone.outlives_its_key", spec: 29, scenario: "expiring", at: atCollect,
 	says: "The remains of an expired key are dropped only when all members have passed its time.",
 	check: func(r *run, o *observation) error {
-		if at := r.expires(o.minted); at > o.server.machine.Watermark().Clock {
+		if at := r.expiryTime(o.newWrite); at > o.server.machine.Watermark().Clock {
 			return fmt.Errorf("%s drops what is left of %s, which expires at %s; all others are known to have come to %s",
-				r.names[o.server.index], o.minted.key, at, o.server.machine.Watermark().Clock)
+				r.names[o.server.index], o.newWrite.key, at, o.server.machine.Watermark().Clock)
 		}
 		return nil
 	},
 })
 
 var _ = expiryRules.define(rule{
-	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atMint | atMade, needsHonestDisk: true,
+	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atNewWrite | atTxnVersion, needsHonestDisk: true,
 	says: "No member makes a write that a dropped tombstone would have beaten.",
 	check: func(r *run, o *observation) error {
 		if r.oracle.newest.HasEnded(o.server.life) {
 			return nil // it does not know that it serves no more
 		}
-		if o.minted.order.clock == 0 {
+		if o.newWrite.order.clock == 0 {
 			return nil // it was replaced in the same step, and nobody was told when it was made
 		}
-		for _, dot := range r.oracle.collected[r.keyIndex(o.minted.key)] {
-			if gone := r.oracle.lookup(dot); gone != nil && o.minted.order.compare(gone.order) < 0 {
+		for _, dot := range r.oracle.collected[r.keyIndex(o.newWrite.key)] {
+			if gone := r.oracle.lookupWrite(dot); gone != nil && o.newWrite.order.compare(gone.order) < 0 {
 				return fmt.Errorf("%s writes %s as %s, dated before the deletion %s, whose tombstone has been dropped",
-					r.names[o.server.index], o.minted.key, o.accepted.Dot, dot)
+					r.names[o.server.index], o.newWrite.key, o.accepted.Dot, dot)
 			}
 		}
 		return nil
@@ -302,11 +302,11 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSendCopy,
+	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSendTransfer,
 	says: "The receiver of a copy knows beforehand up to which time the source has dropped tombstones.",
 	only: func(s *Scenario) bool { return !s.Core.KeepTombstones },
 	check: func(r *run, o *observation) error {
-		pull, ok := received[*wire.Pull](r)
+		pull, ok := receivedBody[*wire.Pull](r)
 		if !ok {
 			return nil
 		}
@@ -315,7 +315,7 @@ var _ = expiryRules.define(rule{
 			pull.Full && from.machine.Watermark().Clock >= own.Clock || !pull.Full && !lacksDropped(o.server.adopted, pull, own.Vector) {
 			return nil
 		}
-		for send := range sends[*wire.State](r) {
+		for send := range sentBodies[*wire.State](r) {
 			if send.Message.To == from.life {
 				return fmt.Errorf("%s copies from %s, which has dropped tombstones up to %s, and does not know that",
 					r.names[from.index], r.names[o.server.index], own.Clock)
@@ -341,7 +341,7 @@ var _ = expiryRules.define(rule{
 		if o.server.adopted == nil {
 			return nil
 		}
-		for _, said := range sends[*wire.DurabilityReport](r) {
+		for _, said := range sentBodies[*wire.DurabilityReport](r) {
 			if said.Promise == 0 {
 				continue
 			}

@@ -14,27 +14,27 @@ var _ = breaks("key.expires_on_time", expiryBreaches()...)
 
 // expiryBreaches are of what is answered about a key that expires.
 func expiryBreaches() []breach {
-	on := func(status wire.Status, falsify func(r *run, o *observation, w *write) func()) breach {
+	on := func(status wire.Status, falsify func(r *run, o *observation, w *writeRecord) func()) breach {
 		return func(r *run, o *observation) func() {
-			w := r.oracle.lookup(o.response.Dot)
-			if w == nil || o.response.Status != status || r.expires(w) == 0 || r.opStates[o.number].forwarded || r.opStates[o.number].proxied {
+			w := r.oracle.lookupWrite(o.response.Dot)
+			if w == nil || o.response.Status != status || r.expiryTime(w) == 0 || r.opStates[o.number].forwarded || r.opStates[o.number].proxied {
 				return nil
 			}
 			return falsify(r, o, w)
 		}
 	}
 	return []breach{
-		on(wire.StatusFound, func(r *run, o *observation, w *write) func() { // its time is over
+		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // its time is over
 			if o.server.waits.now < time.Minute { // it may not be sure what time it is
 				return nil
 			}
 			return replace(&w.order.clock, hlc.At(o.server.input.Wall-3*time.Hour.Milliseconds()))
 		}),
-		on(wire.StatusFound, func(r *run, o *observation, w *write) func() { // it comes back
+		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // it comes back
 			return replace(&r.oracle.expired[o.server.index], []causal.Dot{w.order.dot})
 		}),
-		on(wire.StatusNotFound, func(r *run, _ *observation, w *write) func() { // its time has not come
-			return replace(&r.oracle.clock, r.expires(w).Millis()-1)
+		on(wire.StatusNotFound, func(r *run, _ *observation, w *writeRecord) func() { // its time has not come
+			return replace(&r.oracle.clock, r.expiryTime(w).Millis()-1)
 		}),
 	}
 }
@@ -43,18 +43,18 @@ var _ = breaks("key.stays_expired", knowsBetter)
 
 // knowsBetter has a client know a time at which what it reads has expired.
 func knowsBetter(r *run, o *observation) func() {
-	w := r.oracle.lookup(o.response.Dot)
-	if w == nil || o.response.Status != wire.StatusFound || r.expires(w) == 0 {
+	w := r.oracle.lookupWrite(o.response.Dot)
+	if w == nil || o.response.Status != wire.StatusFound || r.expiryTime(w) == 0 {
 		return nil
 	}
-	return replace(&r.opStates[o.number].need.Clock, r.expires(w))
+	return replace(&r.opStates[o.number].need.Clock, r.expiryTime(w))
 }
 
 var _ = breaks("key.says_when_it_expires", endsLater)
 
 // endsLater has an answer name another end of a key.
 func endsLater(r *run, o *observation) func() {
-	if r.oracle.lookup(o.response.Dot) == nil || o.response.Status != wire.StatusFound {
+	if r.oracle.lookupWrite(o.response.Dot) == nil || o.response.Status != wire.StatusFound {
 		return nil
 	}
 	return replace(&o.response.Expires, o.response.Expires+1)
@@ -65,11 +65,11 @@ var _ = breaks("key.lives_its_time", livesFor(wire.StatusFound, -3*3600*netsim.S
 // livesFor has a value be made some time from now on, and answered about with a status.
 func livesFor(status wire.Status, in netsim.Time) breach {
 	return func(r *run, o *observation) func() {
-		w := r.oracle.lookup(o.response.Dot)
+		w := r.oracle.lookupWrite(o.response.Dot)
 		if w == nil || o.response.Status != status || r.plan[w.operation].TTL == 0 {
 			return nil
 		}
-		return all(replace(&r.scenario.Tolerance, netsim.Second), replace(&ofRun[misdated](r).writes, nil), replace(&w.made, r.world.Now()+in))
+		return all(replace(&r.scenario.ExpiryTolerance, netsim.Second), replace(&runState[misdated](r).writes, nil), replace(&w.made, r.world.Now()+in))
 	}
 }
 
@@ -97,11 +97,11 @@ var _ = breaks("tombstone.did_its_work", isUnderWay)
 // isUnderWay has an older write of a key that nobody has applied when its tombstone is dropped.
 func isUnderWay(r *run, o *observation) func() {
 	owner := o.server.machine.Replica()
-	if a := o.server.machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.minted.slot) {
+	if a := o.server.machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.newWrite.slot) {
 		return nil
 	}
-	key, dot := r.keyIndex(o.minted.key), causal.Dot{Replica: owner, Seq: r.oracle.made(owner) + 1}
-	forget := replace(&r.oracle.writes[owner], append(r.oracle.writes[owner], write{key: o.minted.key, slot: o.minted.slot, order: order{clock: 1, dot: dot}}))
+	key, dot := r.keyIndex(o.newWrite.key), causal.Dot{Replica: owner, Seq: r.oracle.countWritesOf(owner) + 1}
+	forget := replace(&r.oracle.writes[owner], append(r.oracle.writes[owner], writeRecord{key: o.newWrite.key, slot: o.newWrite.slot, order: writeOrder{clock: 1, dot: dot}}))
 	unlist := replace(&r.oracle.byKey[key], append(r.oracle.byKey[key], dot))
 	return func() {
 		unlist()
@@ -113,20 +113,20 @@ var _ = breaks("tombstone.outlives_its_key", expiresLater)
 
 // expiresLater has a key live on when what is left of it is dropped.
 func expiresLater(r *run, o *observation) func() {
-	if r.expires(o.minted) == 0 {
+	if r.expiryTime(o.newWrite) == 0 {
 		return nil
 	}
-	return replace(&r.plan[o.minted.operation].TTL, 1<<30)
+	return replace(&r.plan[o.newWrite.operation].TTL, 1<<30)
 }
 
 var _ = breaks("write.is_later_than_what_was_dropped", datedBefore)
 
 // datedBefore has a write of a key that was deleted, and forgotten, dated before everything.
 func datedBefore(r *run, o *observation) func() {
-	if len(r.oracle.collected[r.keyIndex(o.minted.key)]) == 0 {
+	if len(r.oracle.collected[r.keyIndex(o.newWrite.key)]) == 0 {
 		return nil
 	}
-	return replace(&o.minted.order.clock, 1)
+	return replace(&o.newWrite.order.clock, 1)
 }
 
 var _ = breaks("copy.begins_at_the_watermark", copiesEarly)

@@ -18,20 +18,20 @@ import (
 
 // Listings: a page is a read of every key in its range. The copy that a subscriber keeps is held to
 // the rules of a page with all keys.
-const listingsRules promise = "listings"
+const listingsRules ruleGroup = "listings"
 
 var _ = listingsRules.define(rule{
 	name: "listing.has_what_was_asked_for", spec: 28, scenario: "listing", at: atPage,
 	says: "A page has keys with the requested prefix, in byte order, each once, after the previous page, and no " +
 		"more than requested.",
 	check: func(r *run, o *observation) error {
-		plan, before := &r.plan[o.number], r.pageAfter(o.number)
-		list, up, last := r.listed(o.response)
+		plan, before := &r.plan[o.number], r.pageStartKey(o.number)
+		list, up, last := r.decodePage(o.response)
 		for _, l := range list {
 			switch {
 			case l.key <= before:
 				return fmt.Errorf("a page lists %q behind %q", l.key, before)
-			case !plan.isAbout(l.key):
+			case !plan.selectsKey(l.key):
 				return fmt.Errorf("a page of %s lists %q", plan.Key, l.key)
 			}
 			before = l.key
@@ -51,12 +51,12 @@ var _ = listingsRules.define(rule{
 	says: "Every value on a page was written, with that time to live, and has not expired by the token of the request. " +
 		"A page of keys alone has no value.",
 	check: func(r *run, o *observation) error {
-		list, _, _ := r.listed(o.response)
+		list, _, _ := r.decodePage(o.response)
 		for _, l := range list {
 			if l.w == nil {
 				return fmt.Errorf("a page shows a value of %q that nobody wrote, or another end of it", l.key)
 			}
-			if at := r.expires(l.w); at != 0 && at <= r.opStates[o.number].need.Clock && r.plan[o.number].Kind != listChanges && !r.plan[o.number].Bare {
+			if at := r.expiryTime(l.w); at != 0 && at <= r.opStates[o.number].need.Clock && r.plan[o.number].Kind != listChanges && !r.plan[o.number].OmitValues {
 				return fmt.Errorf("a page shows %s, and the token of its request knows a time at which that has expired", l.key)
 			}
 		}
@@ -69,7 +69,7 @@ var _ = listingsRules.define(rule{
 	says: "A page shows at least what the token of its request covers.",
 	check: func(r *run, o *observation) error {
 		need := r.opStates[o.number].need.Vector
-		err := r.eachOnPage(o, func(key int) *write { return r.oracle.latest(key, need) }, notOlder)
+		err := r.eachOnPage(o, func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, need) }, notOlder)
 		if err != nil {
 			return fmt.Errorf("a page does not have what its token covers: %w", err)
 		}
@@ -78,15 +78,15 @@ var _ = listingsRules.define(rule{
 })
 
 // floors are, by operation and key, what all possible sources of a page had when it was requested.
-type floors map[int32][]order
+type floors map[int32][]writeOrder
 
 var _ = listingsRules.define(rule{
 	name: "listing.leaves_nothing_out", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
 	says: "A page shows at least what all owners had when it was requested. So a key that exists throughout is " +
 		"listed.",
-	notes: notes{atAsk: func(r *run, o *observation) {
+	notes: stateUpdates{atClientSend: func(r *run, o *observation) {
 		if r.plan[o.number].Op == wire.OpList {
-			put(ofRun[floors](r), o.number, r.floor())
+			setMapEntry(runState[floors](r), o.number, r.floor())
 		}
 	}},
 	check: func(r *run, o *observation) error {
@@ -99,12 +99,12 @@ var _ = listingsRules.define(rule{
 })
 
 // floor is, by key, what all servers have that may be asked for it, or may be soon: no page shows less.
-func (r *run) floor() []order {
-	floor := make([]order, len(r.keys))
+func (r *run) floor() []writeOrder {
+	floor := make([]writeOrder, len(r.keys))
 	for i, key := range r.keys {
 		slot, first := shard.SlotOf(key), true
 		for _, s := range r.servers {
-			if s == nil || !holdsAs(s.machine.Configuration(), s.life, slot, view.Learning) && !holdsAs(r.oracle.newest, s.life, slot, view.Learning) {
+			if s == nil || !holdsSlotAtStage(s.machine.Configuration(), s.life, slot, view.Learning) && !holdsSlotAtStage(r.oracle.newest, s.life, slot, view.Learning) {
 				continue
 			}
 			if has := r.newestOf(s, key); first || has.compare(floor[i]) < 0 {
@@ -116,36 +116,36 @@ func (r *run) floor() []order {
 }
 
 // floorOf finds the writes of the floor of an operation, nil for none.
-func (r *run) floorOf(number int32) func(key int) *write {
-	floor := (*ofRun[floors](r))[number]
-	return func(key int) *write {
+func (r *run) floorOf(number int32) func(key int) *writeRecord {
+	floor := (*runState[floors](r))[number]
+	return func(key int) *writeRecord {
 		dot := floor[key].dot
-		if r.oracle.lost(dot) {
+		if r.oracle.isWriteLost(dot) {
 			return nil
 		}
-		return r.oracle.lookup(dot)
+		return r.oracle.lookupWrite(dot)
 	}
 }
 
 // newestOf is the order of the newest write of a key that a server has on disk, zero for none.
-func (r *run) newestOf(s *server, key string) order {
+func (r *run) newestOf(s *server, key string) writeOrder {
 	if v := s.machine.Lookup(key); v != nil {
 		if s.synced.At(shard.SlotOf(key)).Covers(v.Dot) {
 			return orderOf(v)
 		}
-		return order{}
+		return writeOrder{}
 	}
 	if gone := r.droppedTombstone(s, key); gone != nil {
 		return gone.order
 	}
-	return order{}
+	return writeOrder{}
 }
 
 var _ = listingsRules.define(rule{
 	name: "token.covers_its_page", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
 	says: "The token of a page covers all of the page, also the deletions of the keys that it leaves out.",
 	check: func(r *run, o *observation) error {
-		covers := func(w *write) bool {
+		covers := func(w *writeRecord) bool {
 			return o.token.Vector.Covers(w.order.dot) || r.oracle.newest.Retired(w.order.dot.Replica, o.token.Epoch)
 		}
 		need := &r.opStates[o.number].need
@@ -153,19 +153,19 @@ var _ = listingsRules.define(rule{
 			return fmt.Errorf("the token of a page means epoch %d, %s; that of its request meant epoch %d, %s",
 				o.token.Epoch, o.token.Clock, need.Epoch, need.Clock)
 		}
-		return r.eachOnPage(o, r.floorOf(o.number), func(key string, least, shown, _ *write) error {
+		return r.eachOnPage(o, r.floorOf(o.number), func(key string, least, shown, _ *writeRecord) error {
 			// Imports and leaseholders write a value again, and a page does not say which of these writes it shows.
 			if shown != nil && !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
-				w := r.oracle.lookup(dot)
+				w := r.oracle.lookupWrite(dot)
 				written := &r.plan[w.operation]
-				return (written.Value == r.plan[shown.operation].Value || r.plan[o.number].Bare && written.Op == wire.OpPut) && covers(w)
+				return (written.Value == r.plan[shown.operation].Value || r.plan[o.number].OmitValues && written.Op == wire.OpPut) && covers(w)
 			}) {
 				return fmt.Errorf("a page shows %s of %s, and its token does not cover that", shown.order.dot, key)
 			}
 			if at := r.keyIndex(key); shown == nil && least != nil && len(r.oracle.collected[at]) == 0 &&
 				!slices.ContainsFunc(r.oracle.byKey[at], func(dot causal.Dot) bool {
-					w := r.oracle.lookup(dot)
-					gone := r.plan[w.operation].Op == wire.OpDelete || r.expires(w) != 0 && r.expires(w) <= o.token.Clock
+					w := r.oracle.lookupWrite(dot)
+					gone := r.plan[w.operation].Op == wire.OpDelete || r.expiryTime(w) != 0 && r.expiryTime(w) <= o.token.Clock
 					return gone && w.order.compare(least.order) >= 0 && covers(w)
 				}) {
 				return fmt.Errorf("a page leaves out %s, and its token covers no deletion after %s", key, least.order.dot)
@@ -182,7 +182,7 @@ var _ = listingsRules.define(rule{
 		if o.response.Reason == tornPage {
 			return nil
 		}
-		err := r.eachOnPage(o, func(key int) *write { return r.oracle.latest(key, o.token.Vector) }, notOlder)
+		err := r.eachOnPage(o, func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, o.token.Vector) }, notOlder)
 		if err != nil {
 			return fmt.Errorf("a page lacks what another key on it follows: %w", err)
 		}
@@ -197,12 +197,12 @@ var _ = listingsRules.define(rule{
 		if r.plan[o.number].Kind != listChanges {
 			return nil
 		}
-		list, _, _ := r.listed(o.response)
+		list, _, _ := r.decodePage(o.response)
 		for _, l := range list {
 			if l.w == nil && r.impact.diskLied && r.excused(diskHasLied, 0) {
 				continue // a crash has taken the write back
 			}
-			if at := r.expires(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.oracle.lost(l.w.order.dot) {
+			if at := r.expiryTime(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.oracle.isWriteLost(l.w.order.dot) {
 				return fmt.Errorf("nobody has told that %s expired at %s, and it is told what did until %s", l.key, at, hlc.Time(o.response.Clock))
 			}
 		}
@@ -211,14 +211,14 @@ var _ = listingsRules.define(rule{
 })
 
 // isReplaced tells whether a key was written again.
-func (r *run) isReplaced(key string, w *write) bool {
+func (r *run) isReplaced(key string, w *writeRecord) bool {
 	return slices.ContainsFunc(r.oracle.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
-		return r.oracle.lookup(dot).order.compare(w.order) > 0
+		return r.oracle.lookupWrite(dot).order.compare(w.order) > 0
 	})
 }
 
 var _ = listingsRules.define(rule{
-	name: "part.has_what_is_wanted", spec: 35, scenario: "listing", at: atPart, severity: minor,
+	name: "part.has_what_is_wanted", spec: 35, scenario: "listing", at: atPart, severity: severityMinor,
 	says: "An owner sends no more keys than requested, and no change that the subscriber knows. It ends a wait for " +
 		"a change early only when it stops.",
 	check: func(r *run, o *observation) error {
@@ -232,11 +232,11 @@ var _ = listingsRules.define(rule{
 			if since == nil {
 				continue
 			}
-			w := r.oracle.lookup(e.Dot)
+			w := r.oracle.lookupWrite(e.Dot)
 			switch {
 			case !since.Vector.Covers(e.Dot) && !r.oracle.newest.Retired(e.Dot.Replica, since.Epoch):
 				fresh++
-			case w != nil && w.version == nil && r.expires(w) <= since.Expired: // a joined version has several dots
+			case w != nil && w.version == nil && r.expiryTime(w) <= since.Expired: // a joined version has several dots
 				return fmt.Errorf("%s is told of %s, %s, and has known that", r.names[o.server.index], e.Key, e.Dot)
 			}
 		}
@@ -256,7 +256,7 @@ var _ = listingsRules.define(rule{
 
 // answerer is the server that has made the part that a server has just got. All processes of a server have the same settings.
 func (r *run) answerer(s *server) *server {
-	if _, passed := received[*wire.Reply](r); passed {
+	if _, passed := receivedBody[*wire.Reply](r); passed {
 		return r.servers[r.oracle.serverOf(r.received.From)]
 	}
 	return s
@@ -272,7 +272,7 @@ func (r *run) answererStops(s *server, asked netsim.Time) bool {
 }
 
 var _ = listingsRules.define(rule{
-	name: "refusal.is_true", spec: 28, at: atReplies, severity: minor,
+	name: "refusal.is_true", spec: 28, at: atReplies, severity: severityMinor,
 	says: "No refusal says falsely that a node runs an earlier release, or that no other node can list the keys.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -281,7 +281,7 @@ var _ = listingsRules.define(rule{
 			if strings.Contains(reason, "runs an earlier release") && strings.Contains(reason, "update it") && !r.releaseIsUntold(r.output.Replies[i].Status) {
 				return errors.New("a node is said to run an earlier release, and does not: " + reason)
 			}
-			if _, passed := received[*wire.Reply](r); passed || s.adopted == nil || !strings.Contains(reason, "no other node can list") {
+			if _, passed := receivedBody[*wire.Reply](r); passed || s.adopted == nil || !strings.Contains(reason, "no other node can list") {
 				continue
 			}
 			at := s.adopted.Shard(r.output.Replies[i].Shard)
@@ -302,19 +302,19 @@ var _ = listingsRules.define(rule{
 
 // eachOnPage compares what a page says of each key in its range with what it has to know of it at least. gone is the newest
 // write that explains why the key is not there.
-func (r *run) eachOnPage(o *observation, least func(key int) *write, judge func(key string, least, shown, gone *write) error) error {
-	list, up, last := r.listed(o.response)
+func (r *run) eachOnPage(o *observation, least func(key int) *writeRecord, judge func(key string, least, shown, gone *writeRecord) error) error {
+	list, up, last := r.decodePage(o.response)
 	for i, key := range r.keys {
-		if key <= r.pageAfter(o.number) || !last && key > up || !r.plan[o.number].isAbout(key) {
+		if key <= r.pageStartKey(o.number) || !last && key > up || !r.plan[o.number].selectsKey(key) {
 			continue
 		}
-		var shown, gone *write
-		if at := slices.IndexFunc(list, func(l listed) bool { return l.key == key }); at >= 0 {
+		var shown, gone *writeRecord
+		if at := slices.IndexFunc(list, func(l pageEntry) bool { return l.key == key }); at >= 0 {
 			shown = list[at].w
 		} else {
 			for _, dot := range r.oracle.byKey[i] {
-				w := r.oracle.lookup(dot)
-				deleted := r.plan[w.operation].Op == wire.OpDelete || r.expires(w) != 0 && r.expires(w).Millis() <= r.oracle.clock
+				w := r.oracle.lookupWrite(dot)
+				deleted := r.plan[w.operation].Op == wire.OpDelete || r.expiryTime(w) != 0 && r.expiryTime(w).Millis() <= r.oracle.clock
 				if deleted && (gone == nil || gone.order.compare(w.order) < 0) {
 					gone = w
 				}
@@ -328,7 +328,7 @@ func (r *run) eachOnPage(o *observation, least func(key int) *write, judge func(
 }
 
 // notOlder tells whether a page shows less of a key than it has to know.
-func notOlder(key string, least, shown, gone *write) error {
+func notOlder(key string, least, shown, gone *writeRecord) error {
 	switch {
 	case least == nil:
 		return nil

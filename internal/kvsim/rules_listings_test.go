@@ -26,7 +26,7 @@ func pageBreaches() []breach {
 // ofPages breaks a rule once there is a page with keys.
 func ofPages(breaks func(r *run, o *observation) func()) breach {
 	return func(r *run, o *observation) func() {
-		if list, _, _ := r.listed(o.response); len(list) == 0 {
+		if list, _, _ := r.decodePage(o.response); len(list) == 0 {
 			return nil
 		}
 		return breaks(r, o)
@@ -40,20 +40,20 @@ func namesNoWrite(r *run, _ *observation) func() { return replace(&r.keys, nil) 
 
 var _ = breaks("listing.follows_its_token", emptiesPage(ofToken))
 
-func ofToken(r *run, o *observation) func(key int) *write {
-	return func(key int) *write { return r.oracle.latest(key, r.opStates[o.number].need.Vector) }
+func ofToken(r *run, o *observation) func(key int) *writeRecord {
+	return func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, r.opStates[o.number].need.Vector) }
 }
 
 // emptiesPage takes all keys from a page that is to have one which nobody deletes.
-func emptiesPage(least func(r *run, o *observation) func(key int) *write) breach {
+func emptiesPage(least func(r *run, o *observation) func(key int) *writeRecord) breach {
 	return ofPages(func(r *run, o *observation) func() {
 		for i := range r.keys {
 			w := least(r, o)(i)
-			if w == nil || r.keys[i] <= r.pageAfter(o.number) || !strings.HasPrefix(r.keys[i], r.plan[o.number].Key) {
+			if w == nil || r.keys[i] <= r.pageStartKey(o.number) || !strings.HasPrefix(r.keys[i], r.plan[o.number].Key) {
 				continue
 			}
 			if !slices.ContainsFunc(r.oracle.byKey[i], func(dot causal.Dot) bool {
-				by := &r.plan[r.oracle.lookup(dot).operation]
+				by := &r.plan[r.oracle.lookupWrite(dot).operation]
 				return by.Op == wire.OpDelete || by.TTL != 0
 			}) {
 				return replace(&o.response.Value, wire.AppendEnd(nil, "", true))
@@ -65,13 +65,13 @@ func emptiesPage(least func(r *run, o *observation) func(key int) *write) breach
 
 var _ = breaks("listing.leaves_nothing_out", emptiesPage(ofFloor))
 
-func ofFloor(r *run, o *observation) func(key int) *write { return r.floorOf(o.number) }
+func ofFloor(r *run, o *observation) func(key int) *writeRecord { return r.floorOf(o.number) }
 
 var _ = breaks("token.covers_its_page", ofPages(forgetsPage))
 
 // forgetsPage takes from a token what its page shows.
 func forgetsPage(r *run, o *observation) func() {
-	list, _, _ := r.listed(o.response)
+	list, _, _ := r.decodePage(o.response)
 	if r.oracle.newest.Retired(list[0].w.order.dot.Replica, o.token.Epoch) {
 		return nil
 	}
@@ -80,16 +80,16 @@ func forgetsPage(r *run, o *observation) func() {
 
 var _ = breaks("listing.is_closed", emptiesPage(ofItsToken))
 
-func ofItsToken(r *run, o *observation) func(key int) *write {
-	return func(key int) *write { return r.oracle.latest(key, o.token.Vector) }
+func ofItsToken(r *run, o *observation) func(key int) *writeRecord {
+	return func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, o.token.Vector) }
 }
 
 var _ = breaks("watch.tells_what_expired", ofPages(keepsExpired))
 
 // keepsExpired has a client be told of all that expires, and hold a key that does.
 func keepsExpired(r *run, o *observation) func() {
-	list, _, _ := r.listed(o.response)
-	if r.plan[o.number].Kind != listChanges || !slices.ContainsFunc(list, func(l listed) bool { return r.expires(l.w) != 0 }) {
+	list, _, _ := r.decodePage(o.response)
+	if r.plan[o.number].Kind != listChanges || !slices.ContainsFunc(list, func(l pageEntry) bool { return r.expiryTime(l.w) != 0 }) {
 		return nil
 	}
 	return replace(&o.response.Clock, 1<<63)
@@ -113,7 +113,7 @@ func partBreaches() []breach {
 		return replace(&r.plan[o.number].Count, 0)
 	}, func(r *run, o *observation) func() {
 		list := entries(o)
-		if o.question.Since == nil || len(list) == 0 || r.oracle.lookup(list[0].Dot) == nil {
+		if o.question.Since == nil || len(list) == 0 || r.oracle.lookupWrite(list[0].Dot) == nil {
 			return nil
 		}
 		known := *o.question.Since

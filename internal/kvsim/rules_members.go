@@ -16,7 +16,7 @@ import (
 )
 
 // Members: nodes join, lose their disks and leave, and all writes count that a member still holds.
-const membersRules promise = "members"
+const membersRules ruleGroup = "members"
 
 // quest is whom a server has been told of, while it belongs to no store.
 type quest struct {
@@ -28,14 +28,14 @@ type quest struct {
 var _ = membersRules.define(rule{
 	name: "search.asks_all_members", spec: 19, at: atUnready,
 	says:  "A node that learns that it is no member goes on to ask all members, whatever its VIEW names.",
-	notes: notes{atAdopt: func(_ *run, o *observation) { *ofProcess[quest](o.server) = quest{} }},
+	notes: stateUpdates{atAdopt: func(_ *run, o *observation) { *processState[quest](o.server) = quest{} }},
 	check: func(r *run, o *observation) error {
 		s, now := o.server, r.world.Now()
 		if s.adopted != nil {
 			return nil
 		}
-		q := ofProcess[quest](s)
-		for send := range sends[*wire.Hello](r) {
+		q := processState[quest](s)
+		for send := range sentBodies[*wire.Hello](r) {
 			q.left = slices.DeleteFunc(q.left, func(address string) bool { return address == send.To })
 		}
 		beat := netsim.Time(s.settings.HeartbeatInterval)
@@ -44,7 +44,7 @@ var _ = membersRules.define(rule{
 		}
 		if len(q.left) > 0 {
 			if now-q.since > q.most {
-				return fmt.Errorf("%s looks for its store, and has not asked %s for %s, of whom it was told", r.names[s.index], q.left[0], seconds(now-q.since))
+				return fmt.Errorf("%s looks for its store, and has not asked %s for %s, of whom it was told", r.names[s.index], q.left[0], formatSeconds(now-q.since))
 			}
 			return nil
 		}
@@ -84,7 +84,7 @@ func (r *run) toldOf() *view.Configuration {
 }
 
 var _ = membersRules.define(rule{
-	name: "place.is_taken_once", spec: 19, scenario: "membership", at: atSituation,
+	name: "place.is_taken_once", spec: 19, scenario: "membership", at: atProbe,
 	says: "A life whose disk has forgotten the store does not take its place there again.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -99,8 +99,8 @@ var _ = membersRules.define(rule{
 	name: "leaver.hands_over", spec: 19, scenario: "membership", at: atEntry,
 	says: "A member leaves only when it has no replica id and no vote left, unless an entry declares its life over.",
 	check: func(_ *run, o *observation) error {
-		for m := range each(o.before.Members) {
-			if m.Life == 0 || o.after.MemberOf(m.Life) >= 0 || endedBy(o.entry, m.Life, o.before) {
+		for m := range pointersTo(o.before.Members) {
+			if m.Life == 0 || o.after.MemberOf(m.Life) >= 0 || isEndedByEntry(o.entry, m.Life, o.before) {
 				continue
 			}
 			unseat, _ := o.entry.(view.Unseat)
@@ -113,7 +113,7 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "leaver.is_waited_for", spec: 19, scenario: "membership", at: atSituation,
+	name: "leaver.is_waited_for", spec: 19, scenario: "membership", at: atProbe,
 	says: "A leaving member that falls silent is expelled only after a time-out.",
 	check: func(r *run, o *observation) error {
 		c, s := o.server.adopted, o.server
@@ -129,7 +129,7 @@ var _ = membersRules.define(rule{
 		if longest < 0 || longest >= s.settings.ForwardTimeout {
 			return nil
 		}
-		return fmt.Errorf("%s has a member deleted that is to hand over what it holds, and was silent for %s only", r.names[s.index], seconds(netsim.Time(longest)))
+		return fmt.Errorf("%s has a member deleted that is to hand over what it holds, and was silent for %s only", r.names[s.index], formatSeconds(netsim.Time(longest)))
 	},
 })
 
@@ -158,7 +158,7 @@ var _ = membersRules.define(rule{
 		if own == nil {
 			return nil
 		}
-		for a := range each(o.before.Assignments) {
+		for a := range pointersTo(o.before.Assignments) {
 			if a.Life != life && a.Shard == own.Shard && inForce(a) && (own.Stage != view.Serving || a.Stage == view.Serving && (down(life) || !down(a.Life))) {
 				return nil
 			}
@@ -177,27 +177,27 @@ type leavers map[string]netsim.Time
 var _ = membersRules.define(rule{
 	name: "deletion.waits_for_nobody_absent", spec: 19, scenario: "replaced", at: atHeal,
 	says: "A deletion is over within 15 s though a member is absent, if the others hold everything.",
-	only: func(s *Scenario) bool { return s.Replaces },
-	notes: notes{atChange: func(r *run, _ *observation) {
-		kept, c := ofRun[leavers](r), r.oracle.newest
+	only: func(s *Scenario) bool { return s.ReplacesMembers },
+	notes: stateUpdates{atNewestConfig: func(r *run, _ *observation) {
+		kept, c := runState[leavers](r), r.oracle.newest
 		before := *kept
 		*kept = nil
 		for i := range c.Members {
 			if m := &c.Members[i]; m.Leaving {
-				put(kept, m.Address, cmp.Or(before[m.Address], r.world.Now()))
+				setMapEntry(kept, m.Address, cmp.Or(before[m.Address], r.world.Now()))
 			}
 		}
 	}},
 	check: func(r *run, _ *observation) error {
 		since, c := r.scenario.ChaosEnd-leaverPatience, r.oracle.newest
-		absent, calm := r.absent(since)
+		absent, calm := r.unreachableNodesSince(since)
 		if !calm || c == nil || !r.hasQuorumWithout(absent) {
 			return nil
 		}
 		serves := func(member int) bool { return !absent.Has(r.serverAt(c.Members[member].Address)) }
 		for server, name := range r.names[:len(r.servers)] {
-			if at := (*ofRun[leavers](r))[name]; at != 0 && at < since && !absent.Has(netsim.NodeID(server)) && slices.ContainsFunc(c.Shards[0].Serving, serves) {
-				return fmt.Errorf("%s was deleted at %s and is still a member at %s, though others serve its shard", name, seconds(at), seconds(r.world.Now()))
+			if at := (*runState[leavers](r))[name]; at != 0 && at < since && !absent.Has(netsim.NodeID(server)) && slices.ContainsFunc(c.Shards[0].Serving, serves) {
+				return fmt.Errorf("%s was deleted at %s and is still a member at %s, though others serve its shard", name, formatSeconds(at), formatSeconds(r.world.Now()))
 			}
 		}
 		return nil
@@ -205,16 +205,16 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "final.is_the_last_write", spec: 20, scenario: "membership", at: atChange, needsHonestDisk: true,
+	name: "final.is_the_last_write", spec: 20, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
 	says: "The final of a closed replica id is the number of its last write. The final of a dead one is no higher.",
 	check: func(r *run, o *observation) error {
 		c := r.oracle.newest
-		for a := range each(c.Assignments) {
+		for a := range pointersTo(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if a.Stage != view.Closed || !a.Fixed || was != nil && was.Fixed {
 				continue
 			}
-			made := r.oracle.made(a.Replica)
+			made := r.oracle.countWritesOf(a.Replica)
 			if a.Dead {
 				for k := range a.Finals {
 					if a.Finals[k].Seq > made {
@@ -233,17 +233,17 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "final.counts_all_copies", spec: 20, scenario: "membership", at: atChange, needsHonestDisk: true,
+	name: "final.counts_all_copies", spec: 20, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
 	says: "The final of a dead replica id includes every write that a member holds.",
 	check: func(r *run, o *observation) error {
 		c := r.oracle.newest
-		for a := range each(c.Assignments) {
+		for a := range pointersTo(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if !a.Dead || !a.Fixed || was != nil && was.Fixed {
 				continue
 			}
 			for j, s := range r.servers {
-				if s == nil || c.MemberOf(s.life) < 0 || s.wiped() {
+				if s == nil || c.MemberOf(s.life) < 0 || s.isWiped() {
 					continue
 				}
 				have := s.machine.Applied()
@@ -251,7 +251,7 @@ var _ = membersRules.define(rule{
 					have = s.synced
 				}
 				for _, own := range c.AssignmentsOf(s.life) {
-					if err := withinFinals(have.Within(&own.Slots), a); err != nil && own.Born < a.Round {
+					if err := checkNoWritesBeyondLastSeq(have.Within(&own.Slots), a); err != nil && own.Born < a.Round {
 						return fmt.Errorf("%s: %w", r.names[j], err)
 					}
 				}
@@ -262,18 +262,18 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "have.within_finals", spec: 20, scenario: "membership", at: atCover, needsHonestDisk: true,
+	name: "have.within_finals", spec: 20, scenario: "membership", at: atAppliedChange, needsHonestDisk: true,
 	says: "No node covers more writes of a dead replica id than its final.",
 	check: func(r *run, o *observation) error {
 		c, have := o.server.machine.Configuration(), o.server.machine.Applied()
 		if c == nil {
 			return nil
 		}
-		for a := range each(c.Assignments) {
+		for a := range pointersTo(c.Assignments) {
 			if !a.Dead || !a.Fixed {
 				continue
 			}
-			if err := withinFinals(have, a); err != nil {
+			if err := checkNoWritesBeyondLastSeq(have, a); err != nil {
 				return fmt.Errorf("%s: %w", r.names[o.server.index], err)
 			}
 		}
@@ -286,7 +286,7 @@ var _ = membersRules.define(rule{
 	says: "A final comes from the life of its replica id. If that life is over, it comes from all members that may " +
 		"hold its writes.",
 	check: func(_ *run, o *observation) error {
-		for a := range each(o.after.Assignments) {
+		for a := range pointersTo(o.after.Assignments) {
 			was := assignmentOf(o.before, a.Replica)
 			switch {
 			case !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
@@ -296,9 +296,9 @@ var _ = membersRules.define(rule{
 			}
 			var err error
 			if a.Dead {
-				err = checkDeadFinal(o, a)
+				err = checkLastSeqOfDeadReplica(o, a)
 			} else {
-				err = checkLiveFinal(o, a)
+				err = checkLastSeqOfLiveReplica(o, a)
 			}
 			if err != nil {
 				return fmt.Errorf("entry %d settles what replica id %d wrote: %w", o.after.Index, a.Replica, err)
@@ -313,11 +313,11 @@ var _ = membersRules.define(rule{
 	says: "A death reopens the finals of earlier deaths in the same slots: the dead member may have been the only " +
 		"holder of a write.",
 	check: func(_ *run, o *observation) error {
-		for lost := range each(o.before.Assignments) {
+		for lost := range pointersTo(o.before.Assignments) {
 			if o.before.HasEnded(lost.Life) || !o.after.HasEnded(lost.Life) {
 				continue
 			}
-			for a := range each(o.after.Assignments) {
+			for a := range pointersTo(o.after.Assignments) {
 				was := assignmentOf(o.before, a.Replica)
 				if a.Dead && a.Slots.Intersects(&lost.Slots) && a.Round != o.after.Epoch && !(was != nil && was.Fixed && len(was.Finals) == 0) {
 					return fmt.Errorf("entry %d ends life %s, and nobody is asked what is left of replica id %d", o.after.Index, lost.Life, a.Replica)
@@ -335,13 +335,13 @@ type sources struct {
 }
 
 var _ = membersRules.define(rule{
-	name: "slot.begins_with_all_that_is_left", spec: 20, scenario: "forgetting", at: atSituation,
+	name: "slot.begins_with_all_that_is_left", spec: 20, scenario: "forgetting", at: atProbe,
 	says: "The first owner of a slot that no member serves has asked all members that may hold some of it.",
-	notes: notes{
+	notes: stateUpdates{
 		atInput: func(_ *run, o *observation) { o.server.hot.sources.complete = o.server.machine.Complete() },
 		atReceiveState: func(r *run, o *observation) {
-			if state, ok := received[*wire.State](r); ok && state.Last {
-				put(&o.server.hot.sources.gave, r.received.From, r.received.Epoch)
+			if state, ok := receivedBody[*wire.State](r); ok && state.Last {
+				setMapEntry(&o.server.hot.sources.gave, r.received.From, r.received.Epoch)
 			}
 		},
 	},
@@ -352,7 +352,7 @@ var _ = membersRules.define(rule{
 		}
 		known, complete := &s.hot.sources, s.machine.Complete()
 		begun := complete.Minus(&known.complete)
-		for a := range each(s.adopted.Assignments) {
+		for a := range pointersTo(s.adopted.Assignments) {
 			member := s.adopted.MemberOf(a.Life)
 			if member < 0 || a.Life == s.life || !a.Slots.Intersects(&begun) || s.machine.Up(member) || known.gave[a.Life] == s.adopted.Epoch {
 				continue
@@ -364,7 +364,7 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atCover,
+	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atAppliedChange,
 	says: "A node that gains a slot begins with a full copy, even if it had the slot before.",
 	check: func(r *run, o *observation) error {
 		s := o.server

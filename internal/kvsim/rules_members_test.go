@@ -14,7 +14,7 @@ var _ = breaks("search.asks_all_members", func(_ *run, o *observation) func() {
 	if s := o.server; s.adopted != nil || o.server.input.Full || s.times.gap > netsim.Time(s.settings.HeartbeatInterval) {
 		return nil
 	}
-	return replace(ofProcess[quest](o.server), quest{left: []string{"n9"}, since: -netsim.Second})
+	return replace(processState[quest](o.server), quest{left: []string{"n9"}, since: -netsim.Second})
 })
 
 var _ = breaks("place.is_taken_once", func(r *run, o *observation) func() {
@@ -26,7 +26,7 @@ var _ = breaks("place.is_taken_once", func(r *run, o *observation) func() {
 
 var _ = breaks("leaver.hands_over", func(_ *run, o *observation) func() {
 	for i := range o.before.Members {
-		if m := &o.before.Members[i]; m.Leaving && o.after.MemberOf(m.Life) < 0 && !endedBy(o.entry, m.Life, o.before) {
+		if m := &o.before.Members[i]; m.Leaving && o.after.MemberOf(m.Life) < 0 && !isEndedByEntry(o.entry, m.Life, o.before) {
 			return replace(&m.Leaving, false)
 		}
 	}
@@ -54,7 +54,7 @@ var _ = breaks("owner.is_not_the_last", func(_ *run, o *observation) func() {
 })
 
 var _ = breaks("deletion.waits_for_nobody_absent", func(r *run, o *observation) func() {
-	return ifJudged("deletion.waits_for_nobody_absent", r, o, replace(ofRun[leavers](r), leavers{"n4": 1, "n5": 1}))
+	return ifJudged("deletion.waits_for_nobody_absent", r, o, replace(runState[leavers](r), leavers{"n4": 1, "n5": 1}))
 })
 
 var _ = breaks("final.is_the_last_write", finalBreaches()...)
@@ -64,7 +64,7 @@ func finalBreaches() []breach {
 		func(r *run, o *observation) func() { // it wrote once more
 			for _, a := range settled(r, o, false) {
 				if int(a.Replica) < len(r.oracle.writes) { // else nobody has written under it yet
-					return replace(&r.oracle.writes[a.Replica], append(r.oracle.writes[a.Replica], write{}))
+					return replace(&r.oracle.writes[a.Replica], append(r.oracle.writes[a.Replica], writeRecord{}))
 				}
 			}
 			return nil
@@ -72,7 +72,7 @@ func finalBreaches() []breach {
 		func(r *run, o *observation) func() { // what is left of a dead one is more than it wrote
 			for _, a := range settled(r, o, true) {
 				if len(a.Finals) > 0 {
-					return replace(&a.Finals[0].Seq, r.oracle.made(a.Replica)+1)
+					return replace(&a.Finals[0].Seq, r.oracle.countWritesOf(a.Replica)+1)
 				}
 			}
 			return nil

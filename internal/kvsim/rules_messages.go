@@ -18,7 +18,7 @@ import (
 )
 
 // Messages: each one has one meaning, one receiver and a purpose, and a quiet store stays quiet.
-const messagesRules promise = "messages"
+const messagesRules ruleGroup = "messages"
 
 var _ = messagesRules.define(rule{
 	name: "message.is_for_one_life", spec: 11, at: atReceiveWork,
@@ -30,11 +30,11 @@ var _ = messagesRules.define(rule{
 		name := r.names[o.server.index]
 		switch b := r.received.Body.(type) {
 		case *wire.Forward:
-			if answers(r, func(reply *wire.Reply) bool { return reply.Counter == b.Counter }) {
+			if repliesWith(r, func(reply *wire.Reply) bool { return reply.Counter == b.Counter }) {
 				return fmt.Errorf("%s answers forward %d, which was for a life before", name, b.Counter)
 			}
 		case *wire.Pull:
-			if answers(r, func(*wire.State) bool { return true }) {
+			if repliesWith(r, func(*wire.State) bool { return true }) {
 				return fmt.Errorf("%s answers a pull, which was for a life before", name)
 			}
 		case *wire.Batch:
@@ -54,7 +54,7 @@ func coversAnywhere(have causal.Coverage, dot causal.Dot) bool {
 var _ = messagesRules.define(rule{
 	name: "message.stays_as_it_is", spec: 11, scenario: "limited", at: atStep,
 	says: "Neither the sender nor the receiver changes a message afterwards.",
-	only: func(s *Scenario) bool { return s.Varies },
+	only: func(s *Scenario) bool { return s.VariesSettings },
 	check: func(r *run, o *observation) error {
 		for _, t := range o.server.shell.frames {
 			if r.buffers.scratch = wire.Append(r.buffers.scratch[:0], t.message); !bytes.Equal(r.buffers.scratch, t.frame) {
@@ -67,21 +67,21 @@ var _ = messagesRules.define(rule{
 })
 
 var _ = messagesRules.define(rule{
-	name: "message.has_one_encoding", spec: 11, at: atDamage, severity: minor,
+	name: "message.has_one_encoding", spec: 11, at: atCorruptionSample, severity: severityMinor,
 	says: "A damaged message is refused, or encodes to exactly the damaged bytes. So do the entries and " +
 		"configurations inside. One message in 32 is tried.",
 	check: func(r *run, o *observation) error {
 		draw := netsim.Seed(o.server.chance).Stream("damage")
 		again := reencodeMessage
-		if instead := ofRun[decoding](r).again; instead != nil {
+		if instead := runState[decoderOverride](r).again; instead != nil {
 			again = instead
 		}
 		to := release.Current
-		if r.scenario.Varies { // as transmit writes it
+		if r.scenario.VariesSettings { // as transmit writes it
 			to = release.V030
 		}
 		r.buffers.scratch = wire.AppendFor(r.buffers.scratch[:0], r.received, to)
-		noticed := isCanonical(&draw, r.buffers.scratch, again, 2)
+		noticed := survivesCorruption(&draw, r.buffers.scratch, again, 2)
 		if nonsense := invalidMessage(&draw, r.received); nonsense != nil {
 			if _, ok := again(wire.AppendFor(r.buffers.scratch[:0], nonsense, to)); ok {
 				return fmt.Errorf("%s would take a message that says what nobody means, such as a write that does not follow itself", r.names[o.server.index])
@@ -89,19 +89,19 @@ var _ = messagesRules.define(rule{
 		}
 		switch b := r.received.Body.(type) {
 		case *wire.Propose:
-			noticed = noticed && isCanonical(&draw, b.Entry, func(data []byte) ([]byte, bool) {
+			noticed = noticed && survivesCorruption(&draw, b.Entry, func(data []byte) ([]byte, bool) {
 				reader := codec.NewReader(data)
 				entry := view.ReadEntry(&reader)
 				if reader.Close() != nil {
 					return nil, false
 				}
 				return view.AppendEntry(nil, entry), true
-			}, innerCorruptions)
+			}, payloadCorruptions)
 		case *wire.Configuration:
-			noticed = noticed && isCanonical(&draw, b.Encoded, reencodeConfiguration, innerCorruptions)
+			noticed = noticed && survivesCorruption(&draw, b.Encoded, reencodeConfiguration, payloadCorruptions)
 		case *wire.Welcome:
 			if b.Formed {
-				noticed = noticed && isCanonical(&draw, b.Store, reencodeConfiguration, innerCorruptions)
+				noticed = noticed && survivesCorruption(&draw, b.Store, reencodeConfiguration, payloadCorruptions)
 			}
 		default:
 		}
@@ -113,7 +113,7 @@ var _ = messagesRules.define(rule{
 })
 
 var _ = messagesRules.define(rule{
-	name: "message.is_for_somebody_else", spec: 8, at: atSend, severity: minor,
+	name: "message.is_for_somebody_else", spec: 8, at: atSend, severity: severityMinor,
 	says: "No message between members is addressed to its sender, or to no life.",
 	check: func(r *run, o *observation) error {
 		for i := range r.output.Sends {
@@ -128,7 +128,7 @@ var _ = messagesRules.define(rule{
 
 // answersWelcomes tells whether a message is the answer to one of many welcomes that a fault has held back.
 func (r *run) answersWelcomes(m *wire.Message) bool {
-	_, welcomed := received[*wire.Welcome](r)
+	_, welcomed := receivedBody[*wire.Welcome](r)
 	switch m.Body.(type) {
 	case *wire.Enter, *wire.BootstrapVote:
 		return welcomed && r.received.From == m.To && r.excused(heldBackAnswers, r.world.Now())
@@ -152,7 +152,7 @@ type mail struct {
 
 // count finds the counter of a message; nil if it is not counted.
 func (m *mail) count(s *server, send *core.Send) *letter {
-	kind := purposeOf(send.Message, s.adopted)
+	kind := classifyMessage(send.Message, s.adopted)
 	if kind.what == "" {
 		return nil
 	}
@@ -167,13 +167,13 @@ func (m *mail) count(s *server, send *core.Send) *letter {
 }
 
 var _ = messagesRules.define(rule{
-	name: "message.is_asked_seldom", spec: 8, at: atSend, severity: minor,
+	name: "message.is_asked_seldom", spec: 8, at: atSend, severity: severityMinor,
 	says: "A node sends another node a bounded number of questions of each kind within a heartbeat interval, and " +
 		"one greeting in a step.",
 	check: func(r *run, o *observation) error {
 		m := &o.server.hot.mail
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil || now != m.interval {
-			m.interval, m.sent = now, emptied(m.sent, len(r.servers))
+			m.interval, m.sent = now, resetLists(m.sent, len(r.servers))
 		}
 		for i := range r.output.Sends {
 			send := &r.output.Sends[i]
@@ -202,21 +202,21 @@ type part struct{ transfer, cursor uint64 }
 type partsCame map[part]netsim.Time
 
 var _ = messagesRules.define(rule{
-	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSendWork, severity: minor,
+	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSendWork, severity: severityMinor,
 	says: "A node sends requests and writes only to members that it takes for up. It proposes no entry without " +
 		"effect, asks for no part of a copy twice, and begins one full copy at a time.",
-	notes: notes{atReceiveState: func(r *run, o *observation) {
+	notes: stateUpdates{atReceiveState: func(r *run, o *observation) {
 		s := o.server
-		b, ok := received[*wire.State](r)
+		b, ok := receivedBody[*wire.State](r)
 		if !ok || s.input.Memory == core.MemoryFull || s.adopted == nil || r.received.Epoch != s.adopted.Epoch || s.machine.Full(s.adopted.MemberOf(s.life)) {
 			return
 		}
-		came, asked := ofProcess[partsCame](s), b.Asked
+		came, asked := processState[partsCame](s), b.Asked
 		if b.First { // whatever was asked for: a source that has restarted begins anew
 			maps.DeleteFunc(*came, func(p part, _ netsim.Time) bool { return p.transfer == b.Transfer })
 			asked = 0
 		}
-		put(came, part{b.Transfer, asked}, r.world.Now())
+		setMapEntry(came, part{b.Transfer, asked}, r.world.Now())
 	}},
 	check: func(r *run, o *observation) error {
 		s, c := o.server, o.server.adopted
@@ -224,7 +224,7 @@ var _ = messagesRules.define(rule{
 			return nil // what went out before this step got its configuration was right then
 		}
 		copied, noticed := uint64(0), slices.Contains(r.output.Probes, core.ProbePeerDown) // perhaps after it had sent something
-		for send := range each(r.output.Sends) {
+		for send := range pointersTo(r.output.Sends) {
 			name, what := r.names[s.index], ""
 			switch b := send.Message.Body.(type) {
 			case *wire.Forward:
@@ -233,11 +233,11 @@ var _ = messagesRules.define(rule{
 				what = "a write"
 			case *wire.Pull:
 				what = "a question for a copy"
-				if at, came := (*ofProcess[partsCame](s))[part{b.Transfer, b.Cursor}]; came && at < s.times.stepped {
+				if at, came := (*processState[partsCame](s))[part{b.Transfer, b.Cursor}]; came && at < s.times.stepped {
 					return fmt.Errorf("%s asks again for a part of copy %d that has come", name, b.Transfer)
 				}
 				// The answer may come in the step in which it is asked for again.
-				if came, _ := received[*wire.State](r); b.Full && b.Boot == 0 && (came == nil || came.Transfer != b.Transfer) {
+				if came, _ := receivedBody[*wire.State](r); b.Full && b.Boot == 0 && (came == nil || came.Transfer != b.Transfer) {
 					if copied != 0 && copied != b.Transfer {
 						return fmt.Errorf("%s begins two copies of everything at once, and can use one", name)
 					}
@@ -279,17 +279,17 @@ func (s *echo) add(line string, now netsim.Time, beat time.Duration) {
 }
 
 var _ = messagesRules.define(rule{
-	name: "log.goes_on", spec: 8, at: atLog, severity: minor,
+	name: "log.goes_on", spec: 8, at: atLog, severity: severityMinor,
 	says: "No node logs the same line three times in a row, each within one and a half heartbeat intervals.",
-	notes: notes{atLog: func(r *run, o *observation) {
-		said := ofProcess[echo](o.server)
+	notes: stateUpdates{atLog: func(r *run, o *observation) {
+		said := processState[echo](o.server)
 		said.thrice = ""
 		for _, line := range slices.Concat(r.output.Logs, r.output.Alarms) {
 			said.add(line, r.world.Now(), o.server.settings.HeartbeatInterval)
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		if line := ofProcess[echo](o.server).thrice; line != "" {
+		if line := processState[echo](o.server).thrice; line != "" {
 			return fmt.Errorf("%s says for the third time in a row: %s", r.names[o.server.index], line)
 		}
 		return nil
@@ -301,7 +301,7 @@ var _ = messagesRules.define(rule{
 	says: "A run stays within its number of events: messages do not breed messages.",
 	check: func(r *run, _ *observation) error {
 		if r.world.Events() > r.scenario.MaxEvents {
-			return fmt.Errorf("%d events by %s: messages breed messages", r.world.Events(), seconds(r.world.Now()))
+			return fmt.Errorf("%d events by %s: messages breed messages", r.world.Events(), formatSeconds(r.world.Now()))
 		}
 		return nil
 	},
@@ -319,7 +319,7 @@ type naps struct {
 var _ = messagesRules.define(rule{
 	name: "settled.nodes_sleep", spec: 8, at: atSettled,
 	says: "A settled node wakes up for nothing at most four times within a heartbeat interval.",
-	notes: notes{atTimer: func(r *run, o *observation) {
+	notes: stateUpdates{atTimer: func(r *run, o *observation) {
 		n := &o.server.hot.naps
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); now != n.interval {
 			n.interval, n.last, n.now = now, n.now, 0
@@ -329,7 +329,7 @@ var _ = messagesRules.define(rule{
 		}
 	}},
 	check: func(r *run, _ *observation) error {
-		if r.lostQuorumOrShard() || r.changeIsStuck() {
+		if r.hasLostQuorumOrShard() || r.isConfigChangeStuck() {
 			return nil
 		}
 		for i, s := range r.servers {
@@ -350,7 +350,7 @@ var _ = messagesRules.define(rule{
 			return nil
 		}
 		var last wire.Body
-		for _, beat := range sends[*wire.Heartbeat](r) {
+		for _, beat := range sentBodies[*wire.Heartbeat](r) {
 			if last == wire.Body(beat) {
 				continue
 			}

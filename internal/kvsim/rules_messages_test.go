@@ -22,7 +22,7 @@ var _ = breaks("message.is_for_one_life", func(r *run, o *observation) func() {
 	}
 	return nil
 }, func(r *run, o *observation) func() {
-	if _, ok := received[*wire.Pull](r); ok && answers(r, func(*wire.State) bool { return true }) {
+	if _, ok := receivedBody[*wire.Pull](r); ok && repliesWith(r, func(*wire.State) bool { return true }) {
 		return replace(&o.server.formerLife, 1)
 	}
 	return nil
@@ -48,11 +48,11 @@ func changedSince(r *run, o *observation) func() {
 	message := *r.output.Sends[0].Message
 	frame := wire.Append(nil, &message)
 	message.Epoch++
-	return replace(&o.server.shell.frames, []framed{{&message, frame}})
+	return replace(&o.server.shell.frames, []encodedMessage{{&message, frame}})
 }
 
 var _ = breaks("message.has_one_encoding", func(r *run, _ *observation) func() {
-	return replace(&ofRun[decoding](r).again, func([]byte) ([]byte, bool) { return nil, true })
+	return replace(&runState[decoderOverride](r).again, func([]byte) ([]byte, bool) { return nil, true })
 }, takesAnything)
 
 // takesAnything has the node take any message as it is.
@@ -60,7 +60,7 @@ func takesAnything(r *run, _ *observation) func() {
 	if _, ok := r.received.Body.(*wire.Batch); !ok {
 		return nil
 	}
-	return replace(&ofRun[decoding](r).again, func(data []byte) ([]byte, bool) { return data, true })
+	return replace(&runState[decoderOverride](r).again, func(data []byte) ([]byte, bool) { return data, true })
 }
 
 var _ = breaks("message.is_for_somebody_else", func(r *run, _ *observation) func() {
@@ -124,13 +124,13 @@ var _ = breaks("message.serves_a_purpose", func(r *run, o *observation) func() {
 }, func(r *run, o *observation) func() {
 	if pull := sent[*wire.Pull](r, -1); pull != nil && o.server.adopted == o.server.former {
 		b := pull.Message.Body.(*wire.Pull)
-		return replace(ofProcess[partsCame](o.server), partsCame{{b.Transfer, b.Cursor}: 0})
+		return replace(processState[partsCame](o.server), partsCame{{b.Transfer, b.Cursor}: 0})
 	}
 	return nil
 })
 
 var _ = breaks("log.goes_on", func(r *run, o *observation) func() {
-	said := ofProcess[echo](o.server)
+	said := processState[echo](o.server)
 	undo := replace(said, echo{})
 	for range 3 {
 		said.add("n1 is up again", r.world.Now(), time.Second)
@@ -154,8 +154,8 @@ func TestHoldsTogether(t *testing.T) {
 		"the finals of an owner": func(c *view.Configuration) { c.Assignments[0].Finals = []view.Extent{{Seq: 1}} },
 	} {
 		c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "n1", Life: 1}, {Address: "n2", Life: 2}}})
-		if change(c); isConsistent(c) != (name == "") {
-			t.Errorf("%q: %v", name, isConsistent(c))
+		if change(c); isPossibleConfiguration(c) != (name == "") {
+			t.Errorf("%q: %v", name, isPossibleConfiguration(c))
 		}
 	}
 }

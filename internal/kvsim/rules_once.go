@@ -12,7 +12,7 @@ import (
 )
 
 // Once: a write is made once however often it is sent, no change of a counter or a set is lost, and a lease has one holder.
-const onceRules promise = "once"
+const onceRules ruleGroup = "once"
 
 var _ = onceRules.ofBooks(rule{
 	name: "repetition.gets_the_first_answer", spec: 36,
@@ -24,7 +24,7 @@ var _ = onceRules.ofBooks(rule{
 				same := t.Failed == first.Failed && slices.EqualFunc(t.Effects, first.Effects, func(e, f wire.Effect) bool {
 					return e.Status == f.Status && e.Expires == f.Expires && bytes.Equal(e.Value, f.Value)
 				})
-				if (!same || !t.Repeated) && !r.mayForget(a, t) && !r.mayBeLost(a.isDecided()) {
+				if (!same || !t.Repeated) && !r.mayForget(a, t) && !r.mayBeLost(a.usesQuorum()) {
 					return r.blame(t.number, "is \"%s\", and the first answer to %s was \"%s\"", t, a.plan.name(), first)
 				}
 			}
@@ -42,8 +42,8 @@ func (r *run) mayForget(a *txn, t *txnResponse) bool {
 			return true
 		}
 	}
-	return r.oracle.clock-floorDivide(netsim.DefaultEpoch+int64(r.began(a)), int64(milli)) > int64(window/milli) &&
-		(r.opStates[t.number].returned-r.began(a) > window || r.excused(idExpires, 0))
+	return r.oracle.clock-floorDivide(netsim.DefaultEpoch+int64(r.txnStartTime(a)), int64(milli)) > int64(window/milli) &&
+		(r.opStates[t.number].returned-r.txnStartTime(a) > window || r.excused(idExpires, 0))
 }
 
 var _ = onceRules.ofBooks(rule{
@@ -52,9 +52,9 @@ var _ = onceRules.ofBooks(rule{
 		"was refused. In the end it has all that have succeeded, and none that has failed.",
 	check: func(r *run, _ *observation) error {
 		b := &r.clientLog
-		for s := range each(b.reads) {
+		for s := range pointersTo(b.reads) {
 			for _, key := range txnKeys {
-				if value, ok := s.shows(key); ok && len(b.addends[key]) > 0 {
+				if value, ok := s.valueOf(key); ok && len(b.addends[key]) > 0 {
 					if err := r.isRightSum(s.number, key, value); err != nil {
 						return err
 					}
@@ -66,7 +66,7 @@ var _ = onceRules.ofBooks(rule{
 })
 
 func (r *run) isRightSum(number int32, key, value string) error {
-	in, exact := r.clientLog.txnsIn(key, value)
+	in, exact := r.clientLog.txnsIncludedIn(key, value)
 	if !exact {
 		if r.mayBeLost(true) || r.clocksRanAhead() {
 			return nil
@@ -79,7 +79,7 @@ func (r *run) isRightSum(number int32, key, value string) error {
 			return r.blame(number, "has %s in %s, which was refused", a.plan.name(), key)
 		case has && a.failed() && (number < 0 || !a.mayVanish()) && !r.mayBeLost(true) && !r.clocksRanAhead():
 			return r.blame(number, "has %s in %s, which has failed", a.plan.name(), key)
-		case !has && number < 0 && a.succeeded() && !r.mayBeLost(a.isDecided()):
+		case !has && number < 0 && a.succeeded() && !r.mayBeLost(a.usesQuorum()):
 			return r.blame(number, "lacks %s in %s, which has succeeded", a.plan.name(), key)
 		}
 	}
@@ -98,9 +98,9 @@ var _ = onceRules.ofBooks(rule{
 					continue
 				}
 				t := &a.answers[0]
-				in, exact := b.txnsIn(change.Key, string(t.Effects[i].Value))
+				in, exact := b.txnsIncludedIn(change.Key, string(t.Effects[i].Value))
 				for _, other := range b.addends[change.Key] {
-					before := other.txn == a || a.isDecided() && other.txn.isDecided() && other.txn.succeeded() && r.finished(other.txn) < r.began(a)
+					before := other.txn == a || a.usesQuorum() && other.txn.usesQuorum() && other.txn.succeeded() && r.txnResponseTime(other.txn) < r.txnStartTime(a)
 					if before && (!exact || !slices.Contains(in, other.txn)) && !r.mayBeLost(true) && !r.clocksRanAhead() {
 						return r.blame(t.number, "has %s at %s, a sum without %s, or with something twice", formatSum(string(t.Effects[i].Value)),
 							change.Key, other.txn.plan.name())
@@ -118,19 +118,19 @@ var _ = onceRules.ofBooks(rule{
 	check: func(r *run, _ *observation) error {
 		b := &r.clientLog
 		for _, key := range txnKeys {
-			if slices.ContainsFunc(b.addends[key], func(t addend) bool { return t.amount < 0 && !t.txn.plan.Deed.Bounded }) {
+			if slices.ContainsFunc(b.addends[key], func(t addend) bool { return t.amount < 0 && !t.txn.plan.Txn.Bounded }) {
 				continue
 			}
-			for s := range each(b.reads) {
-				if value, _ := s.shows(key); sumOf(value) < overdraft {
+			for s := range pointersTo(b.reads) {
+				if value, _ := s.valueOf(key); parseCounter(value) < overdraftLimit {
 					return r.blame(s.number, "has %s at %s, which is below its bound", formatSum(value), key)
 				}
 			}
 		}
 		for _, a := range b.txns {
-			if a.failed() && a.plan.Deed.Bounded {
+			if a.failed() && a.plan.Txn.Bounded {
 				t := &a.answers[0]
-				if change := &a.Changes[t.Failed]; change.Bounds == nil || sumOf(string(t.Effects[0].Value))+change.Amount >= overdraft {
+				if change := &a.Changes[t.Failed]; change.Bounds == nil || parseCounter(string(t.Effects[0].Value))+change.Amount >= overdraftLimit {
 					return r.blame(t.number, "is \"%s\", though the bound of %s holds", t, change.Key)
 				}
 			}
@@ -154,7 +154,7 @@ var _ = onceRules.ofBooks(rule{
 			return r.blame(-1, "has %s at %s, which is no set", value, setKeys[0])
 		}
 		for _, a := range b.txns {
-			if a.plan.Deed.Kind != txnInsert {
+			if a.plan.Txn.Kind != txnInsert {
 				continue
 			}
 			has := slices.ContainsFunc(elements, func(e json.RawMessage) bool { return string(e) == a.plan.Value })
@@ -163,11 +163,11 @@ var _ = onceRules.ofBooks(rule{
 			case has && r.wasRefused(a):
 				return r.blame(-1, "has %s in %s, which was refused", a.plan.Value, setKeys[0])
 			case at < 0:
-				if !has && a.succeeded() && !r.mayBeLost(a.isDecided()) {
+				if !has && a.succeeded() && !r.mayBeLost(a.usesQuorum()) {
 					return r.blame(-1, "lacks %s in %s, which nobody has taken out", a.plan.Value, setKeys[0])
 				}
 			case has && a.succeeded() && b.txns[at].succeeded() && a.sessions[0] == slices.Max(b.txns[at].sessions) &&
-				!r.mayBeLost(a.isDecided() && b.txns[at].isDecided()) && !r.clocksRanAhead():
+				!r.mayBeLost(a.usesQuorum() && b.txns[at].usesQuorum()) && !r.clocksRanAhead():
 				return r.blame(-1, "has %s in %s, which %s has taken out", a.plan.Value, setKeys[0], b.txns[at].plan.name())
 			}
 		}
@@ -183,7 +183,7 @@ var _ = onceRules.ofBooks(rule{
 		replaced := make(map[string]*txn)
 		last, _ := r.clientLog.settledValue(registerKeys[0])
 		for _, a := range r.clientLog.txns {
-			if !a.plan.Deed.IfSeen || len(a.answers) == 0 {
+			if !a.plan.Txn.IfSeen || len(a.answers) == 0 {
 				continue
 			}
 			t, value := &a.answers[0], a.plan.Value
@@ -207,11 +207,11 @@ var _ = onceRules.ofBooks(rule{
 
 // leases are the acts that have taken a lease.
 func (b *clientLog) leases() []*txn {
-	return slices.DeleteFunc(slices.Clone(b.txns), func(a *txn) bool { return a.plan.Deed.Kind != txnAcquire || !a.succeeded() })
+	return slices.DeleteFunc(slices.Clone(b.txns), func(a *txn) bool { return a.plan.Txn.Kind != txnAcquire || !a.succeeded() })
 }
 
 // number is that of the lease that an act has taken.
-func (a *txn) number() uint64 { return leaseNumber(string(a.answers[0].Effects[0].Value)) }
+func (a *txn) number() uint64 { return parseFencingToken(string(a.answers[0].Effects[0].Value)) }
 
 var _ = onceRules.ofBooks(rule{
 	name: "lease.has_one_holder", spec: 38,
@@ -221,12 +221,12 @@ var _ = onceRules.ofBooks(rule{
 		leases := r.clientLog.leases()
 		for _, a := range leases {
 			number := a.number()
-			released := slices.ContainsFunc(r.clientLog.txns, func(other *txn) bool { return other.plan.Deed.Kind == txnRelease && other.lease == number })
+			released := slices.ContainsFunc(r.clientLog.txns, func(other *txn) bool { return other.plan.Txn.Kind == txnRelease && other.lease == number })
 			for _, next := range leases {
 				var err error
 				switch t, its := &next.answers[0], next.number(); {
 				case next == a:
-				case its == number, its < number && r.finished(a) < r.began(next):
+				case its == number, its < number && r.txnResponseTime(a) < r.txnStartTime(next):
 					err = r.blame(t.number, "has the number %d, and %s has got %d before", its, a.plan.name(), number)
 				case its > number && !released && t.clock < r.clientLog.endOfLease(a):
 					err = r.blame(t.number, "takes the lease at %s, and that of %s lasts until %s", t.clock, a.plan.name(), r.clientLog.endOfLease(a))
@@ -244,7 +244,7 @@ var _ = onceRules.ofBooks(rule{
 func (b *clientLog) endOfLease(taken *txn) hlc.Time {
 	end, number := taken.answers[0].Effects[0].Expires, taken.number()
 	for _, a := range b.txns {
-		if a.plan.Deed.Kind == txnRenew && a.lease == number && a.succeeded() {
+		if a.plan.Txn.Kind == txnRenew && a.lease == number && a.succeeded() {
 			end = max(end, a.answers[0].Effects[0].Expires)
 		}
 	}
@@ -262,14 +262,14 @@ var _ = onceRules.ofBooks(rule{
 			}
 			t := &a.answers[0]
 			for _, later := range leases {
-				if r.finished(later) < r.began(a) && later.number() > a.lease && !r.mayBeLost(true) {
+				if r.txnResponseTime(later) < r.txnStartTime(a) && later.number() > a.lease && !r.mayBeLost(true) {
 					return r.blame(t.number, "says that it has the lease %d, and %s has taken %d before", a.lease, later.plan.name(), later.number())
 				}
 			}
-			if a.plan.Deed.Kind != txnFencedAdd {
+			if a.plan.Txn.Kind != txnFencedAdd {
 				continue
 			}
-			before, exact := b.txnsIn(a.Changes[1].Key, string(t.Effects[1].Value))
+			before, exact := b.txnsIncludedIn(a.Changes[1].Key, string(t.Effects[1].Value))
 			for _, other := range before {
 				if exact && other.lease > a.lease && !r.mayBeLost(true) {
 					return r.blame(t.number, "writes under the lease %d, after %s has written under %d", a.lease, other.plan.name(), other.lease)
@@ -281,15 +281,15 @@ var _ = onceRules.ofBooks(rule{
 })
 
 var _ = onceRules.define(rule{
-	name: "doubt.outlasts_the_repetitions", spec: 36, scenario: "changes", at: atReply, severity: minor, only: hasTxns,
+	name: "doubt.outlasts_the_repetitions", spec: 36, scenario: "changes", at: atReply, severity: severityMinor, only: hasTxns,
 	says: "A member calls the outcome of a write with an id unknown only after it has tried for two ForwardTimeouts, or when it stops.",
 	check: func(r *run, o *observation) error {
 		s, f, a := o.server, &r.opStates[o.number], r.clientLog.txnOf[o.number]
 		if a == nil || a.ID == "" || o.response.Status != wire.StatusUnknown || f.outcome != pending || s.stopping.asked || s.machine.NotServingReason() != "" {
 			return nil
 		}
-		if waited := s.input.Mono - s.waits.sinceOf(o.number); waited < 2*s.settings.ForwardTimeout {
-			return fmt.Errorf("%s calls the outcome of %s unknown after %s", r.names[s.index], r.plan[o.number].name(), seconds(netsim.Time(waited)))
+		if waited := s.input.Mono - s.waits.waitingSince(o.number); waited < 2*s.settings.ForwardTimeout {
+			return fmt.Errorf("%s calls the outcome of %s unknown after %s", r.names[s.index], r.plan[o.number].name(), formatSeconds(netsim.Time(waited)))
 		}
 		return nil
 	},

@@ -13,7 +13,7 @@ import (
 func ofAct(kind txnKind, falsify func(r *run, a *txn) func()) breach {
 	return func(r *run, _ *observation) func() {
 		for _, a := range r.clientLog.txns {
-			if a.plan.Deed.Kind != kind {
+			if a.plan.Txn.Kind != kind {
 				continue
 			}
 			if undo := falsify(r, a); undo != nil {
@@ -58,15 +58,15 @@ var _ = breaks("addition.counts_once",
 
 var _ = breaks("addition.follows_all_before_it", ofSuccess(txnTransfer, func(r *run, a *txn) func() {
 	for _, t := range r.clientLog.addends[a.Changes[1].Key] {
-		if e := &a.answers[0].Effects[1]; t.txn.succeeded() && r.finished(t.txn) < r.began(a) {
-			return replace(&e.Value, strconv.AppendInt(nil, sumOf(string(e.Value))-t.amount, 10))
+		if e := &a.answers[0].Effects[1]; t.txn.succeeded() && r.txnResponseTime(t.txn) < r.txnStartTime(a) {
+			return replace(&e.Value, strconv.AppendInt(nil, parseCounter(string(e.Value))-t.amount, 10))
 		}
 	}
 	return nil
 }))
 
 var _ = breaks("bound.holds",
-	ofSight(false, addedAccounts[0], func(*run, *txnRead, string) string { return strconv.FormatInt(overdraft-1, 10) }),
+	ofSight(false, addedAccounts[0], func(*run, *txnRead, string) string { return strconv.FormatInt(overdraftLimit-1, 10) }),
 	ofAct(txnTransfer, func(_ *run, a *txn) func() {
 		if !a.failed() {
 			return nil
@@ -94,7 +94,7 @@ var _ = breaks("set.loses_no_change",
 		return ofSight(true, setKeys[0], nothing)(r, nil)
 	}),
 	withElement(func(r *run, a *txn) *txn {
-		if a.plan.Deed.Kind == txnInsert && r.wasRefused(a) {
+		if a.plan.Txn.Kind == txnInsert && r.wasRefused(a) {
 			return a
 		}
 		return nil
@@ -115,7 +115,7 @@ var _ = breaks("value.is_replaced_once",
 	}),
 	ofSuccess(txnWrite, func(r *run, a *txn) func() {
 		for _, other := range r.clientLog.txns {
-			if other != a && other.succeeded() && other.expects != "" && a.plan.Deed.IfSeen {
+			if other != a && other.succeeded() && other.expects != "" && a.plan.Txn.IfSeen {
 				return replace(&a.expects, other.expects)
 			}
 		}
@@ -126,7 +126,7 @@ var _ = breaks("value.is_replaced_once",
 func afterLease(kind txnKind, falsify func(r *run, a, earlier *txn) func()) breach {
 	return ofSuccess(kind, func(r *run, a *txn) func() {
 		for _, earlier := range r.clientLog.leases() {
-			if r.finished(earlier) >= r.began(a) {
+			if r.txnResponseTime(earlier) >= r.txnStartTime(a) {
 				continue
 			}
 			if undo := falsify(r, a, earlier); undo != nil {
@@ -144,7 +144,7 @@ func numbered(less uint64) breach {
 }
 
 var _ = breaks("lease.has_one_holder", numbered(0), numbered(1), afterLease(txnAcquire, func(r *run, a, earlier *txn) func() {
-	if slices.ContainsFunc(r.clientLog.txns, func(other *txn) bool { return other.plan.Deed.Kind == txnRelease && other.lease == earlier.number() }) {
+	if slices.ContainsFunc(r.clientLog.txns, func(other *txn) bool { return other.plan.Txn.Kind == txnRelease && other.lease == earlier.number() }) {
 		return nil
 	}
 	return replace(&a.answers[0].clock, earlier.answers[0].clock)
@@ -153,7 +153,7 @@ var _ = breaks("lease.has_one_holder", numbered(0), numbered(1), afterLease(txnA
 var _ = breaks("lease.fences_earlier_holders",
 	afterLease(txnRenew, func(_ *run, a, earlier *txn) func() { return replace(&a.lease, earlier.number()-1) }),
 	ofSuccess(txnFencedAdd, func(r *run, a *txn) func() {
-		before, _ := r.clientLog.txnsIn(leaseKeys[1], string(a.answers[0].Effects[1].Value))
+		before, _ := r.clientLog.txnsIncludedIn(leaseKeys[1], string(a.answers[0].Effects[1].Value))
 		if at := slices.IndexFunc(before, func(other *txn) bool { return other != a }); at >= 0 {
 			return replace(&before[at].lease, 1<<53)
 		}

@@ -13,10 +13,10 @@ import (
 )
 
 // Owners: slots move with all their writes, and no more of them than necessary.
-const ownersRules promise = "owners"
+const ownersRules ruleGroup = "owners"
 
 var _ = ownersRules.define(rule{
-	name: "reshard.has_enough_nodes", spec: 21, scenario: "membership", at: atChange,
+	name: "reshard.has_enough_nodes", spec: 21, scenario: "membership", at: atNewestConfig,
 	says: "A reshard begins only if each shard gets two nodes that are up, or the store is one node.",
 	check: func(r *run, o *observation) error {
 		c := r.oracle.newest
@@ -53,7 +53,7 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "reshard.moves_the_fewest", spec: 21, scenario: "membership", at: atChange,
+	name: "reshard.moves_the_fewest", spec: 21, scenario: "membership", at: atNewestConfig,
 	says: "A reshard moves no more slots and members than necessary. The new shards differ by one member at most.",
 	check: func(r *run, o *observation) error {
 		c := r.oracle.newest
@@ -129,7 +129,7 @@ var _ = ownersRules.define(rule{
 	says: "The leader rolls back a reshard that makes no progress.",
 	only: func(s *Scenario) bool { return s.Administration.Clients > 0 },
 	check: func(r *run, o *observation) error {
-		last := ofProcess[pace](o.server)
+		last := processState[pace](o.server)
 		s, now, beat := o.server, r.world.Now(), netsim.Time(o.server.settings.HeartbeatInterval)
 		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || view.IncarnationID(s.log.Leader) != s.life ||
 			slices.Contains(r.output.Probes, core.ProbeReshardGivenUp) {
@@ -144,7 +144,7 @@ var _ = ownersRules.define(rule{
 			return nil
 		}
 		if most := netsim.Time(s.settings.ReshardPatience) + 3*beat; now-seen.since > most && !(s.machine.Full(c.MemberOf(s.life)) && r.excusedAt(leaderHangs, seen.since, netsim.Nodes(s.id()))) {
-			return fmt.Errorf("%s leads, has seen no progress of a reshard for %s, and does not roll it back", r.names[s.index], seconds(now-seen.since))
+			return fmt.Errorf("%s leads, has seen no progress of a reshard for %s, and does not roll it back", r.names[s.index], formatSeconds(now-seen.since))
 		}
 		return nil
 	},
@@ -195,7 +195,7 @@ var _ = ownersRules.define(rule{
 				served = served.Union(&a.Slots)
 			}
 		}
-		for a := range each(o.after.Assignments) {
+		for a := range pointersTo(o.after.Assignments) {
 			was := assignmentOf(o.before, a.Replica)
 			if a.Stage != view.Serving && a.Stage != view.Prepared || was == nil || was.Stage != view.Learning {
 				continue
@@ -207,14 +207,14 @@ var _ = ownersRules.define(rule{
 			if orphans.IsEmpty() {
 				continue
 			}
-			_, have := lastReported(o, a.Life)
-			for other := range each(o.after.Assignments) {
+			_, have := lastReportedProgress(o, a.Life)
+			for other := range pointersTo(o.after.Assignments) {
 				common := other.Slots.Intersect(&orphans)
 				switch {
 				case common.IsEmpty():
 				case other.Stage == view.Learning && other.Since != o.after.Epoch:
 					return fmt.Errorf("entry %d makes replica id %d the first owner of its slots, and the copy of %d counts", o.after.Index, a.Replica, other.Replica)
-				case other.Stage == view.Closed && (!other.Fixed || !coversFinals(have, other, &common)):
+				case other.Stage == view.Closed && (!other.Fixed || !coversAllValidWrites(have, other, &common)):
 					return fmt.Errorf("entry %d makes replica id %d the first owner of its slots, without all that is left of %d", o.after.Index, a.Replica, other.Replica)
 				}
 			}
@@ -235,11 +235,11 @@ type fullCopies map[view.IncarnationID][]fullCopy
 var _ = ownersRules.define(rule{
 	name: "learner.copies_anew", spec: 21, scenario: "membership", at: atEntry,
 	says: "A learner reports only a full copy that began after the log had voided its previous copy.",
-	notes: notes{atSendCopy: func(r *run, _ *observation) {
-		for send, pull := range sends[*wire.Pull](r) {
+	notes: stateUpdates{atSendTransfer: func(r *run, _ *observation) {
+		for send, pull := range sentBodies[*wire.Pull](r) {
 			if m := send.Message; pull.Full && pull.Boot == 0 {
-				begun := ofRun[fullCopies](r)
-				put(begun, m.From, append((*begun)[m.From], fullCopy{m.Epoch, pull.Slots}))
+				begun := runState[fullCopies](r)
+				setMapEntry(begun, m.From, append((*begun)[m.From], fullCopy{m.Epoch, pull.Slots}))
 			}
 		}
 	}},
@@ -265,7 +265,7 @@ var _ = ownersRules.define(rule{
 					left = left.Minus(&own.Slots)
 				}
 			}
-			for _, c := range (*ofRun[fullCopies](r))[e.Life] {
+			for _, c := range (*runState[fullCopies](r))[e.Life] {
 				if c.epoch >= a.Since {
 					left = left.Minus(&c.slots)
 				}
@@ -283,8 +283,8 @@ var _ = ownersRules.define(rule{
 	says: "A report counts only in slots that its life has held ever since, and for replica ids that have not " +
 		"retired.",
 	check: func(_ *run, o *observation) error {
-		for r := range each(o.after.Reports) {
-			held := heldSince(o.after, r.Life, r.Epoch)
+		for r := range pointersTo(o.after.Reports) {
+			held := slotsHeldSince(o.after, r.Life, r.Epoch)
 			for _, part := range r.Have {
 				if !held.Contains(&part.Slots) {
 					return fmt.Errorf("after entry %d, a report of %s counts for slots that it has not held since", o.after.Index, r.Life)
@@ -304,11 +304,11 @@ var _ = ownersRules.define(rule{
 	name: "retired.is_inherited", spec: 21, scenario: "membership", at: atEntry,
 	says: "A replica id retires only when all ready heirs have its writes, and all that its life holds.",
 	check: func(_ *run, o *observation) error {
-		for a := range each(o.before.Assignments) {
+		for a := range pointersTo(o.before.Assignments) {
 			if assignmentOf(o.after, a.Replica) != nil {
 				continue
 			}
-			if err := inherited(o, a); err != nil {
+			if err := checkSafeToRetire(o, a); err != nil {
 				return fmt.Errorf("entry %d retires replica id %d, though %w", o.after.Index, a.Replica, err)
 			}
 		}
@@ -317,7 +317,7 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "serving.holds_what_retired", spec: 21, scenario: "membership", at: atChange, needsHonestDisk: true,
+	name: "serving.holds_what_retired", spec: 21, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
 	says: "The owner of a slot has all writes of retired replica ids there: no token can name them any more.",
 	check: func(r *run, o *observation) error {
 		c := r.oracle.newest
@@ -325,17 +325,17 @@ var _ = ownersRules.define(rule{
 			return nil
 		}
 		retired := len(c.Retirements) != len(o.before.Retirements)
-		for a := range each(c.Assignments) {
+		for a := range pointersTo(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if a.Stage != view.Serving || !retired && was != nil && was.Stage == view.Serving {
 				continue
 			}
 			s := r.servers[r.oracle.serverOf(a.Life)]
-			if s == nil || s.life != a.Life || s.wiped() {
+			if s == nil || s.life != a.Life || s.isWiped() {
 				continue
 			}
 			for k := range c.Retirements {
-				if err := r.holdsAllOf(s, a, c.Retirements[k].Replica); err != nil {
+				if err := r.checkHasAllWritesOf(s, a, c.Retirements[k].Replica); err != nil {
 					return err
 				}
 			}
@@ -375,20 +375,20 @@ var _ = ownersRules.define(rule{
 var _ = ownersRules.define(rule{
 	name: "audit.key_counts_are_right", spec: 5, at: atAudit,
 	says: "A healed node counts the keys of a shard rightly, and knows which shards exist.",
-	notes: notes{atSettled: func(r *run, _ *observation) {
+	notes: stateUpdates{atSettled: func(r *run, _ *observation) {
 		if r.oracle.newest != nil {
-			*ofRun[keyCounts](r) = r.countKeys()
+			*runState[keyCounts](r) = r.countKeys()
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		plan, node, c := &r.plan[o.number], r.names[r.opStates[o.number].target], ofRun[keyCounts](r)
+		plan, node, c := &r.plan[o.number], r.names[r.opStates[o.number].target], runState[keyCounts](r)
 		switch {
 		case plan.Op != wire.OpKeyCount || o.response == nil || r.needsLostState(o.number, o.status()):
 		case int(plan.Shard) >= len(c.live):
 			if o.status() != wire.StatusNoShard {
 				return fmt.Errorf("%s answers \"%s\" about shard %s, which does not exist", node, o.status(), plan.Shard)
 			}
-		case o.status().Succeeded() && (o.response.Count > c.live[plan.Shard]+r.mostAdded() || o.response.Count+c.transient[plan.Shard] < c.live[plan.Shard]):
+		case o.status().Succeeded() && (o.response.Count > c.live[plan.Shard]+r.maxKeysAddedByAudit() || o.response.Count+c.transient[plan.Shard] < c.live[plan.Shard]):
 			return fmt.Errorf("%s counts %s in shard %s, there are %d", node, words.Counted(int(o.response.Count), "key"), plan.Shard, c.live[plan.Shard])
 		}
 		return nil

@@ -58,8 +58,8 @@ func movesMore(r *run, o *observation) func() {
 }
 
 var _ = breaks("reshard.is_given_up", func(_ *run, o *observation) func() {
-	if s := o.server; ofProcess[pace](s).started != 0 && s.times.gap <= netsim.Time(s.settings.HeartbeatInterval) {
-		return replace(&ofProcess[pace](s).since, ofProcess[pace](s).since-3600*netsim.Second)
+	if s := o.server; processState[pace](s).started != 0 && s.times.gap <= netsim.Time(s.settings.HeartbeatInterval) {
+		return replace(&processState[pace](s).since, processState[pace](s).since-3600*netsim.Second)
 	}
 	return nil
 })
@@ -88,7 +88,7 @@ var _ = breaks("owner.has_copied_all", ofChanged(func(was, a *view.Assignment) f
 var _ = breaks("learner.copies_anew", func(r *run, o *observation) func() {
 	if e, ok := o.entry.(view.Report); ok && o.server != nil && len(e.Ready) > 0 {
 		if a := assignmentOf(o.before, e.Ready[0]); a != nil && a.Stage == view.Learning && a.Since != a.Born && e.Epoch >= a.Since {
-			return replace(ofRun[fullCopies](r), nil)
+			return replace(runState[fullCopies](r), nil)
 		}
 	}
 	return nil
@@ -129,13 +129,13 @@ func retiredLater(r *run, o *observation) func() {
 		return nil
 	}
 	for _, retired := range c.Retirements {
-		for seq := uint64(1); seq <= r.oracle.made(retired.Replica); seq++ {
+		for seq := uint64(1); seq <= r.oracle.countWritesOf(retired.Replica); seq++ {
 			dot := causal.Dot{Replica: retired.Replica, Seq: seq}
-			w := r.oracle.lookup(dot)
+			w := r.oracle.lookupWrite(dot)
 			for i := range c.Assignments {
 				a := &c.Assignments[i]
 				s := r.servers[r.oracle.serverOf(a.Life)]
-				if a.Stage == view.Serving && a.Slots.Has(w.slot) && !r.oracle.lost(dot) && s.life == a.Life && !s.wiped() {
+				if a.Stage == view.Serving && a.Slots.Has(w.slot) && !r.oracle.isWriteLost(dot) && s.life == a.Life && !s.isWiped() {
 					return replace(&w.order.clock, 1<<62)
 				}
 			}
@@ -158,9 +158,9 @@ var _ = wrecks("settled.coverage_is_tidy", func(t *testing.T, r *run) {
 })
 
 var _ = breaks("audit.key_counts_are_right", ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
-	return replace(&o.response.Count, ofRun[keyCounts](r).live[r.plan[o.number].Shard]+r.mostAdded()+1)
+	return replace(&o.response.Count, runState[keyCounts](r).live[r.plan[o.number].Shard]+r.maxKeysAddedByAudit()+1)
 }), ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
-	if live := ofRun[keyCounts](r).live[r.plan[o.number].Shard]; live > 0 {
+	if live := runState[keyCounts](r).live[r.plan[o.number].Shard]; live > 0 {
 		return replace(&o.response.Count, live-1)
 	}
 	return nil

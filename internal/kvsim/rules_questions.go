@@ -14,7 +14,7 @@ import (
 
 // Questions: a node says of the store what its configuration and its keys say, also during faults.
 // It believes no token that the store has not made.
-const questionsRules promise = "questions"
+const questionsRules ruleGroup = "questions"
 
 func hasVariety(s *Scenario) bool { return s.Workload.Variety }
 
@@ -28,12 +28,12 @@ func isObstacle(status wire.Status) bool {
 }
 
 var _ = questionsRules.define(rule{
-	name: "token.of_nobody_has_no_effect", spec: 6, scenario: "standard+variety", at: atAnswer | atLateAnswer, only: hasVariety,
+	name: "token.of_nobody_has_no_effect", spec: 6, scenario: "standard+variety", at: atClientResponse | atLateResponse, only: hasVariety,
 	says: "A request with a damaged or foreign token is refused, wherever that token stands among others. " +
 		"The answer has no token.",
 	check: func(r *run, o *observation) error {
 		plan, status := &r.plan[o.number], o.response.Status
-		if plan.Sends.isWrong() && (status != wire.StatusBadToken && !isObstacle(status) || len(o.response.Token) > 0) {
+		if plan.Sends.isInvalid() && (status != wire.StatusBadToken && !isObstacle(status) || len(o.response.Token) > 0) {
 			return fmt.Errorf("%s has a %s token, and is answered \"%s\"", plan.name(), tokenModeNames[plan.Sends], status)
 		}
 		return nil
@@ -65,12 +65,12 @@ var _ = questionsRules.define(rule{
 	},
 })
 
-// answerOf is what a configuration says to a question. It goes by the assignments, and not by what
+// responseAboutWrite is what a configuration says to a question. It goes by the assignments, and not by what
 // the configuration derives from them for the machine.
 func answerOf(c *view.Configuration, self view.IncarnationID, question *Operation) core.Response {
 	want, shards := core.Response{Status: wire.StatusAnswered}, len(c.Layout.Shards())
 	home, closed := map[view.IncarnationID]shard.ID{}, false
-	for a := range each(c.Assignments) {
+	for a := range pointersTo(c.Assignments) {
 		if closed = closed || a.Stage == view.Closed; a.Stage != view.Closed && !a.Target {
 			home[a.Life] = a.Shard
 		}
@@ -85,7 +85,7 @@ func answerOf(c *view.Configuration, self view.IncarnationID, question *Operatio
 			want.Members = append(want.Members, strconv.Itoa(id+1))
 		}
 	case op == wire.OpShardMembers:
-		for m := range each(c.Members) {
+		for m := range pointersTo(c.Members) {
 			if home[m.Life] == question.Shard {
 				want.Members = append(want.Members, m.Address)
 			}
@@ -155,24 +155,24 @@ func (r *run) noteCount(s *server, number int32) {
 			count[0]++
 		}
 	}
-	all := ofRun[counted](r)
-	put(all, number, append((*all)[number], count))
+	all := runState[counted](r)
+	setMapEntry(all, number, append((*all)[number], count))
 }
 
 var _ = questionsRules.define(rule{
 	name: "count.is_that_of_a_replica", spec: 5, scenario: "membership+variety", at: atReply, only: hasVariety,
 	says: "The key count of a shard is the number of its keys at the replica that answers.",
-	notes: notes{
+	notes: stateUpdates{
 		atSendWork: func(r *run, o *observation) {
-			for send, reply := range sends[*wire.Reply](r) {
-				way := r.forwards[forward{send.Message.To, reply.Counter}]
+			for send, reply := range sentBodies[*wire.Reply](r) {
+				way := r.forwards[forwardID{send.Message.To, reply.Counter}]
 				if way.op == wire.OpKeyCount && reply.Status == wire.StatusAnswered && o.server.adopted != nil {
 					r.noteCount(o.server, int32(way.request)-1)
 				}
 			}
 		},
 		atReplies: func(r *run, o *observation) {
-			for response := range each(r.output.Replies) {
+			for response := range pointersTo(r.output.Replies) {
 				if id := response.ID; id > 0 && int64(id) <= int64(len(r.plan)) && r.plan[id-1].Op == wire.OpKeyCount &&
 					o.server.adopted != nil && o.server.machine.Shard() == r.plan[id-1].Shard {
 					r.noteCount(o.server, int32(id)-1)
@@ -181,7 +181,7 @@ var _ = questionsRules.define(rule{
 		},
 	},
 	check: func(r *run, o *observation) error {
-		plan, got, counts := &r.plan[o.number], o.response.Count, (*ofRun[counted](r))[o.number]
+		plan, got, counts := &r.plan[o.number], o.response.Count, (*runState[counted](r))[o.number]
 		if plan.Op != wire.OpKeyCount || o.response.Status != wire.StatusAnswered ||
 			slices.ContainsFunc(counts, func(c [2]uint64) bool { return c[0] <= got && got <= c[1] }) {
 			return nil

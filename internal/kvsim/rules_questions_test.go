@@ -6,7 +6,7 @@ import (
 )
 
 var _ = breaks("token.of_nobody_has_no_effect", func(r *run, o *observation) func() {
-	if !r.plan[o.number].Sends.isWrong() {
+	if !r.plan[o.number].Sends.isInvalid() {
 		return nil
 	}
 	return replace(&o.response.Status, wire.StatusNotFound)

@@ -16,10 +16,10 @@ import (
 
 // Replication: every write has one name and reaches all replicas, and a node has the writes that it
 // claims. Claims are judged slot by slot: a node may give up slots, and forget retired replica ids.
-const replicationRules promise = "replication"
+const replicationRules ruleGroup = "replication"
 
 var _ = replicationRules.define(rule{
-	name: "dot.belongs_to_its_minter", spec: 8, at: atMint | atImport | atMade, severity: guard,
+	name: "dot.belongs_to_its_minter", spec: 8, at: atNewWrite | atImport | atTxnVersion, severity: severityGuard,
 	says: "A node writes only under its own replica id.",
 	check: func(r *run, o *observation) error {
 		life := o.server.machine.Incarnation()
@@ -31,7 +31,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_an_owners", spec: 8, at: atMint | atImport | atMade, severity: guard,
+	name: "dot.is_an_owners", spec: 8, at: atNewWrite | atImport | atTxnVersion, severity: severityGuard,
 	says: "A node writes only in slots that it owns, by the configuration before or after the step.",
 	check: func(r *run, o *observation) error {
 		dot := o.accepted.Dot
@@ -39,16 +39,16 @@ var _ = replicationRules.define(rule{
 			if c == nil {
 				continue
 			}
-			if a := c.Assignment(dot.Replica); a != nil && a.Stage == view.Serving && a.Life == o.server.life && a.Slots.Has(o.minted.slot) {
+			if a := c.Assignment(dot.Replica); a != nil && a.Stage == view.Serving && a.Life == o.server.life && a.Slots.Has(o.newWrite.slot) {
 				return nil
 			}
 		}
-		return fmt.Errorf("%s writes %s as %s, but does not own slot %d", r.names[o.server.index], o.minted.key, dot, o.minted.slot)
+		return fmt.Errorf("%s writes %s as %s, but does not own slot %d", r.names[o.server.index], o.newWrite.key, dot, o.newWrite.slot)
 	},
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.follows_a_request", spec: 8, at: atMint, severity: guard,
+	name: "dot.follows_a_request", spec: 8, at: atNewWrite, severity: severityGuard,
 	says: "A write comes from a client's request, at the node that the write names.",
 	check: func(r *run, o *observation) error {
 		number := int(o.accepted.Request) - 1
@@ -66,13 +66,13 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_new", spec: 8, at: atMint | atImport | atMade, needsHonestDisk: true,
+	name: "dot.is_new", spec: 8, at: atNewWrite | atImport | atTxnVersion, needsHonestDisk: true,
 	says:  "A dot names one write, and the writes of a replica id are numbered without gaps.",
 	check: func(r *run, o *observation) error { return r.oracle.checkNextDot(o.accepted.Dot) },
 })
 
 var _ = replicationRules.define(rule{
-	name: "write.is_sent_to_every_holder", spec: 22, at: atMint | atImport | atMade,
+	name: "write.is_sent_to_every_holder", spec: 22, at: atNewWrite | atImport | atTxnVersion,
 	says: "The step that makes a write also sends it to all holders of its slot that are up, as the writer sees " +
 		"them.",
 	check: func(r *run, o *observation) error {
@@ -81,18 +81,18 @@ var _ = replicationRules.define(rule{
 		if c == nil || c != s.former || slices.Contains(r.output.Probes, core.ProbePeerReturned) {
 			return nil // it is not known which configuration the write was made in, and who was up then
 		}
-		for a := range each(c.Assignments) {
+		for a := range pointersTo(c.Assignments) {
 			member := c.MemberOf(a.Life)
-			if a.Life == s.life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.minted.slot) || !s.machine.Up(member) {
+			if a.Life == s.life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.newWrite.slot) || !s.machine.Up(member) {
 				continue
 			}
 			address := c.Members[member].Address
 			if !slices.ContainsFunc(r.output.Sends, func(send core.Send) bool {
 				batch, ok := send.Message.Body.(*wire.Batch)
-				return ok && send.To == address && batch.Replica == dot.Replica && batch.Slots.Has(o.minted.slot) &&
+				return ok && send.To == address && batch.Replica == dot.Replica && batch.Slots.Has(o.newWrite.slot) &&
 					slices.ContainsFunc(batch.Writes, func(v store.Version) bool { return v.Dot == dot })
 			}) {
-				return fmt.Errorf("%s writes %s as %s and does not send that to %s, which is up and holds the slot", r.names[s.index], o.minted.key, dot, address)
+				return fmt.Errorf("%s writes %s as %s and does not send that to %s, which is up and holds the slot", r.names[s.index], o.newWrite.key, dot, address)
 			}
 		}
 		return nil
@@ -103,11 +103,11 @@ var _ = replicationRules.define(rule{
 	name: "write.is_of_a_known_epoch", spec: 8, at: atReceiveBatch,
 	says: "A node takes a write only if it knows the epoch of that write.",
 	check: func(r *run, o *observation) error {
-		batch, ok := received[*wire.Batch](r)
+		batch, ok := receivedBody[*wire.Batch](r)
 		if !ok || o.server.adopted == nil {
 			return nil
 		}
-		for w := range each(batch.Writes) {
+		for w := range pointersTo(batch.Writes) {
 			if w.Context.Epoch() <= o.server.adopted.Epoch {
 				continue
 			}
@@ -120,7 +120,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "have.never_falls", spec: 8, at: atCover,
+	name: "have.never_falls", spec: 8, at: atAppliedChange,
 	says: "A process keeps the writes that it covers, as long as they count.",
 	check: func(r *run, o *observation) error {
 		have := o.server.machine.Applied()
@@ -135,15 +135,15 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "have.is_applied", spec: 8, at: atCover, needsHonestDisk: true,
+	name: "have.is_applied", spec: 8, at: atAppliedChange, needsHonestDisk: true,
 	says: "A node holds every write that it covers, or a later write of that key.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		have := s.machine.Applied()
 		for i := range have {
 			for _, dot := range have[i].Vector {
-				from := leastBefore(s.have, &have[i].Slots, dot.Replica)
-				if err := r.isApplied(s, &have[i].Slots, from, dot); err != nil {
+				from := minAppliedSeqInSlots(s.have, &have[i].Slots, dot.Replica)
+				if err := r.checkWritesApplied(s, &have[i].Slots, from, dot); err != nil {
 					return err
 				}
 			}
@@ -153,10 +153,10 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "have.covers_what_is_held", spec: 8, at: atCover,
+	name: "have.covers_what_is_held", spec: 8, at: atAppliedChange,
 	says: "After a copy, a node covers all versions that it holds.",
 	check: func(r *run, o *observation) error {
-		part, ok := received[*wire.State](r)
+		part, ok := receivedBody[*wire.State](r)
 		c := o.server.adopted
 		if !ok || !part.Last || c == nil {
 			return nil
@@ -175,7 +175,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "have.own_is_last_write", spec: 8, at: atCover, needsHonestDisk: true,
+	name: "have.own_is_last_write", spec: 8, at: atAppliedChange, needsHonestDisk: true,
 	says: "A node covers exactly its own writes, in every slot of their replica id.",
 	check: func(r *run, o *observation) error {
 		m := o.server.machine
@@ -183,11 +183,11 @@ var _ = replicationRules.define(rule{
 		if c == nil || r.oracle.newest.HasEnded(m.Incarnation()) {
 			return nil // the store has given up what it held
 		}
-		for a := range each(c.Assignments) {
+		for a := range pointersTo(c.Assignments) {
 			if a.Life != m.Incarnation() {
 				continue
 			}
-			minted := r.oracle.made(a.Replica)
+			minted := r.oracle.countWritesOf(a.Replica)
 			for j := range have {
 				if own := have[j].Vector.Get(a.Replica); have[j].Slots.Intersects(&a.Slots) && own != minted {
 					return fmt.Errorf("%s covers %d of the %s that it made as replica %d", r.names[o.server.index], own, words.Counted(int(minted), "write"), a.Replica)
@@ -206,15 +206,15 @@ type copying struct {
 }
 
 var _ = replicationRules.define(rule{
-	name: "copy.brings_nothing_twice", spec: 8, at: atSendCopy,
+	name: "copy.brings_nothing_twice", spec: 8, at: atSendTransfer,
 	says: "A node does not ask again for a write that a copy has brought.",
-	notes: notes{
-		atCover: func(r *run, o *observation) {
-			part, ok := received[*wire.State](r)
+	notes: stateUpdates{
+		atAppliedChange: func(r *run, o *observation) {
+			part, ok := receivedBody[*wire.State](r)
 			if !ok {
 				return
 			}
-			s, c := o.server, ofProcess[copying](o.server)
+			s, c := o.server, processState[copying](o.server)
 			if part.First {
 				c.transfer, c.to = part.Transfer, part.To.CopyInto(c.to)
 			}
@@ -223,18 +223,18 @@ var _ = replicationRules.define(rule{
 			}
 		},
 		atAdopt: func(_ *run, o *observation) {
-			c, left := ofProcess[copying](o.server), o.server.slotsLeft()
+			c, left := processState[copying](o.server), o.server.slotsGivenUp()
 			c.came = c.came.Drop(&left)
 		},
-		atNewLife: func(_ *run, o *observation) { *ofProcess[copying](o.server) = copying{} },
+		atNewIncarnation: func(_ *run, o *observation) { *processState[copying](o.server) = copying{} },
 	},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		for _, pull := range sends[*wire.Pull](r) {
-			if pull.Full || pull.Boot != 0 || s.adopted == nil || pull.Transfer == ofProcess[copying](s).transfer {
+		for _, pull := range sentBodies[*wire.Pull](r) {
+			if pull.Full || pull.Boot != 0 || s.adopted == nil || pull.Transfer == processState[copying](s).transfer {
 				continue // the answer came in the step in which it was asked for again
 			}
-			for _, part := range ofProcess[copying](s).came {
+			for _, part := range processState[copying](s).came {
 				slot, ok := pull.Slots.First()
 				if !ok || !part.Slots.Contains(&pull.Slots) { // a question about more slots names what is held in all of them
 					continue
@@ -263,7 +263,7 @@ type transfers struct {
 }
 
 var _ = replicationRules.define(rule{
-	name: "copy.is_of_one_source", spec: 8, at: atSendCopy,
+	name: "copy.is_of_one_source", spec: 8, at: atSendTransfer,
 	says: "A copy goes from one process to one process, in one epoch, and covers the same slots throughout.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -271,26 +271,26 @@ var _ = replicationRules.define(rule{
 			m := r.output.Sends[i].Message
 			switch b := m.Body.(type) {
 			case *wire.Pull:
-				t, name := ofRun[transfers](r), transfer{m.From, b.Transfer}
+				t, name := runState[transfers](r), transfer{m.From, b.Transfer}
 				if by := t.asked[name]; by != nil && by != s {
 					return fmt.Errorf("%s calls a copy number %d, as the process before it called another one", r.names[s.index], b.Transfer)
 				}
-				put(&t.asked, name, s)
+				setMapEntry(&t.asked, name, s)
 				if slots, goesOn := t.lacks[name]; goesOn && !b.Full && slots != b.Slots {
 					return fmt.Errorf("%s goes on with copy %d in other slots than those where something is missing", r.names[s.index], b.Transfer)
 				}
 				if !b.Full {
-					put(&t.lacks, name, b.Slots)
+					setMapEntry(&t.lacks, name, b.Slots)
 				}
 			case *wire.State:
-				t, name := ofRun[transfers](r), transfer{m.To, b.Transfer}
+				t, name := runState[transfers](r), transfer{m.To, b.Transfer}
 				if b.First {
-					put(&t.begun, name, s)
+					setMapEntry(&t.begun, name, s)
 				}
 				if t.begun[name] != s {
 					return fmt.Errorf("%s goes on with copy %d, which another process has begun", r.names[s.index], b.Transfer)
 				}
-				if pull, ok := received[*wire.Pull](r); ok && pull.Transfer == b.Transfer && r.received.Epoch != m.Epoch {
+				if pull, ok := receivedBody[*wire.Pull](r); ok && pull.Transfer == b.Transfer && r.received.Epoch != m.Epoch {
 					return fmt.Errorf("%s, in epoch %d, gives a copy to a node that asked in epoch %d", r.names[s.index], m.Epoch, r.received.Epoch)
 				}
 			default:
@@ -301,14 +301,14 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "copy.mends_what_is_complete", spec: 8, at: atSendCopy, needsHonestDisk: true,
+	name: "copy.mends_what_is_complete", spec: 8, at: atSendTransfer, needsHonestDisk: true,
 	says: "A node asks for missing writes only in slots that it has once copied in full.",
 	check: func(r *run, o *observation) error {
 		if o.server.adopted != o.server.former {
 			return nil // it has asked before a copy was voided
 		}
 		complete := o.server.machine.Complete()
-		for _, pull := range sends[*wire.Pull](r) {
+		for _, pull := range sentBodies[*wire.Pull](r) {
 			if !pull.Full && pull.Boot == 0 && !complete.Contains(&pull.Slots) {
 				return fmt.Errorf("%s asks for what it lacks in slots that it has never copied", r.names[o.server.index])
 			}
@@ -323,7 +323,7 @@ var _ = replicationRules.define(rule{
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
 			for j, other := range r.servers[:i] {
-				if r.isMember(i) && r.isMember(j) && !equalInCommon(s.machine.Applied(), other.machine.Applied()) {
+				if r.isMember(i) && r.isMember(j) && !equalOnSharedSlots(s.machine.Applied(), other.machine.Applied()) {
 					return fmt.Errorf("%s and %s do not cover the same writes of what both hold: %s covers %s, %s covers %s",
 						r.names[i], r.names[j], r.names[i], formatCoverage(s.machine.Applied()), r.names[j], formatCoverage(other.machine.Applied()))
 				}
@@ -342,11 +342,11 @@ var _ = replicationRules.define(rule{
 				continue
 			}
 			c, have := s.machine.Configuration(), s.machine.Applied()
-			for a := range each(c.Assignments) {
-				if r.lostQuorum() && c.MemberOf(a.Life) >= 0 && r.isLost(&c.Members[c.MemberOf(a.Life)]) {
+			for a := range pointersTo(c.Assignments) {
+				if r.hasLostQuorum() && c.MemberOf(a.Life) >= 0 && r.isMemberLost(&c.Members[c.MemberOf(a.Life)]) {
 					continue // nobody can say any more how many of them count
 				}
-				made := r.oracle.made(a.Replica)
+				made := r.oracle.countWritesOf(a.Replica)
 				for k := range have {
 					common := have[k].Slots.Intersect(&a.Slots)
 					slot, ok := common.First()
@@ -373,11 +373,11 @@ var _ = replicationRules.define(rule{
 		var replicas []checker.Replica
 		for i, s := range r.servers {
 			if r.isMember(i) && s.machine.Shard() != 0 {
-				entries := r.normalizeEarlyExpiries(r.undisputed(r.entries(s)))
+				entries := r.normalizeEarlyExpiries(r.withoutDisputedKeys(r.storedEntries(s)))
 				replicas = append(replicas, checker.Replica{Name: r.names[i], Shard: s.machine.Shard().String(), Entries: entries})
 			}
 		}
-		if len(replicas) == 0 && r.unrecoverable() != "" {
+		if len(replicas) == 0 && r.describeUnrecoverableDamage() != "" {
 			return nil
 		}
 		agreement, err := checker.CheckAgreement(replicas)
@@ -385,7 +385,7 @@ var _ = replicationRules.define(rule{
 			return err
 		}
 		if !agreement.OK() {
-			return explained(agreement.Explain)
+			return errorFromExplanation(agreement.Explain)
 		}
 		return nil
 	},

@@ -14,7 +14,7 @@ var _ = breaks("dot.belongs_to_its_minter", func(_ *run, o *observation) func() 
 var _ = breaks("dot.is_an_owners", func(_ *run, o *observation) func() {
 	for slot := range shard.Slot(shard.Slots) {
 		if held := o.server.machine.Applied().Slots(); !held.Has(slot) {
-			return replace(&o.minted.slot, slot)
+			return replace(&o.newWrite.slot, slot)
 		}
 	}
 	return nil
@@ -75,14 +75,14 @@ func coverBreaches() []breach {
 			if !ok {
 				return nil
 			}
-			return replace(&r.oracle.lookup(dot).order.clock, 1<<62)
+			return replace(&r.oracle.lookupWrite(dot).order.clock, 1<<62)
 		},
 		func(r *run, o *observation) func() { // the key holds nothing
 			dot, ok := fresh(r, o)
 			if !ok {
 				return nil
 			}
-			return replace(&r.oracle.lookup(dot).key, "unwritten")
+			return replace(&r.oracle.lookupWrite(dot).key, "unwritten")
 		},
 		func(r *run, o *observation) func() { // nobody wrote it
 			dot, ok := fresh(r, o)
@@ -111,7 +111,7 @@ func anotherOwnWrite(r *run, o *observation) func() {
 	if replica == 0 || int(replica) >= len(r.oracle.writes) { // nobody has written under it yet
 		return nil
 	}
-	return replace(&r.oracle.writes[replica], append(r.oracle.writes[replica], write{}))
+	return replace(&r.oracle.writes[replica], append(r.oracle.writes[replica], writeRecord{}))
 }
 
 var _ = breaks("copy.brings_nothing_twice", copiesAgain)
@@ -127,7 +127,7 @@ func copiesAgain(r *run, o *observation) func() {
 		return nil
 	}
 	own := causal.Dot{Replica: o.server.machine.Replica(), Seq: 1 << 40}
-	return replace(&ofProcess[copying](o.server).came, causal.Coverage{{Slots: pull.Slots, Vector: causal.Vector{own}}})
+	return replace(&processState[copying](o.server).came, causal.Coverage{{Slots: pull.Slots, Vector: causal.Vector{own}}})
 }
 
 var _ = breaks("copy.is_of_one_source", func(r *run, _ *observation) func() {
@@ -136,16 +136,16 @@ var _ = breaks("copy.is_of_one_source", func(r *run, _ *observation) func() {
 		return nil
 	}
 	name := transfer{pull.Message.From, pull.Message.Body.(*wire.Pull).Transfer}
-	slots := ofRun[transfers](r).lacks[name]
-	ofRun[transfers](r).lacks[name] = shard.Set{}
-	return func() { ofRun[transfers](r).lacks[name] = slots }
+	slots := runState[transfers](r).lacks[name]
+	runState[transfers](r).lacks[name] = shard.Set{}
+	return func() { runState[transfers](r).lacks[name] = slots }
 })
 
 var _ = breaks("copy.is_of_one_source", func(r *run, o *observation) func() {
 	if pull := sent[*wire.Pull](r, -1); pull != nil {
 		name := transfer{pull.Message.From, pull.Message.Body.(*wire.Pull).Transfer}
-		ofRun[transfers](r).asked[name] = new(server)
-		return func() { ofRun[transfers](r).asked[name] = o.server }
+		runState[transfers](r).asked[name] = new(server)
+		return func() { runState[transfers](r).asked[name] = o.server }
 	}
 	return nil
 }, func(r *run, _ *observation) func() {
@@ -154,7 +154,7 @@ var _ = breaks("copy.is_of_one_source", func(r *run, o *observation) func() {
 	}
 	return nil
 }, func(r *run, _ *observation) func() {
-	if _, ok := received[*wire.Pull](r); ok && sent[*wire.State](r, -1) != nil {
+	if _, ok := receivedBody[*wire.Pull](r); ok && sent[*wire.State](r, -1) != nil {
 		return replace(&r.received.Epoch, 0)
 	}
 	return nil

@@ -16,10 +16,10 @@ import (
 )
 
 // Requests: each one gets one answer in time, at any node, and a forwarded write runs once.
-const requestsRules promise = "requests"
+const requestsRules ruleGroup = "requests"
 
 var _ = requestsRules.define(rule{
-	name: "reply.answers_an_open_request", spec: 11, at: atReply, severity: guard,
+	name: "reply.answers_an_open_request", spec: 11, at: atReply, severity: severityGuard,
 	says: "Each request gets one answer at most, from the process that took it.",
 	check: func(r *run, o *observation) error {
 		number := int(o.response.ID) - 1
@@ -57,11 +57,11 @@ var _ = requestsRules.define(rule{
 		wakes := s.waits.awake != 0 && s.waits.now < s.waits.awake+s.settings.HeartbeatInterval/4
 		full := c != nil && s.machine.Full(c.MemberOf(s.life)) // also if the disk hangs
 		writes := plan.Op.Writes() && (full || wakes || s.waits.now < s.waits.first+s.settings.HeartbeatInterval)
-		asks := plan.TTL != 0 && s.waits.now < s.waits.sinceOf(o.number)+s.settings.RetryInterval
-		if c == nil || s.stopping.asked || !plan.Op.OnKey() || plan.If != always || plan.Copies != core.CopiesOne || asks || writes || need.Epoch > c.Epoch {
+		asks := plan.TTL != 0 && s.waits.now < s.waits.waitingSince(o.number)+s.settings.RetryInterval
+		if c == nil || s.stopping.asked || !plan.Op.OnKey() || plan.If != unconditional || plan.Copies != core.CopiesOne || asks || writes || need.Epoch > c.Epoch {
 			return nil
 		}
-		if _, lacks := c.Missing(slot, s.machine.Applied().At(slot), need.Vector); !lacks && holdsAs(c, s.life, slot, view.Serving) {
+		if _, lacks := c.Missing(slot, s.machine.Applied().At(slot), need.Vector); !lacks && holdsSlotAtStage(c, s.life, slot, view.Serving) {
 			return fmt.Errorf("%s lets %s wait, though it owns %s and has all that the request depends on", r.names[s.index], plan.name(), plan.Key)
 		}
 		return nil
@@ -82,7 +82,7 @@ var _ = requestsRules.define(rule{
 
 // pageWaitsForDisk tells whether a request is for a page, and a slow disk has held a part of it back.
 func (r *run) pageWaitsForDisk(s *server, number int32) bool {
-	return slices.ContainsFunc(s.shell.listings, func(l *listing) bool { return l.number == number && l.after != 0 }) &&
+	return slices.ContainsFunc(s.shell.listings, func(l *pendingPage) bool { return l.number == number && l.after != 0 }) &&
 		r.excusedAt(pageWaits, r.opStates[number].invoked, netsim.Nodes(s.id()))
 }
 
@@ -91,7 +91,7 @@ var _ = requestsRules.define(rule{
 	says: "A request is answered before its time-out, and the node asks to be woken by then.",
 	check: func(r *run, o *observation) error {
 		w := &o.server.waits
-		w.open = slices.DeleteFunc(w.open, func(request wait) bool { return r.opStates[request.number].replies > 0 })
+		w.open = slices.DeleteFunc(w.open, func(request waitingRequest) bool { return r.opStates[request.number].replies > 0 })
 		for _, request := range w.open {
 			most, bounded := requestTimeout(&o.server.settings, r.plan[request.number].Op)
 			if r.plan[request.number].Copies != core.CopiesOne {
@@ -100,7 +100,7 @@ var _ = requestsRules.define(rule{
 			end := request.since + most + w.slept - request.slept
 			if bounded && (w.now > end || w.wake > end) && !r.pageWaitsForDisk(o.server, request.number) {
 				return fmt.Errorf("%s waits at %s for %s without an answer, and %s is the most", r.plan[request.number].name(),
-					r.names[o.server.index], seconds(netsim.Time(max(w.now, w.wake)-request.since)), seconds(netsim.Time(most)))
+					r.names[o.server.index], formatSeconds(netsim.Time(max(w.now, w.wake)-request.since)), formatSeconds(netsim.Time(most)))
 			}
 		}
 		return nil
@@ -115,7 +115,7 @@ var _ = requestsRules.define(rule{
 		if o.response.Status != wire.StatusShardDown || r.rolling.begun && r.excused(ownerStops, r.opStates[o.number].invoked) || c == nil || c != o.server.former || !r.plan[o.number].Op.OnKey() {
 			return nil // or it may have gone by the configuration of before
 		}
-		if reply, ok := received[*wire.Reply](r); ok && reply.Status == wire.StatusShardDown {
+		if reply, ok := receivedBody[*wire.Reply](r); ok && reply.Status == wire.StatusShardDown {
 			return nil // another one says so
 		}
 		for _, member := range c.Shard(c.Layout.Owner(shard.SlotOf(r.plan[o.number].Key))).Serving {
@@ -138,23 +138,23 @@ var _ = requestsRules.define(rule{
 	name: "forward.has_an_answer", spec: 9, at: atReceiveForward,
 	says: "A node answers a forward, or says that it waits, in the step that takes it. Only conditional writes and " +
 		"subscribers wait silently.",
-	notes: notes{atReceiveForward: func(r *run, _ *observation) {
-		if f, ok := received[*wire.Forward](r); ok {
-			seen, link := ofRun[forwardsSeen](r), [2]view.IncarnationID{r.received.From, r.received.To}
+	notes: stateUpdates{atReceiveForward: func(r *run, _ *observation) {
+		if f, ok := receivedBody[*wire.Forward](r); ok {
+			seen, link := runState[forwardsSeen](r), [2]view.IncarnationID{r.received.From, r.received.To}
 			if seen.repeated = f.Op.Writes() && f.Counter <= seen.highest[link]; f.Op.Writes() && !seen.repeated {
-				put(&seen.highest, link, f.Counter)
+				setMapEntry(&seen.highest, link, f.Counter)
 			}
 		}
 	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		f, ok := received[*wire.Forward](r)
-		if !ok || ofRun[forwardsSeen](r).repeated || s.former == nil || r.received.To != s.formerLife ||
+		f, ok := receivedBody[*wire.Forward](r)
+		if !ok || runState[forwardsSeen](r).repeated || s.former == nil || r.received.To != s.formerLife ||
 			r.received.Cluster != s.former.Cluster || s.former.MemberOf(r.received.From) < 0 || f.If.Asked ||
-			answers(r, func(reply *wire.Reply) bool { return reply.Counter == f.Counter }) {
+			repliesWith(r, func(reply *wire.Reply) bool { return reply.Counter == f.Counter }) {
 			return nil
 		}
-		for _, next := range sends[*wire.Forward](r) {
+		for _, next := range sentBodies[*wire.Forward](r) {
 			if f.Op == wire.OpStep && next.Key == f.Key {
 				return nil // it goes on to the leaseholder, or to the arbiter
 			}
@@ -173,25 +173,27 @@ var _ = requestsRules.define(rule{
 	name: "reply.is_passed_on", spec: 9, at: atReceiveReply, needsHonestDisk: true,
 	says: "The answer to a forward reaches the client in the step that takes it. A page whose slots have moved " +
 		"begins anew at once.",
-	notes: notes{atAdopt: func(_ *run, o *observation) { ofProcess[reconfigured](o.server).at = netsim.Time(o.server.input.Mono) }},
+	notes: stateUpdates{atAdopt: func(_ *run, o *observation) {
+		processState[reconfigured](o.server).at = netsim.Time(o.server.input.Mono)
+	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		reply, ok := received[*wire.Reply](r)
+		reply, ok := receivedBody[*wire.Reply](r)
 		if !ok || r.received.To != s.formerLife || s.adopted == nil || s.adopted != s.former {
 			return nil
 		}
-		way, ok := r.forwards[forward{r.received.To, reply.Counter}]
-		if !ok || way.sent < max(ofProcess[reconfigured](s).at, s.waits.backAt(&s.settings)) { // it has been looked at anew since
+		way, ok := r.forwards[forwardID{r.received.To, reply.Counter}]
+		if !ok || way.sent < max(processState[reconfigured](s).at, s.waits.catchUpDeadline(&s.settings)) { // it has been looked at anew since
 			return nil
 		}
 		if reply.Status == wire.StatusUncovered || reply.Status == wire.StatusRefused && way.op == wire.OpList { // the forward is over: a second copy of it may still be answered
-			put(&ofProcess[uncovered](s).forwards, reply.Counter, true)
+			setMapEntry(&processState[uncovered](s).forwards, reply.Counter, true)
 		}
 		ends := reply.Status.RevealsState()
 		if way.op == wire.OpList {
 			ends = ends && len(reply.Value) > 0 || reply.Status == wire.StatusMoved && r.received.Epoch > s.adopted.Epoch
 		}
-		if !ends || ofProcess[uncovered](s).forwards[reply.Counter] || !s.waitsFor(core.RequestID(way.request)) ||
+		if !ends || processState[uncovered](s).forwards[reply.Counter] || !s.waitsFor(core.RequestID(way.request)) ||
 			slices.ContainsFunc(r.output.Replies, func(response core.Response) bool { return response.ID == core.RequestID(way.request) }) {
 			return nil
 		}
@@ -204,14 +206,14 @@ type uncovered struct{ forwards map[uint64]bool }
 
 // waitsFor tells whether a request waits for nothing but its answer.
 func (s *server) waitsFor(id core.RequestID) bool {
-	if id >= firstPart {
-		return slices.ContainsFunc(s.shell.listings, func(l *listing) bool { return slices.Contains(l.asked, id) || slices.Contains(l.waits, id) })
+	if id >= firstPartRequestID {
+		return slices.ContainsFunc(s.shell.listings, func(l *pendingPage) bool { return slices.Contains(l.asked, id) || slices.Contains(l.waits, id) })
 	}
 	number := int(id) - 1
 	if number < 0 || number >= len(s.run.plan) {
 		return false
 	}
-	open := slices.ContainsFunc(s.waits.open, func(request wait) bool { return int(request.number) == number })
+	open := slices.ContainsFunc(s.waits.open, func(request waitingRequest) bool { return int(request.number) == number })
 	return open && s.run.opStates[number].replies == 0 && s.run.plan[number].Copies == core.CopiesOne
 }
 
@@ -223,12 +225,12 @@ var _ = requestsRules.define(rule{
 		if s.adopted == nil || s.adopted != s.former || s.machine.Full(s.adopted.MemberOf(s.life)) {
 			return nil // or it may have become an owner after it had asked
 		}
-		for send, f := range sends[*wire.Forward](r) {
+		for send, f := range sentBodies[*wire.Forward](r) {
 			if f.Op == wire.OpStep && s.stopping.asked {
 				continue // it hands its own step on, and lets nothing of others wait
 			}
-			if !f.Final && f.Op.OnKey() && holdsAs(s.adopted, s.life, shard.SlotOf(f.Key), view.Serving) {
-				if _, again := r.forwards[forward{s.life, f.Counter}]; again {
+			if !f.Final && f.Op.OnKey() && holdsSlotAtStage(s.adopted, s.life, shard.SlotOf(f.Key), view.Serving) {
+				if _, again := r.forwards[forwardID{s.life, f.Counter}]; again {
 					continue // it was no owner the first time
 				}
 				return fmt.Errorf("%s owns %s, and has %s answer a %s", r.names[s.index], f.Key, send.To, f.Op)
@@ -239,7 +241,7 @@ var _ = requestsRules.define(rule{
 })
 
 var _ = requestsRules.define(rule{
-	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atMint, needsHonestDisk: true,
+	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atNewWrite, needsHonestDisk: true,
 	says: "A request becomes one write at most.",
 	check: func(r *run, o *observation) error {
 		if first := r.oracle.dotOf[o.accepted.Request-1]; first != (causal.Dot{}) {
@@ -250,7 +252,7 @@ var _ = requestsRules.define(rule{
 })
 
 var _ = requestsRules.define(rule{
-	name: "forward.is_marked_with_its_write", spec: 9, at: atMint,
+	name: "forward.is_marked_with_its_write", spec: 9, at: atNewWrite,
 	says: "The step that executes a forwarded write also records that the forward was taken.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -274,42 +276,42 @@ var _ = requestsRules.define(rule{
 	name: "forward.stays_marked", spec: 9, at: atRecord,
 	says: "The record of a taken forward never replaces the record of a later one.",
 	check: func(r *run, o *observation) error {
-		for record := range each(r.output.Records) {
+		for record := range pointersTo(r.output.Records) {
 			if record.Key[0] != recordExecuted {
 				continue
 			}
-			taken, counter := ofProcess[marks](o.server), (&unsynced{value: record.Value}).counter()
+			taken, counter := processState[marks](o.server), (&unsyncedRecord{value: record.Value}).decodeForwardCounter()
 			if before := (*taken)[string(record.Key)]; counter < before {
 				return fmt.Errorf("%s puts on record that it has taken the forward %d, in the place of the later %d, which may run again after a crash",
 					r.names[o.server.index], counter, before)
 			}
-			put(taken, string(record.Key), counter)
+			setMapEntry(taken, string(record.Key), counter)
 		}
 		return nil
 	},
 })
 
 var _ = requestsRules.define(rule{
-	name: "write.comes_in_time", spec: 9, scenario: "abandoned", at: atMint,
+	name: "write.comes_in_time", spec: 9, scenario: "abandoned", at: atNewWrite,
 	says: "No write is made more than 3 s after its client has gone.",
-	only: func(s *Scenario) bool { return s.GivenUp > 0 },
+	only: func(s *Scenario) bool { return s.MaxLateWriteDelay > 0 },
 	check: func(r *run, o *observation) error {
-		left, ok := r.opStates[o.minted.operation].left()
-		if late := r.world.Now() - left; ok && late > r.scenario.GivenUp {
+		left, ok := r.opStates[o.newWrite.operation].left()
+		if late := r.world.Now() - left; ok && late > r.scenario.MaxLateWriteDelay {
 			return fmt.Errorf("%s makes %s the write %s %s after its client has gone", r.names[o.server.index],
-				r.plan[o.minted.operation].name(), o.accepted.Dot, seconds(late))
+				r.plan[o.newWrite.operation].name(), o.accepted.Dot, formatSeconds(late))
 		}
 		return nil
 	},
 })
 
 var _ = requestsRules.define(rule{
-	name: "write.beats_nothing_newer", spec: 9, scenario: "abandoned", at: atMint,
+	name: "write.beats_nothing_newer", spec: 9, scenario: "abandoned", at: atNewWrite,
 	says: "An abandoned write never beats a write that was requested long after its client had gone.",
-	only: func(s *Scenario) bool { return s.GivenUp > 0 },
+	only: func(s *Scenario) bool { return s.MaxLateWriteDelay > 0 },
 	check: func(r *run, o *observation) error {
-		for _, dot := range r.oracle.byKey[r.keyIndex(o.minted.key)] {
-			older, newer := r.oracle.lookup(dot), o.minted
+		for _, dot := range r.oracle.byKey[r.keyIndex(o.newWrite.key)] {
+			older, newer := r.oracle.lookupWrite(dot), o.newWrite
 			if r.isAfter(older, newer) {
 				older, newer = newer, older
 			}
@@ -328,9 +330,9 @@ func (f *opState) left() (at netsim.Time, ok bool) {
 }
 
 // isAfter tells whether a write was asked for long after the client of another one had gone.
-func (r *run) isAfter(w, other *write) bool {
+func (r *run) isAfter(w, other *writeRecord) bool {
 	left, ok := r.opStates[other.operation].left()
-	return ok && r.opStates[w.operation].invoked > left+r.scenario.GivenUp
+	return ok && r.opStates[w.operation].invoked > left+r.scenario.MaxLateWriteDelay
 }
 
 var _ = requestsRules.define(rule{
@@ -351,7 +353,7 @@ var _ = requestsRules.define(rule{
 	says: "No request waits at a settled node.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
-			if r.dead(i) {
+			if r.isDead(i) {
 				continue
 			}
 			if waiting := s.machine.Waiting(); waiting != 0 && (waiting > r.lateSubscribers() || !r.excused(stillWatched, 0)) {
@@ -370,17 +372,17 @@ var _ = requestsRules.define(rule{
 		switch {
 		case status.Succeeded(), r.needsLostState(o.number, status):
 			return nil
-		case o.response == nil && plan.Op.Writes() && plan.Copies != core.CopiesOne && r.lostQuorum() && r.mayBeDeclined(plan, wire.StatusUnconfirmed):
+		case o.response == nil && plan.Op.Writes() && plan.Copies != core.CopiesOne && r.hasLostQuorum() && r.mayAuditWriteFail(plan, wire.StatusUnconfirmed):
 			return nil // the wait for a lost replica outlasts the run
-		case o.response == nil && !(r.scenario.Varies && r.mayBeDeclined(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
+		case o.response == nil && !(r.scenario.VariesSettings && r.mayAuditWriteFail(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
 			waited := r.opStates[o.number].returned - r.opStates[o.number].invoked
-			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, describeQuery(plan), seconds(waited))
-		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.oracle.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
+			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, describeQuery(plan), formatSeconds(waited))
+		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.oracle.newest.Shards), plan.Op.Writes() && r.mayAuditWriteFail(plan, status):
 			return nil
-		case r.awaitsClock(o), r.syncsOutlast(o):
+		case r.awaitsClock(o), r.timedOutOnSlowSyncs(o):
 			return nil
 		}
-		return fmt.Errorf("%s answers \"%s\" to the question for %s after everything healed%s", node, status, describeQuery(plan), because(o.response.Reason))
+		return fmt.Errorf("%s answers \"%s\" to the question for %s after everything healed%s", node, status, describeQuery(plan), reasonSuffix(o.response.Reason))
 	},
 })
 
@@ -389,7 +391,7 @@ var _ = requestsRules.define(rule{
 	says: "All clients are done when the run ends, unless they have waited for data that is lost for good.",
 	check: func(r *run, _ *observation) error {
 		for i := range r.clients {
-			if c := &r.clients[i]; (c.waiting || c.next < len(c.operations)) && r.unrecoverable() == "" {
+			if c := &r.clients[i]; (c.waiting || c.next < len(c.operations)) && r.describeUnrecoverableDamage() == "" {
 				return errors.New("client " + clientName(i) + " is not done when the run ends")
 			}
 		}

@@ -97,27 +97,27 @@ var _ = breaks("forward.stays_marked", func(r *run, o *observation) func() {
 		return nil
 	}
 	key := string(r.output.Records[at].Key)
-	before := (*ofProcess[marks](o.server))[key]
-	(*ofProcess[marks](o.server))[key] = before + 1
-	return func() { (*ofProcess[marks](o.server))[key] = before }
+	before := (*processState[marks](o.server))[key]
+	(*processState[marks](o.server))[key] = before + 1
+	return func() { (*processState[marks](o.server))[key] = before }
 })
 
 var _ = breaks("write.comes_in_time", comesLate)
 
 // comesLate has the client of a write gone a second ago, where half of that is allowed.
 func comesLate(r *run, o *observation) func() {
-	f := &r.opStates[o.minted.operation]
-	return all(replace(&r.scenario.GivenUp, netsim.Second/2), replace(&f.outcome, timedOut), replace(&f.returned, r.world.Now()-netsim.Second))
+	f := &r.opStates[o.newWrite.operation]
+	return all(replace(&r.scenario.MaxLateWriteDelay, netsim.Second/2), replace(&f.outcome, timedOut), replace(&f.returned, r.world.Now()-netsim.Second))
 }
 
 var _ = breaks("write.beats_nothing_newer", beatsNewer)
 
 // beatsNewer has a write lose against one whose client had gone before.
 func beatsNewer(r *run, o *observation) func() {
-	for _, dot := range r.oracle.byKey[r.keyIndex(o.minted.key)] {
-		w := r.oracle.lookup(dot)
+	for _, dot := range r.oracle.byKey[r.keyIndex(o.newWrite.key)] {
+		w := r.oracle.lookupWrite(dot)
 		f := &r.opStates[w.operation]
-		return all(replace(&r.scenario.GivenUp, 1), replace(&f.outcome, unknown), replace(&f.returned, 0), replace(&w.order.clock, 1<<62))
+		return all(replace(&r.scenario.MaxLateWriteDelay, 1), replace(&f.outcome, unknown), replace(&f.returned, 0), replace(&w.order.clock, 1<<62))
 	}
 	return nil
 }

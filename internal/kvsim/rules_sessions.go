@@ -17,7 +17,7 @@ import (
 )
 
 // Sessions: a client never goes back in time, and answers and tokens say what is so.
-const sessionsRules promise = "sessions"
+const sessionsRules ruleGroup = "sessions"
 
 var _ = sessionsRules.define(rule{
 	name: "causal", spec: 2, at: atHistory,
@@ -26,22 +26,22 @@ var _ = sessionsRules.define(rule{
 	check: func(r *run, _ *observation) error {
 		operations, of := r.checkedHistory()
 		history := checker.History{Operations: operations, Sessions: r.history.sessions, Exact: true}
-		return r.atItsClient(lab.CheckCausal(history, func(operation int) int { return int(of[operation]) + 1 }))
+		return r.failureAtClient(lab.CheckCausal(history, func(operation int) int { return int(of[operation]) + 1 }))
 	},
 })
 
 var _ = sessionsRules.define(rule{
-	name: "read.follows_its_token", spec: 2, at: atAnswer, severity: nonFatal, needsHonestDisk: true,
+	name: "read.follows_its_token", spec: 2, at: atClientResponse, severity: severityNonFatal, needsHonestDisk: true,
 	says: "A read returns at least the newest write that its token covers.",
 	check: func(r *run, o *observation) error {
 		plan := &r.plan[o.number]
-		status := shown(o.response.Status, o.response.Value)
+		status := equivalentReadStatus(o.response.Status, o.response.Value)
 		read := status == wire.StatusFound || status == wire.StatusNotFound
 		if !read || !plan.Op.OnKey() {
 			return nil
 		}
-		newest := r.oracle.latest(r.keyIndex(plan.Key), r.opStates[o.number].need.Vector)
-		if newest == nil || newest.order.compare(order{o.response.Clock, o.response.Dot}) <= 0 {
+		newest := r.oracle.latestCoveredWrite(r.keyIndex(plan.Key), r.opStates[o.number].need.Vector)
+		if newest == nil || newest.order.compare(writeOrder{o.response.Clock, o.response.Dot}) <= 0 {
 			return nil
 		}
 		return fmt.Errorf("a read of %s with a token that covers %s returned the older %s", plan.Key, newest.order.dot, o.response.Dot)
@@ -49,7 +49,7 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "answer.has_what_it_depends_on", spec: 7, at: atReply, severity: nonFatal,
+	name: "answer.has_what_it_depends_on", spec: 7, at: atReply, severity: severityNonFatal,
 	says: "The answering node has all writes that the request depends on in the slot of the key, under any layout.",
 	check: func(r *run, o *observation) error {
 		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
@@ -74,16 +74,16 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "token.is_readable", spec: 6, at: atAnswer, severity: guard,
+	name: "token.is_readable", spec: 6, at: atClientResponse, severity: severityGuard,
 	says:  "The token of an answer is a token of this store.",
 	check: func(r *run, o *observation) error { return r.opStates[o.number].tokenErr },
 })
 
 var _ = sessionsRules.define(rule{
-	name: "answer.accepts_honest_tokens", spec: 6, at: atAnswer,
+	name: "answer.accepts_honest_tokens", spec: 6, at: atClientResponse,
 	says: "The store never refuses a token that it has issued.",
 	check: func(r *run, o *observation) error {
-		if o.response.Status == wire.StatusBadToken && !r.plan[o.number].Sends.isWrong() {
+		if o.response.Status == wire.StatusBadToken && !r.plan[o.number].Sends.isInvalid() {
 			return errors.New("an honest token is refused: " + o.response.Reason)
 		}
 		return nil
@@ -94,7 +94,7 @@ var _ = sessionsRules.define(rule{
 type forgeries struct{ knows func(string) bool }
 
 var _ = sessionsRules.define(rule{
-	name: "token.is_refused_when_forged", spec: 6, at: atAnswer,
+	name: "token.is_refused_when_forged", spec: 6, at: atClientResponse,
 	says: "A damaged token is refused. One answer in 32 is tried.",
 	check: func(r *run, o *observation) error {
 		draw, ok := r.forges(o.number)
@@ -102,12 +102,12 @@ var _ = sessionsRules.define(rule{
 			return nil
 		}
 		knows := r.oracle.tokens.Knows
-		if instead := ofRun[forgeries](r).knows; instead != nil {
+		if instead := runState[forgeries](r).knows; instead != nil {
 			knows = instead
 		}
 		text := []byte(r.opStates[o.number].token)
 		for range 4 {
-			forged := corrupt(&draw, nil, text)
+			forged := appendCorrupted(&draw, nil, text)
 			last := min(len(forged), len(text)) - 1 // of the last letter some bits say nothing
 			if same := len(forged) == len(text) && string(forged[:last]) == string(text[:last]); !same && knows(string(forged)) {
 				return fmt.Errorf("%s is taken for a token of the store, and none has made it: that was %s", forged, text)
@@ -124,11 +124,11 @@ func (r *run) forges(number int32) (draw netsim.Stream, ok bool) {
 }
 
 var _ = sessionsRules.define(rule{
-	name: "answer.tells_the_truth", spec: 2, at: atAnswer, needsHonestDisk: true,
+	name: "answer.tells_the_truth", spec: 2, at: atClientResponse, needsHonestDisk: true,
 	says: "The version that an answer names exists, and has the key, the value and the time that the answer says.",
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
-		status := shown(response.Status, response.Value)
+		status := equivalentReadStatus(response.Status, response.Value)
 		if !status.Succeeded() || !plan.Op.OnKey() {
 			return nil
 		}
@@ -138,7 +138,7 @@ var _ = sessionsRules.define(rule{
 			}
 			return fmt.Errorf("the answer to %s, %s, names no version", plan.name(), response.Status)
 		}
-		w := r.oracle.lookup(response.Dot)
+		w := r.oracle.lookupWrite(response.Dot)
 		switch {
 		case w == nil:
 			return fmt.Errorf("the answer to %s names %s, which nobody wrote or which a crash took back", plan.name(), response.Dot)
@@ -167,7 +167,7 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "answer.refused_did_not_run", spec: 2, at: atAnswer | atLateAnswer, needsHonestDisk: true,
+	name: "answer.refused_did_not_run", spec: 2, at: atClientResponse | atLateResponse, needsHonestDisk: true,
 	says: "A refused request has not become a write, even if the refusal reaches its client too late.",
 	check: func(r *run, o *observation) error {
 		if dot := r.oracle.dotOf[o.number]; outcomeOf(o.response.Status) == refused && dot != (causal.Dot{}) {
@@ -178,7 +178,7 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "refusal.is_final", spec: 2, at: atMint, needsHonestDisk: true,
+	name: "refusal.is_final", spec: 2, at: atNewWrite, needsHonestDisk: true,
 	says: "A refused request does not become a write later.",
 	check: func(r *run, o *observation) error {
 		if f := &r.opStates[o.accepted.Request-1]; f.outcome == refused || f.denied {
@@ -189,7 +189,7 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "token.is_request_and_version", spec: 6, at: atAnswer, needsHonestDisk: true,
+	name: "token.is_request_and_version", spec: 6, at: atClientResponse, needsHonestDisk: true,
 	says: "The token of an answer is the token of the request, merged with the context of the version.",
 	check: func(r *run, o *observation) error {
 		if !o.response.Status.RevealsState() || !r.plan[o.number].Op.OnKey() {
@@ -197,9 +197,9 @@ var _ = sessionsRules.define(rule{
 		}
 		want := r.opStates[o.number].need
 		want.Vector = append(r.buffers.vector[:0], want.Vector...)
-		w := r.oracle.lookup(o.response.Dot)
+		w := r.oracle.lookupWrite(o.response.Dot)
 		switch {
-		case w != nil && r.opStates[o.number].tombstoneDropped && o.token.Epoch < w.context.Epoch && w.context.Epoch > 1 && !r.oracle.lost(o.response.Dot):
+		case w != nil && r.opStates[o.number].tombstoneDropped && o.token.Epoch < w.context.Epoch && w.context.Epoch > 1 && !r.oracle.isWriteLost(o.response.Dot):
 			return fmt.Errorf("the answer finds nothing where a tombstone of epoch %d was, and its token means epoch %d", w.context.Epoch, o.token.Epoch)
 		case r.opStates[o.number].tombstoneDropped || w == nil && !r.scenario.Core.KeepTombstones: // nothing is there, and it may be that something was
 			want.Epoch = max(want.Epoch, min(o.token.Epoch, r.oracle.newest.Epoch))
@@ -208,8 +208,8 @@ var _ = sessionsRules.define(rule{
 				return nil // overwritten within its own step and not sent anywhere
 			}
 			want.Merge(w.context)
-			if r.hasExpired(o.response) {
-				want.Clock = max(want.Clock, r.expires(w))
+			if r.isExpiredResponse(o.response) {
+				want.Clock = max(want.Clock, r.expiryTime(w))
 			}
 		}
 		want.Vector = r.oracle.newest.Trim(want.Vector, want.Epoch)
@@ -223,10 +223,10 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "clock.above_its_past", spec: 7, at: atMint, needsHonestDisk: true,
+	name: "clock.above_its_past", spec: 7, at: atNewWrite, needsHonestDisk: true,
 	says: "A write is dated later than every write that it follows.",
 	check: func(r *run, o *observation) error {
-		dot, context := o.minted.order.dot, &o.minted.context
+		dot, context := o.newWrite.order.dot, &o.newWrite.context
 		if context.IsZero() {
 			return nil // overwritten within its own step and not sent anywhere
 		}
@@ -243,7 +243,7 @@ var _ = sessionsRules.define(rule{
 			if past == dot {
 				continue
 			}
-			w := r.oracle.lookup(past)
+			w := r.oracle.lookupWrite(past)
 			if w == nil {
 				return fmt.Errorf("the write %s is said to follow %s, which nobody wrote", dot, past)
 			}
@@ -257,18 +257,18 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "write.replaces_what_was_there", spec: 7, at: atMint | atImport, needsHonestDisk: true,
+	name: "write.replaces_what_was_there", spec: 7, at: atNewWrite | atImport, needsHonestDisk: true,
 	says: "A node's own write beats the version that the node held.",
 	check: func(r *run, o *observation) error {
 		dot := o.accepted.Dot
-		v := o.server.machine.Lookup(o.minted.key)
+		v := o.server.machine.Lookup(o.newWrite.key)
 		switch {
 		case v == nil:
-			return fmt.Errorf("%s writes %s as %s, but holds nothing there", r.names[o.server.index], o.minted.key, dot)
+			return fmt.Errorf("%s writes %s as %s, but holds nothing there", r.names[o.server.index], o.newWrite.key, dot)
 		case v.Dot.Replica == dot.Replica && v.Dot.Seq >= dot.Seq, v.Dot.Replica != dot.Replica && !o.server.have.At(shard.SlotOf(v.Key)).Covers(v.Dot):
 			return nil
 		}
-		return fmt.Errorf("%s writes %s as %s, but goes on with %s", r.names[o.server.index], o.minted.key, dot, v.Dot)
+		return fmt.Errorf("%s writes %s as %s, but goes on with %s", r.names[o.server.index], o.newWrite.key, dot, v.Dot)
 	},
 })
 
@@ -280,26 +280,26 @@ type overwritten struct {
 }
 
 var _ = sessionsRules.define(rule{
-	name: "write.says_what_it_replaced", spec: 2, at: atMint,
+	name: "write.says_what_it_replaced", spec: 2, at: atNewWrite,
 	says: "The answer to a write says whether the key had a value.",
-	notes: notes{atInput: func(r *run, o *observation) {
+	notes: stateUpdates{atInput: func(r *run, o *observation) {
 		op, key := o.server.input.Request.Op, o.server.input.Request.Key
-		if f, ok := received[*wire.Forward](r); ok {
+		if f, ok := receivedBody[*wire.Forward](r); ok {
 			op, key = f.Op, f.Key
 		}
 		if op.Writes() {
 			v := o.server.machine.Lookup(key)
-			*ofRun[overwritten](r) = overwritten{r.world.Events(), key, v != nil && !v.Deleted, v != nil && v.TTL != 0}
+			*runState[overwritten](r) = overwritten{r.world.Events(), key, v != nil && !v.Deleted, v != nil && v.TTL != 0}
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		was := ofRun[overwritten](r)
-		if o.accepted.Anew != nil || was.event != r.world.Events() || was.key != o.minted.key || was.expires || len(r.output.Accepted) > 1 {
+		was := runState[overwritten](r)
+		if o.accepted.Anew != nil || was.event != r.world.Events() || was.key != o.newWrite.key || was.expires || len(r.output.Accepted) > 1 {
 			return nil
 		}
-		status, _ := r.answerOf(o.accepted.Dot)
+		status, _ := r.responseAboutWrite(o.accepted.Dot)
 		if status == wire.StatusCreated && was.there || status == wire.StatusReplaced && !was.there {
-			return fmt.Errorf("%s writes %s, and says \"%s\", which is not so", r.names[o.server.index], o.minted.key, status)
+			return fmt.Errorf("%s writes %s, and says \"%s\", which is not so", r.names[o.server.index], o.newWrite.key, status)
 		}
 		return nil
 	},
@@ -313,15 +313,15 @@ var _ = sessionsRules.define(rule{
 	says: "A write with w= is on that many disks when it is answered. So is the deletion that such a DELETE finds.",
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
-		deletedBefore := response.Status == wire.StatusNotFound && plan.If == always && !r.opStates[o.number].tombstoneDropped && !r.hasExpired(response)
+		deletedBefore := response.Status == wire.StatusNotFound && plan.If == unconditional && !r.opStates[o.number].tombstoneDropped && !r.isExpiredResponse(response)
 		if plan.Copies == core.CopiesOne || !deletedBefore && (response.Status < wire.StatusCreated || response.Status > wire.StatusDeleted) {
 			return nil
 		}
-		w, c := r.oracle.lookup(response.Dot), o.server.machine.Configuration()
+		w, c := r.oracle.lookupWrite(response.Dot), o.server.machine.Configuration()
 		if w == nil || c == nil {
 			return nil
 		}
-		if r.oracle.givenUp(response.Dot, w) && c.Assignment(response.Dot.Replica) == nil && r.impact.wipes+r.world.Killed().Len() < 2 && len(c.Ended) < 2 &&
+		if r.oracle.isDeclaredLost(response.Dot, w) && c.Assignment(response.Dot.Replica) == nil && r.impact.wipes+r.world.Killed().Len() < 2 && len(c.Ended) < 2 &&
 			!r.somebodyHas(w, func(s *server) bool { return s != nil }) {
 			return fmt.Errorf("%s is answered as confirmed, and was lost with its writer", plan.name())
 		}
@@ -333,9 +333,9 @@ var _ = sessionsRules.define(rule{
 			switch own := r.oracle.replica(response.Dot.Replica); {
 			case s == o.server: // the answer waits for it
 				have++
-			case s == nil || s.life != life || s.wiped():
+			case s == nil || s.life != life || s.isWiped():
 				have++ // it may have had it, and has lost it since
-			case own.life == life, s.onDisk(w.slot, response.Dot), c.Assignment(response.Dot.Replica) == nil:
+			case own.life == life, s.isWriteOnDisk(w.slot, response.Dot), c.Assignment(response.Dot.Replica) == nil:
 				have++
 			}
 		}
@@ -343,7 +343,7 @@ var _ = sessionsRules.define(rule{
 			want = want/2 + 1
 		}
 		if !deletedBefore {
-			put(ofRun[quorums](r), o.number, want)
+			setMapEntry(runState[quorums](r), o.number, want)
 		}
 		if have < want {
 			return fmt.Errorf("%s is answered as confirmed by %s, and only %d can have it on disk", plan.name(), words.Counted(want, "replica"), have)
@@ -358,7 +358,7 @@ var _ = sessionsRules.define(rule{
 	check: func(r *run, o *observation) error {
 		c, of := o.server.adopted, r.oracle.replica(o.response.Dot.Replica)
 		if o.response.Status != wire.StatusUnconfirmed || c == nil || of == nil || c.HasEnded(of.life) ||
-			r.plan[o.number].If != always && r.opStates[o.number].forwarded { // its node cannot know which owner has made it
+			r.plan[o.number].If != unconditional && r.opStates[o.number].forwarded { // its node cannot know which owner has made it
 			return nil
 		}
 		if id := o.response.Dot.Replica; id >= c.NextReplica || c.Assignment(id) != nil {
@@ -377,8 +377,8 @@ var _ = sessionsRules.define(rule{
 			losses = max(losses, len(r.oracle.newest.Ended))
 		}
 		for number := range r.opStates[:r.audits] {
-			f, copies := &r.opStates[number], (*ofRun[quorums](r))[int32(number)]
-			if w := r.oracle.lookup(f.dot); w != nil && copies > losses && r.oracle.givenUp(f.dot, w) {
+			f, copies := &r.opStates[number], (*runState[quorums](r))[int32(number)]
+			if w := r.oracle.lookupWrite(f.dot); w != nil && copies > losses && r.oracle.isDeclaredLost(f.dot, w) {
 				return fmt.Errorf("%s was confirmed by %s, and is lost after %s", r.plan[number].name(),
 					words.Counted(copies, "replica"), words.Counted(losses, "loss"))
 			}

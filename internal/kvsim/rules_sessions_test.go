@@ -16,7 +16,7 @@ var _ = wrecks("causal", func(_ *testing.T, r *run) {
 
 var _ = breaks("read.follows_its_token", func(r *run, o *observation) func() {
 	read := o.response.Status == wire.StatusFound || o.response.Status == wire.StatusNotFound
-	if !read || r.isAudit(o.number) || r.oracle.latest(r.keyIndex(r.plan[o.number].Key), r.opStates[o.number].need.Vector) == nil {
+	if !read || r.isAudit(o.number) || r.oracle.latestCoveredWrite(r.keyIndex(r.plan[o.number].Key), r.opStates[o.number].need.Vector) == nil {
 		return nil
 	}
 	return replace(&o.response.Clock, 0)
@@ -51,7 +51,7 @@ var _ = breaks("token.is_refused_when_forged", func(r *run, o *observation) func
 	if _, ok := r.forges(o.number); !ok {
 		return nil
 	}
-	return replace(&ofRun[forgeries](r).knows, func(string) bool { return true })
+	return replace(&runState[forgeries](r).knows, func(string) bool { return true })
 })
 
 var _ = breaks("answer.tells_the_truth", truthBreaches()...)
@@ -70,11 +70,13 @@ func truthBreaches() []breach {
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Dot, causal.Dot{}) }),
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Dot.Seq, 1<<40) }),
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Clock, o.response.Clock+1) }),
-		on(wire.StatusFound, func(r *run, o *observation) func() { return replace(&r.oracle.lookup(o.response.Dot).key, "other") }),
+		on(wire.StatusFound, func(r *run, o *observation) func() {
+			return replace(&r.oracle.lookupWrite(o.response.Dot).key, "other")
+		}),
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Status, wire.StatusNotFound) }),
 		on(wire.StatusNotFound, func(_ *run, o *observation) func() { return replace(&o.response.Status, wire.StatusFound) }),
 		on(wire.StatusCreated, func(r *run, o *observation) func() {
-			return replace(&r.oracle.lookup(o.response.Dot).operation, o.number+1)
+			return replace(&r.oracle.lookupWrite(o.response.Dot).operation, o.number+1)
 		}),
 	}
 }
@@ -104,7 +106,7 @@ func tokenBreaches() []breach {
 	return []breach{
 		on(func(_ *run, o *observation) func() { return replace(&o.token.Clock, o.token.Clock+1) }),
 		on(func(r *run, o *observation) func() {
-			if r.oracle.lookup(o.response.Dot) == nil || r.opStates[o.number].tombstoneDropped { // a later epoch is fine where nothing is
+			if r.oracle.lookupWrite(o.response.Dot) == nil || r.opStates[o.number].tombstoneDropped { // a later epoch is fine where nothing is
 				return nil
 			}
 			return replace(&o.token.Epoch, o.token.Epoch+1)
@@ -118,33 +120,33 @@ var _ = breaks("clock.above_its_past", clockBreaches()...)
 func clockBreaches() []breach {
 	return []breach{
 		func(r *run, o *observation) func() { // not above the token
-			return replace(&r.opStates[o.accepted.Request-1].need.Clock, o.minted.context.Clock)
+			return replace(&r.opStates[o.accepted.Request-1].need.Clock, o.newWrite.context.Clock)
 		},
 		func(r *run, o *observation) func() { // less than the token
-			return replace(&r.opStates[o.accepted.Request-1].need.Vector, beyond(o.minted.context.Vector, 1))
+			return replace(&r.opStates[o.accepted.Request-1].need.Vector, beyond(o.newWrite.context.Vector, 1))
 		},
 		func(r *run, o *observation) func() { // not above what it follows
-			for _, past := range o.minted.context.Vector {
+			for _, past := range o.newWrite.context.Vector {
 				if past != o.accepted.Dot {
-					return replace(&r.oracle.lookup(past).order.clock, o.minted.context.Clock)
+					return replace(&r.oracle.lookupWrite(past).order.clock, o.newWrite.context.Clock)
 				}
 			}
 			return nil
 		},
 		func(_ *run, o *observation) func() { // it follows what nobody wrote
-			return replace(&o.minted.context.Vector, beyond(o.minted.context.Vector, 99))
+			return replace(&o.newWrite.context.Vector, beyond(o.newWrite.context.Vector, 99))
 		},
 	}
 }
 
 var _ = breaks("write.replaces_what_was_there", func(_ *run, o *observation) func() {
-	return replace(&o.minted.key, "a key that nobody wrote")
+	return replace(&o.newWrite.key, "a key that nobody wrote")
 }, func(_ *run, o *observation) func() {
 	return replace(&o.accepted.Dot.Seq, o.accepted.Dot.Seq+100)
 })
 
 var _ = breaks("write.says_what_it_replaced", func(r *run, o *observation) func() {
-	was := ofRun[overwritten](r)
+	was := runState[overwritten](r)
 	return ifJudged("write.says_what_it_replaced", r, o, replace(&was.there, !was.there))
 })
 
@@ -152,7 +154,7 @@ var _ = breaks("write.has_the_copies_it_wants", isElsewhere)
 
 // isElsewhere has a write that others have confirmed fall into a slot of another shard.
 func isElsewhere(r *run, o *observation) func() {
-	w := r.oracle.lookup(o.response.Dot)
+	w := r.oracle.lookupWrite(o.response.Dot)
 	if w == nil || r.plan[o.number].Copies != core.CopiesMajority || o.response.Status < wire.StatusCreated || o.response.Status > wire.StatusDeleted {
 		return nil
 	}
@@ -170,8 +172,8 @@ var _ = breaks("write.is_confirmed_when_all_have_it", func(r *run, o *observatio
 
 var _ = wrecks("write.outlives_fewer_losses", func(t *testing.T, r *run) {
 	for number := range r.opStates[:r.audits] {
-		if f := &r.opStates[number]; r.oracle.lookup(f.dot) != nil {
-			put(ofRun[quorums](r), int32(number), 100)
+		if f := &r.opStates[number]; r.oracle.lookupWrite(f.dot) != nil {
+			setMapEntry(runState[quorums](r), int32(number), 100)
 			of := r.oracle.replica(f.dot.Replica)
 			of.fixed, of.finals = true, nil
 			return

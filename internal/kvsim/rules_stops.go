@@ -18,7 +18,7 @@ import (
 // Stops: an operator who restarts the nodes in turns, and waits for each to be ready, loses no write
 // and disturbs no client, even if all disks are replaced. These rules forgive nothing while the run is
 // in order (rolling_restart.go).
-const stopsRules promise = "stops"
+const stopsRules ruleGroup = "stops"
 
 var _ = stopsRules.define(rule{
 	name: "stop.loses_nothing", spec: 32, scenario: "rolling-three", at: atSettled,
@@ -28,7 +28,7 @@ var _ = stopsRules.define(rule{
 			return nil
 		}
 		var lost []string
-		for dot, w := range r.oracle.all {
+		for dot, w := range r.oracle.allWrites {
 			if w.told && !r.somebodyHas(w, func(s *server) bool { return r.isMember(s.index) }) {
 				lost = append(lost, fmt.Sprintf("%s of %s", dot, w.key))
 			}
@@ -42,7 +42,7 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.is_heard", spec: 32, scenario: "rolling-three", at: atExit, severity: minor,
+	name: "stop.is_heard", spec: 32, scenario: "rolling-three", at: atExit, severity: severityMinor,
 	says: "A process that ends at once has told all members that are up.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -57,7 +57,7 @@ var _ = stopsRules.define(rule{
 			own, its := other.adopted.MemberOf(s.life), c.MemberOf(other.life)
 			if own >= 0 && its >= 0 && s.machine.Up(its) && other.machine.Up(own) &&
 				!(other.times.entered >= s.stopping.since && r.excusedAt(heardBefore, s.stopping.since, netsim.Nodes(other.id()))) {
-				return fmt.Errorf("%s ends %s after it was asked to, and %s has not heard that it stops", r.names[s.index], seconds(took), r.names[other.index])
+				return fmt.Errorf("%s ends %s after it was asked to, and %s has not heard that it stops", r.names[s.index], formatSeconds(took), r.names[other.index])
 			}
 		}
 		return nil
@@ -65,12 +65,12 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.answers_its_clients", spec: 32, scenario: "rolling-three", at: atExit | atEnding, severity: minor,
+	name: "stop.answers_its_clients", spec: 32, scenario: "rolling-three", at: atExit | atOperationEnd, severity: severityMinor,
 	says: "A process that stops in order answers all its clients first. It may refuse, but leaves no outcome " +
 		"unknown.",
 	check: func(r *run, o *observation) error {
 		s, name := o.server, r.names[o.server.index]
-		if o.moment == atEnding {
+		if o.hook == atOperationEnd {
 			if s.stopping.asked && r.opStates[o.number].outcome == unknown && r.failedInOrder(o.number) {
 				return fmt.Errorf("%s is stopped in order itself, and answers %s with \"%s\"", name, r.plan[o.number].name(), o.status())
 			}
@@ -86,14 +86,14 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, severity: minor,
+	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, severity: severityMinor,
 	says: "When a process ends in order, a ready node has every write that clients were told of.",
 	check: func(r *run, o *observation) error {
 		if !r.rolling.orderly || len(r.servers) == 1 {
 			return nil
 		}
-		for dot, w := range r.oracle.all {
-			if w.told && !r.oracle.lost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.isReady(other) }) {
+		for dot, w := range r.oracle.allWrites {
+			if w.told && !r.oracle.isWriteLost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.isReady(other) }) {
 				return fmt.Errorf("%s ends in order, and nobody else who is ready has %s, a write of %s that clients know of", r.names[o.server.index], dot, w.key)
 			}
 		}
@@ -102,8 +102,8 @@ var _ = stopsRules.define(rule{
 })
 
 // somebodyHas tells whether one of some servers has a write, or what beats it.
-func (r *run) somebodyHas(w *write, among func(s *server) bool) bool {
-	return slices.ContainsFunc(r.servers, func(s *server) bool { return among(s) && r.hasAtLeast(s, w) })
+func (r *run) somebodyHas(w *writeRecord, among func(s *server) bool) bool {
+	return slices.ContainsFunc(r.servers, func(s *server) bool { return among(s) && r.hasWriteOrNewer(s, w) })
 }
 
 // stopPatience is how long a process may take to end when nothing keeps it from that.
@@ -114,8 +114,8 @@ var _ = stopsRules.define(rule{
 	says: "A process ends within 10 s of the request to stop, if no fault is in its way.",
 	check: func(r *run, o *observation) error {
 		stop := &o.server.stopping
-		if took := r.world.Now() - stop.since; r.rolling.orderly && stop.asked && took >= stopPatience && !r.disturbed(stop.since) {
-			return fmt.Errorf("%s was asked to end, had not done so after %s, and was killed", r.names[o.server.index], seconds(took))
+		if took := r.world.Now() - stop.since; r.rolling.orderly && stop.asked && took >= stopPatience && !r.wasDisturbedSince(stop.since) {
+			return fmt.Errorf("%s was asked to end, had not done so after %s, and was killed", r.names[o.server.index], formatSeconds(took))
 		}
 		return nil
 	},
@@ -136,17 +136,17 @@ func noteReplaced(r *run, o *observation) {
 	if !r.rolling.orderly || r.scenario.Administration.Clients != 0 {
 		return
 	}
-	for a := range each(o.before.Assignments) {
+	for a := range pointersTo(o.before.Assignments) {
 		if now := r.oracle.newest.Assignment(a.Replica); now == nil || now.Stage != a.Stage {
-			put(&ofRun[service](r).replaced, a.Shard, r.world.Now())
+			setMapEntry(&runState[service](r).replaced, a.Shard, r.world.Now())
 		}
 	}
 }
 
 // noteShardless notes the members without a shard whose deletion has just begun.
 func noteShardless(r *run, o *observation) {
-	c, known := r.oracle.newest, ofRun[service](r)
-	for m := range each(o.before.Members) {
+	c, known := r.oracle.newest, runState[service](r)
+	for m := range pointersTo(o.before.Members) {
 		at := c.MemberOf(m.Life)
 		open := func(a *view.Assignment) bool { return a.Stage != view.Closed }
 		if m.Life != 0 && !m.Leaving && (at < 0 || c.Members[at].Leaving) && !slices.ContainsFunc(o.before.AssignmentsOf(m.Life), open) {
@@ -156,17 +156,17 @@ func noteShardless(r *run, o *observation) {
 }
 
 var _ = stopsRules.define(rule{
-	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atEnding, severity: minor,
+	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atOperationEnd, severity: severityMinor,
 	says: "A ready node serves its clients while other nodes stop in order. SPEC lists the refusals that are " +
 		"allowed; none leaves a write in doubt.",
-	notes: notes{
-		atChange: func(r *run, o *observation) {
+	notes: stateUpdates{
+		atNewestConfig: func(r *run, o *observation) {
 			noteShardless(r, o)
 			noteReplaced(r, o)
 		},
 		atRequest: func(r *run, o *observation) {
 			if r.rolling.orderly && r.isReady(o.server) && (r.rolling.begun || r.allReadyExcept(o.server)) {
-				put(&ofRun[service](r).owed, o.number, true)
+				setMapEntry(&runState[service](r).owed, o.number, true)
 			}
 		},
 		atStep: func(r *run, _ *observation) {
@@ -174,7 +174,7 @@ var _ = stopsRules.define(rule{
 			if !r.rolling.orderly || c == nil || r.scenario.Workload.Conditional == 0 && !hasTxns(r.scenario) || r.scenario.Administration.Clients == 0 {
 				return
 			}
-			m := ofRun[service](r)
+			m := runState[service](r)
 			if m.rearranging = !c.Settled() || r.changedSince(r.world.Now()) || m.rearranging && !r.allReadyExcept(nil); m.rearranging {
 				m.rearranged = r.world.Now()
 			}
@@ -184,14 +184,14 @@ var _ = stopsRules.define(rule{
 		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
 		const others = "others were only stopped in order"
 		switch {
-		case !r.failedInOrder(o.number), s.stopping.asked, !ofRun[service](r).owed[o.number], r.servers[s.index] != s:
+		case !r.failedInOrder(o.number), s.stopping.asked, !runState[service](r).owed[o.number], r.servers[s.index] != s:
 		case f.outcome == refused && r.mayRefuse(o.number, o.status()):
-		case f.outcome == unknown && s.adopted == nil && slices.Contains(ofRun[service](r).shardless, f.life) && r.excused(goesAtOnce, f.invoked):
+		case f.outcome == unknown && s.adopted == nil && slices.Contains(runState[service](r).shardless, f.life) && r.excused(goesAtOnce, f.invoked):
 		case f.outcome == unknown && r.timedOutBeforeLeaseholder(s, o.number):
 		case f.outcome != timedOut:
 			return fmt.Errorf("%s was up all the time, and answers %s with \"%s\"; %s", r.names[s.index], plan.name(), o.status(), others)
 		case plan.Copies == core.CopiesOne && f.returned-f.invoked >= 5*netsim.Second:
-			return fmt.Errorf("%s was up all the time, and had no answer to %s for %s; %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked), others)
+			return fmt.Errorf("%s was up all the time, and had no answer to %s for %s; %s", r.names[s.index], plan.name(), formatSeconds(f.returned-f.invoked), others)
 		}
 		return nil
 	},
@@ -200,9 +200,9 @@ var _ = stopsRules.define(rule{
 // failedInOrder tells whether an operation has failed with nothing in its way but stops in order.
 func (r *run) failedInOrder(number int32) bool {
 	f := &r.opStates[number]
-	return r.rolling.orderly && r.plan[number].Op.Follows() && f.outcome != succeeded && !r.disturbed(f.invoked) &&
+	return r.rolling.orderly && r.plan[number].Op.Follows() && f.outcome != succeeded && !r.wasDisturbedSince(f.invoked) &&
 		!(f.outcome == unknown && fewCounters.holds(r, f.invoked) && r.excused(inDoubt, f.invoked)) &&
-		!(r.plan[number].If != always && r.excused(slowVotes, f.invoked))
+		!(r.plan[number].If != unconditional && r.excused(slowVotes, f.invoked))
 }
 
 // timedOutBeforeLeaseholder reports whether s gave up on a conditional write or transaction during a change of owners,
@@ -213,7 +213,7 @@ func (r *run) timedOutBeforeLeaseholder(s *server, number int32) bool {
 	waitsLonger := func(other *server) bool {
 		return other != nil && mandate.WaitForLease(other.settings.ForwardTimeout) >= timeout
 	}
-	return (plan.If != always || plan.isTxn()) && ofRun[service](r).rearranged >= f.invoked &&
+	return (plan.If != unconditional || plan.isTxn()) && runState[service](r).rearranged >= f.invoked &&
 		f.returned-f.invoked >= netsim.Time(timeout) && slices.ContainsFunc(r.servers, waitsLonger) && r.excused(senderIsShorter, f.invoked)
 }
 
@@ -226,7 +226,7 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	}
 	switch status {
 	case wire.StatusOverloaded: // calls that a fault has made wait may fill the queue for as long as they wait
-		return r.disturbed(f.invoked-netsim.Time(r.servers[f.server].settings.DependencyWait)) || r.excused(overloaded, f.invoked)
+		return r.wasDisturbedSince(f.invoked-netsim.Time(r.servers[f.server].settings.DependencyWait)) || r.excused(overloaded, f.invoked)
 	case wire.StatusForming, wire.StatusRefused: // it is being deleted
 		member := c.MemberOf(f.life)
 		return member < 0 || c.Members[member].Leaving
@@ -235,19 +235,19 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	case wire.StatusMoved, wire.StatusNoShard: // the parts would be of two epochs: the client asks again
 		return plan.Op == wire.OpList && r.changedSince(f.invoked)
 	case wire.StatusUnsatisfied: // the wait for the lease has ended in a wait for new owners
-		return plan.If != always && ofRun[service](r).rearranged >= f.invoked && r.excused(unavailable, f.invoked) ||
+		return plan.If != unconditional && runState[service](r).rearranged >= f.invoked && r.excused(unavailable, f.invoked) ||
 			plan.TTL != 0 && r.excused(releasesUnknown, f.invoked)
 	case wire.StatusBusy: // contention, which can outlast the lock wait with or without a stop
 		return r.excused(keyIsLocked, f.invoked)
 	case wire.StatusNoAnswer:
 		return plan.Op == wire.OpList && r.excused(slowVotes, f.invoked)
 	case wire.StatusNoMajority:
-		away := slices.ContainsFunc(r.keysOf(number), func(key string) bool {
+		away := slices.ContainsFunc(r.operationKeys(number), func(key string) bool {
 			owners := c.Shard(c.Layout.Owner(shard.SlotOf(key))).Members
 			return len(owners) == 2 && slices.ContainsFunc(owners, func(i int) bool { return r.awaySince(c.Members[i].Address, f.invoked) })
 		})
-		return (away || ofRun[service](r).rearranged >= f.invoked) && r.excused(unavailable, f.invoked) || r.excused(leaseMisfits, f.invoked) ||
-			slices.ContainsFunc(r.keysOf(number), func(key string) bool { return r.outlastedByReplacement(number, key) })
+		return (away || runState[service](r).rearranged >= f.invoked) && r.excused(unavailable, f.invoked) || r.excused(leaseMisfits, f.invoked) ||
+			slices.ContainsFunc(r.operationKeys(number), func(key string) bool { return r.outlastedByReplacement(number, key) })
 	default:
 		return false
 	}
@@ -264,7 +264,7 @@ const (
 func (r *run) outlastedByReplacement(number int32, key string) bool {
 	f, c := &r.opStates[number], r.oracle.newest
 	id := c.Layout.Owner(shard.SlotOf(key))
-	changed, ok := ofRun[service](r).replaced[id]
+	changed, ok := runState[service](r).replaced[id]
 	if !ok || r.hasDecided(id, changed, f.invoked) {
 		return false
 	}
@@ -272,7 +272,7 @@ func (r *run) outlastedByReplacement(number int32, key string) bool {
 	if changed >= f.invoked {
 		trips = tripsOfReplacing
 	}
-	for slow := range each(r.faults()) {
+	for slow := range pointersTo(r.faults()) {
 		if slices.Contains(slowing, slow.Effect.Kind) && slow.Touched > 0 && (slow.Ended == 0 || slow.Ended >= f.invoked) {
 			slowness += slow.Effect.Amount
 		}
@@ -287,7 +287,7 @@ func (r *run) outlastedByReplacement(number int32, key string) bool {
 func (r *run) hasDecided(id shard.ID, from, to netsim.Time) bool {
 	for number := range r.opStates {
 		f, plan := &r.opStates[number], &r.plan[number]
-		if plan.If != always && !plan.isTxn() && f.outcome == succeeded && f.invoked > from && f.returned < to && r.oracle.newest.Layout.Owner(shard.SlotOf(plan.Key)) == id {
+		if plan.If != unconditional && !plan.isTxn() && f.outcome == succeeded && f.invoked > from && f.returned < to && r.oracle.newest.Layout.Owner(shard.SlotOf(plan.Key)) == id {
 			return true
 		}
 	}
@@ -325,7 +325,7 @@ var _ = stopsRules.define(rule{
 	name: "ready.has_what_it_missed", spec: 32, at: atStep,
 	says: "A node that calls itself ready has what the reachable members had when it came back. This is judged " +
 		"where nodes are only stopped in turns, or only paused.",
-	notes: notes{
+	notes: stateUpdates{
 		atRestored: comesBack,
 		atStep: func(r *run, o *observation) {
 			if s := o.server; s.times.gap > netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval) && r.onlyPauses() {
@@ -379,11 +379,11 @@ func comesBack(r *run, o *observation) {
 
 // noteOldHoldings notes holdings that have just arrived, and lack what their sender had at the return.
 func (back *comeback) noteOldHoldings(r *run) {
-	said, ok := received[*wire.DurabilityReport](r)
+	said, ok := receivedBody[*wire.DurabilityReport](r)
 	if !ok || r.world.Now() < back.heeds {
 		return
 	}
-	for b := range each(back.missed) {
+	for b := range pointersTo(back.missed) {
 		if b.by.life == r.received.From && !said.Have.CoversAll(b.have) {
 			b.told = said.Have.Clone()
 		}
@@ -433,14 +433,14 @@ var _ = stopsRules.define(rule{
 	says: "In a settled store all members say that they are ready, that all voters are up, and that others have " +
 		"their writes.",
 	check: func(r *run, _ *observation) error {
-		if r.lostQuorumOrShard() || r.changeIsStuck() {
+		if r.hasLostQuorumOrShard() || r.isConfigChangeStuck() {
 			return nil
 		}
 		for i, s := range r.servers {
 			if !r.isMember(i) {
 				continue
 			}
-			if wrong := r.complains(s); wrong != "" && !r.awaitsVote(wrong) {
+			if wrong := r.complains(s); wrong != "" && !r.isAwaitingVoterStatus(wrong) {
 				return fmt.Errorf("all is well, and %s says: %s", r.names[i], wrong)
 			}
 		}
@@ -473,7 +473,7 @@ func (r *run) complains(s *server) string {
 }
 
 var _ = stopsRules.define(rule{
-	name: "stop.hands_over", spec: 32, scenario: "situations", at: atExit, severity: minor, needsHonestDisk: true,
+	name: "stop.hands_over", spec: 32, scenario: "situations", at: atExit, severity: severityMinor, needsHonestDisk: true,
 	says: "Whatever faults there are, a process ends only when another node has each of its writes, or no other owner " +
 		"is up that has room.",
 	check: func(r *run, o *observation) error {
@@ -481,7 +481,7 @@ var _ = stopsRules.define(rule{
 		if c == nil || c != r.oracle.newest {
 			return nil // others may have given up what it takes them to hold
 		}
-		for dot, w := range r.oracle.all {
+		for dot, w := range r.oracle.allWrites {
 			if !s.machine.Applied().At(w.slot).Covers(dot) || r.somebodyHas(w, func(other *server) bool { return other != nil && other != s }) {
 				continue
 			}

@@ -16,7 +16,7 @@ var _ = wrecks("stop.loses_nothing", func(_ *testing.T, r *run) {
 
 // loseOne makes a write that clients know of later than all that anybody has.
 func loseOne(r *run) {
-	for _, w := range r.oracle.all {
+	for _, w := range r.oracle.allWrites {
 		if w.told {
 			w.order.clock = 1 << 62
 			return
@@ -27,17 +27,17 @@ func loseOne(r *run) {
 var _ = wrecks("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })
 
 var _ = breaks("stop.answers_its_clients", func(r *run, o *observation) func() {
-	if o.moment != atExit || !r.rolling.orderly {
+	if o.hook != atExit || !r.rolling.orderly {
 		return nil
 	}
 	f := &r.opStates[0]
-	return all(replace(&o.server.waits.open, []wait{{number: 0}}), replace(&f.replies, 0), replace(&f.outcome, pending))
+	return all(replace(&o.server.waits.open, []waitingRequest{{number: 0}}), replace(&f.replies, 0), replace(&f.outcome, pending))
 }, endsInOrder(unknown, func(_ *run, o *observation) func() { return replace(&o.server.stopping.asked, true) }))
 
 // endsInOrder has an operation end otherwise, at a ready node of a run that is in order.
 func endsInOrder(how opOutcome, more breach) breach {
 	return func(r *run, o *observation) func() {
-		if o.moment != atEnding || !r.rolling.orderly || !ofRun[service](r).owed[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
+		if o.hook != atOperationEnd || !r.rolling.orderly || !runState[service](r).owed[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
 			return nil
 		}
 		return all(replace(&r.opStates[o.number].outcome, how), more(r, o))
@@ -47,7 +47,7 @@ func endsInOrder(how opOutcome, more breach) breach {
 var _ = wrecks("stop.leaves_nothing_behind", func(_ *testing.T, r *run) { loseOne(r) })
 
 var _ = wrecks("stop.ends_in_time", func(_ *testing.T, r *run) {
-	r.servers[0].stopping = stopping{asked: true, since: r.world.Now() - stopPatience}
+	r.servers[0].stopping = shutdownState{asked: true, since: r.world.Now() - stopPatience}
 })
 
 var _ = breaks("stop.disturbs_nobody", endsInOrder(unknown, answersWith(wire.StatusUnknown)), endsInOrder(refused, answersWith(wire.StatusShardDown)),

@@ -14,10 +14,10 @@ var _ = breaks("wait.is_not_cut_short", func(r *run, o *observation) func() {
 })
 
 var _ = breaks("forward.runs_in_time", func(r *run, o *observation) func() {
-	if _, forwarded := received[*wire.Forward](r); !forwarded {
+	if _, forwarded := receivedBody[*wire.Forward](r); !forwarded {
 		return nil
 	}
-	return replace(ofProcess[arrivals](o.server), arrivals{uint64(o.accepted.Request): 1})
+	return replace(processState[arrivals](o.server), arrivals{uint64(o.accepted.Request): 1})
 })
 
 var _ = breaks("view.follows_what_is_heard",

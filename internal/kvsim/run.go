@@ -12,7 +12,7 @@ import (
 )
 
 // run is the state of one run, apart from its nodes. It is reset and reused for the next seed. State that only one
-// rule needs belongs in ofRun.
+// rule needs belongs in runState.
 type run struct {
 	scenario   *Scenario
 	names      []string // names of all simulated nodes
@@ -25,7 +25,7 @@ type run struct {
 	plan       []Operation // workload, repairs, audit and imports, in that order
 	repairs    int32       // plan index of the first repair
 	audits     int32       // plan index of the first audit request
-	backups    backups
+	backups    importState
 	opStates   []opState        // by plan index
 	requests   []clientRequest  // by plan index
 	responses  []clientResponse // by plan index; the first response only
@@ -36,42 +36,42 @@ type run struct {
 	settled    bool    // the audit has begun
 
 	oracle    oracle
-	forwards  map[forward]route
-	history   history
+	forwards  map[forwardID]forwardedRequest
+	history   sessionHistory
 	clientLog clientLog
 	impact    faultImpact
 	rolling   rollingRestart
 	trace     traceState
 
 	ruleSet  ruleSet
-	memory   memory
-	findings findings
-	activity activity
-	effort   effort
+	memory   ruleStates
+	findings ruleViolations
+	activity factorActivity
+	effort   effortCounters
 
 	received *wire.Message // message received by the current step, or nil
 	output   core.Output   // output of the current step
-	buffers  buffers
+	buffers  scratchBuffers
 }
 
-// buffers holds scratch memory that is reused across seeds.
-type buffers struct {
+// scratchBuffers holds scratch memory that is reused across seeds.
+type scratchBuffers struct {
 	arena    arena
 	scratch  []byte
 	encoder  wire.Encoder
 	decoders []wire.Decoder // by sending server
 	records  []core.Record
 	vector   causal.Vector
-	write    write
+	write    writeRecord
 }
 
 // newRun allocates the state that all seeds of a scenario share.
 func newRun(s *Scenario) *run {
 	return &run{
-		scenario: s, names: append(s.names(), "repairer"), keys: s.Workload.keys(), ruleSet: newRuleSet(s, rules),
+		scenario: s, names: append(s.nodeNames(), "repairer"), keys: s.Workload.keys(), ruleSet: newRuleSet(s, rules),
 		servers: make([]*server, s.Servers), removing: make([]bool, s.Servers),
 		clients:  make([]client, s.Workload.Clients+max(1, s.Administration.Clients)),
-		forwards: make(map[forward]route), buffers: buffers{encoder: wire.Encoder{To: release.Current}, decoders: make([]wire.Decoder, s.Servers)},
+		forwards: make(map[forwardID]forwardedRequest), buffers: scratchBuffers{encoder: wire.Encoder{To: release.Current}, decoders: make([]wire.Decoder, s.Servers)},
 	}
 }
 
@@ -90,7 +90,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.audits = int32(len(r.plan))
 	r.plan = r.planTxnVersions(r.planRewrites(r.planImports(r.planAudit(r.plan))))
 	r.opStates, r.requests, r.responses = resize(r.opStates, len(r.plan)), resize(r.requests, len(r.plan)), resize(r.responses, len(r.plan))
-	for f := range each(r.opStates) {
+	for f := range pointersTo(r.opStates) {
 		*f = opState{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
 	}
 	clear(r.servers)
@@ -106,8 +106,8 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.oracle.reset(r.scenario.Servers, len(r.keys), len(r.plan))
 	r.history.reset(r.scenario.Workload.Clients)
 	r.withTokens, r.settled = r.withTokens[:0], false
-	r.trace, r.memory, r.findings, r.clientLog = traceState{}, nil, findings{}, clientLog{}
-	r.activity, r.effort = activity{at: make([]presence, len(factors))}, effort{}
+	r.trace, r.memory, r.findings, r.clientLog = traceState{}, nil, ruleViolations{}, clientLog{}
+	r.activity, r.effort = factorActivity{at: make([]windowSet, len(factors))}, effortCounters{}
 	r.buffers.arena.release()
 }
 
@@ -146,17 +146,17 @@ func (r *run) keyIndex(key string) int {
 	if i := slices.Index(r.keys, key); i >= 0 {
 		return i
 	}
-	if !isPlain(key) {
-		return r.oracle.indexOfOther(key)
+	if !isPlainKey(key) {
+		return r.oracle.indexOfNonPlainKey(key)
 	}
 	panic(fmt.Errorf("key %q is not one of the scenario's", key))
 }
 
-// dead reports whether a node is permanently dead.
-func (r *run) dead(server int) bool { return r.world.Killed().Has(netsim.NodeID(server)) }
+// isDead reports whether a node is permanently dead.
+func (r *run) isDead(server int) bool { return r.world.Killed().Has(netsim.NodeID(server)) }
 
 // isMember reports whether a server's current incarnation is a member of the cluster.
 func (r *run) isMember(server int) bool {
 	s := r.servers[server]
-	return s != nil && !r.dead(server) && r.oracle.newest != nil && r.oracle.newest.MemberOf(s.machine.Incarnation()) >= 0
+	return s != nil && !r.isDead(server) && r.oracle.newest != nil && r.oracle.newest.MemberOf(s.machine.Incarnation()) >= 0
 }

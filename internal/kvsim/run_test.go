@@ -37,7 +37,7 @@ func TestAuditReachesNodes(t *testing.T) {
 	if want := r.scenario.Audits * r.scenario.Workload.Clients; reads != want || tokens < want*9/10 {
 		t.Errorf("%d reads, %d of them with a token; want %d", reads, tokens, want)
 	}
-	if live := ofRun[keyCounts](r).live; len(live) != r.scenario.Shards+1 || live[1]+live[2] == 0 {
+	if live := runState[keyCounts](r).live; len(live) != r.scenario.Shards+1 || live[1]+live[2] == 0 {
 		t.Errorf("live keys by shard: %v", live)
 	}
 }
@@ -46,7 +46,7 @@ func TestOracleRejectsDots(t *testing.T) {
 	var g oracle
 	g.reset(6, 2, 10)
 	for seq := uint64(1); seq <= 3; seq++ {
-		g.addWrite(causal.Dot{Replica: 2, Seq: seq}, write{operation: int32(seq)}, 0)
+		g.addWrite(causal.Dot{Replica: 2, Seq: seq}, writeRecord{operation: int32(seq)}, 0)
 	}
 	for _, dot := range []causal.Dot{{Replica: 2, Seq: 3}, {Replica: 2, Seq: 5}, {Replica: 0, Seq: 1}, {Replica: 2, Seq: 0}} {
 		if g.checkNextDot(dot) == nil {
@@ -54,8 +54,8 @@ func TestOracleRejectsDots(t *testing.T) {
 		}
 	}
 	g.dotOf[3] = causal.Dot{Replica: 2, Seq: 3}
-	g.forget(2, 2)
-	if g.lookup(causal.Dot{Replica: 2, Seq: 3}) != nil || g.dotOf[3] != (causal.Dot{}) || len(g.byKey[0]) != 2 {
+	g.dropWritesAfter(2, 2)
+	if g.lookupWrite(causal.Dot{Replica: 2, Seq: 3}) != nil || g.dotOf[3] != (causal.Dot{}) || len(g.byKey[0]) != 2 {
 		t.Error("what a crash took is remembered")
 	}
 	if err := g.checkNextDot(causal.Dot{Replica: 2, Seq: 3}); err != nil {
@@ -66,12 +66,12 @@ func TestOracleRejectsDots(t *testing.T) {
 // TestNothingToFind checks that these scenarios pass without their characteristic faults.
 func TestNothingToFind(t *testing.T) {
 	abandoned := scenarioNamed("abandoned")
-	abandoned.GivenUp = 30 * netsim.Second // longer than any pause
+	abandoned.MaxLateWriteDelay = 30 * netsim.Second // longer than any pause
 	rolling := scenarioNamed("rolling")
-	rolling.More = []faultGenerator{stopsNobody} // clients are checked as in a rolling restart
+	rolling.ExtraFaults = []faultGenerator{stopsNobody} // clients are checked as in a rolling restart
 	scenarios := []Scenario{abandoned, rolling}
 	for _, s := range []Scenario{scenarioNamed("abandoned"), scenarioNamed("clocks"), scenarioNamed("hanging")} {
-		s.More = nil
+		s.ExtraFaults = nil
 		scenarios = append(scenarios, s)
 	}
 	for _, s := range scenarios {

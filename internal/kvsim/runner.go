@@ -37,7 +37,7 @@ func (r *Runner) Run(seed uint64) lab.Result { return r.RunWith(seed, Options{})
 
 // Replay implements lab.Runner.
 func (r *Runner) Replay(c *lab.Case, o lab.Options) lab.Result {
-	options := Options{Options: o, Plan: operations(c), Schedule: c.Faults, Phases: c.Phases, Branches: c.Branches}
+	options := Options{Options: o, Plan: planOfCase(c), Schedule: c.Faults, Phases: c.Phases, Branches: c.Branches}
 	if options.Schedule == nil {
 		options.Schedule = netsim.Schedule{}
 	}
@@ -61,7 +61,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 			return netsim.Config[Packet]{
 				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.nodeNames(), Boot: run.boot,
 				Network: s.Network, Disk: run.disk, Schedule: schedule,
-				StartWithin: s.StartWithin, StartAt: s.startAt(netsim.Seed(seed)), Stored: run.disks(), ChaosEnd: s.ChaosEnd, End: s.End,
+				StartWithin: s.StartWithin, StartAt: s.chooseStartTimes(netsim.Seed(seed)), Stored: run.initialDisks(), ChaosEnd: s.ChaosEnd, End: s.End,
 				Encode: encodePacket, Frozen: true, Describe: describePacket, Invariant: run.afterEvent,
 			}
 		},
@@ -70,11 +70,11 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 			return options.walk != nil && options.walk(w) && w.Violation() == nil && run.findings.failure == nil
 		},
 		Judge: func(_ *netsim.World[Packet], violation error) *lab.Failure {
-			return printableFailure(run.conclude(violation))
+			return printableFailure(run.finalFailure(violation))
 		},
 		Tell: func(_ *netsim.World[Packet], result *lab.Result) {
-			result.Ruin, result.Details, result.Recovery = run.unrecoverable(), run.stats(result.Faults), run.recovery()
-			run.tally(result)
+			result.Ruin, result.Details, result.Recovery = run.describeUnrecoverableDamage(), run.computeStats(result.Faults), run.recoveryTime()
+			run.addSweepCounters(result)
 			if options.Tell {
 				result.Story = run.failureTrace(result)
 			}

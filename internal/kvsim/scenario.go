@@ -23,7 +23,7 @@ type Scenario struct {
 	// Core configures the machines. The address, view, shard count and entropy are filled in at each boot.
 	Core           core.Config
 	Workload       Workload
-	Administration Administration
+	Administration AdminWorkload
 	Network        netsim.Network
 	Disk           netsim.DiskModel
 	// SlowDisk replaces Disk in the fraction SlowDisks of the seeds.
@@ -36,37 +36,39 @@ type Scenario struct {
 	// nodes are up. Targets, Begin and End are filled in.
 	Lags netsim.Swarm
 
-	// Liar generates additional faults for one random node, whose disk reports syncs that it has not done. Targets,
-	// Begin and End are filled in.
-	Liar netsim.Swarm
+	// FalseSyncs generates additional faults for one random node, whose disk reports syncs that it has not done.
+	// Targets, Begin and End are filled in.
+	FalseSyncs netsim.Swarm
 
 	// Losses configures the permanent loss of disks or nodes.
 	Losses Losses
 	// Restores is the fraction of nodes that start with a backup to import. Unless it is zero, at least one node
 	// does.
 	Restores netsim.Ratio
-	// Varies gives each node different settings, some too low for production, and makes its shell reuse memory and
-	// batch messages.
-	Varies bool
-	// Forgets wipes all initial members of one shard, or removes all initial members.
-	Forgets bool
-	// Replaces replaces all initial members but one, which is absent meanwhile.
-	Replaces bool
-	// Planned marks a scenario whose faults or requests depend on its exact nodes and times, which no modifier may
-	// change.
-	Planned bool
-	// GivenUp is how long a write may still take effect after its client has disconnected. If zero, this is not
-	// checked, and clients keep their connections after a timeout unless another setting closes them (see hangsUp).
-	GivenUp netsim.Time
-	// Tolerance is how much earlier or later than its time to live a key may expire. If zero, hybrid logical time
+	// VariesSettings gives each node different settings, some too low for production, and makes its IO layer reuse
+	// memory and batch messages.
+	VariesSettings bool
+	// LosesInitialMembers wipes all initial members of one shard, or removes all initial members.
+	LosesInitialMembers bool
+	// ReplacesMembers replaces all initial members but one, which is absent meanwhile.
+	ReplacesMembers bool
+	// HasFixedSchedule marks a scenario whose faults or requests depend on its exact nodes and times, which no modifier
+	// may change.
+	HasFixedSchedule bool
+	// MaxLateWriteDelay is how long a write may still take effect after its client has disconnected. If zero, this is
+	// not checked, and clients keep their connections after a timeout unless another setting closes them (see
+	// disconnectsOnTimeout).
+	MaxLateWriteDelay netsim.Time
+	// ExpiryTolerance is how much earlier or later than its time to live a key may expire. If zero, hybrid logical time
 	// decides.
-	Tolerance netsim.Time
-	// Hanging is how long nodes may take to route around a node whose disk hangs. If zero, this is not checked.
-	Hanging netsim.Time
-	// More generates additional faults.
-	More []faultGenerator
-	// Turns is the fraction of seeds in which a rolling restart and slowdowns replace all other faults.
-	Turns netsim.Ratio
+	ExpiryTolerance netsim.Time
+	// DiskHangTolerance is how long nodes may take to route around a node whose disk hangs. If zero, this is not
+	// checked.
+	DiskHangTolerance netsim.Time
+	// ExtraFaults generates additional faults.
+	ExtraFaults []faultGenerator
+	// RollingRestarts is the fraction of seeds in which a rolling restart and slowdowns replace all other faults.
+	RollingRestarts netsim.Ratio
 	// FewFaults keeps at most two of a run's other faults.
 	FewFaults bool
 
@@ -78,10 +80,10 @@ type Scenario struct {
 
 	Linearizable bool // check the history for linearizability
 
-	// Reaches lists the coverage probes that a sweep must reach, or else be undecided.
-	Reaches []core.Probe
+	// RequiredProbes lists the coverage probes that a sweep must reach, or else be undecided.
+	RequiredProbes []core.Probe
 
-	Has []string // names of the applied modifiers
+	Modifiers []string // names of the applied modifiers
 }
 
 // Standard returns the scenario against which every change is tested. It is the base of all others.
@@ -115,34 +117,34 @@ func Standard() Scenario {
 			MinTimeout: second,
 			MaxTimeout: 12 * second,
 
-			Gets:         share(50, 100),
-			Puts:         share(40, 100),
-			AtFavourite:  share(30, 100),
-			Hot:          share(40, 100),
-			InStep:       share(1, 2),
-			Follows:      share(1, 2),
-			ForgetsToken: share(3, 100),
-			SendsBoth:    share(1, 10),
+			Gets:         ratio(50, 100),
+			Puts:         ratio(40, 100),
+			AtFavourite:  ratio(30, 100),
+			Hot:          ratio(40, 100),
+			InStep:       ratio(1, 2),
+			Follows:      ratio(1, 2),
+			ForgetsToken: ratio(3, 100),
+			SendsBoth:    ratio(1, 10),
 		},
 		Network: netsim.Network{
-			Latency:   within(200*netsim.Microsecond, 15*milli),
+			Latency:   timeRange(200*netsim.Microsecond, 15*milli),
 			Jitter:    4 * milli,
-			Duplicate: share(1, 100),
+			Duplicate: ratio(1, 100),
 			Reorder:   true,
 		},
-		Disk:        netsim.DiskModel{Sync: within(200*netsim.Microsecond, 12*milli)},
-		SlowDisk:    netsim.DiskModel{Sync: within(2*milli, 400*milli)},
-		SlowDisks:   share(2, 5),
+		Disk:        netsim.DiskModel{Sync: timeRange(200*netsim.Microsecond, 12*milli)},
+		SlowDisk:    netsim.DiskModel{Sync: timeRange(2*milli, 400*milli)},
+		SlowDisks:   ratio(2, 5),
 		StartWithin: 2 * second,
 		Faults:      netsim.Swarm{Count: 16, Kinds: standardFaultKinds(), Situations: exchangeTriggers()},
 		Lags: netsim.Swarm{
 			Count: 4, Kinds: []netsim.FaultKind{netsim.Delay, netsim.Reorder, netsim.Clog},
 			Longest: 30 * second, Strongest: 3 * second,
 		},
-		Phases:    phases(60, 80, 90),
+		Phases:    phasesEndingAt(60, 80, 90),
 		MaxEvents: 60_000,
 		Audits:    6,
-		Reaches: []core.Probe{
+		RequiredProbes: []core.Probe{
 			probeCrashUnsynced, core.ProbeForwardDuplicate, core.ProbeReplyUnexpected, core.ProbeForwardRetried, core.ProbeForwardUnknown,
 			core.ProbeForwardWaiting, core.ProbeShardDown, core.ProbeParked, core.ProbeParkedTwice, core.ProbeUnsatisfied, core.ProbeOverloaded,
 			core.ProbeProxied, core.ProbeProxyUncovered, core.ProbeStreamGap, core.ProbeStreamRepeated, core.ProbeStreamHeld, core.ProbeStreamOverflow,
@@ -159,8 +161,8 @@ func standardFaultKinds() []netsim.FaultKind {
 	})
 }
 
-// names returns the names of the simulated nodes: servers, then clients.
-func (s *Scenario) names() []string {
+// nodeNames returns the names of the simulated nodes: servers, then clients.
+func (s *Scenario) nodeNames() []string {
 	names := make([]string, 0, s.Servers+s.Workload.Clients)
 	for i := range s.Servers {
 		names = append(names, fmt.Sprintf("n%d", i+1))
@@ -171,17 +173,17 @@ func (s *Scenario) names() []string {
 	return names
 }
 
-// founders returns the number of initial members.
-func (s *Scenario) founders() int {
+// numInitialMembers returns the number of initial members.
+func (s *Scenario) numInitialMembers() int {
 	if s.Founders == 0 {
 		return s.Servers
 	}
 	return s.Founders
 }
 
-// startAt picks the start times of the nodes that join after bootstrap.
-func (s *Scenario) startAt(seed netsim.Seed) (at []netsim.Time) {
-	for i := s.founders(); i < s.Servers; i++ {
+// chooseStartTimes picks the start times of the nodes that join after bootstrap.
+func (s *Scenario) chooseStartTimes(seed netsim.Seed) (at []netsim.Time) {
+	for i := s.numInitialMembers(); i < s.Servers; i++ {
 		for len(at) < i {
 			at = append(at, 0)
 		}
@@ -196,17 +198,17 @@ func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 	first := len(into)
 	into = s.Workload.Plan(seed, s.Servers, s.Workload.keys(), into)
 	into = s.Administration.Plan(seed, s.Workload.Clients, s.Servers, into)
-	s.diversify(seed, into[first:])
+	s.diversifyRequests(seed, into[first:])
 	if hasTxns(s) {
 		into = append(into[:first], s.planTxns(seed, into[first:])...)
 	}
-	return s.planForgetting(seed, s.planReplacement(seed, into))
+	return s.planForgettingScenario(seed, s.planReplacement(seed, into))
 }
 
-// disk picks the disk model for a seed.
-func (s *Scenario) disk(seed netsim.Seed) netsim.DiskModel {
+// chooseDiskModel picks the disk model for a seed.
+func (s *Scenario) chooseDiskModel(seed netsim.Seed) netsim.DiskModel {
 	if s.SlowDisks.Hits(seed.Draw("slow disks")) {
-		return s.fitLeases(s.SlowDisk)
+		return s.limitSyncTimeForLeases(s.SlowDisk)
 	}
 	return s.Disk
 }

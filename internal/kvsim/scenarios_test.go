@@ -19,7 +19,7 @@ func TestRowsAreComplete(t *testing.T) {
 		}
 	}
 	for _, base := range []string{"", "itself", "standart"} {
-		if _, err := scenarioAmong([]Row{rows[0], {Name: "itself", Of: base}}, "itself"); err == nil || !strings.Contains(err.Error(), "base of scenario itself") {
+		if _, err := findScenarioIn([]Row{rows[0], {Name: "itself", Of: base}}, "itself"); err == nil || !strings.Contains(err.Error(), "base of scenario itself") {
 			t.Errorf("a row with the base %q: %v", base, err)
 		}
 	}
@@ -44,8 +44,8 @@ func TestNamesOfMixes(t *testing.T) {
 	if name := scenarioNamed("lying+expiry+conditions").Name; name != "lying+conditions+expiry" {
 		t.Errorf("the order of the additions matters: %s", name)
 	}
-	if mix := scenarioNamed("hanging+lying-disk"); !slices.Equal(mix.Unjudged(), []string{"hang.others_serve"}) {
-		t.Errorf("not judged are %v", mix.Unjudged())
+	if mix := scenarioNamed("hanging+lying-disk"); !slices.Equal(mix.UncheckedRules(), []string{"hang.others_serve"}) {
+		t.Errorf("not judged are %v", mix.UncheckedRules())
 	}
 	for _, name := range []string{"standard+disk-faults+haste", "disks+administration", "contended+disk-faults"} {
 		if kinds := scenarioNamed(name).Faults.Kinds; !slices.Contains(kinds, netsim.Tear) || !slices.Contains(kinds, netsim.Block) {

@@ -14,26 +14,26 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// server is one process of a simulated node. It is the shell around a core.Machine, as httpnode is in production.
-// State that only one rule needs belongs in ofProcess.
+// server is one process of a simulated node. It does the IO for a core.Machine, as httpnode does in production.
+// State that only one rule needs belongs in processState.
 type server struct {
 	run             *run
 	index           int // node index, equal to its netsim.NodeID
 	settings        core.Config
 	machine         *core.Machine
 	shell           shellState
-	waits           waits
-	stopping        stopping
-	memory          memory
+	waits           waitTracker
+	stopping        shutdownState
+	memory          ruleStates
 	selfObservation observation // an observation with only server set
 
-	// The latest step.
+	// The state after the latest step.
 	stepped    bool
 	input      core.Input
-	times      times
-	chance     uint64 // samples the occasional checks; derived from the time, so earlier steps do not affect it
+	times      processTimes
+	chance     uint64 // random value for sampling checks; derived from the time, not from earlier steps
 	life       view.IncarnationID
-	formerLife view.IncarnationID  // before the step
+	formerLife view.IncarnationID  // incarnation before the step
 	adopted    *view.Configuration // configuration after the step, or nil
 	former     *view.Configuration // configuration before the step
 	have       causal.Coverage     // applied vector after the step
@@ -41,18 +41,18 @@ type server struct {
 	leads      bool // leads the configuration log
 	reborn     bool // learned of a false sync only after the cluster had settled
 
-	// The disk.
+	// The state of the disk.
 	position    core.Position
-	durable     core.Position // as reported to the machine
-	ledger      ledger
+	durable     core.Position // durable log position, as reported to the machine
+	ledger      diskRecordTracker
 	synced      causal.Coverage     // the part of the applied vector known to be on disk
 	syncedUnder *view.Configuration // configuration at that time
 
-	hot hotState
+	hot hotRuleState
 }
 
-// times records when events last happened to a process.
-type times struct {
+// processTimes records when events last happened to a process.
+type processTimes struct {
 	started     netsim.Time
 	unsynced    netsim.Time // since when it has had unsynced records; zero if it has none
 	ready       netsim.Time // first became ready; zero if not yet
@@ -72,20 +72,20 @@ var (
 
 // bootServer creates a node's process from the contents of its disk.
 func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
-	config := r.settings()
+	config := r.machineConfig()
 	config.Address = r.names[boot.ID]
-	config.View, config.ShardCount = r.names[:r.scenario.founders()], r.scenario.Shards
-	if int(boot.ID) >= r.scenario.founders() {
+	config.View, config.ShardCount = r.names[:r.scenario.numInitialMembers()], r.scenario.Shards
+	if int(boot.ID) >= r.scenario.numInitialMembers() {
 		config.View, config.ShardCount = r.names[:boot.ID+1], 0
-		if r.scenario.Forgets {
-			config.View = r.names[:r.scenario.founders()]
+		if r.scenario.LosesInitialMembers {
+			config.View = r.names[:r.scenario.numInitialMembers()]
 		}
 	}
-	if !r.rolling.awaitsReady { // see settings
-		r.scenario.vary(r.seed, int(boot.ID), &config)
+	if !r.rolling.awaitsReady { // see machineConfig
+		r.scenario.varyNodeSettings(r.seed, int(boot.ID), &config)
 	}
 	if r.scenario.Workload.Variety && config.MaxWaitingBytes != 0 {
-		config.MaxWaitingBytes += 2 * longestKey // otherwise no request for the longest key could wait
+		config.MaxWaitingBytes += 2 * maxKeyLength // otherwise no request for the longest key could wait
 	}
 	if hasTxns(r.scenario) {
 		raiseLimitsForTxns(&config)
@@ -107,7 +107,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 		durable: core.Position(boot.Position), position: core.Position(boot.Position), settings: config,
 	}
 	s.selfObservation.server, s.ledger.have = s, s.ledger.have.Join(machine.Applied())
-	r.booted(s, r.servers[s.index], &boot)
+	r.observeBoot(s, r.servers[s.index], &boot)
 	return s
 }
 
@@ -115,7 +115,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.times.started = s.run.world.Now()
 	s.run.planNextStop()
-	for _, probe := range *ofProcess[crash](s) {
+	for _, probe := range *processState[crashProbes](s) {
 		out.Probe(string(probe))
 	}
 	s.step(now, core.Input{Kind: core.InputWake}, out)
@@ -124,15 +124,15 @@ func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // Wake implements netsim.Node.
 func (s *server) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.step(now, core.Input{Kind: core.InputWake}, out)
-	s.run.dispatch(atTimer, &s.selfObservation)
+	s.run.runHooks(atTimer, &s.selfObservation)
 }
 
 // Synced implements netsim.Syncer.
 func (s *server) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outbox[Packet]) {
 	s.durable = core.Position(upTo)
-	s.ledger.synced(s.durable)
+	s.ledger.markSynced(s.durable)
 	if s.durable == s.position {
-		s.noteSynced()
+		s.markAllSynced()
 	}
 	s.step(now, core.Input{Kind: core.InputWake}, out)
 }
@@ -147,16 +147,16 @@ func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 		s.receiveCancel(now, packet.cancelled, out)
 		return
 	}
-	message, err := s.run.decode(from, packet.frame)
+	message, err := s.run.decodeFrame(from, packet.frame)
 	if err != nil {
 		panic(fmt.Errorf("a peer sent what does not decode: %w", err))
 	}
 	s.run.effort.bytes += uint64(len(packet.frame))
 	s.run.oracle.observeMessage(int(from), message)
 	if b, ok := message.Body.(*wire.Batch); ok && s.run.impact.diskLied {
-		s.run.noteDuplicateDots(b)
+		s.run.recordDuplicateDots(b)
 	}
-	s.receives(message, packet.frame)
+	s.recordIncomingFrame(message, packet.frame)
 	s.step(now, core.Input{Kind: core.InputMessage, Message: message}, out)
 }
 
@@ -179,12 +179,12 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 		s.step(now, core.Input{Kind: core.InputRequest, Request: ask.request}, out)
 	}
 	f.waited = f.replies == 0 && !f.forwarded && s.machine.Waiting() > waiting
-	if f.waited && s.run.explains(number) {
+	if f.waited && s.run.shouldExplain(number) {
 		s.explainWait(number)
 		s.run.emitReasons(out)
 	}
 	if f.replies == 0 {
-		s.waits.begin(number)
+		s.waits.addRequest(number)
 		out.DiskFull() // marks a full-disk fault as having had an effect, which digests include
 		s.run.checkRules(atWait, observation{server: s, number: number})
 	}
@@ -196,11 +196,11 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 // receiveCancel handles a client's disconnect.
 func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) {
 	f, number := &s.run.opStates[id-1], int32(id)-1
-	f.hungUp = s.run.scenario.GivenUp > 0 // a connection is ordered, so the request is read before the close
+	f.hungUp = s.run.scenario.MaxLateWriteDelay > 0 // a connection is ordered, so the request is read before the close
 	if !f.delivered || f.server != s.index || f.replies > 0 {
 		return
 	}
-	s.waits.open = slices.DeleteFunc(s.waits.open, func(request wait) bool { return request.number == number })
+	s.waits.open = slices.DeleteFunc(s.waits.open, func(request waitingRequest) bool { return request.number == number })
 	if s.run.plan[number].Op == wire.OpList {
 		s.dropListing(now, number, out)
 		return
@@ -214,64 +214,64 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), shell.MemoryOf(outbox)
 	s.input, r.received = input, input.Message
-	r.dispatch(atInput, &s.selfObservation)
+	r.runHooks(atInput, &s.selfObservation)
 	s.machine.Step(input, out)
-	s.store(out, outbox)
-	s.observe(outbox)
-	s.carryOut(now, out, outbox)
+	s.appendRecords(out, outbox)
+	s.observeStep(outbox)
+	s.applyOutput(now, out, outbox)
 	s.advancePages(now, outbox)
-	s.judgeWaits()
+	s.checkWaitingRequests()
 	s.advanceRestart(now, outbox)
 }
 
-// store appends the records of a step to the disk.
-func (s *server) store(out *core.Output, outbox *netsim.Outbox[Packet]) {
+// appendRecords appends the records of a step to the disk.
+func (s *server) appendRecords(out *core.Output, outbox *netsim.Outbox[Packet]) {
 	b := &s.run.buffers
 	if s.ledger.before = s.position; len(out.Records) == 0 {
 		return
 	}
 	if out.Forget {
-		s.ledger = ledger{before: s.position} // all earlier records are void, and no output refers to them
+		s.ledger = diskRecordTracker{before: s.position} // all earlier records are void, and no output refers to them
 	}
 	b.scratch = shell.AppendRecords(b.scratch[:0], out)
 	s.position = core.Position(outbox.Append(b.scratch))
-	b.records = shell.ReadRecords(b.arena.keep(b.scratch), b.records[:0])
+	b.records = shell.ReadRecords(b.arena.clone(b.scratch), b.records[:0])
 	s.ledger.append(s.position, b.records)
 }
 
-// carryOut performs the effects in a machine's output.
-func (s *server) carryOut(now netsim.Clock, out *core.Output, outbox *netsim.Outbox[Packet]) {
+// applyOutput performs the effects in a machine's output.
+func (s *server) applyOutput(now netsim.Clock, out *core.Output, outbox *netsim.Outbox[Packet]) {
 	r := s.run
-	s.waits.step(now, out)
-	s.report(beforeSends, outbox)
+	s.waits.recordStep(now, out)
+	s.reportDetectedProbes(beforeSends, outbox)
 	s.shell.frames = s.shell.frames[:0]
 	for i := range out.Sends {
-		s.send(now, &out.Sends[i], outbox)
-		r.noteRoute(s, out.Sends[i].Message)
+		s.sendOrBatch(now, &out.Sends[i], outbox)
+		r.observeForwarding(s, out.Sends[i].Message)
 		if r.trace.wanted {
 			s.explainSend(out.Sends[i].To, out.Sends[i].Message)
 		}
 	}
 	for i := range out.Replies {
-		if out.Replies[i].ID >= firstPart {
-			s.takePart(now, &out.Replies[i])
+		if out.Replies[i].ID >= firstPartRequestID {
+			s.handlePartResponse(now, &out.Replies[i])
 			continue
 		}
-		s.explainAnswer(int32(out.Replies[i].ID)-1, out.Replies[i].Status, out.Replies[i].Reason)
-		s.reply(&out.Replies[i], outbox)
+		s.explainResponse(int32(out.Replies[i].ID)-1, out.Replies[i].Status, out.Replies[i].Reason)
+		s.sendResponse(&out.Replies[i], outbox)
 	}
 	r.emitReasons(outbox)
-	s.report(beforeProbes, outbox)
+	s.reportDetectedProbes(beforeProbes, outbox)
 	for _, probe := range out.Probes {
 		outbox.Probe(string(probe))
 	}
-	s.report(afterProbes, outbox)
-	s.reuse(out.Records)
+	s.reportDetectedProbes(afterProbes, outbox)
+	s.scrambleWrittenRecords(out.Records)
 	outbox.WakeAt(s.flushBatches(now, netsim.Time(out.WakeAt), outbox))
 }
 
-// reply sends a response to its client.
-func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
+// sendResponse sends a response to its client.
+func (s *server) sendResponse(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	s.attachTombstone(response)
 	number := int32(response.ID) - 1
@@ -280,7 +280,7 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	}
 	f := &r.opStates[number]
 	f.replies++
-	if w := r.oracle.lookup(response.Dot); w != nil {
+	if w := r.oracle.lookupWrite(response.Dot); w != nil {
 		w.told = true
 	}
 	kept := &r.responses[number]
@@ -291,20 +291,20 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	if s.adopted != nil {
 		kept.epoch = s.adopted.Epoch
 	}
-	kept.response.Token = r.buffers.arena.keep(response.Token)
+	kept.response.Token = r.buffers.arena.clone(response.Token)
 	outbox.Send(r.clientNode(r.plan[number].Client), Packet{response: kept}, netsim.Position(response.After))
 }
 
-// noteSynced records that the machine's entire state is on disk.
-func (s *server) noteSynced() {
+// markAllSynced records that the machine's entire state is on disk.
+func (s *server) markAllSynced() {
 	s.synced, s.syncedUnder = s.machine.Applied().CopyInto(s.synced), s.machine.Configuration()
 }
 
 // id returns the server's ID in the simulation.
 func (s *server) id() netsim.NodeID { return netsim.NodeID(s.index) }
 
-// wiped reports whether the disk was lost since the process last ran.
-func (s *server) wiped() bool { return s.durable > 0 && s.run.world.Appended(s.id()) == 0 }
+// isWiped reports whether the disk was lost since the process last ran.
+func (s *server) isWiped() bool { return s.durable > 0 && s.run.world.Appended(s.id()) == 0 }
 
 // AppendState implements netsim.Stater.
 func (s *server) AppendState(buf []byte) []byte { return s.machine.AppendState(buf) }

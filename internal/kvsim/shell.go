@@ -10,83 +10,85 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// A busy production shell does more than deliver messages. It reads them into reused buffers, encodes them only when
-// they leave, possibly several steps later, and merges consecutive writes of a stream. Simulated shells do the same
-// when Scenario.Varies is set.
+// Under load, the IO layer (shell) of a production node does more than deliver messages. It reads them into reused
+// buffers, encodes them only when they leave, possibly several steps later, and merges consecutive writes of a stream.
+// Simulated shells do the same when Scenario.VariesSettings is set.
 
 const (
-	// gatherTime is how long a write waits to be batched with others.
-	gatherTime = 20 * netsim.Millisecond
-	// maxBatched is the maximum number of writes in a merged batch. Receivers buffer only a few; see
+	// batchDelay is how long a write waits to be batched with others.
+	batchDelay = 20 * netsim.Millisecond
+	// maxBatchedWrites is the maximum number of writes in a merged batch. Receivers buffer only a few; see
 	// core.Config.MaxBuffered.
-	maxBatched = 4
+	maxBatchedWrites = 4
 )
 
-// shellState holds the pending work of one process's shell.
+// shellState holds the pending work of one process's IO layer: batches that are not yet sent, and listing pages that
+// are not yet complete.
 type shellState struct {
-	gathered []core.Send // held batches, at most one per peer
-	flushAt  netsim.Time // deadline for sending them
-	frames   []framed    // messages of the latest step
+	gathered []core.Send      // held batches, at most one per peer
+	flushAt  netsim.Time      // deadline for sending them
+	frames   []encodedMessage // messages of the latest step
 
-	listings     []*listing
+	listings     []*pendingPage
 	partRequests uint64 // number of requests for listing parts so far
 	advancing    bool   // advancePages is running
 }
 
-// framed is a message with its encoding at the time it entered or left the machine.
-type framed struct {
+// encodedMessage is a message with its encoding at the time it entered or left the machine.
+type encodedMessage struct {
 	message *wire.Message
 	frame   []byte
 }
 
-// decode decodes a frame. If Scenario.Varies is set, the input buffer is overwritten immediately afterwards.
-func (r *run) decode(from netsim.NodeID, frame []byte) (*wire.Message, error) {
-	if !r.scenario.Varies {
+// decodeFrame decodes a frame. If Scenario.VariesSettings is set, the input buffer is overwritten immediately
+// afterwards.
+func (r *run) decodeFrame(from netsim.NodeID, frame []byte) (*wire.Message, error) {
+	if !r.scenario.VariesSettings {
 		return r.buffers.decoders[from].Decode(frame)
 	}
 	r.buffers.scratch = append(r.buffers.scratch[:0], frame...)
 	message, err := wire.Decode(r.buffers.scratch)
-	overwrite(r.buffers.scratch)
+	scrambleBuffer(r.buffers.scratch)
 	return message, err
 }
 
-// overwrite scrambles buf, to expose code that retains it.
-func overwrite(buf []byte) {
+// scrambleBuffer scrambles buf, to expose code that retains it.
+func scrambleBuffer(buf []byte) {
 	for i := range buf {
 		buf[i] ^= 0xa5
 	}
 }
 
-// reuse overwrites the memory of records that have been written, if Scenario.Varies is set.
-func (s *server) reuse(records []core.Record) {
-	if !s.run.scenario.Varies {
+// scrambleWrittenRecords overwrites the memory of records that have been written, if Scenario.VariesSettings is set.
+func (s *server) scrambleWrittenRecords(records []core.Record) {
+	if !s.run.scenario.VariesSettings {
 		return
 	}
 	for i := range records {
-		overwrite(records[i].Key)
-		overwrite(records[i].Value)
+		scrambleBuffer(records[i].Key)
+		scrambleBuffer(records[i].Value)
 	}
 }
 
-// receives records a message that is about to be passed to the machine.
-func (s *server) receives(message *wire.Message, frame []byte) {
-	if s.run.scenario.Varies {
-		s.shell.frames = append(s.shell.frames, framed{message, frame})
+// recordIncomingFrame records a message that is about to be passed to the machine.
+func (s *server) recordIncomingFrame(message *wire.Message, frame []byte) {
+	if s.run.scenario.VariesSettings {
+		s.shell.frames = append(s.shell.frames, encodedMessage{message, frame})
 	}
 }
 
-// send sends a message, or holds it briefly if it can be batched with later ones.
-func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[Packet]) {
+// sendOrBatch sends a message, or holds it briefly if it can be batched with later ones.
+func (s *server) sendOrBatch(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[Packet]) {
 	r := s.run
-	if !r.scenario.Varies {
+	if !r.scenario.VariesSettings {
 		s.transmit(send, outbox)
 		return
 	}
 	r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
-	s.shell.frames = append(s.shell.frames, framed{send.Message, r.buffers.arena.keep(r.buffers.scratch)})
+	s.shell.frames = append(s.shell.frames, encodedMessage{send.Message, r.buffers.arena.clone(r.buffers.scratch)})
 	at := slices.IndexFunc(s.shell.gathered, func(g core.Send) bool { return g.To == send.To })
 	if at >= 0 {
-		if join(&s.shell.gathered[at], send) {
+		if tryMergeBatches(&s.shell.gathered[at], send) {
 			return
 		}
 		s.transmit(&s.shell.gathered[at], outbox) // preserve the order
@@ -97,7 +99,7 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 		return
 	}
 	if len(s.shell.gathered) == 0 {
-		s.shell.flushAt = now.Mono + gatherTime
+		s.shell.flushAt = now.Mono + batchDelay
 	}
 	s.shell.gathered = append(s.shell.gathered, *send)
 }
@@ -105,12 +107,12 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 // transmit encodes a message and hands it to the network.
 func (s *server) transmit(send *core.Send, outbox *netsim.Outbox[Packet]) {
 	r := s.run
-	if r.scenario.Varies { // merging changes bodies; these scenarios also test the encoding for earlier releases
+	if r.scenario.VariesSettings { // merging changes bodies; these scenarios also test the encoding for earlier releases
 		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
 	} else {
 		r.buffers.scratch = r.buffers.encoder.Append(r.buffers.scratch[:0], send.Message)
 	}
-	outbox.Send(r.serverAt(send.To), Packet{frame: r.buffers.arena.keep(r.buffers.scratch)}, netsim.Position(send.After))
+	outbox.Send(r.serverAt(send.To), Packet{frame: r.buffers.arena.clone(r.buffers.scratch)}, netsim.Position(send.After))
 }
 
 // flushBatches sends the held batches if they are due. It returns the next wake-up time, which is at most next.
@@ -128,13 +130,13 @@ func (s *server) flushBatches(now netsim.Clock, next netsim.Time, outbox *netsim
 	return next
 }
 
-// join merges next into a held batch if it continues the same stream, and reports whether it did. The held message is
-// shared, so join copies it.
-func join(waiting, next *core.Send) bool {
+// tryMergeBatches merges next into a held batch if it continues the same stream, and reports whether it did. The held
+// message is shared, so join copies it.
+func tryMergeBatches(waiting, next *core.Send) bool {
 	first, m := waiting.Message, next.Message
 	a, ok := first.Body.(*wire.Batch)
 	b, also := m.Body.(*wire.Batch)
-	if !ok || !also || a.Replica != b.Replica || a.To != b.From || a.Slots != b.Slots || len(a.Writes)+len(b.Writes) > maxBatched ||
+	if !ok || !also || a.Replica != b.Replica || a.To != b.From || a.Slots != b.Slots || len(a.Writes)+len(b.Writes) > maxBatchedWrites ||
 		first.Cluster != m.Cluster || first.Epoch != m.Epoch || first.From != m.From || first.To != m.To {
 		return false
 	}
@@ -145,10 +147,10 @@ func join(waiting, next *core.Send) bool {
 	return true
 }
 
-// vary gives a node its own settings, which are the same at every start. Even timeouts that are normally uniform
-// differ, so no node can rely on how long its peers wait.
-func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
-	if !s.Varies {
+// varyNodeSettings gives a node its own settings, which are the same at every start. Even timeouts that are normally
+// uniform differ, so no node can rely on how long its peers wait.
+func (s *Scenario) varyNodeSettings(seed netsim.Seed, node int, c *core.Config) {
+	if !s.VariesSettings {
 		return
 	}
 	draw := seed.Stream("settings", uint64(node))
@@ -173,7 +175,7 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 	}{
 		{&c.MaxWaiting, 3, uint64(c.MaxWaiting)},
 		{&c.MaxWaitingBytes, 20, 400},
-		{&c.MaxBuffered, maxBatched, 3 * maxBatched},
+		{&c.MaxBuffered, maxBatchedWrites, 3 * maxBatchedWrites},
 		{&c.MaxBufferedSize, 1, 200},
 		{&c.ChunkBytes, 1, 300},
 		{&c.Limits.Growth, 4, 40},
@@ -187,7 +189,7 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 		}
 	}
 	// Only one node needs the shard count, and a VIEW is an unordered set that implicitly includes the node itself.
-	if node != int(seed.Draw("says how many shards")%uint64(s.founders())) && draw.Below(2) == 0 {
+	if node != int(seed.Draw("says how many shards")%uint64(s.numInitialMembers())) && draw.Below(2) == 0 {
 		c.ShardCount = 0
 	}
 	c.View = slices.Clone(c.View)

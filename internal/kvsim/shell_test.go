@@ -16,7 +16,7 @@ func TestEveryLimitIsLowered(t *testing.T) {
 		s := scenarioNamed(name)
 		for node := range s.Servers {
 			c := s.Core
-			s.vary(1, node, &c)
+			s.varyNodeSettings(1, node, &c)
 			limits := reflect.ValueOf(c.Limits.WithDefaults())
 			for i := range lowered {
 				lowered[i] = lowered[i] || 4*limits.Field(i).Int() <= defaults.Field(i).Int()

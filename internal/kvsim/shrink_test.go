@@ -151,7 +151,7 @@ func TestShrinkTriggeredFault(t *testing.T) {
 	skipIfShort(t)
 	s := Standard()
 	faults, err := netsim.ParseSchedule(`when 2nd lww.concurrent_loser_dropped at n1..n6 then after 20s kill n1,n2,met
-		when what.never.happens then pause met for 1s`, s.names())
+		when what.never.happens then pause met for 1s`, s.nodeNames())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +228,7 @@ func TestShrinkingEnds(t *testing.T) {
 // TestTraceOmitsUnstartedFaults checks that the trace omits faults that never started.
 func TestTraceOmitsUnstartedFaults(t *testing.T) {
 	s := Standard()
-	faults, err := netsim.ParseSchedule("when what.never.happens then crash met for 2s\nat 0s for 2s pause n1\nat 61s for 2s pause n2", s.names())
+	faults, err := netsim.ParseSchedule("when what.never.happens then crash met for 2s\nat 0s for 2s pause n1\nat 61s for 2s pause n2", s.nodeNames())
 	if err != nil {
 		t.Fatal(err)
 	}

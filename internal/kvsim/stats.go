@@ -10,7 +10,7 @@ type Stats struct {
 	Operations uint64 // sent by clients before the audit
 	AtOnce     uint64 // succeeded without waiting for a dependency or being proxied
 	Waited     uint64 // succeeded after waiting for a dependency
-	Proxied    uint64 // reads that succeeded after being proxied to a sibling
+	Proxied    uint64 // reads that succeeded after being proxied to another replica
 	Refused    uint64 // rejected without effect
 	Unknown    uint64 // the response says that the outcome is unknown
 	Unanswered uint64 // the client timed out
@@ -60,8 +60,8 @@ func (s *Stats) Add(o Stats) {
 	s.Session += o.Session
 }
 
-// stats computes the statistics of a run.
-func (r *run) stats(faults []netsim.FaultReport) Stats {
+// computeStats computes the statistics of a run.
+func (r *run) computeStats(faults []netsim.FaultReport) Stats {
 	var s Stats
 	for _, f := range faults {
 		if f.Touched > 0 {
@@ -73,7 +73,7 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 	for number := range r.opStates[:r.audits] {
 		f := &r.opStates[number]
 		if r.plan[number].Op.Administers() {
-			s.countAdministration(f)
+			s.countAdminRequest(f)
 		}
 		if !f.sent || !r.plan[number].Op.Follows() {
 			continue
@@ -96,12 +96,12 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 		if f.forwarded {
 			s.Forwarded++
 		}
-		if overlaps(f, faults) {
+		if overlapsFault(f, faults) {
 			s.Overlapping++
 		}
 	}
-	for dot := range r.oracle.all {
-		if s.Writes++; r.oracle.lost(dot) {
+	for dot := range r.oracle.allWrites {
+		if s.Writes++; r.oracle.isWriteLost(dot) {
 			s.Lost++
 		}
 	}
@@ -109,38 +109,38 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 	return s
 }
 
-func (s *Stats) countAdministration(f *opState) {
-	if f.sent {
+func (s *Stats) countAdminRequest(state *opState) {
+	if state.sent {
 		s.Admin++
 	}
 	switch {
-	case !f.sent:
+	case !state.sent:
 		s.AdminWithheld++
-	case f.outcome == succeeded:
+	case state.outcome == succeeded:
 		s.AdminDone++
-	case f.status == wire.StatusDeclined:
+	case state.status == wire.StatusDeclined:
 		s.AdminDeclined++
-	case f.outcome == refused && f.status != wire.StatusRolledBack:
+	case state.outcome == refused && state.status != wire.StatusRolledBack:
 		s.AdminRefused++
 	default:
 		s.AdminUnknown++
 	}
 }
 
-// overlaps reports whether an operation was in flight during a fault that had an effect.
-func overlaps(f *opState, faults []netsim.FaultReport) bool {
-	for fault := range each(faults) {
-		ended := f.invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // a kill never ends
-		if fault.Touched > 0 && fault.Began <= f.returned && ended {
+// overlapsFault reports whether an operation was in flight during a fault that had an effect.
+func overlapsFault(state *opState, faults []netsim.FaultReport) bool {
+	for fault := range pointersTo(faults) {
+		ended := state.invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // a kill never ends
+		if fault.Touched > 0 && fault.Began <= state.returned && ended {
 			return true
 		}
 	}
 	return false
 }
 
-// recovery returns the time from the end of the chaos phase to the last successful response to a request sent before
-// then.
-func (r *run) recovery() (longest netsim.Time) {
+// recoveryTime returns the time from the end of the chaos phase to the last successful response to a request sent
+// before then.
+func (r *run) recoveryTime() (longest netsim.Time) {
 	for number := range r.opStates[:r.repairs] {
 		if f := &r.opStates[number]; f.sent && f.outcome == succeeded && f.invoked < r.scenario.ChaosEnd {
 			longest = max(longest, f.returned-r.scenario.ChaosEnd)

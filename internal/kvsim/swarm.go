@@ -11,25 +11,25 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// SwarmName is the name of the scenario in which each seed picks a random mix of a row and modifiers. Modifiers
-// appended to the name, as in "swarm+conditions+turns", are part of every mix. Without them, a third of the
-// seeds run a scenario of package mixed instead.
+// SwarmName is the name of the scenario in which each seed picks a random mix: a row of the scenario table plus some
+// modifiers. Modifiers appended to the name, as in "swarm+conditions+turns", are part of every mix. Without them, a
+// third of the seeds run a scenario of package mixed instead.
 const SwarmName = "swarm"
 
 // SwarmSeeds is the number of swarm seeds that "make seeds" runs.
 const SwarmSeeds = 900
 
-// swarm implements lab.System for that scenario.
-type swarm struct {
+// swarmSystem implements lab.System for the scenario named SwarmName.
+type swarmSystem struct {
 	always []string // modifiers in every mix, in table order
 	bases  []string // the rows that are compatible with all of them
 	judge  string   // see lab.Judged
 }
 
 var (
-	_ lab.Swarm    = swarm{}
-	_ lab.Reviewed = swarm{}
-	_ lab.Judged   = swarm{}
+	_ lab.Swarm    = swarmSystem{}
+	_ lab.Reviewed = swarmSystem{}
+	_ lab.Judged   = swarmSystem{}
 )
 
 // Swarm returns the swarm with no fixed modifiers.
@@ -39,12 +39,12 @@ func Swarm() lab.System {
 }
 
 // newSwarm returns the swarm in which every mix has the given modifiers.
-func newSwarm(always []string) (swarm, error) {
+func newSwarm(always []string) (swarmSystem, error) {
 	standard := Standard()
-	if err := standard.add(always); err != nil {
-		return swarm{}, err
+	if err := standard.applyModifiers(always); err != nil {
+		return swarmSystem{}, err
 	}
-	w := swarm{always: standard.Has}
+	w := swarmSystem{always: standard.Modifiers}
 	for i, row := range rows {
 		s, _ := ScenarioNamed(row.Name)
 		// A row without a tune function is just a mix, which the swarm generates anyway.
@@ -55,20 +55,20 @@ func newSwarm(always []string) (swarm, error) {
 	return w, nil
 }
 
-// mix picks the scenario for a seed. It first picks a density of modifiers: few modifiers exercise each feature in
-// depth, and many make features interact.
-func (w swarm) mix(seed uint64) Scenario {
+// chooseScenario picks the scenario for a seed. It first picks a density of modifiers: few modifiers exercise each
+// feature in depth, and many make features interact.
+func (w swarmSystem) chooseScenario(seed uint64) Scenario {
 	draw := netsim.Seed(seed).Stream("mix")
 	s, _ := ScenarioNamed(w.bases[draw.Below(uint64(len(w.bases)))])
 	density := uint32(1 + draw.Below(3))
 	var names []string
 	for _, a := range modifiers {
-		drawn := share(density*a.frequency, 24).Hits(netsim.Seed(seed).Draw("mixes in " + a.Name))
-		if (drawn || slices.Contains(w.always, a.Name)) && !slices.Contains(s.Has, a.Name) && s.checkModifier(a.Name) == nil {
+		drawn := ratio(density*a.frequency, 24).Hits(netsim.Seed(seed).Draw("mixes in " + a.Name))
+		if (drawn || slices.Contains(w.always, a.Name)) && !slices.Contains(s.Modifiers, a.Name) && s.checkModifier(a.Name) == nil {
 			names = append(names, a.Name)
 		}
 	}
-	if err := s.add(names); err != nil {
+	if err := s.applyModifiers(names); err != nil {
 		panic(err) // each name was accepted above
 	}
 	s.Linearizable = s.Linearizable || w.judge != ""
@@ -76,21 +76,22 @@ func (w swarm) mix(seed uint64) Scenario {
 }
 
 // Of implements lab.Swarm.
-func (w swarm) Of(seed uint64) lab.System {
+func (w swarmSystem) Of(seed uint64) lab.System {
 	if system := pickMixed(seed); system != nil && len(w.always) == 0 && w.judge == "" {
 		return system
 	}
-	return w.mix(seed).System()
+	return w.chooseScenario(seed).System()
 }
 
-// Toward implements lab.Swarm. It returns a swarm whose mixes all have the modifiers of the rarest pair.
-func (w swarm) Toward(t lab.Tally) lab.System {
-	promised := w.promised()
+// Toward implements lab.Swarm. It returns a swarm in which every seed has the modifiers that enable the least covered
+// pair of features.
+func (w swarmSystem) Toward(t lab.Tally) lab.System {
+	promised := w.requiredPairs()
 	// Break ties at random, so that a pair which no mix produces does not take all the time.
-	draw := netsim.Seed(t.At(effortPrefix+steps, 0)).Stream("toward")
+	draw := netsim.Seed(t.At(effortPrefix+stepsMetric, 0)).Stream("toward")
 	first := int(draw.Below(uint64(len(promised))))
-	rarest := slices.MinFunc(slices.Concat(promised[first:], promised[:first]), func(a, b *pair) int {
-		return int(t.At(a.row, inRuns)) - int(t.At(b.row, inRuns))
+	rarest := slices.MinFunc(slices.Concat(promised[first:], promised[:first]), func(a, b *factorPair) int {
+		return int(t.At(a.row, columnRuns)) - int(t.At(b.row, columnRuns))
 	})
 	always := slices.Clone(w.always)
 	for _, name := range []string{rarest.one.modifier, rarest.other.modifier} {
@@ -107,35 +108,38 @@ func (w swarm) Toward(t lab.Tally) lab.System {
 }
 
 // Name implements lab.System.
-func (w swarm) Name() string { return strings.Join(append([]string{SwarmName}, w.always...), "+") }
+func (w swarmSystem) Name() string {
+	return strings.Join(append([]string{SwarmName}, w.always...), "+")
+}
 
 // String describes the swarm in one line.
-func (w swarm) String() string {
+func (w swarmSystem) String() string {
 	return fmt.Sprintf("%s: each seed picks one of %s and some of %s", w.Name(),
 		words.Counted(len(w.bases), "scenario"), words.Counted(len(modifiers), "modifier"))
 }
 
-// Cast implements lab.System. Each mix has its own cast. The swarm requires pairs instead of coverage probes.
-func (swarm) Cast() lab.Cast {
+// Cast implements lab.System. It returns the nodes of the standard scenario, although each seed's scenario has its own.
+// The swarm requires pairs of features to be covered, instead of coverage probes.
+func (swarmSystem) Cast() lab.Cast {
 	c := Standard().System().Cast()
 	c.Sometimes = nil
 	return c
 }
 
 // Draw implements lab.System.
-func (w swarm) Draw(seed uint64) lab.Case { return w.Of(seed).Draw(seed) }
+func (w swarmSystem) Draw(seed uint64) lab.Case { return w.Of(seed).Draw(seed) }
 
 // Runner implements lab.System.
-func (w swarm) Runner() lab.Runner { return swarmRunner{w} }
+func (w swarmSystem) Runner() lab.Runner { return swarmRunner{w} }
 
 // ParseRequest implements lab.System.
-func (swarm) ParseRequest(*lab.Operation, []string, []string) (lab.Request, error) {
+func (swarmSystem) ParseRequest(*lab.Operation, []string, []string) (lab.Request, error) {
 	return nil, errors.New(`a capsule must name a specific scenario, not swarm; "simulate run --scenario swarm --seed N" prints the scenario of a seed`)
 }
 
 // With implements lab.Judged.
-func (w swarm) With(judge string) (lab.System, error) {
-	if _, err := (system{}).With(judge); err != nil {
+func (w swarmSystem) With(judge string) (lab.System, error) {
+	if _, err := (scenarioSystem{}).With(judge); err != nil {
 		return nil, err
 	}
 	w.judge = judge
@@ -143,16 +147,16 @@ func (w swarm) With(judge string) (lab.System, error) {
 }
 
 // Judge implements lab.Judged.
-func (w swarm) Judge() string { return w.judge }
+func (w swarmSystem) Judge() string { return w.judge }
 
-// swarmRunner runs each seed in its mix.
-type swarmRunner struct{ swarm }
+// swarmRunner runs each seed in the scenario that the seed selects.
+type swarmRunner struct{ swarmSystem }
 
 // Run implements lab.Runner.
 func (r swarmRunner) Run(seed uint64) lab.Result {
 	result := r.Of(seed).Runner().Run(seed)
 	if findMixed(result.Scenario) != nil {
-		result.Tally.Count(mixedRuns, 1)
+		result.Tally.Count(mixedRunsCounter, 1)
 	}
 	return result
 }

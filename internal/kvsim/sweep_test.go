@@ -16,7 +16,7 @@ func brief() Scenario {
 	s.Workload.Operations, s.Workload.To = 12, 5*netsim.Second
 	s.Faults.Count, s.Lags.Count = 2, 0
 	s.ChaosEnd, s.Settled, s.End = 6*netsim.Second, 20*netsim.Second, 28*netsim.Second
-	s.Reaches = nil
+	s.RequiredProbes = nil
 	return s
 }
 
@@ -34,7 +34,7 @@ func TestSweepDoesNotDependOnWorkers(t *testing.T) {
 // TestUnreachedProbeIsUndecided checks that a long enough sweep is undecided if it misses a required probe.
 func TestUnreachedProbeIsUndecided(t *testing.T) {
 	s := brief()
-	s.Reaches = []core.Probe{"never.met"}
+	s.RequiredProbes = []core.Probe{"never.met"}
 	short := RunSweep(context.Background(), s, lab.SweepOptions{First: 1, Last: 3})
 	if short.Verdict() != lab.Holds || !slices.Equal(short.Unreached, []string{"never.met"}) {
 		t.Errorf("a short sweep is %v, unreached %v", short.Verdict(), short.Unreached)
@@ -123,7 +123,7 @@ func TestOverlap(t *testing.T) {
 			r.Ended = 0
 		}
 		f := opState{invoked: test.from * netsim.Second, returned: test.to * netsim.Second}
-		if got := overlaps(&f, []netsim.FaultReport{r}); got != test.overlap {
+		if got := overlapsFault(&f, []netsim.FaultReport{r}); got != test.overlap {
 			t.Errorf("%+v: overlaps %t", test, got)
 		}
 	}

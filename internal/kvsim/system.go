@@ -10,15 +10,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// system adapts a Scenario to lab.System.
-type system struct {
+// scenarioSystem adapts a Scenario to lab.System.
+type scenarioSystem struct {
 	Scenario
 }
 
 // System returns s as a lab.System, which can be swept, recorded, shrunk and replayed.
-func (s Scenario) System() lab.System { return system{s} }
+func (s Scenario) System() lab.System { return scenarioSystem{s} }
 
-// Systems returns the systems of all rows.
+// Systems returns a lab.System for each row of the scenario table.
 func Systems() (all []lab.System) {
 	for _, row := range Rows() {
 		system, err := Find(row.Name)
@@ -30,7 +30,7 @@ func Systems() (all []lab.System) {
 	return all
 }
 
-// Find returns the system of a row, a mix or a swarm, for lab.ParseCapsule.
+// Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers.
 func Find(name string) (lab.System, error) {
 	if parts := strings.Split(name, "+"); parts[0] == SwarmName {
 		return newSwarm(parts[1:])
@@ -49,22 +49,22 @@ func Find(name string) (lab.System, error) {
 func ParseCapsule(text string) (lab.Capsule, error) { return lab.ParseCapsule(text, Find) }
 
 // Name implements lab.System.
-func (s system) Name() string { return s.Scenario.Name }
+func (s scenarioSystem) Name() string { return s.Scenario.Name }
 
 // String describes the scenario in one line.
-func (s system) String() string {
+func (s scenarioSystem) String() string {
 	text := fmt.Sprintf("%s: %s, %s, %s, %s, %d s of virtual time", s.Scenario.Name, words.Counted(s.Servers, "node"),
 		words.Counted(s.Shards, "shard"), words.Counted(s.Workload.Clients, "session"), words.Counted(s.Workload.Operations, "operation"), s.End/netsim.Second)
-	if names := s.Unjudged(); len(names) > 0 {
+	if names := s.UncheckedRules(); len(names) > 0 {
 		text += "; not checked with these modifiers: " + words.List(names)
 	}
 	return text
 }
 
 // Cast implements lab.System.
-func (s system) Cast() lab.Cast {
+func (s scenarioSystem) Cast() lab.Cast {
 	c := lab.Cast{
-		Names: s.names(), Nodes: s.Servers, Sometimes: probeNames(s.Reaches...),
+		Names: s.nodeNames(), Nodes: s.Servers, Sometimes: probeNames(s.RequiredProbes...),
 		Again: `run it with "simulate replay FILE", or minimize it with "simulate shrink FILE"`,
 	}
 	for i := range s.Workload.Clients + s.Administration.Clients {
@@ -74,22 +74,22 @@ func (s system) Cast() lab.Cast {
 }
 
 // Draw implements lab.System.
-func (s system) Draw(seed uint64) lab.Case {
+func (s scenarioSystem) Draw(seed uint64) lab.Case {
 	c := lab.Case{Seed: seed, Phases: s.Phases, Faults: s.Schedule(netsim.Seed(seed))}
 	for _, o := range s.Plan(netsim.Seed(seed), nil) {
-		c.Operations = append(c.Operations, o.planned())
+		c.Operations = append(c.Operations, o.toLabOperation())
 	}
 	return c
 }
 
 // Runner implements lab.System.
-func (s system) Runner() lab.Runner { return NewRunner(s.Scenario) }
+func (s scenarioSystem) Runner() lab.Runner { return NewRunner(s.Scenario) }
 
 // Linearizability names the optional check that a capsule can request. It goes beyond the store's guarantees.
 const Linearizability = "linearizability"
 
 // With implements lab.Judged.
-func (s system) With(judge string) (lab.System, error) {
+func (s scenarioSystem) With(judge string) (lab.System, error) {
 	if judge != Linearizability {
 		return nil, fmt.Errorf("unknown check %q (known: linearizability)", judge)
 	}
@@ -98,7 +98,7 @@ func (s system) With(judge string) (lab.System, error) {
 }
 
 // Judge implements lab.Judged.
-func (s system) Judge() string {
+func (s scenarioSystem) Judge() string {
 	if named, err := ScenarioNamed(s.Scenario.Name); err == nil && s.Linearizable && !named.Linearizable {
 		return Linearizability
 	}

@@ -25,13 +25,13 @@ const (
 // tokenModeNames are the capsule names of the modes.
 var tokenModeNames = []string{"", "repeated", "many", "old", "borrowed", "damaged", "foreign"}
 
-// isWrong reports whether the cluster must reject the request.
-func (s tokenMode) isWrong() bool { return s >= damagedToken }
+// isInvalid reports whether the cluster must reject the request.
+func (s tokenMode) isInvalid() bool { return s >= damagedToken }
 
 // tokensFor returns the tokens of a request, and records the causal context of the valid ones.
-func (c *client) tokensFor(number int32) string {
+func (c *client) tokensFor(opIndex int32) string {
 	r := c.run
-	plan, f := &r.plan[number], &r.opStates[number]
+	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
 	var tokens []string
 	send := func(of int32) {
 		if of >= 0 {
@@ -41,7 +41,7 @@ func (c *client) tokensFor(number int32) string {
 	}
 	f.need.Vector = f.need.Vector[:0]
 	if plan.Sends == oldToken {
-		if old := c.earlier(plan, 0); old >= 0 {
+		if old := c.chooseEarlierTokenSource(plan, 0); old >= 0 {
 			c.newSession()
 			c.last = old
 		}
@@ -56,13 +56,13 @@ func (c *client) tokensFor(number int32) string {
 		return strings.Join(tokens, " ,\t") + ",, " + strings.Join(tokens, ",")
 	case manyTokens:
 		for i := range uint64(6) {
-			send(c.earlier(plan, i))
+			send(c.chooseEarlierTokenSource(plan, i))
 		}
 	case borrowedToken:
-		send(c.latestOfOthers())
+		send(c.latestTokenSourceOfOthers())
 	case damagedToken, foreignToken:
 		draw := r.seed.Stream("wrong token", uint64(plan.Client), uint64(plan.Number))
-		tokens = append(tokens, r.wrongToken(&draw, plan.Sends, f.need))
+		tokens = append(tokens, r.forgeInvalidToken(&draw, plan.Sends, f.need))
 		at, last := draw.Below(uint64(len(tokens))), len(tokens)-1
 		tokens[at], tokens[last] = tokens[last], tokens[at]
 	case lastToken, oldToken:
@@ -70,11 +70,11 @@ func (c *client) tokensFor(number int32) string {
 	return strings.Join(tokens, ",")
 }
 
-// earlier picks a random operation of this client that received a token, or returns -1. The highest score wins, so
-// that removing an operation affects only the requests that used its token.
-func (c *client) earlier(plan *Operation, nth uint64) int32 {
+// chooseEarlierTokenSource picks a random operation of this client that received a token, or returns -1. The highest
+// score wins, so that removing an operation affects only the requests that used its token.
+func (c *client) chooseEarlierTokenSource(op *Operation, nth uint64) int32 {
 	r, best, score := c.run, int32(-1), uint64(0)
-	key := netsim.Seed(r.seed.Draw("earlier token", uint64(plan.Client), uint64(plan.Number)))
+	key := netsim.Seed(r.seed.Draw("earlier token", uint64(op.Client), uint64(op.Number)))
 	for _, candidate := range r.withTokens {
 		if o := &r.plan[candidate]; o.Client == c.index && key.At(nth, uint64(o.Number)) >= score {
 			best, score = candidate, key.At(nth, uint64(o.Number))
@@ -83,8 +83,8 @@ func (c *client) earlier(plan *Operation, nth uint64) int32 {
 	return best
 }
 
-// latestOfOthers returns the latest operation of another client that received a token, or -1.
-func (c *client) latestOfOthers() int32 {
+// latestTokenSourceOfOthers returns the latest operation of another client that received a token, or -1.
+func (c *client) latestTokenSourceOfOthers() int32 {
 	for i := len(c.run.withTokens) - 1; i >= 0; i-- {
 		if number := c.run.withTokens[i]; c.run.plan[number].Client != c.index {
 			return number
@@ -93,9 +93,9 @@ func (c *client) latestOfOthers() int32 {
 	return -1
 }
 
-// wrongToken forges a token. It names nonexistent writes and a time far in the future, so a node that accepts it
+// forgeInvalidToken forges a token. It names nonexistent writes and a time far in the future, so a node that accepts it
 // violates other rules too.
-func (r *run) wrongToken(draw *netsim.Stream, how tokenMode, seen causal.Context) string {
+func (r *run) forgeInvalidToken(draw *netsim.Stream, how tokenMode, seen causal.Context) string {
 	claim := causal.Context{Epoch: max(1, seen.Epoch), Clock: hlc.At(r.oracle.clock + 86_400_000)}
 	claim.Vector = seen.Vector.Clone().Raise(causal.Dot{Replica: 1, Seq: 1 << 20})
 	codec := r.oracle.tokens

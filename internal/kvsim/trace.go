@@ -19,14 +19,14 @@ import (
 // traceState holds the data for a run's failure trace.
 type traceState struct {
 	wanted   bool
-	arrivals []arrival
-	reasons  []reason
+	arrivals []writeArrival
+	reasons  []traceReason
 	emitted  int         // number of reasons already emitted
 	cutoff   netsim.Time // the trace shows which nodes had each write at this time
 }
 
-// arrival records when a server first covered a write.
-type arrival struct {
+// writeArrival records when a server first applied a write.
+type writeArrival struct {
 	dot    causal.Dot
 	slots  shard.Set
 	server int
@@ -55,7 +55,7 @@ func (r *run) failureTrace(result *lab.Result) []lab.TraceEntry {
 		if !f.sent || r.isAudit(int32(number)) && int32(number) != culprit {
 			continue
 		}
-		s := lab.TraceEntry{At: f.invoked, Text: r.describeOperation(int32(number)), Why: r.why(int32(number))}
+		s := lab.TraceEntry{At: f.invoked, Text: r.describeOperation(int32(number)), Why: r.reasonsFor(int32(number))}
 		if int32(number) == culprit {
 			s.At, s.Mark = f.returned, "violates "+result.Failure.Rule()
 		}
@@ -68,23 +68,23 @@ func (r *run) failureTrace(result *lab.Result) []lab.TraceEntry {
 		return cmp.Compare(a.At, b.At)
 	})
 	if culprit < 0 && result.Failure != nil {
-		entries = append(entries, r.lastSentence(result.Failure))
+		entries = append(entries, r.violationEntry(result.Failure))
 	}
 	makePrintable(entries)
 	return entries
 }
 
-// makePrintable escapes the keys in sentences and in their explanations.
+// makePrintable escapes the keys in trace entries and in their explanations.
 func makePrintable(entries []lab.TraceEntry) {
-	for s := range each(entries) {
-		if s.Text = printable(s.Text); s.Why != nil {
+	for s := range pointersTo(entries) {
+		if s.Text = escapeUnprintable(s.Text); s.Why != nil {
 			makePrintable(*s.Why)
 		}
 	}
 }
 
-// lastSentence describes a violation that no client observed.
-func (r *run) lastSentence(f *lab.Failure) lab.TraceEntry {
+// violationEntry describes a violation that no client observed.
+func (r *run) violationEntry(f *lab.Failure) lab.TraceEntry {
 	first, _, _ := strings.Cut(f.Explanation, "\n")
 	s := lab.TraceEntry{At: f.At, Text: first, Mark: "violates " + f.Rule()}
 	if f.At == 0 {
@@ -99,10 +99,10 @@ func (r *run) lastSentence(f *lab.Failure) lab.TraceEntry {
 	return s
 }
 
-func (r *run) describeOperation(number int32) string {
-	plan, f := &r.plan[number], &r.opStates[number]
+func (r *run) describeOperation(opIndex int32) string {
+	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
 	if plan.isTxn() {
-		return r.describeTxn(number)
+		return r.describeTxn(opIndex)
 	}
 	who, node := clientName(plan.Client), r.names[f.target]
 	if plan.Fresh && f.need.IsZero() {
@@ -111,7 +111,7 @@ func (r *run) describeOperation(number int32) string {
 	if plan.Sends != lastToken {
 		node += " (tokens: " + tokenModeNames[plan.Sends] + ")"
 	}
-	if plan.If != always && r.scenario.Workload.Variety {
+	if plan.If != unconditional && r.scenario.Workload.Variety {
 		node += " if it holds " + f.expects.String()
 	}
 	switch plan.Op {
@@ -128,21 +128,21 @@ func (r *run) describeOperation(number int32) string {
 		} else if plan.TTL != 0 {
 			value += " for " + words.Counted(int(plan.TTL), "second")
 		}
-		return fmt.Sprintf("%s puts %s = %s at %s%s", who, plan.Key, value, node, r.describeWrite(number))
+		return fmt.Sprintf("%s puts %s = %s at %s%s", who, plan.Key, value, node, r.describeWrite(opIndex))
 	case wire.OpDelete:
-		return fmt.Sprintf("%s deletes %s at %s%s", who, plan.Key, node, r.describeWrite(number))
+		return fmt.Sprintf("%s deletes %s at %s%s", who, plan.Key, node, r.describeWrite(opIndex))
 	case wire.OpList:
 		return fmt.Sprintf("%s lists %s at %s: %s", who, describeQuery(plan), node, describePage(f))
 	case wire.OpInvite, wire.OpRemove, wire.OpAddMember, wire.OpReshard:
-		return fmt.Sprintf("%s sends %s a request to %s: %s", who, node, r.describeAdminRequest(number), describeAdminResponse(f))
+		return fmt.Sprintf("%s sends %s a request to %s: %s", who, node, r.describeAdminRequest(opIndex), describeAdminResponse(f))
 	default: // a cluster query
 		return fmt.Sprintf("%s queries %s for %s", who, node, describeQuery(plan))
 	}
 }
 
 // describeAdminRequest describes an admin request.
-func (r *run) describeAdminRequest(number int32) string {
-	plan, f := &r.plan[number], &r.opStates[number]
+func (r *run) describeAdminRequest(opIndex int32) string {
+	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
 	switch plan.Op {
 	case wire.OpInvite:
 		return "add " + f.member + " to the view"
@@ -156,40 +156,40 @@ func (r *run) describeAdminRequest(number int32) string {
 }
 
 // describeAdminResponse describes the outcome of an admin request.
-func describeAdminResponse(f *opState) string {
+func describeAdminResponse(state *opState) string {
 	switch {
-	case f.outcome == succeeded && f.result == view.Already:
+	case state.outcome == succeeded && state.result == view.Already:
 		return "already in effect"
-	case f.outcome == succeeded:
+	case state.outcome == succeeded:
 		return "done"
-	case f.status == wire.StatusDeclined:
-		return "declined (" + f.result.String() + ")"
-	case f.status == wire.StatusUnfinished:
+	case state.status == wire.StatusDeclined:
+		return "declined (" + state.result.String() + ")"
+	case state.status == wire.StatusUnfinished:
 		return "still in progress"
 	}
-	return describeOutcome(f)
+	return describeOutcome(state)
 }
 
-func (r *run) describeRead(f *opState) string {
-	switch f.status {
+func (r *run) describeRead(state *opState) string {
+	switch state.status {
 	case wire.StatusFound:
-		if w := r.oracle.lookup(f.dot); w != nil {
+		if w := r.oracle.lookupWrite(state.dot); w != nil {
 			return r.plan[w.operation].Value
 		}
 		return "a value that was never written"
 	case wire.StatusNotFound:
-		if w := r.oracle.lookup(f.dot); w != nil && r.expires(w) != 0 {
+		if w := r.oracle.lookupWrite(state.dot); w != nil && r.expiryTime(w) != 0 {
 			return r.plan[w.operation].Value + " has expired"
 		}
 		return "not found"
 	default:
-		return describeOutcome(f)
+		return describeOutcome(state)
 	}
 }
 
 // describeWrite describes the outcome of a write, and which nodes had it at the trace's cutoff time.
-func (r *run) describeWrite(number int32) string {
-	f := &r.opStates[number]
+func (r *run) describeWrite(opIndex int32) string {
+	f := &r.opStates[opIndex]
 	text := ""
 	if f.outcome != succeeded {
 		text = ": " + describeOutcome(f)
@@ -198,13 +198,13 @@ func (r *run) describeWrite(number int32) string {
 	} else if f.status == wire.StatusUnmet && r.scenario.Workload.Variety {
 		return ": condition failed, found " + cmp.Or(f.observed, "nothing")
 	}
-	dot := r.oracle.dotOf[number]
+	dot := r.oracle.dotOf[opIndex]
 	if dot == (causal.Dot{}) {
 		return text
 	}
 	var at, elsewhere []string
-	slot := shard.SlotOf(r.plan[number].Key)
-	for a := range each(r.trace.arrivals) {
+	slot := shard.SlotOf(r.plan[opIndex].Key)
+	for a := range pointersTo(r.trace.arrivals) {
 		if !a.slots.Has(slot) || a.dot.Replica != dot.Replica || a.dot.Seq < dot.Seq || a.at > r.trace.cutoff {
 			continue
 		}
@@ -226,37 +226,37 @@ func (r *run) describeWrite(number int32) string {
 	return text + "; replicated to " + reaches
 }
 
-func describeOutcome(f *opState) string {
-	switch f.outcome {
+func describeOutcome(state *opState) string {
+	switch state.outcome {
 	case refused:
-		return "rejected (" + f.status.String() + ")"
+		return "rejected (" + state.status.String() + ")"
 	case unknown:
 		return "outcome unknown"
 	case timedOut:
-		return "no response within " + seconds(f.returned-f.invoked)
+		return "no response within " + formatSeconds(state.returned-state.invoked)
 	case pending, succeeded, skipped:
 	}
 	return "no response yet"
 }
 
-// noteArrivals records the writes that a step newly covers.
-func (r *run) noteArrivals(server int, before, now causal.Coverage) {
+// recordWriteArrivals records, for the failure trace, the writes that a step has added to a server's applied vector.
+func (r *run) recordWriteArrivals(server int, before, now causal.Coverage) {
 	if !r.trace.wanted {
 		return
 	}
-	for p := range each(now) {
+	for p := range pointersTo(now) {
 		for _, dot := range p.Vector {
-			if leastBefore(before, &p.Slots, dot.Replica) < dot.Seq {
-				r.trace.arrivals = append(r.trace.arrivals, arrival{dot: dot, slots: p.Slots, server: server, at: r.world.Now()})
+			if minAppliedSeqInSlots(before, &p.Slots, dot.Replica) < dot.Seq {
+				r.trace.arrivals = append(r.trace.arrivals, writeArrival{dot: dot, slots: p.Slots, server: server, at: r.world.Now()})
 			}
 		}
 	}
 }
 
 // describePage describes the result of a listing.
-func describePage(f *opState) string {
-	if f.outcome != succeeded {
-		return describeOutcome(f)
+func describePage(state *opState) string {
+	if state.outcome != succeeded {
+		return describeOutcome(state)
 	}
-	return words.Counted(f.keys, "key")
+	return words.Counted(state.keys, "key")
 }

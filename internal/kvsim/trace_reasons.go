@@ -13,34 +13,34 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// This file explains the response to an operation on a key: what the client had seen, what the node held, and what
-// the node did.
+// This file explains the response to an operation on a key: which writes the client had seen, which version the node
+// held, and how the node handled the request.
 
-// reason is one sentence of an explanation.
-type reason struct {
+// traceReason is one sentence of the explanation of an operation's response.
+type traceReason struct {
 	number int32 // plan index of the operation
 	at     netsim.Time
 	text   string
 }
 
-// explains reports whether an explanation is wanted for an operation.
-func (r *run) explains(number int32) bool {
-	return r.trace.wanted && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey() && !r.plan[number].isTxn()
+// shouldExplain reports whether an explanation is wanted for an operation.
+func (r *run) shouldExplain(opIndex int32) bool {
+	return r.trace.wanted && opIndex >= 0 && opIndex < r.repairs && r.plan[opIndex].Op.OnKey() && !r.plan[opIndex].isTxn()
 }
 
-// explain records a reason, unless it is a duplicate.
-func (r *run) explain(number int32, format string, args ...any) {
+// addReason records a reason, unless it is a duplicate.
+func (r *run) addReason(opIndex int32, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	if !slices.ContainsFunc(r.trace.reasons, func(other reason) bool { return other.number == number && other.text == text }) {
-		r.trace.reasons = append(r.trace.reasons, reason{number, r.world.Now(), text})
+	if !slices.ContainsFunc(r.trace.reasons, func(other traceReason) bool { return other.number == opIndex && other.text == text }) {
+		r.trace.reasons = append(r.trace.reasons, traceReason{opIndex, r.world.Now(), text})
 	}
 }
 
-// why returns the reasons recorded for an operation, in time order.
-func (r *run) why(number int32) *[]lab.TraceEntry {
+// reasonsFor returns the reasons recorded for an operation, in time order.
+func (r *run) reasonsFor(opIndex int32) *[]lab.TraceEntry {
 	var all []lab.TraceEntry
 	for i := range r.trace.reasons {
-		if r.trace.reasons[i].number == number {
+		if r.trace.reasons[i].number == opIndex {
 			all = append(all, lab.TraceEntry{At: r.trace.reasons[i].at, Text: r.trace.reasons[i].text})
 		}
 	}
@@ -58,33 +58,33 @@ func (r *run) emitReasons(outbox *netsim.Outbox[Packet]) {
 }
 
 // explainToken records what a request's token implies about its key.
-func (r *run) explainToken(number int32) {
-	if !r.explains(number) {
+func (r *run) explainToken(opIndex int32) {
+	if !r.shouldExplain(opIndex) {
 		return
 	}
-	plan, need := &r.plan[number], r.opStates[number].need.Vector
+	plan, need := &r.plan[opIndex], r.opStates[opIndex].need.Vector
 	who := clientName(plan.Client)
-	seen := r.oracle.latest(r.keyIndex(plan.Key), need)
+	seen := r.oracle.latestCoveredWrite(r.keyIndex(plan.Key), need)
 	switch {
 	case plan.Op.Writes():
 	case len(need) == 0:
-		r.explain(number, "%s sends no token, so any version of %s is allowed", who, plan.Key)
+		r.addReason(opIndex, "%s sends no token, so any version of %s is allowed", who, plan.Key)
 	case seen == nil:
-		r.explain(number, "%s has seen no version of %s according to its token, so any version is allowed", who, plan.Key)
+		r.addReason(opIndex, "%s has seen no version of %s according to its token, so any version is allowed", who, plan.Key)
 	default:
-		r.explain(number, "%s has seen %s according to its token, so no older version is allowed", who, r.describeEffect(seen))
+		r.addReason(opIndex, "%s has seen %s according to its token, so no older version is allowed", who, r.describeEffect(seen))
 	}
 }
 
 // describeEffect describes the effect of a write on its key.
-func (r *run) describeEffect(w *write) string {
+func (r *run) describeEffect(w *writeRecord) string {
 	if plan := &r.plan[w.operation]; plan.Op == wire.OpPut {
 		return plan.Key + " = " + plan.Value
 	}
 	return w.key + " deleted"
 }
 
-// describeKey describes what a server holds for a key.
+// describeKey describes the value that a server holds for a key.
 func (s *server) describeKey(key string) string {
 	switch v := s.machine.Lookup(key); {
 	case v == nil:
@@ -96,68 +96,68 @@ func (s *server) describeKey(key string) string {
 	}
 }
 
-// explainWait records, once, why a server parks an operation.
-func (s *server) explainWait(number int32) {
+// explainWait records, once, why a server makes an operation wait.
+func (s *server) explainWait(opIndex int32) {
 	r, name := s.run, s.run.names[s.index]
-	plan, f := &r.plan[number], &r.opStates[number]
+	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
 	if f.waitExplained {
 		return
 	}
 	f.waitExplained = true
-	switch seen := r.oracle.latest(r.keyIndex(plan.Key), f.need.Vector); {
+	switch seen := r.oracle.latestCoveredWrite(r.keyIndex(plan.Key), f.need.Vector); {
 	case plan.Op.Writes():
-		r.explain(number, "%s delays the write: %s", name, s.machine.WaitsFor(core.RequestID(number+1)).Why)
-	case seen == nil || r.hasAtLeast(s, seen):
-		r.explain(number, "%s has %s, but %s has seen another write that has not arrived, so the read waits for it", name, s.describeKey(plan.Key), clientName(plan.Client))
+		r.addReason(opIndex, "%s delays the write: %s", name, s.machine.WaitsFor(core.RequestID(opIndex+1)).Why)
+	case seen == nil || r.hasWriteOrNewer(s, seen):
+		r.addReason(opIndex, "%s has %s, but %s has seen another write that has not arrived, so the read waits for it", name, s.describeKey(plan.Key), clientName(plan.Client))
 	default:
-		r.explain(number, "%s has %s, but %s has seen a newer version, so the read waits for %s", name, s.describeKey(plan.Key), clientName(plan.Client), r.describeEffect(seen))
+		r.addReason(opIndex, "%s has %s, but %s has seen a newer version, so the read waits for %s", name, s.describeKey(plan.Key), clientName(plan.Client), r.describeEffect(seen))
 	}
 }
 
-// explainSend records why a server forwards an operation or replies to a forward.
+// explainSend records why a server forwards an operation or replies to a forwarded one.
 func (s *server) explainSend(to string, m *wire.Message) {
 	r, name := s.run, s.run.names[s.index]
 	switch b := m.Body.(type) {
 	case *wire.Forward:
-		number := int32(r.origin(m.From, b.Request)) - 1
+		number := int32(r.planNumberOfRequest(m.From, b.Request)) - 1
 		switch {
-		case !r.explains(number):
+		case !r.shouldExplain(number):
 		case b.Final:
 			s.explainWait(number)
-			r.explain(number, "%s also forwards the request to %s, which may have that write", name, to)
+			r.addReason(number, "%s also forwards the request to %s, which may have that write", name, to)
 		default:
-			r.explain(number, "%s does not own %s, so it forwards the request to %s", name, b.Key, to)
+			r.addReason(number, "%s does not own %s, so it forwards the request to %s", name, b.Key, to)
 		}
 	case *wire.Reply:
-		number := int32(r.forwards[forward{m.To, b.Counter}].request) - 1
+		number := int32(r.forwards[forwardID{m.To, b.Counter}].request) - 1
 		if b.Status != wire.StatusWaiting {
-			s.explainAnswer(number, b.Status, "")
-		} else if r.explains(number) {
+			s.explainResponse(number, b.Status, "")
+		} else if r.shouldExplain(number) {
 			s.explainWait(number)
 		}
 	default:
 	}
 }
 
-// explainAnswer records how a server responds to an operation.
-func (s *server) explainAnswer(number int32, status wire.Status, why string) {
+// explainResponse records how a server responds to an operation.
+func (s *server) explainResponse(opIndex int32, status wire.Status, why string) {
 	r := s.run
-	if !r.explains(number) {
+	if !r.shouldExplain(opIndex) {
 		return
 	}
-	name, plan := r.names[s.index], &r.plan[number]
-	_, passed := received[*wire.Reply](r)
+	name, plan := r.names[s.index], &r.plan[opIndex]
+	_, passed := receivedBody[*wire.Reply](r)
 	switch {
 	case passed:
-		r.explain(number, "%s relays the response", name)
+		r.addReason(opIndex, "%s relays the response", name)
 	case !status.Succeeded():
-		r.explain(number, "%s responds: %s", name, cmp.Or(why, status.String()))
+		r.addReason(opIndex, "%s responds: %s", name, cmp.Or(why, status.String()))
 	case !plan.Op.Writes():
-		r.explain(number, "%s has %s and returns it", name, s.describeKey(plan.Key))
+		r.addReason(opIndex, "%s has %s and returns it", name, s.describeKey(plan.Key))
 	case plan.Copies != core.CopiesOne:
-		r.explain(number, "%s responds, because enough replicas have acknowledged the write", name)
+		r.addReason(opIndex, "%s responds, because enough replicas have acknowledged the write", name)
 	default:
-		r.explain(number, "%s responds once the write is on its disk, and replicates it in the background", name)
+		r.addReason(opIndex, "%s responds once the write is on its disk, and replicates it in the background", name)
 	}
 }
 
@@ -179,7 +179,7 @@ func (c *client) String() string {
 	}
 	var seen []string
 	for key := range c.run.keys {
-		if w := c.run.oracle.latest(key, c.run.opStates[c.last].got.Vector); w != nil {
+		if w := c.run.oracle.latestCoveredWrite(key, c.run.opStates[c.last].got.Vector); w != nil {
 			seen = append(seen, c.run.describeEffect(w))
 		}
 	}

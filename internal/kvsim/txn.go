@@ -10,16 +10,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// In this package, a transaction (txn; "deed" in exported names and rule names) is any of the writes of
+// In this package, a transaction (txn; "deed" in rule names) is any of the writes of
 // docs/store/transactions.md: idempotent writes, multi-key writes, counters, sets and leases. Transactions use their own keys,
 // and reads of those keys are checked with them. Each amount added to a key has a different lowest set bit, so a sum
 // identifies exactly which additions it includes.
 
 const (
-	// coin is the unit of amounts. The bits below it identify the additions to a key.
-	coin = 1 << 44
-	// overdraft is the lowest sum that a bounded addition may produce.
-	overdraft = -6 * coin
+	// amountUnit is the unit of amounts. The bits below it identify the additions to a key.
+	amountUnit = 1 << 44
+	// overdraftLimit is the lowest sum that a bounded addition may produce.
+	overdraftLimit = -6 * amountUnit
 	// leaseSeconds is the time to live of a lease.
 	leaseSeconds = 2
 	// firstTxnNumber is the number of a client's first transaction, well above those of its other operations.
@@ -61,14 +61,14 @@ var txnProbes = []core.Probe{
 	core.ProbeJointRecovered, core.ProbeIntentMet, core.ProbeIntentHelped,
 }
 
-// txnTriggers returns the probes that trigger faults in the middle of such writes.
+// txnTriggers returns the probes that trigger faults in the middle of writes that use a quorum.
 func txnTriggers() []string { return slices.Concat(probeNames(txnProbes...), leaseTriggers()) }
 
-func hasTxns(s *Scenario) bool { return s.Workload.Deeds > 0 }
+func hasTxns(s *Scenario) bool { return s.Workload.TxnBursts > 0 }
 
-// allKeys returns the plain keys, plus the transaction keys if the workload has transactions.
+// allKeys returns the ordinary keys, plus the transaction keys if the workload has transactions.
 func (w *Workload) allKeys() []string {
-	if w.Deeds == 0 {
+	if w.TxnBursts == 0 {
 		return w.keys()
 	}
 	return slices.Concat(w.keys(), txnKeys)
@@ -85,9 +85,9 @@ func (o *Operation) changedKeys() []string { return strings.Split(o.Key, ",") }
 // setTxn turns o into a transaction. A leaseholder may decide it, unless it is marked Alone or is an unbounded
 // counter or set update without an idempotency key.
 func (o *Operation) setTxn(d txnSpec, keys ...string) {
-	o.Op, o.Deed, o.Key, o.If = wire.OpChange, d, strings.Join(keys, ","), ifDecided
+	o.Op, o.Txn, o.Key, o.If = wire.OpChange, d, strings.Join(keys, ","), ifDecided
 	if d.Alone || !d.ID && !d.Bounded && (d.Kind == txnAdd || d.Kind == txnInsert || d.Kind == txnRemove) {
-		o.If = always
+		o.If = unconditional
 	}
 }
 
@@ -103,7 +103,7 @@ type txnGenerator struct {
 func (s *Scenario) planTxns(seed netsim.Seed, plain []Operation) (plan []Operation) {
 	w := &s.Workload
 	d := txnGenerator{workload: w, taken: make(map[string]uint64)}
-	trains := (w.Deeds + w.Clients - 1) / w.Clients
+	trains := (w.TxnBursts + w.Clients - 1) / w.Clients
 	length := (w.To - w.From) / netsim.Time(trains)
 	for client := range w.Clients {
 		number := firstTxnNumber
@@ -117,11 +117,11 @@ func (s *Scenario) planTxns(seed netsim.Seed, plain []Operation) (plan []Operati
 			for len(plain) > 0 && plain[0].Client == client && plain[0].At <= at {
 				plan, plain = append(plan, plain[0]), plain[1:]
 			}
-			d.drawBurst()
+			d.generateBurst()
 			for _, o := range d.burst {
 				o.Client, o.Number, o.At, o.Node = client, number, at, int(d.Below(uint64(s.Servers)))
 				o.Timeout = oneOf(&d.Stream, d.Between(w.MinTimeout/20, w.MinTimeout), d.Between(w.MinTimeout, w.MaxTimeout), w.MaxTimeout)
-				if o.Deed.Kind == txnInsert || o.Deed.Kind == txnWrite || o.Deed.Kind == txnAcquire {
+				if o.Txn.Kind == txnInsert || o.Txn.Kind == txnWrite || o.Txn.Kind == txnAcquire {
 					o.Value = `"` + o.name() + `"`
 				}
 				plan, number, at = append(plan, o), number+1, at+d.Between(0, burstGap)
@@ -134,9 +134,10 @@ func (s *Scenario) planTxns(seed netsim.Seed, plain []Operation) (plan []Operati
 	return append(plan, plain...)
 }
 
-// drawBurst generates one burst: writes to a key family followed by reads of it, or reads only.
-func (d *txnGenerator) drawBurst() {
-	kinds := []func() []string{d.transfer, d.transfer, d.transfer, d.count, d.count, d.updateSet, d.group, d.overlapping, d.overlapping, d.register, d.lease, d.lease}
+// generateBurst generates one burst of operations: writes to a group of related keys (see key_families.go) followed by
+// reads of them, or reads only.
+func (d *txnGenerator) generateBurst() {
+	kinds := []func() []string{d.addTransfer, d.addTransfer, d.addTransfer, d.addCounterUpdates, d.addCounterUpdates, d.addSetUpdates, d.addGroupWrites, d.addOverlappingWrite, d.addOverlappingWrite, d.addRegisterWrite, d.addLeaseOperations, d.addLeaseOperations}
 	if d.workload.OnlyTransfers {
 		kinds = kinds[:1]
 	}
@@ -146,43 +147,43 @@ func (d *txnGenerator) drawBurst() {
 			family = oneOf(&d.Stream, banks...)
 		}
 		for range 3 {
-			d.read(family)
+			d.addRead(family)
 		}
 		return
 	}
 	family := oneOf(&d.Stream, kinds...)()
 	for range d.Below(3) {
-		d.read(family)
+		d.addRead(family)
 	}
 }
 
-// write appends a transaction and its retries.
-func (d *txnGenerator) write(what txnSpec, keys ...string) {
+// addTxn appends a transaction and its retries.
+func (d *txnGenerator) addTxn(spec txnSpec, keys ...string) {
 	var o Operation
-	o.setTxn(what, keys...)
+	o.setTxn(spec, keys...)
 	if d.Below(8) == 0 {
 		o.Copies = oneOf(&d.Stream, core.CopiesMajority, core.CopiesAll)
 	}
-	if what.Amount != 0 {
+	if spec.Amount != 0 {
 		used := d.taken[keys[0]] | d.taken[keys[len(keys)-1]]
 		bit := uint64(1) << bits.TrailingZeros64(^used)
-		if bit >= coin {
+		if bit >= amountUnit {
 			return // no bit is left to identify another addition
 		}
-		o.Deed.Amount = what.Amount*coin + int64(bit)
+		o.Txn.Amount = spec.Amount*amountUnit + int64(bit)
 		d.taken[keys[0]] |= bit
 		d.taken[keys[len(keys)-1]] |= bit
 	}
 	d.burst = append(d.burst, o)
-	for i := 0; what.ID && i < 2; i++ {
+	for i := 0; spec.ID && i < 2; i++ {
 		o = Operation{Fresh: d.Below(8) == 0}
 		o.setTxn(txnSpec{Kind: txnRetry, Anyway: d.Below(6) == 0})
 		d.burst = append(d.burst, o)
 	}
 }
 
-// read appends a read of a key family.
-func (d *txnGenerator) read(family []string) {
+// addRead appends a read of a key family.
+func (d *txnGenerator) addRead(family []string) {
 	o := Operation{Op: wire.OpList, Key: family[0][:2], Count: len(d.workload.allKeys()), Fresh: d.Below(4) == 0}
 	switch d.Below(6) {
 	case 0, 1:
@@ -192,7 +193,7 @@ func (d *txnGenerator) read(family []string) {
 		}
 		return
 	case 2:
-		o.Kind, o.Key = listKeys, keyList(slices.Clone(family))
+		o.Kind, o.Key = listKeys, formatKeyList(slices.Clone(family))
 	case 3:
 		o.Key, o.Count = oneOf(&d.Stream, o.Key, txnPrefix), len(txnKeys)
 	default:
@@ -211,73 +212,75 @@ func (d *txnGenerator) pickKeys(family []string, count int) []string {
 	return keys[:count]
 }
 
-func (d *txnGenerator) coins() int64 { return int64(1 + d.Below(4)) }
+func (d *txnGenerator) randomAmount() int64 { return int64(1 + d.Below(4)) }
 
-func (d *txnGenerator) transfer() []string {
+// addTransfer appends a transfer between two accounts. Like the other add methods, it returns the key family that it
+// used.
+func (d *txnGenerator) addTransfer() []string {
 	bank := oneOf(&d.Stream, 0, 0, 1, 2)
 	keys := d.pickKeys(banks[bank], 2)
-	what := txnSpec{Kind: txnTransfer, Amount: d.coins(), ID: d.Below(4) != 0, Bounded: true}
+	what := txnSpec{Kind: txnTransfer, Amount: d.randomAmount(), ID: d.Below(4) != 0, Bounded: true}
 	if bank == 1 || bank == 2 && d.Below(2) == 0 {
 		what.Kind, what.Bounded = txnSwap, false
-		d.burst = append(d.burst, Operation{Op: wire.OpList, Kind: listKeys, Key: keyList(slices.Clone(keys)), Count: len(d.workload.allKeys())})
+		d.burst = append(d.burst, Operation{Op: wire.OpList, Kind: listKeys, Key: formatKeyList(slices.Clone(keys)), Count: len(d.workload.allKeys())})
 	}
-	d.write(what, keys...)
+	d.addTxn(what, keys...)
 	return banks[bank]
 }
 
-func (d *txnGenerator) count() []string {
+func (d *txnGenerator) addCounterUpdates() []string {
 	key := int(d.Below(3))
 	for range 2 {
 		id := key < 2 && d.Below(4) > uint64(key)
-		d.write(txnSpec{Kind: txnAdd, Amount: oneOf[int64](&d.Stream, -1, -1, 1) * d.coins(), ID: id, Bounded: key == 0}, counterKeys[key])
+		d.addTxn(txnSpec{Kind: txnAdd, Amount: oneOf[int64](&d.Stream, -1, -1, 1) * d.randomAmount(), ID: id, Bounded: key == 0}, counterKeys[key])
 	}
 	return counterKeys
 }
 
-func (d *txnGenerator) updateSet() []string {
+func (d *txnGenerator) addSetUpdates() []string {
 	for _, kind := range []txnKind{txnInsert, oneOf(&d.Stream, txnInsert, txnRemove)} {
-		d.write(txnSpec{Kind: kind, ID: d.Below(2) == 0}, setKeys[0])
+		d.addTxn(txnSpec{Kind: kind, ID: d.Below(2) == 0}, setKeys[0])
 	}
 	return setKeys
 }
 
-// randomMode returns a transaction that has an idempotency key, or is marked Alone, or neither, with equal
+// randomSpec returns a transaction that has an idempotency key, or is marked Alone, or neither, with equal
 // probability.
-func (d *txnGenerator) randomMode(kind txnKind) txnSpec {
+func (d *txnGenerator) randomSpec(kind txnKind) txnSpec {
 	how := d.Below(3)
 	return txnSpec{Kind: kind, ID: how == 0, Alone: how == 1}
 }
 
-func (d *txnGenerator) group() []string {
+func (d *txnGenerator) addGroupWrites() []string {
 	for range 2 {
-		d.write(d.randomMode(oneOf(&d.Stream, txnWrite, txnWrite, txnDelete)), d.pickKeys(groupKeys, len(groupKeys))...)
+		d.addTxn(d.randomSpec(oneOf(&d.Stream, txnWrite, txnWrite, txnDelete)), d.pickKeys(groupKeys, len(groupKeys))...)
 	}
 	return groupKeys
 }
 
-func (d *txnGenerator) overlapping() []string {
-	d.write(d.randomMode(txnWrite), d.pickKeys(overlappingKeys, int(2+d.Below(2)))...)
+func (d *txnGenerator) addOverlappingWrite() []string {
+	d.addTxn(d.randomSpec(txnWrite), d.pickKeys(overlappingKeys, int(2+d.Below(2)))...)
 	return overlappingKeys
 }
 
-func (d *txnGenerator) register() []string {
+func (d *txnGenerator) addRegisterWrite() []string {
 	kind := oneOf(&d.Stream, txnWrite, txnWrite, txnWrite, txnDelete)
 	if d.Below(3) == 0 {
-		d.write(txnSpec{Kind: kind, ID: true, Alone: d.Below(3) != 0}, registerKeys[1])
+		d.addTxn(txnSpec{Kind: kind, ID: true, Alone: d.Below(3) != 0}, registerKeys[1])
 		return registerKeys
 	}
 	d.burst = append(d.burst, Operation{Op: wire.OpGet, Key: registerKeys[0]})
-	d.write(txnSpec{Kind: kind, ID: true, IfSeen: d.Below(4) != 0}, registerKeys[0])
+	d.addTxn(txnSpec{Kind: kind, ID: true, IfSeen: d.Below(4) != 0}, registerKeys[0])
 	return registerKeys
 }
 
-func (d *txnGenerator) lease() []string {
-	d.write(txnSpec{Kind: txnAcquire, ID: true}, leaseKeys[0])
+func (d *txnGenerator) addLeaseOperations() []string {
+	d.addTxn(txnSpec{Kind: txnAcquire, ID: true}, leaseKeys[0])
 	for range 2 {
 		if kind := oneOf(&d.Stream, txnFencedAdd, txnFencedAdd, txnRenew, txnRelease); kind == txnFencedAdd {
-			d.write(txnSpec{Kind: txnFencedAdd, Amount: 1, ID: d.Below(2) == 0}, leaseKeys...)
+			d.addTxn(txnSpec{Kind: txnFencedAdd, Amount: 1, ID: d.Below(2) == 0}, leaseKeys...)
 		} else {
-			d.write(txnSpec{Kind: kind, ID: true}, leaseKeys[0])
+			d.addTxn(txnSpec{Kind: kind, ID: true}, leaseKeys[0])
 		}
 	}
 	return leaseKeys

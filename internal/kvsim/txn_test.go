@@ -26,16 +26,16 @@ func TestDeedsAreNotHollow(t *testing.T) {
 					replayed++
 					fallthrough
 				case a.succeeded():
-					made[a.plan.Deed.Kind]++
+					made[a.plan.Txn.Kind]++
 				}
 			}
-			for s := range each(r.clientLog.reads) {
+			for s := range pointersTo(r.clientLog.reads) {
 				if s.number < 0 || r.plan[s.number].Kind == listRange && s.about&(s.about-1) == 0 {
 					continue // not a page
 				}
 				if pages++; s.torn {
 					torn++
-				} else if value, _ := s.shows(addedAccounts[0]); value != "" {
+				} else if value, _ := s.valueOf(addedAccounts[0]); value != "" {
 					sums++
 				}
 			}
@@ -53,7 +53,7 @@ func TestDeedsAreNotHollow(t *testing.T) {
 }
 
 func TestInvalidTxnsInCapsules(t *testing.T) {
-	changes := system{scenarioNamed("changes")}
+	changes := scenarioSystem{scenarioNamed("changes")}
 	for line, want := range map[string]string{
 		"transfer xa0 1+0x1":      `invalid keys "xa0" for transfer`,
 		"transfer xa0,k1 1+0x1":   `invalid keys "xa0,k1" for transfer`,
@@ -67,7 +67,7 @@ func TestInvalidTxnsInCapsules(t *testing.T) {
 			t.Errorf("%s: %v, want %s", line, err, want)
 		}
 	}
-	if _, err := (system{Standard()}).ParseRequest(nil, []string{"erase", "xg0"}, nil); err == nil {
+	if _, err := (scenarioSystem{Standard()}).ParseRequest(nil, []string{"erase", "xg0"}, nil); err == nil {
 		t.Error("a scenario without deeds takes one")
 	}
 }

@@ -43,17 +43,17 @@ type txnFlag struct {
 	field *bool
 }
 
-func (r *request) txnFlags() []txnFlag {
-	d := &r.Deed
+func (r *capsuleRequest) txnFlags() []txnFlag {
+	d := &r.Txn
 	return []txnFlag{{"id", &d.ID}, {"alone", &d.Alone}, {"bounded", &d.Bounded}, {"if-seen", &d.IfSeen}, {"fresh", &r.Fresh}}
 }
 
 // txnText implements Text for a transaction.
-func (r request) txnText() (ask, flags string) {
-	form := txnSyntaxes[r.Deed.Kind]
-	ask = form.word + " " + r.Key + wordIf(form.amount, " "+formatAmount(r.Deed.Amount)) + wordIf(form.value, " "+r.Value)
-	if r.Deed.Kind == txnRetry {
-		ask = "repeat " + retryModeName(r.Deed.Anyway)
+func (r capsuleRequest) txnText() (ask, flags string) {
+	form := txnSyntaxes[r.Txn.Kind]
+	ask = form.word + " " + r.Key + wordIf(form.amount, " "+formatAmount(r.Txn.Amount)) + wordIf(form.value, " "+r.Value)
+	if r.Txn.Kind == txnRetry {
+		ask = "repeat " + retryModeName(r.Txn.Anyway)
 	}
 	for _, flag := range r.txnFlags() {
 		flags += wordIf(*flag.field, flag.word+" ")
@@ -68,21 +68,21 @@ func retryModeName(anyway bool) string {
 	return "unanswered"
 }
 
-// formatAmount formats an amount as coins plus identifying bits, such as 3+0x10.
+// formatAmount formats an amount as a multiple of amountUnit plus its identifying bits, such as 3+0x10.
 func formatAmount(amount int64) string {
-	return fmt.Sprintf("%d+%#x", floorDivide(amount, coin), amount&(coin-1))
+	return fmt.Sprintf("%d+%#x", floorDivide(amount, amountUnit), amount&(amountUnit-1))
 }
 
 func parseAmount(word string) (amount int64, ok bool) {
 	whole, part, _ := strings.Cut(word, "+")
 	coins, _ := strconv.ParseInt(whole, 10, 8)
 	rest, _ := strconv.ParseInt(part, 0, 64)
-	amount = coins*coin + rest
+	amount = coins*amountUnit + rest
 	return amount, rest != 0 && formatAmount(amount) == word
 }
 
 // simplerTxns implements Simpler for a transaction.
-func (r request) simplerTxns() []lab.Request {
+func (r capsuleRequest) simplerTxns() []lab.Request {
 	simpler := make([]lab.Request, 2)
 	if less := r; r.Fresh {
 		less.Fresh = false
@@ -96,14 +96,14 @@ func (r request) simplerTxns() []lab.Request {
 }
 
 // parseTxn implements ParseRequest for a transaction. words are the words after its name.
-func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, error) {
-	r, form, keys, rest := request{Deed: txnSpec{Kind: kind}}, txnSyntaxes[kind], strings.Split(words[0], ","), words[1:]
+func (s scenarioSystem) parseTxn(kind txnKind, words, flags []string) (lab.Request, error) {
+	r, form, keys, rest := capsuleRequest{Txn: txnSpec{Kind: kind}}, txnSyntaxes[kind], strings.Split(words[0], ","), words[1:]
 	unknownKey := func(key string) bool { return !slices.Contains(txnKeys, key) }
 	switch {
 	case !hasTxns(&s.Scenario):
 		return nil, fmt.Errorf("%q needs a scenario with the modifier +changes", form.word)
 	case kind == txnRetry:
-		if r.Deed.Anyway, keys = words[0] == "anyway", nil; words[0] != retryModeName(r.Deed.Anyway) {
+		if r.Txn.Anyway, keys = words[0] == "anyway", nil; words[0] != retryModeName(r.Txn.Anyway) {
 			return nil, fmt.Errorf("repeat must be followed by unanswered or anyway, got %q", words[0])
 		}
 	case slices.ContainsFunc(keys, unknownKey), form.keys != 0 && len(keys) != form.keys:
@@ -116,7 +116,7 @@ func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, erro
 	case form.amount:
 		ok := len(rest) > 0
 		if ok {
-			r.Deed.Amount, ok = parseAmount(rest[0])
+			r.Txn.Amount, ok = parseAmount(rest[0])
 		}
 		if !ok {
 			return nil, fmt.Errorf("%s needs a valid amount; example: %[1]s %s 3+0x10", form.word, words[0])
@@ -133,23 +133,23 @@ func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, erro
 			return nil, fmt.Errorf("unknown flag %q (known: id, alone, bounded, if-seen, fresh, majority, all)", word)
 		}
 	}
-	(*Operation)(&r).setTxn(r.Deed, keys...)
+	(*Operation)(&r).setTxn(r.Txn, keys...)
 	return r, nil
 }
 
 // describeTxn describes the request and result of an operation on transaction keys.
-func (r *run) describeTxn(number int32) string {
-	plan, f, b := &r.plan[number], &r.opStates[number], &r.clientLog
-	ask, flags := request(*plan).Text()
+func (r *run) describeTxn(opIndex int32) string {
+	plan, f, b := &r.plan[opIndex], &r.opStates[opIndex], &r.clientLog
+	ask, flags := capsuleRequest(*plan).Text()
 	text := fmt.Sprintf("%s at %s: %s: ", plan.name(), r.names[f.target], strings.TrimSpace(ask+" "+flags))
 	if f.outcome != succeeded {
 		return text + describeOutcome(f)
 	}
 	if plan.Op != wire.OpChange {
-		return text + b.reads[slices.IndexFunc(b.reads, func(s txnRead) bool { return s.number == number })].String()
+		return text + b.reads[slices.IndexFunc(b.reads, func(s txnRead) bool { return s.number == opIndex })].String()
 	}
-	a := b.txnOf[number]
-	return text + a.answers[slices.IndexFunc(a.answers, func(t txnResponse) bool { return t.number == number })].String()
+	a := b.txnOf[opIndex]
+	return text + a.answers[slices.IndexFunc(a.answers, func(t txnResponse) bool { return t.number == opIndex })].String()
 }
 
 // String returns the status of the response and the values in it.
@@ -184,14 +184,14 @@ func formatSum(value string) string {
 func describeTxnRequest(encoded []byte) string {
 	write, _ := wire.ReadWrite(encoded) // encoded by a simulated client, so valid
 	var keys []string
-	for change := range each(write.Changes) {
+	for change := range pointersTo(write.Changes) {
 		keys = append(keys, change.Key)
 	}
 	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with idempotency key "+write.ID) + wordIf(write.Alone, ", without a quorum")
 }
 
-// describePhase describes a forwarded transaction phase, for traces.
-func describePhase(f *wire.Forward) string {
+// describeTxnPhase describes a forwarded transaction phase, for traces.
+func describeTxnPhase(f *wire.Forward) string {
 	step, err := hidden.ReadStep(f.Value)
 	if err != nil {
 		return err.Error()

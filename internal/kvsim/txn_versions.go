@@ -26,19 +26,19 @@ var plainOnly = []string{
 	"watch.tells_what_expired",
 }
 
-// skippingTxns wraps a rule listed in plainOnly so that it ignores transactions. Other rules are returned unchanged.
-func skippingTxns(original *rule) *rule {
+// withTxnsSkipped wraps a rule listed in plainOnly so that it ignores transactions. Other rules are returned unchanged.
+func withTxnsSkipped(original *rule) *rule {
 	if !slices.Contains(plainOnly, original.name) {
 		return original
 	}
-	spares := *original
-	spares.check = func(r *run, o *observation) error {
+	wrapped := *original
+	wrapped.check = func(r *run, o *observation) error {
 		if r.plan[o.number].isTxn() {
 			return nil
 		}
 		return original.check(r, o)
 	}
-	return &spares
+	return &wrapped
 }
 
 // raiseLimitsForTxns raises the limits that a scenario has lowered for plain writes. A transaction creates about ten
@@ -52,11 +52,11 @@ func raiseLimitsForTxns(c *core.Config) {
 	c.MaxBuffered, c.Limits.Changes = 8*c.MaxBuffered, 8*c.Limits.Changes
 }
 
-// fitLeases caps the sync time in scenarios with transactions, so that a vote arrives within the shortest leader
-// lease. Without a lease no intent is ever resolved.
-func (s *Scenario) fitLeases(disk netsim.DiskModel) netsim.DiskModel {
+// limitSyncTimeForLeases caps the sync time in scenarios with transactions, so that a vote arrives within the shortest
+// leader lease. Without a leader lease, no prepared transaction would ever be resolved.
+func (s *Scenario) limitSyncTimeForLeases(disk netsim.DiskModel) netsim.DiskModel {
 	lease := netsim.Time(s.Core.RetryInterval)
-	if s.Varies {
+	if s.VariesSettings {
 		lease = min(lease*5/6, 200*milli)
 	}
 	if hasTxns(s) {
@@ -65,8 +65,8 @@ func (s *Scenario) fitLeases(disk netsim.DiskModel) netsim.DiskModel {
 	return disk
 }
 
-// isPlain reports whether a key is neither a system key nor a transaction key.
-func isPlain(key string) bool { return !isTxnKey(key) && !shard.IsHidden(key) }
+// isPlainKey reports whether a key is neither a system key nor a transaction key.
+func isPlainKey(key string) bool { return !isTxnKey(key) && !shard.IsHidden(key) }
 
 // hasSystemKey reports whether a message carries a version of a system key.
 func hasSystemKey(m *wire.Message) bool {
@@ -91,51 +91,51 @@ func (r *run) planTxnVersions(plan []Operation) []Operation {
 
 // txnVersion returns the version that a transaction phase created, or nil for a write to a plain key.
 func txnVersion(a *core.Accepted) *store.Version {
-	if a.Anew != nil && !isPlain(a.Anew.Key) {
+	if a.Anew != nil && !isPlainKey(a.Anew.Key) {
 		return a.Anew
 	}
 	return a.Made
 }
 
-// noteTxnVersion is like noteWrite, for a version created by a transaction.
-func (r *run) noteTxnVersion(s *server, a *core.Accepted, made *store.Version) {
+// observeTxnVersion is like observeWrite, for a version created by a transaction.
+func (r *run) observeTxnVersion(s *server, a *core.Accepted, made *store.Version) {
 	v := *made
 	v.Value, v.Notes = bytes.Clone(v.Value), bytes.Clone(v.Notes)
 	w := &r.buffers.write
-	*w = write{
+	*w = writeRecord{
 		operation: int32(len(r.plan) - 1), key: v.Key, slot: shard.SlotOf(v.Key), order: orderOf(&v), version: &v,
 		at: s.position, server: s.index, made: r.world.Now(),
 	}
-	if !r.checkRules(atMade, observation{server: s, accepted: a, minted: w}) {
+	if !r.checkRules(atTxnVersion, observation{server: s, accepted: a, newWrite: w}) {
 		return
 	}
 	if r.oracle.checkNextDot(a.Dot) != nil { // possible after a false sync
-		r.noteDuplicateDot(w.key, w.order)
+		r.recordDuplicateDot(w.key, w.order)
 		return
 	}
 	r.oracle.addWrite(a.Dot, *w, r.keyIndex(w.key))
 }
 
-// indexOfOther is keyIndex for a key that is not plain. It allocates an index on first use.
-func (g *oracle) indexOfOther(key string) int {
+// indexOfNonPlainKey is like run.keyIndex, for a system key or transaction key. It allocates an index on first use.
+func (g *oracle) indexOfNonPlainKey(key string) int {
 	at, known := g.others[key]
 	if !known {
 		at = len(g.byKey)
 		g.byKey, g.collected = append(g.byKey, nil), append(g.collected, nil)
-		put(&g.others, key, at)
+		setMapEntry(&g.others, key, at)
 	}
 	return at
 }
 
-// hasTxnVersion is hasAtLeast for a version created by a transaction.
-func (r *run) hasTxnVersion(s *server, w *write) bool {
+// hasTxnVersion is hasWriteOrNewer for a version created by a transaction.
+func (r *run) hasTxnVersion(s *server, w *writeRecord) bool {
 	v, made := s.machine.Lookup(w.key), w.version
 	switch gone := r.droppedTombstone(s, w.key); {
 	case gone != nil && gone.order.clock >= w.order.clock:
 		return true
 	case v == nil: // machines do not report collecting the tombstones of system keys
 		return shard.IsHidden(w.key) && slices.ContainsFunc(r.oracle.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
-			end := r.oracle.lookup(dot).version
+			end := r.oracle.lookupWrite(dot).version
 			return end.Compare(made) >= 0 && (end.Deleted || end.TTL != 0 && end.Expires().Millis() <= r.oracle.clock)
 		})
 	case v.Merges() && v.Writes(nil).Covers(made.Dot):

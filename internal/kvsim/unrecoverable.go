@@ -26,12 +26,12 @@ type faultImpact struct {
 	stuck       bool // the audit found that the log has lost its quorum
 	wipes       int  // number of disks lost
 
-	reports  []netsim.FaultReport // see faults
+	reports  []netsim.FaultReport // cached reports of the run's faults
 	reported uint64               // event count at which reports was updated
 	grants   []grant              // the exemptions that were used
 	changed  netsim.Time          // when a node last received a configuration or part of a full state transfer
 	formed   netsim.Time          // when an initial member last learned of the cluster
-	tooOld   netsim.Time          // when a node last ignored a forward as too old for its deduplication window
+	tooOld   netsim.Time          // when a node last ignored a forwarded request as too old for its deduplication window
 	crowded  netsim.Time          // when a node last had no room for a write that waits for replicas
 	backlog  netsim.Time          // when the log's leader last had many uncommitted entries
 	sought   netsim.Time          // when an owner last requested the leader lease
@@ -42,9 +42,9 @@ type faultImpact struct {
 	explored bool                 // the run is a path of an exploration, whose faults are in no schedule
 	slowSync netsim.Time          // when a node's records were last seen waiting long for a sync
 	forked   bool                 // a false sync has made the log commit different entries at one index
-	revived  bool                 // see resurrectsKey
+	revived  bool                 // a backup restored a deleted key; see resurrectsKey
 	fullSaid netsim.Time          // when a node last received a heartbeat that reports a full disk
-	leaseEnd netsim.Time          // end of an earlier leader lease whose timestamp is ahead of a candidate's clock
+	leaseEnd netsim.Time          // end of an earlier leader lease that is ahead of a candidate's clock
 	expelled bool                 // a removed member ended without a handover, for a valid cause
 	early    []earlyExpiry        // writes that a single node expired early
 
@@ -52,7 +52,7 @@ type faultImpact struct {
 	votersChanged    netsim.Time    // when that membership last changed
 
 	// diskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
-	// its peers, it may reuse a dot, lack data that it revealed, and execute a forward twice. Rules with
+	// its peers, it may reuse a dot, lack data that it revealed, and execute a forwarded request twice. Rules with
 	// needsHonestDisk are no longer checked.
 	diskLied      bool
 	diskLiedAt    netsim.Time
@@ -71,17 +71,18 @@ func hasFault(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
 	return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// clusterForgotten reports whether no remaining node knows of the bootstrapped cluster. All that knew are dead or
+// isClusterForgotten reports whether no remaining node knows of the bootstrapped cluster. All that knew are dead or
 // have lost their data, possibly through a false sync on the only node that knew.
-func (r *run) clusterForgotten() bool {
+func (r *run) isClusterForgotten() bool {
 	return (r.impact.destructive || r.impact.diskLied) && r.oracle.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
-		return s == nil || s.adopted != nil && !r.dead(s.index) && !s.wiped() && !r.fellBack(s)
+		return s == nil || s.adopted != nil && !r.isDead(s.index) && !s.isWiped() && !r.hasRevertedToEndedIncarnation(s)
 	}) && r.excused(beyondRepair, 0)
 }
 
-// fellBack reports whether a false sync has reverted a server to an incarnation that has ended. The server then knows
-// an earlier state of the cluster and, if no other server is left, may decide the following entries a second time.
-func (r *run) fellBack(s *server) bool {
+// hasRevertedToEndedIncarnation reports whether a false sync has reverted a server to an incarnation that has ended.
+// The server then knows an earlier state of the cluster and, if no other server is left, may decide the following
+// entries a second time.
+func (r *run) hasRevertedToEndedIncarnation(s *server) bool {
 	c := r.oracle.newest
 	return r.impact.diskLied && r.impact.destructive && c != nil && c.HasEnded(s.life) && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id()))
 }
@@ -92,7 +93,7 @@ func (r *run) rollBackConfiguration(s *server) {
 	g, c, voters := &r.oracle, s.adopted, s.machine.LogStatus().Voters
 	lives := func(id consensus.ID) bool { // another voter, which may have the entry
 		other := r.servers[g.serverOf(view.IncarnationID(id))]
-		return other != s && other != nil && other.life == view.IncarnationID(id) && !other.wiped()
+		return other != s && other != nil && other.life == view.IncarnationID(id) && !other.isWiped()
 	}
 	if c == nil || g.newest == nil || c.Cluster != g.cluster || c.Index >= g.newest.Index || len(voters) == 0 || slices.ContainsFunc(voters, lives) ||
 		slices.ContainsFunc(r.servers, func(other *server) bool { return other != nil && other.adopted != nil && other.adopted.Index > c.Index }) ||
@@ -100,58 +101,58 @@ func (r *run) rollBackConfiguration(s *server) {
 		return
 	}
 	g.newest, g.replicas = c, g.replicas[:min(len(g.replicas), int(c.NextReplica))]
-	known := ofRun[versions](r)
-	*known = slices.DeleteFunc(*known, func(v version) bool { return v.index > c.Index })
+	known := runState[configFingerprints](r)
+	*known = slices.DeleteFunc(*known, func(v configFingerprint) bool { return v.index > c.Index })
 	g.grantedEntries = slices.DeleteFunc(g.grantedEntries, func(made grantedEntry) bool { return made.at.to > c.Index })
-	for a := range each(c.Assignments) {
+	for a := range pointersTo(c.Assignments) {
 		if !a.Fixed {
 			g.replicas[a.Replica].fixed = false
 		}
 	}
 }
 
-// clusterLost reports whether a cluster that clients have used is forgotten. The nodes would go on to form a new
+// isClusterLost reports whether a cluster that clients have used is forgotten. The nodes would go on to form a new
 // cluster that cannot interpret the clients' tokens, so the run ends.
-func (r *run) clusterLost() bool { return r.clusterForgotten() && len(r.withTokens) > 0 }
+func (r *run) isClusterLost() bool { return r.isClusterForgotten() && len(r.withTokens) > 0 }
 
-// isLost reports whether a member's incarnation has ended without the cluster knowing.
-func (r *run) isLost(m *view.Member) bool {
+// isMemberLost reports whether a member's incarnation has ended without the cluster knowing.
+func (r *run) isMemberLost(m *view.Member) bool {
 	server := int(r.serverAt(m.Address))
 	s := r.servers[server]
-	return m.Life != 0 && (r.dead(server) || s.life != m.Life || s.wiped())
+	return m.Life != 0 && (r.isDead(server) || s.life != m.Life || s.isWiped())
 }
 
 // cannotBootstrap reports whether an initial member died before any remaining node knew of the cluster. Bootstrap
 // needs all initial members.
 func (r *run) cannotBootstrap() bool {
-	if r.world.Killed()&netsim.FirstNodes(r.scenario.founders()) == 0 {
+	if r.world.Killed()&netsim.FirstNodes(r.scenario.numInitialMembers()) == 0 {
 		return false
 	}
 	return !slices.ContainsFunc(r.servers, func(s *server) bool {
-		return s != nil && !r.dead(s.index) && s.machine.Configuration() != nil
+		return s != nil && !r.isDead(s.index) && s.machine.Configuration() != nil
 	}) && r.excused(beyondRepair, 0)
 }
 
-// lostQuorum reports whether too few voters are left to commit log entries, so that membership and ownership can no
+// hasLostQuorum reports whether too few voters are left to commit log entries, so that membership and ownership can no
 // longer change.
-func (r *run) lostQuorum() bool {
+func (r *run) hasLostQuorum() bool {
 	if r.oracle.newest == nil || r.impact.stuck || r.rolling.orderly {
 		return r.impact.stuck
 	}
-	lost, voters, dead, open := r.voters()
+	lost, voters, dead, open := r.countVoters()
 	// Exactly half of the voters, acting together, can readmit those that lost their data. That does not work if any
 	// is dead, or while the set of voters is changing.
 	return (2*lost > voters || 2*lost == voters && (dead > 0 || open)) && r.excused(beyondRepair, 0)
 }
 
-// voters counts the log's voters according to the most up-to-date remaining node. lost counts those that are dead or
-// whose incarnation has ended.
-func (r *run) voters() (lost, voters, dead int, open bool) {
+// countVoters counts the log's voters according to the most up-to-date remaining node. lost counts those that are dead
+// or whose incarnation has ended.
+func (r *run) countVoters() (lost, voters, dead int, open bool) {
 	g := &r.oracle
 	over := func(life view.IncarnationID) bool {
 		server := g.serverOf(life)
 		s := r.servers[server]
-		return s.life != life || s.wiped() || r.dead(server) || g.newest.HasEnded(life)
+		return s.life != life || s.isWiped() || r.isDead(server) || g.newest.HasEnded(life)
 	}
 	var left *server
 	for _, s := range r.servers {
@@ -169,46 +170,46 @@ func (r *run) voters() (lost, voters, dead int, open bool) {
 			continue
 		}
 		lost++
-		if r.dead(g.serverOf(life)) && !g.newest.HasEnded(life) {
-			dead++ // the others are never told
+		if r.isDead(g.serverOf(life)) && !g.newest.HasEnded(life) {
+			dead++ // the other members never learn of its death
 		}
 	}
 	return lost, len(status.Voters), dead, !status.Settled || status.Lost
 }
 
-// changeIsStuck reports whether a configuration change is in progress that cannot complete, because it needs
+// isConfigChangeStuck reports whether a configuration change is in progress that cannot complete, because it needs
 // something that is permanently lost.
-func (r *run) changeIsStuck() bool {
+func (r *run) isConfigChangeStuck() bool {
 	c := r.oracle.newest
-	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving || a.Target }) && r.lostQuorumOrShard()
+	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving || a.Target }) && r.hasLostQuorumOrShard()
 }
 
-// lostQuorumOrShard reports whether the log's quorum or all owners of a shard are permanently lost.
-func (r *run) lostQuorumOrShard() bool {
-	return r.lostQuorum() || r.lacksOwners()
+// hasLostQuorumOrShard reports whether the log's quorum or all owners of a shard are permanently lost.
+func (r *run) hasLostQuorumOrShard() bool {
+	return r.hasLostQuorum() || r.hasAbandonedShard()
 }
 
-// lacksOwners reports whether any shard is abandoned.
-func (r *run) lacksOwners() bool {
+// hasAbandonedShard reports whether any shard has permanently lost all nodes that could serve it.
+func (r *run) hasAbandonedShard() bool {
 	c := r.oracle.newest
-	return c != nil && slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) })
+	return c != nil && slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.isShardAbandoned(s.ID) })
 }
 
-// abandoned reports whether all nodes that serve a shard, or could start to, are permanently lost.
-func (r *run) abandoned(id shard.ID) bool {
+// isShardAbandoned reports whether all nodes that serve a shard, or could start to, are permanently lost.
+func (r *run) isShardAbandoned(id shard.ID) bool {
 	c := r.oracle.newest
 	if int(id) > len(c.Shards) || id == 0 || r.rolling.orderly {
 		return false
 	}
-	undecidable := r.lostQuorum()
+	undecidable := r.hasLostQuorum()
 	if len(c.Shards[id-1].Serving) == 0 { // a learner can take over if it returns and the log has a quorum
 		return undecidable || !slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
-			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.dead(r.oracle.serverOf(a.Life))
+			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.isDead(r.oracle.serverOf(a.Life))
 		}) && r.excused(beyondRepair, 0)
 	}
 	for _, i := range c.Shards[id-1].Serving {
 		m := &c.Members[i]
-		if !r.isLost(m) || !undecidable && !r.dead(int(r.serverAt(m.Address))) {
+		if !r.isMemberLost(m) || !undecidable && !r.isDead(int(r.serverAt(m.Address))) {
 			return false
 		}
 	}
@@ -217,34 +218,34 @@ func (r *run) abandoned(id shard.ID) bool {
 
 // needsLostState reports whether an audit request depends on something that is permanently lost. status is the status
 // of the response, or zero if there was none.
-func (r *run) needsLostState(number int32, status wire.Status) bool {
-	plan, c := &r.plan[number], r.oracle.newest
+func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
+	plan, c := &r.plan[opIndex], r.oracle.newest
 	switch {
 	case r.cannotBootstrap():
 		return true
 	case c == nil:
 		return false
-	case r.servers[r.opStates[number].target].reborn && (status == wire.StatusForming || status == wire.StatusRefused):
+	case r.servers[r.opStates[opIndex].target].reborn && (status == wire.StatusForming || status == wire.StatusRefused):
 		return true // the audit itself made the node discover its data loss
-	case status == wire.StatusOverloaded && r.lostQuorum():
+	case status == wire.StatusOverloaded && r.hasLostQuorum():
 		return true // requests that wait in vain cannot be detected, and fill the queue
 	case plan.Op == wire.OpKeyCount:
-		return r.changeIsStuck() || r.abandoned(plan.Shard)
+		return r.isConfigChangeStuck() || r.isShardAbandoned(plan.Shard)
 	case plan.Op == wire.OpList:
-		return r.changeIsStuck() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) }) ||
-			status == wire.StatusRefused && r.lostQuorum() && r.excused(cannotKnowKeys, 0)
+		return r.isConfigChangeStuck() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.isShardAbandoned(s.ID) }) ||
+			status == wire.StatusRefused && r.hasLostQuorum() && r.excused(cannotKnowKeys, 0)
 	case !plan.Op.OnKey():
 		return false
 	}
-	if owner := c.Layout.Owner(shard.SlotOf(plan.Key)); r.abandoned(owner) {
+	if owner := c.Layout.Owner(shard.SlotOf(plan.Key)); r.isShardAbandoned(owner) {
 		return true
 	}
-	if !r.lostQuorum() {
+	if !r.hasLostQuorum() {
 		return false
 	}
 	// A node that returned without its data cannot rejoin.
-	return status == wire.StatusForming || slices.ContainsFunc(r.opStates[number].need.Vector, func(dot causal.Dot) bool {
-		return r.oracle.lost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
+	return status == wire.StatusForming || slices.ContainsFunc(r.opStates[opIndex].need.Vector, func(dot causal.Dot) bool {
+		return r.oracle.isWriteLost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
 	})
 }
 
@@ -256,7 +257,7 @@ func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
 	if a == nil || !a.Slots.Has(slot) {
 		return false
 	}
-	if writer := c.MemberOf(a.Life); writer >= 0 && !r.isLost(&c.Members[writer]) {
+	if writer := c.MemberOf(a.Life); writer >= 0 && !r.isMemberLost(&c.Members[writer]) {
 		return false
 	}
 	return !slices.ContainsFunc(r.servers, func(s *server) bool {
@@ -264,21 +265,22 @@ func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
 	})
 }
 
-// unrecoverable describes the damage in this run that exceeds the store's guarantees, or returns "" if there is none.
-func (r *run) unrecoverable() string {
+// describeUnrecoverableDamage describes the damage in this run that exceeds the store's guarantees, or returns "" if
+// there is none.
+func (r *run) describeUnrecoverableDamage() string {
 	c := r.oracle.newest
 	switch {
 	case r.world == nil:
 		return ""
-	case r.clusterLost():
+	case r.isClusterLost():
 		return fmt.Sprintf("every node that knew of the cluster was dead or had lost its data at %s: the run is checked up to that time",
-			seconds(r.world.Now()))
+			formatSeconds(r.world.Now()))
 	case r.impact.revived:
 		return fmt.Sprintf("a removed node was added again, and its backup restored a deleted key at %s: the run is checked up to that time",
-			seconds(r.world.Now()))
+			formatSeconds(r.world.Now()))
 	case r.impact.forked:
 		return fmt.Sprintf("a false sync made the configuration log lose committed entries, and a replica id was assigned twice at %s: the run ends there, and only the earlier part is checked",
-			seconds(r.world.Now()))
+			formatSeconds(r.world.Now()))
 	case !r.impact.destructive:
 		return ""
 	case r.cannotBootstrap():
@@ -287,8 +289,8 @@ func (r *run) unrecoverable() string {
 		return ""
 	}
 	var lost []string
-	switch count, voters, _, _ := r.voters(); {
-	case !r.lostQuorum():
+	switch count, voters, _, _ := r.countVoters(); {
+	case !r.hasLostQuorum():
 	case voters == 0:
 		lost = append(lost, "no remaining node has the configuration log: membership and ownership cannot change")
 	default:
@@ -296,7 +298,7 @@ func (r *run) unrecoverable() string {
 			count, voters))
 	}
 	for i := range c.Shards {
-		if id := c.Shards[i].ID; r.abandoned(id) {
+		if id := c.Shards[i].ID; r.isShardAbandoned(id) {
 			lost = append(lost, fmt.Sprintf("no remaining node serves shard %s: its keys are not required to be available", id))
 		}
 	}
@@ -310,7 +312,7 @@ func (r *run) accountForLosses() {
 	for i, s := range r.servers {
 		if r.isMember(i) {
 			s.machine.Versions(func(v *store.Version) bool {
-				if w := g.lookup(v.Dot); w != nil { // it survived in an in-flight message
+				if w := g.lookupWrite(v.Dot); w != nil { // it survived in an in-flight message
 					w.destroyed = false
 				}
 				return true
@@ -320,23 +322,23 @@ func (r *run) accountForLosses() {
 	if !r.impact.destructive || g.newest == nil {
 		return
 	}
-	if r.impact.stuck = r.lostQuorum(); r.impact.stuck {
+	if r.impact.stuck = r.hasLostQuorum(); r.impact.stuck {
 		var known *view.Configuration
 		for i, s := range r.servers {
-			if c := s.machine.Configuration(); c != nil && !r.dead(i) && (known == nil || c.Index > known.Index) {
+			if c := s.machine.Configuration(); c != nil && !r.isDead(i) && (known == nil || c.Index > known.Index) {
 				known = c
 			}
 		}
 		g.newest = known
 	}
 	if r.world.Killed() != 0 {
-		r.noteDestroyed()
+		r.markDestroyedWrites()
 	}
 }
 
-// neverFound reports whether a server has not joined the cluster and cannot find it, because all other nodes in its
-// VIEW are dead or removed.
-func (r *run) neverFound(s *server) bool {
+// cannotFindCluster reports whether a server has not joined the cluster and cannot find it, because all other nodes in
+// its VIEW are dead or removed.
+func (r *run) cannotFindCluster(s *server) bool {
 	c := r.oracle.newest
 	if s == nil || c == nil || slices.ContainsFunc(s.settings.View, func(address string) bool {
 		other := int(r.serverAt(address))
@@ -348,9 +350,9 @@ func (r *run) neverFound(s *server) bool {
 	return (at < 0 || c.Members[at].Life == 0) && s.adopted == nil
 }
 
-// absent returns the nodes that were unreachable from since until the end of the chaos phase. calm is false if
-// anything else happened in that time, such as a node returning, or if a node was only partly cut off.
-func (r *run) absent(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
+// unreachableNodesSince returns the nodes that were unreachable from since until the end of the chaos phase. calm is
+// false if anything else happened in that time, such as a node returning, or if a node was only partly cut off.
+func (r *run) unreachableNodesSince(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
 	for _, f := range r.world.Faults() {
 		switch kind := f.Effect.Kind; {
 		case kind == 0 || f.Ended != 0 && f.Ended <= since:

@@ -13,7 +13,7 @@ import (
 func runWithFaults(t *testing.T, r *Runner, seed uint64, faults string) lab.Result {
 	t.Helper()
 	schedule := r.scenario.Schedule(netsim.Seed(seed))
-	added, err := netsim.ParseSchedule(faults, r.scenario.names())
+	added, err := netsim.ParseSchedule(faults, r.scenario.nodeNames())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 		if result := runWithFaults(t, r, 1, "at 40s kill n4..n6"); result.Verdict != lab.Holds || result.Ruin == "" {
 			t.Fatalf("%v, %q", result.Failure, result.Ruin)
 		}
-		if r.run.changeIsStuck() {
+		if r.run.isConfigChangeStuck() {
 			t.Fatal("a change is under way, so that less is judged")
 		}
 		if err := rule.check(r.run, nil); err != nil {
@@ -152,7 +152,7 @@ func TestAuditExemptions(t *testing.T) {
 func TestSavedByAMessage(t *testing.T) {
 	s := Standard()
 	s.Audits = 0 // one write is enough
-	faults, err := netsim.ParseSchedule("at 4.2s for 100ms clog n3 -> n1,n2\nat 4.25s for 10ms wipe n3", s.names())
+	faults, err := netsim.ParseSchedule("at 4.2s for 100ms clog n3 -> n1,n2\nat 4.25s for 10ms wipe n3", s.nodeNames())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,33 +18,33 @@ import (
 
 // The default limits of the HTTP API.
 const (
-	longestKey  = 1024
-	longestPage = 10_000
+	maxKeyLength = 1024
+	maxPageKeys  = 10_000
 )
 
 // oddKeys replace the keys from k2 on. Some are prefixes of others, and some end in the byte 0xff.
-var oddKeys = []string{"k", "k1\x00", padded("k1", longestKey), "k\xff\xff", "k\xff", "\x00\r\"%/\x80", "\xff", "k1/é ,"}
+var oddKeys = []string{"k", "k1\x00", padded("k1", maxKeyLength), "k\xff\xff", "k\xff", "\x00\r\"%/\x80", "\xff", "k1/é ,"}
 
 // oneOf returns a random element of choices.
 func oneOf[T any](draw *netsim.Stream, choices ...T) T {
 	return choices[draw.Below(uint64(len(choices)))]
 }
 
-// diversify varies the shapes of the operations in plan.
-func (s *Scenario) diversify(seed netsim.Seed, plan []Operation) {
+// diversifyRequests varies the shapes of the operations in plan.
+func (s *Scenario) diversifyRequests(seed netsim.Seed, plan []Operation) {
 	if !s.Workload.Variety {
 		return
 	}
 	w := s.Workload
 	w.Names = w.keys()
-	for o := range each(plan) {
+	for o := range pointersTo(plan) {
 		draw := seed.Stream("variety", uint64(o.Client), uint64(o.Number))
 		switch {
 		case o.Op.Administers():
-			diversifyChange(&draw, o)
+			diversifyAdminRequest(&draw, o)
 			continue
 		case o.Op == wire.OpGet && draw.Below(5) == 0:
-			diversifyQuestion(&draw, o)
+			turnIntoClusterQuery(&draw, o)
 			continue
 		case o.Op == wire.OpList:
 			w.diversifyListing(seed, &draw, o)
@@ -54,14 +54,14 @@ func (s *Scenario) diversify(seed netsim.Seed, plan []Operation) {
 		if draw.Below(5) == 0 {
 			o.Sends = tokenMode(1 + draw.Below(uint64(len(tokenModeNames)-1)))
 		}
-		if o.Kind == listChanges && o.Sends.isWrong() { // the shell itself rejects such a watcher
+		if o.Kind == listChanges && o.Sends.isInvalid() { // the HTTP layer rejects such a watch before the machine sees it
 			o.Sends = lastToken
 		}
 	}
 }
 
-// diversifyChange occasionally makes an admin request impossible to satisfy.
-func diversifyChange(draw *netsim.Stream, o *Operation) {
+// diversifyAdminRequest occasionally makes an admin request impossible to satisfy.
+func diversifyAdminRequest(draw *netsim.Stream, o *Operation) {
 	switch {
 	case draw.Below(8) != 0:
 	case o.Op == wire.OpAddMember:
@@ -71,8 +71,8 @@ func diversifyChange(draw *netsim.Stream, o *Operation) {
 	}
 }
 
-// diversifyQuestion turns a read into a cluster query.
-func diversifyQuestion(draw *netsim.Stream, o *Operation) {
+// turnIntoClusterQuery turns a read into a cluster query.
+func turnIntoClusterQuery(draw *netsim.Stream, o *Operation) {
 	o.Op = oneOf(draw, wire.OpView, wire.OpShardIDs, wire.OpNodeShard, wire.OpProgress, wire.OpShardMembers, wire.OpKeyCount, wire.OpKeyCount)
 	o.Key, o.Fresh, o.Both = "", false, false
 	if namesShard(o.Op) {
@@ -81,7 +81,7 @@ func diversifyQuestion(draw *netsim.Stream, o *Operation) {
 }
 
 func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation) {
-	if o.If != always {
+	if o.If != unconditional {
 		if o.Op == wire.OpPut && draw.Below(5) == 0 {
 			o.Op, o.Value, o.TTL = wire.OpDelete, "", 0
 		}
@@ -97,7 +97,7 @@ func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation
 	if o.Op != wire.OpPut {
 		return
 	}
-	if (o.If == always || w.isLock(o.Key)) && draw.Below(6) == 0 { // a register never expires
+	if (o.If == unconditional || w.isLock(o.Key)) && draw.Below(6) == 0 { // a register never expires
 		o.TTL = oneOf[uint32](draw, 86_400, math.MaxInt32+1, math.MaxUint32)
 	}
 	switch size := draw.Below(64); {
@@ -111,34 +111,35 @@ func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation
 	}
 }
 
-// diversifyListing makes its choices per burst, so that the pages of a burst are consecutive. A watcher uses only two
-// topics, so that it has a replica to update.
+// diversifyListing varies the prefix, limits and options of a listing. It makes its choices per burst, so that the
+// pages of a burst are consecutive. Each client watches only two sets of keys, so that later events update a copy that
+// it already has.
 func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Operation) {
-	train := seed.Stream("variety of a train", uint64(o.Client), uint64(o.Number/burstLength))
-	prefixes := []string{"", "", "k", "k", "k1", "k\xff", "\xff", "none", oneOf(&train, w.Names...)}
+	burst := seed.Stream("variety of a train", uint64(o.Client), uint64(o.Number/burstLength))
+	prefixes := []string{"", "", "k", "k", "k1", "k\xff", "\xff", "none", oneOf(&burst, w.Names...)}
 	switch o.Kind {
 	case listRange:
-		o.Key, o.Bare = oneOf(&train, prefixes...), train.Below(3) == 0
-		o.Count = oneOf(&train, o.Count, o.Count, 1, 2, longestPage)
-		o.Bytes = oneOf(&train, 0, 0, 1, 40, 2000)
+		o.Key, o.OmitValues = oneOf(&burst, prefixes...), burst.Below(3) == 0
+		o.Count = oneOf(&burst, o.Count, o.Count, 1, 2, maxPageKeys)
+		o.Bytes = oneOf(&burst, 0, 0, 1, 40, 2000)
 		if o.Number%burstLength == 0 && draw.Below(2) == 0 {
 			key := oneOf(draw, w.Names...)
 			o.After = oneOf(draw, key, key, key+"\x00", o.Key, "a", "\xff\xff")
 		}
 	case listKeys:
-		keys := o.named()
+		keys := o.namedKeys()
 		switch draw.Below(4) {
 		case 0:
 			keys = keys[:1]
 		case 1:
 			keys = append(keys, oneOf(draw, missingKeys...))
 		}
-		o.Key = keyList(keys)
+		o.Key = formatKeyList(keys)
 	case listChanges:
-		topic := seed.Stream("topic", uint64(o.Client), train.Below(2))
-		o.Key, o.Bare = oneOf(&topic, prefixes[:len(prefixes)-1]...), topic.Below(3) == 0
+		topic := seed.Stream("topic", uint64(o.Client), burst.Below(2))
+		o.Key, o.OmitValues = oneOf(&topic, prefixes[:len(prefixes)-1]...), topic.Below(3) == 0
 		if o.Named = topic.Below(4) == 0; o.Named {
-			o.Key = keyList([]string{w.Names[0], oneOf(&topic, w.Names...), oneOf(&topic, w.Names...)})
+			o.Key = formatKeyList([]string{w.Names[0], oneOf(&topic, w.Names...), oneOf(&topic, w.Names...)})
 		}
 	}
 }
@@ -146,7 +147,7 @@ func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Op
 // missingKeys are read along with other keys but never written.
 var missingKeys = []string{"", "none"}
 
-// padding lengthens keys and values. Capsules and traces abbreviate it.
+// padding is the filler character that lengthens keys and values. Capsules and traces abbreviate it.
 const padding = "~"
 
 func padded(text string, size int) string {
@@ -156,11 +157,12 @@ func padded(text string, size int) string {
 // paddedValue pads a JSON string to the given size.
 func paddedValue(value string, size int) string { return padded(value[:len(value)-1], size-1) + `"` }
 
-// Listen arranges for hear to be called, in all later runs, with each request that a machine is about to process.
-func (r *Runner) Listen(hear func(*core.Request)) {
-	listener := &rule{notes: notes{atInput: func(_ *run, o *observation) {
+// ObserveRequests arranges for observe to be called, in all later runs, with each request that a machine is about to
+// process.
+func (r *Runner) ObserveRequests(observe func(*core.Request)) {
+	listener := &rule{notes: stateUpdates{atInput: func(_ *run, o *observation) {
 		if o.server.input.Kind == core.InputRequest {
-			hear(&o.server.input.Request)
+			observe(&o.server.input.Request)
 		}
 	}}}
 	r.run.ruleSet = newRuleSet(&r.scenario, append(slices.Clone(rules), listener))

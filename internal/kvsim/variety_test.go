@@ -14,7 +14,7 @@ func TestVarietyRoundTrips(t *testing.T) {
 	for seed := range uint64(13) {
 		drawn := system.Draw(seed)
 		for i := range drawn.Operations {
-			if simpler := drawn.Operations[i].Request.(request).Simpler(); int(seed) < len(simpler) && simpler[seed] != nil {
+			if simpler := drawn.Operations[i].Request.(capsuleRequest).Simpler(); int(seed) < len(simpler) && simpler[seed] != nil {
 				drawn.Operations[i].Request = simpler[seed]
 			}
 		}
@@ -34,17 +34,17 @@ func TestVarietyRoundTrips(t *testing.T) {
 func TestKeysAsWords(t *testing.T) {
 	keys := slices.Concat(oddKeys, []string{"", `""`, "%41", "~{3}", "~~~~{2}~~~~~", "#"})
 	for _, key := range keys {
-		if word := keyWord(key); keyOf(word) != key || printable(word) != word {
-			t.Errorf("%q is written %s, and read as %q", key, word, keyOf(word))
+		if word := escapeKey(key); unescapeKey(word) != key || escapeUnprintable(word) != word {
+			t.Errorf("%q is written %s, and read as %q", key, word, unescapeKey(word))
 		}
 	}
-	if got := keysOf(keyList(keys)); !slices.Equal(got, slices.Sorted(slices.Values(keys))) {
+	if got := parseKeyList(formatKeyList(keys)); !slices.Equal(got, slices.Sorted(slices.Values(keys))) {
 		t.Errorf("the list is read as %q", got)
 	}
 }
 
 func TestInvalidVarietyIsRejected(t *testing.T) {
-	s := system{scenarioNamed("standard+conditions+variety")}
+	s := scenarioSystem{scenarioNamed("standard+conditions+variety")}
 	for _, words := range [][]string{
 		{"ask", "nothing"}, {"ask", "count"}, {"ask", "count", "x"}, {"ask", "view", "damaged"}, {"watch", "k", "foreign"},
 		{"get", "k1", "bare"}, {"get", "k1", "tags=1/2"}, {"delete", "k1", "tags=3/2"}, {"delete", "k1", "tags=1/257"},

@@ -12,9 +12,9 @@ import (
 // No request waits forever, whatever happens to other nodes: the node that received it either responds in time or
 // dies.
 
-// waits tracks the requests that a process has not answered yet.
-type waits struct {
-	open  []wait
+// waitTracker tracks the requests that a process has not answered yet.
+type waitTracker struct {
+	open  []waitingRequest
 	now   time.Duration // time of the latest step
 	wake  time.Duration // wake-up time requested by that step
 	slept time.Duration // total time by which wake-ups were late
@@ -23,8 +23,8 @@ type waits struct {
 	ahead time.Duration // wall clock minus monotonic clock in the latest step
 }
 
-// wait is one waiting request.
-type wait struct {
+// waitingRequest is one waiting request.
+type waitingRequest struct {
 	number       int32 // plan index of the operation
 	since, slept time.Duration
 }
@@ -32,28 +32,28 @@ type wait struct {
 // pauseThreshold is how late a wake-up must be for a process to notice that it was paused.
 const pauseThreshold = 250 * time.Millisecond
 
-// begin records a request that was not answered in the step that received it.
-func (w *waits) begin(number int32) {
-	w.open = append(w.open, wait{number: number, since: w.now, slept: w.slept})
+// addRequest records a request that was not answered in the step that received it.
+func (w *waitTracker) addRequest(opIndex int32) {
+	w.open = append(w.open, waitingRequest{number: opIndex, since: w.now, slept: w.slept})
 }
 
-// sinceOf returns when a request began to wait, or the current time if it arrived in this step.
-func (w *waits) sinceOf(number int32) time.Duration {
-	if at := slices.IndexFunc(w.open, func(request wait) bool { return request.number == number }); at >= 0 {
+// waitingSince returns when a request began to wait, or the current time if it arrived in this step.
+func (w *waitTracker) waitingSince(opIndex int32) time.Duration {
+	if at := slices.IndexFunc(w.open, func(request waitingRequest) bool { return request.number == opIndex }); at >= 0 {
 		return w.open[at].since
 	}
 	return w.now
 }
 
-// takes reports whether the latest step received the given request. Times cannot show this, because many steps share
-// the same time after a pause.
-func (s *server) takes(number int32) bool {
-	return s.input.Kind == core.InputRequest && s.input.Request.ID == core.RequestID(number+1)
+// justReceived reports whether the latest step received the given request. Times cannot show this, because many steps
+// share the same time after a pause.
+func (s *server) justReceived(opIndex int32) bool {
+	return s.input.Kind == core.InputRequest && s.input.Request.ID == core.RequestID(opIndex+1)
 }
 
-// backAt returns until when requests may be held after a start or a pause, while the process catches up and learns
-// which clients have disconnected.
-func (w *waits) backAt(c *core.Config) netsim.Time {
+// catchUpDeadline returns the time until which a process may hold requests after a start or a pause, while it catches
+// up and learns which clients have disconnected.
+func (w *waitTracker) catchUpDeadline(c *core.Config) netsim.Time {
 	back := w.first + c.HeartbeatInterval
 	if w.awake != 0 {
 		back = max(back, w.awake+c.HeartbeatInterval/4)
@@ -61,8 +61,8 @@ func (w *waits) backAt(c *core.Config) netsim.Time {
 	return netsim.Time(back)
 }
 
-// step records the timing of a step.
-func (w *waits) step(now netsim.Clock, output *core.Output) {
+// recordStep records the timing of a step.
+func (w *waitTracker) recordStep(now netsim.Clock, output *core.Output) {
 	ahead := time.Duration(now.Wall) - now.Mono.Duration()
 	if late := now.Mono.Duration() - w.wake; w.wake != 0 {
 		w.slept += max(0, late)
@@ -75,8 +75,9 @@ func (w *waits) step(now netsim.Clock, output *core.Output) {
 	w.now, w.wake, w.ahead = now.Mono.Duration(), output.WakeAt, ahead
 }
 
-// judgeWaits checks the requests that are still waiting after a step, since what they wait for may have arrived.
-func (s *server) judgeWaits() {
+// checkWaitingRequests checks the requests that are still waiting after a step, since what they wait for may have
+// arrived.
+func (s *server) checkWaitingRequests() {
 	for _, request := range s.waits.open {
 		if f := &s.run.opStates[request.number]; f.replies == 0 && !f.forwarded && !f.hungUp {
 			s.run.checkRules(atWait, observation{server: s, number: request.number})

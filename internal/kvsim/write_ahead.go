@@ -21,8 +21,8 @@ import (
 
 // The first byte of a record's key gives its type.
 const (
-	recordLife          = 'l'
-	recordPledge        = 'p'
+	recordIncarnation   = 'l'
+	recordBootstrapVote = 'p'
 	recordConfiguration = 'g'
 	recordLog           = 'r'
 	recordState         = 's'
@@ -31,48 +31,48 @@ const (
 	recordVersion       = 'v'
 )
 
-// unsynced is a record that is not known to be durable.
-type unsynced struct {
+// unsyncedRecord is a record that is not known to be durable.
+type unsyncedRecord struct {
 	at  core.Position
 	key []byte
 	// value is empty for a deletion.
 	value []byte
 }
 
-// ledger tracks the records that a process has written since it started.
-type ledger struct {
-	pending  []unsynced      // in write order
-	before   core.Position   // disk position before the latest step
-	have     causal.Coverage // all coverage that has been durable in this process
-	reserved uint64          // highest durably reserved forward counter
-	taken    []unsynced      // durable markers of executed forwards, at position 0
+// diskRecordTracker tracks the records that a process has written since it started.
+type diskRecordTracker struct {
+	pending  []unsyncedRecord // in write order
+	before   core.Position    // disk position before the latest step
+	have     causal.Coverage  // union of the applied vectors that have been durable in this process
+	reserved uint64           // highest durably reserved sequence number for forwarded requests
+	taken    []unsyncedRecord // durable records of executed forwarded requests, at position 0
 }
 
 // append records the disk records of a step. It retains their memory.
-func (l *ledger) append(at core.Position, records []core.Record) {
+func (l *diskRecordTracker) append(at core.Position, records []core.Record) {
 	for i := range records {
-		l.pending = append(l.pending, unsynced{at: at, key: records[i].Key, value: records[i].Value})
+		l.pending = append(l.pending, unsyncedRecord{at: at, key: records[i].Key, value: records[i].Value})
 	}
 }
 
-// synced marks all records up to a position as durable.
-func (l *ledger) synced(upTo core.Position) {
+// markSynced marks all records up to a position as durable.
+func (l *diskRecordTracker) markSynced(upTo core.Position) {
 	count, last := 0, -1
 	join := func() {
 		if last >= 0 {
-			l.have, last = l.have.Join(l.pending[last].coverage()), -1
+			l.have, last = l.have.Join(l.pending[last].decodeAppliedVector()), -1
 		}
 	}
 	for count < len(l.pending) && l.pending[count].at <= upTo {
 		switch p := &l.pending[count]; p.key[0] {
 		case recordState:
 			last = count
-		case recordConfiguration: // coverage may shrink from here on
+		case recordConfiguration: // a new configuration may shrink the applied vector
 			join()
 		case recordCounters:
-			l.reserved = max(l.reserved, p.counter())
+			l.reserved = max(l.reserved, p.decodeForwardCounter())
 		case recordExecuted:
-			l.taken = append(l.taken, unsynced{key: p.key, value: p.value})
+			l.taken = append(l.taken, unsyncedRecord{key: p.key, value: p.value})
 		}
 		count++
 	}
@@ -80,46 +80,46 @@ func (l *ledger) synced(upTo core.Position) {
 	l.pending = append(l.pending[:0], l.pending[count:]...)
 }
 
-// coveredAt returns the coverage that is durable once the log is durable up to a position.
-func (l *ledger) coveredAt(after core.Position) causal.Coverage {
+// durableVectorAt returns the applied vector that is durable once the log is durable up to a position.
+func (l *diskRecordTracker) durableVectorAt(after core.Position) causal.Coverage {
 	have := l.have
 	for i := range l.pending {
 		if p := &l.pending[i]; p.key[0] == recordState && p.at <= after {
-			have = have.Clone().Join(p.coverage())
+			have = have.Clone().Join(p.decodeAppliedVector())
 		}
 	}
 	return have
 }
 
-// waits returns an error if an output that waits for position after would leave before a record selected by means is
-// durable.
-func (l *ledger) waits(after core.Position, what string, means func(p *unsynced) bool) error {
+// checkWaitsForRecords returns an error if an output that is released at log position after would leave before a
+// matching record is durable. The argument what describes those records in the error.
+func (l *diskRecordTracker) checkWaitsForRecords(after core.Position, what string, matches func(p *unsyncedRecord) bool) error {
 	for i := range l.pending {
-		if p := &l.pending[i]; p.at > after && means(p) {
-			return tooEarly(after, what, p.at)
+		if p := &l.pending[i]; p.at > after && matches(p) {
+			return prematureOutputError(after, what, p.at)
 		}
 	}
 	return nil
 }
 
-func tooEarly(after core.Position, what string, at core.Position) error {
-	return fmt.Errorf("it waits for log position %d but reveals %s, recorded at position %d", after, what, at)
+func prematureOutputError(after core.Position, what string, at core.Position) error {
+	return fmt.Errorf("the output waits for log position %d but reveals %s, recorded at position %d", after, what, at)
 }
 
-func (p *unsynced) coverage() causal.Coverage {
+func (p *unsyncedRecord) decodeAppliedVector() causal.Coverage {
 	r := codec.NewReader(p.value)
 	_ = hlc.Time(r.Uint())
 	shard.ReadSet(&r)
 	return causal.ReadCoverage(&r)
 }
 
-func (p *unsynced) counter() uint64 {
+func (p *unsyncedRecord) decodeForwardCounter() uint64 {
 	r := codec.NewReader(p.value)
 	return r.Uint()
 }
 
-// version returns the dot of a version record, which follows the key in its encoding, or zero for any other record.
-func (p *unsynced) version() causal.Dot {
+// decodeDot returns the dot of a version record, which follows the key in its encoding, or zero for any other record.
+func (p *unsyncedRecord) decodeDot() causal.Dot {
 	if p.key[0] != recordVersion || len(p.value) == 0 {
 		return causal.Dot{}
 	}
@@ -128,9 +128,10 @@ func (p *unsynced) version() causal.Dot {
 	return causal.Dot{Replica: causal.ReplicaID(r.Uint()), Seq: r.Uint()}
 }
 
-// relays reports whether the current step relays another node's reply about a version. That node had it on disk.
-func (r *run) relays(dot causal.Dot) bool {
-	b, ok := received[*wire.Reply](r)
+// isRelayingReplyAbout reports whether the current step relays another node's reply about a version. That node had it
+// on disk.
+func (r *run) isRelayingReplyAbout(dot causal.Dot) bool {
+	b, ok := receivedBody[*wire.Reply](r)
 	return ok && b.Dot == dot
 }
 
@@ -149,9 +150,9 @@ func describeBody(b wire.Body) string {
 	case *wire.BootstrapVote:
 		return "a bootstrap vote"
 	case *wire.Forward:
-		return "a forward"
+		return "a forwarded request"
 	case *wire.Reply:
-		return "the reply to a forward"
+		return "the reply to a forwarded request"
 	case *wire.Raft, *wire.Propose:
 		return "a message of the configuration log"
 	case *wire.Configuration, *wire.Welcome:
@@ -163,144 +164,147 @@ func describeBody(b wire.Body) string {
 	}
 }
 
-func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) error {
+// checkMessageWaitsForSync returns an error if message m, which is released at log position after, reveals anything
+// that is not durable by then.
+func (s *server) checkMessageWaitsForSync(r *run, after core.Position, m *wire.Message) error {
 	if m.From != s.life {
 		return nil // the sending incarnation ended within this step
 	}
 	l := &s.ledger
-	if err := l.waits(after, "its incarnation", func(p *unsynced) bool { return p.key[0] == recordLife }); err != nil {
+	if err := l.checkWaitsForRecords(after, "its incarnation", func(p *unsyncedRecord) bool { return p.key[0] == recordIncarnation }); err != nil {
 		return err
 	}
 	if _, outside := m.Body.(*wire.Enter); !outside && m.Cluster != 0 {
-		if err := s.configurationWaits(after, m.Epoch); err != nil {
+		if err := s.checkWaitsForConfiguration(after, m.Epoch); err != nil {
 			return err
 		}
 	}
 	switch b := m.Body.(type) {
 	case *wire.BootstrapVote:
-		return l.waits(after, "its bootstrap vote", func(p *unsynced) bool { return p.key[0] == recordPledge })
+		return l.checkWaitsForRecords(after, "its bootstrap vote", func(p *unsyncedRecord) bool { return p.key[0] == recordBootstrapVote })
 	case *wire.Heartbeat:
-		return s.coverageWaits(after, b.Have)
+		return s.checkWaitsForAppliedVector(after, b.Have)
 	case *wire.DurabilityReport:
-		if err := s.coverageWaits(after, b.Have); err != nil {
+		if err := s.checkWaitsForAppliedVector(after, b.Have); err != nil {
 			return err
 		}
-		return s.everythingWaits(after, "its watermark")
+		return s.checkWaitsForEarlierRecords(after, "its watermark")
 	case *wire.Pull:
 		if b.Boot != 0 {
 			return nil // continues a state transfer from a position that the source supplied
 		}
-		return s.coverageWaits(after, causal.Coverage{{Slots: b.Slots, Vector: b.Have}})
+		return s.checkWaitsForAppliedVector(after, causal.Coverage{{Slots: b.Slots, Vector: b.Have}})
 	case *wire.Batch:
-		if err := s.versionWaits(r, after, causal.Dot{Replica: b.Replica, Seq: b.To}); err != nil {
+		if err := s.checkWaitsForVersion(r, after, causal.Dot{Replica: b.Replica, Seq: b.To}); err != nil {
 			return err
 		}
 		for i := range b.Writes {
-			if err := s.versionWaits(r, after, b.Writes[i].Dot); err != nil {
+			if err := s.checkWaitsForVersion(r, after, b.Writes[i].Dot); err != nil {
 				return err
 			}
 		}
 	case *wire.State:
 		for i := range b.Versions {
-			if err := s.versionWaits(r, after, b.Versions[i].Dot); err != nil {
+			if err := s.checkWaitsForVersion(r, after, b.Versions[i].Dot); err != nil {
 				return err
 			}
 		}
-		return s.everythingWaits(after, "its stored state")
+		return s.checkWaitsForEarlierRecords(after, "its stored state")
 	case *wire.Forward:
 		if b.Counter>>63 != 0 && !b.Op.Writes() {
 			return nil // a node with a full disk reserves no counters, and a read may run twice
 		}
-		return l.reserves(after, b.Counter)
+		return l.checkCounterReserved(after, b.Counter)
 	case *wire.Reply:
-		return s.replyWaits(r, after, m, b)
+		return s.checkReplyWaitsForSync(r, after, m, b)
 	case *wire.Raft:
-		if err := l.waits(after, "the state of its configuration log", func(p *unsynced) bool { return p.key[0] == recordLog }); err != nil {
+		if err := l.checkWaitsForRecords(after, "the state of its configuration log", func(p *unsyncedRecord) bool { return p.key[0] == recordLog }); err != nil {
 			return err
 		}
-		return s.everythingWaits(after, "its configuration log")
+		return s.checkWaitsForEarlierRecords(after, "its configuration log")
 	case *wire.Propose, *wire.Configuration, *wire.Welcome:
-		return s.everythingWaits(after, "its configuration")
+		return s.checkWaitsForEarlierRecords(after, "its configuration")
 	default:
 	}
 	return nil
 }
 
-// replyWaits checks a reply to a forward. The reply to a write must wait for the marker that prevents the forward
-// from running again.
-func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wire.Reply) error {
+// checkReplyWaitsForSync checks the reply to a forwarded request. The reply to a write must wait for the record that
+// prevents the request from being executed again.
+func (s *server) checkReplyWaitsForSync(r *run, after core.Position, m *wire.Message, b *wire.Reply) error {
 	if b.Status == wire.StatusWaiting || b.Status == wire.StatusFull { // these guarantee nothing
 		return nil
 	}
-	if r.forwards[forward{m.To, b.Counter}].op.Writes() && !r.impact.diskLied { // after a false sync, two forwards may share a counter
+	if r.forwards[forwardID{m.To, b.Counter}].op.Writes() && !r.impact.diskLied { // after a false sync, two forwarded requests may share a counter
 		from := codec.AppendFixed64([]byte{recordExecuted}, uint64(m.To))
-		taken := func(p *unsynced) bool { // its own marker, or one that makes it too old
-			return p.at > s.ledger.before && bytes.HasPrefix(p.key, from) && (p.counter() == b.Counter || p.counter() >= b.Counter+s.window())
+		taken := func(p *unsyncedRecord) bool { // its own marker, or one that makes it too old
+			return p.at > s.ledger.before && bytes.HasPrefix(p.key, from) && (p.decodeForwardCounter() == b.Counter || p.decodeForwardCounter() >= b.Counter+s.deduplicationWindow())
 		}
-		err := s.ledger.waits(after, "the execution of a forward", taken)
-		if err == nil && !slices.ContainsFunc(s.ledger.pending, func(p unsynced) bool { return taken(&p) }) {
-			err = fmt.Errorf("it completes forward %d of incarnation %s, which is not recorded as executed", b.Counter, m.To)
+		err := s.ledger.checkWaitsForRecords(after, "the execution of a forwarded request", taken)
+		if err == nil && !slices.ContainsFunc(s.ledger.pending, func(p unsyncedRecord) bool { return taken(&p) }) {
+			err = fmt.Errorf("the reply completes forwarded request %d of incarnation %s, which is not recorded as executed", b.Counter, m.To)
 		}
-		if err != nil && !s.wasMarkedAtDecision(r, after, forward{m.To, b.Counter}) {
+		if err != nil && !s.wasMarkedAtDecision(r, after, forwardID{m.To, b.Counter}) {
 			return err
 		}
 	}
-	if question := r.forwards[forward{m.To, b.Counter}].listing; question != nil && b.Status == wire.StatusAnswered {
-		return s.listingWaits(after, question, b.Value)
+	if question := r.forwards[forwardID{m.To, b.Counter}].listing; question != nil && b.Status == wire.StatusAnswered {
+		return s.checkListingWaitsForSync(after, question, b.Value)
 	}
-	if b.Dot == (causal.Dot{}) || r.relays(b.Dot) {
+	if b.Dot == (causal.Dot{}) || r.isRelayingReplyAbout(b.Dot) {
 		return nil
 	}
-	return s.versionWaits(r, after, b.Dot)
+	return s.checkWaitsForVersion(r, after, b.Dot)
 }
 
-// wasMarkedAtDecision reports whether an earlier step marked the forward of a conditional write as executed, and the
-// reply waits for that record.
-func (s *server) wasMarkedAtDecision(r *run, after core.Position, f forward) bool {
+// wasMarkedAtDecision reports whether an earlier step marked a forwarded conditional write as executed, and the reply
+// waits for that record.
+func (s *server) wasMarkedAtDecision(r *run, after core.Position, f forwardID) bool {
 	if !r.forwards[f].decided {
 		return false
 	}
 	from := codec.AppendFixed64([]byte{recordExecuted}, uint64(f.life))
-	marks := func(p unsynced) bool {
-		return p.at <= after && bytes.HasPrefix(p.key, from) && (p.counter() == f.counter || p.counter() >= f.counter+s.window())
+	marks := func(p unsyncedRecord) bool {
+		return p.at <= after && bytes.HasPrefix(p.key, from) && (p.decodeForwardCounter() == f.counter || p.decodeForwardCounter() >= f.counter+s.deduplicationWindow())
 	}
 	return slices.ContainsFunc(s.ledger.pending, marks) || slices.ContainsFunc(s.ledger.taken, marks)
 }
 
-// window returns how many forward counters per incarnation the node tracks for deduplication.
-func (s *server) window() uint64 {
+// deduplicationWindow returns how many forwarded requests per sending incarnation the node tracks to detect duplicates.
+func (s *server) deduplicationWindow() uint64 {
 	if n := s.settings.Limits.Executed; n > 0 {
 		return uint64(n)
 	}
 	return 1 << 16
 }
 
-// versionWaits checks that an output waits for a version that the node is persisting, or for one of its own writes.
-func (s *server) versionWaits(r *run, after core.Position, dot causal.Dot) error {
+// checkWaitsForVersion checks that an output waits for a version that the node is persisting, or for one of its own
+// writes.
+func (s *server) checkWaitsForVersion(r *run, after core.Position, dot causal.Dot) error {
 	own := r.oracle.replica(dot.Replica)
-	if w := r.oracle.lookup(dot); w != nil && own != nil && own.life == s.life && w.at > max(after, s.durable) && !r.impact.diskLied {
-		return tooEarly(after, "the write "+dot.String(), w.at)
+	if w := r.oracle.lookupWrite(dot); w != nil && own != nil && own.life == s.life && w.at > max(after, s.durable) && !r.impact.diskLied {
+		return prematureOutputError(after, "the write "+dot.String(), w.at)
 	}
 	for i := range s.ledger.pending {
-		if p := &s.ledger.pending[i]; p.at > after && p.version() == dot && !r.notesExpiry(p) && !s.durableBy(after, dot) {
-			return tooEarly(after, "the version "+dot.String(), p.at)
+		if p := &s.ledger.pending[i]; p.at > after && p.decodeDot() == dot && !r.isExpiryRecord(p) && !s.isWriteDurableAt(after, dot) {
+			return prematureOutputError(after, "the version "+dot.String(), p.at)
 		}
 	}
 	return nil
 }
 
-// durableBy reports whether a write is durable once the log is durable up to a position. A later record can repeat
-// such a write: a full copy rewrites the versions of a slot, and so does the merge of a counter or set.
-func (s *server) durableBy(after core.Position, dot causal.Dot) bool {
-	w := s.run.oracle.lookup(dot)
-	return w != nil && s.ledger.coveredAt(after).At(w.slot).Covers(dot)
+// isWriteDurableAt reports whether a write is durable once the log is durable up to a position. A later record can
+// repeat such a write: a full copy rewrites the versions of a slot, and so does the merge of a counter or set.
+func (s *server) isWriteDurableAt(after core.Position, dot causal.Dot) bool {
+	w := s.run.oracle.lookupWrite(dot)
+	return w != nil && s.ledger.durableVectorAt(after).At(w.slot).Covers(dot)
 }
 
-// notesExpiry reports whether a record marks a value as expired. Such a record may be lost, because the expiry time
+// isExpiryRecord reports whether a record marks a value as expired. Such a record may be lost, because the expiry time
 // is already persisted.
-func (r *run) notesExpiry(p *unsynced) bool {
-	w := r.oracle.lookup(p.version())
-	if w == nil || r.expires(w) == 0 {
+func (r *run) isExpiryRecord(p *unsyncedRecord) bool {
+	w := r.oracle.lookupWrite(p.decodeDot())
+	if w == nil || r.expiryTime(w) == 0 {
 		return false
 	}
 	reader := codec.NewReader(p.value)
@@ -308,53 +312,54 @@ func (r *run) notesExpiry(p *unsynced) bool {
 	return v.Deleted
 }
 
-// coverageWaits checks that an output waits until the coverage it claims is durable.
-func (s *server) coverageWaits(after core.Position, claim causal.Coverage) error {
+// checkWaitsForAppliedVector checks that an output waits until the applied vector that it claims is durable.
+func (s *server) checkWaitsForAppliedVector(after core.Position, claim causal.Coverage) error {
 	if s.ledger.have.CoversAll(claim) { // the common case
 		return nil
 	}
-	if have := s.ledger.coveredAt(after); !have.CoversAll(claim) {
-		return fmt.Errorf("it waits for log position %d and claims %s, but only %s is durable at that position", after, formatCoverage(claim), formatCoverage(have))
+	if have := s.ledger.durableVectorAt(after); !have.CoversAll(claim) {
+		return fmt.Errorf("the output waits for log position %d and claims %s, but only %s is durable at that position", after, formatCoverage(claim), formatCoverage(have))
 	}
 	return nil
 }
 
-// everythingWaits checks that an output waits for all records written before this step.
-func (s *server) everythingWaits(after core.Position, what string) error {
+// checkWaitsForEarlierRecords checks that an output waits for all records written before this step.
+func (s *server) checkWaitsForEarlierRecords(after core.Position, what string) error {
 	if after < s.ledger.before {
-		return fmt.Errorf("it waits for log position %d and reveals %s, but the log already ended at %d before this step", after, what, s.ledger.before)
+		return fmt.Errorf("the output waits for log position %d and reveals %s, but the log already ended at %d before this step", after, what, s.ledger.before)
 	}
 	return nil
 }
 
-// configurationWaits checks that an output waits for the configuration under which it was made. For a configuration
-// adopted in this step, epoch shows whether the output used it.
-func (s *server) configurationWaits(after core.Position, epoch uint64) error {
+// checkWaitsForConfiguration checks that an output waits for the configuration under which it was made. For a
+// configuration adopted in this step, epoch shows whether the output used it.
+func (s *server) checkWaitsForConfiguration(after core.Position, epoch uint64) error {
 	switched := s.adopted != nil && s.adopted.Epoch == epoch && (s.former == nil || s.former.Epoch != epoch)
-	return s.ledger.waits(after, "its configuration", func(p *unsynced) bool {
+	return s.ledger.checkWaitsForRecords(after, "its configuration", func(p *unsyncedRecord) bool {
 		return p.key[0] == recordConfiguration && (p.at <= s.ledger.before || switched)
 	})
 }
 
-// reserves checks that a forward counter is not used before its reservation is durable.
-func (l *ledger) reserves(after core.Position, counter uint64) error {
+// checkCounterReserved checks that the sequence number of a forwarded request is not used before its reservation is
+// durable.
+func (l *diskRecordTracker) checkCounterReserved(after core.Position, counter uint64) error {
 	reserved := l.reserved
 	for i := range l.pending {
 		if p := &l.pending[i]; p.key[0] == recordCounters && p.at <= after {
-			reserved = max(reserved, p.counter())
+			reserved = max(reserved, p.decodeForwardCounter())
 		}
 	}
 	if counter > reserved {
-		return fmt.Errorf("it waits for log position %d and uses counter %d, but only counters up to %d are durably reserved at that position", after, counter, reserved)
+		return fmt.Errorf("the output waits for log position %d and uses counter %d, but only counters up to %d are durably reserved at that position", after, counter, reserved)
 	}
 	return nil
 }
 
-// listingWaits checks that a part of a listing waits for the versions that it shows and for the tombstones of the
-// keys that it omits.
-func (s *server) listingWaits(after core.Position, question *wire.Listing, part []byte) error {
+// checkListingWaitsForSync checks that a part of a listing waits for the versions that it shows and for the tombstones
+// of the keys that it omits.
+func (s *server) checkListingWaitsForSync(after core.Position, question *wire.Listing, part []byte) error {
 	if question.Since != nil && !question.Decisions {
-		return s.everythingWaits(after, "watch events")
+		return s.checkWaitsForEarlierRecords(after, "watch events")
 	}
 	told, err := wire.ReadPart(part)
 	if err != nil {
@@ -365,25 +370,25 @@ func (s *server) listingWaits(after core.Position, question *wire.Listing, part 
 	for e, ok := told.Next(); ok; e, ok = told.Next() {
 		shown[string(e.Key)] = string(e.Value)
 	}
-	return s.ledger.waits(after, "a key", func(p *unsynced) bool {
+	return s.ledger.checkWaitsForRecords(after, "a key", func(p *unsyncedRecord) bool {
 		if p.key[0] != recordVersion || len(p.value) == 0 { // an empty value drops a tombstone
 			return false
 		}
-		key, w := string(p.key[1:]), r.oracle.lookup(p.version())
+		key, w := string(p.key[1:]), r.oracle.lookupWrite(p.decodeDot())
 		switch {
 		case question.Decisions:
 			return shown[key] != "" && p.at <= s.ledger.before
-		case r.notesExpiry(p), shard.IsHidden(key), p.at > s.ledger.before && isTxnKey(key):
+		case r.isExpiryRecord(p), shard.IsHidden(key), p.at > s.ledger.before && isTxnKey(key):
 			return false
 		case p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value):
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
 		return key > question.After && (told.Last || key <= told.Up) && question.Asks(key) &&
-			holdsAs(s.machine.Configuration(), s.life, shard.SlotOf(key), view.Serving)
+			holdsSlotAtStage(s.machine.Configuration(), s.life, shard.SlotOf(key), view.Serving)
 	})
 }
 
-// onDisk reports whether a write is durable on a server's disk, whether or not the process knows it.
-func (s *server) onDisk(slot shard.Slot, dot causal.Dot) bool {
-	return s.ledger.coveredAt(core.Position(s.run.world.Durable(s.id()))).At(slot).Covers(dot)
+// isWriteOnDisk reports whether a write is durable on a server's disk, whether or not the process knows it.
+func (s *server) isWriteOnDisk(slot shard.Slot, dot causal.Dot) bool {
+	return s.ledger.durableVectorAt(core.Position(s.run.world.Durable(s.id()))).At(slot).Covers(dot)
 }

@@ -49,7 +49,7 @@ func TestSimulatedClientsCoverRowShapes(t *testing.T) {
 		t.Fatal(err)
 	}
 	runner := kvsim.NewRunner(scenario)
-	runner.Listen(func(request *core.Request) {
+	runner.ObserveRequests(func(request *core.Request) {
 		for _, shape := range shapesOf(t, request) {
 			delete(missing, shape)
 		}

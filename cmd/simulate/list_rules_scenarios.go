@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-func newRules() *cobra.Command {
+func newRulesCommand() *cobra.Command {
 	var exemptions, cost bool
 	var scenario, seeds string
 	command := &cobra.Command{
@@ -44,7 +44,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 				return listExemptions(c, wanted)
 			}
 			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
-				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, remarks(r)}, " "))
+				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, ruleRemarks(r)}, " "))
 				return slices.ContainsFunc(wanted, func(word string) bool {
 					if section, err := strconv.Atoi(strings.TrimPrefix(word, "§")); err == nil {
 						return section != r.Spec
@@ -56,9 +56,9 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 				return fmt.Errorf("no rule matches %q", strings.Join(wanted, " "))
 			}
 			if cost {
-				return listCosts(c, found, scenario, seeds)
+				return listRuleCosts(c, found, scenario, seeds)
 			}
-			return show(c, found, func(w io.Writer) {
+			return printJSONOrText(c, found, func(w io.Writer) {
 				for i, r := range found {
 					if i == 0 || r.Promise != found[i-1].Promise {
 						fmt.Fprintf(w, "%s\n", r.Promise)
@@ -67,7 +67,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 					if r.Spec != 0 {
 						section = "§" + strconv.Itoa(r.Spec)
 					}
-					printHanging(w, fmt.Sprintf("  %-38s %-4s", r.Name, section), r.Says+" ("+remarks(r)+")")
+					printWithHangingIndent(w, fmt.Sprintf("  %-38s %-4s", r.Name, section), r.Says+" ("+ruleRemarks(r)+")")
 				}
 			})
 		},
@@ -90,13 +90,13 @@ func listExemptions(c *cobra.Command, wanted []string) error {
 	if len(found) == 0 {
 		return fmt.Errorf("no exemption matches %q", strings.Join(wanted, " "))
 	}
-	return show(c, found, func(w io.Writer) {
+	return printJSONOrText(c, found, func(w io.Writer) {
 		for i := range found {
-			printHanging(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
-			printHanging(w, fmt.Sprintf("%25s", "requires:"), exemptionCauses(&found[i]))
+			printWithHangingIndent(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
+			printWithHangingIndent(w, fmt.Sprintf("%25s", "requires:"), exemptionCauses(&found[i]))
 		}
 		fmt.Fprintln(w)
-		printHanging(w, "Disruptions:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
+		printWithHangingIndent(w, "Disruptions:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
 	})
 }
 
@@ -116,8 +116,8 @@ func exemptionCauses(e *kvsim.Excuse) string {
 	return strings.Join(causes, "; or ")
 }
 
-// remarks returns the scenario that targets a rule, and the rule's special properties.
-func remarks(r kvsim.Rule) string {
+// ruleRemarks returns the scenario that targets a rule, and the rule's special properties.
+func ruleRemarks(r kvsim.Rule) string {
 	text := r.Scenario
 	if r.Lesser {
 		text += "; reported only if no worse violation follows"
@@ -128,7 +128,7 @@ func remarks(r kvsim.Rule) string {
 	return text
 }
 
-func newScenarios() *cobra.Command {
+func newScenariosCommand() *cobra.Command {
 	var seeds bool
 	command := &cobra.Command{
 		Use:   "scenarios [NAME]",
@@ -143,10 +143,10 @@ sweep must reach.`,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				return describe(c, args[0])
+				return describeScenario(c, args[0])
 			}
-			rows, modifiers := kvsim.Rows(), kvsim.Additions()
-			return show(c, map[string]any{"scenarios": rows, "additions": modifiers}, func(w io.Writer) {
+			rows, modifiers := kvsim.Rows(), kvsim.Modifiers()
+			return printJSONOrText(c, map[string]any{"scenarios": rows, "additions": modifiers}, func(w io.Writer) {
 				if seeds {
 					fmt.Fprintln(w, kvsim.SwarmName, kvsim.SwarmSeeds)
 					for _, row := range slices.DeleteFunc(rows, func(row kvsim.Row) bool { return row.Seeds == 0 }) {
@@ -157,12 +157,12 @@ sweep must reach.`,
 				fmt.Fprintf(w, "%-23s %5s  purpose (base and modifiers)\n", "scenario", "seeds")
 				for _, row := range rows {
 					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "-")
-					printHanging(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "no base")+")")
+					printWithHangingIndent(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "no base")+")")
 				}
-				printHanging(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "feature interactions: each seed picks a random scenario and random modifiers")
+				printWithHangingIndent(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "feature interactions: each seed picks a random scenario and random modifiers")
 				fmt.Fprintf(w, "\n%-15s effect\n", "modifier")
 				for _, a := range modifiers {
-					printHanging(w, fmt.Sprintf("%-15s", a.Name), a.Says)
+					printWithHangingIndent(w, fmt.Sprintf("%-15s", a.Name), a.Says)
 				}
 			})
 		},
@@ -174,8 +174,8 @@ sweep must reach.`,
 // sampledSeeds is the number of seeds used to estimate which faults a scenario generates.
 const sampledSeeds = 500
 
-// describe prints the phases, faults and required probes of a scenario.
-func describe(c *cobra.Command, name string) error {
+// describeScenario prints the phases, faults and required probes of a scenario.
+func describeScenario(c *cobra.Command, name string) error {
 	system, err := kvsim.Find(name)
 	if err != nil {
 		return err
@@ -198,33 +198,33 @@ func describe(c *cobra.Command, name string) error {
 	p, probes := system.Draw(0).Phases, system.Cast().Sometimes
 	heals, settles, ends := words.Seconds(p.ChaosEnd.Duration()), words.Seconds(p.Settled.Duration()), words.Seconds(p.End.Duration())
 	about := map[string]any{"name": name, "heals": heals, "settles": settles, "ends": ends, "sampled": sampledSeeds, "faults": drawn, "situations": probes}
-	return show(c, about, func(w io.Writer) {
+	return printJSONOrText(c, about, func(w io.Writer) {
 		var kinds []string
 		for kind, seeds := range drawn {
-			kinds = append(kinds, kind+" "+strings.ReplaceAll(percent(seeds, sampledSeeds), " ", ""))
+			kinds = append(kinds, kind+" "+strings.ReplaceAll(formatPercent(seeds, sampledSeeds), " ", ""))
 		}
 		slices.Sort(kinds)
 		fmt.Fprintln(w, system)
-		printHanging(w, "  phases    ", fmt.Sprintf("faults end at %s, the cluster must have settled by %s, the run ends at %s", heals, settles, ends))
-		printHanging(w, "  faults    ", fmt.Sprintf("about %d per run; share of runs with each kind: %s", faults/sampledSeeds, strings.Join(kinds, ", ")))
-		printHanging(w, "  probes    ", strings.Join(probes, ", "))
+		printWithHangingIndent(w, "  phases    ", fmt.Sprintf("faults end at %s, the cluster must have settled by %s, the run ends at %s", heals, settles, ends))
+		printWithHangingIndent(w, "  faults    ", fmt.Sprintf("about %d per run; share of runs with each kind: %s", faults/sampledSeeds, strings.Join(kinds, ", ")))
+		printWithHangingIndent(w, "  probes    ", strings.Join(probes, ", "))
 	})
 }
 
-// describeSwarm prints the features that a swarm must cover in pairs.
+// describeSwarm prints the features whose pairwise combinations the swarm scenario must cover.
 func describeSwarm(c *cobra.Command, system lab.System) error {
 	features := kvsim.Features()
-	return show(c, map[string]any{"name": system.Name(), "features": features}, func(w io.Writer) {
+	return printJSONOrText(c, map[string]any{"name": system.Name(), "features": features}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s\nEach feature must overlap with every other feature and every fault kind; \"sweep --show pairs\" shows the coverage.\n", system)
 		fmt.Fprintf(w, "\n%-11s %-15s active while\n", "feature", "modifier")
 		for _, f := range features {
-			printHanging(w, fmt.Sprintf("%-11s %-15s", f.Name, cmp.Or(f.Addition, "(always)")), f.Says)
+			printWithHangingIndent(w, fmt.Sprintf("%-11s %-15s", f.Name, cmp.Or(f.Modifier, "(always)")), f.Says)
 		}
 	})
 }
 
-// show prints data as JSON if --json is set, and otherwise calls text.
-func show(c *cobra.Command, data any, text func(w io.Writer)) error {
+// printJSONOrText prints data as JSON if --json is set, and otherwise calls text.
+func printJSONOrText(c *cobra.Command, data any, text func(w io.Writer)) error {
 	if asJSON, _ := c.Flags().GetBool("json"); asJSON {
 		return json.NewEncoder(c.OutOrStdout()).Encode(data)
 	}
@@ -234,8 +234,8 @@ func show(c *cobra.Command, data any, text func(w io.Writer)) error {
 	return err
 }
 
-// printHanging prints text after head, with a hanging indent, in lines of about 120 columns.
-func printHanging(w io.Writer, head, text string) {
+// printWithHangingIndent prints text after head, with a hanging indent, in lines of about 120 columns.
+func printWithHangingIndent(w io.Writer, head, text string) {
 	line, indent := head, len([]rune(head))
 	for word := range strings.FieldsSeq(text) {
 		if length := len([]rune(line)); length > indent && length+len(word) >= 120 {

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-// listCosts runs seeds of a scenario and prints the time spent in each of the wanted rules.
-func listCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) error {
+// listRuleCosts runs seeds of a scenario and prints the time spent in each of the wanted rules.
+func listRuleCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) error {
 	system, err := kvsim.Find(scenario)
 	if err != nil {
 		return err
@@ -32,10 +32,10 @@ func listCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) er
 	costs.Rules = slices.DeleteFunc(costs.Rules, func(cost kvsim.Cost) bool {
 		return !slices.ContainsFunc(wanted, func(r kvsim.Rule) bool { return r.Name == cost.Name })
 	})
-	return show(c, costs, func(w io.Writer) { printCosts(w, &costs, len(wanted)) })
+	return printJSONOrText(c, costs, func(w io.Writer) { printCosts(w, &costs, len(wanted)) })
 }
 
-// printCosts prints the table, and how many of the wanted rules are not in it.
+// printCosts prints the time spent in each rule, and how many of the wanted rules were never called.
 func printCosts(w io.Writer, costs *kvsim.Costs, wanted int) {
 	seeds := float64(costs.Seeds)
 	fmt.Fprintf(w, "%s, %s: %.1f ms per seed\n", costs.Scenario, words.Counted(costs.Seeds, "seed"), costs.Time.Seconds()*1e3/seeds)
