@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -12,19 +13,22 @@ import (
 
 // diskSummary summarizes the contents of a node's disk.
 type diskSummary struct {
-	replicas []causal.ReplicaID // under which the node has written since the disk was empty
-	applied  causal.Coverage    // writes that are known to be on the disk
-	position netsim.Position    // a position that is known to be durable
+	incarnation view.IncarnationID
+	replicas    []causal.ReplicaID // under which the node has written since the disk was empty
+	applied     causal.Coverage    // writes that are known to be on the disk
+	position    netsim.Position    // a position that is known to be durable
 }
 
 // diskLoss is the destruction of a disk.
 type diskLoss struct {
-	at        netsim.Time
-	replicas  []causal.ReplicaID
-	survivors []causal.Coverage // the writes on each other disk at that time
+	at          netsim.Time
+	incarnation view.IncarnationID
+	replicas    []causal.ReplicaID
+	survivors   []causal.Coverage // the writes on each other disk at that time
 }
 
 func (d *diskSummary) update(n *shell.Node) {
+	d.incarnation = n.Machine.Incarnation()
 	if id := n.Machine.Replica(); id != 0 && !slices.Contains(d.replicas, id) {
 		d.replicas = append(d.replicas, id)
 	}
@@ -39,7 +43,7 @@ func (r *run) noteLosses() {
 	for node := range r.disks {
 		d, position := &r.disks[node], r.world.Durable(netsim.NodeID(node))
 		if position < d.position {
-			r.losses, *d = append(r.losses, diskLoss{at: r.world.Now(), replicas: d.replicas}), diskSummary{}
+			r.losses, *d = append(r.losses, diskLoss{at: r.world.Now(), incarnation: d.incarnation, replicas: d.replicas}), diskSummary{}
 		}
 		d.position = position
 	}

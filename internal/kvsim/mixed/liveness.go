@@ -90,7 +90,7 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 		return broken, false
 	}
 	isDestroyed := func(m *view.Member) bool {
-		return slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= to && slices.Contains(x.replicas, m.Replica) })
+		return slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= to && x.incarnation == m.Life })
 	}
 	if at := l.MemberAt(r.cast.Names[node]); at < 0 || l.Members[at].Life == 0 || isDestroyed(&l.Members[at]) {
 		return broken, false // the node has yet to rejoin

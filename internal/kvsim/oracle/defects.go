@@ -33,7 +33,7 @@ func Defects() []Rule {
 		{"old-value-rewritten", "a rejected request, a failed condition or a retry writes the old value again, which undoes concurrent plain writes and postpones expiry"},
 		{"set-wiped", "a PUT or DELETE of a set removes later insertions"},
 		{"counter-reset-lost", "a concurrent addition overrides the reset of a counter although a quorum is up"},
-		{"put-ignores-transaction", "a plain PUT reports a key as new although a transaction in its causal past has written it"},
+		{"put-ignores-transaction", "a plain PUT or transaction reports a key as absent although a transaction in its causal past has written it"},
 		{"change-order-matters", "a transaction is applied twice if it is retried with its changes in another order"},
 	}
 }
@@ -144,10 +144,10 @@ func (r *valueCheck) mayBeWiped(update *write) bool {
 	return update.Action == Insert && (r.tolerates(wipesSet) && r.base != nil && !update.hadToSee(r.base.event) || r.mayBeRewritten(r.baseLabel(), update))
 }
 
-// mayIgnore reports whether a plain PUT may report the state of its key from before a transaction.
+// mayIgnore reports whether a plain PUT or transaction may report the state of its key from before a transaction.
 func (r *valueCheck) mayIgnore(w *write) bool {
 	return r.tolerates(ignoresOpenTransaction) && len(r.Calls[w.result].Changes) > 1 &&
-		!r.reader.command && r.call.Changes != nil && r.call.change(r.key).Action == Put
+		!r.reader.command && r.call.Changes != nil && (len(r.call.Changes) > 1 || r.call.Changes[0].Action == Put)
 }
 
 // mayBeAppliedTwice reports whether a transaction was sent with its changes in different orders.

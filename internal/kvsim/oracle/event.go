@@ -30,6 +30,7 @@ type event struct {
 	lostAt    Time // see Call.LostAt; never if it cannot be lost
 	// actsAsCommand marks a plain reset of a counter that no concurrent addition may override.
 	actsAsCommand bool
+	shown         bool   // a response has shown one of its writes, perhaps uncommitted
 	prior         bitset // the causal past of the session at the first attempt
 	past          bitset // prior, and what the response has shown
 }

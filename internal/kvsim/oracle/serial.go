@@ -121,7 +121,7 @@ func (a *analysis) newSerialModel() (m *serialModel, ops []serialOp) {
 	for _, e := range a.events {
 		// A command that no response shows can be left out, unless it can make a key absent or renew a lease.
 		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 }
-		if e.command && e.status != Rejected && (e.knownAt != never || slices.ContainsFunc(e.writes, leavesNoTrace)) {
+		if e.command && e.status != Rejected && (e.knownAt != never || e.shown || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
 			if !a.mayReplayUncommitted(e) && !a.followsLostCommand(e) {
 				o.found = m.toSerialViews(e.views)

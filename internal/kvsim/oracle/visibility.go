@@ -213,7 +213,10 @@ func (r *valueCheck) addToPast(w *write, events bitset) {
 
 // markApplied records that a write has taken effect, because the value shows it.
 func (r *valueCheck) markApplied(w *write) {
-	if w == nil || r.mayBeUncommitted(w) {
+	if w == nil {
+		return
+	}
+	if w.shown = true; r.mayBeUncommitted(w) {
 		return
 	}
 	if w.knownAt = min(w.knownAt, r.call.Returned); w.command {

@@ -13,8 +13,9 @@ import (
 const (
 	// firstPart is the first request ID used for parts, well above the IDs of client requests.
 	firstPart core.RequestID = 1 << 40
-	// completionTimeout is how long a page waits for the writes that its values depend on, before it is torn.
-	completionTimeout = 2 * netsim.Second
+	// completionTimeout is how long a page waits for the writes that its values depend on, before it is torn. It is
+	// shorter than in production, like the other timeouts of nodes and clients.
+	completionTimeout = netsim.Second
 )
 
 // pendingPage is a page that is being assembled from the parts of the shards.
