@@ -206,7 +206,7 @@ func TestPanicIsViolation(t *testing.T) {
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
 	}
-	expect(t, stdout, `^seed \d+: panic: planted`, `answerPull`, `reproduce +simulate run --seed \d+`)
+	expect(t, stdout, `^seed \d+: panic: planted`, `respondToPull`, `reproduce +simulate run --seed \d+`)
 }
 
 func TestTrace(t *testing.T) {

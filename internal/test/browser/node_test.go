@@ -44,15 +44,15 @@ func TestNodePage(t *testing.T) {
 		t.Errorf("a listing by hand is %s", command)
 	}
 	b.click(b.center("#follow"))
-	b.until("document.querySelector('#followed').textContent.endsWith('Waiting for changes')")
+	b.until("document.querySelector('#followed').textContent.endsWith('Waiting for updates')")
 	b.fill("#key", "greeting")
 	b.fill("#value", "12345678901234567890")
 	b.click(b.center("button[value=PUT]"))
 	b.until(`document.querySelector('#followed li').textContent.endsWith('greeting is 12345678901234567890')`)
 	b.click(b.center("button[value=DELETE]"))
-	b.until("document.querySelector('#followed li').textContent.endsWith('greeting is gone')")
-	if told := eval[int](b, "document.querySelectorAll('#followed li').length"); told != 3 {
-		t.Errorf("%d lines tell of two changes: %s", told, b.text("#followed"))
+	b.until("document.querySelector('#followed li').textContent.endsWith('greeting was deleted')")
+	if lines := eval[int](b, "document.querySelectorAll('#followed li').length"); lines != 3 {
+		t.Errorf("got %d lines for two updates, want 3: %s", lines, b.text("#followed"))
 	}
 	b.until("document.querySelector('#rates').textContent.includes('put requests per second')")
 	b.settled()
