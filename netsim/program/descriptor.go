@@ -13,7 +13,8 @@ type descriptor interface {
 	close()
 }
 
-// idleDescriptor never becomes readable and discards writes.
+// idleDescriptor is a file descriptor that never becomes readable and discards writes. Other descriptor types embed it
+// for its default methods.
 type idleDescriptor struct{}
 
 func (idleDescriptor) read([]byte) (int, errno)      { return 0, eAgain }
@@ -39,7 +40,8 @@ func (e devRandom) read(buf []byte) (int, errno) {
 	return len(buf), ok
 }
 
-// pendingSync is a sync in progress. It becomes readable, yielding one byte, when the data is durable.
+// pendingSync is a descriptor that stands for an fsync in progress, so that a goroutine can wait for it by polling. It
+// becomes readable, yielding one byte, when the data is durable.
 type pendingSync struct {
 	idleDescriptor
 	durable func() bool

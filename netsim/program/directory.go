@@ -37,12 +37,12 @@ func (i *inode) isAncestorOf(directory *inode) bool {
 
 // shuffledEntries returns the directory's entries in a pseudo-random order that key determines. As on Linux, the order
 // is not alphabetical, but it stays the same while the directory is unchanged.
-func (i *inode) shuffledEntries(key netsim.Seed) []location {
-	list := make([]location, 0, len(i.entries))
+func (i *inode) shuffledEntries(key netsim.Seed) []resolvedPath {
+	list := make([]resolvedPath, 0, len(i.entries))
 	for _, name := range i.sortedNames() {
-		list = append(list, location{name: name, inode: i.entries[name]})
+		list = append(list, resolvedPath{name: name, inode: i.entries[name]})
 	}
-	slices.SortStableFunc(list, func(a, b location) int { return cmp.Compare(key.Draw(a.name), key.Draw(b.name)) })
+	slices.SortStableFunc(list, func(a, b resolvedPath) int { return cmp.Compare(key.Draw(a.name), key.Draw(b.name)) })
 	return list
 }
 

@@ -15,11 +15,12 @@ const (
 	// Ext4 models Linux's journaling file system with its default options, so failures on it also happen on users'
 	// machines. See durability.go.
 	Ext4 Disk = iota
-	// POSIX guarantees only what the standard requires. Failures on it may happen on some other file system.
+	// POSIX models a file system that guarantees only what the POSIX standard requires. A failure under this model may
+	// happen on a real file system other than ext4.
 	POSIX
 )
 
-// String returns the name used in failure traces.
+// String returns the name of the file system model, as it appears in failure traces.
 func (k Disk) String() string {
 	if k == POSIX {
 		return "posix"
@@ -49,7 +50,8 @@ type disk struct {
 // data lands, and the data as stored. Nil data means that the write is lost.
 type mediaWriteFunc func(i *inode, at int, data []byte) (number uint64, to int, written []byte)
 
-// journalEntry is a change to names, to a file's length or to its attributes.
+// journalEntry is a metadata change in the file system's journal: a change to directory entries, to a file's length or
+// to its attributes.
 type journalEntry struct {
 	record []byte
 	// directories are the directories whose entries change; the second is nil if there is only one. Both are nil for
@@ -62,7 +64,7 @@ type journalEntry struct {
 
 // inode is a file or a directory.
 type inode struct {
-	attributes
+	fileAttributes
 	number    uint64
 	entries   map[string]*inode // directory entries; nil for other files
 	target    string            // target of a symbolic link
@@ -76,8 +78,8 @@ type inode struct {
 	length    int
 	data      []byte    // may be shorter than length, since programs preallocate; the rest reads as zeros
 	treeFile  *treeFile // if not nil, data is shared with this file of a Tree
-	// journaledSize is the file's length according to the log and the journal. dirty holds the pages that were written
-	// since then.
+	// journaledSize is the file's length as recorded in the node's durable log and in the journal. dirty holds the
+	// pages that were written and are not yet in the log.
 	journaledSize int
 	dirty         pageSet
 	truncated     bool        // truncated to zero and not closed since
@@ -106,10 +108,10 @@ func (p *pageSet) add(from, to int) {
 
 func (i *inode) isDir() bool { return i.entries != nil }
 
-// newDisk builds a file system from an initial tree and the records of a log.
+// newDisk builds a file system by starting from the files in tree and replaying the records of a node's durable log.
 func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
-	root := &inode{attributes: attributes{mode: modeAll &^ defaultUmask}, entries: map[string]*inode{}}
-	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, mediaWrite: exactWrite}
+	root := &inode{fileAttributes: fileAttributes{mode: modeAll &^ defaultUmask}, entries: map[string]*inode{}}
+	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, mediaWrite: faultlessWrite}
 	d.addTree(tree)
 	for _, record := range records {
 		d.applyRecord(record)
@@ -142,17 +144,17 @@ func (d *disk) addToJournal(c journalEntry) {
 // create creates a file or a directory.
 func (d *disk) create(in *inode, name string, dir bool, mode uint32) *inode {
 	if dir {
-		return d.createInode(location{parent: in, name: name}, typeDirectory, mode, "")
+		return d.createInode(resolvedPath{parent: in, name: name}, typeDirectory, mode, "")
 	}
-	return d.createInode(location{parent: in, name: name}, typeFile, mode, "")
+	return d.createInode(resolvedPath{parent: in, name: name}, typeFile, mode, "")
 }
 
 // symlink creates a symbolic link to target.
-func (d *disk) symlink(at location, target string) *inode {
+func (d *disk) symlink(at resolvedPath, target string) *inode {
 	return d.createInode(at, typeLink, modeAll, target)
 }
 
-func (d *disk) createInode(at location, kind byte, mode uint32, target string) *inode {
+func (d *disk) createInode(at resolvedPath, kind byte, mode uint32, target string) *inode {
 	number := d.lastInode + 1
 	record := encodeCreate(at.parent.number, at.name, number, kind, mode, target)
 	d.applyRecord(record)
@@ -162,7 +164,7 @@ func (d *disk) createInode(at location, kind byte, mode uint32, target string) *
 }
 
 // link creates a hard link to i.
-func (d *disk) link(i *inode, at location) {
+func (d *disk) link(i *inode, at resolvedPath) {
 	record := encodeLink(at.parent.number, at.name, i.number)
 	d.applyRecord(record)
 	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: nil, description: "the new name " + at.path()})
@@ -189,13 +191,13 @@ func (i *inode) kindName() string {
 }
 
 // remove deletes a directory entry.
-func (d *disk) remove(at location) {
+func (d *disk) remove(at resolvedPath) {
 	record := encodeRemove(at.parent.number, at.name)
 	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: at.inode, description: "the removal of " + at.inode.path()})
 	d.applyRecord(record)
 }
 
-func (d *disk) rename(from, to location) {
+func (d *disk) rename(from, to resolvedPath) {
 	record := encodeRename(from.parent.number, from.name, to.parent.number, to.name)
 	d.applyRecord(record)
 	if to.inode != nil {

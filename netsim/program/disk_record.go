@@ -7,7 +7,8 @@ import (
 	"fmt"
 )
 
-// Types of the file system's records in the node's log, with their fields.
+// These are the types of the records that the file system writes to the node's durable log. The comment on each type
+// lists its fields.
 const (
 	recordCreate     = iota + 1 // directory, name, inode, kind, mode, symlink target
 	recordRemove                // directory, name
@@ -20,20 +21,20 @@ const (
 )
 
 func encodeCreate(in uint64, name string, number uint64, kind byte, mode uint32, target string) []byte {
-	record := binary.AppendUvarint(appendName([]byte{recordCreate}, in, name), number)
+	record := binary.AppendUvarint(appendEntryName([]byte{recordCreate}, in, name), number)
 	return append(binary.AppendUvarint(append(record, kind), uint64(mode)), target...)
 }
 
 func encodeLink(in uint64, name string, number uint64) []byte {
-	return binary.AppendUvarint(appendName([]byte{recordLink}, in, name), number)
+	return binary.AppendUvarint(appendEntryName([]byte{recordLink}, in, name), number)
 }
 
 func encodeRemove(in uint64, name string) []byte {
-	return appendName([]byte{recordRemove}, in, name)
+	return appendEntryName([]byte{recordRemove}, in, name)
 }
 
 func encodeRename(from uint64, name string, to uint64, newName string) []byte {
-	return appendName(appendName([]byte{recordRename}, from, name), to, newName)
+	return appendEntryName(appendEntryName([]byte{recordRename}, from, name), to, newName)
 }
 
 func encodeWrite(number uint64, at int, data []byte) []byte {
@@ -41,7 +42,7 @@ func encodeWrite(number uint64, at int, data []byte) []byte {
 	return append(binary.AppendUvarint(record, uint64(at)), data...)
 }
 
-func encodeAttributes(number uint64, a attributes) []byte {
+func encodeAttributes(number uint64, a fileAttributes) []byte {
 	record := binary.AppendUvarint([]byte{recordAttributes}, number)
 	for _, value := range []uint32{a.mode, a.uid, a.gid} {
 		record = binary.AppendUvarint(record, uint64(value))
@@ -53,8 +54,8 @@ func encodeResize(number uint64, size int) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint([]byte{recordResize}, number), uint64(size))
 }
 
-// groupAtomically combines records into one atomic record.
-func groupAtomically(records [][]byte) [][]byte {
+// encodeAtomicGroup combines log records into one, so that a power loss keeps either all of them or none.
+func encodeAtomicGroup(records [][]byte) [][]byte {
 	if len(records) < 2 {
 		return records
 	}
@@ -65,7 +66,7 @@ func groupAtomically(records [][]byte) [][]byte {
 	return [][]byte{group}
 }
 
-func appendName(record []byte, in uint64, name string) []byte {
+func appendEntryName(record []byte, in uint64, name string) []byte {
 	record = binary.AppendUvarint(record, in)
 	record = binary.AppendUvarint(record, uint64(len(name)))
 	return append(record, name...)

@@ -99,7 +99,7 @@ func TestLogIsTheDisk(t *testing.T) {
 		}
 		written := bytes.Repeat([]byte("unsynced"), 2000)
 		d.write(d.create(d.root, "new", false, modeFile), written, 0)
-		remains, _ := d.chooseCrashSurvivors(seed.Stream("remains"))
+		remains, _ := d.chooseChangesSurvivingCrash(seed.Stream("remains"))
 		left := newDisk(kind, nil, append(log, remains...))
 		if i := left.root.entries["new"]; i != nil && !bytes.HasPrefix(written, i.readRange(0, i.length)) {
 			t.Fatalf("%s, seed %d: %d bytes remain that nobody wrote", kind, seed, i.length)
@@ -114,13 +114,13 @@ func TestModeDurability(t *testing.T) {
 		var log [][]byte
 		for _, i := range []*inode{d.create(d.root, "file", false, 0o600), d.create(d.root, "directory", true, 0o700)} {
 			log = append(append(log, d.sync(i)...), d.sync(d.root)...)
-			made, later := i.attributes, attributes{0o640, 1000, 50}
+			made, later := i.fileAttributes, fileAttributes{0o640, 1000, 50}
 			d.setAttributes(i, later)
-			if now := newDisk(kind, nil, log).inodes[i.number].attributes; now != made {
+			if now := newDisk(kind, nil, log).inodes[i.number].fileAttributes; now != made {
 				t.Errorf("%s, %s: %v without a sync", kind, i.name, now)
 			}
 			log = append(log, d.sync(i)...)
-			if now := newDisk(kind, nil, log).inodes[i.number].attributes; now != later {
+			if now := newDisk(kind, nil, log).inodes[i.number].fileAttributes; now != later {
 				t.Errorf("%s, %s: %v after a sync", kind, i.name, now)
 			}
 		}
@@ -156,7 +156,7 @@ func TestDiskModels(t *testing.T) {
 					log = append(log, d.writeback()...)
 				}
 			}
-			remains, _ := d.chooseCrashSurvivors(seed.Stream("remains"))
+			remains, _ := d.chooseChangesSurvivingCrash(seed.Stream("remains"))
 			if left := newDisk(c.kind, nil, append(log, remains...)).root.entries["new"]; left == nil {
 				gone++
 			} else if left.length == 0 {
@@ -191,7 +191,7 @@ func TestPeriodicWriteback(t *testing.T) {
 // randomDiskOp applies a random operation to d and returns the records to append to the log.
 func randomDiskOp(d *disk, draw *netsim.Stream) [][]byte {
 	name, to := string('a'+rune(draw.Below(6))), string('a'+rune(draw.Below(6)))
-	at := location{d.root, name, d.root.entries[name]}
+	at := resolvedPath{d.root, name, d.root.entries[name]}
 	switch kind := draw.Below(10); {
 	case at.inode == nil:
 		d.create(d.root, name, false, modeFile)
@@ -202,7 +202,7 @@ func randomDiskOp(d *disk, draw *netsim.Stream) [][]byte {
 	case kind < 7:
 		d.remove(at)
 	case kind < 8 && to != name:
-		d.rename(at, location{d.root, to, d.root.entries[to]})
+		d.rename(at, resolvedPath{d.root, to, d.root.entries[to]})
 	default:
 		return d.sync(at.inode)
 	}

@@ -60,13 +60,13 @@ func (d *disk) writeback() (records [][]byte) {
 	return append(records, d.commitJournal(nil)...)
 }
 
-// dirtyInodes returns the files with data that is not in the log.
+// dirtyInodes returns the files that have unsynced data, which is not yet in the node's durable log.
 func (d *disk) dirtyInodes() []*inode {
 	d.dirtyFiles = slices.DeleteFunc(d.dirtyFiles, func(i *inode) bool { return len(i.dirty) == 0 || i.links == 0 })
 	return slices.Clone(d.dirtyFiles)
 }
 
-// sync returns the records that make a file or a directory durable.
+// sync implements fsync. It returns the records to append to the node's log to make a file or a directory durable.
 func (d *disk) sync(i *inode) [][]byte {
 	clean := len(i.dirty) == 0 && i.lastEntry <= d.logged
 	switch {
@@ -77,11 +77,11 @@ func (d *disk) sync(i *inode) [][]byte {
 	case clean:
 		return nil
 	}
-	records, appended := d.flushDirtyPages(i, allPages)
+	records, appended := d.flushDirtyPages(i, keepAllPages)
 	return append(records, d.commitJournal(appended)...)
 }
 
-func allPages(int) bool { return true }
+func keepAllPages(int) bool { return true }
 
 // commitJournal empties the journal. It returns one atomic record that contains the journal's records and those in
 // extra.
@@ -99,7 +99,7 @@ func (d *disk) commitJournal(extra [][]byte) [][]byte {
 			i.journaledSize = i.grownSize
 		}
 	}
-	return groupAtomically(records)
+	return encodeAtomicGroup(records)
 }
 
 // flushDirtyPages marks a file as clean, and returns the log records for those of its dirty pages for which keep
@@ -140,12 +140,12 @@ func (d *disk) attachDirtyData(record []byte, i *inode) []byte {
 	if d.kind != Ext4 || len(i.dirty) == 0 {
 		return record
 	}
-	overwritten, appended := d.flushDirtyPages(i, allPages)
-	return groupAtomically(slices.Concat([][]byte{record}, overwritten, appended))[0]
+	overwritten, appended := d.flushDirtyPages(i, keepAllPages)
+	return encodeAtomicGroup(slices.Concat([][]byte{record}, overwritten, appended))[0]
 }
 
-// flushOnClose handles the closing of a file. If it was truncated and rewritten, its data is attached to the journal
-// entry of the truncation.
+// flushOnClose models what ext4 does when a file is closed. If the file was truncated and rewritten, its data is
+// attached to the journal entry of the truncation, so that both become durable together.
 func (d *disk) flushOnClose(i *inode) {
 	if !i.truncated {
 		return
@@ -159,30 +159,32 @@ func (d *disk) flushOnClose(i *inode) {
 	}
 }
 
-// commitFile syncs a file on a POSIX disk: its length and content, but not its name.
+// commitFile returns the log records that sync a file under the POSIX disk model. They make the file's length and
+// content durable, but not its name.
 func (d *disk) commitFile(i *inode) [][]byte {
 	var lengths [][]byte
 	d.takeFromJournal(func(c *journalEntry) bool { return c.file == i && c.directories[0] == nil }, &lengths)
-	overwritten, appended := d.flushDirtyPages(i, allPages)
-	return append(groupAtomically(lengths), append(overwritten, appended...)...)
+	overwritten, appended := d.flushDirtyPages(i, keepAllPages)
+	return append(encodeAtomicGroup(lengths), append(overwritten, appended...)...)
 }
 
-// commitDirectory syncs a directory on a POSIX disk: the changes to its entries, and the changes that those depend on.
+// commitDirectory returns the log records that sync a directory under the POSIX disk model. They hold the changes to
+// the directory's entries, and the earlier changes that those depend on.
 func (d *disk) commitDirectory(directory *inode) [][]byte {
 	dirs := map[*inode]bool{directory: true}
 	chosen := make([]bool, len(d.journal))
 	for k := len(d.journal) - 1; k >= 0; k-- {
-		chosen[k] = d.journal[k].markIfAffects(dirs)
+		chosen[k] = d.journal[k].markIfAffectsDirs(dirs)
 	}
 	var records [][]byte
 	k := -1
 	d.takeFromJournal(func(*journalEntry) bool { k++; return chosen[k] }, &records)
-	return groupAtomically(records)
+	return encodeAtomicGroup(records)
 }
 
-// markIfAffects reports whether the entry changes a directory in the set dirs. If so, it adds all of the entry's
+// markIfAffectsDirs reports whether the entry changes a directory in the set dirs. If so, it adds all of the entry's
 // directories to the set, because the entry depends on every earlier change to them.
-func (c *journalEntry) markIfAffects(dirs map[*inode]bool) bool {
+func (c *journalEntry) markIfAffectsDirs(dirs map[*inode]bool) bool {
 	if c.directories[0] == nil || !dirs[c.directories[0]] && !dirs[c.directories[1]] {
 		return false
 	}
@@ -212,16 +214,16 @@ func (d *disk) takeFromJournal(chosen func(c *journalEntry) bool, records *[][]b
 func (d *disk) flushAll() [][]byte {
 	var records [][]byte
 	for _, i := range d.dirtyInodes() {
-		overwritten, appended := d.flushDirtyPages(i, allPages)
+		overwritten, appended := d.flushDirtyPages(i, keepAllPages)
 		records = append(append(records, overwritten...), appended...)
 	}
 	return append(d.commitJournal(nil), records...)
 }
 
-// chooseCrashSurvivors chooses at random which unsynced changes survive a power loss. It returns their records, and
-// descriptions of the changes that are lost. In half of the cases all unsynced changes are lost. The disk must not be
-// used afterwards.
-func (d *disk) chooseCrashSurvivors(draw netsim.Stream) (records [][]byte, lost []string) {
+// chooseChangesSurvivingCrash chooses at random which unsynced changes survive a power loss. It returns their records,
+// and descriptions of the changes that are lost. In half of the cases all unsynced changes are lost. The disk must not
+// be used afterwards.
+func (d *disk) chooseChangesSurvivingCrash(draw netsim.Stream) (records [][]byte, lost []string) {
 	loseAll := draw.Below(2) == 0
 	kept := d.chooseSurvivingEntries(&draw, loseAll)
 	gone := map[*inode]bool{} // files whose name or length was lost
@@ -249,7 +251,8 @@ func (d *disk) chooseCrashSurvivors(draw netsim.Stream) (records [][]byte, lost 
 	return records, lost
 }
 
-// describeMissingSync describes the sync that would have made c durable.
+// describeMissingSync returns a description, for the failure trace, of the fsync that would have made the journal entry
+// durable.
 func (c *journalEntry) describeMissingSync() string {
 	if c.directories[0] == nil {
 		return "never synced"
@@ -276,7 +279,7 @@ func (d *disk) chooseSurvivingEntries(draw *netsim.Stream, loseAll bool) []bool 
 		if draw.Below(3) == 0 {
 			dirs[c.directories[0]], lengths[c.file] = true, true
 		}
-		kept[k] = c.directories[0] == nil && lengths[c.file] || c.markIfAffects(dirs)
+		kept[k] = c.directories[0] == nil && lengths[c.file] || c.markIfAffectsDirs(dirs)
 	}
 	return kept
 }

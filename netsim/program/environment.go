@@ -47,9 +47,9 @@ func (p *process) builtinFile(path string) *inode {
 	case serverPath:
 		return staticFile("nameserver 10.255.255.254\n")
 	case nullPath:
-		return &inode{attributes: attributes{mode: modeDevice}, device: devNull{}}
+		return &inode{fileAttributes: fileAttributes{mode: modeDevice}, device: devNull{}}
 	case randomPath:
-		return &inode{attributes: attributes{mode: modeDevice}, device: devRandom{process: p}}
+		return &inode{fileAttributes: fileAttributes{mode: modeDevice}, device: devRandom{process: p}}
 	}
 	if data, ok := p.node.program.Files[path]; ok {
 		return staticFile(data)
@@ -59,7 +59,7 @@ func (p *process) builtinFile(path string) *inode {
 
 // staticFile returns a file with the given content that is not on any disk.
 func staticFile(text string) *inode {
-	return &inode{attributes: attributes{mode: modeFile}, data: []byte(text), length: len(text)}
+	return &inode{fileAttributes: fileAttributes{mode: modeFile}, data: []byte(text), length: len(text)}
 }
 
 // hostsFileContent returns the content of /etc/hosts, which Go's resolver uses to find the nodes.

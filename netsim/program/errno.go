@@ -5,7 +5,7 @@ package program
 // errno is a WASI error number.
 type errno uint32
 
-// The error numbers that host calls return.
+// These are the error numbers that the simulator's system calls return to a program.
 const (
 	ok          errno = 0
 	eAccess     errno = 2

@@ -8,7 +8,7 @@ import "github.com/sequitur-kv/sequitur/netsim"
 // interruption points that the process passed: the positions between statements at which a netsim.Interrupt can delay a
 // goroutine.
 type Path struct {
-	// Most is the maximum number of visits to record, from the start. Zero records none.
+	// Most is the maximum number of entries to record in Visits; later visits are not recorded. Zero records none.
 	Most int
 	// Visits are the interruption points that the process passed, in order. They are numbered from 1.
 	Visits []Visit
@@ -34,14 +34,14 @@ type Place struct {
 	Line           int
 }
 
-// Held records that a goroutine was delayed.
+// Held records that the simulator delayed a goroutine: when, for how long, and at which source position.
 type Held struct {
 	At, For   netsim.Time
 	Goroutine uint64
 	Place
 }
 
-func (p *Path) isFull() bool { return p == nil || len(p.Visits) >= p.Most }
+func (p *Path) hasReachedVisitLimit() bool { return p == nil || len(p.Visits) >= p.Most }
 
 // recordVisit records that a goroutine passed an interruption point. It returns 1 if the runtime must still report the
 // source position of place, and 0 if that position is known.

@@ -8,9 +8,9 @@ import (
 	"github.com/tetratelabs/wazero/api"
 )
 
-// attributes holds a file's owner and permission bits. They are recorded but never enforced, because processes run as
-// root.
-type attributes struct {
+// fileAttributes holds a file's owner and permission bits. They are recorded but never enforced, because processes run
+// as root.
+type fileAttributes struct {
 	mode     uint32 // the low 12 bits of the Linux mode
 	uid, gid uint32
 }
@@ -29,12 +29,12 @@ const (
 var typeBits = map[byte]uint32{typeCharDevice: 0o020000, typeDirectory: 0o040000, typeFile: 0o100000, typeStream: 0o140000, typeLink: 0o120000}
 
 // newAttributes returns the attributes of a file that the process creates now.
-func (p *process) newAttributes() attributes { return attributes{mode: p.mode &^ p.umask} }
+func (p *process) newAttributes() fileAttributes { return fileAttributes{mode: p.mode &^ p.umask} }
 
 // setAttributes changes the mode and the owner of a file. Like a change of the file's length, it is added to the
 // journal and is not durable at once.
-func (d *disk) setAttributes(i *inode, to attributes) {
-	if i.attributes == to {
+func (d *disk) setAttributes(i *inode, to fileAttributes) {
+	if i.fileAttributes == to {
 		return
 	}
 	c := journalEntry{record: encodeAttributes(i.number, to), file: i, description: "the new mode or owner of " + i.path(), attrsOnly: true}
@@ -42,7 +42,7 @@ func (d *disk) setAttributes(i *inode, to attributes) {
 		c.directories[0] = i
 	}
 	d.addToJournal(c)
-	i.attributes = to
+	i.fileAttributes = to
 }
 
 // attributeCalls are the host calls for modes and owners, which WASI lacks.
@@ -57,11 +57,11 @@ var attributeCalls = []hostCall{
 		return errno(before)
 	}},
 	{"attributes", "iiiiiii", func(p *process, m api.Memory, a []uint64) errno {
-		i, err := p.targetInode(m, a)
+		i, err := p.inodeFromArgs(m, a)
 		if err != ok {
 			return err
 		}
-		to := i.attributes
+		to := i.fileAttributes
 		for k, value := range []*uint32{&to.mode, &to.uid, &to.gid} {
 			if given := uint32(a[4+k]); int32(given) != -1 {
 				*value = given
@@ -76,9 +76,9 @@ var attributeCalls = []hostCall{
 	}},
 }
 
-// targetInode returns the file that the arguments a of a host call refer to: a directory descriptor, and a path
-// relative to it. If the path is empty, it returns the file of the descriptor itself.
-func (p *process) targetInode(m api.Memory, a []uint64) (*inode, errno) {
+// inodeFromArgs returns the file that a host call refers to. The call's arguments a hold a directory descriptor, and a
+// path relative to that directory. If the path is empty, it returns the file of the descriptor itself.
+func (p *process) inodeFromArgs(m api.Memory, a []uint64) (*inode, errno) {
 	if a[2] == 0 {
 		if f := p.openFileByFD(a[0]); f != nil {
 			return f.inode, ok

@@ -16,7 +16,8 @@ type fileEvent struct {
 	bytes, writes int    // bytes written, and number of writes
 }
 
-// traceFile records a file operation. It is emitted when the next one is recorded, or by flushFileEvent.
+// traceFile records a file operation for the failure trace. The operation stays pending until the next one is recorded
+// or flushFileEvent is called.
 func (n *Node) traceFile(what string, i *inode, rest string) {
 	if !n.out.Heard() {
 		return

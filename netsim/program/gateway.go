@@ -62,10 +62,11 @@ var (
 	_ netsim.Releaser         = (*Gateway)(nil)
 )
 
-// OutsideRule is the rule of a Failure caused by the real server rather than by a program.
+// OutsideRule is the rule name that Failure.Rule returns if a run fails because of an error of the real database
+// server, rather than because of a simulated program.
 const OutsideRule = "real server"
 
-// NewGateway boots a Gateway. It calls open once per run.
+// NewGateway creates a Gateway node. It calls open once per run, to create the run's Session on the real server.
 func NewGateway(boot netsim.Boot[Message], open func(random uint64) (Session, error)) *Gateway {
 	g := &Gateway{host: Node{id: boot.ID, names: boot.Names, faultRand: netsim.Seed(boot.Random).Stream("breaks")}, open: open, random: boot.Random}
 	g.host.stack = &networkStack{node: &g.host}
@@ -120,7 +121,7 @@ func (g *Gateway) Release() {
 	}
 }
 
-// Session returns the run's session, or nil before the first connection.
+// Session returns this run's database session on the real server, or nil before the first connection.
 func (g *Gateway) Session() Session { return g.session }
 
 // relayTraffic forwards the clients' requests to the real server, and its responses to the clients. If pollServer is
@@ -197,7 +198,7 @@ func (g *Gateway) forwardResponses() (ended bool) {
 			ended = true
 			return true
 		}
-		g.traceSteps(r.Steps)
+		g.traceServerOperations(r.Steps)
 		if l.conn.status == ok {
 			l.conn.out = append(l.conn.out, r.Data...)
 		}
@@ -214,13 +215,13 @@ func (g *Gateway) forwardResponses() (ended bool) {
 
 // breakConn breaks a connection. The client sees either EOF or a reset.
 func (g *Gateway) breakConn(l *proxiedConn, steps []string, how string) {
-	g.traceSteps(append(steps, how))
+	g.traceServerOperations(append(steps, how))
 	l.conn.in, l.conn.resetOnClose = nil, g.host.faultRand.Below(2) == 0
 	l.conn.close()
 	l.link.Close()
 }
 
-func (g *Gateway) traceSteps(steps []string) {
+func (g *Gateway) traceServerOperations(steps []string) {
 	if len(steps) > 0 && g.host.out.Heard() {
 		g.host.out.Tell(quoteUnprintable(strings.Join(steps, " → ")) + "\n")
 	}

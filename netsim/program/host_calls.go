@@ -23,7 +23,7 @@ type hostCall struct {
 // pollingCalls are the calls that a busy-waiting process repeats, such as reading the clock or polling for events.
 var pollingCalls = map[string]bool{"clock_time_get": true, "sched_yield": true, "poll_oneoff": true, "flock": true, "fcntl": true}
 
-// negErrno encodes an error for a call whose result is otherwise a descriptor.
+// negErrno negates an error number. Calls that return a file descriptor on success report errors this way.
 func negErrno(e errno) errno { return -e }
 
 // exportHostCalls registers the host calls with r: those of WASI, and those that package compile adds.
@@ -42,9 +42,9 @@ func exportHostCalls(ctx context.Context, r wazero.Runtime) error {
 		case "netsim":
 			exportHostCall(builder, &hostCall{"reached", "ii", hostProbeReached})
 			exportHostCall(builder, &hostCall{"violated", "iiii", hostRuleViolated})
-			exportPoints(builder)
-			exportRaces(builder)
-			exportLoad(builder)
+			exportInterruptionCalls(builder)
+			exportRaceDetectorCall(builder)
+			exportLoadFunctionCall(builder)
 		default:
 			exportHostCall(builder, &hostCall{"proc_exit", "i", hostProcExit})
 		}
@@ -55,7 +55,8 @@ func exportHostCalls(ctx context.Context, r wazero.Runtime) error {
 	return nil
 }
 
-// exportHostCall registers c with builder. Each call is added to the process's call hash, and takes simulated time.
+// exportHostCall registers the host call c with builder. Each invocation takes simulated time, and is added to the hash
+// of all host calls that identifies the state of the process.
 func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...api.ValueType) {
 	params := make([]api.ValueType, len(c.params))
 	for i := range params {
@@ -66,7 +67,7 @@ func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...ap
 	}
 	isPolling, clock := pollingCalls[c.name], c.name == "clock_time_get"
 	do := func(ctx context.Context, mod api.Module, a []uint64) {
-		p := ctx.Value(processKey{}).(*process)
+		p := ctx.Value(processContextKey{}).(*process)
 		for i, t := range params {
 			if t == api.ValueTypeI32 {
 				a[i] = uint64(uint32(a[i])) // the upper half is garbage that varies between runs
@@ -93,7 +94,7 @@ func hostProbeReached(p *process, m api.Memory, a []uint64) errno {
 	return ok
 }
 
-// hostRuleViolated ends the process because the program has reported the violation of one of its own rules.
+// hostRuleViolated ends the process because an assertion of the program (sim.Always) has failed.
 func hostRuleViolated(p *process, m api.Memory, a []uint64) errno {
 	p.violation = &Failure{readString(m, a[0], a[1]), p.node.names[p.node.id] + ": " + readString(m, a[2], a[3])}
 	panic(sys.NewExitError(1))
@@ -154,7 +155,8 @@ func writeStringList(m api.Memory, a []uint64, list []string) errno {
 	return ok
 }
 
-// netsimCalls are the host calls that package compile adds to the standard library.
+// netsimCalls are the host calls beyond WASI, such as those for sockets, that the patched standard library makes (see
+// package compile).
 var netsimCalls = []hostCall{
 	{"listen", "ii", func(p *process, _ api.Memory, a []uint64) errno {
 		l, err := p.node.stack.listen(uint32(a[0]), uint16(a[1]))

@@ -27,7 +27,7 @@ const allRights = 1<<30 - 1
 // Flags of sock_shutdown.
 const shutRead, shutWrite = 1, 2
 
-// rootDirectory is the preopened descriptor of the root directory.
+// rootDirectory is the number of the file descriptor for "/", which WASI opens before a program starts.
 const rootDirectory = 3
 
 // descriptorCalls are the host calls that apply to descriptors of any type.

@@ -69,7 +69,7 @@ var fileCalls = []hostCall{
 		case *openFile:
 			return d.inode.writeStat(m, a[1])
 		}
-		return (&inode{attributes: attributes{mode: modeDevice}}).writeStat(m, a[1])
+		return (&inode{fileAttributes: fileAttributes{mode: modeDevice}}).writeStat(m, a[1])
 	}},
 	{"fd_filestat_set_size", "il", withOpenFile(func(p *process, _ api.Memory, f *openFile, a []uint64) errno {
 		if int64(a[1]) < 0 || !f.writes {
@@ -96,7 +96,7 @@ var fileCalls = []hostCall{
 		}
 		return eNoEnt
 	}},
-	{"path_create_directory", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at location, _ []uint64) errno {
+	{"path_create_directory", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at resolvedPath, _ []uint64) errno {
 		if at.inode != nil {
 			return eExist
 		}
@@ -108,7 +108,7 @@ var fileCalls = []hostCall{
 		p.touchFiles(made, at.parent)
 		return ok
 	})},
-	{"path_unlink_file", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at location, _ []uint64) errno {
+	{"path_unlink_file", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at resolvedPath, _ []uint64) errno {
 		switch {
 		case at.inode == nil:
 			return eNoEnt
@@ -120,7 +120,7 @@ var fileCalls = []hostCall{
 		p.node.disk.remove(at)
 		return ok
 	})},
-	{"path_remove_directory", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at location, _ []uint64) errno {
+	{"path_remove_directory", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at resolvedPath, _ []uint64) errno {
 		switch {
 		case at.inode == nil:
 			return eNoEnt
@@ -136,7 +136,7 @@ var fileCalls = []hostCall{
 		p.node.disk.remove(at)
 		return ok
 	})},
-	{"path_rename", "iiiiii", withResolvedPath(1, func(p *process, m api.Memory, from location, a []uint64) errno {
+	{"path_rename", "iiiiii", withResolvedPath(1, func(p *process, m api.Memory, from resolvedPath, a []uint64) errno {
 		to, err := p.resolvePathArg(m, a[3], a[4], a[5], false)
 		switch {
 		case err != ok:
@@ -160,7 +160,7 @@ var fileCalls = []hostCall{
 		from.inode.changed = p.wallClock()
 		return ok
 	})},
-	{"path_filestat_set_times", "iiiilli", withResolvedPath(2, func(p *process, _ api.Memory, at location, a []uint64) errno {
+	{"path_filestat_set_times", "iiiilli", withResolvedPath(2, func(p *process, _ api.Memory, at resolvedPath, a []uint64) errno {
 		const given, now = 4, 8
 		switch {
 		case at.inode == nil:
@@ -172,7 +172,7 @@ var fileCalls = []hostCall{
 		}
 		return ok
 	})},
-	{"path_link", "iiiiiii", withResolvedPath(2, func(p *process, m api.Memory, from location, a []uint64) errno {
+	{"path_link", "iiiiiii", withResolvedPath(2, func(p *process, m api.Memory, from resolvedPath, a []uint64) errno {
 		to, err := p.resolvePathArg(m, a[4], a[5], a[6], false)
 		switch {
 		case err != ok:
@@ -204,7 +204,7 @@ var fileCalls = []hostCall{
 		p.touchFiles(made, at.parent)
 		return ok
 	}},
-	{"path_readlink", "iiiiii", withResolvedPath(1, func(_ *process, m api.Memory, at location, a []uint64) errno {
+	{"path_readlink", "iiiiii", withResolvedPath(1, func(_ *process, m api.Memory, at resolvedPath, a []uint64) errno {
 		switch {
 		case at.inode == nil:
 			return eNoEnt
@@ -230,7 +230,7 @@ func withOpenFile(do func(p *process, m api.Memory, f *openFile, a []uint64) err
 // withResolvedPath adapts the handler of a host call that takes a directory descriptor as its first argument, and a
 // path relative to that directory. The address and the length of the path are the arguments at the indexes path and
 // path+1.
-func withResolvedPath(path int, do func(p *process, m api.Memory, at location, a []uint64) errno) func(*process, api.Memory, []uint64) errno {
+func withResolvedPath(path int, do func(p *process, m api.Memory, at resolvedPath, a []uint64) errno) func(*process, api.Memory, []uint64) errno {
 	return func(p *process, m api.Memory, a []uint64) errno {
 		at, err := p.resolvePathArg(m, a[0], a[path], a[path+1], false)
 		if err != ok {

@@ -54,15 +54,15 @@ func (n *Node) handleRequest(client netsim.NodeID, m Message) {
 		host = fmt.Sprintf("%s:%d", n.names[n.id], port)
 	}
 	e.conn.out = fmt.Appendf(nil, "%s /%s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\nContent-Length: %d\r\n%s\r\n%s",
-		m.method(), trimSlash(m.Path), host, len(m.Body), headerLines(m.Header), m.Body)
+		m.method(), trimLeadingSlash(m.Path), host, len(m.Body), headerLines(m.Header), m.Body)
 	n.exchanges = append(n.exchanges, e)
 	n.currentRequest = ""
 	if len(n.exchanges) == 1 || !slices.ContainsFunc(n.exchanges[:len(n.exchanges)-1], func(e *httpExchange) bool { return e.conn != nil }) {
-		n.currentRequest = quoteUnprintable(m.method() + " /" + trimSlash(m.Path))
+		n.currentRequest = quoteUnprintable(m.method() + " /" + trimLeadingSlash(m.Path))
 	}
 }
 
-// headerLines formats header for HTTP, omitting the fields that handleRequest sets itself.
+// headerLines formats header as lines of an HTTP request, omitting the fields that handleRequest sets itself.
 func headerLines(header string) string {
 	var b strings.Builder
 	for line := range strings.Lines(header) {
@@ -76,7 +76,7 @@ func headerLines(header string) string {
 	return b.String()
 }
 
-func trimSlash(path string) string {
+func trimLeadingSlash(path string) string {
 	if path != "" && path[0] == '/' {
 		return path[1:]
 	}

@@ -157,8 +157,9 @@ func (i *inode) copyOnWrite() {
 	}
 }
 
-// cutAlias returns the part of path after the tree's alias, and whether path contains the alias.
-func (t *Tree) cutAlias(path string) (string, bool) {
+// cutRootAlias returns the part of path that follows the alternative name of the tree's root (see ReadTree), and
+// reports whether path contains that name.
+func (t *Tree) cutRootAlias(path string) (string, bool) {
 	if t == nil || t.alias == "/" {
 		return "", false
 	}

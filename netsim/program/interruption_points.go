@@ -28,26 +28,26 @@ const (
 	timeSlice = 1 << 16
 )
 
-// pointCounter counts the interruption points that a process passes. The program's runtime decrements a countdown in
-// its own memory at each point, and calls the simulator when the countdown reaches zero.
-type pointCounter struct {
+// interruptionPointCounter counts the interruption points that a process passes. The program's runtime decrements a
+// countdown in its own memory at each point, and calls the simulator when the countdown reaches zero.
+type interruptionPointCounter struct {
 	memory             api.Memory
 	countdownAddr      uint32      // address of the runtime's countdown; zero before its first call
 	budget             uint32      // the value that the countdown started from
-	lastCount          uint64      // the count at the last call of passedSinceLastCall
+	lastCount          uint64      // the count at the last call of pointsPassedSinceLastCall
 	passedSinceBlocked uint64      // points passed since the process last blocked
 	preemptLimit       uint64      // value of passedSinceBlocked at which preemption starts
 	lastDelay          netsim.Time // intended duration of the last interruption
 	path               *Path       // records all points; may be nil
 }
 
-// requestVisitReport is the result of handleCountdownExpiry that makes the program's runtime report the current
-// goroutine and its source position.
+// requestVisitReport is a special result of handleCountdownExpiry. It makes the program's runtime report the current
+// goroutine and its source position, which the simulator records in Path.Visits.
 const requestVisitReport = math.MaxInt64
 
 // resetCountdown recomputes the number of points until the next interruption when the process resumes, because an
 // Interrupt fault may have started while it was suspended.
-func (c *pointCounter) resetCountdown(out *netsim.Outbox[Message]) {
+func (c *interruptionPointCounter) resetCountdown(out *netsim.Outbox[Message]) {
 	if c.countdownAddr != 0 {
 		next, _ := out.Pass(0)
 		c.setCountdown(next)
@@ -56,7 +56,7 @@ func (c *pointCounter) resetCountdown(out *netsim.Outbox[Message]) {
 
 // reportPassedPoints is called when the process blocks. It reports to the simulator how many interruption points the
 // process has passed since the countdown was set.
-func (c *pointCounter) reportPassedPoints(out *netsim.Outbox[Message]) {
+func (c *interruptionPointCounter) reportPassedPoints(out *netsim.Outbox[Message]) {
 	if c.countdownAddr != 0 {
 		left, _ := c.memory.ReadUint32Le(c.countdownAddr)
 		out.Pass(c.budget - left)
@@ -65,9 +65,9 @@ func (c *pointCounter) reportPassedPoints(out *netsim.Outbox[Message]) {
 	}
 }
 
-// passedSinceLastCall returns the number of interruption points that the process has passed since the previous call of
-// this method.
-func (c *pointCounter) passedSinceLastCall() uint64 {
+// pointsPassedSinceLastCall returns the number of interruption points that the process has passed since the previous
+// call of this method.
+func (c *interruptionPointCounter) pointsPassedSinceLastCall() uint64 {
 	if c.countdownAddr == 0 {
 		return 0
 	}
@@ -80,10 +80,10 @@ func (c *pointCounter) passedSinceLastCall() uint64 {
 
 // setCountdown sets the number of interruption points after which the program's runtime next calls the simulator. next
 // is the number of points until the next Interrupt fault.
-func (c *pointCounter) setCountdown(next uint32) {
+func (c *interruptionPointCounter) setCountdown(next uint32) {
 	c.budget = min(next, timeSlice)
 	switch {
-	case !c.path.isFull():
+	case !c.path.hasReachedVisitLimit():
 		c.budget = 1
 	case c.passedSinceBlocked < c.preemptLimit:
 		c.budget = uint32(min(uint64(next), c.preemptLimit-c.passedSinceBlocked))
@@ -91,12 +91,13 @@ func (c *pointCounter) setCountdown(next uint32) {
 	c.memory.WriteUint32Le(c.countdownAddr, c.budget)
 }
 
-// handleCountdownExpiry is called when the countdown reaches zero. It returns the number of nanoseconds to delay the
-// current goroutine, or requestVisitReport. A negative result makes the goroutine yield to the others.
+// handleCountdownExpiry is called when the program's countdown of interruption points reaches zero. It returns the
+// number of nanoseconds to delay the current goroutine, or requestVisitReport. A negative result makes the goroutine
+// yield to the others.
 func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 	c := &p.points
 	if c.countdownAddr == 0 {
-		*c = pointCounter{memory: m, countdownAddr: at, budget: 1, preemptLimit: preemptAfter, path: p.node.program.Path}
+		*c = interruptionPointCounter{memory: m, countdownAddr: at, budget: 1, preemptLimit: preemptAfter, path: p.node.program.Path}
 	}
 	c.passedSinceBlocked += uint64(c.budget)
 	if c.path != nil {
@@ -111,7 +112,7 @@ func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 	case until > p.clock:
 		c.lastDelay = until - p.node.now.Mono
 		return int64(until - p.clock)
-	case c.passedSinceBlocked < c.preemptLimit && !c.path.isFull():
+	case c.passedSinceBlocked < c.preemptLimit && !c.path.hasReachedVisitLimit():
 		return requestVisitReport
 	case c.passedSinceBlocked < c.preemptLimit:
 		return 0
@@ -129,32 +130,33 @@ func (p *process) recordInterruption(goroutine uint64, function, file string, li
 	p.node.traceText(fmt.Sprintf("interrupted goroutine %d for %s in %s (%s:%d)", goroutine, p.points.lastDelay, function, path.Base(file), line))
 }
 
-// exportPoints registers the host calls for interruption points. They take no simulated time and do not affect the
-// call hash, so a run without interruptions is the same as one without points.
-func exportPoints(builder wazero.HostModuleBuilder) {
+// exportInterruptionCalls registers the host calls that the program makes at interruption points. They take no
+// simulated time and are left out of the hash of host calls, so inserting the points does not change a run in which no
+// goroutine is interrupted.
+func exportInterruptionCalls(builder wazero.HostModuleBuilder) {
 	const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
-		a[0] = uint64(ctx.Value(processKey{}).(*process).handleCountdownExpiry(mod.Memory(), uint32(a[0])))
+		a[0] = uint64(ctx.Value(processContextKey{}).(*process).handleCountdownExpiry(mod.Memory(), uint32(a[0])))
 	}), []api.ValueType{i32}, []api.ValueType{i64}).Export("points")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		m := mod.Memory()
-		ctx.Value(processKey{}).(*process).recordInterruption(a[0], readString(m, a[1], a[2]), readString(m, a[3], a[4]), uint32(a[5]))
+		ctx.Value(processContextKey{}).(*process).recordInterruption(a[0], readString(m, a[1], a[2]), readString(m, a[3], a[4]), uint32(a[5]))
 	}), []api.ValueType{i64, i32, i32, i32, i32, i32}, nil).Export("interrupted")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, a []uint64) {
 		a[0] = 0
-		if ctx.Value(processKey{}).(*process).node.program.Shuffles {
+		if ctx.Value(processContextKey{}).(*process).node.program.Shuffles {
 			a[0] = 1
 		}
 	}), nil, []api.ValueType{i32}).Export("shuffles")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, _ []uint64) {
-		ctx.Value(processKey{}).(*process).userReadClock = true
+		ctx.Value(processContextKey{}).(*process).userReadClock = true
 	}), nil, nil).Export("looked")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, a []uint64) {
-		p := ctx.Value(processKey{}).(*process)
+		p := ctx.Value(processContextKey{}).(*process)
 		a[0] = p.points.path.recordVisit(uint32(a[0]), a[1], p.clock)
 	}), []api.ValueType{i64, i64}, []api.ValueType{i32}).Export("visit")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		m := mod.Memory()
-		ctx.Value(processKey{}).(*process).points.path.Places[a[0]] = Place{readString(m, a[1], a[2]), readString(m, a[3], a[4]), int(uint32(a[5]))}
+		ctx.Value(processContextKey{}).(*process).points.path.Places[a[0]] = Place{readString(m, a[1], a[2]), readString(m, a[3], a[4]), int(uint32(a[5]))}
 	}), []api.ValueType{i64, i32, i32, i32, i32, i32}, nil).Export("place")
 }

@@ -22,9 +22,9 @@ import (
 // (called_functions.go). Every other function is compiled into a module of its own, a "part", on its first call, and
 // each process that calls the function loads that part. The contents of the core do not affect a run.
 
-// loadsPerFunction is the number of times that a single-function module (a part) can be loaded in the time that it
-// takes to compile one function. The core module is recompiled once such loads have cost as much time as recompiling
-// would.
+// loadsPerFunction is the cost of compiling one function, measured in loads of an already compiled single-function
+// module. The core module, which holds the frequently used functions, is recompiled once such loads have cost as much
+// time as recompiling would.
 const loadsPerFunction = 4
 
 // compiledModule is a compiled program, with the state that its processes share.
@@ -40,11 +40,12 @@ type compiledModule struct {
 
 	mutex sync.RWMutex // guards the fields below; instantiating a module needs only the read lock
 	core  wazero.CompiledModule
-	parts []lazyPartCode // indexed by function
+	parts []lazyFunctionModule // indexed by function
 }
 
-// lazyPartCode is the machine code of a single-function module (a part). It is compiled on first use.
-type lazyPartCode struct {
+// lazyFunctionModule is the machine code of a WebAssembly module with a single function (see rewrite.Module.Part). It
+// is compiled on first use.
+type lazyFunctionModule struct {
 	once sync.Once
 	code wazero.CompiledModule
 	err  error
@@ -54,10 +55,10 @@ type lazyPartCode struct {
 // a start function.
 var anonymousInstanceConfig = wazero.NewModuleConfig().WithName("").WithStartFunctions()
 
-func newModule(wasm []byte, called *calledFunctionSet) (*compiledModule, error) {
+func newCompiledModule(wasm []byte, called *calledFunctionSet) (*compiledModule, error) {
 	source, err := rewrite.Parse(wasm)
 	if err != nil {
-		return nil, fmt.Errorf("program: %w; build it with netsim/program/build", err)
+		return nil, fmt.Errorf("program: %w; build the program with netsim/program/build", err)
 	}
 	image, err := newMemoryImage(source.Data)
 	if err != nil {
@@ -68,15 +69,15 @@ func newModule(wasm []byte, called *calledFunctionSet) (*compiledModule, error) 
 	if err := exportHostCalls(ctx, m.runtime); err != nil {
 		return nil, fmt.Errorf("program: %w", err)
 	}
-	if err := m.recompileCore(); err != nil {
-		return nil, fmt.Errorf("program: cannot load the module: %w; build it with netsim/program/build", err)
+	if err := m.recompileCoreModule(); err != nil {
+		return nil, fmt.Errorf("program: cannot load the WebAssembly module: %w; build the program with netsim/program/build", err)
 	}
 	return m, nil
 }
 
-// recompileCore compiles a new core module with all functions that processes have called so far, and discards the
+// recompileCoreModule compiles a new core module with all functions that processes have called so far, and discards the
 // separately compiled functions. Running processes keep their code.
-func (m *compiledModule) recompileCore() error {
+func (m *compiledModule) recompileCoreModule() error {
 	defer m.addCompileTime(time.Now())
 	wasm, functions, err := m.source.Core(func(f int) bool { return m.calledFunctions.has(m.source.Key(f)) })
 	if err != nil {
@@ -97,19 +98,20 @@ func (m *compiledModule) recompileCore() error {
 			_ = code.Close(ctx)
 		}
 	}
-	m.core, m.parts = core, make([]lazyPartCode, m.source.Functions())
+	m.core, m.parts = core, make([]lazyFunctionModule, m.source.Functions())
 	m.loadsUntilRecompile.Store(int64(functions) * loadsPerFunction)
 	return nil
 }
 
 func (m *compiledModule) addCompileTime(since time.Time) { m.compileTime.Add(int64(time.Since(since))) }
 
-// instantiate creates an instance of the core module for a new process. It first recompiles the core if that is due.
+// instantiate creates an instance of the program's main (core) WebAssembly module for a new process. It first
+// recompiles that module if too many functions had to be loaded separately; see loadsPerFunction.
 func (m *compiledModule) instantiate(ctx context.Context) (api.Module, error) {
 	if m.recompiling.TryLock() {
 		var err error
 		if m.loadsUntilRecompile.Load() < 0 {
-			err = m.recompileCore()
+			err = m.recompileCoreModule()
 		}
 		if m.recompiling.Unlock(); err != nil {
 			return nil, err
@@ -120,9 +122,9 @@ func (m *compiledModule) instantiate(ctx context.Context) (api.Module, error) {
 	return m.runtime.InstantiateModule(experimental.WithMemoryAllocator(ctx, m.image), m.core, anonymousInstanceConfig)
 }
 
-// loadPart compiles, if necessary, and instantiates the single-function module that fills a slot in the function table
-// of a process's core module.
-func (m *compiledModule) loadPart(core api.Module, slot uint32) (api.Module, error) {
+// loadFunctionModule compiles, if necessary, and instantiates the single-function module that fills a slot in the
+// function table of a process's core module.
+func (m *compiledModule) loadFunctionModule(core api.Module, slot uint32) (api.Module, error) {
 	f, err := m.source.Function(slot)
 	if err != nil {
 		return nil, err
@@ -151,12 +153,12 @@ func (m *compiledModule) loadPart(core api.Module, slot uint32) (api.Module, err
 	return m.runtime.InstantiateModule(ctx, p.code, anonymousInstanceConfig)
 }
 
-// exportLoad registers the host call with which a process loads a function that is not in its core module. The call
-// takes no simulated time and does not affect the call hash.
-func exportLoad(builder wazero.HostModuleBuilder) {
+// exportLoadFunctionCall registers the host call with which a process loads a function that was not compiled in
+// advance. The call takes no simulated time and is left out of the hash of host calls.
+func exportLoadFunctionCall(builder wazero.HostModuleBuilder) {
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, core api.Module, a []uint64) {
-		p := ctx.Value(processKey{}).(*process)
-		part, err := p.node.program.module.loadPart(core, uint32(a[0]))
+		p := ctx.Value(processContextKey{}).(*process)
+		part, err := p.node.program.module.loadFunctionModule(core, uint32(a[0]))
 		if err != nil {
 			panic(err)
 		}

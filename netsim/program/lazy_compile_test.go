@@ -25,7 +25,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "needed")
 	load := func() *Program {
-		m, err := newModule(wasm, readCalledFunctions(file))
+		m, err := newCompiledModule(wasm, readCalledFunctions(file))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +76,7 @@ func TestDeepRecursion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := newModule(wasm, readCalledFunctions(""))
+	m, err := newCompiledModule(wasm, readCalledFunctions(""))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestDeepRecursion(t *testing.T) {
 	p := &Program{module: m}
 	wantOutput(t, runProgram(t, p, testWorld{nodes: "one 4000000"}), "one", "4000000")
 	first := runProgram(t, p, testWorld{nodes: "one -1"})
-	if err := m.recompileCore(); err != nil {
+	if err := m.recompileCoreModule(); err != nil {
 		t.Fatal(err)
 	}
 	second := runProgram(t, p, testWorld{nodes: "one -1"})

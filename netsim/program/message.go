@@ -26,7 +26,8 @@ type Message struct {
 	Segment Segment `json:"-"`
 }
 
-// CrashAtSyncs returns the fraction of crashes that are timed to hit a sync. lab.Plan.Faults.AtSyncs overrides it.
+// CrashAtSyncs returns the fraction of simulated crashes that are timed to happen during an fsync.
+// lab.Plan.Faults.AtSyncs overrides it.
 func (Message) CrashAtSyncs() netsim.Ratio { return netsim.Ratio{Num: 1, Den: 2} }
 
 // Interrupted returns the fraction of runs in which goroutines are interrupted (netsim.Interrupt). It applies unless
@@ -39,7 +40,7 @@ func Answers(request, message Message) bool {
 	return message.ID == request.ID && message.Status != 0 && message.Status < http.StatusInternalServerError
 }
 
-// Outcome returns the status of a response, for the statistics of a sweep.
+// Outcome returns the HTTP status of a response as text. The simulator counts the responses of its runs by this value.
 func (m Message) Outcome() string { return fmt.Sprint(m.Status) }
 
 // String formats the message for failure traces: "PUT /register 17", "200 17".

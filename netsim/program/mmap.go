@@ -33,7 +33,7 @@ func (m *fileMapping) copyToFile(n *Node) {
 	for from := m.from; from < end; from += pageSize {
 		to := min(from+pageSize, end)
 		page, _ := m.memory.Read(m.at+uint32(from-m.from), uint32(to-from))
-		if m.inode.equalAt(page, from) {
+		if m.inode.contentEqualsAt(page, from) {
 			continue
 		}
 		n.process.touchFiles(m.inode)
@@ -51,8 +51,8 @@ func (m *fileMapping) copyToFile(n *Node) {
 	}
 }
 
-// equalAt reports whether the file's content at the offset at equals page.
-func (i *inode) equalAt(page []byte, at int) bool {
+// contentEqualsAt reports whether the file's content at the offset at equals page.
+func (i *inode) contentEqualsAt(page []byte, at int) bool {
 	known := i.data[min(at, len(i.data)):min(at+len(page), len(i.data))]
 	return bytes.Equal(page[:len(known)], known) && bytes.Equal(page[len(known):], zeros[:len(page)-len(known)])
 }

@@ -28,7 +28,7 @@ type listener struct {
 	queue []*tcpConn
 }
 
-// Addresses are 10.0.0.1 for the first node of the world, and so on.
+// The simulated nodes have consecutive IPv4 addresses, starting at 10.0.0.1.
 const (
 	firstIP  = 10<<24 + 1
 	loopback = 127<<24 + 1
@@ -85,7 +85,7 @@ func (s *networkStack) listen(ip uint32, port uint16) (*listener, errno) {
 
 // dial starts a connection.
 func (s *networkStack) dial(to socketAddr) (*tcpConn, errno) {
-	to = s.applyForwarding(to)
+	to = s.applyPortForwarding(to)
 	peer := netsim.NodeID(to.ip - firstIP)
 	switch {
 	case to.ip>>24 == 127:

@@ -39,7 +39,7 @@ type Node struct {
 	currentRequest string          // the request being served, if there is exactly one
 	restartAt      netsim.Time     // when the exited process restarts; zero means never
 
-	// now and out belong to the event being handled.
+	// now and out are the clock and the outbox of the simulator event that the node is currently handling.
 	now netsim.Clock
 	out *netsim.Outbox[Message]
 }
@@ -217,7 +217,8 @@ func (n *Node) exitFailure(status string) Failure {
 	return Failure{rule, strings.TrimSpace(n.names[n.id] + " ended with " + status + why + "\n" + tail)}
 }
 
-// appendToLog appends records to the node's log. If onMedia is set, they are already on the disk and survive any crash.
+// appendToLog appends file system records to the node's log. If onMedia is set, they count as already written to the
+// physical medium, and survive any crash without a sync.
 func (n *Node) appendToLog(records [][]byte, onMedia bool) {
 	for _, record := range records {
 		n.logged = n.out.Append(record)
@@ -236,5 +237,5 @@ func (f Failure) Error() string { return f.text }
 // Rule returns the name of the violated rule.
 func (f Failure) Rule() string { return f.rule }
 
-// Slow reports whether runs that fail this way take too long to be repeated hundreds of times.
+// Slow reports whether the failure is a busy loop. Such runs take too much real time to be repeated hundreds of times.
 func (f Failure) Slow() bool { return f.rule == "spins" }

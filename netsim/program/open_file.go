@@ -22,10 +22,10 @@ type openFile struct {
 	writes        bool // opened for writing
 	failNextWrite bool // the last write was cut short by a fault
 
-	listing []location // snapshot of a directory being read, so that concurrent changes do not shift entries
+	listing []resolvedPath // snapshot of a directory being read, so that concurrent changes do not shift entries
 }
 
-// maxFileSize limits writes, because files are held in memory.
+// maxFileSize is the maximum size of a simulated file, in bytes. It is limited because files are held in memory.
 const maxFileSize = 1 << 30
 
 // readable implements descriptor.
@@ -126,31 +126,31 @@ func (n *Node) writableBytes(i *inode, at, length int) int {
 	return there + int(n.faultRand.Below(uint64(length-there)))
 }
 
-// location is a resolved path: a parent directory, a name in it, and the inode with that name.
-type location struct {
+// resolvedPath is the result of a path lookup: a parent directory, a name in it, and the inode with that name.
+type resolvedPath struct {
 	parent *inode // nil for the root
 	name   string
 	inode  *inode // nil if the entry does not exist
 }
 
 // path returns the location's path from the root.
-func (at location) path() string { return (&inode{parent: at.parent, name: at.name}).path() }
+func (at resolvedPath) path() string { return (&inode{parent: at.parent, name: at.name}).path() }
 
 // resolvePathArg resolves the path argument of a host call, which is relative to an open directory. If followLast is
 // set, it also follows a symbolic link in the last path element. The program's standard library has already cleaned the
 // path.
-func (p *process) resolvePathArg(m api.Memory, directory, path, length uint64, followLast bool) (location, errno) {
+func (p *process) resolvePathArg(m api.Memory, directory, path, length uint64, followLast bool) (resolvedPath, errno) {
 	f := p.openFileByFD(directory)
 	if f == nil || !f.inode.isDir() {
-		return location{}, eBadf
+		return resolvedPath{}, eBadf
 	}
 	whole := readString(m, path, length)
 	if strings.Contains(whole, "\x00") {
-		return location{}, eInval
+		return resolvedPath{}, eInval
 	}
 	at, err := p.walkPath(f.inode, whole, followLast, 0)
 	if at.inode == nil {
-		if inTree, found := p.node.program.Tree.cutAlias(whole); found {
+		if inTree, found := p.node.program.Tree.cutRootAlias(whole); found {
 			return p.walkPath(p.node.disk.root, inTree, followLast, 0)
 		}
 	}
@@ -160,30 +160,30 @@ func (p *process) resolvePathArg(m api.Memory, directory, path, length uint64, f
 // maxSymlinkDepth limits the nesting of symbolic links in a path.
 const maxSymlinkDepth = 40
 
-func (p *process) walkPath(from *inode, path string, followLast bool, depth int) (location, errno) {
+func (p *process) walkPath(from *inode, path string, followLast bool, depth int) (resolvedPath, errno) {
 	if depth > maxSymlinkDepth {
-		return location{}, eLoop
+		return resolvedPath{}, eLoop
 	}
 	ends := strings.HasSuffix(path, "/") // must name a directory
 	parts := strings.FieldsFunc(path, func(c rune) bool { return c == '/' })
-	at := location{inode: from}
+	at := resolvedPath{inode: from}
 	for i, part := range parts {
 		switch {
 		case part == ".":
 			continue
 		case at.inode == nil:
-			return location{}, eNoEnt
+			return resolvedPath{}, eNoEnt
 		case !at.inode.isDir():
-			return location{}, eNotDir
+			return resolvedPath{}, eNotDir
 		case len(part) > 255:
-			return location{}, eLongName
+			return resolvedPath{}, eLongName
 		case part == "..": // only in link targets, since Go cleans paths
-			at = location{inode: cmp.Or(at.inode.parent, p.node.disk.root)}
+			at = resolvedPath{inode: cmp.Or(at.inode.parent, p.node.disk.root)}
 			continue
 		case (part == tempName || part == homeName) && at.inode == p.node.disk.root && at.inode.entries[part] == nil:
 			p.touchFiles(p.node.disk.create(at.inode, part, true, map[string]uint32{tempName: modeTempDir, homeName: modeHomeDir}[part]))
 		}
-		at = location{at.inode, part, at.inode.entries[part]}
+		at = resolvedPath{at.inode, part, at.inode.entries[part]}
 		if at.inode == nil || at.inode.target == "" || i == len(parts)-1 && !followLast && !ends {
 			continue
 		}
@@ -193,11 +193,11 @@ func (p *process) walkPath(from *inode, path string, followLast bool, depth int)
 		}
 		var err errno
 		if at, err = p.walkPath(begin, at.inode.target, true, depth+1); err != ok {
-			return location{}, err
+			return resolvedPath{}, err
 		}
 	}
 	if ends && at.inode != nil && !at.inode.isDir() {
-		return location{}, eNotDir
+		return resolvedPath{}, eNotDir
 	}
 	return at, ok
 }

@@ -8,13 +8,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// A poll_oneoff subscription has 48 bytes, an event 32. The first byte after the user data is the event type.
+// These constants describe the records of the WASI call poll_oneoff. A subscription has 48 bytes, and an event has 32.
+// In a subscription, the first byte after the user data is the event type.
 const (
 	subscriptionSize, eventSize = 48, 32
 
 	forClock, forRead, forWrite = 0, 1, 2
 
-	// reseedFlag, set in the returned event count, makes the runtime reseed its random number generators.
+	// reseedFlag is a bit in the event count that poll_oneoff returns. It makes the program's runtime reseed its random
+	// number generators.
 	reseedFlag = 1 << 31
 )
 

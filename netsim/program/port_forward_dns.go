@@ -12,9 +12,9 @@ import (
 // wildcardHostIP is the address that every unknown name resolves to if Program.Forward is set.
 const wildcardHostIP = 10<<24 | 255<<16 | 255<<8 | 1
 
-// applyForwarding returns the address that a connection to the address to reaches under Program.Forward. If the port
-// has neither a listener nor a forwarding rule, it records the port for Node.Missed.
-func (s *networkStack) applyForwarding(to socketAddr) socketAddr {
+// applyPortForwarding returns the actual destination of a connection after applying the rules in Program.Forward. If
+// the port has neither a listener nor a forwarding rule, it records the port for Node.Missed.
+func (s *networkStack) applyPortForwarding(to socketAddr) socketAddr {
 	here := to.ip>>24 == 127 || to.ip == s.ip()
 	if here && s.findListener(to) != nil || !here && to.ip-firstIP < uint32(len(s.node.names)) {
 		return to

@@ -18,10 +18,10 @@ type pendingRecord struct {
 	onMedia bool // the record was already on the disk at boot, so it survives any later crash
 }
 
-// survivingRecords returns the records that survive the crash of node n although they are not in its durable log, and
+// survivingRecords returns the unsynced file system records that happen to survive a crash of the node, and
 // descriptions of the changes that are lost. The node must not be used afterwards.
 func (n *Node) survivingRecords(boot *netsim.Boot[Message]) (records [][]byte, lost []string) {
-	n.disk.mediaWrite = exactWrite
+	n.disk.mediaWrite = faultlessWrite
 	broken := boot.Position < n.durable // the disk lost records that it had acknowledged
 	for _, r := range n.syncing {
 		switch {
@@ -36,10 +36,10 @@ func (n *Node) survivingRecords(boot *netsim.Boot[Message]) (records [][]byte, l
 	case boot.Ended:
 		return n.disk.flushAll(), nil
 	case broken: // later changes would depend on lost records
-		_, lost = n.disk.chooseCrashSurvivors(netsim.Seed(0).Stream("nothing"))
+		_, lost = n.disk.chooseChangesSurvivingCrash(netsim.Seed(0).Stream("nothing"))
 		return records, append([]string{"data whose sync was in progress"}, lost...)
 	}
-	left, lost := n.disk.chooseCrashSurvivors(netsim.Seed(boot.Random).Stream("remains"))
+	left, lost := n.disk.chooseChangesSurvivingCrash(netsim.Seed(boot.Random).Stream("remains"))
 	return append(records, left...), lost
 }
 
@@ -49,7 +49,7 @@ func (n *Node) tracePowerLoss() {
 	if len(n.lost) == 0 || !n.out.Heard() {
 		return
 	}
-	text := fmt.Sprintf("recovered its %s disk. Lost: %s", n.program.Disk, joinLast(n.lost, most))
+	text := fmt.Sprintf("recovered its %s disk. Lost: %s", n.program.Disk, joinLastElements(n.lost, most))
 	var there []string
 	for _, number := range slices.Sorted(maps.Keys(n.disk.inodes)) {
 		if i := n.disk.inodes[number]; !i.isDir() && i.links > 0 && i.treeFile == nil {
@@ -59,12 +59,13 @@ func (n *Node) tracePowerLoss() {
 	if len(there) == 0 {
 		there = []string{"nothing"}
 	}
-	n.out.Tell(text + ". Remaining: " + joinLast(there, most))
+	n.out.Tell(text + ". Remaining: " + joinLastElements(there, most))
 	n.lost = nil
 }
 
-// joinLast joins the last elements of list with commas. It includes up to limit of them, and notes how many it omitted.
-func joinLast(list []string, limit int) string {
+// joinLastElements joins the last elements of list with commas. It includes up to limit of them, and notes how many it
+// omitted.
+func joinLastElements(list []string, limit int) string {
 	if left := len(list) - limit; left > 0 {
 		return strings.Join(list[left:], ", ") + fmt.Sprintf(" and %d more", left)
 	}
@@ -78,8 +79,8 @@ func formatBytes(count int) string {
 	return fmt.Sprintf("%d bytes", count)
 }
 
-// exactWrite is the mediaWriteFunc of a healthy disk: it stores the data unchanged, at the intended place.
-func exactWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
+// faultlessWrite is the mediaWriteFunc of a healthy disk: it stores the data unchanged, at the intended place.
+func faultlessWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
 	return i.number, at, data
 }
 

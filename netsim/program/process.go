@@ -23,9 +23,9 @@ const (
 	// maxClockReadTime is the longest simulated time that one read of the clock takes. Each read takes 1% longer than
 	// the previous one until the process does something else, so that a loop that polls the clock makes progress.
 	maxClockReadTime = 10 * netsim.Millisecond
-	// Test binaries may read the clock often while doing real work. For them, the first cheapClockReads reads do not
-	// get slower, and the count of reads restarts if the process passes more than busyLoopPoints interruption points
-	// between two reads.
+	// cheapClockReads is the number of consecutive clock reads that a test binary can make before each read starts to
+	// take more simulated time, because tests may read the clock often while doing real work. The count restarts if the
+	// process passes more than busyLoopPoints interruption points between two reads.
 	cheapClockReads = 100_000
 	busyLoopPoints  = 8
 	// maxAhead is how far the clock of a running process may get ahead of the simulator's clock.
@@ -48,13 +48,14 @@ type process struct {
 	callHash      netsim.Seed // hash of all host calls
 	mode          uint32      // mode of the next file created
 	umask         uint32      // bits cleared from that mode
-	points        pointCounter
+	points        interruptionPointCounter
 	parts         []api.Module    // lazily compiled functions that it has loaded
 	races         *races.Detector // nil unless built with -race
 	dumpStacks    bool            // Stacks has requested a goroutine dump
 	clockReads    int             // consecutive clock reads since the last host call of another kind
 	userReadClock bool            // the program, not just its runtime, read the clock
-	// reseed makes the next poll tell the runtime that the seed has changed.
+	// reseed is set when the simulator's seed has changed. The next poll_oneoff call then makes the program's runtime
+	// reseed its random number generators.
 	reseed bool
 
 	next  func() (struct{}, bool)
@@ -73,7 +74,7 @@ type process struct {
 	unsupportedCall string   // the last unsupported system call that it made
 }
 
-type processKey struct{}
+type processContextKey struct{}
 
 // newProcess creates a process, which starts on the first call of resume.
 func newProcess(n *Node) *process {
@@ -105,7 +106,7 @@ func (p *process) resume() {
 }
 
 func (p *process) runModule(m *compiledModule) {
-	ctx := context.WithValue(context.Background(), processKey{}, p)
+	ctx := context.WithValue(context.Background(), processContextKey{}, p)
 	core, err := m.instantiate(ctx)
 	if err == nil {
 		_, err = core.ExportedFunction(rewrite.Start).Call(ctx)
@@ -153,7 +154,7 @@ func (p *process) chargeCallTime(isPolling, mayGrow bool) {
 		p.clockReadTime, p.clockReads = callTime, 0
 	case mayGrow && (p.userReadClock || !p.node.program.Shuffles):
 		p.userReadClock = false
-		if p.node.program.Shuffles && p.points.passedSinceLastCall() > busyLoopPoints {
+		if p.node.program.Shuffles && p.points.pointsPassedSinceLastCall() > busyLoopPoints {
 			p.clockReadTime, p.clockReads = callTime, 0
 		}
 		if p.clockReads++; p.clockReads > cheapClockReads || !p.node.program.Shuffles {

@@ -46,7 +46,8 @@ type Program struct {
 	// Enough, if not nil, is called periodically while a process computes. If it returns true, the process is
 	// terminated. Use it to stop a run whose result is no longer needed.
 	Enough func() bool
-	// Path records the execution path of the process. A program with a Path must not run concurrently.
+	// Path, if not nil, records the statements that the process executes. A program with a Path must not be used in
+	// concurrent runs.
 	Path *Path
 
 	module *compiledModule
@@ -56,7 +57,7 @@ type Program struct {
 // modified. Functions are compiled to machine code on their first call and are then listed in the user's cache
 // directory; New compiles the listed ones immediately.
 func New(wasm []byte) (*Program, error) {
-	m, err := newModule(wasm, sharedCalledFunctions())
+	m, err := newCompiledModule(wasm, sharedCalledFunctions())
 	if err != nil {
 		return nil, err
 	}

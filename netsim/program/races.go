@@ -12,9 +12,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
 
-// detectRaces passes a batch of count events, at the address events in the process's memory, to the race detector. If
-// there is a race to report, it writes a report of at most maxWords words to the address report, for the process to
-// print, and returns its length in words.
+// detectRaces passes a batch of memory access and synchronization events to the race detector. events is the address of
+// the batch in the process's memory, and count is its length. If there is a race, detectRaces writes a report of at
+// most maxWords 64-bit words to the address report, for the process to print, and returns its length in words.
 func (p *process) detectRaces(m api.Memory, events, count, report, maxWords uint32) uint32 {
 	if p.races == nil {
 		p.races = &races.Detector{}
@@ -32,12 +32,12 @@ func (p *process) detectRaces(m api.Memory, events, count, report, maxWords uint
 	return uint32(len(words))
 }
 
-// exportRaces registers the host call through which a program built with -race reports its memory accesses. The call
-// has no effect on the run, so it takes no simulated time and does not affect the call hash.
-func exportRaces(builder wazero.HostModuleBuilder) {
+// exportRaceDetectorCall registers the host call through which a program built with -race reports its memory accesses.
+// The call must not affect the run, so it takes no simulated time and is left out of the hash of host calls.
+func exportRaceDetectorCall(builder wazero.HostModuleBuilder) {
 	const i32 = api.ValueTypeI32
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
-		p := ctx.Value(processKey{}).(*process)
+		p := ctx.Value(processContextKey{}).(*process)
 		a[0] = uint64(p.detectRaces(mod.Memory(), uint32(a[0]), uint32(a[1]), uint32(a[2]), uint32(a[3])))
 	}), []api.ValueType{i32, i32, i32, i32}, []api.ValueType{i32}).Export(rewrite.Races)
 }

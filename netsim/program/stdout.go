@@ -18,7 +18,8 @@ type processOutput struct {
 	capture    *strings.Builder // if set, receives all output instead; used by Stacks
 }
 
-// keptLines is the number of lines kept, enough for a panic and its first goroutines.
+// keptLines is the number of lines of a process's output that are kept. It is enough for a panic message and the first
+// goroutine stacks.
 const keptLines = 60
 
 func (o *processOutput) write(buf []byte) (int, errno) {

@@ -21,8 +21,9 @@ type socketAddr struct {
 	port uint16
 }
 
-// Indexes into conn.keepAlive: whether keep-alive is on, the idle time before the first probe and the interval
-// between probes (in seconds), and the number of probes. Go sets all of them.
+// These constants are indexes into tcpConn.keepAlive, which holds the TCP keep-alive options: whether keep-alive is on,
+// the idle time before the first probe and the interval between probes (in seconds), and the number of probes. Go's
+// package net sets all of them.
 const (
 	keepAliveOn = iota
 	keepIdle
@@ -206,7 +207,7 @@ func (c *tcpConn) fail(reason errno) {
 	c.status, c.timerAt, c.out = reason, 0, nil
 }
 
-// canDiscard reports whether the connection can be discarded.
+// canDiscard reports whether the connection is closed and has nothing left to send, so that its state can be dropped.
 func (c *tcpConn) canDiscard() bool {
 	return c.closed && (c.status != ok || !c.hasUnacked())
 }

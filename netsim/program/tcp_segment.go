@@ -7,7 +7,8 @@ import "fmt"
 // Segment is a TCP segment or a UDP datagram. The network may lose, duplicate and reorder it.
 type Segment struct {
 	Kind Kind
-	// Conn is the connection's number at the host that dialed. Dialer is set if that host is the sender.
+	// Conn identifies the connection; the host that dialed assigns the number. Dialer is set if that host sent the
+	// segment.
 	Conn     uint64
 	Dialer   bool
 	From, To uint16 // ports
@@ -54,5 +55,5 @@ func (s Segment) String() string {
 	return text + fmt.Sprintf(" has %d", s.Ack)
 }
 
-// isPureAck reports whether the segment is a pure acknowledgement.
+// isPureAck reports whether the segment is only an acknowledgement, without data, FIN or a probe.
 func (s *Segment) isPureAck() bool { return s.Kind == Data && s.Data == "" && !s.Fin && !s.Probe }

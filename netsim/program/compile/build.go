@@ -41,7 +41,7 @@ func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
 type builder struct {
 	env                *buildEnv
 	cache              string
-	portedFile         string              // the cache file that stores the field ported
+	linuxPortListPath  string              // the cache file that stores the field ported
 	ported             map[string][]string // packages built from their Linux files, by module
 	interruptedModules []string            // other modules that get interruption points
 	args               []string            // arguments for the go command
@@ -53,7 +53,7 @@ type builder struct {
 func newBuilder(ctx context.Context, name string, arguments []string) (*builder, error) {
 	dirs, arguments := cutFlag("C", arguments)
 	if len(dirs) > 1 {
-		return nil, errors.New("compile: -C is given more than once")
+		return nil, errors.New("compile: the flag -C is given more than once; a build has only one directory")
 	}
 	g, err := findBuildEnv(ctx, strings.Join(dirs, ""))
 	if err != nil {
@@ -63,7 +63,7 @@ func newBuilder(ctx context.Context, name string, arguments []string) (*builder,
 		g.modfile = absolutePath(g.dir, files[len(files)-1])
 	}
 	cache := cacheDir()
-	if err := errors.Join(os.MkdirAll(cache, 0o755), g.linkOutOfModCache(cache), g.loadModuleFiles(ctx)); err != nil {
+	if err := errors.Join(os.MkdirAll(cache, 0o755), g.symlinkToolchainOutOfModCache(cache), g.loadModuleFiles(ctx)); err != nil {
 		return nil, err
 	}
 	race, arguments := cutRaceFlag(arguments)
@@ -77,8 +77,8 @@ func newBuilder(ctx context.Context, name string, arguments []string) (*builder,
 	if err != nil {
 		return nil, err
 	}
-	b := &builder{env: g, cache: cache, portedFile: g.portedFile(cache), ported: map[string][]string{}, nativeArgs: native}
-	if text, err := os.ReadFile(b.portedFile); err == nil && json.Unmarshal(text, &b.ported) != nil {
+	b := &builder{env: g, cache: cache, linuxPortListPath: g.linuxPortListPath(cache), ported: map[string][]string{}, nativeArgs: native}
+	if text, err := os.ReadFile(b.linuxPortListPath); err == nil && json.Unmarshal(text, &b.ported) != nil {
 		b.ported = map[string][]string{}
 	}
 	b.interruptedModules, b.args = cutFlag("interrupt", arguments)
@@ -102,7 +102,7 @@ func runBuild(ctx context.Context, name string, arguments []string) (string, err
 		out, failed := cmd.CombinedOutput()
 		if failed == nil {
 			text, err := json.Marshal(b.ported)
-			return string(out), errors.Join(err, writeAtomic(b.portedFile, text))
+			return string(out), errors.Join(err, writeAtomic(b.linuxPortListPath, text))
 		}
 		if ctx.Err() != nil {
 			return "", fmt.Errorf("compile: %w", ctx.Err())
@@ -148,7 +148,7 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	b.pointsOverlay, err = b.env.writePointsOverlay(b.cache, b.packages, b.interruptedModules, b.args)
+	b.pointsOverlay, err = b.env.writeInterruptionOverlay(b.cache, b.packages, b.interruptedModules, b.args)
 	return err
 }
 
@@ -179,9 +179,9 @@ func (b *builder) markForLinuxPort(list []failedPackage) (more bool, err error) 
 	return more, nil
 }
 
-// portedFile returns the path of a cache file for the current module. The file lists the dependencies that must be
-// built from their Linux source files.
-func (g *buildEnv) portedFile(cache string) string {
+// linuxPortListPath returns the path of a cache file for the current module. The file lists the dependencies that must
+// be built from their Linux source files.
+func (g *buildEnv) linuxPortListPath(cache string) string {
 	text, _ := os.ReadFile(g.Mod) // without a go.mod there are no other modules
 	return filepath.Join(cache, "ported-"+hashForFileName(g.Version, g.Mod, g.work, string(text))+".json")
 }

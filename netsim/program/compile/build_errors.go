@@ -46,7 +46,7 @@ func (g *buildEnv) restorePositions(goOutput, overlay string) string {
 			return at
 		}
 		if m[3] != "" {
-			m[2] += ":" + strconv.Itoa(columnWithoutPoints(replaced[name], m[2], m[3]))
+			m[2] += ":" + strconv.Itoa(originalColumn(replaced[name], m[2], m[3]))
 		}
 		if g.ported[name] != "" {
 			name = strings.NewReplacer("_world.go", ".go", "_world_test.go", "_test.go").Replace(name)
@@ -60,8 +60,9 @@ func (g *buildEnv) restorePositions(goOutput, overlay string) string {
 	})
 }
 
-// columnWithoutPoints maps a column in a file with interruption points to the column in the original line.
-func columnWithoutPoints(file, line, column string) int {
+// originalColumn maps a column of a line into which the build has inserted interruption points to the corresponding
+// column in the user's source.
+func originalColumn(file, line, column string) int {
 	l, _ := strconv.Atoi(line) // both consist of digits
 	c, _ := strconv.Atoi(column)
 	text, _ := os.ReadFile(file) // on error, the column is left unchanged
@@ -170,15 +171,15 @@ func (b *builder) nativeBuildError(ctx context.Context, list []failedPackage, go
 	if m != nil {
 		words += "\n" + m[1] + " must be generated first, because //go:embed requires it"
 	}
-	if i := slices.IndexFunc(b.packages, b.env.isUngenerated); i >= 0 {
+	if i := slices.IndexFunc(b.packages, b.env.isMissingGeneratedPackage); i >= 0 {
 		words += "\n" + b.packages[i].ImportPath + " belongs to this module but does not exist; it may need to be generated first"
 	}
 	return cmp.Or(environmentError(words), fmt.Errorf("compile: the build failed, and a native go %s fails too:\n%s", command[0], words))
 }
 
-// isUngenerated reports whether p is a package of the user's own module that does not exist, which usually means that
-// its code has not been generated yet.
-func (g *buildEnv) isUngenerated(p listedPackage) bool {
+// isMissingGeneratedPackage reports whether p is a package of the user's own module that does not exist, which usually
+// means that its code has not been generated yet.
+func (g *buildEnv) isMissingGeneratedPackage(p listedPackage) bool {
 	for _, m := range g.usedModules {
 		if m.Main && isMissingPackage(p) && strings.HasPrefix(p.ImportPath, m.Path+"/") {
 			return true
@@ -203,7 +204,7 @@ func buildFailureError(list []failedPackage, output string, failed error) error 
 	return fmt.Errorf("compile: the build for GOOS=wasip1 failed (%w):\n%s%s", failed, output, Explain(output))
 }
 
-// Messages of the go command.
+// These are substrings of the go command's error messages, by which Explain recognizes the cause of a failed build.
 const (
 	oneMainMessage = "requires exactly one main package"
 	noFilesMessage = "build constraints exclude all Go files"

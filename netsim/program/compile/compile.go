@@ -34,8 +34,8 @@ func Tests(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 	return compileCached(ctx, "test", pkg, flags)
 }
 
-// compileCached builds pkg with the previous binary in place as the output file, so that go build skips linking if
-// nothing has changed.
+// compileCached builds pkg and returns the binary. It first puts the cached binary of the previous build at the output
+// path, so that go build skips linking if nothing has changed.
 func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "netsim-")
 	if err != nil {
@@ -55,7 +55,7 @@ func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byt
 		return nil, err
 	}
 	if strings.Contains(goOutput, "[no test files]") { // the output file was not written
-		return nil, fmt.Errorf("compile: %s has no tests", pkg)
+		return nil, fmt.Errorf("compile: package %s has no tests", pkg)
 	}
 	program, err := os.ReadFile(wasm)
 	if err == nil && !bytes.Equal(program, last) {
@@ -95,7 +95,7 @@ func hashForFileName(parts ...any) string {
 	return fmt.Sprintf("%x", hash.Sum64())
 }
 
-// goCommand returns a command that runs this installation's go tool in the build directory.
+// goCommand returns a command that runs the go tool of the build's Go installation, in the build directory.
 func (g *buildEnv) goCommand(ctx context.Context, arguments ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), arguments...)
 	cmd.Dir = g.dir

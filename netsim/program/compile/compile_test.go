@@ -56,7 +56,7 @@ func checkChanged(t *testing.T, g *buildEnv, files map[string][]byte, changes []
 func TestOtherGo(t *testing.T) {
 	dir := t.TempDir()
 	other := buildEnv{Root: dir, Version: "go9.9"}
-	if _, err := other.stdlibOverlayFiles(); err == nil || !strings.Contains(err.Error(), "go9.9 is missing a file") {
+	if _, err := other.stdlibOverlayFiles(); err == nil || !strings.Contains(err.Error(), "go9.9 lacks a file") {
 		t.Errorf("a missing file: %v", err)
 	}
 	for i := range stdlibEdits {

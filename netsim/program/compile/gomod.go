@@ -31,7 +31,8 @@ type goModFile struct {
 
 type moduleVersion struct{ Path, Version string }
 
-// loadModuleFiles loads the build's go.mod and go.work, if any, and the user's added files.
+// loadModuleFiles loads the build's go.mod and go.work, if any, and the files in _netsim with which the user patches
+// dependencies.
 func (g *buildEnv) loadModuleFiles(ctx context.Context) error {
 	g.userFiles, g.usedModules, g.renamed = map[string]map[string][]byte{}, map[string]*listedModule{}, map[string]string{}
 	g.unreachable = map[moduleVersion]error{}
@@ -39,7 +40,7 @@ func (g *buildEnv) loadModuleFiles(ctx context.Context) error {
 		if err := decodeCommandJSON(g.goCommand(ctx, "mod", "edit", "-json", cmp.Or(g.modfile, g.Mod)), &g.modInfo); err != nil {
 			return err
 		}
-		if err := g.readUserFiles(filepath.Join(filepath.Dir(g.Mod), userFilesDir)); err != nil {
+		if err := g.readUserAddedFiles(filepath.Join(filepath.Dir(g.Mod), userFilesDir)); err != nil {
 			return err
 		}
 	}
@@ -57,8 +58,8 @@ func (g *buildEnv) loadModuleFiles(ctx context.Context) error {
 	return err
 }
 
-// readUserFiles loads the files that the user adds to other modules.
-func (g *buildEnv) readUserFiles(root string) error {
+// readUserAddedFiles loads the files in the directory _netsim, which add to or replace files of dependencies.
+func (g *buildEnv) readUserAddedFiles(root string) error {
 	if _, err := os.Stat(root); err != nil {
 		return nil //nolint:nilerr // most modules have no such directory
 	}
@@ -101,7 +102,7 @@ func (g *buildEnv) extractModCacheOverlays(cache string, arguments []string) ([]
 		return nil, err
 	}
 	for name, by := range replace {
-		if _, cached := relativeInside(g.modCache, name); !cached {
+		if _, cached := relativePathInside(g.modCache, name); !cached {
 			continue
 		}
 		text, err := os.ReadFile(by)

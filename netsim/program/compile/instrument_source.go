@@ -18,17 +18,17 @@ import (
 	"strings"
 )
 
-// A simulated process has one thread and no asynchronous preemption. So the build inserts a runtime call before each
-// statement of the main module, at which the simulator can delay the goroutine. Other modules get these interruption
-// points on request.
+// A simulated process has one thread and no asynchronous preemption. So the build inserts an interruption point before
+// each statement of the main module: a call into the runtime at which the simulator can delay the goroutine. Other
+// modules get interruption points if the flag -interrupt names them.
 const (
 	pointImport = "; import netsimWorld \"runtime\"" // appended to the package clause, so that line numbers stay the same
 	pointCall   = "netsimWorld.WorldPoint(); "
 )
 
-// writePointsOverlay writes an overlay to dir that adds an interruption point before each statement of the main module,
-// and of the modules in others. It skips files that the user's -overlay flags in arguments replace.
-func (g *buildEnv) writePointsOverlay(dir string, packages []listedPackage, others, arguments []string) (string, error) {
+// writeInterruptionOverlay writes an overlay to dir that adds an interruption point before each statement of the main
+// module, and of the modules in others. It skips files that the user's -overlay flags in arguments replace.
+func (g *buildEnv) writeInterruptionOverlay(dir string, packages []listedPackage, others, arguments []string) (string, error) {
 	overlays, _ := cutFlag("overlay", arguments)
 	given, err := readOverlayReplacements(g.dir, overlays)
 	if err != nil {
@@ -57,12 +57,12 @@ func (g *buildEnv) writePointsOverlay(dir string, packages []listedPackage, othe
 			if err != nil {
 				return "", err
 			}
-			changed := insertPoints(source)
+			changed := insertInterruptionPoints(source)
 			if changed == nil || other && g.addModuleFile(name, changed) { // files in the module cache cannot be overlaid
 				continue
 			}
 			replace[name] = filepath.Join(dir, "points-"+hashForFileName(name, string(changed))+".go")
-			if err := writeOnce(replace[name], changed); err != nil {
+			if err := writeFileIfMissing(replace[name], changed); err != nil {
 				return "", err
 			}
 		}
@@ -75,9 +75,9 @@ func (g *buildEnv) writePointsOverlay(dir string, packages []listedPackage, othe
 	return writeOverlay(dir, "points", replace)
 }
 
-// insertPoints returns source with interruption points. It returns nil if the file needs none, already has them, or
-// does not parse.
-func insertPoints(source []byte) []byte {
+// insertInterruptionPoints returns source with interruption points. It returns nil if the file needs none, already has
+// them, or does not parse.
+func insertInterruptionPoints(source []byte) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
 	if err != nil || ast.IsGenerated(file) || bytes.HasPrefix(source[set.Position(file.Name.End()).Offset:], []byte(pointImport)) {
@@ -89,9 +89,9 @@ func insertPoints(source []byte) []byte {
 		var list []ast.Stmt
 		switch n := n.(type) {
 		case *ast.FuncDecl:
-			return !isNosplit(n) && !isTrivial(n.Body)
+			return !isNosplit(n) && !isSingleReturnWithoutCalls(n.Body)
 		case *ast.FuncLit:
-			return !isTrivial(n.Body)
+			return !isSingleReturnWithoutCalls(n.Body)
 		case *ast.ForStmt:
 			if len(n.Body.List) == 0 {
 				at(n.Body.Rbrace)
@@ -125,9 +125,9 @@ func insertPoints(source []byte) []byte {
 	return append(changed, source[begin:]...)
 }
 
-// isTrivial reports whether a function body is a single return statement without calls. Delaying such a function is
-// equivalent to delaying its caller, and without a point it can be inlined.
-func isTrivial(body *ast.BlockStmt) bool {
+// isSingleReturnWithoutCalls reports whether a function body is a single return statement without calls. Such a
+// function needs no interruption point: delaying it is equivalent to delaying its caller, and it can still be inlined.
+func isSingleReturnWithoutCalls(body *ast.BlockStmt) bool {
 	if body == nil || len(body.List) != 1 {
 		return false
 	}

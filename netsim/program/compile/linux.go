@@ -29,8 +29,8 @@ type parsedPackage struct {
 }
 
 // generateLinuxStubs generates a Go file with the declarations that the package in dir has on Linux but lacks on
-// WebAssembly. others holds files that replace or add to those in dir. Declarations that package syscall also has refer
-// to that package, whose source is in syscalls; syscalls is nil when generating for package syscall itself. The
+// WebAssembly. others holds files that replace or add to those in dir. syscalls is the parsed package syscall, to which
+// the generated declarations delegate where possible; it is nil when generating for package syscall itself. The
 // returned package includes the generated file.
 func generateLinuxStubs(dir string, others map[string][]byte, syscalls *parsedPackage) ([]byte, *parsedPackage, error) {
 	here, err := parsePackage(dir, others, "wasip1", "wasm")

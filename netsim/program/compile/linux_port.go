@@ -13,10 +13,12 @@ import (
 	"strings"
 )
 
-// portVersion is part of the cache key of module copies. Increment it when the way they are made changes.
+// portVersion is part of the cache key of the patched copies of modules. Increment it whenever a change to this package
+// alters the content of those copies.
 const portVersion = 3
 
-// buildLine matches a build constraint. platformTag matches the tags in it that porting swaps.
+// buildLine matches a build constraint line. platformTag matches the platform tags in it, which are swapped to make a
+// Linux file build for WebAssembly.
 var buildLine = regexp.MustCompile(`(?m)^//(go:build| ?\+build) .*$`)
 
 var platformTag = regexp.MustCompile(`\b(linux|unix|amd64|wasip1|wasm)\b`)
@@ -39,8 +41,9 @@ func rewriteToLinuxFiles(dir string) error {
 }
 
 // linuxFileReplacements returns the file changes that make a WebAssembly build of the package in dir use its Linux
-// source files: new contents by name, or nil for files to remove. It includes the amd64 files, because types have the
-// same sizes there, unless some of them are assembly. The user's build tags select among the files as on Linux.
+// source files. The result maps file names to new contents, or to nil for files to remove. Unless the package has amd64
+// assembly, its amd64 files are used too, because types have the same sizes on amd64 and WebAssembly. The user's build
+// tags select among the files as on Linux.
 func linuxFileReplacements(dir string, tests bool) (map[string][]byte, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -96,7 +99,7 @@ func (g *buildEnv) portMainModulePackage(cache, dir string) (bool, error) {
 		more, g.ported[name] = true, ""
 		if text != nil {
 			g.ported[name] = filepath.Join(cache, "ported-"+hashForFileName(name, string(text))+".go")
-			if err := writeOnce(g.ported[name], text); err != nil {
+			if err := writeFileIfMissing(g.ported[name], text); err != nil {
 				return false, err
 			}
 		}

@@ -67,8 +67,8 @@ func normalizeTypeSource(source string) string {
 	return strings.Join(strings.Fields(paddingField.ReplaceAllString(source, "")), " ")
 }
 
-// writeConstant generates a numeric, string, error or signal constant. Errors and signals do not get their Linux
-// numbers.
+// writeConstant generates the declaration of a numeric, string, Errno or Signal constant. Errno and Signal constants do
+// not keep their Linux values, which mean something else on WebAssembly.
 func (b *stubWriter) writeConstant(name, value string) {
 	kind, number, converted := strings.Cut(strings.TrimPrefix(value, "syscall."), "(")
 	switch {
@@ -76,7 +76,7 @@ func (b *stubWriter) writeConstant(name, value string) {
 		b.printf("const %s = %s\n", name, value)
 	case kind != "Errno" && kind != "Signal":
 	case b.syscalls == nil:
-		if same := b.knownAlias(value); same != "" {
+		if same := b.existingConstantFor(value); same != "" {
 			value = same
 		} else {
 			value = fmt.Sprintf("%s(100+%s", kind, number) // unused by real errors
@@ -87,9 +87,9 @@ func (b *stubWriter) writeConstant(name, value string) {
 	}
 }
 
-// knownAlias returns a name that WebAssembly already declares and that on Linux has the given error or signal value. It
-// returns "" if there is none.
-func (b *stubWriter) knownAlias(value string) (first string) {
+// existingConstantFor returns the name of an Errno or Signal constant that has the given value on Linux, and that the
+// package also declares for WebAssembly. It returns "" if there is none.
+func (b *stubWriter) existingConstantFor(value string) (first string) {
 	for name, node := range b.linux.names {
 		s, ok := node.(*ast.ValueSpec)
 		if !ok || b.wasm.names[name] == nil || len(s.Values) != 1 || first != "" && first < name {
@@ -132,7 +132,8 @@ func (b *stubWriter) writeFunction(d *ast.FuncDecl) {
 	b.printf("(%s) (%s) { %ssyscall.%s(%s) }\n", declared, strings.Join(results, ", "), back, name, passed)
 }
 
-// namedParams names the given parameter types, and returns the parameter list and the matching argument list.
+// namedParams invents a name for each of the given parameter types. It returns the source text of the parameter list,
+// and of the argument list that passes those parameters on.
 func namedParams(parameters []string) (declared, passed string) {
 	for i, t := range parameters {
 		declared += fmt.Sprintf("p%d %s, ", i, t)

@@ -34,10 +34,11 @@ type listedModule struct {
 	Replace                              *listedModule
 }
 
-// isForked reports whether go.mod replaces the module with a directory or with another module.
-func (m *listedModule) isForked() bool { return m.Replace != nil && m.Replace.Path != m.Path }
+// isReplacedByFork reports whether go.mod replaces the module with a directory or with another module.
+func (m *listedModule) isReplacedByFork() bool { return m.Replace != nil && m.Replace.Path != m.Path }
 
-// listPackages returns the program's packages. Except for environment errors, it leaves errors for go build to report.
+// listPackages runs go list and returns the program's packages. It reports errors that the environment causes, and
+// leaves errors in the program for go build to report.
 func (g *buildEnv) listPackages(ctx context.Context, cache string, ported map[string][]string, arguments []string) ([]listedPackage, error) {
 	_, arguments = cutFlag("o", arguments)
 	flags := []string{"-e", "-deps", "-json=ImportPath,Name,Dir,Standard,GoFiles,Imports,Module,Error"}
@@ -84,7 +85,7 @@ func (g *buildEnv) recordModules(packages []listedPackage, ported map[string][]s
 				continue
 			}
 			g.vendor, m.Dir = vendor, filepath.Join(vendor, filepath.FromSlash(m.Path))
-		} else if _, vendored := relativeInside(g.vendor, m.Dir); vendored {
+		} else if _, vendored := relativePathInside(g.vendor, m.Dir); vendored {
 			m.Replace = nil // the replacement comes from replaceVendoredModules
 		}
 		g.usedModules[m.Path] = m
@@ -93,9 +94,9 @@ func (g *buildEnv) recordModules(packages []listedPackage, ported map[string][]s
 	return more
 }
 
-// sizeReducingTags returns build tags that omit code without changing the program's behavior. Gin's MessagePack library
-// has 100,000 generated lines that only make it faster. Code generated for that library calls into them, so the tags
-// apply only if Gin is its sole importer.
+// sizeReducingTags returns build tags that omit code without changing the program's behavior. The MessagePack library
+// that the Gin web framework imports has 100,000 generated lines that only make it faster. The tags omit those lines
+// only if Gin is the library's sole importer, because other importers may contain generated code that calls them.
 func sizeReducingTags(packages []listedPackage) (tags []string) {
 	for i := range packages {
 		if p := &packages[i]; slices.Contains(p.Imports, "github.com/ugorji/go/codec") {
@@ -123,11 +124,11 @@ func (g *buildEnv) findModuleOfDir(dir string) (module, folder string) {
 		if module, found := roots[at]; found && module == "" {
 			return "", ""
 		} else if found {
-			folder, _ = relativeInside(at, dir)
+			folder, _ = relativePathInside(at, dir)
 			return module, folder
 		}
 	}
-	below, cached := relativeInside(g.modCache, dir)
+	below, cached := relativePathInside(g.modCache, dir)
 	if !cached {
 		return "", ""
 	}

@@ -18,20 +18,21 @@ import (
 	"slices"
 )
 
-// modules holds the files that are added to modules.
+// modules embeds the source files that the patches in module_patches.go add to third-party modules.
 //
 //go:embed modules
 var modules embed.FS
 
-// addedPackage is the name of a new directory that a patch may add to a module.
+// addedPackage is the name of the only directory that a patch may create in a module. All other files of a patch must
+// go into existing directories.
 const addedPackage = "world"
 
 // errPatchMismatch means that a patch does not apply to this version of its module.
-var errPatchMismatch = errors.New("the patch does not apply to this version")
+var errPatchMismatch = errors.New("the simulator's patch does not apply to this version of the module")
 
 // patchesFor returns the candidate patches for a module, of which the first that applies is used. If the module has
-// packages to build from their Linux files, or files that the user adds, the last candidate is a fallback that does
-// only that.
+// packages to build from their Linux files, or files that the user adds, the last candidate is a fallback that makes
+// only those changes.
 func (g *buildEnv) patchesFor(path string, ported map[string][]string) (all []modulePatch) {
 	for i := range modulePatches {
 		if modulePatches[i].path == path {
@@ -137,7 +138,7 @@ func applyModuleEdits(files map[string][]byte, dir string, changes []fileEdit) (
 }
 
 // createCopy creates the patched copy of a module in dir, unless it exists.
-func (h *modulePatch) createCopy(dir string, g *buildEnv, m *copySource) (string, error) {
+func (h *modulePatch) createCopy(dir string, g *buildEnv, m *moduleCopySource) (string, error) {
 	added, err := h.patchedFiles(m.Dir)
 	if err != nil {
 		return "", err
@@ -150,7 +151,7 @@ func (h *modulePatch) createCopy(dir string, g *buildEnv, m *copySource) (string
 		mod = append(mod, "\nrequire "+bundlePath+" v0.0.0\n"...)
 	}
 	hash := fnv.New64a()
-	if _, cached := relativeInside(g.modCache, m.Dir); !cached {
+	if _, cached := relativePathInside(g.modCache, m.Dir); !cached {
 		writeFingerprint(hash, m.Dir) // a local module may have been edited
 	}
 	for _, files := range []map[string][]byte{added, h.userFiles} {
@@ -163,7 +164,7 @@ func (h *modulePatch) createCopy(dir string, g *buildEnv, m *copySource) (string
 	}
 	fmt.Fprint(hash, m.Dir, string(mod), h.ported, h.noAssembly, portVersion)
 	name := fmt.Sprintf("%s-%s-%x", flattenPath(h.path), m.Version, hash.Sum64()) // go work edit rejects directories with an @
-	return createDirOnce(filepath.Join(dir, name), func(to string) error {
+	return createDirIfMissing(filepath.Join(dir, name), func(to string) error {
 		others, err := g.nestedModuleDirs(m.listedModule)
 		if err != nil {
 			return err
@@ -186,7 +187,7 @@ var moduleLine = regexp.MustCompile(`(?m)^module[ \t]+[^\s(]+`)
 // that has no go.mod.
 func (g *buildEnv) goModForCopy(m *listedModule) []byte {
 	text, err := os.ReadFile(m.GoMod)
-	if _, vendored := relativeInside(g.vendor, m.Dir); vendored || err != nil {
+	if _, vendored := relativePathInside(g.vendor, m.Dir); vendored || err != nil {
 		return minimalGoMod(m.Path, m.GoVersion)
 	}
 	return moduleLine.ReplaceAllLiteral(text, []byte("module "+m.Path))
@@ -228,8 +229,8 @@ func (h *modulePatch) writePatchedModule(to string, g *buildEnv, from string, ad
 	return portPackagesWithoutWasmFiles(to)
 }
 
-// createDirOnce creates a content-addressed directory by calling fill, unless it exists.
-func createDirOnce(dir string, fill func(dir string) error) (string, error) {
+// createDirIfMissing creates a content-addressed directory by calling fill, unless it exists.
+func createDirIfMissing(dir string, fill func(dir string) error) (string, error) {
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
@@ -248,8 +249,8 @@ func createDirOnce(dir string, fill func(dir string) error) (string, error) {
 	return dir, nil
 }
 
-// unusedFile matches the Go files that no build for the simulator uses. They make up most of a module that was
-// translated from C.
+// unusedFile matches the names of test files and of Go files for other platforms, which no build for the simulator
+// uses. They make up most of a module that was translated from C.
 var unusedFile = regexp.MustCompile(`_(test|(aix|darwin|dragonfly|freebsd|illumos|netbsd|openbsd|plan9|solaris|windows|zos)(_amd64)?|` +
 	`386|arm|arm64|loong64|mips|mipsle|mips64|mips64le|ppc64|ppc64le|riscv64|s390x)\.go$`)
 

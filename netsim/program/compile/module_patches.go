@@ -53,14 +53,14 @@ var modulePatches = []modulePatch{
 	{
 		path:  "github.com/coreos/go-systemd/v22",
 		files: map[string]string{"journal/world_wasip1.go": "modules/systemd-journal.go.txt"},
-		edits: editsSoThat("the package does not write to a journal", "journal/journal_unix.go", treatTagAs("wasip1", "windows")),
+		edits: editsWithReason("the package does not write to a journal", "journal/journal_unix.go", treatBuildTagAs("wasip1", "windows")),
 	},
 	{
 		path:         "github.com/gofrs/flock",
 		requiredPath: "flock_others.go",
 		edits: slices.Concat(
-			editsSoThat("files can be locked", "flock_unix.go", treatTagAs("wasip1", "openbsd")),
-			editsSoThat("files can be locked", "flock_others.go", treatTagAs("wasip1", "unix"))),
+			editsWithReason("files can be locked", "flock_unix.go", treatBuildTagAs("wasip1", "openbsd")),
+			editsWithReason("files can be locked", "flock_others.go", treatBuildTagAs("wasip1", "unix"))),
 	},
 	// These two modules compile for WebAssembly, but fail at run time unless they are built from their Linux files.
 	{path: "github.com/edsrzf/mmap-go", ported: []string{"."}},
@@ -68,7 +68,7 @@ var modulePatches = []modulePatch{
 	{
 		path:  "github.com/dgraph-io/badger/v4",
 		files: map[string]string{"y/world_wasip1.go": "modules/badger.go.txt"},
-		optionalParts: []modulePatch{{edits: editsSoThat("the value log, which is mapped at twice its size, fits into a process", "options.go",
+		optionalParts: []modulePatch{{edits: editsWithReason("the value log, which is mapped at twice its size, fits into a process", "options.go",
 			locateFunc("DefaultOptions").literalElement("ValueLogFileSize").replace("1 << 24"))}},
 	},
 	{
@@ -81,32 +81,33 @@ var modulePatches = []modulePatch{
 	},
 	{
 		path:  "github.com/hashicorp/go-sockaddr",
-		edits: editsSoThat("the package works without a routing table, as on js", "route_info_default.go", treatTagAs("wasip1", "js")),
+		edits: editsWithReason("the package works without a routing table, as on js", "route_info_default.go", treatBuildTagAs("wasip1", "js")),
 	},
-	// These clients compile unchanged, but would reuse pooled connections that the server has closed.
-	poolCheckPatch("github.com/go-sql-driver/mysql", "conncheck.go"),
+	// These database clients compile for WebAssembly unchanged, but without a patch they would reuse pooled connections
+	// that the server has closed.
+	idleConnCheckPatch("github.com/go-sql-driver/mysql", "conncheck.go"),
 	{
 		path:   "github.com/go-sql-driver/mysql",
 		ported: []string{"."},
-		edits: editsSoThat("the connection check falls back to reading, because it cannot peek", "conncheck.go",
-			locateFunc("connCheck").ifOn("syscall.ENOTSOCK").requireMatch(),
-			locateFunc("connCheck").definitionOf("n").using("syscall.Recvfrom").replace("n, err := 0, error(syscall.ENOTSOCK)")),
+		edits: editsWithReason("the connection check falls back to reading, because it cannot peek", "conncheck.go",
+			locateFunc("connCheck").ifWithConditionOn("syscall.ENOTSOCK").requireMatch(),
+			locateFunc("connCheck").definitionOf("n").containingReferenceTo("syscall.Recvfrom").replace("n, err := 0, error(syscall.ENOTSOCK)")),
 	},
-	poolCheckPatch("github.com/redis/go-redis/v9", "internal/pool/conn_check.go"),
+	idleConnCheckPatch("github.com/redis/go-redis/v9", "internal/pool/conn_check.go"),
 	// This module compiles unchanged, but password hashing would dominate the time of a run.
 	{
 		path: "golang.org/x/crypto",
 		optionalParts: []modulePatch{{
 			files: map[string]string{"bcrypt/world.go": "modules/bcrypt.go.txt"},
-			edits: editsSoThat("new hashes have the lowest cost", "bcrypt/bcrypt.go",
+			edits: editsWithReason("new hashes have the lowest cost", "bcrypt/bcrypt.go",
 				locateFunc("GenerateFromPassword").callOf("newFromPassword").argument(1).wrap("worldCost(", ")")),
 		}, {
 			files: map[string]string{"argon2/world.go": "modules/argon2.go.txt"},
-			edits: editsSoThat("a process derives each key once", "argon2/argon2.go",
+			edits: editsWithReason("a process derives each key once", "argon2/argon2.go",
 				locateFunc("deriveKey").withSignature("(int, []byte, []byte, []byte, []byte, uint32, uint32, uint8, uint32) ([]byte)").funcName().replace("worldDerive")),
 		}},
 	},
-	// SQLite without cgo, and its dependencies.
+	// The next patches are for modernc.org/sqlite, which implements SQLite without cgo, and for its dependencies.
 	{path: "modernc.org/sqlite", ported: []string{"lib"}},
 	{path: "modernc.org/memory", ported: []string{"."}},
 	{
@@ -114,23 +115,23 @@ var modulePatches = []modulePatch{
 		files:      map[string]string{"world/world.go": "modules/libc.go.txt"},
 		ported:     []string{"."},
 		noAssembly: true,
-		edits:      editsSoThat(linuxErrors, "syscall_musl.go", locateImport("golang.org/x/sys/unix").replace(`unix "modernc.org/libc/world"`)),
+		edits:      editsWithReason(linuxErrors, "syscall_musl.go", locateImport("golang.org/x/sys/unix").replace(`unix "modernc.org/libc/world"`)),
 	},
 	{
 		path:   "modernc.org/libc",
 		files:  map[string]string{"world/world.go": "modules/libc.go.txt"},
 		ported: []string{"."},
-		edits:  editsSoThat(linuxErrors, "syscall_musl.go", locateImport("syscall").replace(`syscall "modernc.org/libc/world"`)),
+		edits:  editsWithReason(linuxErrors, "syscall_musl.go", locateImport("syscall").replace(`syscall "modernc.org/libc/world"`)),
 	},
 	{
 		path:   "modernc.org/libc",
 		files:  map[string]string{"world/world.go": "modules/libc.go.txt", "world.go": "modules/libc-1.22.go.txt"},
 		ported: []string{"."},
 		edits: slices.Concat(
-			editsSoThat(linuxErrors, "etc.go", locateFunc("TLS.setErrno").caseOf("syscall.Errno").callOf("int32").replace("worldErrno(x)")),
-			editsSoThat(ownSync, "libc_linux.go", locateFunc("Xfsync").definitionOf("err").using("unix.SYS_FSYNC").replace("err := worldFsync(fd)"))),
+			editsWithReason(linuxErrors, "etc.go", locateFunc("TLS.setErrno").caseOf("syscall.Errno").callOf("int32").replace("worldErrno(x)")),
+			editsWithReason(ownSync, "libc_linux.go", locateFunc("Xfsync").definitionOf("err").containingReferenceTo("unix.SYS_FSYNC").replace("err := worldFsync(fd)"))),
 	},
-	// This driver needs cgo. It is replaced by SQLite without cgo, behind the same API.
+	// The driver mattn/go-sqlite3 needs cgo. This patch reimplements its API on top of a SQLite without cgo.
 	{
 		path:   sqlite3Path,
 		pinned: "v1.14.55",
@@ -146,38 +147,40 @@ var modulePatches = []modulePatch{
 		path:   "github.com/ncruces/go-sqlite3",
 		ported: []string{"vfs"},
 		edits: slices.Concat(
-			editsSoThat(privateIndex, "vfs/shm_ofd.go", ignoreTag("linux")),
-			editsSoThat(privateIndex, "vfs/map.go", ignoreTag("linux")),
-			editsSoThat(privateIndex, "vfs/map_other.go", ignoreTag("linux")),
-			editsSoThat(privateIndex, "vfs/shm_dotlk.go", treatTagAs("linux", "sqlite3_dotlk")),
-			editsSoThat(privateIndex, "vfs/shm_copy.go", treatTagAs("linux", "sqlite3_dotlk")),
-			editsSoThat(privateIndex, "vfs/shm_memlk.go", treatTagAs("linux", "freebsd")),
-			editsSoThat(ownSync, "vfs/os_linux.go", locateFunc("osSync").callOf("unix.Fdatasync").replace("file.Sync()"))),
+			editsWithReason(privateIndex, "vfs/shm_ofd.go", ignoreBuildTag("linux")),
+			editsWithReason(privateIndex, "vfs/map.go", ignoreBuildTag("linux")),
+			editsWithReason(privateIndex, "vfs/map_other.go", ignoreBuildTag("linux")),
+			editsWithReason(privateIndex, "vfs/shm_dotlk.go", treatBuildTagAs("linux", "sqlite3_dotlk")),
+			editsWithReason(privateIndex, "vfs/shm_copy.go", treatBuildTagAs("linux", "sqlite3_dotlk")),
+			editsWithReason(privateIndex, "vfs/shm_memlk.go", treatBuildTagAs("linux", "freebsd")),
+			editsWithReason(ownSync, "vfs/os_linux.go", locateFunc("osSync").callOf("unix.Fdatasync").replace("file.Sync()"))),
 	},
-	// Older versions have a different vfs. They work with the build tag sqlite3_dotlk.
-	dirSyncPatch("isUnix"),
-	dirSyncPatch("canSyncDirs"),
+	// This patch is for older versions of ncruces/go-sqlite3, whose package vfs is different. They work with the build
+	// tag sqlite3_dotlk.
+	sqliteDirSyncPatch("isUnix"),
+	sqliteDirSyncPatch("canSyncDirs"),
 }
 
-// Purposes that several edits share. Each completes the sentence "The file is edited so that ...".
+// These constants state the reasons for edits that several patches make. Each completes the sentence "The file is
+// edited so that ...".
 const (
 	linuxErrors  = "C code gets the error numbers of Linux"
 	ownSync      = "a sync blocks only the calling goroutine"
 	privateIndex = "SQLite keeps the index of its write-ahead log in the process, since WebAssembly has no shared mappings"
 )
 
-// dirSyncPatch returns the patch for the versions of github.com/ncruces/go-sqlite3 in which the given constant
+// sqliteDirSyncPatch returns the patch for the versions of github.com/ncruces/go-sqlite3 in which the given constant
 // enables directory syncs.
-func dirSyncPatch(constant string) modulePatch {
+func sqliteDirSyncPatch(constant string) modulePatch {
 	return modulePatch{
 		path:  "github.com/ncruces/go-sqlite3",
-		edits: editsSoThat("SQLite syncs directories, as it does on Unix", "vfs/os_std.go", locateDecl(constant).value().replace("true")),
+		edits: editsWithReason("SQLite syncs directories, as it does on Unix", "vfs/os_std.go", locateDecl(constant).value().replace("true")),
 	}
 }
 
-// poolCheckPatch returns a patch that makes a client check an idle connection before reusing it, as on Linux. It
+// idleConnCheckPatch returns a patch that makes a client check an idle connection before reusing it, as on Linux. It
 // applies to versions that check with a read, because simulated sockets do not support MSG_PEEK.
-func poolCheckPatch(module, file string) modulePatch {
+func idleConnCheckPatch(module, file string) modulePatch {
 	reads := locateFunc("connCheck").definitionOf("n").callOf("syscall.Read").requireMatch()
-	return modulePatch{path: module, ported: []string{path.Dir(file)}, edits: editsSoThat("the connection check works", file, reads)}
+	return modulePatch{path: module, ported: []string{path.Dir(file)}, edits: editsWithReason("the connection check works", file, reads)}
 }

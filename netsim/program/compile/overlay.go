@@ -67,8 +67,8 @@ func absolutePath(dir, name string) string {
 	return filepath.Join(dir, name)
 }
 
-// relativeInside returns the slash-separated path of name relative to dir, and whether name is inside dir.
-func relativeInside(dir, name string) (string, bool) {
+// relativePathInside returns the slash-separated path of name relative to dir, and whether name is inside dir.
+func relativePathInside(dir, name string) (string, bool) {
 	below, err := filepath.Rel(dir, name)
 	return filepath.ToSlash(below), dir != "" && err == nil && filepath.IsLocal(below)
 }
@@ -78,10 +78,10 @@ func (g *buildEnv) stdlibPath(below string) string {
 	return filepath.Join(g.Root, "src", filepath.FromSlash(below))
 }
 
-// linkOutOfModCache makes g.Root a symbolic link in dir if the toolchain was downloaded as a module, because files in
-// the module cache cannot be overlaid.
-func (g *buildEnv) linkOutOfModCache(dir string) error {
-	if _, downloaded := relativeInside(g.modCache, g.Root); !downloaded {
+// symlinkToolchainOutOfModCache makes g.Root a symbolic link in dir if the toolchain was downloaded as a module,
+// because files in the module cache cannot be overlaid.
+func (g *buildEnv) symlinkToolchainOutOfModCache(dir string) error {
+	if _, downloaded := relativePathInside(g.modCache, g.Root); !downloaded {
 		return nil
 	}
 	link := filepath.Join(dir, "goroot-"+g.Version)
@@ -89,7 +89,7 @@ func (g *buildEnv) linkOutOfModCache(dir string) error {
 		fresh := fmt.Sprintf("%s-%x", link, rand.Uint64()) // unique, since builds may run concurrently
 		err := errors.Join(os.MkdirAll(dir, 0o755), os.Symlink(g.Root, fresh), os.Rename(fresh, link))
 		if err != nil {
-			return fmt.Errorf("compile: %s is in the module cache, where overlays do not apply, and linking to it failed; install this Go version: %w", g.Version, err)
+			return fmt.Errorf("compile: the toolchain %s is in the module cache, where go build cannot overlay its files, and creating a symbolic link to it failed; install this Go version outside the module cache: %w", g.Version, err)
 		}
 	}
 	g.Root = link
@@ -116,7 +116,7 @@ func (g *buildEnv) stdlibOverlayFiles() (map[string][]byte, error) {
 	}
 	names, syscalls, err := generateLinuxStubs(g.stdlibPath("syscall"), files, nil)
 	if err != nil {
-		return nil, fmt.Errorf("compile: package syscall of %s: %w", g.Version, err)
+		return nil, fmt.Errorf("compile: generating Linux stubs for package syscall of %s: %w", g.Version, err)
 	}
 	files[g.stdlibPath("syscall/world_names_wasip1.go")], g.syscalls = names, syscalls
 	return files, nil
@@ -130,7 +130,7 @@ func (g *buildEnv) applyStdlibEdits(files map[string][]byte, changes []fileEdit)
 		if files[name] == nil {
 			source, err := os.ReadFile(name)
 			if err != nil {
-				return fmt.Errorf("compile: %s is missing a file that must be changed so that %s: %w", g.Version, c.why, err)
+				return fmt.Errorf("compile: the standard library of %s lacks a file that the simulator must patch so that %s: %w", g.Version, c.why, err)
 			}
 			files[name] = source
 		}
@@ -143,8 +143,9 @@ func (g *buildEnv) applyStdlibEdits(files map[string][]byte, changes []fileEdit)
 	return nil
 }
 
-// writeStdlibOverlay writes the overlay to a subdirectory of dir, and returns the file to pass to go build -overlay.
-// The subdirectory is named after its contents, so the build cache recognizes an unchanged overlay.
+// writeStdlibOverlay writes the patched files of the standard library to a subdirectory of dir, and returns the file to
+// pass to go build -overlay. The subdirectory is named after its contents, so the build cache recognizes an unchanged
+// overlay.
 func (g *buildEnv) writeStdlibOverlay(dir string) (string, error) {
 	files, err := g.stdlibOverlayFiles()
 	if err != nil {
@@ -203,7 +204,7 @@ func writeOverlay(dir, kind string, replace map[string]string) (string, error) {
 	hash := fnv.New64a()
 	_, _ = hash.Write(text) // a hash never fails
 	list := filepath.Join(dir, fmt.Sprintf("%s-%x.json", kind, hash.Sum64()))
-	return list, writeOnce(list, text)
+	return list, writeFileIfMissing(list, text)
 }
 
 // readOverlayReplacements reads overlay files and returns a map from each replaced path to its replacement. Relative
@@ -235,8 +236,8 @@ func readOverlayReplacements(dir string, lists []string) (map[string]string, err
 // flattenPath turns a path into a file name: net/fd.go becomes net-fd.go.
 func flattenPath(path string) string { return strings.ReplaceAll(filepath.ToSlash(path), "/", "-") }
 
-// writeOnce writes a content-addressed file unless it exists.
-func writeOnce(name string, data []byte) error {
+// writeFileIfMissing writes a content-addressed file unless it exists.
+func writeFileIfMissing(name string, data []byte) error {
 	if _, err := os.Stat(name); err == nil {
 		return nil
 	}

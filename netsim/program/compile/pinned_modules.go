@@ -31,13 +31,15 @@ const (
 	sysVersion  = "v0.49.0"
 	sqlite3Path = "github.com/mattn/go-sqlite3"
 
-	// bundlePath is a module that exists only during a build. It contains the bundled modules as directories.
+	// bundlePath is the path of the SQLite bundle: a generated module that exists only during a build, and contains
+	// each of bundledModules as a directory.
 	bundlePath = "netsim.invalid/bundled"
 
-	// safeLanguage is the newest language version that a module can declare without raising that of its importers.
+	// safeLanguage is the newest Go version that a go.mod can declare without forcing the modules that import it to
+	// declare at least the same version.
 	safeLanguage = "1.20"
 
-	// addedLanguage is the language version of the files in modules/.
+	// addedLanguage is the Go language version of the source files that patches add to other modules (see modules/).
 	addedLanguage = "1.26"
 )
 
@@ -59,30 +61,30 @@ var bundledModules = []moduleVersion{
 // bundledEdits maps a module path to the edits that apply only to the copy of that module in the SQLite bundle (see
 // bundlePath).
 var bundledEdits = map[string][]fileEdit{
-	"modernc.org/sqlite": editsSoThat("the program can register its own driver named sqlite", "sqlite.go",
+	"modernc.org/sqlite": editsWithReason("the program can register its own driver named sqlite", "sqlite.go",
 		locateFunc("init").callOf("sql.Register").argument(0).replace(`"`+bundlePath+`"`)),
 }
 
-// copySource is the version of a module from which a patched copy is made.
-type copySource struct {
+// moduleCopySource is the version of a module from which a patched copy is made.
+type moduleCopySource struct {
 	*listedModule
 	mod []byte // go.mod of the copy if this is the pinned version, otherwise nil
 }
 
 var languageLine = regexp.MustCompile(`(?m)^(go|toolchain)[ \t]+(\S+).*$`)
 
-// choosePinnedVersion returns the pinned version of a module if m is older. It keeps m if m is a fork, or if the pinned
-// version cannot be downloaded.
-func (g *buildEnv) choosePinnedVersion(ctx context.Context, h *modulePatch, m *listedModule) (*copySource, error) {
-	if h.pinned == "" || m.isForked() || isNewerVersion(cmp.Or(m.Replace, m).Version, h.pinned) {
-		return &copySource{listedModule: m}, nil
+// choosePinnedVersion chooses the version of a module to patch: the version that the patch pins if the program's
+// version m is older, and otherwise m. It also keeps m if m is a fork, or if the pinned version cannot be downloaded.
+func (g *buildEnv) choosePinnedVersion(ctx context.Context, h *modulePatch, m *listedModule) (*moduleCopySource, error) {
+	if h.pinned == "" || m.isReplacedByFork() || isNewerVersion(cmp.Or(m.Replace, m).Version, h.pinned) {
+		return &moduleCopySource{listedModule: m}, nil
 	}
 	pinned, err := g.downloadModule(ctx, moduleVersion{m.Path, h.pinned})
 	if err != nil && m.Dir != "" {
-		return &copySource{listedModule: m}, nil
+		return &moduleCopySource{listedModule: m}, nil
 	}
 	mod := bytes.TrimSpace(languageLine.ReplaceAll(g.goModForCopy(m), nil)) // keep its requirements, which affect the versions of other modules
-	return &copySource{listedModule: pinned, mod: append(mod, "\n\ngo "+safeLanguage+"\n"...)}, err
+	return &moduleCopySource{listedModule: pinned, mod: append(mod, "\n\ngo "+safeLanguage+"\n"...)}, err
 }
 
 // isNewerVersion reports whether version a is newer than b. A version that ends in +incompatible predates the module's
@@ -120,7 +122,8 @@ func (g *buildEnv) downloadModule(ctx context.Context, v moduleVersion) (*listed
 	return m, nil
 }
 
-// createSQLiteBundle creates the module bundlePath in cache, unless it exists.
+// createSQLiteBundle generates the module that contains SQLite without cgo and its dependencies (see bundlePath) in the
+// directory cache, unless it is already there.
 func (g *buildEnv) createSQLiteBundle(ctx context.Context, cache string) (string, error) {
 	parts := []any{bundledModules, bundledEdits, portVersion}
 	for _, v := range bundledModules {
@@ -132,22 +135,22 @@ func (g *buildEnv) createSQLiteBundle(ctx context.Context, cache string) (string
 			}
 		}
 	}
-	return createDirOnce(filepath.Join(cache, "bundled-"+hashForFileName(parts...)), func(dir string) error {
+	return createDirIfMissing(filepath.Join(cache, "bundled-"+hashForFileName(parts...)), func(dir string) error {
 		for _, v := range bundledModules {
 			m, err := g.downloadModule(ctx, v)
 			if err != nil {
 				return err
 			}
-			if err := g.writeBundled(filepath.Join(dir, filepath.FromSlash(v.Path)), m); err != nil {
-				return fmt.Errorf("compile: %s, the substitute for %s: %w", v.Path, sqlite3Path, err)
+			if err := g.writeToSQLiteBundle(filepath.Join(dir, filepath.FromSlash(v.Path)), m); err != nil {
+				return fmt.Errorf("compile: copying module %s, which the simulator needs to replace %s: %w", v.Path, sqlite3Path, err)
 			}
 		}
 		return os.WriteFile(filepath.Join(dir, "go.mod"), append(minimalGoMod(bundlePath, safeLanguage), "\nrequire "+sysPath+" "+sysVersion+"\n"...), 0o644)
 	})
 }
 
-// writeBundled writes a patched copy of the module m to a directory of the SQLite bundle.
-func (g *buildEnv) writeBundled(to string, m *listedModule) error {
+// writeToSQLiteBundle writes a patched copy of the module m to a directory of the SQLite bundle.
+func (g *buildEnv) writeToSQLiteBundle(to string, m *listedModule) error {
 	h, added := modulePatch{path: m.Path}, map[string][]byte{}
 	for _, help := range g.patchesFor(m.Path, nil) {
 		help.userFiles = nil // the user's files are for the program's own version

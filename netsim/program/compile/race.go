@@ -13,28 +13,28 @@ import (
 // raceEdits are the additional edits of the standard library for -race. They are applied after the files in the
 // directory std have been added.
 var raceEdits = slices.Concat(
-	editsSoThat("the heap can stay at its usual address", "runtime/malloc.go",
-		locateFunc("mheap.sysAlloc").ifOn("raceenabled").callOf("throw").enclosingStatement().remove()),
-	editsSoThat("races are reported when a process waits", wasiPoller,
+	editsWithReason("the heap can stay at its usual address", "runtime/malloc.go",
+		locateFunc("mheap.sysAlloc").ifWithConditionOn("raceenabled").callOf("throw").enclosingStatement().remove()),
+	editsWithReason("races are reported when a process waits", wasiPoller,
 		locateFunc("netpoll").labeledStatement("retry").insertBefore("worldJudge()")),
-	editsSoThat("races are reported when a process exits", "runtime/os_wasip1.go",
+	editsWithReason("races are reported when a process exits", "runtime/os_wasip1.go",
 		locateFunc("exit").funcName().replace("worldExit")),
-	editsSoThat("the runtime can define atomic operations that report their accesses", "runtime/atomic_pointer.go",
+	editsWithReason("the runtime can define atomic operations that report their accesses", "runtime/atomic_pointer.go",
 		editForEach(func(name string) nodeEdit { return locateFunc("sync_atomic_" + name + "Uintptr").remove() }, "Store", "Swap", "CompareAndSwap")...),
-	editsSoThat("a write to a file or connection happens before later reads", wasiFiles,
+	editsWithReason("a write to a file or connection happens before later reads", wasiFiles,
 		locateFunc("Read").callOf("fd_read").insertAfter("worldReads(b, nread, errno)"),
 		locateFunc("Pread").callOf("fd_pread").insertAfter("worldReads(b, nread, errno)"),
 		locateFunc("Write").callOf("fd_write").insertBefore("worldWrites()"),
 		locateFunc("Write").callOf("fd_write").insertAfter("worldWrote(b, nwritten)"),
 		locateFunc("Pwrite").callOf("fd_pwrite").insertBefore("worldWrites()"),
 		locateFunc("Pwrite").callOf("fd_pwrite").insertAfter("worldWrote(b, nwritten)")),
-	editsSoThat("accesses to the current directory are not reported as races", wasiFiles,
+	editsWithReason("accesses to the current directory are not reported as races", wasiFiles,
 		locateFunc("Chdir").assignmentTo("cwd").replace("worldEnter(path)"),
 		locateFunc("Chdir").referenceTo("cwd").replace("worldDirectory()"),
 		locateFunc("Getwd").referenceTo("cwd").replace("worldDirectory()"),
 		locateFunc("preparePath").referenceTo("cwd").replace("worldDirectory()")),
-	editsSoThat("the race detector ignores mapped files, as it does natively", "syscall/world_wasip1.go",
-		locateFunc("MmapPtr").ifOn("MAP_ANON").insertBefore("runtime.WorldIgnore(at, length)")),
+	editsWithReason("the race detector ignores mapped files, as it does natively", "syscall/world_wasip1.go",
+		locateFunc("MmapPtr").ifWithConditionOn("MAP_ANON").insertBefore("runtime.WorldIgnore(at, length)")),
 )
 
 // cutRaceFlag reports whether -race is set, and returns the remaining arguments.
@@ -61,8 +61,8 @@ func (g *buildEnv) raceFlags(arguments []string) (flags, others []string) {
 	return flags, others
 }
 
-// raceAdditions maps paths below GOROOT/src to the files of std that are added there. The first replaces an existing
-// file.
+// raceAdditions maps paths below GOROOT/src to the embedded files that a -race build adds there. Only runtime/race.go
+// replaces an existing file.
 var raceAdditions = map[string]string{
 	"runtime/race.go":                "std/race.go.txt",
 	"runtime/world_race_report.go":   "std/race-report.go.txt",
@@ -70,8 +70,8 @@ var raceAdditions = map[string]string{
 	"syscall/world_race_syscalls.go": "std/race-syscall.go.txt",
 }
 
-// atomicsTemplate is the template for the functions of sync/atomic. It is written for one type and instantiated for the
-// others.
+// atomicsTemplate is the embedded template for the race-instrumented functions of sync/atomic. It is written for one
+// integer type, and copied for the other types.
 const atomicsTemplate = "std/race-atomic.go.txt"
 
 // addRaceOverlay adds the files and edits for the race detector to the overlay.

@@ -28,9 +28,11 @@ var compilerEdit = fileEdit{
 }
 
 var (
-	// rewriteRulesFile matches the names of the files that hold the rewrite rules of one architecture.
+	// rewriteRulesFile matches the names of the Go compiler's source files that hold the SSA rewrite rules of one
+	// architecture.
 	rewriteRulesFile = regexp.MustCompile(`^rewrite(386|[A-Z]\w*)\.go$`)
-	// ruleEntry matches the names of the functions through which the compiler enters such a file.
+	// ruleEntry matches the names of the entry functions of a file of SSA rewrite rules, which the rest of the compiler
+	// calls.
 	ruleEntry = regexp.MustCompile(`^rewrite(Value|Block)[A-Za-z0-9]+$`)
 )
 
@@ -41,7 +43,7 @@ func (g *buildEnv) removeNonWasmBackEnds(files map[string][]byte) error {
 	if err != nil {
 		return fmt.Errorf("compile: -race needs the source of the compiler of %s: %w", g.Version, err)
 	}
-	if err := g.applyStdlibEdits(files, editsSoThat("the compiler has only one back end", main, backEndRemovalEdits(file)...)); err != nil {
+	if err := g.applyStdlibEdits(files, editsWithReason("the compiler has only one back end", main, backEndRemovalEdits(file)...)); err != nil {
 		return err
 	}
 	ssa := g.stdlibPath("cmd/compile/internal/ssa")
@@ -61,8 +63,9 @@ func (g *buildEnv) removeNonWasmBackEnds(files map[string][]byte) error {
 	return nil
 }
 
-// backEndRemovalEdits returns the edits that remove all back ends but wasm from the compiler's main file. A back end is
-// a package whose Init function is a value of a map literal. If a future Go lists them in another way, they stay.
+// backEndRemovalEdits returns the edits that remove all back ends but wasm from the compiler's main file. It recognizes
+// a back end as a package whose Init function is a value in a map literal. If a future Go version lists the back ends
+// in another way, they are not removed.
 func backEndRemovalEdits(file *ast.File) (edits []nodeEdit) {
 	removed := map[string]bool{}
 	for n := range ast.Preorder(file) {

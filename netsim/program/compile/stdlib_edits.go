@@ -8,7 +8,7 @@ import "slices"
 // inserted code calls are in the directory std.
 var stdlibEdits = slices.Concat(testingEdits, runtimeEdits, socketEdits, socketOptionEdits, processEdits, fileSystemEdits)
 
-// Files of the standard library that have many edits.
+// These are the paths, relative to GOROOT/src, of the standard library files that several edits apply to.
 const (
 	fakeNet      = "net/net_fake.go"
 	fakeOptions  = "net/sockopt_fake.go"
@@ -19,9 +19,9 @@ const (
 	wasiPoller   = "runtime/netpoll_wasip1.go"
 )
 
-// editsSoThat returns the edits of one file that share a purpose. why completes the sentence "The file is edited so
+// editsWithReason returns the edits of one file that share a purpose. why completes the sentence "The file is edited so
 // that ...", and appears in the error if an edit does not apply.
-func editsSoThat(why, file string, edits ...nodeEdit) []fileEdit {
+func editsWithReason(why, file string, edits ...nodeEdit) []fileEdit {
 	all := make([]fileEdit, len(edits))
 	for i, e := range edits {
 		all[i] = fileEdit{file, e, why}
@@ -39,141 +39,142 @@ func editForEach(makeEdit func(name string) nodeEdit, names ...string) []nodeEdi
 }
 
 var testingEdits = slices.Concat(
-	editsSoThat("the simulator learns of a failure right after its message", "testing/testing.go",
+	editsWithReason("the simulator learns of a failure right after its message", "testing/testing.go",
 		locateFunc("common.Fail").insertAtStart("c.worldFailed()")),
-	editsSoThat("tests can run in any order", "testing/testing.go",
+	editsWithReason("tests can run in any order", "testing/testing.go",
 		locateFunc("M.Run").callOf("parseCpuList").insertAfter("m.worldOrder()")),
-	editsSoThat("goroutines that outlive the last test keep running for a while", "testing/testing.go",
+	editsWithReason("goroutines that outlive the last test keep running for a while", "testing/testing.go",
 		locateFunc("M.Run").callOf("m.stopAlarm").insertAfter("worldAfter()")),
 )
 
 var runtimeEdits = slices.Concat(
-	editsSoThat("the runtime does not spin while it waits for signals", "os/signal/signal_unix.go",
+	editsWithReason("the runtime does not spin while it waits for signals", "os/signal/signal_unix.go",
 		locateFunc("loop").replaceBody("worldSignals()")),
-	editsSoThat("signal.Stop does not wait for a signal receiver that never starts", "runtime/sigqueue.go",
-		locateFunc("signalWaitUntilIdle").loopOn("sigReceiving").condition().replace("false")),
-	editsSoThat("the seed decides which goroutine runs next, as under the race detector", "runtime/proc.go",
+	editsWithReason("signal.Stop does not wait for a signal receiver that never starts", "runtime/sigqueue.go",
+		locateFunc("signalWaitUntilIdle").loopWithConditionOn("sigReceiving").condition().replace("false")),
+	editsWithReason("the seed decides which goroutine runs next, as under the race detector", "runtime/proc.go",
 		locateDecl("randomizeScheduler").value().replace("true")),
-	editsSoThat("a goroutine that becomes runnable can run first, as it does natively", "runtime/proc.go",
-		locateFunc("runqput").ifOn("haveSysmon").condition().wrap("(", ") && !worldShuffles()")),
-	editsSoThat("a goroutine that polls the wall clock yields", "runtime/timestub.go",
+	editsWithReason("a goroutine that becomes runnable can run first, as it does natively", "runtime/proc.go",
+		locateFunc("runqput").ifWithConditionOn("haveSysmon").condition().wrap("(", ") && !worldShuffles()")),
+	editsWithReason("a goroutine that polls the wall clock yields", "runtime/timestub.go",
 		locateFunc("time_now").insertAtStart("worldLook()")),
-	editsSoThat("a goroutine that polls the monotonic clock yields", "runtime/time.go",
+	editsWithReason("a goroutine that polls the monotonic clock yields", "runtime/time.go",
 		locateFunc("time_runtimeNano").insertAtStart("worldLook()")),
-	editsSoThat("the simulator can request the stacks of all goroutines", wasiPoller,
-		locateFunc("netpoll").ifOn("_EINTR").insertAfter("tracebackothers(getg())")),
-	editsSoThat("each branch of a run schedules goroutines differently", wasiPoller,
+	editsWithReason("the simulator can request the stacks of all goroutines", wasiPoller,
+		locateFunc("netpoll").ifWithConditionOn("_EINTR").insertAfter("tracebackothers(getg())")),
+	editsWithReason("each branch of a run schedules goroutines differently", wasiPoller,
 		locateFunc("netpoll").callOf("poll_oneoff").insertAfter("if nevents>>31 != 0 { nevents &^= 1 << 31; worldRedraw() }")),
-	editsSoThat("databases use the page size of Linux", "runtime/runtime.go",
+	editsWithReason("databases use the page size of Linux", "runtime/runtime.go",
 		locateFunc("syscall_Getpagesize").returnValue().replace("4096")),
 )
 
 var socketEdits = slices.Concat(
-	editsSoThat("programs can set socket options in a Control function", fakeNet,
-		locateFunc("socket").ifOn("ctrlCtxFn").replace("if err := worldControl(ctx, net, family, laddr, raddr, ctrlCtxFn); err != nil { return nil, err }")),
-	editsSoThat("TCP and UDP use the simulated network", fakeNet,
+	editsWithReason("programs can set socket options in a Control function", fakeNet,
+		locateFunc("socket").ifWithConditionOn("ctrlCtxFn").replace("if err := worldControl(ctx, net, family, laddr, raddr, ctrlCtxFn); err != nil { return nil, err }")),
+	editsWithReason("TCP and UDP use the simulated network", fakeNet,
 		locateFunc("socket").definitionOf("fd").insertBefore("if sotype == syscall.SOCK_STREAM && net[0] == 't' { return worldSocket(ctx, net, family, laddr, raddr) }"),
 		locateFunc("socket").definitionOf("fd").insertBefore("if sotype == syscall.SOCK_DGRAM && net[1] == 'd' { worldReceive() }"),
 		locateFunc("fakeNetFD.Write").insertAtStart(`if to, ok := ffd.fd.raddr.(*UDPAddr); ok { return worldSend("write", ffd.fd, to, p) }`),
 		locateFunc("fakeNetFD.writeTo").callOf("sockets.Load").insertBefore(`if to, ok := raddr.(*UDPAddr); ok { return worldSend("sendto", ffd.fd, to, p) }`)),
-	editsSoThat("a UDP socket has the address of its machine", fakeNet,
-		locateFunc("fakeNetFD.assignFakeAddr").ifOn("ip").using("IPv4").insertAfter("if ip.IsUnspecified() { ip = worldLocal(ffd.fd) }"),
+	editsWithReason("a UDP socket has the address of its machine", fakeNet,
+		locateFunc("fakeNetFD.assignFakeAddr").ifWithConditionOn("ip").containingReferenceTo("IPv4").insertAfter("if ip.IsUnspecified() { ip = worldLocal(ffd.fd) }"),
 		locateFunc("fakeNetFD.assignFakeAddr").callOf("IPv4").replace("IPv4zero")),
-	editsSoThat("ephemeral UDP ports do not collide with the ports of servers", fakeNet,
+	editsWithReason("ephemeral UDP ports do not collide with the ports of servers", fakeNet,
 		locateFunc("fakeNetFD.assignFakeAddr").callOf("nextPortCounter.CompareAndSwap").argument(1).replace("worldFirstPort-1")),
-	editsSoThat("a Unix socket can be in the current directory", fakeNet,
-		locateFunc("validateResolvedAddr").ifOn("i").condition().replace("i < 0"),
-		locateFunc("validateResolvedAddr").ifOn("i").insertBefore("if i == 0 && !os.IsPathSeparator(sa.Name[0]) { return nil }")),
-	editsSoThat("socket errors match Linux", fakeNet,
+	editsWithReason("a Unix socket can be in the current directory", fakeNet,
+		locateFunc("validateResolvedAddr").ifWithConditionOn("i").condition().replace("i < 0"),
+		locateFunc("validateResolvedAddr").ifWithConditionOn("i").insertBefore("if i == 0 && !os.IsPathSeparator(sa.Name[0]) { return nil }")),
+	editsWithReason("socket errors match Linux", fakeNet,
 		locateFunc("fakeListen").callOf("os.NewSyscallError").argument(0).replace(`"bind"`),
 		locateFunc("fakeConnect").callOf("sockets.Load").enclosingStatement().nextStatement().returnValue().replace(`os.NewSyscallError("connect", syscall.ENOENT)`)),
-	editsSoThat("socket errors match Linux", "net/fd_fake.go",
+	editsWithReason("socket errors match Linux", "net/fd_fake.go",
 		locateDecl("readSyscallName").value().replace(`"read"`),
 		locateDecl("writeSyscallName").value().replace(`"write"`)),
-	editsSoThat("an accepted connection has its addresses", "net/fd_fake.go",
+	editsWithReason("an accepted connection has its addresses", "net/fd_fake.go",
 		locateFunc("netFD.accept").callOf("newFD").insertAfter("netfd.laddr, netfd.raddr = worldAddr(d, 0), worldAddr(d, 1)")),
-	editsSoThat("programs find the network interfaces and their addresses", "net/interface_stub.go",
+	editsWithReason("programs find the network interfaces and their addresses", "net/interface_stub.go",
 		locateFunc("interfaceTable").replaceBody("return worldInterfaces(ifindex), nil"),
 		locateFunc("interfaceAddrTable").replaceBody("return worldAddresses(ifi), nil")),
 )
 
 var socketOptionEdits = slices.Concat(
-	editsSoThat("setting a socket option succeeds", fakeOptions,
-		locateOptionRejection("setReadBuffer").replace("return nil"),
-		locateOptionRejection("setWriteBuffer").replace("return nil"),
-		locateOptionRejection("setLinger").replace("worldLinger(int32(fd.pfd.Sysfd), int32(sec)); return nil"),
+	editsWithReason("setting a socket option succeeds", fakeOptions,
+		locateSocketOptionRejection("setReadBuffer").replace("return nil"),
+		locateSocketOptionRejection("setWriteBuffer").replace("return nil"),
+		locateSocketOptionRejection("setLinger").replace("worldLinger(int32(fd.pfd.Sysfd), int32(sec)); return nil"),
 		acceptSocketOption("setKeepAlive", "on := int32(0); if keepalive { on = 1 }; worldKeep(int32(fd.pfd.Sysfd), worldKeepOn, on)")),
-	editsSoThat("setting a TCP option succeeds", tcpOptions,
+	editsWithReason("setting a TCP option succeeds", tcpOptions,
 		acceptSocketOption("setNoDelay", ""),
 		acceptSocketOption("setKeepAliveIdle", "worldKeepAlive(fd, worldKeepIdle, int(roundDurationUp(d, time.Second)))"),
 		acceptSocketOption("setKeepAliveInterval", "worldKeepAlive(fd, worldKeepInterval, int(roundDurationUp(d, time.Second)))"),
 		acceptSocketOption("setKeepAliveCount", "worldKeepAlive(fd, worldKeepCount, n)")),
-	editsSoThat("setting a socket option succeeds", "syscall/net_wasip1.go",
+	editsWithReason("setting a socket option succeeds", "syscall/net_wasip1.go",
 		locateFunc("SetsockoptInt").referenceTo("ENOSYS").replace("nil")),
 )
 
-// locateOptionRejection selects the statement with which a function rejects a socket option.
-func locateOptionRejection(name string) nodeLocator {
+// locateSocketOptionRejection selects the statement with which the named function of package net rejects a socket
+// option as unsupported.
+func locateSocketOptionRejection(name string) nodeLocator {
 	return locateFunc(name).referenceTo("syscall.ENOPROTOOPT").enclosingStatement()
 }
 
 // acceptSocketOption returns an edit that makes the named function run statements and succeed, instead of rejecting a
 // socket option. The blank assignment keeps the import of syscall in use.
 func acceptSocketOption(name, statements string) nodeEdit {
-	return locateOptionRejection(name).replace("_ = syscall.ENOPROTOOPT; " + statements + "; return nil")
+	return locateSocketOptionRejection(name).replace("_ = syscall.ENOPROTOOPT; " + statements + "; return nil")
 }
 
 var processEdits = slices.Concat(
-	editsSoThat("error messages and classes match Linux", wasiSyscalls,
-		locateFunc("Errno.Error").ifOn("s").returnValue().wrap("worldText(e, ", ")"),
+	editsWithReason("error messages and classes match Linux", wasiSyscalls,
+		locateFunc("Errno.Error").ifWithConditionOn("s").returnValue().wrap("worldText(e, ", ")"),
 		locateFunc("Errno.Is").caseOf("errors.ErrUnsupported").returnValue().wrap("", " || e == ENOTSUP || e == EOPNOTSUPP"),
 		locateFunc("Errno.Temporary").returnValue().wrap("e == ENFILE || ", "")),
-	editsSoThat("raw system calls work", wasiSyscalls,
+	editsWithReason("raw system calls work", wasiSyscalls,
 		locateFunc("Syscall").replaceBody("return worldCall(trap, a1, a2, a3, 0, 0, 0)"),
 		locateFunc("RawSyscall").replaceBody("return worldCall(trap, a1, a2, a3, 0, 0, 0)"),
 		locateFunc("Syscall6").replaceBody("return worldCall(trap, a1, a2, a3, a4, a5, a6)"),
 		locateFunc("RawSyscall6").replaceBody("return worldCall(trap, a1, a2, a3, a4, a5, a6)")),
-	editsSoThat("SysProcAttr and the constants of fcntl can be declared as on Linux", wasiSyscalls,
+	editsWithReason("SysProcAttr and the constants of fcntl can be declared as on Linux", wasiSyscalls,
 		editForEach(func(name string) nodeEdit { return locateDecl(name).remove() },
 			"SysProcAttr", "F_GETOWN", "F_SETOWN", "F_GETLK", "F_SETLK", "F_SETLKW", "F_RGETLK", "F_RSETLK", "F_CNVT", "F_RSETLKW",
 			"F_RDLCK", "F_WRLCK", "F_UNLCK", "F_UNLKSYS")...),
-	editsSoThat("each process has its own ID", wasiSyscalls,
+	editsWithReason("each process has its own ID", wasiSyscalls,
 		locateFunc("Getpid").returnValue().replace("int(worldPid())")),
-	editsSoThat("signal 0 only checks that the process exists", wasiSyscalls,
-		locateFunc("Kill").ifOn("pid").insertAfter("if signum == 0 { return nil }")),
-	editsSoThat("processes run as root", wasiSyscalls,
+	editsWithReason("signal 0 only checks that the process exists", wasiSyscalls,
+		locateFunc("Kill").ifWithConditionOn("pid").insertAfter("if signum == 0 { return nil }")),
+	editsWithReason("processes run as root", wasiSyscalls,
 		editForEach(func(name string) nodeEdit { return locateFunc(name).returnValue().replace("0") }, "Getuid", "Geteuid", "Getgid", "Getegid")...),
-	editsSoThat("os.Hostname returns the name of the node", "os/sys_bsd.go",
+	editsWithReason("os.Hostname returns the name of the node", "os/sys_bsd.go",
 		locateFunc("hostname").insertAtStart("if args := runtime_args(); len(args) > 0 { return args[0], nil }")),
-	editsSoThat("programs find files next to their executable", "os/executable_wasm.go",
+	editsWithReason("programs find files next to their executable", "os/executable_wasm.go",
 		locateFunc("executable").replaceBody(`return "/" + runtime_args()[0], nil`),
 		locateImport("errors").remove(),
 		locateImport("runtime").remove()),
 )
 
 var fileSystemEdits = slices.Concat(
-	editsSoThat("a sync blocks only the calling goroutine", "internal/poll/fd_fsync_posix.go",
+	editsWithReason("a sync blocks only the calling goroutine", "internal/poll/fd_fsync_posix.go",
 		locateFunc("FD.Fsync").callOf("ignoringEINTR").replace("worldSync(fd.Sysfd)"),
 		locateImport("syscall").remove()),
-	editsSoThat("an empty path is reported as not found", "os/file_open_wasip1.go",
+	editsWithReason("an empty path is reported as not found", "os/file_open_wasip1.go",
 		locateFunc("open").referenceTo("syscall.EINVAL").replace("syscall.ENOENT")),
-	editsSoThat("an empty path is reported as not found", wasiFiles,
+	editsWithReason("an empty path is reported as not found", wasiFiles,
 		locateFunc("Stat").referenceTo("EINVAL").replace("ENOENT"),
 		locateFunc("Lstat").referenceTo("EINVAL").replace("ENOENT")),
-	editsSoThat("new files and directories get the requested mode", wasiFiles,
-		locateFunc("openat").ifOn("O_CREATE").insertAtStart("WorldMode(perm)"),
+	editsWithReason("new files and directories get the requested mode", wasiFiles,
+		locateFunc("openat").ifWithConditionOn("O_CREATE").insertAtStart("WorldMode(perm)"),
 		locateFunc("Mkdir").callOf("path_create_directory").insertBefore("WorldMode(perm)")),
-	editsSoThat("modes and owners work below an os.Root", wasiAt,
+	editsWithReason("modes and owners work below an os.Root", wasiAt,
 		locateFunc("Mkdirat").callOf("path_create_directory").insertBefore("syscall.WorldMode(mode)"),
 		locateFunc("Fchmodat").returnValue().replace("syscall.WorldAttributes(dirfd, path, flags&AT_SYMLINK_NOFOLLOW == 0, int(mode), -1, -1)"),
 		locateFunc("Fchownat").returnValue().replace("syscall.WorldAttributes(dirfd, path, flags&AT_SYMLINK_NOFOLLOW == 0, -1, uid, gid)")),
-	editsSoThat("Stat_t has the mode and the fields that it has on Linux", wasiFiles,
+	editsWithReason("Stat_t has the mode and the fields that it has on Linux", wasiFiles,
 		locateFunc("setDefaultMode").replaceBody("st.worldLinux()"),
 		locateDecl("Stat_t").field("Gid").wrap("", "; Rdev uint64; Blksize, Blocks int64; Atim, Mtim, Ctim Timespec")),
-	editsSoThat("os.Stat reports the mode of a file", "os/stat_wasip1.go",
-		locateFunc("fillFileStatFromSys").ifOn("syscall.FILETYPE_DIRECTORY").replace("fs.mode |= worldMode(fs.sys.Mode)")),
-	editsSoThat("the simulated machine keeps modes and owners", wasiFiles,
+	editsWithReason("os.Stat reports the mode of a file", "os/stat_wasip1.go",
+		locateFunc("fillFileStatFromSys").ifWithConditionOn("syscall.FILETYPE_DIRECTORY").replace("fs.mode |= worldMode(fs.sys.Mode)")),
+	editsWithReason("the simulated machine keeps modes and owners", wasiFiles,
 		editForEach(func(name string) nodeEdit { return locateFunc(name).remove() }, "Chmod", "Fchmod", "Chown", "Fchown", "Lchown")...),
-	editsSoThat("the simulated machine keeps the umask", wasiSyscalls,
+	editsWithReason("the simulated machine keeps the umask", wasiSyscalls,
 		locateFunc("Umask").remove()),
 )

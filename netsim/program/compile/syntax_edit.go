@@ -29,7 +29,7 @@ func (c fileEdit) String() string {
 func (c fileEdit) apply(source []byte) ([]byte, error) {
 	changed, err := c.edit.apply(source)
 	if err != nil {
-		return nil, fmt.Errorf("cannot change %s so that %s: %w", c.file, c.why, err)
+		return nil, fmt.Errorf("cannot patch the file %s so that %s: %w", c.file, c.why, err)
 	}
 	return changed, nil
 }
@@ -54,7 +54,7 @@ func parseGo(source []byte) (*ast.File, error) {
 	return parser.ParseFile(token.NewFileSet(), "", source, parser.ParseComments|parser.SkipObjectResolution)
 }
 
-// apply returns a copy of source with the edit.
+// apply returns a copy of source in which the selected syntax node has been rewritten.
 func (e nodeEdit) apply(source []byte) ([]byte, error) {
 	file, err := parseGo(source)
 	if err != nil {
@@ -72,11 +72,11 @@ func (e nodeEdit) apply(source []byte) ([]byte, error) {
 	newline := []byte("\n")
 	lost := bytes.Count(source[from:to], newline) - bytes.Count([]byte(text), newline)
 	if lost < 0 {
-		return nil, fmt.Errorf("%s: the new text adds lines", e.at)
+		return nil, fmt.Errorf("%s: the replacement has more lines than the code that it replaces, which would shift line numbers", e.at)
 	}
 	changed := slices.Concat(source[:from], []byte(text), bytes.Repeat(newline, lost), source[to:])
 	if _, err := parseGo(changed); err != nil {
-		return nil, fmt.Errorf("%s: the result is not valid Go: %w", e.at, err)
+		return nil, fmt.Errorf("%s: the edited file is not valid Go: %w", e.at, err)
 	}
 	return changed, nil
 }
@@ -134,14 +134,15 @@ func (l nodeLocator) insertAtStart(statements string) nodeEdit {
 	}}
 }
 
-// treatTagAs returns an edit of a file's build constraint, so that a platform with the tag extra is treated like one
-// with the tag known. The constraint must mention known.
-func treatTagAs(extra, known string) nodeEdit {
+// treatBuildTagAs returns an edit of a file's build constraint, after which the build tag extra has the same effect as
+// the tag known. The constraint must already mention the tag known.
+func treatBuildTagAs(extra, known string) nodeEdit {
 	return substituteTag(known, &constraint.OrExpr{X: &constraint.TagExpr{Tag: known}, Y: &constraint.TagExpr{Tag: extra}})
 }
 
-// ignoreTag returns an edit of a file's build constraint that treats tag as never set. The constraint must mention tag.
-func ignoreTag(tag string) nodeEdit {
+// ignoreBuildTag returns an edit of a file's build constraint that treats tag as never set. The constraint must mention
+// tag.
+func ignoreBuildTag(tag string) nodeEdit {
 	return substituteTag(tag, &constraint.TagExpr{Tag: "netsim_never"})
 }
 

@@ -74,11 +74,11 @@ func TestEdits(t *testing.T) {
 		{method.callOf("log.Print").argument(0).wrap("-(", ")"), "Print(total)", "Print(-(total))"},
 		{method.callOf("log.Print").enclosingStatement().remove(), "log.Print(total)", ""},
 		{method.callOf("fmt.Errorf").replace("nil"), "fmt.Errorf(\"%d items\",\n\t\t\tn)", "nil\n"},
-		{method.ifOn("limit").condition().replace("false"), "\tif n > limit", "\tif false"},
-		{method.ifOn("limit").insertAtStart("a()"), "limit {\n", "limit { a();\n"},
-		{method.ifOn("n").using("fmt.Errorf").insertAfter("a()"), "}\n\ttotal", "}; a()\n\ttotal"},
-		{method.ifOn("n").nextStatement().value().replace("0"), "c.items + n", "0"},
-		{method.loopOn("large").condition().replace("false"), "c.items > large", "false"},
+		{method.ifWithConditionOn("limit").condition().replace("false"), "\tif n > limit", "\tif false"},
+		{method.ifWithConditionOn("limit").insertAtStart("a()"), "limit {\n", "limit { a();\n"},
+		{method.ifWithConditionOn("n").containingReferenceTo("fmt.Errorf").insertAfter("a()"), "}\n\ttotal", "}; a()\n\ttotal"},
+		{method.ifWithConditionOn("n").nextStatement().value().replace("0"), "c.items + n", "0"},
+		{method.loopWithConditionOn("large").condition().replace("false"), "c.items > large", "false"},
 		{method.definitionOf("total").replace("total := 0"), "total := c.items + n", "total := 0"},
 		{method.assignmentTo("c.items").value().replace("0"), "c.items = total", "c.items = 0"},
 		{method.labeledStatement("again").insertBefore("a()"), "c.items = total", "a(); c.items = total"},
@@ -93,9 +93,9 @@ func TestEdits(t *testing.T) {
 		{locateDecl("Cart").field("items").wrap("", "; more bool"), "items int", "items int; more bool"},
 		{locateImport("log").remove(), `import "log"`, ""},
 		{locateImport("os").replace(`os "other"`), `"os"`, `os "other"`},
-		{treatTagAs("pink", "red"), "red ||", "red || pink ||"},
-		{treatTagAs("navy", "blue"), "!blue", "!(blue || navy)"},
-		{ignoreTag("green"), "green", "netsim_never"},
+		{treatBuildTagAs("pink", "red"), "red ||", "red || pink ||"},
+		{treatBuildTagAs("navy", "blue"), "!blue", "!(blue || navy)"},
+		{ignoreBuildTag("green"), "green", "netsim_never"},
 	} {
 		c := fileEdit{"shop.go", test.edit, "it works"}
 		got, err := c.apply([]byte(sample))
@@ -122,10 +122,10 @@ func TestEditsThatDoNotFit(t *testing.T) {
 		{plain.condition().replace("true"), "condition: no match"},
 		{plain.insertBefore("a()"), "statement: no match"},
 		{method.assignmentTo("total").remove(), "assignment to total: no match"},
-		{method.ifOn("n").using("total").remove(), "using total: no match"},
-		{method.insertAtStart("a(\n)"), "adds lines"},
+		{method.ifWithConditionOn("n").containingReferenceTo("total").remove(), "using total: no match"},
+		{method.insertAtStart("a(\n)"), "has more lines"},
 		{method.insertAtStart("a("), "not valid Go"},
-		{treatTagAs("pink", "gree"), "build constraint: no tag gree"},
+		{treatBuildTagAs("pink", "gree"), "build constraint: no tag gree"},
 	} {
 		_, err := fileEdit{"shop.go", test.edit, "it works"}.apply([]byte(sample))
 		if err == nil || !strings.Contains(err.Error(), "shop.go so that it works") || !strings.Contains(err.Error(), test.want) {
@@ -135,7 +135,7 @@ func TestEditsThatDoNotFit(t *testing.T) {
 }
 
 func TestEditsIgnoreLayout(t *testing.T) {
-	e := locateFunc("f").ifOn("x").callOf("g").argument(1).replace("0")
+	e := locateFunc("f").ifWithConditionOn("x").callOf("g").argument(1).replace("0")
 	for _, source := range []string{
 		"package p\nfunc f() { if x { g(1, 2) } }",
 		"package p\n\nfunc f() {\n\tif x {\n\t\tg( // g(3, 4)\n\t\t\t1,\n\t\t\t2,\n\t\t)\n\t}\n}\n",
@@ -152,7 +152,7 @@ func TestChangesHaveDistinctDescriptions(t *testing.T) {
 	f, seen := locateFunc("f"), map[string]bool{}
 	for _, e := range []nodeEdit{
 		f.replace("a"), f.replace("b"), locateFunc("g").replace("a"), f.callOf("a").replace("a"), f.wrap("a", ""), f.wrap("", "a"),
-		f.insertAtStart("a"), f.insertAtStart("b"), treatTagAs("a", "b"), treatTagAs("b", "a"),
+		f.insertAtStart("a"), f.insertAtStart("b"), treatBuildTagAs("a", "b"), treatBuildTagAs("b", "a"),
 	} {
 		key := hashForFileName([]fileEdit{{file: "a.go", edit: e}})
 		if seen[key] {
@@ -164,12 +164,12 @@ func TestChangesHaveDistinctDescriptions(t *testing.T) {
 
 func TestChangesOfModule(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"shop.go": sample})
-	h := modulePatch{edits: editsSoThat("it works", "shop.go", locateDecl("small").value().replace("5"), locateDecl("large").value().replace("6"))}
+	h := modulePatch{edits: editsWithReason("it works", "shop.go", locateDecl("small").value().replace("5"), locateDecl("large").value().replace("6"))}
 	files, err := h.patchedFiles(dir)
 	if err != nil || !strings.Contains(string(files["shop.go"]), "small = 5\n\tlarge = 6") {
 		t.Errorf("two changes of one file: error %v, got:\n%s", err, files["shop.go"])
 	}
-	h.edits = editsSoThat("it works", "shop.go", locateDecl("medium").remove())
+	h.edits = editsWithReason("it works", "shop.go", locateDecl("medium").remove())
 	if _, err := h.patchedFiles(dir); !errors.Is(err, errPatchMismatch) {
 		t.Errorf("a change for another version: got error %v, want %v", err, errPatchMismatch)
 	}

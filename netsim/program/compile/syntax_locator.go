@@ -59,8 +59,8 @@ func (l nodeLocator) addStep(name string, find func(*ast.File, ast.Node) []ast.N
 	return append(slices.Clip(l), locatorStep{name, find})
 }
 
-// selectDescendants adds a step to l that calls pick for each syntax node of type N at or below the selected node, and
-// selects the results that are not nil.
+// selectDescendants extends the locator l with a search below the selected syntax node, including that node. It calls
+// pick for each node of type N that it finds, and selects the results that are not nil.
 func selectDescendants[N ast.Node](l nodeLocator, name string, pick func(N) ast.Node) nodeLocator {
 	return l.addStep(name, func(_ *ast.File, from ast.Node) (found []ast.Node) {
 		for n := range ast.Preorder(from) {
@@ -72,7 +72,8 @@ func selectDescendants[N ast.Node](l nodeLocator, name string, pick func(N) ast.
 	})
 }
 
-// selectChild adds a step to l that selects the result of pick for the selected syntax node, if that node has type N.
+// selectChild extends the locator l so that it selects a child of the selected syntax node. pick returns that child,
+// and is called only if the selected node has type N.
 func selectChild[N ast.Node](l nodeLocator, name string, pick func(N) ast.Node) nodeLocator {
 	return l.addStep(name, func(_ *ast.File, from ast.Node) []ast.Node {
 		if n, ok := from.(N); ok {
@@ -82,22 +83,22 @@ func selectChild[N ast.Node](l nodeLocator, name string, pick func(N) ast.Node) 
 	})
 }
 
-// nodeIf returns n if ok, and nil otherwise.
-func nodeIf(ok bool, n ast.Node) ast.Node {
+// nodeOrNil returns n if ok, and nil otherwise.
+func nodeOrNil(ok bool, n ast.Node) ast.Node {
 	if !ok {
 		return nil
 	}
 	return n
 }
 
-// locateTopLevel selects the functions and specifications of a file for which match reports true.
+// locateTopLevel selects the top-level functions and declarations (ast.Spec) of a file for which match returns true.
 func locateTopLevel(name string, match func(ast.Node) bool) nodeLocator {
 	return nodeLocator{}.addStep(name, func(file *ast.File, _ ast.Node) (found []ast.Node) {
 		for _, d := range file.Decls {
-			found = append(found, nodeIf(match(d), d))
+			found = append(found, nodeOrNil(match(d), d))
 			if group, ok := d.(*ast.GenDecl); ok {
 				for _, spec := range group.Specs {
-					found = append(found, nodeIf(match(spec), spec))
+					found = append(found, nodeOrNil(match(spec), spec))
 				}
 			}
 		}
@@ -143,7 +144,7 @@ func locateBuildConstraint() nodeLocator {
 	return nodeLocator{}.addStep("build constraint", func(file *ast.File, _ ast.Node) (found []ast.Node) {
 		for _, group := range file.Comments {
 			for _, c := range group.List {
-				found = append(found, nodeIf(c.Pos() < file.Package && constraint.IsGoBuild(c.Text), c))
+				found = append(found, nodeOrNil(c.Pos() < file.Package && constraint.IsGoBuild(c.Text), c))
 			}
 		}
 		return found
@@ -163,23 +164,23 @@ func (l nodeLocator) withSignature(want string) nodeLocator {
 		return "(" + strings.Join(all, ", ") + ")"
 	}
 	return selectChild(l, "with signature "+want, func(f *ast.FuncDecl) ast.Node {
-		return nodeIf(list(f.Type.Params)+" "+list(f.Type.Results) == want, f)
+		return nodeOrNil(list(f.Type.Params)+" "+list(f.Type.Results) == want, f)
 	})
 }
 
-// using narrows the selection to the syntax nodes that contain a reference to name.
-func (l nodeLocator) using(name string) nodeLocator {
-	return selectChild(l, "using "+name, func(n ast.Node) ast.Node { return nodeIf(containsReference(n, name), n) })
+// containingReferenceTo narrows the selection to the syntax nodes that contain a reference to name.
+func (l nodeLocator) containingReferenceTo(name string) nodeLocator {
+	return selectChild(l, "using "+name, func(n ast.Node) ast.Node { return nodeOrNil(containsReference(n, name), n) })
 }
 
 // referenceTo selects the references to name.
 func (l nodeLocator) referenceTo(name string) nodeLocator {
-	return selectDescendants(l, "use of "+name, func(e ast.Expr) ast.Node { return nodeIf(refersTo(e, name), e) })
+	return selectDescendants(l, "use of "+name, func(e ast.Expr) ast.Node { return nodeOrNil(refersTo(e, name), e) })
 }
 
 // callOf selects the calls of a function.
 func (l nodeLocator) callOf(name string) nodeLocator {
-	return selectDescendants(l, "call of "+name, func(c *ast.CallExpr) ast.Node { return nodeIf(refersTo(c.Fun, name), c) })
+	return selectDescendants(l, "call of "+name, func(c *ast.CallExpr) ast.Node { return nodeOrNil(refersTo(c.Fun, name), c) })
 }
 
 // definitionOf selects the short variable declarations of name.
@@ -194,38 +195,38 @@ func (l nodeLocator) assignmentTo(name string) nodeLocator {
 
 func (l nodeLocator) assignmentWithOperator(kind string, operator token.Token, name string) nodeLocator {
 	return selectDescendants(l, kind+name, func(s *ast.AssignStmt) ast.Node {
-		return nodeIf(s.Tok == operator && anyRefersTo(s.Lhs, name), s)
+		return nodeOrNil(s.Tok == operator && anyRefersTo(s.Lhs, name), s)
 	})
 }
 
-// ifOn selects the if statements whose condition refers to name.
-func (l nodeLocator) ifOn(name string) nodeLocator {
-	return selectDescendants(l, "if on "+name, func(s *ast.IfStmt) ast.Node { return nodeIf(containsReference(s.Cond, name), s) })
+// ifWithConditionOn selects the if statements whose condition refers to name.
+func (l nodeLocator) ifWithConditionOn(name string) nodeLocator {
+	return selectDescendants(l, "if on "+name, func(s *ast.IfStmt) ast.Node { return nodeOrNil(containsReference(s.Cond, name), s) })
 }
 
-// loopOn selects the for statements whose condition refers to name.
-func (l nodeLocator) loopOn(name string) nodeLocator {
-	return selectDescendants(l, "loop on "+name, func(s *ast.ForStmt) ast.Node { return nodeIf(s.Cond != nil && containsReference(s.Cond, name), s) })
+// loopWithConditionOn selects the for statements whose condition refers to name.
+func (l nodeLocator) loopWithConditionOn(name string) nodeLocator {
+	return selectDescendants(l, "loop on "+name, func(s *ast.ForStmt) ast.Node { return nodeOrNil(s.Cond != nil && containsReference(s.Cond, name), s) })
 }
 
 // caseOf selects the switch cases that list name.
 func (l nodeLocator) caseOf(name string) nodeLocator {
-	return selectDescendants(l, "case of "+name, func(c *ast.CaseClause) ast.Node { return nodeIf(anyRefersTo(c.List, name), c) })
+	return selectDescendants(l, "case of "+name, func(c *ast.CaseClause) ast.Node { return nodeOrNil(anyRefersTo(c.List, name), c) })
 }
 
 // labeledStatement selects the statement that follows a label.
 func (l nodeLocator) labeledStatement(name string) nodeLocator {
-	return selectDescendants(l, "label "+name, func(s *ast.LabeledStmt) ast.Node { return nodeIf(s.Label.Name == name, s.Stmt) })
+	return selectDescendants(l, "label "+name, func(s *ast.LabeledStmt) ast.Node { return nodeOrNil(s.Label.Name == name, s.Stmt) })
 }
 
 // field selects the declaration of a struct field.
 func (l nodeLocator) field(name string) nodeLocator {
-	return selectDescendants(l, "field "+name, func(f *ast.Field) ast.Node { return nodeIf(anyRefersTo(f.Names, name), f) })
+	return selectDescendants(l, "field "+name, func(f *ast.Field) ast.Node { return nodeOrNil(anyRefersTo(f.Names, name), f) })
 }
 
 // literalElement selects the value that a composite literal has for a key: a field name, or a string with its quotes.
 func (l nodeLocator) literalElement(key string) nodeLocator {
-	return selectDescendants(l, "element "+key, func(e *ast.KeyValueExpr) ast.Node { return nodeIf(types.ExprString(e.Key) == key, e.Value) })
+	return selectDescendants(l, "element "+key, func(e *ast.KeyValueExpr) ast.Node { return nodeOrNil(types.ExprString(e.Key) == key, e.Value) })
 }
 
 // returnValue selects the operand of each return statement that has exactly one.
@@ -274,7 +275,7 @@ func (l nodeLocator) body() nodeLocator {
 	return selectChild(l, "body", func(n ast.Node) ast.Node {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
-			return nodeIf(n.Body != nil, n.Body)
+			return nodeOrNil(n.Body != nil, n.Body)
 		case *ast.IfStmt:
 			return n.Body
 		}

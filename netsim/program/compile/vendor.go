@@ -40,9 +40,10 @@ func (g *buildEnv) readVendoredModules() ([]vendoredModule, error) {
 	return all, nil
 }
 
-// replaceVendoredModules adds a replacement for each vendored module that points to its directory in vendor, and an
-// overlay entry that gives that directory a go.mod. In vendor mode the go command would not accept a patched copy of a
-// module. This way it still compiles the vendored files, and downloads nothing.
+// replaceVendoredModules lets a vendored program build without vendor mode, in which the go command would reject a
+// patched copy of a module. For each vendored module, it adds a replace directive that points to the module's directory
+// in vendor, and an overlay entry that gives that directory a go.mod. The go command thus still compiles the vendored
+// files, and downloads nothing.
 func (g *buildEnv) replaceVendoredModules(cache string, folders, files, required map[string]string) error {
 	all, err := g.readVendoredModules()
 	if err != nil {
@@ -57,7 +58,7 @@ func (g *buildEnv) replaceVendoredModules(cache string, folders, files, required
 		required[m.Path] = cmp.Or(required[m.Path], m.Version)
 		text := minimalGoMod(m.Path, m.GoVersion)
 		name := filepath.Join(cache, "vendored-"+hashForFileName(string(text))+".mod")
-		if err := writeOnce(name, text); err != nil {
+		if err := writeFileIfMissing(name, text); err != nil {
 			return err
 		}
 		files[filepath.Join(folders[m.Path], "go.mod")] = name
@@ -67,7 +68,7 @@ func (g *buildEnv) replaceVendoredModules(cache string, folders, files, required
 
 // nestedModuleDirs returns the subdirectories of the vendored module m that belong to other modules.
 func (g *buildEnv) nestedModuleDirs(m *listedModule) (folders []string, err error) {
-	if _, vendored := relativeInside(g.vendor, m.Dir); !vendored {
+	if _, vendored := relativePathInside(g.vendor, m.Dir); !vendored {
 		return nil, nil
 	}
 	all, err := g.readVendoredModules()
@@ -79,7 +80,8 @@ func (g *buildEnv) nestedModuleDirs(m *listedModule) (folders []string, err erro
 	return folders, err
 }
 
-// minimalGoMod returns a go.mod without requirements. language may be empty.
+// minimalGoMod returns the content of a go.mod without requirements. language is the version for its go directive, and
+// may be empty.
 func minimalGoMod(path, language string) []byte {
 	if language == "" {
 		return []byte("module " + path + "\n")

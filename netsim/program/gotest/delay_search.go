@@ -10,11 +10,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Options configures a search.
+// Options configures a Search for a goroutine delay that makes a test fail.
 type Options struct {
 	// Runs is the maximum number of runs per test. Zero means as many as time allows.
 	Runs int
-	// Latest is the longest delay to try. Failures that need a longer one are very rare in practice.
+	// Latest is the longest goroutine delay to try. Failures that need a longer delay are very rare in practice.
 	Latest netsim.Time
 	// Again, if not nil, is a previously failing run to try first.
 	Again *Run
@@ -22,7 +22,7 @@ type Options struct {
 	Races bool
 }
 
-// Result is the result of a search.
+// Result describes what a Search has found out about one test.
 type Result struct {
 	Test    string   `json:"test"`
 	Verdict Verdict  `json:"verdict"`
@@ -42,15 +42,16 @@ type Finding struct {
 	Least netsim.Time `json:"least_ns"`
 	Late  []Late      `json:"late,omitempty"`
 	Waits *Wait       `json:"waits,omitempty"`
-	// Order lists the tests that must run first, in which case there is no delay. It is nil if the test fails alone.
+	// Order lists the other tests that must run first for this test to fail. It is nil if the test can fail on its own.
+	// If it is set, the failure needs no goroutine delay.
 	Order *Order `json:"order,omitempty"`
 }
 
 const (
 	// maxPoints is the number of interruption points that a run records. A search would not have time to try more.
 	maxPoints = 200_000
-	// maxRounds limits the rounds of a search. Each round uses one of five delay lengths, so each length is tried
-	// twice.
+	// maxRounds limits the rounds of a search. A round delays each goroutine once at each of its source positions, by
+	// one of five durations, so each duration is tried twice.
 	maxRounds = 10
 	// timeSlice is the real time for which Search.Step runs before it returns, so that other searches can continue.
 	timeSlice = 300 * time.Millisecond
@@ -83,9 +84,9 @@ type goroutinePosition struct {
 	place     uint64
 }
 
-// Search creates a search for one test, limited to the subtests that match pattern.
+// Search prepares a search for goroutine delays that make one test fail. Only the subtests that match pattern run.
 func (s *Suite) Search(test, pattern string, options Options) (*Search, error) {
-	r, err := s.newRunner(runPattern(test, pattern))
+	r, err := s.newRunner(singleTestPattern(test, pattern))
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (x *Search) Step(ctx context.Context) bool {
 		case len(x.pending) == 0:
 			x.nextRound()
 		default:
-			x.tryNextPoint()
+			x.tryNextDelayPoint()
 		}
 	}
 	return !x.finished
@@ -186,9 +187,9 @@ func (x *Search) findPassingRun() bool {
 	return false
 }
 
-// nextRound starts the next round of the search. It changes the goroutine order, the occasions on which each source
-// position is delayed, and the length of the delay, because a short delay can hit a timing window that a longer one
-// skips.
+// nextRound starts the next round of the search. Each round uses another goroutine order, delays another of the visits
+// to each source position, and uses another delay. The delay varies because a short one can hit a timing window that a
+// longer one skips.
 func (x *Search) nextRound() {
 	if x.staleRounds++; x.found != x.bestBeforeRound {
 		x.staleRounds = 0
@@ -217,8 +218,9 @@ func (x *Search) isLookingForRace() bool {
 	return x.options.Races && (x.found == nil || !x.found.Outcome.Race)
 }
 
-// tryNextPoint runs the test with a delay at the next pending point.
-func (x *Search) tryNextPoint() {
+// tryNextDelayPoint runs the test once, delaying a goroutine at the next interruption point that this round has not
+// tried yet.
+func (x *Search) tryNextDelayPoint() {
 	run := x.run
 	run.Holds = []Hold{{Point: x.pending[0], For: x.delay}}
 	x.pending = x.pending[1:]

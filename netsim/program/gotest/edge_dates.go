@@ -21,8 +21,8 @@ var edgeDates = []time.Time{
 	time.Date(2028, time.February, 29, 12, 0, 0, 0, time.UTC),             // leap day
 }
 
-// SecondEnds reports whether the run starts at the default time, moved to just before a full second. A failure in such
-// a run depends on the second changing, not on the date.
+// SecondEnds reports whether the run starts just before the clock reaches a full second, on the default date. A failure
+// in such a run is caused by the change from one second to the next, not by the date.
 func (run *Run) SecondEnds() bool { return run.Clock.Equal(edgeDates[0]) }
 
 // tryEdgeDates runs the test at each of edgeDates, until it fails.
@@ -36,7 +36,8 @@ func (x *Search) tryEdgeDates() {
 	}
 }
 
-// clockFault returns the fault that sets the host's clock for the whole run.
+// clockFault returns the clock skew fault that makes the simulated host's clock start at run.Clock. The fault lasts for
+// the whole run.
 func (run *Run) clockFault(limit netsim.Time) netsim.Fault {
 	at := run.Clock
 	if at.IsZero() {

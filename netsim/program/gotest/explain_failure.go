@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// Late describes a goroutine that was delayed.
+// Late describes a goroutine that the simulator delayed to make a test fail: where, and for how long.
 type Late struct {
 	For      netsim.Time `json:"for_ns"`
 	Function string      `json:"function"`

@@ -94,7 +94,7 @@ func TestSearch(t *testing.T) {
 				t.Errorf("%s: %v late is enough, want %v", name, f.Least, w.least)
 			}
 			for range 3 {
-				if again, err := suite.Run(runPattern(name, ""), f.Run); err != nil || !again.isSameFailure(&f.Outcome) || again.Digest != f.Outcome.Digest {
+				if again, err := suite.Run(singleTestPattern(name, ""), f.Run); err != nil || !again.isSameFailure(&f.Outcome) || again.Digest != f.Outcome.Digest {
 					t.Errorf("%s: the same run is another one: %+v, %v", name, again, err)
 				}
 			}

@@ -12,8 +12,8 @@ func (run *Run) maxDelay() (most netsim.Time) {
 	return most
 }
 
-// minimizeDelay finds the shortest delay that makes the run fail in the same way. The result is accurate to one
-// sixteenth of its value.
+// minimizeDelay finds the shortest goroutine delay that makes the run fail in the same way. The result is within one
+// sixteenth of the true minimum.
 func (x *Search) minimizeDelay(run Run, failed Outcome) *Finding {
 	fails := func(late netsim.Time) bool {
 		other := Run{Seed: run.Seed, Clock: run.Clock}

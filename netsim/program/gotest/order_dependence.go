@@ -53,7 +53,7 @@ func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding
 				if err := s.minimizeOrder(ctx, test, f); err != nil {
 					return nil, err
 				}
-				f.Order.Shuffle = findShuffleSeed(all, f.Order.sequenceWith(test, f.Order.After))
+				f.Order.Shuffle = findShuffleSeed(all, f.Order.testSequence(test, f.Order.After))
 				found[test] = f
 			}
 			order = slices.Delete(order, at, at+1) // others may fail as well
@@ -72,16 +72,16 @@ func (s *Suite) runInOrder(ctx context.Context, tests []string) (Outcome, error)
 	return r.runOnce(Run{Seed: 1}, 0), nil
 }
 
-// sequenceWith returns test and others in the order in which they run.
-func (o *Order) sequenceWith(test string, others []string) []string {
+// testSequence returns the names of test and of the tests in others, in the order in which they run.
+func (o *Order) testSequence(test string, others []string) []string {
 	if o.Beside {
 		return append([]string{test}, others...)
 	}
 	return append(slices.Clone(others), test)
 }
 
-// minimizeOrder reduces f.Order.After to a set that still makes test fail, by removing ever smaller chunks, from half
-// of the tests down to one.
+// minimizeOrder shrinks f.Order.After, the tests that run first, to a smaller set after which test still fails. It
+// tries to remove groups of tests, starting with half of them and ending with single tests.
 func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) error {
 	for size := (len(f.Order.After) + 1) / 2; size > 0 && len(f.Order.After) > 1; {
 		fewer := false
@@ -90,7 +90,7 @@ func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) erro
 			if len(some) == 0 {
 				continue
 			}
-			o, err := s.runInOrder(ctx, f.Order.sequenceWith(test, some))
+			o, err := s.runInOrder(ctx, f.Order.testSequence(test, some))
 			if err != nil {
 				return err
 			}
@@ -105,8 +105,8 @@ func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) erro
 	return nil
 }
 
-// Needs finds tests that depend on earlier tests. It returns those tests in failing that fail alone, but pass when they
-// run in source order together with the tests in passing.
+// Needs finds tests that pass only after other tests have run. failing lists tests that fail on their own. Needs
+// returns those of them that pass when they run in source order together with the tests listed in passing.
 func (s *Suite) Needs(ctx context.Context, passing, failing []string) (pass []string, err error) {
 	all, err := s.Tests("")
 	for _, name := range failing {
@@ -131,8 +131,8 @@ func shuffledOrder(tests []string, seed int64) []string {
 	return order
 }
 
-// findShuffleSeed returns a -shuffle value under which the tests in order, a subset of all, run in that order. It
-// returns -1 if it finds none.
+// findShuffleSeed returns a value for go test -shuffle that produces the given relative order of some tests. all lists
+// every test of the package. It returns -1 if it finds no such value.
 func findShuffleSeed(all, order []string) int64 {
 	for seed := range int64(maxShuffleSeeds) {
 		some := slices.DeleteFunc(shuffledOrder(all, seed), func(name string) bool { return !slices.Contains(order, name) })

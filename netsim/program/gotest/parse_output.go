@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestResult is a test binary's report on one test.
+// TestResult holds the result and the output of one test, as parsed from the output of the test binary.
 type TestResult struct {
 	Name           string
 	Result         string // PASS, FAIL or SKIP; empty if it has not finished
@@ -126,8 +126,8 @@ func (w *testOutput) runningTestName() (name string) {
 	return name
 }
 
-// failureMessage returns t's failure message. If that is empty it returns another test's, because a subtest can fail
-// through its parent's T.
+// failureMessage returns the failure message of the test t. If t has none, it returns that of another test, because a
+// subtest can report its failure through its parent's testing.T.
 func (w *testOutput) failureMessage(t *TestResult) string {
 	if text := t.lastLogEntry(); text != "" {
 		return text

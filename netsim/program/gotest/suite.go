@@ -47,21 +47,22 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 		return nil, err
 	}
 	if made.Tree, err = program.ReadTree(p.Root, p.Module); err != nil {
-		return nil, fmt.Errorf("reading the module's directory: %w", err)
+		return nil, fmt.Errorf("reading the module directory %s for the simulated disk: %w", p.Root, err)
 	}
 	made.Shuffles = true
 	made.Env = []string{"PWD=/" + p.Rel(), "TMPDIR=/tmp"}
 	return &Suite{Package: p, Limit: defaultLimit, program: made}, nil
 }
 
-// Hold is a delay: the goroutine that reaches interruption point number Point, counted from 1, is delayed for the
-// duration For.
+// Hold describes one goroutine delay. The goroutine that reaches the Point-th interruption point of the run, counted
+// from 1, is delayed for the duration For.
 type Hold struct {
 	Point uint32      `json:"point"`
 	For   netsim.Time `json:"for_ns"`
 }
 
-// Run holds the inputs that determine one run.
+// Run holds the inputs that determine one simulated execution of a test: the seed, the start time and the goroutine
+// delays.
 type Run struct {
 	Seed  uint64    `json:"seed"`
 	Clock time.Time `json:"clock,omitzero"` // start time; zero means the default
@@ -157,8 +158,9 @@ func (r *testRunner) timedOut() bool {
 	}
 }
 
-// labCase converts a Run to a lab.Case.
-func (r *testRunner) labCase(run *Run) lab.Case {
+// toLabCase converts a Run to the simulator's input, a lab.Case, with one fault for the start time and one for each
+// delay.
+func (r *testRunner) toLabCase(run *Run) lab.Case {
 	c := r.draw(run.Seed)
 	c.Faults = netsim.Schedule{run.clockFault(r.suite.Limit)}
 	for _, h := range run.Holds {
@@ -167,10 +169,11 @@ func (r *testRunner) labCase(run *Run) lab.Case {
 	return c
 }
 
-// runOnce runs the tests once, and records up to the given number of the interruption points that they pass.
+// runOnce runs the tests once. It records the first interruption points that they pass, up to the number given by
+// points.
 func (r *testRunner) runOnce(run Run, points int) Outcome {
 	r.output, r.path = testOutput{}, program.Path{Most: points}
-	replay := r.labCase(&run)
+	replay := r.toLabCase(&run)
 	if r.deadline = r.timeExcludingCompilation().Add(runTimeout); r.first {
 		r.deadline, r.first = r.timeExcludingCompilation().Add(firstRunTimeout), false
 	}
@@ -184,7 +187,7 @@ func (r *testRunner) runOnce(run Run, points int) Outcome {
 // stacksAt runs the tests up to the given time, and returns the stacks of all goroutines.
 func (r *testRunner) stacksAt(run Run, at netsim.Time) string {
 	r.output, r.path = testOutput{}, program.Path{}
-	replay := r.labCase(&run)
+	replay := r.toLabCase(&run)
 	r.deadline = r.timeExcludingCompilation().Add(firstRunTimeout)
 	r.system.Replay(&replay, lab.Options{Look: &lab.Breakpoint{At: at}})
 	return r.node.stacks
@@ -264,7 +267,7 @@ func (r *testRunner) classifyResult(result *lab.Result) Outcome {
 	case r.timedOut() && (rule == "always" || rule == "spins"):
 		o.Verdict, o.Message = Unable, errTimeout.Error()
 	case rule == "unsupported":
-		o.Verdict, o.Message = Unable, unsupportedLine(output)
+		o.Verdict, o.Message = Unable, findUnsupportedOperationLine(output)
 	case rule == "eventually", strings.Contains(output, "all goroutines are asleep"):
 		o.Verdict, o.Test, o.Message = Hangs, r.output.runningTestName(), "the test never finishes; blocked goroutines:"
 		stacks := r.node.stacks
@@ -307,8 +310,9 @@ func (r *testRunner) panicMessage() string {
 // unsupportedError matches the standard library's errors for operations that the simulator does not support.
 var unsupportedError = regexp.MustCompile(`not implemented on wasip1|function not implemented|executable file not found|operation not supported|unsupported operation`)
 
-// unsupportedLine returns the line of output that names the unsupported operation, or else the first line.
-func unsupportedLine(output string) string {
+// findUnsupportedOperationLine returns the line of a test's output that names an operation that the simulator does not
+// support, or else the first line.
+func findUnsupportedOperationLine(output string) string {
 	for line := range strings.Lines(output) {
 		if unsupportedError.MatchString(line) {
 			return strings.TrimSpace(line)
@@ -327,8 +331,8 @@ func (s *Suite) Run(pattern string, run Run) (Outcome, error) {
 	return r.runOnce(run, 0), nil
 }
 
-// runPattern returns a -run pattern for exactly one test, keeping the subtest part of pattern.
-func runPattern(test, pattern string) string {
+// singleTestPattern returns a -run pattern for exactly one test, keeping the subtest part of pattern.
+func singleTestPattern(test, pattern string) string {
 	_, below, more := strings.Cut(pattern, "/")
 	if more {
 		below = "/" + below

@@ -102,7 +102,7 @@ func syncFolder() error {
 func key(number int) string   { return fmt.Sprintf("key%02d", number%keys) }
 func value(number int) string { return fmt.Sprintf("value%d", number) }
 
-// check verifies each key. The store may be one commit ahead of the progress file.
+// check verifies that each key has its last committed value. The store may have one more commit than last records.
 func check(store Store, last int) error {
 	for number := last; number > 0 && number > last-keys; number-- {
 		got, err := store.Read(key(number))

@@ -123,7 +123,7 @@ func (m *mysqlDriver) loadSchema(ctx context.Context, scripts []string) error {
 	return d.runScripts(ctx, scripts)
 }
 
-func (m *mysqlDriver) openDatabase(ctx context.Context, _ *session) (runDatabase, error) {
+func (m *mysqlDriver) openDatabase(ctx context.Context, _ *session) (perRunDatabase, error) {
 	d, err := m.createRunDatabase(ctx)
 	if err != nil {
 		return nil, err
@@ -166,14 +166,15 @@ func (d *mysqlDatabase) runScripts(ctx context.Context, scripts []string) error 
 	return first
 }
 
-// setAlias records the name that the program uses for its database.
-func (d *mysqlDatabase) setAlias(alias string) {
+// setDatabaseAlias records the name that the simulated program uses for its database, which differs from the name on
+// the server.
+func (d *mysqlDatabase) setDatabaseAlias(alias string) {
 	if alias != "" && alias != d.alias {
 		d.alias, d.rewriter = alias, nil
 	}
 }
 
-// mysqlGap matches white space and comments, except the /*! comments that the server executes.
+// mysqlGap matches the white space and comments between two SQL tokens, except for /*! comments, which MySQL executes.
 const mysqlGap = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*/)*`
 
 // rewriteSQL rewrites a statement to use the run's database, whichever database it names. This is only a convenience:
@@ -199,7 +200,7 @@ func (d *mysqlDatabase) rewriteSQL(sql string) string {
 func (d *mysqlDatabase) dial(ctx context.Context, l *link) (wireProtocol, error) {
 	var err error
 	l.conn, err = new(net.Dialer).DialContext(ctx, d.server.config.Net, d.server.config.Addr)
-	return &mysqlLink{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[uint32]string{}, pending: []mysqlCommand{{kind: greeting}}}, err
+	return &mysqlProxy{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[uint32]string{}, pending: []mysqlCommand{{kind: greeting}}}, err
 }
 
 func (d *mysqlDatabase) countTables(ctx context.Context) (count int, err error) {

@@ -14,8 +14,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// createRunDatabase creates the database and the account of a run. On a server from Connect, it verifies the account
-// before anything runs under it.
+// createRunDatabase creates a database and a restricted account for one simulated run. If the server was not started by
+// this package, it verifies the account's privileges before anything uses the account.
 func (m *mysqlDriver) createRunDatabase(ctx context.Context) (*mysqlDatabase, error) {
 	ctx, cancel := uncancelableContext(ctx)
 	defer cancel()
@@ -25,11 +25,11 @@ func (m *mysqlDriver) createRunDatabase(ctx context.Context) (*mysqlDatabase, er
 		{"create database " + d.name, "drop database if exists " + d.name},
 		{"create user " + anywhere, "drop user " + anywhere},
 		{"create user " + local, "drop user " + local},
-		{fmt.Sprintf("grant all on %s to %s, %s", d.grantScope(), anywhere, local), ""},
+		{fmt.Sprintf("grant all on %s to %s, %s", d.grantDatabasePattern(), anywhere, local), ""},
 	} {
 		if _, err := m.admin.ExecContext(ctx, step.do); err != nil {
 			d.close(ctx)
-			return nil, fmt.Errorf("%s cannot create a database and a user for a run: %w", m.config.User, addPrivilegeHint(err))
+			return nil, fmt.Errorf("the MySQL user %s cannot create a database and a user for a simulated run: %w", m.config.User, addPrivilegeHint(err))
 		}
 		if step.undo != "" {
 			d.undo = append(d.undo, step.undo)
@@ -56,13 +56,13 @@ func addPrivilegeHint(err error) error {
 		"  CREATE USER, PROCESS, CONNECTION ADMIN ON *.*\n  ALL ON `sequitur\\_%%`.* WITH GRANT OPTION\n  SELECT ON mysql.db", err)
 }
 
-// grantScope returns the database pattern on which the run's account is granted its privileges. Underscores are
-// escaped, because they would match any character.
-func (d *mysqlDatabase) grantScope() string {
+// grantDatabasePattern returns the database pattern on which the run's account is granted its privileges. Underscores
+// are escaped, because they would match any character.
+func (d *mysqlDatabase) grantDatabasePattern() string {
 	return "`" + strings.ReplaceAll(d.name, "_", `\_`) + "`.*"
 }
 
-// connect returns a connection pool that logs in with the account.
+// connect returns a connection pool that logs in with the restricted account of this run.
 func (d *mysqlDatabase) connect() (*sql.DB, error) {
 	config := d.server.config.Clone()
 	config.User, config.Passwd, config.DBName = d.name, "", d.name
@@ -73,7 +73,8 @@ func (d *mysqlDatabase) connect() (*sql.DB, error) {
 	return sql.OpenDB(connector), nil
 }
 
-// mysqlGrant splits a line of SHOW GRANTS. The grant of a role has no object.
+// mysqlGrant matches a line of SHOW GRANTS, and captures the privileges, the object and the grantee. A line that grants
+// a role has no object.
 var mysqlGrant = regexp.MustCompile(`(?s)^GRANT (.+?)(?: ON (.+))? TO (\S+)`)
 
 // grantQuoteNormalizer undoes the variations of SHOW GRANTS: MySQL doubles backslashes, and ANSI_QUOTES changes the
@@ -92,21 +93,21 @@ func (d *mysqlDatabase) verifyIsolation(ctx context.Context) error {
 	defer func() { _ = db.Close() }()
 	var user string
 	if err := db.QueryRowContext(ctx, "select current_user()").Scan(&user); err != nil {
-		return fmt.Errorf("the new account cannot log in (an anonymous account for this host would shadow it): %w", err)
+		return fmt.Errorf("the MySQL account created for the run cannot log in (an anonymous account for this host may take precedence over it): %w", err)
 	}
 	if !strings.HasPrefix(user, d.name+"@") {
-		return fmt.Errorf("%w: the server logs the new account in as %q; remove that account or connect from another host", ErrUnsafe, user)
+		return fmt.Errorf("%w: MySQL authenticates the account created for the run as the existing account %q; remove the existing account or connect from another host", ErrUnsafe, user)
 	}
 	grants, err := queryColumn(ctx, db, "show grants") // includes PUBLIC and mandatory roles
 	if err != nil {
-		return fmt.Errorf("listing the grants of the new account: %w", err)
+		return fmt.Errorf("listing the grants of the MySQL account created for the run: %w", err)
 	}
 	var remedies []string
 	for _, grant := range grants {
 		switch m := mysqlGrant.FindStringSubmatch(grant); {
 		case m == nil:
 			remedies = append(remedies, "undo "+grant)
-		case m[1] == "USAGE" && m[2] == "*.*", grantQuoteNormalizer.Replace(m[2]) == d.grantScope():
+		case m[1] == "USAGE" && m[2] == "*.*", grantQuoteNormalizer.Replace(m[2]) == d.grantDatabasePattern():
 		case m[2] == "" && m[3] != "PUBLIC":
 			remedies = append(remedies, "remove "+m[1]+" from mandatory_roles")
 		case m[2] == "":

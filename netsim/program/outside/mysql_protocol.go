@@ -10,8 +10,9 @@ import (
 	"slices"
 )
 
-// mysqlLink proxies the MySQL 4.1 protocol. It hides later capabilities, so every result set ends with an EOF packet.
-type mysqlLink struct {
+// mysqlProxy proxies one connection that uses the MySQL 4.1 protocol. It hides the capability flags of later protocol
+// versions, so every result set ends with an EOF packet.
+type mysqlProxy struct {
 	transactionTracer
 	database    *mysqlDatabase
 	thread      uint32
@@ -23,13 +24,14 @@ type mysqlLink struct {
 	continues   bool              // the next packet continues the previous one
 }
 
-// mysqlCommand is a command to which the server responds.
+// mysqlCommand is a command that was sent to the MySQL server and awaits its response.
 type mysqlCommand struct {
 	kind byte
 	sql  string
 }
 
-// Command codes. The last line has pseudo-commands for the handshake and for this package's own queries.
+// These are the command codes of the MySQL protocol. The last three are not part of the protocol: they stand for the
+// two steps of the handshake, and for queries that the proxy sends itself.
 const (
 	comQuit, comInitDB, comQuery                       = 0x01, 0x02, 0x03
 	comChangeUser                                      = 0x11
@@ -46,7 +48,7 @@ const (
 	hiddenCapabilities = 1<<5 | 1<<7 | 1<<11 | 1<<20 | 0x1ff<<23
 )
 
-// Packet headers, and server status flags.
+// These are the header bytes of MySQL response packets, and the server status flags that the packets carry.
 const (
 	packetOK, packetEOF, packetError       = 0x00, 0xfe, 0xff
 	inTransaction, moreResults, withCursor = 0x01, 0x08, 0x40
@@ -69,7 +71,7 @@ func encodeMySQLPacket(number byte, body []byte) []byte {
 	return append(le.AppendUint32(nil, uint32(number)<<24|uint32(len(body))), body...)
 }
 
-func (c *mysqlLink) forwardToServer(context.Context) error {
+func (c *mysqlProxy) forwardToServer(context.Context) error {
 	for l := c.link; ; {
 		number, body, rest, complete := cutMySQLPacket(l.fromClient)
 		if !complete {
@@ -88,7 +90,7 @@ func (c *mysqlLink) forwardToServer(context.Context) error {
 }
 
 // rewriteLogin rewrites the client's handshake response so that it logs in as the run's user.
-func (c *mysqlLink) rewriteLogin(body []byte) []byte {
+func (c *mysqlProxy) rewriteLogin(body []byte) []byte {
 	const fixed = 32
 	if len(body) <= fixed || le.Uint32(body)&protocol41 == 0 {
 		return nil // the server rejects this; an older form of login could name another user
@@ -97,7 +99,7 @@ func (c *mysqlLink) rewriteLogin(body []byte) []byte {
 	_, rest, _ := bytes.Cut(body[fixed:], []byte{0})
 	if len(rest) > 0 && capabilities&withDatabase != 0 && 1+int(rest[0]) < len(rest) { // the auth response precedes the database name
 		alias, _, _ := bytes.Cut(rest[1+int(rest[0]):], []byte{0})
-		c.database.setAlias(string(alias))
+		c.database.setDatabaseAlias(string(alias))
 	}
 	own := append(le.AppendUint32(nil, capabilities&^(hiddenCapabilities|withLongAuth)|withDatabase|withPlugin), body[4:9]...)
 	own = append(own, make([]byte, fixed-len(own))...)
@@ -105,7 +107,7 @@ func (c *mysqlLink) rewriteLogin(body []byte) []byte {
 }
 
 // rewriteRequest records a command as pending if it has a response, and returns the body to send to the server.
-func (c *mysqlLink) rewriteRequest(body []byte) []byte {
+func (c *mysqlProxy) rewriteRequest(body []byte) []byte {
 	cmd := mysqlCommand{kind: body[0]}
 	switch cmd.kind {
 	case comQuit, comLongData, comClose:
@@ -116,7 +118,7 @@ func (c *mysqlLink) rewriteRequest(body []byte) []byte {
 	case comReset:
 		c.clock = 0
 	case comInitDB:
-		c.database.setAlias(string(body[1:]))
+		c.database.setDatabaseAlias(string(body[1:]))
 		body = append([]byte{comInitDB}, c.database.name...)
 	case comQuery, comPrepare:
 		if cmd.sql = string(body[1:]); len(body) < maxPacketSize/2 {
@@ -135,7 +137,7 @@ func (c *mysqlLink) rewriteRequest(body []byte) []byte {
 }
 
 // setClock makes NOW() return the simulated time, to the second, and seeds RAND() from the run's seed.
-func (c *mysqlLink) setClock() {
+func (c *mysqlProxy) setClock() {
 	second := c.link.session.wall / 1e9
 	if second == c.clock {
 		return
@@ -148,9 +150,9 @@ func (c *mysqlLink) setClock() {
 	c.link.writeToServer(encodeMySQLPacket(0, append([]byte{comQuery}, sql...)))
 }
 
-func (c *mysqlLink) hasPending() bool { return len(c.pending) > 0 }
+func (c *mysqlProxy) hasPending() bool { return len(c.pending) > 0 }
 
-func (c *mysqlLink) forwardToClient() {
+func (c *mysqlProxy) forwardToClient() {
 	for l := c.link; ; {
 		number, body, rest, complete := cutMySQLPacket(l.fromServer)
 		if !complete {
@@ -183,7 +185,7 @@ func (c *mysqlLink) forwardToClient() {
 }
 
 // rewriteGreeting removes the nondeterministic fields and the hidden capabilities from the server's handshake packet.
-func (c *mysqlLink) rewriteGreeting(body []byte) {
+func (c *mysqlProxy) rewriteGreeting(body []byte) {
 	c.pending = c.pending[1:]
 	_, rest, _ := bytes.Cut(body, []byte{0}) // after the version
 	if body[0] == packetError || len(rest) < 43 {
@@ -199,7 +201,7 @@ func (c *mysqlLink) rewriteGreeting(body []byte) {
 }
 
 // handleResponsePacket processes one packet of a response, and completes the pending command at its last packet.
-func (c *mysqlLink) handleResponsePacket(body []byte) {
+func (c *mysqlProxy) handleResponsePacket(body []byte) {
 	cmd := &c.pending[0]
 	if cmd.kind == comFetch {
 		c.pendingEOFs = 1
@@ -245,23 +247,24 @@ func skipLengthEncoded(data []byte) []byte {
 }
 
 // finishStatement records the end of a statement.
-func (c *mysqlLink) finishStatement(status uint16) {
+func (c *mysqlProxy) finishStatement(status uint16) {
 	c.recordStatement(c.pending[0].sql)
 	if c.pendingEOFs, c.pending[0].sql = 0, ""; status&inTransaction == 0 {
-		c.recordIdle()
+		c.recordNoOpenTransaction()
 	}
 	if status&moreResults == 0 {
 		c.pending = c.pending[1:]
 	}
 }
 
-func (c *mysqlLink) isBlocked(ctx context.Context) (bool, error) {
+func (c *mysqlProxy) isBlocked(ctx context.Context) (bool, error) {
 	return c.database.isBlocked(ctx, c.thread)
 }
 
-func (c *mysqlLink) pollPushes() {}
+func (c *mysqlProxy) pollNotifications() {}
 
-// disconnect resets the connection before quitting. Otherwise the server would close it before it has rolled back.
-func (c *mysqlLink) disconnect() {
+// disconnect resets the MySQL session before it quits. Otherwise the server would close the connection before it has
+// rolled back the open transaction.
+func (c *mysqlProxy) disconnect() {
 	c.link.sendAndAwaitClose(append(encodeMySQLPacket(0, []byte{comReset}), encodeMySQLPacket(0, []byte{comQuit})...))
 }

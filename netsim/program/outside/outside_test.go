@@ -201,7 +201,7 @@ func TestInSimulation(t *testing.T) {
 		`select E'it\'s now()', current_date`:                  `select E'it\'s now()', cast(netsim.now() as date)`,
 		"CREATE DATABASE shop; select 1":                       "do 'begin end'; select 1",
 	} {
-		if got, _ := rewritePostgres(sql); got != want {
+		if got, _ := rewritePostgresSQL(sql); got != want {
 			t.Errorf("%s becomes %s", sql, got)
 		}
 	}

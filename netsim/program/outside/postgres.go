@@ -18,8 +18,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// postgresDriver is the driver for PostgreSQL. It has one role for programs, and a template from which each run's
-// database is copied.
+// postgresDriver is the driver for PostgreSQL. It creates one role that all simulated programs log in as, and a
+// template database from which each run's database is copied.
 type postgresDriver struct {
 	mutex          sync.Mutex
 	admin          *pgconn.PgConn
@@ -63,8 +63,8 @@ func startPostgres(ctx context.Context) (server *Server, err error) {
 	return server, nil
 }
 
-// connectPostgres creates the role and the template. The role is a superuser only on a server that this package
-// started.
+// connectPostgres connects to a PostgreSQL server, and creates the role for simulated programs and the template
+// database for runs. The role is a superuser only on a server that this package started.
 func connectPostgres(ctx context.Context, address string, own bool) (*Server, error) {
 	config, err := pgconn.ParseConfig(address)
 	if err != nil {
@@ -91,7 +91,7 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 	}
 	if err := p.execAsAdmin(ctx, fmt.Sprintf("create role %s login password '%s'%s", p.role.User, p.role.Password, privileges)); err != nil {
 		_ = p.admin.Close(ctx)
-		return nil, fmt.Errorf("%s cannot create the role that programs run as: %w", config.User, err)
+		return nil, fmt.Errorf("the PostgreSQL user %s cannot create the role that simulated programs log in as: %w", config.User, err)
 	}
 	_ = p.execAsAdmin(ctx, "grant "+p.role.User+" to current_user") // a superuser has the role's privileges anyway
 	_ = p.execAsAdmin(ctx, "alter role "+p.role.User+" set deadlock_timeout = "+strconv.Itoa(int(deadlockTimeout.Milliseconds())))
@@ -120,7 +120,7 @@ func (p *postgresDriver) execAsAdmin(ctx context.Context, sql string) error {
 	return p.admin.Exec(ctx, sql).Close()
 }
 
-// connectAsRole logs in to a database as the role.
+// connectAsRole logs in to the named database as the role that simulated programs use.
 func (p *postgresDriver) connectAsRole(ctx context.Context, name string, parameters map[string]string) (*pgconn.PgConn, error) {
 	config := p.role.Copy()
 	config.Database, config.RuntimeParams = name, parameters
@@ -140,9 +140,9 @@ grant all on schema netsim to public; grant all on sequence netsim.clock to publ
 var nondeterministicSQL = newSQLRewriter(postgresLiterals, `\b(?:pg_catalog\.|public\.)?(?:now|(?:transaction|statement|clock)_timestamp|gen_random_uuid|uuid_generate_v4)\s*\(\s*\)|`+
 	`\b(?:current_timestamp|localtimestamp)\b(?:\s*\(\s*\d\s*\))?|\bcurrent_date\b|\b(?:create|drop)\s+database\b[^;]*`)
 
-// rewritePostgres rewrites sql to use the simulated clock and UUIDs, and turns CREATE DATABASE and DROP DATABASE into
-// no-ops. timed reports whether it reads the clock.
-func rewritePostgres(sql string) (changed string, timed bool) {
+// rewritePostgresSQL rewrites sql to use the simulated clock and UUIDs, and turns CREATE DATABASE and DROP DATABASE
+// into no-ops. timed reports whether it reads the clock.
+func rewritePostgresSQL(sql string) (changed string, timed bool) {
 	changed = nondeterministicSQL.replace(sql, func(word string) string {
 		switch {
 		case strings.Contains(word, "database"):
@@ -178,7 +178,7 @@ func (p *postgresDriver) loadSchema(ctx context.Context, scripts []string) error
 		if err != nil {
 			return err
 		}
-		script, timed := rewritePostgres(concurrentlyKeyword.replace(script, func(string) string { return "" }))
+		script, timed := rewritePostgresSQL(concurrentlyKeyword.replace(script, func(string) string { return "" }))
 		if i == 0 {
 			script, timed, p.usesClock = simulatedFunctions, false, false
 		}
@@ -222,7 +222,7 @@ func (p *postgresDriver) dropDatabase(ctx context.Context, name string) error {
 	return p.execAsAdmin(ctx, "drop database if exists "+name+" with (force)")
 }
 
-func (p *postgresDriver) openDatabase(ctx context.Context, s *session) (runDatabase, error) {
+func (p *postgresDriver) openDatabase(ctx context.Context, s *session) (perRunDatabase, error) {
 	d := &postgresDatabase{server: p, session: s, name: newRandomName(), usesClock: p.usesClock}
 	if err := p.execAsAdmin(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
 		return nil, err
@@ -269,7 +269,7 @@ func (d *postgresDatabase) setClock(ctx context.Context) (err error) {
 }
 
 func (d *postgresDatabase) dial(_ context.Context, l *link) (wireProtocol, error) {
-	return &postgresLink{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[string]string{}}, nil
+	return &postgresProxy{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[string]string{}}, nil
 }
 
 func (d *postgresDatabase) countTables(ctx context.Context) (int, error) {

@@ -24,7 +24,7 @@ type postgresBackend struct {
 	statuses   map[string]string // the server's parameter statuses
 }
 
-// acquireBackend returns an idle backend with these parameters, or starts a new one.
+// acquireBackend returns an idle connection to the server that has the given startup parameters, or opens a new one.
 func (d *postgresDatabase) acquireBackend(ctx context.Context, parameters map[string]string) (*postgresBackend, error) {
 	if i := slices.IndexFunc(d.idle, func(b *postgresBackend) bool { return maps.Equal(b.parameters, parameters) }); i >= 0 {
 		b := d.idle[i]
@@ -46,9 +46,9 @@ func (d *postgresDatabase) acquireBackend(ctx context.Context, parameters map[st
 	return &postgresBackend{taken.Conn, taken.PID, parameters, taken.ParameterStatuses}, nil
 }
 
-// execInternal runs statements and hides their responses from the client. It reports whether the connection is still
-// usable.
-func (c *postgresLink) execInternal(statements ...string) bool {
+// execHiddenFromClient runs statements and hides their responses from the client. It reports whether the connection is
+// still usable.
+func (c *postgresProxy) execHiddenFromClient(statements ...string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	l, before := c.link, c.link.reply
@@ -64,9 +64,9 @@ func (c *postgresLink) execInternal(statements ...string) bool {
 	return err == nil && l.conn != nil && len(c.pending) == 0
 }
 
-func (c *postgresLink) disconnect() {
+func (c *postgresProxy) disconnect() {
 	l := c.link
-	if len(c.pending) > 0 || c.skipping || c.copying || !c.execInternal("rollback", "discard all") || len(l.fromServer) > 0 {
+	if len(c.pending) > 0 || c.skipping || c.copying || !c.execHiddenFromClient("rollback", "discard all") || len(l.fromServer) > 0 {
 		l.sendAndAwaitClose([]byte{'X', 0, 0, 0, 4})
 		return
 	}
@@ -76,7 +76,7 @@ func (c *postgresLink) disconnect() {
 
 // handleStartup responds to a message that precedes the login: a TLS or GSS request, a cancel request, or the startup
 // message.
-func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error {
+func (c *postgresProxy) handleStartup(ctx context.Context, message []byte) error {
 	const cancel, tls, gss = 80877102, 80877103, 80877104
 	switch code := be.Uint32(message); {
 	case code == tls || code == gss:
@@ -102,8 +102,8 @@ func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error 
 		return err
 	}
 	c.postgresBackend, c.link.conn = b, b.conn
-	if !c.execInternal(fmt.Sprintf("select setseed(0.%d)", c.link.randomSeed())) {
-		return errors.New("the server closed a new connection")
+	if !c.execHiddenFromClient(fmt.Sprintf("select setseed(0.%d)", c.link.randomSeed())) {
+		return errors.New("the PostgreSQL server closed the connection while the proxy was initializing it")
 	}
 	c.sendToClient(&pgproto3.AuthenticationOk{})
 	for _, name := range slices.Sorted(maps.Keys(b.statuses)) {
@@ -114,18 +114,19 @@ func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error 
 	return nil
 }
 
-func (c *postgresLink) sendToClient(m pgproto3.BackendMessage) {
+func (c *postgresProxy) sendToClient(m pgproto3.BackendMessage) {
 	data, _ := m.Encode(nil) // only a message of gigabytes fails
 	c.link.queueForClient(data)
 }
 
-// cancelStatement cancels the statement, if any, that is running on the session's connection with the given number.
-func (c *postgresLink) cancelStatement(ctx context.Context, number int) error {
+// cancelStatement handles a cancel request. It cancels the running statement, if any, of the connection in this session
+// that has the given number.
+func (c *postgresProxy) cancelStatement(ctx context.Context, number int) error {
 	for _, l := range c.link.session.links {
 		if l.number != number || !l.isAwaitingResponse() {
 			continue
 		}
-		if _, err := c.database.queryValue(ctx, "select pg_cancel_backend(%d)", l.wireProtocol.(*postgresLink).pid); err != nil {
+		if _, err := c.database.queryValue(ctx, "select pg_cancel_backend(%d)", l.wireProtocol.(*postgresProxy).pid); err != nil {
 			return err
 		}
 		l.blocked = false // allow time for its error to arrive

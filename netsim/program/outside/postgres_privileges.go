@@ -48,7 +48,8 @@ union all
 select format('REVOKE ALTER SYSTEM ON PARAMETER %s FROM PUBLIC;', parname) from pg_parameter_acl
 	where has_parameter_privilege(parname, 'alter system')`
 
-// verifyIsolation returns ErrUnsafe if the role could change anything outside the template, which must still be empty.
+// verifyIsolation returns ErrUnsafe if the role for simulated programs could change anything outside the template
+// database. It must be called while that database is still empty.
 func (p *postgresDriver) verifyIsolation(ctx context.Context) error {
 	conn, err := p.connectAsRole(ctx, p.role.User, nil)
 	if err != nil {
@@ -62,7 +63,7 @@ func (p *postgresDriver) verifyIsolation(ctx context.Context) error {
 	}
 	result := conn.ExecParams(ctx, query, [][]byte{[]byte(p.role.User)}, nil, nil, nil).Read()
 	if result.Err != nil {
-		return fmt.Errorf("checking the privileges of the new role: %w", result.Err)
+		return fmt.Errorf("checking the privileges of the PostgreSQL role created for simulated programs: %w", result.Err)
 	}
 	if len(result.Rows) == 0 {
 		return nil

@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// postgresLink proxies version 3 of the Postgres protocol.
-type postgresLink struct {
+// postgresProxy proxies version 3 of the Postgres protocol.
+type postgresProxy struct {
 	transactionTracer
 	database *postgresDatabase
 	*postgresBackend
@@ -42,7 +42,7 @@ const deadlockTimeout = 5 * time.Millisecond
 
 var be = binary.BigEndian
 
-func (c *postgresLink) forwardToServer(ctx context.Context) error {
+func (c *postgresProxy) forwardToServer(ctx context.Context) error {
 	l := c.link
 	for l.conn == nil && !l.reply.Ended && len(l.fromClient) >= 8 {
 		length := int(be.Uint32(l.fromClient))
@@ -90,11 +90,11 @@ func cutPostgresMessage(data []byte) (kind byte, body, rest []byte, complete boo
 var listenStatement = regexp.MustCompile(`(?i)^\s*listen\b`)
 
 // rewriteRequest records a message as pending if it has a response, and returns the body to send to the server.
-func (c *postgresLink) rewriteRequest(kind byte, body []byte) []byte {
+func (c *postgresProxy) rewriteRequest(kind byte, body []byte) []byte {
 	first, rest, _ := bytes.Cut(body, []byte{0})
 	second, more, _ := bytes.Cut(rest, []byte{0})
 	rewritten := func(sql []byte) []byte {
-		changed, timed := rewritePostgres(string(sql))
+		changed, timed := rewritePostgresSQL(string(sql))
 		c.database.usesClock, c.listens = c.database.usesClock || timed, c.listens || listenStatement.Match(sql)
 		return append([]byte(changed), 0)
 	}
@@ -121,8 +121,9 @@ func (c *postgresLink) rewriteRequest(kind byte, body []byte) []byte {
 	return body
 }
 
-// hasPending ignores messages that no Sync or Flush follows, because the server buffers their responses.
-func (c *postgresLink) hasPending() bool {
+// hasPending reports whether a response from the server is outstanding. It ignores messages that are not yet followed
+// by a Sync or Flush message, because the server buffers their responses.
+func (c *postgresProxy) hasPending() bool {
 	for len(c.pending) > 0 && c.pending[0].kind == 'H' {
 		c.pending = c.pending[1:]
 	}
@@ -134,7 +135,7 @@ func (o pendingMessage) endsWithReadyForQuery() bool {
 	return o.kind == 'Q' || o.kind == 'S' || o.kind == 'F' || o.kind == internalSync
 }
 
-func (c *postgresLink) forwardToClient() {
+func (c *postgresProxy) forwardToClient() {
 	for l := c.link; ; {
 		kind, body, rest, complete := cutPostgresMessage(l.fromServer)
 		if !complete {
@@ -149,9 +150,9 @@ func (c *postgresLink) forwardToClient() {
 	}
 }
 
-// handleResponseMessage processes a message from the server, completes the pending messages that it ends, and reports
-// whether to forward it to the client.
-func (c *postgresLink) handleResponseMessage(kind byte, body []byte) bool {
+// handleResponseMessage processes a message from the server, and reports whether to forward it to the client. If the
+// message completes the response to pending requests, it removes them from the pending list.
+func (c *postgresProxy) handleResponseMessage(kind byte, body []byte) bool {
 	if kind == 'A' && len(body) >= 4 {
 		clear(body[:4]) // the sender's process ID is nondeterministic
 	}
@@ -165,7 +166,7 @@ func (c *postgresLink) handleResponseMessage(kind byte, body []byte) bool {
 	switch kind {
 	case 'Z':
 		if string(body) == "I" {
-			c.recordIdle()
+			c.recordNoOpenTransaction()
 		}
 		c.pending = c.pending[slices.IndexFunc(c.pending, pendingMessage.endsWithReadyForQuery)+1:]
 		return first.kind != internalSync
@@ -207,7 +208,7 @@ func clearTableOIDs(body []byte) {
 
 // isBlocked reports whether the statement is waiting for a lock. A wait that the server will end as a deadlock does
 // not count.
-func (c *postgresLink) isBlocked(ctx context.Context) (bool, error) {
+func (c *postgresProxy) isBlocked(ctx context.Context) (bool, error) {
 	answer, err := c.database.queryValue(ctx, `with recursive holders(pid) as (
 		select unnest(pg_blocking_pids(%d)) union select unnest(pg_blocking_pids(pid)) from holders)
 		select count(*) > 0 and count(*) filter (where pid = %[1]d) = 0 from holders`, c.pid)
@@ -221,7 +222,7 @@ func (c *postgresLink) isBlocked(ctx context.Context) (bool, error) {
 	return time.Since(c.blockedSince) > 3*deadlockTimeout, nil
 }
 
-func (c *postgresLink) pollPushes() {
+func (c *postgresProxy) pollNotifications() {
 	if c.listens && len(c.pending) == 0 && !c.skipping {
 		c.pending = append(c.pending, pendingMessage{kind: internalSync})
 		c.link.writeToServer([]byte{'S', 0, 0, 0, 4})

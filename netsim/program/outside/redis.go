@@ -122,7 +122,7 @@ func rejectSQLScripts(scripts []string) error {
 	return nil
 }
 
-func (r *localRedisDriver) openDatabase(ctx context.Context, s *session) (runDatabase, error) {
+func (r *localRedisDriver) openDatabase(ctx context.Context, s *session) (perRunDatabase, error) {
 	p, err := r.acquireEndpoint(ctx)
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func (r *localRedisDriver) openDatabase(ctx context.Context, s *session) (runDat
 	if err != nil {
 		return nil, err
 	}
-	return &redisDatabase{session: s, endpoint: p, control: control, scripts: scriptCache{}, release: func(context.Context) {
+	return &redisDatabase{session: s, endpoint: p, control: control, scripts: luaScriptCache{}, release: func(context.Context) {
 		_, _ = runRedisCommand(control, "FUNCTION", "FLUSH") // fails before Redis 7, which has no functions
 		if _, err := runRedisCommand(control, "FLUSHALL"); err == nil {
 			r.releaseEndpoint(p)
@@ -152,13 +152,13 @@ func (r *localRedisDriver) close() {
 	all.Wait()
 }
 
-// redisDatabase is the state of one run.
+// redisDatabase holds the Redis state of one simulated run.
 type redisDatabase struct {
 	session  *session
 	endpoint redisEndpoint
 	control  net.Conn      // the administrator's connection; it runs nothing that comes from the program
 	account  *redisAccount // nil on a server that this package started
-	scripts  scriptCache
+	scripts  luaScriptCache
 	clock    redisClock
 	release  func(context.Context) // removes the data of the run
 }
@@ -186,7 +186,7 @@ func (d *redisDatabase) dial(ctx context.Context, l *link) (wireProtocol, error)
 		return nil, err
 	}
 	l.conn = conn
-	return &redisLink{link: l, database: d, id: id.text}, nil
+	return &redisProxy{link: l, database: d, id: id.text}, nil
 }
 
 func (d *redisDatabase) countTables(context.Context) (int, error) { return 0, nil }

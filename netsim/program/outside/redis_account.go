@@ -15,19 +15,20 @@ import (
 	"sync"
 )
 
-// sharedRedisDriver is the driver for a server from Connect. An ACL cannot restrict a user to one database, and other
-// programs may write to any database at any time. So each run gets a random prefix for its keys and channels, and an
-// ACL user that can reach only that prefix. The server enforces this, also in scripts and transactions.
+// sharedRedisDriver is the driver for an existing Redis server (see Connect), which may hold other data. An ACL cannot
+// restrict a user to one database, and other programs may write to any database at any time. So each run gets a random
+// prefix for its keys and channels, and an ACL user that can reach only that prefix. The server enforces this, also in
+// scripts and transactions.
 type sharedRedisDriver struct {
 	admin    redisEndpoint
-	commands commandTable
+	commands redisCommandTable
 
 	mutex        sync.Mutex
 	restrictions Restrictions
 }
 
-// redisCategories are the ACL rules for the data types. All of their commands act only on the keys that they name.
-// GEORADIUS is removed because the ACL checks only the first of several STORE options.
+// redisCategories are the ACL rules that allow the commands of the Redis data types. All of these commands act only on
+// the keys that they name. GEORADIUS is excluded because the ACL checks only the first of several STORE options.
 const redisCategories = `+@string +@hash +@list +@set +@sortedset +@stream +@bitmap +@hyperloglog +@geo +@transaction
 	-@admin -@dangerous -georadius -georadiusbymember`
 
@@ -85,11 +86,11 @@ func checkRedisSupported(info map[string]string) error {
 	first, _, _ := strings.Cut(version, ".")
 	switch major, _ := strconv.Atoi(first); {
 	case major < 7:
-		return fmt.Errorf("%w: restricting a run needs the ACLs of Redis 7 or later, and the server has version %q; upgrade it", ErrUnsafe, version)
+		return fmt.Errorf("%w: isolating a simulated run requires the ACLs of Redis 7 or later, but the server has version %q; upgrade it", ErrUnsafe, version)
 	case info["maxmemory"] != "0" && policy != "noeviction":
-		return fmt.Errorf("%w: with maxmemory-policy %s, its writes could evict other keys; use a server with the policy noeviction", ErrUnsafe, policy)
+		return fmt.Errorf("%w: with maxmemory-policy %s, the writes of a simulated run could evict other keys; use a server with the policy noeviction", ErrUnsafe, policy)
 	case info["cluster_enabled"] == "1":
-		return errors.New("cluster mode is not supported; use a standalone server")
+		return errors.New("the Redis server is in cluster mode, which is not supported; use a standalone server")
 	}
 	return nil
 }
@@ -100,8 +101,8 @@ func (r *sharedRedisDriver) loadSchema(_ context.Context, scripts []string) erro
 
 func (r *sharedRedisDriver) close() {}
 
-// recordRestrictions notes, for Server.Restrictions, whether a program's command was a script or was denied by the ACL.
-func (r *sharedRedisDriver) recordRestrictions(words []string, reply []byte) {
+// recordACLEffects notes, for Server.Restrictions, whether a program's command was a script or was denied by the ACL.
+func (r *sharedRedisDriver) recordACLEffects(words []string, reply []byte) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	name := words[0]
@@ -119,13 +120,13 @@ func (r *sharedRedisDriver) recordRestrictions(words []string, reply []byte) {
 	}
 }
 
-func (r *sharedRedisDriver) openDatabase(ctx context.Context, s *session) (runDatabase, error) {
+func (r *sharedRedisDriver) openDatabase(ctx context.Context, s *session) (perRunDatabase, error) {
 	control, err := r.admin.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
 	a := &redisAccount{server: r, name: newRandomName(), password: rand.Text()}
-	d := &redisDatabase{session: s, endpoint: r.admin, control: control, account: a, scripts: scriptCache{}, release: a.remove}
+	d := &redisDatabase{session: s, endpoint: r.admin, control: control, account: a, scripts: luaScriptCache{}, release: a.remove}
 	if err = a.create(control); err == nil {
 		err = a.verifyIsolation(ctx)
 	}
@@ -175,7 +176,8 @@ func (a *redisAccount) verifyIsolation(ctx context.Context) error {
 	return nil
 }
 
-// dial returns a connection of the account. The administrator selects the database first, since the account may not.
+// dial returns a connection that is logged in as the run's ACL user. It selects the database as the administrator
+// first, because the ACL user is not allowed to run SELECT.
 func (a *redisAccount) dial(ctx context.Context) (net.Conn, error) {
 	c, err := a.server.admin.dial(ctx)
 	if err != nil {

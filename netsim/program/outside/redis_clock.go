@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// redisClock maps simulated time to the real time in which the server stores expiry deadlines. Every deadline of a run
-// is its simulated value plus the offset. When the two clocks drift apart, shiftExpiryDeadlines moves the offset and
-// all deadlines.
+// redisClock maps simulated time to real time, in which the Redis server stores the expiry deadlines of keys. Each
+// stored deadline is the simulated deadline plus the offset between the two clocks. When the clocks drift apart,
+// shiftExpiryDeadlines updates the offset and all deadlines.
 type redisClock struct {
 	simulated int64     // at the last change of the offset, in nanoseconds; 0 before the first command
 	real      time.Time // at the same moment
@@ -48,7 +48,7 @@ func (d *redisDatabase) shiftExpiryDeadlines() (err error) {
 	before, now := d.clock, redisClock{d.session.wall, time.Now()}
 	if before.simulated > 0 {
 		due := now.simulated-before.simulated >= int64(step) || now.real.Sub(before.real) >= step
-		if !due || slices.ContainsFunc(d.session.links, preventsDeadlineShift) {
+		if !due || slices.ContainsFunc(d.session.links, preventsExpiryShift) {
 			return nil
 		}
 		_, err = runRedisCommand(d.control, "EVAL", shiftDeadlinesScript, "0", d.keyPrefix()+"*", fmt.Sprint(now.offset()-before.offset()))
@@ -57,10 +57,10 @@ func (d *redisDatabase) shiftExpiryDeadlines() (err error) {
 	return err
 }
 
-// preventsDeadlineShift reports whether the state of a connection forbids moving the expiry deadlines now. WATCH would
+// preventsExpiryShift reports whether the state of a connection forbids moving the expiry deadlines now. WATCH would
 // treat the move as a write, and a command that is queued or in flight was translated with the current clock offset.
-func preventsDeadlineShift(l *link) bool {
-	c := l.wireProtocol.(*redisLink)
+func preventsExpiryShift(l *link) bool {
+	c := l.wireProtocol.(*redisProxy)
 	return l.conn != nil && (c.watches || c.inMulti || c.hasPending() && !l.blocked)
 }
 

@@ -11,16 +11,17 @@ import (
 	"strings"
 )
 
-// commandTable describes the commands of a server by their lower-case names, such as "get" and "xgroup|create".
-type commandTable map[string]commandInfo
+// redisCommandTable describes the commands of a server by their lower-case names, such as "get" and "xgroup|create".
+type redisCommandTable map[string]redisCommandInfo
 
-type commandInfo struct {
+type redisCommandInfo struct {
 	ignoresACL bool // every user may run it
-	keys       []keySpec
+	keys       []redisKeySpec
 }
 
-// keySpec locates keys among the words of a command. It is a key specification from the reply to COMMAND.
-type keySpec struct {
+// redisKeySpec describes which arguments of a Redis command are keys. It is a key specification from the reply to
+// COMMAND.
+type redisKeySpec struct {
 	start   int    // the index of the first word, or of the first candidate for keyword
 	keyword string // if set, the words begin after it
 
@@ -31,23 +32,23 @@ type keySpec struct {
 	share       int // if above 1, only 1/share of the remaining words are keys
 }
 
-func readCommandTable(c net.Conn) (commandTable, error) {
+func readCommandTable(c net.Conn) (redisCommandTable, error) {
 	reply, err := queryRedis(c, "COMMAND")
 	if err != nil {
-		return nil, fmt.Errorf("listing the commands of the server: %w", err)
+		return nil, fmt.Errorf("listing the commands of the Redis server: %w", err)
 	}
-	table := commandTable{}
+	table := redisCommandTable{}
 	table.add(reply.items)
 	return table, nil
 }
 
-func (t commandTable) add(commands []respValue) {
+func (t redisCommandTable) add(commands []respValue) {
 	const name, flags, keySpecs, subcommands = 0, 2, 8, 9
 	for _, c := range commands {
-		info := commandInfo{ignoresACL: slices.ContainsFunc(c.item(flags).items, func(flag respValue) bool { return flag.text == "no_auth" })}
+		info := redisCommandInfo{ignoresACL: slices.ContainsFunc(c.item(flags).items, func(flag respValue) bool { return flag.text == "no_auth" })}
 		for _, spec := range c.item(keySpecs).items {
 			begin, find := spec.field("begin_search").field("spec"), spec.field("find_keys").field("spec")
-			k := keySpec{
+			k := redisKeySpec{
 				start: max(begin.field("index").asInt(), begin.field("startfrom").asInt()), keyword: begin.field("keyword").text,
 				counted: spec.field("find_keys").field("type").text == "keynum", countAt: find.field("keynumidx").asInt(),
 				first: find.field("firstkey").asInt(), last: find.field("lastkey").asInt(),
@@ -62,8 +63,8 @@ func (t commandTable) add(commands []respValue) {
 	}
 }
 
-// keyIndexes returns the indexes of the keys in words.
-func (k keySpec) keyIndexes(words []string) (indexes []int) {
+// keyIndexes returns the indexes of the arguments that are keys, given the words of a Redis command.
+func (k redisKeySpec) keyIndexes(words []string) (indexes []int) {
 	begin := min(k.start, len(words))
 	if k.keyword != "" {
 		i := slices.IndexFunc(words[begin:], func(word string) bool { return strings.EqualFold(word, k.keyword) })
@@ -108,18 +109,18 @@ func (a *redisAccount) addKeyPrefix(words []string, admin net.Conn) []string {
 		return evalExpressionCommand("#redis.call('KEYS', ARGV[1])", prefix+"*")
 	case "scan": // the last MATCH counts
 		words = slices.Insert(words, min(2, len(words)), "MATCH", "*")
-		keys = []keySpec{{start: 3, step: 1}, {start: 4, keyword: "MATCH", step: 1}}
+		keys = []redisKeySpec{{start: 3, step: 1}, {start: 4, keyword: "MATCH", step: 1}}
 	case "keys", "publish":
-		keys = []keySpec{{start: 1, step: 1}}
+		keys = []redisKeySpec{{start: 1, step: 1}}
 	case "sort":
-		keys = []keySpec{{start: 1, step: 1}, {start: 2, keyword: "STORE", step: 1}}
+		keys = []redisKeySpec{{start: 1, step: 1}, {start: 2, keyword: "STORE", step: 1}}
 	case "psubscribe":
 		for _, pattern := range words[1:] { // the ACL compares patterns literally
 			_, _ = runRedisCommand(admin, "ACL", "SETUSER", a.name, "&"+prefix+pattern) // after an error, the subscription is rejected
 		}
 		fallthrough
 	case "subscribe", "unsubscribe", "punsubscribe":
-		keys = []keySpec{{start: 1, last: -1, step: 1}}
+		keys = []redisKeySpec{{start: 1, last: -1, step: 1}}
 	}
 	prefixed := slices.Clone(words)
 	for _, spec := range keys {

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// redisLink proxies RESP 2 and 3.
-type redisLink struct {
+// redisProxy proxies RESP 2 and 3.
+type redisProxy struct {
 	link       *link
 	database   *redisDatabase
 	id         string
@@ -52,7 +52,7 @@ var (
 	redisBlocking = wordSet(`BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX`)
 )
 
-func (c *redisLink) forwardToServer(context.Context) error {
+func (c *redisProxy) forwardToServer(context.Context) error {
 	err := c.database.shiftExpiryDeadlines()
 	var out []byte
 	l := c.link
@@ -67,7 +67,7 @@ func (c *redisLink) forwardToServer(context.Context) error {
 }
 
 // rewriteRequest records a command as pending, and returns the bytes to send to the server.
-func (c *redisLink) rewriteRequest(words []string) []byte {
+func (c *redisProxy) rewriteRequest(words []string) []byte {
 	words[0] = strings.ToUpper(words[0])
 	cmd := pendingCommand{words: slices.Clone(words)}
 	at := func(option string) int {
@@ -113,11 +113,11 @@ func (c *redisLink) rewriteRequest(words []string) []byte {
 // unknownRedisCommand returns a command that the server rejects as unknown.
 func unknownRedisCommand(name string) []string { return []string{"NOT-IN-A-SIMULATION", name} }
 
-func (c *redisLink) hasPending() bool { return len(c.pending) > 0 }
+func (c *redisProxy) hasPending() bool { return len(c.pending) > 0 }
 
 var clientID = regexp.MustCompile(`\r\nid\r\n:\d+`)
 
-func (c *redisLink) forwardToClient() {
+func (c *redisProxy) forwardToClient() {
 	l := c.link
 	for length := respValueLength(l.fromServer); length > 0; length = respValueLength(l.fromServer) {
 		value := l.fromServer[:length]
@@ -126,7 +126,7 @@ func (c *redisLink) forwardToClient() {
 			value = account.removeKeyPrefix(value)
 		}
 		switch {
-		case len(c.pending) == 0 || c.isPush(value):
+		case len(c.pending) == 0 || c.isPushMessage(value):
 		case c.pending[0].words == nil:
 			if bytes.Contains(value, []byte(internalPingPayload)) {
 				c.pending = c.pending[1:]
@@ -137,7 +137,7 @@ func (c *redisLink) forwardToClient() {
 				value = clientID.ReplaceAll(value, fmt.Appendf(nil, "\r\nid\r\n:%d", l.number))
 			}
 			if account := c.database.account; account != nil {
-				account.server.recordRestrictions(c.pending[0].words, value)
+				account.server.recordACLEffects(c.pending[0].words, value)
 			}
 			c.traceCommand(c.pending[0].words, value)
 			c.pending = c.pending[1:]
@@ -146,8 +146,8 @@ func (c *redisLink) forwardToClient() {
 	}
 }
 
-// isPush reports whether value is a pushed message, such as one from a channel, rather than a reply.
-func (c *redisLink) isPush(value []byte) bool {
+// isPushMessage reports whether value is a pushed message, such as one from a channel, rather than a reply.
+func (c *redisProxy) isPushMessage(value []byte) bool {
 	if value[0] != '*' || !c.subscribed {
 		return value[0] == '>'
 	}
@@ -156,29 +156,29 @@ func (c *redisLink) isPush(value []byte) bool {
 }
 
 // traceCommand adds a completed command to the trace if it changed data or failed.
-func (c *redisLink) traceCommand(words []string, reply []byte) {
+func (c *redisProxy) traceCommand(words []string, reply []byte) {
 	isNull := bytes.HasSuffix(reply[:min(5, len(reply))], []byte("-1\r\n")) || reply[0] == '_'
 	switch name := words[0]; {
 	case name == "CLIENT" || name == "HELLO": // clients probe for features of newer servers
 	case reply[0] == '-':
-		c.link.addTraceStep("error: " + string(reply[1:]))
+		c.link.addTraceEntry("error: " + string(reply[1:]))
 	case name == "MULTI":
 		c.queues = true
 	case name == "EXEC" || name == "DISCARD":
 		if c.changed && name == "EXEC" && !isNull {
-			c.link.addTraceStep("committed")
+			c.link.addTraceEntry("committed")
 			c.link.reply.Committed = true
 		}
 		c.queues, c.changed = false, false
 	case redisWrites[name] && !isNull:
-		c.link.addTraceStep(strings.Join(words[:min(len(words), 8)], " "))
+		c.link.addTraceEntry(strings.Join(words[:min(len(words), 8)], " "))
 		c.changed, c.link.reply.Committed = c.queues, c.link.reply.Committed || !c.queues
 	}
 }
 
 var blockedClientFlag = regexp.MustCompile(`flags=\w*b`)
 
-func (c *redisLink) isBlocked(context.Context) (bool, error) {
+func (c *redisProxy) isBlocked(context.Context) (bool, error) {
 	about, err := runRedisCommand(c.database.control, "CLIENT", "LIST", "ID", c.id)
 	if !blockedClientFlag.MatchString(about) {
 		return false, err
@@ -190,11 +190,11 @@ func (c *redisLink) isBlocked(context.Context) (bool, error) {
 	return true, nil
 }
 
-func (c *redisLink) pollPushes() {
+func (c *redisProxy) pollNotifications() {
 	if c.subscribed && !c.queues {
 		c.pending = append(c.pending, pendingCommand{})
 		c.link.writeToServer(encodeRedisCommand([]string{"PING", internalPingPayload}))
 	}
 }
 
-func (c *redisLink) disconnect() { c.link.sendAndAwaitClose(encodeRedisCommand([]string{"QUIT"})) }
+func (c *redisProxy) disconnect() { c.link.sendAndAwaitClose(encodeRedisCommand([]string{"QUIT"})) }

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// scriptCache holds the Lua scripts of a run by their SHA-1. It replaces the server's cache, which a run must neither
-// flush nor depend on, and it lets redisClock change the source of a script that is called by its hash.
-type scriptCache map[string]string
+// luaScriptCache holds the Lua scripts of a run by their SHA-1. It replaces the server's cache, which a run must
+// neither flush nor depend on, and it lets redisClock change the source of a script that is called by its hash.
+type luaScriptCache map[string]string
 
 const luaOK = "redis.status_reply('OK')"
 
-// evalExpressionCommand returns an EVAL command whose reply is the value of a Lua expression. Unlike a reply that the
-// proxy made up itself, that reply keeps its position in a pipeline or a transaction.
+// evalExpressionCommand returns an EVAL command whose reply is the value of a Lua expression. The proxy uses it to make
+// the server send a chosen reply, which then has the right position in a pipeline or a transaction.
 func evalExpressionCommand(expression string, arguments ...string) []string {
 	return append([]string{"EVAL", "return " + expression, "0"}, arguments...)
 }
@@ -29,7 +29,7 @@ func prependLua(code, script string) string {
 	return code + " " + script
 }
 
-func (s scriptCache) add(script string) (hash string) {
+func (s luaScriptCache) add(script string) (hash string) {
 	sum := sha1.Sum([]byte(script))
 	hash = hex.EncodeToString(sum[:])
 	s[hash] = script
@@ -38,7 +38,7 @@ func (s scriptCache) add(script string) (hash string) {
 
 // inlineScripts rewrites a command that would use the server's script cache, such as EVALSHA, into one that carries the
 // script's source or produces the expected reply.
-func (s scriptCache) inlineScripts(words []string) []string {
+func (s luaScriptCache) inlineScripts(words []string) []string {
 	if len(words) < 2 {
 		return words
 	}

@@ -172,7 +172,7 @@ func onBothRedis(t *testing.T, test func(t *testing.T, c *testClient)) {
 // TestRedisCommands checks that a program sees neither the key prefix nor the replaced script cache.
 func TestRedisCommands(t *testing.T) {
 	const script = "return redis.call('INCR', KEYS[1])"
-	hash := scriptCache{}.add(script)
+	hash := luaScriptCache{}.add(script)
 	onBothRedis(t, func(t *testing.T, c *testClient) {
 		c.expect(t, strings.NewReplacer("SOURCE", script, "HASH", hash).Replace(`
 			SELECT 3 => OK

@@ -32,7 +32,7 @@ func Kinds() []Kind { return []Kind{Postgres, MySQL, Redis} }
 // Port returns the default port for k, or 0 if k is unknown.
 func (k Kind) Port() int { return map[Kind]int{Postgres: 5432, MySQL: 3306, Redis: 6379}[k] }
 
-// Server is a real server for simulated runs, which may use it concurrently.
+// Server is a real database server that simulated programs connect to. Several runs may use it concurrently.
 type Server struct {
 	// Version is the product name and version, such as "PostgreSQL 15.18".
 	Version string
@@ -40,20 +40,20 @@ type Server struct {
 	// a time.
 	Shared bool
 
-	driver   driver
+	driver   serverDriver
 	stop     func()
 	sessions sync.Map // the keys are the sessions that are still open
 }
 
-// ErrUnsafe is wrapped by the error of Connect, Load or Open for a server on which a run cannot be kept away from
-// existing data. The error names the cause and the remedy.
-var ErrUnsafe = errors.New("a run could change existing data on this server")
+// ErrUnsafe means that a simulated run could not be isolated from the existing data on a server. Connect, Load and Open
+// wrap it in an error that names the cause and the remedy.
+var ErrUnsafe = errors.New("a simulated run could change existing data on this server")
 
-// driver creates the databases of runs on a server.
-type driver interface {
+// serverDriver creates a separate database for each simulated run. Each kind of server has its own implementation.
+type serverDriver interface {
 	// loadSchema makes each new database start with the tables that the scripts create.
 	loadSchema(ctx context.Context, scripts []string) error
-	openDatabase(ctx context.Context, s *session) (runDatabase, error)
+	openDatabase(ctx context.Context, s *session) (perRunDatabase, error)
 	close()
 }
 
@@ -132,20 +132,21 @@ func (s *Server) Open(random uint64) (program.Session, error) {
 	opened := &session{server: s, random: random, wall: netsim.DefaultEpoch}
 	var err error
 	if opened.database, err = s.driver.openDatabase(ctx, opened); err != nil {
-		return nil, fmt.Errorf("cannot create a database for a run on %s: %w", s.Version, err)
+		return nil, fmt.Errorf("cannot create a database for a simulated run on %s: %w", s.Version, err)
 	}
 	s.sessions.Store(opened, nil)
 	return opened, nil
 }
 
-// Restrictions describes how the restricted account on a Redis server from Connect may have affected the runs.
+// Restrictions describes how simulated runs may have been affected by the restricted ACL user that they get on an
+// existing Redis server (see Connect).
 type Restrictions struct {
 	Denied  []string // the names of the commands that the server rejected with NOPERM, such as "CONFIG SET"
 	Scripts bool     // a program sent a Lua script, which sees the key prefix and can reach only the keys in KEYS
 }
 
-// Restrictions returns the effects that the restricted Redis account has had on the runs so far. The result is empty
-// unless s is a Redis server from Connect.
+// Restrictions returns the effects that the restricted ACL user has had on the runs so far. The result is empty unless
+// s is a Redis server that Connect returned.
 func (s *Server) Restrictions() Restrictions {
 	r, ok := s.driver.(*sharedRedisDriver)
 	if !ok {
@@ -156,8 +157,8 @@ func (s *Server) Restrictions() Restrictions {
 	return Restrictions{slices.Clone(r.restrictions.Denied), r.restrictions.Scripts}
 }
 
-// Close closes the remaining sessions, removes what was created on the server, and stops a server from Start.
-// No run may be in progress.
+// Close closes the remaining sessions, and removes the databases and accounts that this package created. It also stops
+// the server if Start started it. No run may be in progress.
 func (s *Server) Close() {
 	for open := range s.sessions.Range {
 		open.(*session).Close()

@@ -18,7 +18,7 @@ import (
 // session is one run's database on a real server, and the connections to it. It implements program.Session.
 type session struct {
 	server   *Server
-	database runDatabase
+	database perRunDatabase
 	links    []*link
 	random   uint64
 	dialed   int
@@ -26,8 +26,8 @@ type session struct {
 	buffer   [32 << 10]byte
 }
 
-// runDatabase is the private database of one run. Each kind of server has its own implementation.
-type runDatabase interface {
+// perRunDatabase is the private database of one run. Each kind of server has its own implementation.
+type perRunDatabase interface {
 	dial(ctx context.Context, l *link) (wireProtocol, error)
 	// countTables returns the number of tables.
 	countTables(ctx context.Context) (int, error)
@@ -44,9 +44,9 @@ type wireProtocol interface {
 	hasPending() bool
 	// isBlocked reports whether the pending request cannot proceed until another connection acts.
 	isBlocked(ctx context.Context) (bool, error)
-	// pollPushes sends a no-op request on an idle link that has subscriptions, to flush the notifications that other
-	// connections have sent to it.
-	pollPushes()
+	// pollNotifications sends a no-op request on an idle connection that has subscriptions, so that the server delivers
+	// the notifications that other connections have published.
+	pollNotifications()
 	// disconnect closes the connection, and returns once the server has released its resources, such as locks.
 	disconnect()
 }
@@ -100,7 +100,7 @@ func (s *session) Settle() (waits bool, err error) {
 	}
 	for _, l := range s.links {
 		if l.conn != nil && !l.hasPending() {
-			if l.pollPushes(); l.hasPending() {
+			if l.pollNotifications(); l.hasPending() {
 				if _, err := l.readResponses(ctx); err != nil {
 					return false, err
 				}
@@ -110,7 +110,8 @@ func (s *session) Settle() (waits bool, err error) {
 	return waits, nil
 }
 
-// readAllResponses reads until every link has its responses or is blocked. Each response may unblock another link.
+// readAllResponses reads from the server until every connection has received its responses or is blocked, for example
+// on a lock. A response on one connection may unblock another.
 func (s *session) readAllResponses(ctx context.Context) error {
 	for again := true; again; {
 		again = false
@@ -198,7 +199,7 @@ func (l *link) closeServerConn() {
 	l.conn, l.reply.Ended = nil, true
 }
 
-// writeToServer sends data to the server. If the server has closed the connection, the link ends.
+// writeToServer sends data to the server. If the server has closed the connection, the link is marked as ended.
 func (l *link) writeToServer(data []byte) {
 	if l.conn == nil || len(data) == 0 {
 		return
@@ -212,7 +213,8 @@ func (l *link) writeToServer(data []byte) {
 // queueForClient queues data for the client.
 func (l *link) queueForClient(data []byte) { l.reply.Data = append(l.reply.Data, data...) }
 
-// readResponses reads until the link has no pending request or is blocked. It reports whether it made progress.
+// readResponses reads from the server until the connection has no pending request, or that request is blocked by
+// another connection. It reports whether it made progress.
 func (l *link) readResponses(ctx context.Context) (moved bool, err error) {
 	pause := 4 * time.Millisecond
 	if l.blocked {
@@ -231,7 +233,7 @@ func (l *link) readResponses(ctx context.Context) (moved bool, err error) {
 			return true, nil
 		}
 		if ctx.Err() != nil {
-			return moved, fmt.Errorf("no response within %v", operationTimeout)
+			return moved, fmt.Errorf("the database server did not respond within %v", operationTimeout)
 		}
 		waits, err := l.isBlocked(ctx)
 		if l.blocked = waits; waits || err != nil {

@@ -20,34 +20,34 @@ type transactionTracer struct {
 func (t *transactionTracer) recordStatement(sql string) {
 	if m := writeStatement.FindStringSubmatch(sql); m != nil {
 		t.changed = true
-		t.link.addTraceStep(m[1])
+		t.link.addTraceEntry(m[1])
 	} else if t.changed && strings.EqualFold(strings.Trim(sql, " \t\r\n;"), "rollback") {
 		t.recordRollback()
 	}
 }
 
-// recordError records an error.
-func (t *transactionTracer) recordError(why string) { t.link.addTraceStep("error: " + why) }
+// recordError adds an error response of the server to the failure trace.
+func (t *transactionTracer) recordError(why string) { t.link.addTraceEntry("error: " + why) }
 
 // recordRollback records that the uncommitted changes were discarded.
 func (t *transactionTracer) recordRollback() {
 	if t.changed {
-		t.link.addTraceStep("rolled back")
+		t.link.addTraceEntry("rolled back")
 	}
 	t.changed = false
 }
 
-// recordIdle records that no transaction is open, so any pending changes have been committed.
-func (t *transactionTracer) recordIdle() {
+// recordNoOpenTransaction records that no transaction is open, so any pending changes have been committed.
+func (t *transactionTracer) recordNoOpenTransaction() {
 	if t.changed {
-		t.link.addTraceStep("committed")
+		t.link.addTraceEntry("committed")
 		t.link.reply.Committed = true
 	}
 	t.changed = false
 }
 
-// addTraceStep records an operation of the server for the failure trace, truncated to one short line.
-func (l *link) addTraceStep(step string) {
+// addTraceEntry records an operation of the server for the failure trace, truncated to one short line.
+func (l *link) addTraceEntry(step string) {
 	const longest = 70
 	if step = strings.Join(strings.Fields(step[:min(len(step), 8*longest)]), " "); len(step) > longest {
 		step = strings.ToValidUTF8(step[:longest], "") + "…"

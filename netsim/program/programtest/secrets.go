@@ -43,12 +43,12 @@ func ReadSecrets(t testing.TB, names ...string) *Secrets {
 	return s
 }
 
-// Expand returns text with the secrets in place of their names.
+// Expand returns text with each placeholder, such as {{NAME}}, replaced by the value of its secret.
 func (s *Secrets) Expand(text string) string { return s.values.Replace(text) }
 
-// Protect keeps the secrets out of a plan's output. Its clients expand each request only as they send it, so the
-// requests in a capsule (a replay file) contain the names of the secrets and not their values. It also masks the
-// secrets in the messages of traces and pictures.
+// Protect keeps the secrets out of a plan's output. The plan's clients then substitute the secrets only as they send a
+// request, so a capsule (a replay file) contains the placeholders and not the values. Protect also masks the secrets in
+// the messages that traces and diagrams show.
 func (s *Secrets) Protect(plan *lab.Plan[program.Message]) {
 	fill, describe := plan.Clients.Fill, plan.Describe
 	if describe == nil {

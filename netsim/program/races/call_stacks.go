@@ -1,9 +1,10 @@
 package races
 
-// maxStacks is the number of stacks kept. Later ones are recorded as unknown.
+// maxStacks is the maximum number of distinct call stacks that the race detector stores. Any further stack is recorded
+// as unknown.
 const maxStacks = 1 << 22
 
-// callFrame is a call that has not returned.
+// callFrame is a function call on a goroutine's stack that has not returned yet.
 type callFrame struct {
 	depth uint32 // distance from the base of the stack
 	stack uint32 // ID of the stack up to this frame; zero until needed

@@ -9,7 +9,7 @@ package races
 
 import "encoding/binary"
 
-// Event kinds. The runtime uses the same numbers.
+// These are the kinds of events that a program built with -race reports. Its patched runtime uses the same numbers.
 const (
 	Run      = iota // switch to a goroutine: its context and ID
 	Enter           // function entry: stack depth and caller's PC
@@ -36,7 +36,7 @@ const (
 	lengthBits, kindBits = 27, 5
 )
 
-// Append appends an event in the encoding that processes use.
+// Append encodes one event as the runtime of a program built with -race does, and appends it to events.
 func Append(events []byte, kind int, at, length uint32, pc uint64) []byte {
 	first := uint64(at) | uint64(length)<<32 | uint64(kind)<<(64-kindBits)
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(events, first), pc)
@@ -47,7 +47,7 @@ type Detector struct {
 	memory   shadowMemory
 	stacks   stackTable
 	threads  map[uint32]*thread // live goroutines, by context
-	slots    []clockSlot        // indexed like the vector clocks
+	slots    []vectorClockSlot  // indexed like the vector clocks
 	ended    []uint16           // slots of ended goroutines, oldest first
 	current  *thread            // the running goroutine; nil if it is not tracked
 	disabled bool               // there were too many simultaneous goroutines
@@ -56,7 +56,7 @@ type Detector struct {
 	found    []Report
 }
 
-// Take processes a batch of events.
+// Take processes a batch of encoded memory access and synchronization events. Next returns the races that it finds.
 func (d *Detector) Take(events []byte) {
 	for ; len(events) >= EventSize && !d.disabled; events = events[EventSize:] {
 		first, pc := binary.LittleEndian.Uint64(events), binary.LittleEndian.Uint64(events[8:])
@@ -114,7 +114,7 @@ func (t *thread) handleEvent(d *Detector, kind int, at, length uint32, pc uint64
 	case End:
 		d.endGoroutine(t)
 	case All:
-		d.acquireAll(t)
+		d.acquireAllClocks(t)
 	}
 }
 

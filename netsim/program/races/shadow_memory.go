@@ -8,12 +8,12 @@ const (
 	// maxPages is the number of memory pages whose accesses are remembered at a time, which takes 256 MiB. The oldest
 	// history is evicted first.
 	maxPages = 1 << 15
-	// maxOverflowEntries limits the total number of accesses that are kept in addition to the first of each word.
-	// maxPerWord limits the accesses that are kept for one word.
+	// maxOverflowEntries limits the size of shadowMemory.overflow, which stores the second and later recorded accesses
+	// of all memory words. maxPerWord limits the number of accesses that are recorded for one word.
 	maxOverflowEntries, maxPerWord = 1 << 22, 8
 )
 
-// Flags of an access. One without writeFlag is a read.
+// These flags describe a memory access. An access without writeFlag is a read.
 const writeFlag, atomicFlag = 1, 2
 
 // wordAccess is a recorded access to a word of memory.
@@ -26,12 +26,14 @@ type wordAccess struct {
 	kind  uint8
 }
 
-// subsumes reports whether every access that races with the earlier access other also races with a.
+// subsumes reports whether the access a makes it unnecessary to remember the earlier access other: every access that
+// would race with other also races with a.
 func (a *wordAccess) subsumes(other *wordAccess) bool {
 	return other.bytes&^a.bytes == 0 && other.kind&writeFlag <= a.kind&writeFlag && other.kind&atomicFlag >= a.kind&atomicFlag
 }
 
-// conflictsWith reports whether two accesses race unless they are ordered.
+// conflictsWith reports whether two accesses would be a data race without synchronization: they overlap, at least one
+// is a write, and they are not both atomic.
 func (a *wordAccess) conflictsWith(other *wordAccess) bool {
 	return a.bytes&other.bytes != 0 && (a.kind|other.kind)&writeFlag != 0 && a.kind&other.kind&atomicFlag == 0
 }
@@ -40,7 +42,7 @@ func (a *wordAccess) conflictsWith(other *wordAccess) bool {
 // race with.
 type pageHistory [pageSize / wordSize]wordAccess
 
-// shadowPage is the shadow state of a page of memory.
+// shadowPage holds the race detector's state for one page of the process's memory.
 type shadowPage struct {
 	history *pageHistory // nil until the page is accessed
 	ignored bool         // accesses are not tracked
@@ -49,7 +51,8 @@ type shadowPage struct {
 
 const pagesPerGroup = 1 << 10
 
-// shadowMemory is the shadow memory of a process. The zero value has no history.
+// shadowMemory holds the race detector's state for each address of a process: the recent accesses, and the vector
+// clocks of synchronization objects. The zero value is empty.
 type shadowMemory struct {
 	pages    [1 << 32 / pageSize / pagesPerGroup]*[pagesPerGroup]shadowPage
 	order    []uint32 // ring of the pages with a history, starting at oldest
@@ -82,13 +85,14 @@ func (m *shadowMemory) accessListAt(at uint32) *wordAccess {
 		if p.ignored {
 			return nil
 		}
-		m.allocHistory(p, at/pageSize)
+		m.allocPageHistory(p, at/pageSize)
 	}
 	return &p.history[at%pageSize/wordSize]
 }
 
-// allocHistory gives a page a history: a new one, or the oldest one, which it evicts from its page.
-func (m *shadowMemory) allocHistory(p *shadowPage, number uint32) {
+// allocPageHistory allocates the access history of the page p. If maxPages histories exist, it clears and reuses the
+// oldest one.
+func (m *shadowMemory) allocPageHistory(p *shadowPage, number uint32) {
 	if len(m.order) < maxPages {
 		p.history, m.order = new(pageHistory), append(m.order, number)
 		return
@@ -142,7 +146,8 @@ func (m *shadowMemory) addAccess(word, a *wordAccess, known vectorClock) (race *
 	return race
 }
 
-// allocOverflowEntry allocates an entry in overflow and returns its index, or zero if the limit is reached.
+// allocOverflowEntry allocates room in m.overflow for one more recorded access, and returns its index. It returns zero
+// if maxOverflowEntries is reached.
 func (m *shadowMemory) allocOverflowEntry() uint32 {
 	if at := m.free; at != 0 {
 		m.free = m.overflow[at].next
@@ -159,7 +164,7 @@ func (m *shadowMemory) allocOverflowEntry() uint32 {
 	return uint32(len(m.overflow) - 1)
 }
 
-// clearHistory drops the history of words.
+// clearHistory discards all recorded accesses to the given memory words.
 func (m *shadowMemory) clearHistory(words []wordAccess) {
 	for i := range words {
 		for at := words[i].next; at != 0; {
@@ -194,8 +199,8 @@ func (p *shadowPage) forgetSyncStates(first, last uint16) {
 	maps.DeleteFunc(p.syncs, func(i uint16, _ *syncState) bool { return i >= first && i <= last })
 }
 
-// ignoreRange stops tracking a mapped file, which can change without synchronization. The range must start on a page
-// boundary.
+// ignoreRange stops race detection for a range of memory that holds a mapped file, because its content can change
+// without synchronization. The range must start on a page boundary.
 func (m *shadowMemory) ignoreRange(at, length uint32) {
 	m.forgetRange(at, length)
 	for end := uint64(at) + uint64(length); uint64(at) < end; at += pageSize {

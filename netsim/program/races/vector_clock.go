@@ -22,9 +22,9 @@ func (c *vectorClock) join(other vectorClock) {
 	}
 }
 
-// syncState is the vector clock of a synchronization object, such as a mutex or a channel. If the clock comes from a
-// single release, slot and epoch identify that release, and a goroutine that is ordered after it need not join the
-// clock again.
+// syncState is the vector clock of a synchronization object, such as a mutex or a channel. If a single release
+// operation set the clock, slot and epoch identify that operation, and a goroutine that is already ordered after it can
+// skip merging the clock into its own.
 type syncState struct {
 	clock vectorClock
 	slot  uint16
@@ -44,9 +44,9 @@ type thread struct {
 	frames          []callFrame
 }
 
-// clockSlot lists the goroutines that have owned one index of the vector clocks, oldest first. The index belongs to one
-// goroutine at a time.
-type clockSlot struct{ owners []*thread }
+// vectorClockSlot lists the goroutines that have owned one index of the vector clocks, oldest first. The index belongs
+// to one goroutine at a time.
+type vectorClockSlot struct{ owners []*thread }
 
 // maxEndedSlots limits the number of vector clock slots that exited goroutines leave unused. At the limit, a new
 // goroutine reuses such a slot even if it did not start after that exit. The two goroutines are then treated as
@@ -71,8 +71,8 @@ func (t *thread) release(s *syncState) {
 	t.finishRelease(s)
 }
 
-// finishRelease is called after t has copied its clock to s. It records that the clock of s comes from this single
-// release, and advances the epoch of t.
+// finishRelease completes a release operation, after the goroutine t has copied its vector clock to the synchronization
+// object s. It records that this release alone set the clock of s, and advances the logical time of t.
 func (t *thread) finishRelease(s *syncState) {
 	s.slot, s.epoch = t.slot, t.clock[t.slot]
 	t.clock[t.slot]++
@@ -103,7 +103,7 @@ func (d *Detector) startGoroutine(context uint32, pc uint64) {
 		t.creationStack = d.stacks.intern(d.current.currentStackID(&d.stacks), pc)
 		d.current.clock[d.current.slot]++
 	}
-	if !d.assignSlot(t) {
+	if !d.assignClockSlot(t) {
 		return
 	}
 	if d.threads == nil {
@@ -112,9 +112,9 @@ func (d *Detector) startGoroutine(context uint32, pc uint64) {
 	d.threads[context] = t
 }
 
-// assignSlot gives t an index in the vector clocks. It reuses the slot of a goroutine whose exit happened before the
-// start of t, or else adds a slot. If none is left, it disables the detector and returns false.
-func (d *Detector) assignSlot(t *thread) bool {
+// assignClockSlot gives t an index in the vector clocks. It reuses the slot of a goroutine whose exit happened before
+// the start of t, or else adds a slot. If none is left, it disables the detector and returns false.
+func (d *Detector) assignClockSlot(t *thread) bool {
 	found := -1
 	for i, s := range d.ended {
 		if last := d.slots[s].lastOwner(); last.lastAccessEpoch < last.clock[s] && t.isOrderedAfter(s, last.clock[s]-1) {
@@ -137,7 +137,7 @@ func (d *Detector) assignSlot(t *thread) bool {
 		return false
 	default:
 		t.slot = uint16(len(d.slots))
-		d.slots = append(d.slots, clockSlot{})
+		d.slots = append(d.slots, vectorClockSlot{})
 	}
 	t.clock.join(make(vectorClock, t.slot+1))
 	t.clock[t.slot]++
@@ -146,10 +146,10 @@ func (d *Detector) assignSlot(t *thread) bool {
 	return true
 }
 
-func (s *clockSlot) lastOwner() *thread { return s.owners[len(s.owners)-1] }
+func (s *vectorClockSlot) lastOwner() *thread { return s.owners[len(s.owners)-1] }
 
-// ownerAt returns the goroutine that held the slot at the given epoch.
-func (s *clockSlot) ownerAt(time uint32) *thread {
+// ownerAt returns the goroutine that owned this vector clock index at the given logical time.
+func (s *vectorClockSlot) ownerAt(time uint32) *thread {
 	for i := len(s.owners) - 1; i > 0; i-- {
 		if s.owners[i].startEpoch <= time {
 			return s.owners[i]
@@ -165,8 +165,8 @@ func (d *Detector) endGoroutine(t *thread) {
 	d.current = nil
 }
 
-// acquireAll orders t after everything that any goroutine has done so far, as is needed for finalizers.
-func (d *Detector) acquireAll(t *thread) {
+// acquireAllClocks orders t after everything that any goroutine has done so far, as is needed for finalizers.
+func (d *Detector) acquireAllClocks(t *thread) {
 	for i := range d.slots {
 		if other := d.slots[i].lastOwner(); other != t {
 			t.clock.join(other.clock)

@@ -24,7 +24,7 @@ func (r *wasmReader) readByte() byte {
 func (r *wasmReader) readUnsigned() int {
 	value, n := binary.Uvarint(r.rest)
 	if n <= 0 || value >= 1<<31 {
-		panic("invalid LEB128 number")
+		panic("invalid LEB128 number in the WebAssembly module")
 	}
 	r.rest = r.rest[n:]
 	return int(value)

@@ -3,11 +3,13 @@ package rewrite
 import "iter"
 
 // wazero checks the bounds of each memory access, which costs about 60 bytes of machine code and a taken branch. It
-// omits the check if the same base has passed one with a greater offset. So accesses are rewritten to share their
-// base, and are preceded by a probe: a load with a large offset, of which only the check remains. The memory has one
-// page more than Go knows of, so probing a valid address never fails.
+// omits the check if an earlier access with the same base address and a greater offset has been checked. So this file
+// rewrites accesses to share their base address, and precedes them with a probe: a load with a large offset, whose
+// value is dropped so that only its bounds check remains. The memory is one page larger than the Go program sees, so
+// probing a valid address never fails.
 
-// Slack is the number of bytes of memory beyond the size that the program sees.
+// Slack is the number of extra bytes at the end of a process's memory that the program does not see. They allow one
+// bounds check with a large offset to cover many accesses.
 const Slack = pageSize
 
 const probeLength = 3
@@ -16,15 +18,18 @@ func boundsProbeCode(local, offset int64) []instruction {
 	return []instruction{{opGet, local}, {opLoad8, offset}, {opDrop, 0}}
 }
 
-// frameProbeCode returns one bounds check that covers the function's stack frame and arguments. staticDataProbeCode
-// returns one that covers all variables with a fixed address.
-func (t *segmentTranslator) frameProbeCode() []instruction { return boundsProbeCode(t.frame, Slack-1) }
-func (t *segmentTranslator) staticDataProbeCode() []instruction {
+// frameBoundsProbeCode returns one bounds check that covers the function's stack frame and arguments.
+// staticDataBoundsProbeCode returns one that covers all variables with a fixed address.
+func (t *segmentTranslator) frameBoundsProbeCode() []instruction {
+	return boundsProbeCode(t.frame, Slack-1)
+}
+func (t *segmentTranslator) staticDataBoundsProbeCode() []instruction {
 	return boundsProbeCode(t.zero, int64(t.m.pages)*pageSize)
 }
 
-// pushLow32 replaces the local that was just pushed with its low 32 bits, which are cached until the local is assigned.
-func (t *segmentTranslator) pushLow32(local int64) {
+// pushLow32Bits replaces the 64-bit local variable on top of the operand stack with its low 32 bits. It caches them in
+// another local until the variable is next assigned.
+func (t *segmentTranslator) pushLow32Bits(local int64) {
 	if t.low32Locals[local] == 0 {
 		t.low32Locals[local] = t.f.addLocal(typeI32)
 	}
@@ -36,7 +41,8 @@ func (t *segmentTranslator) pushLow32(local int64) {
 	t.push(instruction{opPointer, local})
 }
 
-// invalidateLocal invalidates the facts about a local that is being assigned.
+// invalidateLocal is called when a local variable is assigned. It discards the variable's cached low 32 bits, and
+// forgets that they have passed a bounds check.
 func (t *segmentTranslator) invalidateLocal(local int64) {
 	t.known.low32Cached &^= 1 << local
 	t.known.probed &^= 1 << local
@@ -47,19 +53,20 @@ func (t *segmentTranslator) invalidateLocal(local int64) {
 	}
 }
 
-// probedBase expresses the address n values below the top of the operand stack as a local plus an offset, and emits a
-// bounds check of the local unless it has had one. It returns false if the address does not have that form.
-func (t *segmentTranslator) probedBase(n int) (local, offset int64, found bool) {
+// boundsCheckedBase splits an address on the operand stack, n values below the top, into a local variable and a
+// constant offset. It emits a bounds check for that variable unless one was already emitted. It returns false if the
+// address cannot be split that way.
+func (t *segmentTranslator) boundsCheckedBase(n int) (local, offset int64, found bool) {
 	switch i := *t.operandProducer(n); {
 	case i.op == opFrame32 && i.a >= 0:
 		if !t.known.frame {
-			t.emit(t.frameProbeCode()...)
+			t.emit(t.frameBoundsProbeCode()...)
 		}
 		t.known.frame = true
 		return t.frame, i.a, true
 	case i.op == opConst32 && i.a >= 0:
 		if !t.known.zero {
-			t.emit(t.staticDataProbeCode()...)
+			t.emit(t.staticDataBoundsProbeCode()...)
 		}
 		t.known.zero = true
 		return t.zero, i.a, true
@@ -73,14 +80,14 @@ func (t *segmentTranslator) probedBase(n int) (local, offset int64, found bool) 
 	return 0, 0, false
 }
 
-// translateLoadOrStore translates a load or a store.
+// translateLoadOrStore emits a load or a store, and rewrites its address to share an earlier bounds check if possible.
 func (t *segmentTranslator) translateLoadOrStore(i instruction) {
 	n := 0
 	if i.op.isStore() {
 		n = 1
 	}
 	if i.a < 1<<30 {
-		if local, offset, found := t.probedBase(n); found {
+		if local, offset, found := t.boundsCheckedBase(n); found {
 			*t.operandProducer(n), i.a = instruction{opGet, local}, i.a+offset
 		}
 	}
@@ -91,13 +98,15 @@ func (t *segmentTranslator) translateLoadOrStore(i instruction) {
 	}
 }
 
-// Copies and zero fills up to these sizes become loads and stores. A copy is held in up to eight registers at once.
+// A memory copy or zero fill of up to this many bytes is inlined as loads and stores. An inlined copy holds its data in
+// up to eight registers at once.
 const maxInlineCopy, maxInlineZero = 128, 256
 
-// translateCopyOrFill translates memory.copy and memory.fill. wazero calls Go's memmove once for a copy, and once per
-// doubling for a fill. A function with such a call saves eight more registers on each entry.
+// translateCopyOrFill replaces memory.copy and memory.fill with cheaper code where possible. wazero implements them by
+// calling Go's memmove, once for a copy and once per doubling of the size for a fill. A function that contains such a
+// call also saves eight more registers on each entry.
 func (t *segmentTranslator) translateCopyOrFill(op opcode) {
-	size := *t.adjacentProducer(0)
+	size := *t.adjacentOperandProducer(0)
 	zeros := op == opFill && *t.operandProducer(1) == instruction{opConst32, 0}
 	switch fixed := size.op == opConst32 && size.a > 0; {
 	case fixed && zeros && size.a <= maxInlineZero:
@@ -106,7 +115,7 @@ func (t *segmentTranslator) translateCopyOrFill(op opcode) {
 		t.pop(1)
 		to, at := t.popAddress(0)
 		for offset := range chunkOffsets(size.a) {
-			t.emit(instruction{opGet, to}, largestChunk(size.a).zero, instruction{largestChunk(size.a).store, at + offset})
+			t.emit(instruction{opGet, to}, largestMemoryChunk(size.a).zero, instruction{largestMemoryChunk(size.a).store, at + offset})
 		}
 	case fixed && op == opCopy && size.a <= maxInlineCopy:
 		t.undoLastPush()
@@ -114,8 +123,8 @@ func (t *segmentTranslator) translateCopyOrFill(op opcode) {
 		to, at := t.popAddress(0)
 		var stores []instruction
 		for offset := range chunkOffsets(size.a) { // the ranges may overlap, so all loads come first
-			t.emit(instruction{opGet, to}, instruction{opGet, from}, instruction{largestChunk(size.a).load, fromAt + offset})
-			stores = append([]instruction{{largestChunk(size.a).store, at + offset}}, stores...)
+			t.emit(instruction{opGet, to}, instruction{opGet, from}, instruction{largestMemoryChunk(size.a).load, fromAt + offset})
+			stores = append([]instruction{{largestMemoryChunk(size.a).store, at + offset}}, stores...)
 		}
 		t.emit(stores...)
 	case zeros:
@@ -134,7 +143,7 @@ func (t *segmentTranslator) translateCopyOrFill(op opcode) {
 // popAddress pops an address from the operand stack, and returns it as a local that has passed a bounds check, plus an
 // offset.
 func (t *segmentTranslator) popAddress(temporary int) (local, offset int64) {
-	local, offset, found := t.probedBase(0)
+	local, offset, found := t.boundsCheckedBase(0)
 	if found {
 		*t.operandProducer(0) = instruction{op: opNop}
 	} else {
@@ -153,8 +162,8 @@ type memoryChunk struct {
 	zero        instruction
 }
 
-// largestChunk returns the largest chunk that fits into size.
-func largestChunk(size int64) memoryChunk {
+// largestMemoryChunk returns the widest load and store instructions that access at most size bytes.
+func largestMemoryChunk(size int64) memoryChunk {
 	for _, c := range [...]memoryChunk{
 		{16, opLoad128, opStore128, instruction{op: opZero128}},
 		{8, opLoad64, opStore64, instruction{op: opConst64}},
@@ -168,10 +177,11 @@ func largestChunk(size int64) memoryChunk {
 	return memoryChunk{1, opLoad8, opStore8, instruction{op: opConst32}}
 }
 
-// chunkOffsets yields the offsets of the chunks that cover size. The last may overlap the previous one.
+// chunkOffsets yields the offsets of the equally wide loads or stores that together cover size bytes. The last one may
+// overlap the previous one.
 func chunkOffsets(size int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
-		step := largestChunk(size).size
+		step := largestMemoryChunk(size).size
 		for offset := int64(0); offset < size; offset += step {
 			if !yield(min(offset, size-step)) {
 				return

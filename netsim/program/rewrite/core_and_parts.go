@@ -25,7 +25,8 @@ const (
 	Core = "core"
 )
 
-// Kinds of imports and exports, and the type of the table's elements.
+// These are the WebAssembly codes for the kinds of imports and exports, and for funcref, the element type of the
+// function table.
 const (
 	kindFunction = iota
 	kindTable
@@ -157,7 +158,7 @@ func encodeInParallel(numbers []int, body func(int) []byte) ([][]byte, error) {
 	bodies, errs := make([][]byte, len(numbers)), make([]error, runtime.GOMAXPROCS(0))
 	for w := range errs {
 		workers.Go(func() {
-			defer recoverMalformed(&errs[w])
+			defer recoverMalformedModule(&errs[w])
 			for n := int(next.Add(1)) - 1; n < len(numbers); n = int(next.Add(1)) - 1 {
 				bodies[n] = body(numbers[n])
 			}
@@ -172,13 +173,13 @@ func (m *Module) Function(slot uint32) (int, error) {
 	if f := int64(slot) - int64(m.firstSlot); f >= 0 && f < int64(len(m.functions)) {
 		return int(f), nil
 	}
-	return 0, fmt.Errorf("call of %#x, which is not a function", slot)
+	return 0, fmt.Errorf("the program called WebAssembly table slot %#x, which holds no function", slot)
 }
 
 // Part returns a WebAssembly module that contains only the function with the given number. Instantiating it puts the
 // function into the table of a module from Core.
 func (m *Module) Part(number int) (wasm []byte, err error) {
-	defer recoverMalformed(&err)
+	defer recoverMalformedModule(&err)
 	f, self := m.optimizeFunction(number), instruction{opCall, int64(len(m.imports) + number)}
 	calls := []instruction{{opHelper, helperCallSlot}}
 	for _, i := range f.code {
@@ -228,8 +229,8 @@ func (m *Module) encodeHeader() []byte {
 	return appendSection([]byte(magic), sectionType, types...)
 }
 
-// allGlobals returns Go's globals, followed by the two that this package adds: the fuel counter and the size of the
-// unwind window.
+// allGlobals returns the WebAssembly globals of the Go program, followed by the two that this package adds: the counter
+// that limits loop iterations (fuel.go), and the threshold for unwinding deep stacks (stack_depth.go).
 func (m *Module) allGlobals() []global {
 	return append(slices.Clip(m.globals), global{typeI64, fullFuel}, global{kind: typeI32})
 }
@@ -241,8 +242,8 @@ func (m *Module) globalName(i int) string {
 	return strconv.Itoa(i)
 }
 
-// encodeElementSegment returns an element segment that fills the table slot of the original function number. index is
-// that function's index in the output module.
+// encodeElementSegment returns a WebAssembly element segment that puts one function into the function table. number
+// identifies the function in the original module, and index identifies it in the output module.
 func (m *Module) encodeElementSegment(number, index int) []byte {
 	return appendUnsigned(append(appendSigned([]byte{0, byte(opConst32)}, int64(m.firstSlot+number)), byte(opEnd), 1), index)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// branchWriter emits the code segments of a function as nested WebAssembly blocks and loops, and reregions the jumps
+// branchWriter emits the code segments of a function as nested WebAssembly blocks and loops, and replaces the jumps
 // between segments with branches.
 type branchWriter struct {
 	*segmentTranslator
@@ -33,9 +33,9 @@ func (t *segmentTranslator) emitStructuredCode(slot int, consumesFuel, checksDep
 		w.write(instruction{opConst32, t.entry})
 	}
 	w.write(instruction{op: opSub32}, instruction{opSet, t.frame})
-	w.write(t.frameProbeCode()...)
+	w.write(t.frameBoundsProbeCode()...)
 	if t.zeroBaseUsers > 1 {
-		w.write(t.staticDataProbeCode()...)
+		w.write(t.staticDataBoundsProbeCode()...)
 	}
 	for range exitCount {
 		w.openBlock(opBlock)
@@ -84,8 +84,8 @@ func (w *branchWriter) closeBlock() {
 }
 
 // openIf starts code that runs only if the condition on the stack is true. It negates the condition and opens the else
-// branch, because wazero regions that branch out of line, so the common case falls through. Also, after an if without
-// an else, wazero forgets which addresses it has checked.
+// branch, because wazero places that branch out of line, so the common case falls through. Also, after an if without an
+// else, wazero forgets which addresses have passed a bounds check.
 func (w *branchWriter) openIf() {
 	w.code = negateCondition(w.code)
 	w.openBlock(opIf)
@@ -97,8 +97,8 @@ func (w *branchWriter) writeFuelCheck() {
 	w.writeJump(instruction{opJumpIf, toTrap})
 }
 
-// writeInnerRegions emits head and then the inner regions of p. Each region is preceded by the end of a block, which is
-// its branch target.
+// writeInnerRegions emits the body of the loop or function p: first the code that head writes, and then the segments
+// and loops nested in p. Each of those is preceded by the end of a block, so that a branch can jump to it.
 func (w *branchWriter) writeInnerRegions(p *region, head func()) {
 	for _, inner := range slices.Backward(p.inner) {
 		inner.label = w.openBlock(opBlock)
@@ -132,8 +132,8 @@ func (w *branchWriter) writeRegion(p *region) {
 }
 
 func (w *branchWriter) writeSegment(p *region) {
-	// Read and rewrite the base locals, so that later accesses can share their bounds check. Where control flow merges,
-	// wazero recognizes the checked value only in the first read of a local.
+	// Assign each local that holds a base address to itself, so that later accesses can share one bounds check. Where
+	// control flow merges, wazero recognizes an already checked value only in the first read of a local.
 	w.write(instruction{opGet, w.frame}, instruction{opSet, w.frame})
 	if w.zeroBaseUsers > 1 {
 		w.write(instruction{opGet, w.zero}, instruction{opSet, w.zero})
@@ -166,7 +166,8 @@ func (w *branchWriter) writeInstruction(i instruction) {
 	}
 }
 
-// writeJump emits a branch. It avoids br_if, for which wazero moves the flags of a comparison to a register and back.
+// writeJump emits the WebAssembly branch for a jump. It uses if and br instead of br_if, for which wazero generates
+// slower code that moves the flags of a comparison to a register and back.
 func (w *branchWriter) writeJump(i instruction) {
 	if i.op == opJumpIf {
 		w.openIf()
@@ -186,7 +187,8 @@ func (w *branchWriter) writeJump(i instruction) {
 	w.write(instruction{opBr, int64(w.depth - label)})
 }
 
-// outermostUnopenedLoop returns the outermost loop around p that is not open, or else p itself.
+// outermostUnopenedLoop returns the outermost loop that contains p but not the code that is currently being emitted. A
+// jump to p must go through the start of that loop. If there is no such loop, it returns p.
 func (p *region) outermostUnopenedLoop() *region {
 	for p.outer.repeat == 0 {
 		p = p.outer
@@ -194,20 +196,20 @@ func (p *region) outermostUnopenedLoop() *region {
 	return p
 }
 
-// writeEntryDispatch emits a branch to the entry point whose pc equals the function's pc local. If none matches,
-// control falls through.
+// writeEntryDispatch emits code that compares the function's program counter variable with each of entries, and
+// branches to the one that matches. If none matches, control falls through.
 func (w *branchWriter) writeEntryDispatch(entries []loopEntry) {
 	slices.SortFunc(entries, func(a, b loopEntry) int { return a.pc - b.pc })
-	w.writeEntrySearch(slices.Compact(entries))
+	w.writeEntryBinarySearch(slices.Compact(entries))
 }
 
-func (w *branchWriter) writeEntrySearch(entries []loopEntry) {
+func (w *branchWriter) writeEntryBinarySearch(entries []loopEntry) {
 	if half := len(entries) / 2; half > 2 {
 		w.write(instruction{opGet, localPC}, instruction{opConst32, int64(entries[half].pc)}, instruction{op: opLess32})
 		w.openBlock(opIf)
-		w.writeEntrySearch(entries[:half])
+		w.writeEntryBinarySearch(entries[:half])
 		w.write(instruction{op: opElse})
-		w.writeEntrySearch(entries[half:])
+		w.writeEntryBinarySearch(entries[half:])
 		w.closeBlock()
 		return
 	}

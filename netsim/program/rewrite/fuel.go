@@ -19,7 +19,8 @@ const (
 
 func (m *Module) fuelGlobal() int64 { return int64(len(m.globals)) }
 
-// consumeFuelCode returns code that decrements the fuel counter, and pushes 1 if the counter has reached zero.
+// consumeFuelCode returns code that decrements the budget of loop iterations (see Fuel), and pushes 1 if the budget has
+// reached zero.
 func (m *Module) consumeFuelCode() []instruction {
 	return []instruction{{opGlobalGet, m.fuelGlobal()}, {opConst64, 1}, {opSub64, 0}, {opGlobalSet, m.fuelGlobal()}, {opGlobalGet, m.fuelGlobal()}, {opEqz64, 0}}
 }
@@ -28,10 +29,11 @@ func (m *Module) refillFuelCode() []instruction {
 	return []instruction{{opConst64, fullFuel}, {opGlobalSet, m.fuelGlobal()}}
 }
 
-// mayRecurse reports whether a function may be part of a recursion, and so must consume fuel on entry. Every cycle of
-// calls contains a call that is indirect, or that goes to a function whose number is not lower than the caller's.
+// mayRecurse reports whether a function may be part of a recursion, in which case each call of it must count against
+// the iteration budget (see Fuel). Every cycle of calls contains a call that is indirect, or that goes to a function
+// whose number is not lower than the caller's.
 func (m *Module) mayRecurse(number int, f *functionBody) bool {
 	return slices.ContainsFunc(f.code, func(i instruction) bool {
-		return i.op == opCallIndirect || i.op == opCall && int(i.a)-len(m.imports) >= number && m.isGoCall(i) && m.canReturn(i)
+		return i.op == opCallIndirect || i.op == opCall && int(i.a)-len(m.imports) >= number && m.isGoFunctionCall(i) && m.canReturn(i)
 	})
 }

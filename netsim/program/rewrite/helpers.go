@@ -1,7 +1,7 @@
 package rewrite
 
-// Helpers are small functions that this package adds to every core module. The single-function modules import them from
-// there.
+// These constants identify the helper functions that this package adds to the main (core) module of every program. The
+// modules that contain a single function import them from the core module.
 const (
 	helperCallSlot = iota // (pc, slot): calls the function in a table slot, loading it if needed
 	helperZero            // (to, size)
@@ -23,7 +23,7 @@ var helpers = [...]struct {
 	helperLoad:     {Load, signature{params: []byte{typeI32}}},
 }
 
-// helperFunction returns the code of a helper.
+// helperFunction returns the WebAssembly code of one of the functions that this package adds, such as helperZero.
 func (m *Module) helperFunction(which int) *functionBody {
 	const to, size = 0, 1
 	switch which {
@@ -45,17 +45,17 @@ func (m *Module) helperFunction(which int) *functionBody {
 		{opGet, to}, {opGet, size}, {opHelper, helperFill}, {opReturn, 0}, {opEnd, 0},
 	}
 	for _, step := range []int64{64, 16, 8, 1} {
-		code = append(code, zeroLoopCode(step)...)
+		code = append(code, zeroMemoryLoopCode(step)...)
 	}
 	return &functionBody{locals: []byte{typeI32}, code: append(code, instruction{op: opEnd})}
 }
 
-// zeroLoopCode returns the part of helperZero that handles sizes of at least step bytes. The last step may overlap the
-// previous one.
-func zeroLoopCode(step int64) []instruction {
+// zeroMemoryLoopCode returns a loop for helperZero that zeroes step bytes per iteration. It runs only if the range has
+// at least step bytes. The last iteration may overlap the previous one.
+func zeroMemoryLoopCode(step int64) []instruction {
 	const to, size, last = 0, 1, 2
 	zero := func(base int64) (code []instruction) {
-		c := largestChunk(step)
+		c := largestMemoryChunk(step)
 		for offset := step - c.size; offset >= 0; offset -= c.size { // highest first, so that one bounds check suffices
 			code = append(code, instruction{opGet, base}, c.zero, instruction{c.store, offset})
 		}

@@ -8,7 +8,7 @@ type instruction struct {
 	a  int64 // constant, index, label or memory offset
 }
 
-// opcode is an opcode. A prefix, if any, is in the upper byte.
+// opcode is a WebAssembly opcode. The prefix byte of a two-byte opcode is in the upper byte.
 type opcode uint16
 
 const (
@@ -77,7 +77,8 @@ const (
 	opZero128      opcode = 0xfd0c
 )
 
-// Pseudo-instructions, which are not WebAssembly.
+// These pseudo-instructions are used only within this package. They are replaced with WebAssembly instructions before a
+// function is encoded.
 const (
 	opJump     opcode = 0x100 + iota // jump to the segment a, or to an exit
 	opJumpIf                         // the same, if the top of the stack is nonzero
@@ -88,7 +89,7 @@ const (
 	opHelper                         // call the helper a
 )
 
-// Value types, and the type of a block without a result.
+// These are the WebAssembly codes for value types, and for the type of a block without a result.
 const (
 	typeI32  = 0x7f
 	typeI64  = 0x7e
@@ -98,8 +99,8 @@ const (
 func (op opcode) isLoad() bool  { return op >= opLoad32 && op < opStore32 }
 func (op opcode) isStore() bool { return op >= opStore32 && op < opMemorySize }
 
-// operandCount returns the number of operands of a computation, which produces one value. It returns false if op is not
-// a computation.
+// operandCount returns the number of operands of an instruction that just computes one value, such as an addition. It
+// returns false for all other instructions.
 func (op opcode) operandCount() (int, bool) {
 	switch {
 	case op == opGet, op == opGlobalGet, op == opMemorySize, op >= opConst32 && op <= opFloat64:
@@ -190,7 +191,7 @@ func (f *functionBody) decodeInstruction(r *wasmReader) instruction {
 	case op <= opNop, op == opElse, op == opEnd, op == opReturn, op == opDrop:
 	default:
 		if _, computes := op.operandCount(); !computes {
-			panic("instruction that the Go compiler does not emit")
+			panic("the module contains an instruction that the Go compiler does not emit")
 		}
 	}
 	return i
@@ -204,8 +205,8 @@ func (f *functionBody) encode() []byte {
 	}
 	masked := false
 	for n, i := range f.code {
-		if masked = mayUseAndResult(masked, i.op); masked {
-			b = appendOrZeroWorkaround(b, f.code[max(n, 1)-1], i.op)
+		if masked = mayUseBitwiseAndResult(masked, i.op); masked {
+			b = appendMiscompileWorkaround(b, f.code[max(n, 1)-1], i.op)
 		}
 		b = f.appendInstruction(b, i)
 	}
@@ -249,18 +250,19 @@ func (f *functionBody) appendInstruction(b []byte, i instruction) []byte {
 // flags, regardless of which side the zero is on. Writing a&b|0 hides the AND from that optimization. The report is
 // in netsim/program/found.
 
-// mayUseAndResult reports whether the result of an AND instruction may be an operand of op. masked is the result for
-// the previous instruction.
-func mayUseAndResult(masked bool, op opcode) bool {
+// mayUseBitwiseAndResult reports whether the result of a bitwise AND may be an operand of op. masked is what this
+// function returned for the previous instruction.
+func mayUseBitwiseAndResult(masked bool, op opcode) bool {
 	if op >= opBlock && op <= opCallIndirect {
 		return false
 	}
 	return masked || op == opAnd32 || op == opAnd64
 }
 
-// appendOrZeroWorkaround appends instructions for "|0" if op is an ordered comparison, which avoids wazero's
-// miscompilation of 0 < a&b. It appends nothing if the right operand, which before pushes, is a nonzero constant.
-func appendOrZeroWorkaround(b []byte, before instruction, op opcode) []byte {
+// appendMiscompileWorkaround appends instructions for "|0" if op is an ordered comparison, which avoids wazero's
+// miscompilation of 0 < a&b. before is the preceding instruction; if it pushes a nonzero constant as the right operand,
+// nothing is appended.
+func appendMiscompileWorkaround(b []byte, before instruction, op opcode) []byte {
 	switch {
 	case (before.op == opConst32 || before.op == opConst64) && before.a != 0:
 	case op > opNe32 && op <= opAtLeast32:

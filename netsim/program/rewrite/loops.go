@@ -2,12 +2,13 @@ package rewrite
 
 import "slices"
 
-// WebAssembly has no goto: a branch either exits a block or repeats a loop. So the segments are sorted into nested
-// loops, the strongly connected components of the jump graph, and all other jumps go forward. A loop can be entered
-// only at its head. A jump into its middle sets the pc, on which the head dispatches.
+// WebAssembly has no goto: a branch either exits a block or repeats a loop. So the code segments of a function are
+// sorted into nested loops, the strongly connected components of the jump graph, and all other jumps go forward. A loop
+// can be entered only at its start. A jump into the middle of a loop sets the function's program counter variable, and
+// code at the start of the loop branches on its value.
 
-// region is a node in the loop nesting of a function: either a single code segment, or a loop whose first segment (its
-// head) is segment.
+// region is a node in the tree of a function's nested loops. It is either a single code segment or a loop. For a loop,
+// the field segment is the loop's first segment, called its head.
 type region struct {
 	segment int
 	outer   *region // the enclosing loop; nil for the function itself
@@ -76,7 +77,8 @@ func (s *loopFinder) sortLoopBody(outer *region, roots []int) {
 	slices.Reverse(outer.inner)
 }
 
-// visit returns the lowest stack index that is reachable from a segment.
+// visit is the depth-first search of Tarjan's algorithm. It returns the lowest index in s.stack that is reachable from
+// the segment at.
 func (s *loopFinder) visit(outer *region, at int) int {
 	s.stack = append(s.stack, at)
 	s.index[at] = len(s.stack)
@@ -104,8 +106,8 @@ func (s *loopFinder) visit(outer *region, at int) int {
 	return len(s.next) + 1
 }
 
-// addLoopEntries records p as an entry point of every loop that contains p but not the region from, where the jump
-// starts. from is nil if a goroutine resumes the function at p.
+// addLoopEntries records a jump from the region from to the region p. It adds p to the entry points of every loop that
+// the jump enters from outside. from is nil if a goroutine resumes the function at p.
 func (p *region) addLoopEntries(from *region, pc int) {
 	for loop := p.outer; loop != nil && !loop.contains(from); loop = loop.outer {
 		loop.entries = append(loop.entries, loopEntry{pc, p})

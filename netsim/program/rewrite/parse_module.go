@@ -25,8 +25,9 @@ const (
 
 const (
 	magic = "\x00asm\x01\x00\x00\x00"
-	// goType is the type of functions with Go's calling convention. The parameter selects where the function starts
-	// or resumes. The result is 1 if the WebAssembly stack is unwinding, as for a goroutine switch.
+	// goType is the index of the WebAssembly type of functions with Go's calling convention. Their parameter selects
+	// where the function starts or resumes. Their result is 1 if the WebAssembly stack is unwinding, as for a goroutine
+	// switch.
 	goType = 0
 	// globalSP and globalG hold Go's stack pointer and current goroutine.
 	globalSP, globalG = 0, 2
@@ -36,8 +37,8 @@ const (
 // ErrModule is returned for input that is not a module written by Go's linker.
 var ErrModule = errors.New("not a WebAssembly module built by Go")
 
-// Module is a program as written by Go's linker. Its functions are numbered from 0, excluding imports. It is safe for
-// concurrent use.
+// Module is a parsed WebAssembly module that Go's linker wrote. Its functions are numbered from 0, excluding imports.
+// It is safe for concurrent use.
 type Module struct {
 	// Data is the initial memory image. Go's linker writes thousands of small data segments, and copying those would
 	// dominate the start of a process.
@@ -73,7 +74,7 @@ type definedFunction struct {
 
 // Parse parses the sections of a module, but not the function bodies. The result retains wasm.
 func Parse(wasm []byte) (m *Module, err error) {
-	defer recoverMalformed(&err)
+	defer recoverMalformedModule(&err)
 	r, m := wasmReader{wasm}, &Module{start: -1}
 	if string(r.readBytes(len(magic))) != magic {
 		return nil, ErrModule
@@ -89,8 +90,8 @@ func Parse(wasm []byte) (m *Module, err error) {
 	return m, nil
 }
 
-// recoverMalformed converts a reader's panic into ErrModule. It must be deferred.
-func recoverMalformed(err *error) {
+// recoverMalformedModule converts a reader's panic into ErrModule. It must be deferred.
+func recoverMalformedModule(err *error) {
 	if recover() != nil {
 		*err = ErrModule
 	}
@@ -115,7 +116,7 @@ func (m *Module) parseSection(id byte, r *wasmReader) {
 		case sectionImport:
 			module, name := string(r.readLengthPrefixed()), string(r.readLengthPrefixed())
 			if r.readByte() != kindFunction {
-				panic("import that is not a function")
+				panic("the module has an import that is not a function")
 			}
 			m.imports = append(m.imports, importedFunction{module, name, r.readUnsigned()})
 		case sectionFunction:
@@ -157,7 +158,7 @@ func (m *Module) parseDataSegment(r *wasmReader) {
 	place, piece := readConstantExpr(r), r.readLengthPrefixed()
 	end := place + int64(len(piece))
 	if end > min(int64(m.pages)*pageSize, 1<<30) {
-		panic("data segment outside the memory")
+		panic("a data segment lies outside the module's memory")
 	}
 	if int(end) > cap(m.Data) { // the gaps between segments are less than half their size
 		m.Data = append(make([]byte, 0, int(end)+len(r.rest)*3/2), m.Data...)
@@ -193,7 +194,8 @@ func (m *Module) Key(f int) uint64 {
 	return hash.Sum64()
 }
 
-// calleeSignature returns the type of a function by its call index, in which imports come first.
+// calleeSignature returns the type index and the signature of the function that a call instruction refers to. callee is
+// the operand of the call, which numbers the imported functions first.
 func (m *Module) calleeSignature(callee int64) (kind int, s signature) {
 	if f := int(callee) - len(m.imports); f >= 0 {
 		kind = m.functions[f].kind
@@ -203,14 +205,15 @@ func (m *Module) calleeSignature(callee int64) (kind int, s signature) {
 	return kind, m.types[kind]
 }
 
-// isGoCall reports whether i calls a function with Go's calling convention.
-func (m *Module) isGoCall(i instruction) bool {
+// isGoFunctionCall reports whether i calls a function with Go's calling convention.
+func (m *Module) isGoFunctionCall(i instruction) bool {
 	f := int(i.a) - len(m.imports)
 	return i.op == opCallIndirect && i.a == goType || i.op == opCall && f >= 0 && m.functions[f].kind == goType
 }
 
-// canReturn reports whether the code after a call is reachable. It is not if the callee has no return instruction and
-// does not switch to another stack, from which the caller could be resumed. Functions that panic are like that.
+// canReturn reports whether the code after a call is reachable. That code is unreachable if the callee has no return
+// instruction and does not switch to another stack, from which the caller could be resumed. This is the case for
+// functions that always panic.
 func (m *Module) canReturn(call instruction) bool {
 	if call.op != opCall {
 		return true

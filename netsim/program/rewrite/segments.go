@@ -15,7 +15,7 @@ const (
 	localSP = 1 // a local copy of Go's stack pointer
 )
 
-// Targets of opJump that are not segments.
+// These negative values are the jump targets that leave the function, rather than going to one of its code segments.
 const (
 	toUnwind = -1 - iota // return 1
 	toTrap
@@ -108,8 +108,8 @@ type segmentSplitter struct {
 	segments       []segment
 }
 
-// readSegment consumes the segment s from the start of code, and returns the rest. It overwrites the code that it has
-// read.
+// readSegment parses segment number s from the start of code, and returns the remaining instructions. It builds the
+// segment in place, overwriting the instructions that it has read.
 func (c *segmentSplitter) readSegment(s int, code []instruction) (rest []instruction, ok bool) {
 	out, depth := code[:0], 0
 	for len(code) > 0 {
@@ -160,7 +160,7 @@ func (c *segmentSplitter) translateBranch(s int, out []instruction, i instructio
 			return nil, false
 		}
 		out, to = out[:n-2], c.table[min(int(out[n-2].a), len(c.table)-1)]
-	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.isGoCall(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
+	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.isGoFunctionCall(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
 		return nil, false
 	case depth > 0 || !c.m.canReturn(out[n-1]): // no segment follows a call inside an if: morestack, sigpanic
 		return append(out, instruction{op: opNoReturn}), true
@@ -171,12 +171,13 @@ func (c *segmentSplitter) translateBranch(s int, out []instruction, i instructio
 	return append(out, instruction{op, int64(to)}), true
 }
 
-// bareCallLength is the length of a segment that only pushes a return address, calls, and may unwind.
+// bareCallLength is the number of instructions that Go emits for a call without arguments: they push the return
+// address, make the call, and check whether the stack is unwinding.
 const bareCallLength = 11
 
-// finishSegment stores the code of segment s, and records that goroutines can resume after the call that ends it. After
-// a panic they resume at a call of runtime.deferreturn, which is a segment of its own. Any call without arguments may
-// be that one, so such a segment is a resume point too.
+// finishSegment stores the code of segment s. If the segment ends with a call, it records that a goroutine can resume
+// after that call. After a panic, a goroutine instead resumes at a call of runtime.deferreturn, which forms a segment
+// of its own. Since any call without arguments could be that call, the start of such a segment is a resume point too.
 func (c *segmentSplitter) finishSegment(s int, code []instruction) {
 	this := &c.segments[s]
 	if n := len(code); n > 0 && code[n-1] == (instruction{opJumpIf, toUnwind}) && s+1 < len(c.segments) {
@@ -189,8 +190,8 @@ func (c *segmentSplitter) finishSegment(s int, code []instruction) {
 	this.code = slices.Clip(code)
 }
 
-// mergeFallthroughSegments merges each segment that is reached only by falling through into its predecessor. The others
-// get explicit jumps.
+// mergeFallthroughSegments merges a code segment into its predecessor if it is reached only by falling through. Before
+// every other segment, it replaces the fallthrough with an explicit jump.
 func mergeFallthroughSegments(segments []segment) []segment {
 	open := &segments[0]
 	for s := 1; s < len(segments); s++ {

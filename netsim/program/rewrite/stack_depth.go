@@ -1,9 +1,9 @@
 package rewrite
 
-// wazero limits its native stack, whose frame sizes depend on the processor and on which functions are in the core. A
-// run must depend on neither, so deep recursion periodically unwinds that stack. Go code does not notice: its frames
-// are in linear memory, and it resumes as after a goroutine switch. The only remaining limit is on the stack in
-// linear memory.
+// wazero limits the size of its native stack, whose frame sizes depend on the processor and on which functions were
+// compiled into the core module. A run must depend on neither, so deep recursion periodically unwinds the native stack.
+// Go code does not notice: its frames are in linear memory, and it resumes as after a goroutine switch. The only
+// remaining limit is on the stack in linear memory.
 
 const (
 	// unwindInterval is the number of bytes by which a goroutine's stack may grow before wazero's native stack is
@@ -11,7 +11,8 @@ const (
 	unwindInterval = 256 << 10
 	// maxStackDepth is the maximum size of a goroutine's stack, in bytes.
 	maxStackDepth = 200 << 20
-	// Overflow is the value of the global named Fuel after a goroutine's stack has exceeded maxStackDepth.
+	// Overflow signals a stack overflow to the host. The code stores this value in the WebAssembly global named by Fuel
+	// when a goroutine's stack exceeds maxStackDepth.
 	Overflow = 1<<63 - 1
 	// stackTop is the offset of stack.hi in Go's runtime.g.
 	stackTop = 8
@@ -21,12 +22,13 @@ const (
 // starts at heapStart. Stacks grow downward, and the native stack is unwound when Go's stack pointer enters that range.
 func (m *Module) unwindWindowGlobal() int64 { return m.fuelGlobal() + 1 }
 
-// heapStart returns the lowest address of the unwind window. It lies above the stack of Go's scheduler, which must
-// never be unwound.
+// heapStart returns the address at which the module's initial memory ends. Only stacks above this address are unwound
+// in deep recursion. The stack of Go's scheduler, which must never be unwound, lies below it.
 func (m *Module) heapStart() int64 { return int64(m.pages) * pageSize }
 
-// setUnwindWindowCode returns code that makes the unwind window end unwindInterval bytes below the current stack
-// pointer. The code runs at the base of the WebAssembly stack, in the loop with which Go resumes functions.
+// setUnwindWindowCode returns code that sets the depth at which wazero's native stack is next unwound: unwindInterval
+// bytes below the current Go stack pointer. The code runs at the base of the WebAssembly stack, in the loop with which
+// Go resumes functions.
 func (m *Module) setUnwindWindowCode() []instruction {
 	return []instruction{
 		{opGlobalGet, globalSP}, {opConst32, m.heapStart() + unwindInterval}, {opSub32, 0}, {opConst32, 0},
@@ -34,20 +36,21 @@ func (m *Module) setUnwindWindowCode() []instruction {
 	}
 }
 
-// stackTooDeepCode returns code that pushes 1 if Go's stack pointer is inside the unwind window, and 0 otherwise.
+// stackTooDeepCode returns code that pushes 1 if the goroutine's stack has grown so far that wazero's native stack must
+// be unwound (see unwindWindowGlobal), and 0 otherwise.
 func (m *Module) stackTooDeepCode() []instruction {
 	return []instruction{{opGlobalGet, globalSP}, {opConst32, m.heapStart()}, {opSub32, 0}, {opGlobalGet, m.unwindWindowGlobal()}, {opLess32, 0}}
 }
 
-// hasStackCheck reports whether a function starts with the check for morestack, in which case its callers are prepared
-// to unwind.
+// hasStackCheck reports whether a function starts with Go's check for stack growth (runtime.morestack). The callers of
+// such a function can handle an unwinding of the WebAssembly stack.
 func hasStackCheck(g *segmentGraph) bool {
 	_, checks := cutPrefix(g.segments[0].code, []instruction{{opGet, localSP}, {opGlobalGet, globalG}})
 	return checks
 }
 
-// unwindHelperCode returns the code of helperUnwind. It arranges for the function in the given table slot to be resumed
-// at its start.
+// unwindHelperCode returns the code of helperUnwind, which unwinds wazero's native stack in deep recursion. It arranges
+// for the calling function, whose table slot is its parameter, to be resumed at its start.
 func (m *Module) unwindHelperCode() []instruction {
 	const slot = 0
 	return []instruction{

@@ -2,20 +2,23 @@ package rewrite
 
 import "slices"
 
-// Go's code moves the stack pointer at each call, and reloads it afterwards. But a call that returns leaves it
-// unchanged (unoptimized.go ensures that). So all stack addresses are constant offsets from one local, the frame, and
-// the global is written only for callees and callers.
+// The code that Go generates moves the stack pointer at each call, and reloads it afterwards. But a call that returns
+// leaves the stack pointer unchanged (unoptimized.go ensures that). So the rewritten code computes all stack addresses
+// as constant offsets from one local variable, the frame address. It writes the global stack pointer only before a call
+// or a return.
 
-// maxFrameSize is the frame size above which a function is not translated, because the bottom of such a frame may lie
-// outside the memory until morestack has run.
+// maxFrameSize is the size of the largest stack frame for which a function is optimized. The bottom of a larger frame
+// may lie outside the memory until runtime.morestack has grown the stack.
 const maxFrameSize = 1 << 15
 
-// segmentTranslator optimizes the segments of a function.
+// segmentTranslator optimizes the code of one function, a segment at a time. It turns stack addresses into constant
+// offsets, and lets memory accesses share bounds checks.
 type segmentTranslator struct {
 	m *Module
 	f *functionBody
 	g *segmentGraph
-	// Stack positions are relative to the frame, which is the address of the lowest return address.
+	// The next three fields are offsets from the frame address, which is the lowest address at which the function
+	// stores a return address.
 	entry int64 // the stack pointer on function entry
 	body  int64 // the stack pointer at the start of every segment but the first
 	sp    int64 // the stack pointer at the current instruction
@@ -33,8 +36,8 @@ type segmentTranslator struct {
 	failed bool
 }
 
-// segmentFacts holds what the translator has established since the start of a segment, so that it need not repeat
-// conversions and bounds checks. The integers are bit sets of locals.
+// segmentFacts records which values have already been converted to 32 bits or bounds-checked in the current code
+// segment, so that the translator does not emit that code again. The uint64 fields have one bit per local variable.
 type segmentFacts struct {
 	low32Cached uint64 // locals whose low 32 bits are cached in segmentTranslator.low32Locals
 	probed      uint64 // locals whose cached low 32 bits have passed a bounds check as an address
@@ -55,8 +58,8 @@ func (f *functionBody) addLocal(kind byte) int64 {
 	return int64(len(f.locals))
 }
 
-// translateSegments optimizes all segments. It returns nil if the function uses the stack pointer in a way that
-// compiled code would not.
+// translateSegments optimizes all code segments of a function. It returns nil if the function uses the stack pointer in
+// a way that the output of the Go compiler does not.
 func (m *Module) translateSegments(f *functionBody, g *segmentGraph) *segmentTranslator {
 	size := m.frameSize(g.segments[0].code)
 	if size < 0 || size > maxFrameSize || len(f.locals) >= 64 {
@@ -78,11 +81,12 @@ func (m *Module) translateSegments(f *functionBody, g *segmentGraph) *segmentTra
 	return t
 }
 
-// frameSize returns how far the first segment moves the stack pointer, excluding return addresses.
+// frameSize returns the size of a function's stack frame, excluding return addresses. It adds up how far code, the
+// function's first segment, moves the stack pointer.
 func (m *Module) frameSize(code []instruction) (size int64) {
 	for n, i := range code {
 		switch {
-		case m.isGoCall(i) && code[n+1].op != opReturn:
+		case m.isGoFunctionCall(i) && code[n+1].op != opReturn:
 			size -= 8
 		case i.op == opSub32 && n >= 2 && code[n-1].op == opConst32 && code[n-2] == (instruction{opGet, localSP}):
 			if _, moves := cutPrefix(code[n+1:], writeSP); moves {
@@ -97,7 +101,7 @@ func (t *segmentTranslator) translateSegment(code []instruction) []instruction {
 	t.out, t.stack, t.known, t.ifs = make([]instruction, 0, len(code)), t.stack[:0], segmentFacts{}, t.ifs[:0]
 	for len(code) > 0 && !t.failed {
 		if rest, moves := cutPrefix(code, writeSP); moves {
-			t.translateSetSP()
+			t.translateSetStackPointer()
 			code = rest
 			continue
 		}
@@ -149,24 +153,24 @@ func (t *segmentTranslator) operandProducer(n int) *instruction {
 	return &t.out[t.stack[len(t.stack)-1-n]]
 }
 
-// adjacentProducer is like operandProducer, but returns a nop unless the producer is followed only by the n
-// instructions that pushed the values above it.
-func (t *segmentTranslator) adjacentProducer(n int) *instruction {
+// adjacentOperandProducer returns the instruction that produced the value n below the top of the operand stack, if
+// exactly n instructions were emitted after it. Otherwise it returns a nop.
+func (t *segmentTranslator) adjacentOperandProducer(n int) *instruction {
 	if n >= len(t.stack) || t.stack[len(t.stack)-1-n] != len(t.out)-1-n {
 		return &instruction{op: opNop}
 	}
 	return t.operandProducer(n)
 }
 
-// undoLastPush removes the last instruction, which pushed a value.
+// undoLastPush removes the last emitted instruction, and the value that it pushed on the operand stack.
 func (t *segmentTranslator) undoLastPush() {
 	t.pop(1)
 	t.out = t.out[:len(t.out)-1]
 }
 
-// translateSetSP translates an assignment to the stack pointer.
-func (t *segmentTranslator) translateSetSP() {
-	if to := t.adjacentProducer(0); to.op == opFrame32 {
+// translateSetStackPointer translates an assignment to the stack pointer.
+func (t *segmentTranslator) translateSetStackPointer() {
+	if to := t.adjacentOperandProducer(0); to.op == opFrame32 {
 		t.sp = to.a
 		t.undoLastPush()
 	} else {
@@ -174,7 +178,7 @@ func (t *segmentTranslator) translateSetSP() {
 	}
 }
 
-func (t *segmentTranslator) storeSP() {
+func (t *segmentTranslator) storeStackPointer() {
 	t.emit(instruction{opFrame32, t.sp}, instruction{opGlobalSet, globalSP})
 }
 
@@ -186,13 +190,13 @@ func (t *segmentTranslator) translateCall(i instruction, tail bool) {
 		t.failed = t.failed || i.a != goType
 		t.pop(1)
 	}
-	t.storeSP()
+	t.storeStackPointer()
 	t.emit(i)
 	t.pop(len(s.params))
 	for range s.results {
 		t.stack = append(t.stack, -1)
 	}
-	if t.m.isGoCall(i) && !tail {
+	if t.m.isGoFunctionCall(i) && !tail {
 		t.sp += 8 // the callee pops its return address
 	}
 }
@@ -208,7 +212,7 @@ func (t *segmentTranslator) translateInstruction(i instruction) (ends bool) {
 		return i.op == opJump
 	case opReturn, opNoReturn:
 		if i.op == opReturn {
-			t.storeSP()
+			t.storeStackPointer()
 		}
 		t.pop(1)
 		t.emit(instruction{op: opReturn})
@@ -245,7 +249,8 @@ func (t *segmentTranslator) translateInstruction(i instruction) (ends bool) {
 	return false
 }
 
-// endIf closes an if. An if that only jumps becomes a conditional jump, and nil checks share one panic call.
+// endIf emits the end of an if block. It turns a block that contains only a jump into a conditional jump, and redirects
+// the block of a nil check to the function's shared panic call.
 func (t *segmentTranslator) endIf(ended bool) {
 	before := t.ifs[len(t.ifs)-1]
 	t.ifs = t.ifs[:len(t.ifs)-1]
@@ -266,8 +271,9 @@ func (t *segmentTranslator) endIf(ended bool) {
 	t.emit(instruction{op: opEnd})
 }
 
-// useSharedPanicCall replaces the emitted code from the index at onward with a jump to the function's shared panic call
-// (toPanic). It does so only if that code pushes a return address and makes the same call as segmentGraph.panics.
+// useSharedPanicCall lets all nil checks of a function share one call of the panic function. If the emitted code from
+// the index at onward only pushes a return address and makes the call in segmentGraph.panics, it is replaced with a
+// jump to that call (toPanic).
 func (t *segmentTranslator) useSharedPanicCall(at int) {
 	body := slices.DeleteFunc(slices.Clone(t.out[at:]), func(i instruction) bool { return i.op == opNop })
 	n := slices.IndexFunc(body, func(i instruction) bool { return i.op == opConst64 })
@@ -290,7 +296,7 @@ func (t *segmentTranslator) useSharedPanicCall(at int) {
 
 // translateComputation translates an instruction without side effects. It folds address arithmetic and negations.
 func (t *segmentTranslator) translateComputation(i instruction) {
-	top, below := t.adjacentProducer(0), t.adjacentProducer(1)
+	top, below := t.adjacentOperandProducer(0), t.adjacentOperandProducer(1)
 	small := (top.op == opConst32 || top.op == opConst64) && top.a > -1<<20 && top.a < 1<<20
 	switch {
 	case i == instruction{opGet, localSP}:
@@ -313,7 +319,7 @@ func (t *segmentTranslator) translateComputation(i instruction) {
 		t.undoLastPush()
 		t.stack = append(t.stack, -1)
 	case i.op == opWrap && top.op == opGet:
-		t.pushLow32(top.a)
+		t.pushLow32Bits(top.a)
 	case i.op == opEqz32 && top.op != opNop:
 		t.out = negateCondition(t.out)
 		t.stack[len(t.stack)-1] = len(t.out) - 1

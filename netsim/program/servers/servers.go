@@ -19,15 +19,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
-// Server is a server that can run in the simulator.
+// Server describes a ready-made server program, such as Redis or Kafka, that can run in the simulator.
 type Server struct {
 	// Name is redis, kafka, s3, nats or mysql.
 	Name string
-	// Port is the port that it listens on.
+	// Port is the TCP port that the server listens on.
 	Port int
-	// Is names the library that implements it.
+	// Is names the Go library that implements the server.
 	Is string
-	// Keeps describes the data that survives a power loss.
+	// Keeps is a description, for users, of the data that survives a power loss of the server.
 	Keeps string
 }
 
@@ -69,7 +69,8 @@ func (s Server) Build(ctx context.Context) (*program.Program, error) {
 //go:embed all:source
 var source embed.FS
 
-// moduleFiles returns the files of a server's module by relative path: the shared ones, and its own.
+// moduleFiles returns the source files of the named server's Go module, by relative path. They include the files that
+// all servers share.
 func moduleFiles(name string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, folder := range []string{"source/shared", "source/" + name} {

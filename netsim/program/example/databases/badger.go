@@ -2,7 +2,7 @@ package main
 
 import "github.com/dgraph-io/badger/v4"
 
-// badgerDB syncs each commit. It uses small files, because a simulated node has little memory.
+// badgerDB is a Badger database that syncs each commit. Its files are small, as a simulated node has little memory.
 type badgerDB struct{ *badger.DB }
 
 func openBadger(string) (database, error) {

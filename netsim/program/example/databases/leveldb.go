@@ -5,7 +5,7 @@ import (
 	"github.com/syndtr/goleveldb/leveldb/opt"
 )
 
-// level syncs each commit.
+// level is a LevelDB database that syncs each commit.
 type level struct{ *leveldb.DB }
 
 func openLevel(string) (database, error) {

@@ -86,7 +86,7 @@ func note(n int64) error {
 	return errors.Join(err, file.Sync(), file.Close())
 }
 
-// noted returns the last recorded number, or 0.
+// noted returns the last number that was recorded as committed, or 0 if there is none.
 func noted() (int64, error) {
 	text, err := os.ReadFile(notes)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(text) == 0 {

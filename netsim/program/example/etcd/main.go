@@ -68,8 +68,8 @@ func serve(servers int, unsafe bool) error {
 	return <-server.Err()
 }
 
-// count puts keys one at a time, retrying each until it is acknowledged, and checks that at least that many exist.
-// There may be one more, because a put that timed out can still take effect.
+// count writes keys one at a time, retrying each write until it is acknowledged, and checks that etcd has at least as
+// many keys as it acknowledged. It may have one more, because a write that timed out can still take effect.
 func count(servers int) error {
 	var endpoints []string
 	for i := range servers {

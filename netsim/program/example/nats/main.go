@@ -42,8 +42,8 @@ func serve(always bool) {
 	s.WaitForShutdown()
 }
 
-// publish publishes ten messages per second. The server numbers the messages that it stores, so acknowledged sequence
-// numbers increase unless it has lost some.
+// publish publishes ten messages per second. The server assigns a sequence number to each message that it stores, so a
+// number that does not increase shows that the server has lost acknowledged messages.
 func publish() {
 	last := uint64(0)
 	for {
@@ -58,10 +58,10 @@ func publish() {
 	}
 }
 
-// connection is opened for the first message, and reconnects automatically.
+// connection is the JetStream client. It is created for the first message, and reconnects automatically.
 var connection jetstream.JetStream
 
-// one publishes a message. It creates the stream only at first, because recreating it would hide its loss.
+// one publishes one message. It creates the stream only for the first message, as recreating it would hide its loss.
 func one(last uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()

@@ -20,7 +20,7 @@ func main() {
 
 var mended = len(os.Args) > 2
 
-// guard is a mutex that is locked only if the bug is fixed.
+// guard is the mutex that the buggy handlers lack. It does nothing unless the program runs with the bug fixed.
 type guard struct{ sync.Mutex }
 
 func (g *guard) Lock() {
@@ -70,7 +70,7 @@ func checkMap(_ http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// closeTwice closes a channel when a job finishes or times out, and can do both.
+// closeTwice closes a channel when a job finishes or times out. Its bug is that both events may close the channel.
 func closeTwice(_ http.ResponseWriter, _ *http.Request) {
 	over, closed := make(chan struct{}), false
 	end := func() {
@@ -86,7 +86,7 @@ func closeTwice(_ http.ResponseWriter, _ *http.Request) {
 	<-over
 }
 
-// loseWakeUp waits for a condition that is set without holding the waiter's lock.
+// loseWakeUp can miss a sync.Cond signal, because the condition is set without holding the waiter's lock.
 func loseWakeUp(http.ResponseWriter, *http.Request) {
 	ready, changed := false, sync.NewCond(&sync.Mutex{})
 	time.AfterFunc(5*time.Millisecond, func() {
@@ -109,7 +109,7 @@ var (
 	asked    int
 )
 
-// lockInAnyOrder takes two locks, in the opposite order on every other request.
+// lockInAnyOrder can deadlock, because it takes two locks in the opposite order on every other request.
 func lockInAnyOrder(http.ResponseWriter, *http.Request) {
 	asked++
 	first, second := &accounts[asked%2], &accounts[(asked+1)%2]
@@ -122,7 +122,7 @@ func lockInAnyOrder(http.ResponseWriter, *http.Request) {
 	defer second.Unlock()
 }
 
-// outliveContext holds a room for 20 ms, and checks that the time has not expired before it enters.
+// outliveContext uses a 20 ms reservation, which can expire between the check of the context and the use.
 func outliveContext(http.ResponseWriter, *http.Request) {
 	mine := true
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)

@@ -30,7 +30,7 @@ func main() {
 	os.Exit(1)
 }
 
-// register is a value and the file that persists it.
+// register holds the service's single value, and the file that persists it.
 type register struct {
 	mutex sync.Mutex
 	file  *os.File
@@ -87,7 +87,7 @@ func (r *register) put(w http.ResponseWriter, request *http.Request) {
 	r.value = string(value)
 }
 
-// keep persists a value. Readers must not see the value until it returns.
+// keep writes a value to the file. Readers must not see the new value until keep has returned.
 func (r *register) keep(value string) error {
 	if _, err := r.file.WriteString(value + "\n"); err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 func main() {
 	demo.BeforePowerCut() // both runs do the same
 
-	// The manager stores its account key before its first request, so the authority may reject everything.
+	// The autocert manager stores its account key before its first request, so the test CA can reject all requests.
 	var contacted atomic.Bool
 	authority := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		contacted.Store(true)

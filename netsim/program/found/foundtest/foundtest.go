@@ -32,7 +32,7 @@ type Finding struct {
 
 const file = "testdata/found.capsule"
 
-// Check replays the capsule, and fails the test unless the run fails as f describes.
+// Check replays the saved run in testdata/found.capsule, and fails the test unless that run fails as f describes.
 func Check(t *testing.T, f Finding) {
 	t.Helper()
 	system := f.system(t, programtest.Build(t, "."))
@@ -77,7 +77,7 @@ func (f *Finding) capsule(t *testing.T, system lab.System) lab.Capsule {
 	return capsule
 }
 
-// search finds the first seed that fails with f.Text, shrinks its capsule and writes it.
+// search finds the first seed whose failure contains f.Text, minimizes the run, and saves it as a replay file.
 func (f *Finding) search(t *testing.T, system lab.System) {
 	t.Helper()
 	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 1, Last: *search, Workers: 1})
@@ -102,7 +102,7 @@ func (f *Finding) search(t *testing.T, system lab.System) {
 	t.Fatalf("no seed fails with %q", f.Text)
 }
 
-// story formats the failure and its trace.
+// story formats the failure message of a run, followed by its failure trace.
 func story(r *lab.Result) string {
 	var b strings.Builder
 	b.WriteString(r.Failure.Headline())

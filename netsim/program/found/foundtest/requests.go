@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// nextRequest returns a random request for package served. Every written value is unique.
+// nextRequest returns a random GET or PUT request for the HTTP server of package served. Each PUT has a unique value.
 func nextRequest(draw *netsim.Stream, client netsim.NodeID, number int) program.Message {
 	m := program.Message{ID: number + 1, Path: fmt.Sprintf("/k%d", draw.Below(3))}
 	if draw.Below(2) == 0 {
@@ -19,7 +19,7 @@ func nextRequest(draw *netsim.Stream, client netsim.NodeID, number int) program.
 	return m
 }
 
-// Registers checks that each key is a linearizable register.
+// Registers returns a history checker that verifies that each key behaves as a linearizable register.
 func Registers() lab.Judge {
 	return lab.Registers(func(c *lab.Call) lab.Access {
 		request := c.Request.(program.Message)

@@ -46,7 +46,7 @@ func start(redisAddress string) (*mqtt.Server, string) {
 	return broker, tcp.Address()
 }
 
-// visit sends packets, and returns the responses of the broker. It acknowledges nothing.
+// visit sends raw MQTT packets to the broker, and returns its responses. It does not acknowledge any message.
 func visit(address, packets string) []byte {
 	conn := demo.Must(net.Dial("tcp", address))
 	defer conn.Close()

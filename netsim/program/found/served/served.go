@@ -19,8 +19,8 @@ type Store interface {
 	Get(key string) (string, error)
 }
 
-// Run opens the store and serves it. An error from open violates the rule "opens", and an error from Get the rule
-// "reads".
+// Run opens the store and serves it over HTTP. An error from open fails the simulated run with the rule name "opens",
+// and an error from Store.Get fails it with the rule name "reads".
 func Run(open func() (Store, error)) {
 	store, err := open()
 	if err != nil {

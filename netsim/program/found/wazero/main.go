@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/internal/demo"
 )
 
-// module exports f(a, b), which returns 1 if 0 < a&b, and 0 otherwise.
+// module is a WebAssembly binary that exports f(a, b), which returns 1 if 0 < a&b, and 0 otherwise.
 const module = "\x00asm\x01\x00\x00\x00" +
 	"\x01\x07\x01\x60\x02\x7f\x7f\x01\x7f" + // type 0: (i32, i32) -> i32
 	"\x03\x02\x01\x00" + // function 0 has type 0

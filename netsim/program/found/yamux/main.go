@@ -18,7 +18,7 @@ func main() {
 	config := yamux.DefaultConfig()
 	config.ConnectionWriteTimeout = time.Second // instead of ten
 
-	// The link from the client to the server carries only what this function copies.
+	// Bytes travel from the client to the server only when main copies them from near to far, so it can stall the link.
 	clientConn, near := net.Pipe()
 	far, serverConn := net.Pipe()
 	go func() { _, _ = io.Copy(near, far) }()

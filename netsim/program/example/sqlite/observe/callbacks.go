@@ -14,7 +14,7 @@ import (
 	"github.com/mattn/go-sqlite3"
 )
 
-// product is an aggregate.
+// product is a user-defined SQL aggregate function that multiplies its inputs.
 type product struct{ of int64 }
 
 func (p *product) Step(n int64) error {

@@ -72,7 +72,7 @@ func check(err error) {
 	}
 }
 
-// database has one connection.
+// database is a SQLite database whose connection pool is limited to one connection.
 type database struct{ *sql.DB }
 
 // open opens a database and executes the statements, if any.
@@ -87,7 +87,7 @@ func open(name, statements string) database {
 
 func (db database) close() { check(db.Close()) }
 
-// raw returns the driver's connection.
+// raw returns the SQLite driver's connection that underlies the database/sql pool.
 func (db database) raw() (c *sqlite3.SQLiteConn) {
 	conn := must(db.Conn(background))
 	check(conn.Raw(func(of any) error {
@@ -98,12 +98,12 @@ func (db database) raw() (c *sqlite3.SQLiteConn) {
 	return c
 }
 
-// ask prints the rows of a query.
+// ask runs an SQL query and prints the rows that it returns.
 func (db database) ask(query string, args ...any) {
 	say(title(query, args), read(db.Query(query, args...))...)
 }
 
-// do prints the result of a statement.
+// do executes an SQL statement and prints its result.
 func (db database) do(query string, args ...any) {
 	say(title(query, args), result(db.Exec(query, args...))...)
 }

@@ -54,7 +54,7 @@ func names() {
 
 func first(text string, _ int, _ string) string { return text }
 
-// files prints the files that data source names refer to.
+// files prints which database file each of several SQLite data source names refers to.
 func files() {
 	check(os.Mkdir("files", 0o700))
 	for _, name := range []string{"files/a?mode=memory", "file:files/b?mode=memory", "file:files/c%20d?_fk=1", "files/e%20f", "file:files/g#h"} {

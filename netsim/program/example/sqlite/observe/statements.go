@@ -21,7 +21,7 @@ var types = []string{
 	"BOOLEAN", "bool", "DATE", "datetime", "TIMESTAMP", "timestamp with time zone", "timestamptz", "datetime(3)", "time", "json", "uuid",
 }
 
-// table has a column of each type.
+// table opens a database and creates a table with one column for each SQL type in types.
 func table(name string) database {
 	var columns []string
 	for i, kind := range types {
@@ -30,7 +30,7 @@ func table(name string) database {
 	return open(name, "CREATE TABLE t ("+strings.Join(columns, ", ")+")")
 }
 
-// values writes each value to a column of each type, and reads it.
+// values writes sample Go values to columns of every SQL type, and prints what it reads back.
 func values() {
 	moment := time.Date(2024, 2, 29, 13, 4, 5, 678_000_000, time.FixedZone("west", -90*60))
 	for _, name := range []string{":memory:", ":memory:?_loc=auto", ":memory:?_loc=UTC"} {
@@ -68,7 +68,7 @@ func columns() {
 	check(rows.Close())
 }
 
-// texts executes queries with no statement, or with several.
+// texts prints how the driver handles SQL strings that contain no statement, or several statements.
 func texts() {
 	db := open(":memory:", "CREATE TABLE t (id INTEGER PRIMARY KEY, a)")
 	defer db.close()

@@ -22,12 +22,12 @@ const url = "file:///upstream"
 
 type store struct{ upstream *git.Repository }
 
-// network returns options that resolve url to the in-memory repository.
+// network returns go-git client options that resolve the upstream URL to the in-memory repository.
 func (s store) network() []client.Option {
 	return []client.Option{client.WithLoader(transport.MapLoader{"/upstream": s.upstream.Storer})}
 }
 
-// commit adds an empty commit. Its hash is the same after a restart.
+// commit adds an empty commit to the upstream repository. The commit gets the same hash again after a restart.
 func (s store) commit(message string) error {
 	files, err := s.upstream.Worktree()
 	if err != nil {
@@ -40,7 +40,7 @@ func (s store) commit(message string) error {
 	return err
 }
 
-// mirror opens the mirror, or clones it if it does not exist.
+// mirror opens the local mirror of the upstream repository, and clones it first if it does not exist.
 func (s store) mirror() (*git.Repository, error) {
 	repository, err := git.PlainOpen("/mirror")
 	if errors.Is(err, git.ErrRepositoryNotExists) {
@@ -49,7 +49,7 @@ func (s store) mirror() (*git.Repository, error) {
 	return repository, err
 }
 
-// Put makes a branch upstream, and fetches it.
+// Put creates a branch in the upstream repository, and fetches it into the mirror.
 func (s store) Put(_, value string) error {
 	files, err := s.upstream.Worktree()
 	if err != nil {
@@ -68,7 +68,7 @@ func (s store) Put(_, value string) error {
 	return repository.Fetch(&git.FetchOptions{ClientOptions: s.network()})
 }
 
-// Get reads the first commit, which was cloned at the start.
+// Get checks that the mirror can still read the first commit, which it cloned at startup.
 func (s store) Get(string) (string, error) {
 	repository, err := s.mirror()
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package demo has helpers for the programs that show a finding without the simulator.
+// Package demo has helpers for the programs that reproduce a bug of a third-party library without the simulator.
 package demo
 
 import (

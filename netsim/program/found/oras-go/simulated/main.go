@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/found/served"
 )
 
-// registry has an image of two layers. The second one is large, and arrives after 40 seconds.
+// registry is a fake container registry with one image of two layers. Fetching the second layer takes 40 seconds.
 type registry struct {
 	*memory.Store
 	layers []v1.Descriptor
