@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// clusterPrefix holds the prefix that all tokens of a cluster share. A session that passes through several services
-// may hold tokens of several clusters, and each cluster rejects the tokens of the others.
+// clusterPrefix holds the prefix that all causal tokens issued by one cluster share. A session that passes through
+// several services may hold tokens of several clusters, and each cluster rejects the tokens of the others.
 type clusterPrefix struct {
 	mu   sync.Mutex
 	text string // "" until the cluster has returned a token
@@ -24,14 +24,14 @@ func tokensOfFirstCluster(tokens []string) []string {
 	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return clusterPrefixOf(token) != clusterPrefixOf(tokens[0]) })
 }
 
-// setFromToken stores the prefix of a token that the cluster has returned.
+// setFromToken stores the cluster's prefix, taking it from a causal token that the cluster has returned.
 func (b *clusterPrefix) setFromToken(token string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.text = clusterPrefixOf(token)
 }
 
-// clearIfMatches clears the prefix if token has it, and reports whether it was cleared.
+// clearIfMatches forgets the stored cluster prefix if token starts with it, and reports whether it did.
 func (b *clusterPrefix) clearIfMatches(token string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -42,7 +42,8 @@ func (b *clusterPrefix) clearIfMatches(token string) bool {
 	return true
 }
 
-// filterTokens returns the tokens that may belong to the cluster. It modifies its argument.
+// filterTokens returns the causal tokens that start with the cluster's prefix, or all of them if the prefix is not
+// known yet. It modifies its argument.
 func (b *clusterPrefix) filterTokens(tokens []string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

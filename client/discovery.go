@@ -30,7 +30,7 @@ type clusterMember struct {
 	Up      bool
 }
 
-// discoverIfDue starts member discovery in the background if it is due.
+// discoverIfDue refreshes the list of cluster members in the background, if it is time for the next refresh.
 func (s *Store) discoverIfDue() {
 	if s.nodes.tryStartDiscovery() {
 		s.discovery.Go(s.discoverMembers)
@@ -40,7 +40,7 @@ func (s *Store) discoverIfDue() {
 // discoverMembers asks the known nodes for the members of the cluster, and measures the latency of each. A node that is
 // listed in the Config stays in use even if it returns no status.
 func (s *Store) discoverMembers() {
-	known := s.nodes.byPreference(-1)
+	known := s.nodes.nodesByPreference(-1)
 	found := s.fetchStatuses(known)
 	var cluster, firstNode string
 	members, reached := map[string]string{}, map[string]bool{} // members maps an address to its shard
@@ -106,7 +106,7 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 		return nil, err
 	}
 	defer response.Body.Close()
-	s.nodes.recordContact(n, response.Header)
+	s.nodes.markResponsive(n, response.Header)
 	st = new(clusterStatus)
 	if response.StatusCode == http.StatusOK {
 		if err := json.NewDecoder(response.Body).Decode(st); err != nil && ctx.Err() != nil {

@@ -95,8 +95,8 @@ type callState struct {
 // the tokens to send.
 func (c *callState) startRound() {
 	c.store.discoverIfDue()
-	c.resetQuorumTracking()
-	c.nodes, c.tried, c.roundTokens = c.store.nodes.byPreference(c.request.slot), 0, c.store.prefix.filterTokens(slices.Clone(c.tokens))
+	c.resetNoQuorumTimer()
+	c.nodes, c.tried, c.roundTokens = c.store.nodes.nodesByPreference(c.request.slot), 0, c.store.prefix.filterTokens(slices.Clone(c.tokens))
 	if c.oneCluster {
 		c.roundTokens = tokensOfFirstCluster(c.roundTokens)
 	}
@@ -138,7 +138,8 @@ func (c *callState) waitForOutcome(ctx context.Context) (resp *nodeResponse, don
 		timer = time.After(maxBackoff << (len(c.inFlight) - 1))
 	}
 	var ctxDone <-chan struct{}
-	// A write in flight waits for its outcome, which shows whether it was sent.
+	// While a write is in flight, ignore the context and wait for the attempt's outcome, because only the outcome shows
+	// whether the write was sent.
 	if len(c.inFlight) == 0 || !c.request.isWrite() {
 		ctxDone = ctx.Done()
 	}
@@ -174,7 +175,7 @@ func (c *callState) markNodesSlow(nodes []*node) {
 	}
 }
 
-// handleOutcome processes the outcome of an attempt and reports whether the call is done.
+// handleOutcome processes the result of sending the request to one node, and reports whether the call is done.
 func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
 	if o.response != nil && o.response.Token != "" {
 		c.store.prefix.setFromToken(o.response.Token)
@@ -218,9 +219,9 @@ func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	return nil, false, nil
 }
 
-// dropRejectedTokens handles a request that a node rejected, without applying it, because of the tokens in sent. If
-// they all come from one cluster, it removes them from the call. If they come from several clusters, later attempts
-// send one cluster's tokens at a time, to find out which ones this cluster accepts.
+// dropRejectedTokens handles a request that a node rejected, without applying it, because it does not accept the causal
+// tokens in sent. If they all come from one cluster, it removes them from the call. If they come from several clusters,
+// later attempts send one cluster's tokens at a time, to find out which ones this cluster accepts.
 func (c *callState) dropRejectedTokens(sent []string) {
 	c.oneCluster = true
 	if len(sent) == 0 || len(tokensOfFirstCluster(sent)) < len(sent) {
@@ -235,7 +236,7 @@ func (c *callState) dropRejectedTokens(sent []string) {
 // finishWithError ends the call with the error of o. If a condition failed, the returned response holds the current
 // value of the key.
 func (c *callState) finishWithError(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
-	if !c.isFinalFailure(o) {
+	if !c.failureEndsWrite(o) {
 		return nil, true, c.unknownOutcomeError(ctx, "the retry was rejected: "+o.err.Reason)
 	}
 	return o.response, true, o.err

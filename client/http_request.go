@@ -103,8 +103,8 @@ func (s *Store) sendHTTP(ctx context.Context, method, url string, body []byte, t
 // attemptAtNode makes one attempt of r at node n.
 func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens []string, attempt writeAttempt) attemptOutcome {
 	if !r.isWrite() {
-		// If the tokens are too long, use this same read to merge them. That involves no other shard, and needs no
-		// other permission.
+		// If the causal tokens are too long for a header, have the node merge them by repeating this read with batches
+		// of them. Reusing the read involves no other shard and needs no additional permission.
 		merged, failed := s.mergeTokensAtNode(ctx, n, r, tokens, maxHeaderTokenBytes)
 		if failed != nil {
 			return *failed
@@ -171,7 +171,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		}
 		return attemptOutcome{node: n, sent: begin, err: failure}
 	}
-	s.nodes.recordContact(n, response.Header)
+	s.nodes.markResponsive(n, response.Header)
 	resp := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != ""}
 	if parseErr := json.Unmarshal(text, resp); parseErr != nil && resp.status < http.StatusBadRequest {
 		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
@@ -205,8 +205,8 @@ func (a *nodeResponse) errorReason() string {
 	return a.Reason
 }
 
-// errorCode returns the error code of the response, or "" on success. Proxies and nodes of the first release send no
-// code, so it is then derived from the status.
+// errorCode returns the error code of the response, or "" on success. Proxies and nodes of Sequitur's first release
+// send no code; for their responses it is derived from the HTTP status.
 func (a *nodeResponse) errorCode(r *request) Code {
 	switch {
 	case a.status < http.StatusMultipleChoices:

@@ -31,7 +31,7 @@ const (
 	noIdempotencyKey
 )
 
-// writeAttempt describes how a write is sent to one node.
+// writeAttempt holds the parameters of one attempt to send a write to a node, such as its idempotency key.
 type writeAttempt struct {
 	id            string        // the idempotency key; "" if none
 	requireID     bool          // skip nodes that would ignore the idempotency key
@@ -62,9 +62,10 @@ func (s *Store) newRetryState(r *request) retryState {
 // isUnsupportedByOldNodes reports whether r is a kind of request that releases before 0.4.0 do not support.
 func (r *request) isUnsupportedByOldNodes() bool { return r.method == http.MethodPost }
 
-// nextAttempt returns the parameters for the next attempt of a write. An unconditional Put or Delete is sent with w=1,
-// and so needs no quorum, until an attempt has had an unknown outcome. That does not apply if the caller supplied the
-// idempotency key, because even the first attempt may then repeat an earlier call.
+// nextAttempt returns the parameters for the next attempt of a write. An unconditional Put or Delete asks for the
+// acknowledgment of a single replica (w=1), and so needs no quorum, as long as no earlier attempt has had an unknown
+// outcome. A quorum is always required if the caller supplied the idempotency key, because even the first attempt may
+// then repeat an earlier call.
 func (c *callState) nextAttempt() writeAttempt {
 	r := c.request
 	return writeAttempt{
@@ -113,8 +114,8 @@ func (c *callState) recordUnknownOutcome(ctx context.Context, o *attemptOutcome)
 	return o.id != "" || c.request.repeatable
 }
 
-// waitForEarlierAttempts waits until every attempt so far has been applied or can no longer be, so that none can
-// overwrite a later write.
+// waitForEarlierAttempts waits until every earlier attempt of this write has either been applied or expired, so that a
+// delayed attempt cannot overwrite a later write.
 func (c *callState) waitForEarlierAttempts(ctx context.Context) {
 	sleepContext(ctx, time.Until(c.settledAt))
 }
@@ -147,9 +148,9 @@ func (c *callState) tryDropIdempotencyKey(ctx context.Context) bool {
 	return true
 }
 
-// resetQuorumTracking is called before each round of attempts. It clears noQuorumSince unless the previous round also
-// found no quorum.
-func (o *retryState) resetQuorumTracking() {
+// resetNoQuorumTimer is called before the client tries all nodes again. It resets the time since which the write has
+// been failing for lack of a quorum, unless the previous pass over the nodes also failed for that reason.
+func (o *retryState) resetNoQuorumTimer() {
 	if !o.missedQuorum {
 		o.noQuorumSince = time.Time{}
 	}
@@ -167,8 +168,9 @@ func (c *callState) giveUpReason(ctx context.Context) string {
 	return ""
 }
 
-// isFinalFailure reports whether a failure is the result of the whole write rather than of one attempt.
-func (c *callState) isFinalFailure(o *attemptOutcome) bool {
+// failureEndsWrite reports whether the failed attempt o determines the result of the whole write. It may not if an
+// earlier attempt could have been applied.
+func (c *callState) failureEndsWrite(o *attemptOutcome) bool {
 	if !c.maybeApplied || o.err.Code == TookEffect {
 		return true
 	}

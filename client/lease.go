@@ -22,7 +22,7 @@ var (
 // renewed expires. Its methods are safe for concurrent use.
 //
 // A paused process may resume without having noticed that its lease has expired. To be safe, pass [Holding] to its
-// writes, and pass the fencing token [Lease.Number] to other systems.
+// writes, and pass the fencing token [Lease.FencingToken] to other systems.
 type Lease struct {
 	store    *Store
 	key      string
@@ -40,8 +40,8 @@ type Lease struct {
 // If the holder crashes, the lease expires within ttl, which is rounded up to whole seconds. The cluster needs a few
 // seconds to fail over, so a lease with a ttl below 10 s may be lost when a node fails.
 //
-// The parts are written in the same transaction as the lease. For example, with Check(job, IfExists()) the lease is
-// acquired only if the job still exists.
+// Any changes in parts are applied in the same transaction that acquires the lease. For example, with Check(job,
+// IfExists()) the lease is acquired only if the job still exists.
 func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	take := keyChange{key: key}.withOptions([]Option{TTL(ttl)})
 	take.Holder = take.encodeOrRecordError(json.Marshal, holder)
@@ -100,9 +100,10 @@ func (l *Lease) keepAlive(since time.Time) {
 	}
 }
 
-// renew makes one attempt to renew the lease. It returns the start of the new ttl, or since on failure. Its timeout
-// leaves room for another attempt, because a partitioned node can block a write for a long time. It uses a new
-// session so that it does not wait for the holder's causal dependencies or queued calls.
+// renew makes one attempt to renew the lease. It returns the time at which the new time to live started, or since if
+// the attempt failed. The attempt times out early enough to leave time for another, because a partitioned node can
+// block a write for a long time. It uses a new session, so that it does not wait for the holder's causal dependencies
+// or queued calls.
 func (l *Lease) renew(since time.Time) time.Time {
 	ctx, cancel := context.WithTimeout(context.WithValue(l.ctx, sessionContextKey{}, &session{skipsQueue: true}), max(l.ttl/4, time.Second))
 	defer cancel()
@@ -136,9 +137,9 @@ func Holding(l *Lease) Option {
 
 // Release cancels the lease's context and releases the lease.
 //
-// The parts are written in the same transaction, and only if the lease is still held, so a job can be completed
-// atomically with the release. If the lease is no longer held, Release fails with [NotMet], and the error's Key is
-// the key of the lease. If a part fails, the lease is released anyway.
+// Any changes in parts are applied in the same transaction, and only if the lease is still held, so a job can be
+// completed atomically with the release. If the lease is no longer held, Release fails with [NotMet], and the error's
+// Key is the key of the lease. If a part fails, the lease is released anyway.
 //
 // Once the lease is released, a further call without parts does nothing, so Release can be deferred.
 func (l *Lease) Release(ctx context.Context, parts ...Part) error {

@@ -37,7 +37,7 @@ func etagOf(value json.RawMessage) string {
 // is not valid UTF-8.
 type listedKey string
 
-// UnmarshalJSON decodes either form.
+// UnmarshalJSON decodes a key from a JSON string, or from an object that holds the URL-escaped key.
 func (k *listedKey) UnmarshalJSON(text []byte) error {
 	if len(text) > 0 && text[0] == '"' {
 		return json.Unmarshal(text, (*string)(k))
@@ -115,7 +115,7 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 		}
 		return a.Entries, nil
 	}
-	// A watch begins with a snapshot, which has no size limit.
+	// Use a watch to get the snapshot: the first batch of a watch is a consistent snapshot of any size.
 	w := &watchIteration{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)}
 	for step, err := range w.steps(ctx) {
 		return step.remainingEntries(), err

@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Timing of discovery and failover.
+// Intervals and timeouts for discovering the cluster's members and for failing over between them.
 const (
 	discoveryInterval      = 30 * time.Second // between discoveries, while there are calls
 	discoveryRetryInterval = time.Second      // between discoveries after a failure
@@ -36,9 +36,9 @@ type node struct {
 	rank         uint32        // a random tie-breaker that spreads clients over equally near nodes
 }
 
-// nodeSet holds the nodes that a client knows. Each call first tries the preferred node, which is responsive,
-// replicates the key, and is near. All calls on a key prefer the same node, so that node already has the client's
-// writes.
+// nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, holds
+// a replica of the key, and has a low latency. All calls on a key prefer the same node, so that node already has the
+// client's writes.
 type nodeSet struct {
 	mu            sync.Mutex
 	all           []*node
@@ -55,8 +55,9 @@ func (s *nodeSet) addConfiguredNode(baseURL string) {
 	s.all = append(s.all, &node{baseURL: baseURL, configured: true, rank: rand.Uint32()})
 }
 
-// byPreference returns the nodes in order of preference for a slot. A slot of -1 stands for a request without a key.
-func (s *nodeSet) byPreference(slot int) []*node {
+// nodesByPreference returns the nodes in the order in which to try them for a key in the given hash slot. slot is -1
+// for a request without a key.
+func (s *nodeSet) nodesByPreference(slot int) []*node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, owner, nearest := time.Now(), "", time.Duration(-1)
@@ -88,7 +89,8 @@ func (s *nodeSet) byPreference(slot int) []*node {
 	return ordered
 }
 
-// recordResponse records the shard that owns a slot, and the response time.
+// recordResponse records that the shard owner holds the given hash slot, and adds the response time to the average
+// latency.
 func (s *nodeSet) recordResponse(slot int, owner string, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -98,8 +100,8 @@ func (s *nodeSet) recordResponse(slot int, owner string, took time.Duration) {
 	s.avgLatency += (took - s.avgLatency) / 8
 }
 
-// writeDeadline returns the until parameter for a write sent to n now: the time on n's clock after which the write
-// must not be applied. It returns "" if n's clock is unknown.
+// writeDeadline returns the value of the query parameter "until" for a write that is sent to n now. That is the time,
+// on n's clock, after which n must not apply the write. It returns "" if the offset of n's clock is unknown.
 func (s *nodeSet) writeDeadline(n *node) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,8 +111,8 @@ func (s *nodeSet) writeDeadline(n *node) string {
 	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay).UTC().Format(time.RFC3339Nano)
 }
 
-// recordContact marks n as responsive and estimates its clock offset from the Date header.
-func (s *nodeSet) recordContact(n *node, header http.Header) {
+// markResponsive marks n as responsive and estimates its clock offset from the Date header.
+func (s *nodeSet) markResponsive(n *node, header http.Header) {
 	date, err := http.ParseTime(header.Get("Date"))
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +121,8 @@ func (s *nodeSet) recordContact(n *node, header http.Header) {
 	}
 }
 
-// recordFailure makes calls prefer other nodes for a while. An unresponsive node stays last until it responds.
+// recordFailure records that a request to n failed, so that calls prefer other nodes for a while. If unresponsive is
+// set, n is tried last until it responds again.
 func (s *nodeSet) recordFailure(n *node, unresponsive bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,9 +182,9 @@ func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
 	}
 }
 
-// applyDiscovery replaces the known nodes with the result of a discovery. statuses[i] is the status of nodes[i], or nil
-// if that node did not respond. A discovered node that did not respond is dropped, unless no node reported any members:
-// the whole cluster may then be down, and any node may be the first to come back.
+// applyDiscovery updates the set of known nodes from the member lists that the nodes reported. statuses[i] is the
+// status of nodes[i], or nil if that node did not respond. A discovered node that did not respond is dropped, unless no
+// node reported any members: the whole cluster may then be down, and any node may be the first to come back.
 func (s *nodeSet) applyDiscovery(nodes []*node, statuses []*clusterStatus, shardByAddress map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -211,8 +214,8 @@ func (s *nodeSet) configError() string {
 	return s.configErr
 }
 
-// tryStartDiscovery reports whether a discovery is due. If so, it marks the discovery as running, and the caller must
-// perform it.
+// tryStartDiscovery reports whether it is time to refresh the list of cluster members. If so, it marks the refresh as
+// running, and the caller must perform it.
 func (s *nodeSet) tryStartDiscovery() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// session is a set of causal tokens that together record everything a caller has read and written. The token of a
-// response replaces those of its request. Concurrent responses each add one, and pruneRedundantTokens removes those
-// that become redundant.
+// session is a set of causal tokens that together record everything a caller has read and written. The token in a
+// response replaces the tokens that were sent with the request. Concurrent calls can therefore leave several tokens,
+// and pruneRedundantTokens removes the redundant ones.
 type session struct {
 	skipsQueue bool // its calls renew a lease, and do not count toward maxConcurrentCalls
 
@@ -26,8 +26,8 @@ type sessionContextKey struct{}
 // WithSession returns a copy of ctx that carries a new session. A call that uses this context, or one derived from
 // it, observes everything that the session has written or read before.
 //
-// To continue another session, pass its state as seen: a result of [Seen], or the causal-metadata of an HTTP
-// response.
+// To continue another session, pass its state in the argument seen. The state is a string returned by [Seen], or the
+// causal-metadata of an HTTP response.
 func WithSession(ctx context.Context, seen ...string) context.Context {
 	s := new(session)
 	s.replaceTokens(nil, splitTokens(strings.Join(seen, ","))...)
@@ -63,7 +63,7 @@ func (s *session) replaceTokens(superseded []string, tokens ...string) {
 	s.tokens = pruneRedundantTokens(append(slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] }), tokens...))
 }
 
-// beginCall records the start of a call, and returns the tokens that the call depends on.
+// beginCall records that a call of the session has started, and returns the causal tokens to send with it.
 func (s *session) beginCall(store *Store, scope string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,8 +71,8 @@ func (s *session) beginCall(store *Store, scope string) []string {
 	return slices.Clone(s.tokens)
 }
 
-// endCall records the end of a call. If no other call of the session is in flight, it has long tokens merged, so that
-// Seen returns a short string.
+// endCall records that a call of the session has ended. If no other call is in flight and the session's causal tokens
+// are long, it asks a node to merge them, so that Seen returns a short string.
 func (s *session) endCall(ctx context.Context) {
 	s.mu.Lock()
 	s.calls--

@@ -8,7 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
-// Handler returns middleware that continues the session of a calling service, which sends it with a [Transport].
+// Handler returns HTTP middleware that propagates causal sessions between services. It continues the session that the
+// calling service sent with a [Transport].
 //
 // The context of each request carries a session that has seen everything the caller has seen, so next only needs to
 // pass that context to the [Store]. The response returns the session to the caller. It covers everything that next

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Limits on the total size of a session's tokens. In a small cluster, removing redundant tokens keeps a session far
-// below them. In a large cluster both the number and the size of the remaining tokens grow. The client then asks a node
-// to merge them into one, because only nodes can sign a token.
+// Limits on the total size of a session's causal tokens. In a small cluster, removing redundant tokens keeps a session
+// far below them. In a large cluster both the number and the size of the remaining tokens grow. The client then asks a
+// node to merge them into one, because only nodes can sign a token.
 const (
 	maxHeaderTokenBytes = 4096 // in a request header: half of nginx's default limit for a line
 	maxIdleTokenBytes   = 1024 // in a session with no call in flight, so that they fit a response header or cookies
@@ -22,8 +22,8 @@ const (
 	mergeKeySuffix = ".sequitur-merge"
 )
 
-// tokenMergeRequest returns a read that only merges tokens. It needs permission to read scope, which is a key or a
-// prefix.
+// tokenMergeRequest returns a read request whose only purpose is to have a node merge several causal tokens into one.
+// The client needs permission to read scope, which is a key or a prefix.
 func tokenMergeRequest(scope string) *request {
 	return keyRequest(http.MethodGet, scope+mergeKeySuffix)
 }
@@ -59,7 +59,7 @@ func (s *Store) compactSession(ctx context.Context, sess *session, scope string,
 	ctx, cancel := context.WithTimeout(ctx, compactTimeout)
 	defer cancel()
 	r := tokenMergeRequest(scope)
-	if merged, failed := s.mergeTokensAtNode(ctx, s.nodes.byPreference(r.slot)[0], r, tokens, limit); failed == nil {
+	if merged, failed := s.mergeTokensAtNode(ctx, s.nodes.nodesByPreference(r.slot)[0], r, tokens, limit); failed == nil {
 		sess.replaceTokens(tokens, merged...)
 	}
 }

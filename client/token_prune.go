@@ -100,7 +100,7 @@ func pruneRedundantTokens(tokens []string) []string {
 	return kept
 }
 
-// countFittingTokens returns how many leading tokens fit into a list of at most limit bytes.
+// countFittingTokens returns how many of the first tokens fit into a comma-separated list of at most limit bytes.
 func countFittingTokens(tokens []string, limit int) int {
 	for i, token := range tokens {
 		if limit -= len(token); limit < 0 {

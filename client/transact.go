@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// maxQueryBytes is the maximum length of the query string of a read. A node accepts 4 KiB more than this for the
-// request line and the headers together, which leaves room for the headers.
+// maxQueryBytes is the maximum length of the query string of a read. It is 4 KiB less than a node's limit for the
+// request line and headers together, to leave room for the headers.
 const maxQueryBytes = 32 << 10
 
 // Read reads several keys from one consistent snapshot, which contains either all or none of the changes of any
@@ -60,7 +60,7 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 		unchanged := make(map[string]keyChange, len(keys)) // built first, because decide may modify read
 		for _, key := range keys {
 			entry, exists := read[key]
-			unchanged[key] = keyChange{key: key}.withOptions([]Option{ifUnchanged(entry.Value, exists)})
+			unchanged[key] = keyChange{key: key}.withOptions([]Option{conditionIfUnchanged(entry.Value, exists)})
 		}
 		parts, err := decide(read)
 		if err != nil {
@@ -83,9 +83,9 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 	}
 }
 
-// failedOnCondition reports whether a failed change was rejected because of its condition, rather than its bounds or
-// its lease.
+// failedOnCondition reports whether a rejected change failed because of its If-Match or If-None-Match condition, rather
+// than because of a counter bound or a lease that is no longer held.
 func (c *keyChange) failedOnCondition(resp *nodeResponse) bool {
-	now := keyChange{}.withOptions([]Option{ifUnchanged(resp.Value, resp.Exists)})
+	now := keyChange{}.withOptions([]Option{conditionIfUnchanged(resp.Value, resp.Exists)})
 	return now.condition != c.condition || !c.hasBounds() && c.lease == nil
 }

@@ -16,8 +16,8 @@ import (
 // key. If another client writes the key first, change is called again with that client's value. If change returns an
 // error, Update returns that error and writes nothing.
 //
-// When clients keep conflicting on a key, the cluster queues them and gives each a turn of 50 ms, so change should be
-// fast.
+// When clients keep conflicting on a key, the cluster queues them and reserves the key for each in turn for 50 ms, so
+// change should be fast.
 //
 // The options apply to the new value. Without [TTL] the new value does not expire, except that an unchanged value
 // keeps its expiry time.
@@ -35,7 +35,7 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 	options = slices.Clip(options)
 	a, err := s.get(ctx, key)
 	for err == nil {
-		old, when := a.Value, ifUnchanged(a.Value, a.Exists)
+		old, when := a.Value, conditionIfUnchanged(a.Value, a.Exists)
 		value, changeErr := change(bytes.Clone(old))
 		if changeErr != nil {
 			return changeErr
@@ -45,8 +45,9 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		case value == nil, isRaw && raw == nil:
 			next = deleteChange(key)
 		case template.changes[0].TTL == "" && !a.Expires.IsZero() && equalJSON(value, old):
-			// The value is unchanged, and rewriting it would remove its expiry time. So send a condition that never
-			// holds: it writes nothing, and the response contains the committed value.
+			// The new value equals the old one, and writing it again would remove its expiry time. Send the write with
+			// a condition that is always false instead: nothing is written, and the response still contains the
+			// committed value.
 			when, readOnly = IfMatch(etagOf(nil)), true
 		}
 		w := newSingleKeyWrite(next, append(options, when))
@@ -61,8 +62,9 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 	return err
 }
 
-// ifUnchanged returns the condition that a key is still as it was read.
-func ifUnchanged(value json.RawMessage, exists bool) Option {
+// conditionIfUnchanged returns an Option that makes a write succeed only if the key still has the given value or, if
+// exists is false, is still absent.
+func conditionIfUnchanged(value json.RawMessage, exists bool) Option {
 	if exists {
 		return IfMatch(etagOf(value))
 	}

@@ -29,8 +29,8 @@ func (c *Change) UnmarshalJSON(text []byte) error {
 	return c.Entry.UnmarshalJSON(text)
 }
 
-// Step is a batch of changes that leads from one causally consistent state to the next. Apply each step as a whole,
-// and your copy never contains a value without the writes that it depends on.
+// Step is a batch of watch events that leads from one causally consistent state to the next. If you apply each Step as
+// a whole, your local copy of the keys never contains a value without the writes that it depends on.
 type Step struct {
 	All     bool // discard the previous state: Changes lists every existing key
 	Changes []Change
@@ -71,15 +71,15 @@ type Watcher struct {
 // iterated.
 func (s *Store) Watcher(prefix string) *Watcher { return &Watcher{store: s, prefix: prefix} }
 
-// Steps returns an iterator over the changes, as [Store.Watch] does.
+// Steps returns an iterator over the batches of changes to the watched keys, as [Store.Watch] does.
 func (w *Watcher) Steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) { (&watchIteration{Watcher: w}).steps(ctx)(yield) }
 }
 
-// Age returns how far the steps consumed so far may lag behind the cluster. In a healthy cluster it is at most about
-// 2 s, even if nothing changes. It grows while no node responds, the node is partitioned, a shard is down, or the
-// loop over the steps falls behind. Before the first step, Age returns the maximum Duration. It is safe to call from
-// any goroutine.
+// Age returns the staleness of the watch: how far the changes that the caller has consumed may lag behind the cluster.
+// In a healthy cluster it is at most about 2 s, even if nothing changes. It grows while no node responds, the node is
+// partitioned, a shard is down, or the loop over the steps falls behind. Before the first step, Age returns the maximum
+// Duration. It is safe to call from any goroutine.
 func (w *Watcher) Age() time.Duration {
 	if asOf := w.asOf.Load(); asOf != nil {
 		return time.Since(*asOf)
@@ -87,7 +87,8 @@ func (w *Watcher) Age() time.Duration {
 	return math.MaxInt64
 }
 
-// watchIteration is the state of one iteration over the steps of a Watcher.
+// watchIteration holds the state of one range loop over [Watcher.Steps], including the position from which the watch
+// resumes.
 type watchIteration struct {
 	*Watcher
 	yield       func(Step, error) bool
@@ -98,7 +99,8 @@ type watchIteration struct {
 	done        bool
 }
 
-// steps returns an iterator that streams from one node at a time, and fails over when a stream ends.
+// steps returns an iterator over the batches of watch events. It streams them from one node at a time, and fails over
+// to another node when a stream ends.
 func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		for w.yield = yield; ; {
@@ -106,7 +108,7 @@ func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 			if reason := w.store.nodes.configError(); reason != "" {
 				w.yieldError(&Error{Code: Invalid, Reason: reason})
 			}
-			for _, n := range w.store.nodes.byPreference(-1) {
+			for _, n := range w.store.nodes.nodesByPreference(-1) {
 				if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {
 					return
 				}
@@ -126,7 +128,8 @@ func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 	}
 }
 
-// watchNode streams from n and handles the error that ends the stream. It reports whether any event arrived.
+// watchNode streams watch events from the node n, and handles the error that ends the stream. It reports whether any
+// event arrived.
 func (w *watchIteration) watchNode(ctx context.Context, n *node) (progressed bool) {
 	before := w.asOf.Load()
 	err := w.streamFromNode(ctx, n, true)
@@ -152,7 +155,8 @@ func (w *watchIteration) yieldError(err *Error) {
 	w.yield(Step{}, err)
 }
 
-// deliverStep records the position of the watch and yields the step, unless the step is only a heartbeat.
+// deliverStep passes a batch of changes to the caller's loop, unless the batch is only a heartbeat. It also records
+// token as the position from which to resume the watch.
 func (w *watchIteration) deliverStep(ctx context.Context, step Step, token string, asOf time.Time) {
 	if step.All || len(step.Changes) > 0 {
 		sess := w.store.sessionOf(ctx)

@@ -56,7 +56,7 @@ func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat 
 		return noResponseError(ctx, n, "", err)
 	}
 	defer response.Body.Close()
-	w.store.nodes.recordContact(n, response.Header)
+	w.store.nodes.markResponsive(n, response.Header)
 	if in.body, in.stopHealthChecks = response.Body, stopHealthChecks; response.StatusCode != http.StatusOK {
 		a := &nodeResponse{status: response.StatusCode}
 		_ = json.NewDecoder(io.LimitReader(in, 64<<10)).Decode(a) // on failure, the status serves as the reason
@@ -110,7 +110,7 @@ func (w *watchIteration) readEvents(ctx context.Context, in *eventStream) error 
 				step = Step{All: true}
 			}
 			if step.Changes = append(step.Changes, e.Entries...); !e.More {
-				w.deliverStep(ctx, step, e.Token, in.upToDateAt(&e))
+				w.deliverStep(ctx, step, e.Token, in.eventFreshnessTime(&e))
 				step, id = Step{}, ""
 			}
 		case "":
@@ -140,9 +140,9 @@ func (s *eventStream) Read(p []byte) (int, error) {
 	return s.body.Read(p)
 }
 
-// upToDateAt returns the local time up to which e includes all changes. It accounts for the time that e spent in
-// transit and in buffers.
-func (s *eventStream) upToDateAt(e *watchEvent) time.Time {
+// eventFreshnessTime returns the time, on the local clock, as of which the watch is up to date once it has received the
+// event e. It allows for the time that e spent in transit and in buffers.
+func (s *eventStream) eventFreshnessTime(e *watchEvent) time.Time {
 	now := time.Now()
 	if e.Age == nil {
 		return now

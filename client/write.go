@@ -106,8 +106,8 @@ func (w *writeBuilder) markInvalid(key, reason string) {
 	}
 }
 
-// rejectCallerIdempotencyKey marks the write as invalid if it has the option IdempotencyKey. It is for calls that make
-// several writes or cannot use a replayed response.
+// rejectCallerIdempotencyKey marks the write as invalid if the caller passed the option IdempotencyKey. It is used by
+// methods that cannot support the option, because they make several writes or cannot use a replayed response.
 func (w *writeBuilder) rejectCallerIdempotencyKey(call string) {
 	if w.idSource == callerIdempotencyKey {
 		w.markInvalid("", call+" generates its own idempotency keys; use the option IdempotencyKey only with single writes")
@@ -122,7 +122,8 @@ func (w *writeBuilder) changeOf(key string) *keyChange {
 	return nil
 }
 
-// sendWrite validates and sends w. The response describes the first key, or the key whose change failed.
+// sendWrite validates and sends the write w. The response describes the first key of the write or, if a change failed,
+// the key of that change.
 func (s *Store) sendWrite(ctx context.Context, w *writeBuilder) (*nodeResponse, error) {
 	if len(w.changes) == 0 {
 		w.markInvalid("", "a write must have at least one change")

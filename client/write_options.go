@@ -16,7 +16,8 @@ type Option struct {
 	applyWrite func(*writeBuilder)
 }
 
-// addToWrite applies an option that was passed to Store.Write. An option for a single key makes the write invalid.
+// addToWrite applies an option that was passed directly to Store.Write. It marks the write as invalid if the option is
+// one that applies to a single key, such as TTL.
 func (o Option) addToWrite(w *writeBuilder) {
 	if o.applyKey != nil {
 		w.markInvalid("", "TTL, bounds and conditions apply to one key; pass them to Put, Delete, Add, Insert, Remove or Check")
@@ -32,10 +33,10 @@ func TTL(after time.Duration) Option {
 	return Option{applyKey: func(c *keyChange) { c.TTL = json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10)) }}
 }
 
-// AtLeast makes an addition fail with [NotMet] if the sum would be less than n.
+// AtLeast makes an addition to a counter fail with [NotMet] if the counter's new value would be less than n.
 func AtLeast(n int64) Option { return Option{applyKey: func(c *keyChange) { c.Min = &n }} }
 
-// AtMost makes an addition fail with [NotMet] if the sum would be greater than n.
+// AtMost makes an addition to a counter fail with [NotMet] if the counter's new value would be greater than n.
 func AtMost(n int64) Option { return Option{applyKey: func(c *keyChange) { c.Max = &n }} }
 
 // IfAbsent makes a write fail with [NotMet] if the key exists.

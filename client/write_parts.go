@@ -80,7 +80,8 @@ func insertChange(key string, element any) keyChange {
 func removeChange(key string, element any) keyChange {
 	c := keyChange{key: key}
 	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
-	// The set may have been created by a Put.
+	// Also remove the element in the encoding that Put uses, which escapes more characters, because a Put may have
+	// created the set.
 	if asPut := c.encodeOrRecordError(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) {
 		c.Remove = append(c.Remove, asPut)
 	}
@@ -110,7 +111,8 @@ func marshalUnescaped(value any) ([]byte, error) {
 // the cluster compares elements by their text.
 func marshalSetElement(element any) ([]byte, error) {
 	text, err := marshalUnescaped(element)
-	// The first pair skips an escaped backslash, which does not start an escape sequence.
+	// Unescape U+2028 and U+2029. The first replacement leaves an escaped backslash as it is, so that its second
+	// character is not mistaken for the start of an escape sequence.
 	return []byte(strings.NewReplacer(`\\`, `\\`, `\u2028`, "\u2028", `\u2029`, "\u2029").Replace(string(text))), err
 }
 

@@ -26,7 +26,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// Store is a cluster that runs until its test ends.
+// Store is an in-process Sequitur cluster for a test. It runs until the test ends.
 type Store struct {
 	Nodes []*Node
 
@@ -139,8 +139,8 @@ func (s *Store) requestReshard(shards int) (retry bool, err error) {
 		return false, nil
 	}
 	text, _ := io.ReadAll(response.Body)
-	// On a busy machine a node can briefly appear to be down, which leaves too few nodes. Retry if the cluster is
-	// large enough.
+	// On a busy machine a node can briefly appear to be down, so that the cluster rejects the reshard for having too
+	// few nodes. Retry if the cluster really has two nodes per shard.
 	return shards >= 1 && 2*shards <= len(s.Nodes), fmt.Errorf("%s: %s", response.Status, text)
 }
 

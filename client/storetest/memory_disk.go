@@ -66,6 +66,6 @@ func (d *memoryDisk) injectError() {
 	advanced := d.onDurable
 	d.mu.Unlock()
 	if advanced != nil {
-		advanced(0, errors.New("the node was killed"))
+		advanced(0, errors.New("storetest: disk error injected to kill the node"))
 	}
 }

@@ -28,7 +28,7 @@ type Node struct {
 	process *nodeProcess // nil while the node is down
 }
 
-// nodeProcess is one run of a node, from start to exit.
+// nodeProcess represents one run of a test node, from its start until it stops or is killed.
 type nodeProcess struct {
 	node  *httpnode.Node
 	port  *nodeEndpoint

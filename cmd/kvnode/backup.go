@@ -54,7 +54,7 @@ If FILE is -, the backup goes to standard output, and is validated as it is writ
 output is not a valid backup, and kvnode restore rejects it.`,
 		Args: exactArgs(2, "backup requires a node address and a file name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args[:1])
+			v, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args[:1])
 			if err != nil {
 				return err
 			}

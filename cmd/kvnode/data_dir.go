@@ -35,7 +35,7 @@ func (s settingSource) resolveDataDir(o *nodeOptions, address string) error {
 	return nil
 }
 
-// forNode returns the storage of the node at address, in a subdirectory of s.dir.
+// forNode returns the storage options for the node at address, whose data directory is a subdirectory of s.dir.
 func (s storageOptions) forNode(address string) storageOptions {
 	if s.dir != "" {
 		s.dir = filepath.Join(s.dir, dirNameForAddress(address))

@@ -77,7 +77,7 @@ func freeAddresses(count int) ([]string, error) {
 			return addresses, nil
 		}
 	}
-	return nil, fmt.Errorf("found no %d consecutive free ports between %d and %d on 127.0.0.1", count, first, last)
+	return nil, fmt.Errorf("cannot find %d consecutive free ports between %d and %d on 127.0.0.1", count, first, last)
 }
 
 func consecutiveLoopbackAddresses(port, count int) []string {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Paths of the API.
+// URL paths of the HTTP API endpoints that the demo uses.
 const (
 	keysPath   = "/key-value-store/"
 	viewPath   = "/key-value-store-view"

@@ -77,7 +77,7 @@ func exportKeys(ctx context.Context, env environment, client *retryingClient, w 
 		}
 		lines := bytes.Join(append(entries, nil), []byte{'\n'})
 		if _, err := w.Write(lines); err != nil {
-			return fmt.Errorf("cannot write the keys: %w", err)
+			return fmt.Errorf("cannot write the exported keys: %w", err)
 		}
 		keys += uint64(len(entries))
 	}
@@ -164,8 +164,8 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 	return after, err
 }
 
-// readFileStart returns the first bytes of file, at most as many as there are in the text {"key": with which every line
-// of an export begins.
+// readFileStart returns the first bytes of file, so that the caller can check whether it is an export. It reads at most
+// the length of the prefix {"key": with which every exported line begins.
 func readFileStart(file *os.File) []byte {
 	buf := make([]byte, len(`{"key":`))
 	n, _ := file.ReadAt(buf, 0)

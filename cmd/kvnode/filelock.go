@@ -20,8 +20,8 @@ func tryLockFile(path string) (release func(), heldByOther bool) {
 			file.Close()
 			return func() {}, errors.Is(err, errLocked)
 		}
-		// The previous holder may have removed the file after it was opened here. A lock on a removed file excludes
-		// no one.
+		// The previous holder of the lock may have deleted the file after this process opened it. A lock on a deleted
+		// file would not block other processes, so check that the file is still at path.
 		if isFileStillAtPath(file, path) {
 			return func() {
 				_ = os.Remove(path) // a leftover file is empty, and the next run reuses it

@@ -43,7 +43,7 @@ load it without a restart, and clients keep their ca.crt.`,
 					return usagef("%q is not a host name or IP address; pass each host as a separate argument", host)
 				}
 				if rest, wild := strings.CutPrefix(host, "*."); wild && !strings.Contains(rest, ".") {
-					fmt.Fprintf(env.stderr, "kvnode: only Go clients accept %s; curl, Python and browsers require two labels after the wildcard\n", host)
+					fmt.Fprintf(env.stderr, "kvnode: only Go clients accept a certificate for %s; curl, Python and browsers require at least two labels after the wildcard, as in *.example.com\n", host)
 				}
 			}
 			if renew {
@@ -87,11 +87,11 @@ func renewCertificate(w io.Writer, dir string, extraHosts []string) error {
 	if err := os.Rename(path+".new", path); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(w, "Renewed %s for %s; copy it to each node\n", path, strings.Join(hosts, " "))
+	_, err = fmt.Fprintf(w, "Renewed the certificate %s for %s; copy it to each node\n", path, strings.Join(hosts, " "))
 	return err
 }
 
-// operatorClientName is the name of the client, with all permissions, that kvnode certs creates.
+// operatorClientName is the name of the client that "kvnode certs" creates. That client has all permissions.
 const operatorClientName = "operator"
 
 // generateSecurityDir writes a CA, a node certificate for hosts, secrets and a clients file to dir. It never

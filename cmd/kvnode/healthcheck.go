@@ -23,7 +23,7 @@ need not be ready now, because a node that is waiting for its peers should not b
 the local node that the environment configures; the container image uses this as its health check.`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
+			v, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args)
 			if err != nil {
 				return err
 			}
@@ -34,9 +34,9 @@ the local node that the environment configures; the container image uses this as
 	return command
 }
 
-// clientAndAddress returns a client and the address of the node to contact: the argument if there is one, or else the
-// local node that the environment configures.
-func clientAndAddress(s settingSource, args []string) (nc *nodeClient, address string, err error) {
+// clientAndTargetAddress returns a client and the address of the node to contact: the argument if there is one, or else
+// the local node that the environment configures.
+func clientAndTargetAddress(s settingSource, args []string) (nc *nodeClient, address string, err error) {
 	if nc, err = s.newNodeClient(); err != nil {
 		return nil, "", err
 	}

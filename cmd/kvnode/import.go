@@ -119,7 +119,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 		}
 		imp.done = imp.objects.lastFinishedLine(imp.line)
 		if imp.written+imp.expired == 0 && imp.skipped >= maxLeadingBadLines {
-			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.totalFailureHint())
+			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.allLinesFailedHint())
 		}
 		if time.Since(imp.lastProgress) > importProgressInterval {
 			imp.lastProgress = time.Now()
@@ -142,15 +142,16 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	}
 	switch {
 	case imp.skipped > 0 && imp.written+imp.expired == 0:
-		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.totalFailureHint())
+		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.allLinesFailedHint())
 	case imp.skipped > 0:
 		return fmt.Errorf("skipped %s of %s; see above", words.Counted(imp.skipped, "line"), imp.name)
 	}
 	return nil
 }
 
-// totalFailureHint explains why no line could be imported: the cluster rejected them all, or their format is wrong.
-func (imp *importer) totalFailureHint() string {
+// allLinesFailedHint explains why no line could be imported: either the cluster rejected every line, or the input has
+// the wrong format.
+func (imp *importer) allLinesFailedHint() string {
 	if imp.rejected == imp.skipped {
 		return "the cluster rejected them; see above"
 	}
@@ -218,7 +219,8 @@ func (imp *importer) reportUnterminatedInput() {
 	}
 }
 
-// assignToWorker parses an object and assigns it to a worker. All objects with the same key go to the same worker.
+// assignToWorker parses one JSON object of the input and assigns it to an import worker. All objects with the same key
+// go to the same worker.
 func (imp *importer) assignToWorker(line uint64, text []byte) {
 	read, err := httpnode.ReadEntry(text)
 	if err != nil {

@@ -73,7 +73,8 @@ func (o *jsonObjectSplitter) addLine(line uint64, text []byte) {
 	}
 }
 
-// isContinuationLine reports whether a line can belong to the open object rather than start a new one.
+// isContinuationLine reports whether a line can continue the JSON object that is being read, rather than start a new
+// one.
 func (o *jsonObjectSplitter) isContinuationLine(text []byte) bool {
 	if !bytes.HasPrefix(bytes.TrimLeft(text, lineWhitespace), []byte{'{'}) {
 		return true
@@ -90,8 +91,8 @@ func (o *jsonObjectSplitter) emitObject(lastLineText []byte) {
 	o.depth, o.text = 0, o.text[:0]
 }
 
-// lastFinishedLine returns the number of the last line up to which all objects have been emitted. line is the number of
-// the line that was added most recently.
+// lastFinishedLine returns the number of the last input line that has been fully processed, which excludes the lines of
+// a JSON object that is still incomplete. line is the number of the most recently added line.
 func (o *jsonObjectSplitter) lastFinishedLine(line uint64) uint64 {
 	if o.depth > 0 {
 		return o.began - 1

@@ -167,7 +167,8 @@ func (c *localCluster) waitReady(ctx context.Context) bool {
 	return true
 }
 
-// wait waits for all nodes to exit. If one fails, it stops the others, because a partial cluster is of no use here.
+// wait waits for all nodes to exit. If one node fails, it stops the others rather than leave a partial local cluster
+// running.
 func (c *localCluster) wait() error {
 	failed := make(chan error, len(c.nodes))
 	for _, ended := range c.ended {

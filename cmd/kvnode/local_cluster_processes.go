@@ -20,9 +20,10 @@ import (
 // that input is closed.
 const childEnvVar = "KVNODE_OF_LOCAL"
 
-// startParentProtocol makes a node that was started by kvnode --local report to its parent process and obey it, as
-// described at childEnvVar. The returned context is canceled when the node should shut down.
-func startParentProtocol(ctx context.Context, node *httpnode.Node, stdout io.Writer) context.Context {
+// connectToParentProcess is called in a node that kvnode --local started as a child process. It reports to the parent
+// when the node is ready, and watches standard input for the parent's request to shut down (see childEnvVar). The
+// returned context is canceled when the node should shut down.
+func connectToParentProcess(ctx context.Context, node *httpnode.Node, stdout io.Writer) context.Context {
 	ctx, stop := context.WithCancel(ctx)
 	go func() {
 		<-node.Ready()

@@ -20,7 +20,8 @@ func containerMemoryLimit() uint64 {
 // container, the mount point may be the container's own cgroup.
 func lowestCgroupMemoryLimit(mountPoint, procCgroup string) (least uint64) {
 	for line := range strings.Lines(procCgroup) {
-		// A line is number:controllers:path. Cgroup v2 lists no controllers, and may be mounted alongside v1.
+		// Each line of /proc/self/cgroup has the form number:controllers:path. Cgroup v2 lists no controllers, and may
+		// be mounted alongside v1.
 		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(parts) != 3 || parts[1] != "" && parts[1] != "memory" {
 			continue
@@ -62,8 +63,8 @@ func readCgroupLimit(path string) uint64 {
 const nonRuntimeMemory = 20 << 20
 
 // setGCMemoryLimit sets the garbage collector's memory limit, unless GOMEMLIMIT has already set it. Without a limit,
-// the heap grows to twice the live data. The collector's limit is below the process's limit by an eighth, or by up to a
-// quarter if the memory outside the Go runtime needs that much.
+// the heap grows to twice the live data. The collector's limit is 7/8 of the process's limit, or as little as 3/4 if
+// more must be left for memory outside the Go runtime.
 func setGCMemoryLimit(limit uint64) {
 	if limit > 0 && debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		debug.SetMemoryLimit(int64(limit - max(limit/8, min(limit/4, nonRuntimeMemory))))

@@ -42,11 +42,12 @@ func addClientFlags(command *cobra.Command) {
 	})
 }
 
-// newNodeClient builds a client from the settings.
+// newNodeClient returns a client for connecting to nodes, with the TLS configuration and the secret that the flags and
+// environment variables specify.
 func (s settingSource) newNodeClient() (*nodeClient, error) {
 	if dir, name := s.lookup(certsDir); dir != "" {
 		if _, err := os.Stat(dir); err != nil {
-			return nil, usageError{fmt.Errorf("%s cannot be used: %w", name, err)}
+			return nil, usageError{fmt.Errorf("cannot access the directory given by %s: %w", name, err)}
 		}
 	}
 	v := new(nodeClient)
@@ -224,8 +225,8 @@ func (t *bearerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 const secretHint = "specify a client secret with --certs-dir DIR or --client-secret-file FILE"
 
-// accessHints maps the error messages with which a node denies access, up to their first colon, to advice on which
-// flags to use.
+// accessHints maps a node's "access denied" error messages to advice on which flags to use. Each key is the part of a
+// message before its first colon.
 var accessHints = map[string]string{
 	"This node speaks TLS":             "specify its CA certificate with --certs-dir DIR or --tls-ca FILE",
 	"Authentication required":          secretHint,

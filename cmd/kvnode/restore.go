@@ -84,7 +84,7 @@ func (r *restoreReport) print(to io.Writer) error {
 	return err
 }
 
-// checkBackups validates files. It reads each one only once, so they may be pipes.
+// checkBackups validates the given backup files. It reads each one only once, so they may be pipes.
 func checkBackups(ctx context.Context, env environment, files []string) (*restoreReport, error) {
 	report := &restoreReport{}
 	for _, path := range files {
@@ -148,8 +148,8 @@ func restoreToDir(ctx context.Context, env environment, files []string, dir stri
 	return report, nil
 }
 
-// writeImportRecords writes every entry in files to the data directory as an import record, and returns the number of
-// entries.
+// writeImportRecords writes every entry of the backup files to the data directory, as records that the node imports
+// when it starts. It returns the number of entries.
 func writeImportRecords(ctx context.Context, env environment, filling *disk.Filling, files []string) (entries uint64, err error) {
 	end := core.ImportsEnd
 	for _, path := range files {

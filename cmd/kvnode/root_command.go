@@ -62,8 +62,8 @@ func checkNoArguments(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// exactArgs returns a validator that requires exactly count arguments. Its error consists of usage and the actual
-// number of arguments.
+// exactArgs returns a validator that requires exactly count command-line arguments. Its error message is the text
+// usage, followed by the actual number of arguments.
 func exactArgs(count int, usage string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != count {

@@ -44,7 +44,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 	ctx, stop := cancelOnSignal(cmd.Context())
 	defer stop()
 	if child {
-		ctx = startParentProtocol(ctx, node, env.stdout)
+		ctx = connectToParentProcess(ctx, node, env.stdout)
 	}
 	if standalone {
 		o.Logger.Info("SOCKET_ADDRESS is not set; running a single-node cluster on " + defaultAddress)

@@ -40,8 +40,8 @@ func (s settingSource) pathOrSecurityDirDefault(file, name string) (string, erro
 	return path, nil
 }
 
-// resolveSecuritySettings fills in the TLS and authentication settings. Files that no setting names are taken from the
-// security directory.
+// resolveSecuritySettings fills in the TLS and authentication settings. Any certificate, key or secret file that is not
+// set explicitly is taken from the security directory (--certs-dir).
 func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 	d := &o.Doors
 	d.Secret, _ = s.lookup("cluster-secret") // has no flag, which would show in the process list

@@ -200,7 +200,7 @@ func TestCommandsWithBadCredentials(t *testing.T) {
 	}{
 		{[]string{"status", address}, exitFailed, "speaks TLS: specify its CA certificate with --certs-dir"},
 		{[]string{"status", "https://" + address}, exitFailed, "signed by an unknown CA; specify the CA with --certs-dir"},
-		{[]string{"status", address, "--certs-dir", dir + "x"}, exitUsage, "--certs-dir cannot be used"},
+		{[]string{"status", address, "--certs-dir", dir + "x"}, exitUsage, "cannot access the directory given by --certs-dir"},
 		{[]string{"export", address, "--tls-ca", filepath.Join(dir, caName)}, exitFailed, "with --certs-dir DIR or --client-secret-file"},
 		{[]string{"export", "http://" + address, "--certs-dir", dir}, exitUsage, "use https://" + address},
 		{[]string{"import", address, keys}, exitFailed, "with --certs-dir DIR or --tls-ca FILE; nothing was imported from"},

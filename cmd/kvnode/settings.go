@@ -89,7 +89,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 	}
 }
 
-// Names of the flags that other code refers to, besides the table in settingGroups.
+// Names of the flags that are used outside the table in settingGroups.
 const (
 	socketAddress = "socket-address"
 	listenAddress = "listen-address"

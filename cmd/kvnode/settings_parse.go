@@ -102,7 +102,8 @@ func (s settingSource) parseInto(settings []setting) error {
 	return nil
 }
 
-// unsupportedType is returned by parseSettingValue for a field of an unknown type.
+// unsupportedType is the description that parseSettingValue returns for a setting whose field has a Go type that it
+// cannot parse.
 const unsupportedType = "the setting has an unsupported type"
 
 // parseSettingValue parses text into field according to the field's type. expected describes a valid value, for the

@@ -44,7 +44,7 @@ Columns:
   release          the node's release, or "earlier" for a release before 0.4.0`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
+			v, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args)
 			if err != nil {
 				return err
 			}
@@ -68,7 +68,8 @@ Columns:
 	return command
 }
 
-// clusterStatus is the cluster as the first node contacted sees it, together with each member's own status.
+// clusterStatus holds the cluster's status as reported by the first node contacted, together with the status that each
+// member reports for itself.
 type clusterStatus struct {
 	Serving  bool         `json:"serving"`  // the whole cluster serves, and every node is ready
 	Obstacle string       `json:"obstacle"` // why the first node is not serving

@@ -95,7 +95,7 @@ func (n *nodeStatus) tableRow(leader string) []string {
 		up = "no"
 	}
 	if n.Status == nil {
-		return []string{shard, n.Address, up, unknown, unknown, unknown, cmp.Or(n.Release, unknown), n.noteCell(leader)}
+		return []string{shard, n.Address, up, unknown, unknown, unknown, cmp.Or(n.Release, unknown), n.noteColumnText(leader)}
 	}
 	behind := 0
 	for _, member := range n.Status.Members {
@@ -103,15 +103,15 @@ func (n *nodeStatus) tableRow(leader string) []string {
 			behind++
 		}
 	}
-	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), cmp.Or(n.Release, unknown), n.noteCell(leader)}
+	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), cmp.Or(n.Release, unknown), n.noteColumnText(leader)}
 }
 
 // clockLeadThreshold is the number of seconds by which the newest write must be ahead of a node's clock before the
 // status table mentions it. The node uses the same threshold for the warning in its log.
 const clockLeadThreshold = 60
 
-// noteCell returns the node's entry in the "note" column: its role and any problems.
-func (n *nodeStatus) noteCell(leader string) string {
+// noteColumnText returns the node's entry in the "note" column: its role and any problems.
+func (n *nodeStatus) noteColumnText(leader string) string {
 	var notes []string
 	if n.Address == leader && n.Up { // nodes report a leader that is down until they elect another
 		notes = append(notes, "leader")

@@ -30,7 +30,8 @@ type machineGroup struct {
 
 var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 
-// parseMachines returns the machines that the flags specify. The program that clients talk to comes first.
+// parseMachines returns the groups of simulated machines that the command-line flags specify, one for each program. The
+// group of the program that receives the clients' requests comes first.
 func (t *serviceCommand) parseMachines() ([]machineGroup, error) {
 	all := []machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.withFlags {
@@ -42,7 +43,7 @@ func (t *serviceCommand) parseMachines() ([]machineGroup, error) {
 			return nil, fmt.Errorf("--with %q: %w", text, err)
 		}
 		if len(fields) < 2 {
-			return nil, fmt.Errorf("--with %q: want a name, a package and its arguments, such as \"back ./cmd/store -v\", or one of %s", text, simulatedServerNames())
+			return nil, fmt.Errorf("--with %q: want a name, a package and its arguments, such as \"back ./cmd/store -v\", or one of the simulated servers %s", text, simulatedServerNames())
 		}
 		all = append(all, machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
 	}
@@ -172,8 +173,8 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 	return p, nil
 }
 
-// planNodes returns the machines of all programs and servers, in the form that a lab.Plan needs.
-func (t *serviceCommand) planNodes() (all []lab.Machines[program.Message]) {
+// simulatedMachines returns the simulated machines of all programs and servers, for the Nodes field of a lab.Plan.
+func (t *serviceCommand) simulatedMachines() (all []lab.Machines[program.Message]) {
 	for i := range t.machines {
 		m := &t.machines[i]
 		all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)

@@ -26,8 +26,8 @@ func newConsole(stdout, stderr io.Writer) console {
 	return console{output.NewWriter(stdout, secrets), output.NewWriter(stderr, secrets), secrets}
 }
 
-// collectFlagSecrets collects the secrets of the command line. It runs before the flags are validated, because errors
-// quote them.
+// collectFlagSecrets registers the secrets in the command-line flags, so that they are masked in the output. It runs
+// before the flags are validated, because validation errors quote the flags.
 func (t *serviceCommand) collectFlagSecrets() {
 	for _, v := range t.env {
 		if name, value, found := strings.Cut(v, "="); found {
@@ -51,15 +51,16 @@ func (t *serviceCommand) collectFlagSecrets() {
 	}
 }
 
-// collectRequestSecrets collects the secrets of parsed requests, including the contents of files named by curl
-// commands.
+// collectRequestSecrets registers the secrets in the given requests, so that they are masked in the output. That
+// includes the contents of files that curl commands refer to.
 func (c console) collectRequestSecrets(origin string, requests web.Requests) {
 	for _, r := range requests {
 		c.secrets.AddRequest(origin, r.Path, r.Header, r.Body)
 	}
 }
 
-// collectSettingSecrets collects the secrets in the program's environment, files and schema.
+// collectSettingSecrets registers the secrets in the program's environment, files and database schema, so that they are
+// masked in the output.
 func (t *serviceCommand) collectSettingSecrets() {
 	for _, v := range t.needs.Env {
 		if needs.IsPrivate(v.From) { // collected before other .env files, so that the value in use gets the variable's name
@@ -88,8 +89,9 @@ func (t *serviceCommand) collectSettingSecrets() {
 	}
 }
 
-// collectFileSecrets collects the secrets in the named files and in the settings files of the module at root. The
-// program can read all of them, because its simulated disk has a copy.
+// collectFileSecrets registers the secrets in the named files and in the configuration files of the module at root, so
+// that they are masked in the output. The tested program could print any of them, because its simulated disk has a copy
+// of these files.
 func (c console) collectFileSecrets(root string, named ...string) {
 	for _, file := range needs.SettingsFiles(root, named...) {
 		for _, v := range file.Settings {

@@ -207,7 +207,7 @@ func TestUsageErrors(t *testing.T) {
 		{"--write-test ../../internal/try/command_test.go .", "already exists"},
 		{"--real oracle .", "want postgres, mysql or redis"},
 		{"--real db=localhost:1 .", "want postgres, mysql or redis"},
-		{"--real redis --with redis .", "specify redis twice"},
+		{"--real redis --with redis .", "specify more than one redis server"},
 		{"--header secret .", "X-API-Key: secret"},
 		{"--env PORT .", "NAME=VALUE"},
 		{"--schema missing .", "--schema: "},

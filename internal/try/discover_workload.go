@@ -55,9 +55,9 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 
 func isRealServerKind(kind string) bool { return realKinds[kind] != "" }
 
-// startAndSurvey starts the program and its servers, and sends trial requests to find a workload for the runs with
-// faults.
-func (t *serviceCommand) startAndSurvey(ctx context.Context) error {
+// startAndDiscoverWorkload starts the program and its servers, and sends trial requests to find a workload for the runs
+// with faults.
+func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 	if err := t.startServers(ctx); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (t *serviceCommand) startAndSurvey(ctx context.Context) error {
 			t.printServers()
 			return err
 		}
-		found, again, err := t.runSurvey(ctx, step, s, port)
+		found, again, err := t.probeRoutes(ctx, step, s, port)
 		if s.close(); again && err == nil {
 			continue
 		}
@@ -83,19 +83,20 @@ func (t *serviceCommand) startAndSurvey(ctx context.Context) error {
 		t.printSettings()
 		t.printServers()
 		if port == 0 {
-			return t.handleNonHTTP(s)
+			return t.handleNonHTTPProgram(s)
 		}
 		t.printLine("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
 		if err != nil {
 			return err
 		}
-		return t.applySurvey(ctx, found)
+		return t.adoptDiscoveredWorkload(ctx, found)
 	}
 }
 
-// runSurvey sends trial requests to learn how the program's routes behave. again is true if the program dialed a new
-// server meanwhile, so that the survey must be repeated.
-func (t *serviceCommand) runSurvey(ctx context.Context, step *progressLine, s *surveyWorld, port int) (found *survey.Result, again bool, err error) {
+// probeRoutes sends trial requests to learn how the program's routes behave. again is true if the program tried to
+// connect to an additional server, such as a database, in the meantime. The probing must then be repeated with that
+// server running.
+func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s *surveyWorld, port int) (found *survey.Result, again bool, err error) {
 	if port == 0 {
 		return nil, false, nil
 	}
@@ -144,8 +145,9 @@ func (t *serviceCommand) apiKeys() (all []string) {
 	return all
 }
 
-// applySurvey makes the result of a survey the workload of the clients, and prints it.
-func (t *serviceCommand) applySurvey(ctx context.Context, found *survey.Result) error {
+// adoptDiscoveredWorkload makes the requests that route probing found the workload of the simulated clients, and prints
+// them.
+func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result) error {
 	given := len(t.workload) > 0
 	t.workload, t.slowest, t.rateLimited = found.Requests, found.Slowest, found.Limited
 	t.report.Requests, t.skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
@@ -175,7 +177,7 @@ func (t *serviceCommand) applySurvey(ctx context.Context, found *survey.Result) 
 	return nil
 }
 
-// truncateRequest formats a request on one line, leaving room for its description.
+// truncateRequest shortens the text of a request to one line, so that its description fits next to it in the report.
 func truncateRequest(request string) string {
 	const longest = 90
 	if request = oneLine(request); len(request) > longest {
@@ -184,14 +186,15 @@ func truncateRequest(request string) string {
 	return request
 }
 
-// noWorkloadError returns the error for a program for which no write can be read back.
+// noWorkloadError returns the error that explains why a program cannot be tested: no request was found that writes a
+// value which another request can read back.
 func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
 	const how = `Specify the requests with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
 		"--requests FILE reads one request per line, an OpenAPI description or an HTTP archive; --verbose prints the attempts; --help lists all flags"
 	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
 	switch {
 	case len(t.missedWrites) > 0:
-		return errors.New(t.missedWriteMessage())
+		return errors.New(t.unreadableWriteMessage())
 	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
 		return fmt.Errorf("the service requires authentication; for example%s\n"+
 			`Log in with --login 'POST /login {"user":"x","password":"y"}', or send a key with --header 'Authorization: Bearer KEY'`, instance)
@@ -199,7 +202,7 @@ func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
 		if t.firstErrorLine != "" {
 			instance += "\n  the service logged: " + t.firstErrorLine
 		}
-		return fmt.Errorf("no write succeeded and could be read back; for example%s\n"+
+		return fmt.Errorf("found no write request that succeeds and whose value can be read back; for example%s\n"+
 			"If tables are missing, pass --schema PATH; if a server is missing, pass --real or --with\n%s", instance, how)
 	case len(t.report.Requests) > 0:
 		return errors.New("none of the service's writes can be read back, so a lost write cannot be detected\n" + how)
@@ -209,9 +212,9 @@ func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
 	return errors.New("found no route in the source that writes data, so there is nothing to check\n" + how)
 }
 
-// handleNonHTTP handles a program that does not serve HTTP. The only checks for such a program are that it starts again
-// after a crash, and those that it makes itself with package keep.
-func (t *serviceCommand) handleNonHTTP(s *surveyWorld) error {
+// handleNonHTTPProgram handles a program that does not serve HTTP. The only checks for such a program are that it
+// starts again after a crash, and the durability checks that the program itself makes with package netsim/program/keep.
+func (t *serviceCommand) handleNonHTTPProgram(s *surveyWorld) error {
 	kept := s.world.Met(keep.Committed)
 	if text := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
 		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))

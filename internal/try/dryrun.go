@@ -11,9 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// dryRun runs the workload with one client and no faults. A check that fails in this run does not apply to the service,
-// so the writes of the affected key are either marked as asynchronous or removed from the workload. Removing them makes
-// the verdict undecided. If fromUser is set, the user specified the requests, and they are never removed.
+// dryRun runs the workload with one client and no faults, to find checks that fail even without faults and so do not
+// apply to this service. The writes to the affected key are then marked as asynchronous or removed from the workload.
+// If any are removed, the final verdict is "undecided". If fromUser is set, the user specified the requests, and they
+// are never removed.
 func (t *serviceCommand) dryRun(ctx context.Context, fromUser bool) {
 	if !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
 		return
@@ -31,13 +32,13 @@ func (t *serviceCommand) dryRun(ctx context.Context, fromUser bool) {
 			return
 		}
 		read := t.workload.Of(history.Calls[i].Request.(program.Message))
-		if read == nil || !t.relaxWorkload(*read, result.Failure, fromUser) {
+		if read == nil || !t.adjustWorkloadAfterFailedRead(*read, result.Failure, fromUser) {
 			return
 		}
 	}
 }
 
-// runOneClient runs seed 1 with one client and no faults.
+// runOneClient runs the simulation once, with seed 1, a single client and no faults.
 func (t *serviceCommand) runOneClient() (lab.Result, *lab.History) {
 	plan := t.newPlan(faultGroupNamed("none"), 1)
 	check, history := plan.History, &lab.History{}
@@ -50,9 +51,10 @@ func (t *serviceCommand) runOneClient() (lab.Result, *lab.History) {
 	return result, history
 }
 
-// relaxWorkload adjusts or removes the requests for the key of a failed read. It reports whether another dry run
-// should follow.
-func (t *serviceCommand) relaxWorkload(read web.Request, f *lab.Failure, fromUser bool) (changed bool) {
+// adjustWorkloadAfterFailedRead handles a read that failed its check in a run without faults. It weakens the checks for
+// the key of that read, or removes the key's requests from the workload. It reports whether another dry run should
+// follow.
+func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.Failure, fromUser bool) (changed bool) {
 	about := func(r web.Request) bool { return r.About() == read.About() && !r.Opens }
 	for i := range t.workload {
 		r := &t.workload[i]
@@ -63,7 +65,7 @@ func (t *serviceCommand) relaxWorkload(read web.Request, f *lab.Failure, fromUse
 			r.Lists, changed = "", true
 		case f.Name == web.WrongAnswer && about(*r) && r.Writes() && r.Late == 0:
 			r.Late, changed = survey.Late, true
-			t.updateDescription(r, func(old string) string { return old + ", later" })
+			t.updateRequestDescription(r, func(old string) string { return old + ", later" })
 		}
 	}
 	if changed || fromUser {
@@ -71,7 +73,7 @@ func (t *serviceCommand) relaxWorkload(read web.Request, f *lab.Failure, fromUse
 	}
 	for i := range t.workload {
 		if about(t.workload[i]) {
-			t.updateDescription(&t.workload[i], func(string) string {
+			t.updateRequestDescription(&t.workload[i], func(string) string {
 				return survey.LeftOut + "one client without faults does not find there what it wrote"
 			})
 		}
@@ -81,8 +83,8 @@ func (t *serviceCommand) relaxWorkload(read web.Request, f *lab.Failure, fromUse
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
 }
 
-// updateDescription replaces the description of r in the report with the result of edit.
-func (t *serviceCommand) updateDescription(r *web.Request, edit func(old string) string) {
+// updateRequestDescription replaces the description of r in the report with the result of edit.
+func (t *serviceCommand) updateRequestDescription(r *web.Request, edit func(old string) string) {
 	for i := range t.report.Requests {
 		if about := &t.report.Requests[i]; about.Request == r.String() {
 			about.Meaning = edit(about.Meaning)
@@ -90,8 +92,8 @@ func (t *serviceCommand) updateDescription(r *web.Request, edit func(old string)
 	}
 }
 
-// warnIfNondeterministic runs the seed again and warns about the first response that differs. Real servers run outside
-// the simulation and may be nondeterministic.
+// warnIfNondeterministic repeats the run first with the same seed, and warns if any response differs. That can happen
+// with real servers, which run outside the simulation.
 func (t *serviceCommand) warnIfNondeterministic(first *lab.Result, before *lab.History) {
 	if !slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil }) {
 		return

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// routineHeaders matches header lines that add nothing to a failure trace.
+// routineHeaders matches common HTTP header lines, such as Content-Type, which are omitted from a failure trace.
 var routineHeaders = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie):.*\n?`)
 
 // describeMessage formats a message for a failure trace.
@@ -32,8 +32,9 @@ var (
 	connectionBreakEvent = regexp.MustCompile(`^connections to `)
 )
 
-// removeUnrelatedEvents removes from the trace the events before the clients started, and those unrelated to the
-// failing value. Shrinking leaves many such events if it runs out of time, or if a request depends on earlier ones.
+// removeUnrelatedEvents shortens a failure trace. It removes the events before the clients started, and those unrelated
+// to the value that failed the check. Minimizing the failing run leaves many such events if it runs out of time, or if
+// a request depends on earlier ones.
 func (f *failureReport) removeUnrelatedEvents(clientStart netsim.Time) {
 	const short = 6 // lines
 	value, clientsStarted := writtenValue.FindString(f.Text), false
@@ -75,8 +76,8 @@ func (f *failureReport) removeUnrelatedEvents(clientStart netsim.Time) {
 
 var sqliteFiles = regexp.MustCompile(`Lost: .*?\S-(wal|journal)\b`)
 
-// knownCause returns the explanation for a data loss whose trace matches a known pattern, or "".
-func (f *failureReport) knownCause() string {
+// knownDataLossCause returns the explanation for a data loss whose trace matches a known pattern, or "".
+func (f *failureReport) knownDataLossCause() string {
 	for _, s := range f.Story {
 		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil && f.Rule == web.LostWrite {
 			return "SQLite may lose its last commits when the power fails, as its setting synchronous allows. If that is not meant, set it to " +

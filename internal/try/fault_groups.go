@@ -32,8 +32,8 @@ const (
 	allNodes
 )
 
-// faultGroups lists the fault groups in the order in which they are tried. A failure in an early group explains
-// failures in later ones.
+// faultGroups lists the groups of faults in the order in which they are injected. The order matters because a failure
+// under an earlier group often has the same cause as failures under later groups.
 var faultGroups = []faultGroup{
 	{name: "none", description: "no faults", kinds: []netsim.FaultKind{}},
 	{name: "connections", description: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, targets: realServerNodes},
@@ -87,7 +87,7 @@ func (t *serviceCommand) selectedFaultGroups() (all []faultGroup) {
 	return all
 }
 
-// targetNodes returns the machines that a target selects.
+// targetNodes returns the set of simulated machines into which faults with the given target are injected.
 func (t *serviceCommand) targetNodes(which faultTarget) (set netsim.NodeSet) {
 	first := t.nodeCount + len(t.machines) - 1 // the ID of the first server
 	if which == programNodes || which == allNodes {
@@ -103,9 +103,9 @@ func (t *serviceCommand) targetNodes(which faultTarget) (set netsim.NodeSet) {
 
 const clientCount = 3
 
-// settleTime returns how long clients wait after the faults before their final reads. Zero means that there are no
-// final reads.
-func (t *serviceCommand) settleTime() netsim.Time {
+// delayBeforeFinalReads returns how long clients wait after the faults before their final reads. Zero means that there
+// are no final reads.
+func (t *serviceCommand) delayBeforeFinalReads() netsim.Time {
 	if len(t.servers) > 0 || slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
 		return survey.Late + 5*netsim.Second
 	}
@@ -115,7 +115,7 @@ func (t *serviceCommand) settleTime() netsim.Time {
 // newPlan returns the simulation plan for runs with the given number of clients and the faults of g.
 func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.Message] {
 	starts := t.report.StartsWithin + t.machines[0].program.Warms
-	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.planNodes(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.targetNodes(g.targets), Heals: 4*netsim.Second + 2*starts}
+	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.simulatedMachines(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.targetNodes(g.targets), Heals: 4*netsim.Second + 2*starts}
 	if t.noHTTP { // without clients, a run can fail only through a nonzero exit status
 		plan.Ends = plan.Heals + 2*netsim.Second
 		return plan
@@ -126,7 +126,7 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 	workload := t.workloadFor(g)
 	plan.Describe = t.describeMessage
 	plan.Clients, plan.History, plan.Ends = workload.Clients(numClients), workload.Judge, 2*plan.Heals+4*starts
-	if audit := (web.Audit{Requests: workload, Rest: t.settleTime()}); audit.Rest > 0 {
+	if audit := (web.Audit{Requests: workload, Rest: t.delayBeforeFinalReads()}); audit.Rest > 0 {
 		plan.Clients, plan.History = audit.Clients(numClients), audit.Judge
 		plan.Ends += 2 * audit.Rest
 	}

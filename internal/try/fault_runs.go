@@ -27,8 +27,8 @@ func (t *serviceCommand) workerCount() int {
 	return runtime.GOMAXPROCS(0)
 }
 
-// minReadBack is the minimum average number of writes that a run must read back for the verdict "holds". With fewer,
-// faults would rarely coincide with a write.
+// minReadBack is the minimum number of writes that must be verified by a later read, on average per run, for the
+// service to pass (the verdict "holds"). With fewer, faults would rarely coincide with a write.
 const minReadBack = 2
 
 // runFaultGroup searches for a seed that fails under the faults of g, and adds the result to the report.
@@ -107,11 +107,11 @@ func (t *serviceCommand) sweepSeeds(ctx context.Context, step *progressLine, sys
 	}
 }
 
-// shrinkRuns limits the work spent on shrinking a failure to the equivalent of this many runs of its original length.
-// It is a variable so that tests can lower it.
+// shrinkRuns limits the work spent on minimizing a failing run, in multiples of the cost of that run. It is a variable
+// so that tests can lower it.
 var shrinkRuns uint64 = 120
 
-// explainFailure shrinks a failure and builds its report, including the trace.
+// explainFailure minimizes a failing run and builds the report of its failure, including the trace of events.
 func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r *lab.Result) *failureReport {
 	runs, end := shrinkRuns, time.Now().Add(t.timeLimit+t.timeLimit/2) // limit how long the user waits for shrinking
 	keepsNothing := faultGroupNamed(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.hasWrittenFiles() && len(t.servers) == 0
@@ -132,12 +132,12 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	if result.Failure == nil { // a real server responded differently this time
 		result.Failure = r.Failure
 	}
-	headline, rest, _ := strings.Cut(stripAPIAdvice(result.Failure.Headline())+"\n"+failureDetails(result.Failure), "\n")
+	headline, rest, _ := strings.Cut(stripGoAPIAdvice(result.Failure.Headline())+"\n"+failureDetails(result.Failure), "\n")
 	f := &failureReport{Rule: result.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: result.Conditions, KeepsNothing: keepsNothing}
 	for _, s := range result.Story {
 		f.Story = append(f.Story, traceEvent{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
 	}
-	f.Details = cmp.Or(f.Details, f.knownCause())
+	f.Details = cmp.Or(f.Details, f.knownDataLossCause())
 	f.Reproduce = t.reproCommand(system.Name(), r.Seed)
 	if keepsNothing {
 		f.Text = "it keeps nothing on its disk: whenever it starts again, all that it answered is lost"
@@ -145,7 +145,8 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	return f
 }
 
-// persistsNothing reports whether an earlier failure showed that the program persists nothing.
+// persistsNothing reports whether a failure under an earlier group of faults showed that the program keeps no data
+// across a restart.
 func (t *serviceCommand) persistsNothing() bool {
 	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool { return before.Failure != nil && before.Failure.KeepsNothing })
 }
@@ -155,22 +156,24 @@ func (t *serviceCommand) hasWrittenFiles() bool {
 	return slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.program.Writes() })
 }
 
-// isAlreadyExplained reports whether a failure of rule has already been explained under a similar fault group.
+// isAlreadyExplained reports whether the report already has a violation of the named rule under another, similar
+// group of faults, so that this one needs no explanation of its own.
 func (t *serviceCommand) isAlreadyExplained(faults, rule string) bool {
 	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool {
 		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && explainsFailuresOf(faultGroupNamed(before.Faults), faultGroupNamed(faults))
 	})
 }
 
-// explainsFailuresOf reports whether a failure under the fault group earlier also explains a failure under the group
-// later. That is the case if earlier has no faults, if both groups kill processes, or if both affect the connection
-// between a program and its servers.
+// explainsFailuresOf reports whether a failure under the fault group earlier is assumed to have the same cause as one
+// under the group later. That is the case if earlier injects no faults, if both groups kill processes, or if both
+// disrupt the connection between a program and its servers.
 func explainsFailuresOf(earlier, later faultGroup) bool {
 	return earlier.name == "none" || earlier.killsProcess && later.killsProcess || earlier.targets != programNodes && later.targets != programNodes
 }
 
-// stripAPIAdvice removes advice that applies only to users of the Go API.
-func stripAPIAdvice(text string) string {
+// stripGoAPIAdvice removes from a failure message the hint to set Program.Restart, which users of the command line
+// cannot follow.
+func stripGoAPIAdvice(text string) string {
 	return strings.Replace(text, "; set Program.Restart to restart it", "", 1)
 }
 

@@ -47,7 +47,7 @@ type testCommand struct {
 	runs                       int
 	limit                      time.Duration
 	maxDelay, simulatedTimeout time.Duration
-	again                      runFlag
+	again                      replayRunFlag
 	saveRuns, onlySavedRuns    bool
 	since                      string
 
@@ -81,7 +81,7 @@ func (t *testCommand) parseArgs(args []string, stderr io.Writer) error {
 			flags.PrintDefaults()
 			return exitError(exitHolds)
 		case err != nil:
-			return fmt.Errorf("test: %w; try test -h lists the flags", err)
+			return fmt.Errorf("test: %w; run 'try test -h' to list the flags", err)
 		}
 		if args = flags.Args(); len(args) > 0 {
 			t.patterns, args = append(t.patterns, args[0]), args[1:]
@@ -141,8 +141,8 @@ func runTests(ctx context.Context, args []string, c console) error {
 	return t.printVerdict()
 }
 
-// testSelection selects the tests of a package to run. They are the keys of only, or all tests if only is nil. If a
-// test maps to a non-nil run, that run is tried first.
+// testSelection specifies which tests of a package to run: those named by the keys of only, or all tests if only is
+// nil. A non-nil map value is a saved failing run of that test, which is replayed first.
 type testSelection struct{ only map[string]*gotest.Run }
 
 // selectTests returns the tests of p to run, or nil if there are none.
@@ -189,14 +189,14 @@ func (t *testCommand) testPackage(ctx context.Context, p *gotest.Package, c *tes
 		r.Tests, err = t.searchForFailures(ctx, suite, c, step)
 	}
 	if err != nil {
-		r.Error = strings.TrimSpace(strings.TrimPrefix(stripAPIAdvice(err.Error()), "compile: "))
+		r.Error = strings.TrimSpace(strings.TrimPrefix(stripGoAPIAdvice(err.Error()), "compile: "))
 	}
 	r.Seconds = time.Since(begin).Seconds()
 	return r
 }
 
-// orderTimeDivisor is the inverse of the fraction of a package's time limit that is reserved for running its tests
-// together in different orders.
+// orderTimeDivisor determines the share of a package's time limit (1/orderTimeDivisor) that is reserved for finding
+// failures that depend on the order of the tests.
 const orderTimeDivisor = 5
 
 // searchForFailures runs the tests of a package round-robin on all processors, until nothing is left to try or the time
@@ -308,7 +308,7 @@ func (t *testCommand) printVerdict() error {
 	return exitError(code)
 }
 
-// setVerdict sets the verdict, and returns the exit code for it.
+// setVerdict sets the overall result of "try test" in the report, and returns the corresponding exit code.
 func (r *testReport) setVerdict() int {
 	ran, code := false, exitUndecided
 	for _, p := range r.Packages {

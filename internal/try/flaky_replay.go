@@ -13,11 +13,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// runFlag is the value of -again, which identifies a run: "SEED", "SEED,POINT:DELAY" or "SEED,2026-12-31T23:59:59Z".
-type runFlag struct{ run *gotest.Run }
+// replayRunFlag is the value of the flag -again, which identifies the test run to replay. It has the form "SEED",
+// "SEED,POINT:DELAY" or "SEED,2026-12-31T23:59:59Z".
+type replayRunFlag struct{ run *gotest.Run }
 
 // String implements flag.Value.
-func (a *runFlag) String() string {
+func (a *replayRunFlag) String() string {
 	if a.run == nil {
 		return ""
 	}
@@ -32,8 +33,8 @@ func (a *runFlag) String() string {
 }
 
 // Set implements flag.Value.
-func (a *runFlag) Set(text string) error {
-	wrong := errors.New("want a run as printed in a report, such as 1,60:940µs")
+func (a *replayRunFlag) Set(text string) error {
+	wrong := errors.New("invalid run identifier; copy it from the -again flag in a failure report, for example 1,60:940µs")
 	parts := strings.Split(text, ",")
 	run := &gotest.Run{}
 	var err error
@@ -63,7 +64,7 @@ func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 	if _, below, more := strings.Cut(t.runPattern, "/"); more {
 		line = strings.TrimSuffix(line, "'") + "/" + below + "'"
 	}
-	return line + t.goTestFlags() + " -again " + (&runFlag{run}).String() + " " + pkg
+	return line + t.goTestFlags() + " -again " + (&replayRunFlag{run}).String() + " " + pkg
 }
 
 // goTestCommand returns a go test command that reproduces a failure that depends on the order of tests.

@@ -41,9 +41,9 @@ func readSavedRuns(dir string) (map[string]*gotest.Run, error) {
 		if len(fields) == 0 || fields[0][0] == '#' {
 			continue
 		}
-		var run runFlag
+		var run replayRunFlag
 		if len(fields) != 2 {
-			err = errors.New("want a test name and a run, separated by a space")
+			err = errors.New("each line must have a test name and a run identifier, separated by a space")
 		} else {
 			err = run.Set(fields[1])
 		}
@@ -65,11 +65,11 @@ func (t *testCommand) saveFailingRuns(p *gotest.Package, results []gotest.Result
 	}
 	lines := map[string]string{}
 	for test, run := range runs {
-		lines[test] = (&runFlag{run}).String()
+		lines[test] = (&replayRunFlag{run}).String()
 	}
 	for i := range results {
 		if f := results[i].Finding; f != nil && f.Order == nil {
-			lines[results[i].Test] = (&runFlag{&f.Run}).String()
+			lines[results[i].Test] = (&replayRunFlag{&f.Run}).String()
 		}
 	}
 	if len(lines) == 0 {

@@ -15,13 +15,13 @@ import (
 
 func TestAgain(t *testing.T) {
 	for _, text := range []string{"7", "1,56:1.02ms", "2,2026-12-31T23:59:59.99Z", "3,5:1s,9:2µs"} {
-		var a runFlag
+		var a replayRunFlag
 		if err := a.Set(text); err != nil || a.String() != text {
 			t.Errorf("%q is read as %q, %v", text, a.String(), err)
 		}
 	}
 	for _, text := range []string{"", "x", "1,", "1,5", "1,0:1s", "1,5:-1s", "1,5:1"} {
-		if err := (&runFlag{}).Set(text); err == nil {
+		if err := (&replayRunFlag{}).Set(text); err == nil {
 			t.Errorf("%q passes", text)
 		}
 	}

@@ -17,7 +17,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/servers"
 )
 
-// server is a server that the program depends on. It is either real or simulated.
+// server is a server that the tested program depends on, such as a database. It is either simulated, or a real server
+// that runs outside the simulation.
 type server struct {
 	kind    string
 	name    string // its machine is NAME1
@@ -54,7 +55,8 @@ func defaultPort(kind string) int {
 	return outside.Kind(kind).Port()
 }
 
-// realKinds maps the common names of real servers to their kinds.
+// realKinds maps the names that --real accepts, such as postgres, to the kinds of server that run outside the
+// simulation.
 var realKinds = map[string]outside.Kind{
 	"postgres": outside.Postgres, "postgresql": outside.Postgres, "pg": outside.Postgres,
 	"mysql": outside.MySQL, "mariadb": outside.MySQL, "redis": outside.Redis, "valkey": outside.Redis,
@@ -87,7 +89,8 @@ func parseRealFlag(text string) (*server, error) {
 	return &server{kind: string(kind), name: name, address: address, mode: realOnly}, nil
 }
 
-// invalidURLError returns the error for a URL in --real. It does not quote the URL, whose password cannot be located.
+// invalidURLError returns the error for a URL in --real. It does not quote the URL, because a password in a malformed
+// URL cannot be found and masked.
 func invalidURLError(address string) error {
 	scheme, _, _ := strings.Cut(address, "://")
 	if realKinds[scheme] == "" {
@@ -113,7 +116,7 @@ func (t *serviceCommand) serversFromFlags() (all []*server, err error) {
 	}
 	for i, s := range all {
 		if slices.ContainsFunc(all[:i], func(other *server) bool { return other.kind == s.kind }) {
-			return nil, fmt.Errorf("--real and --with specify %s twice; only one server of each kind is supported", s.kind)
+			return nil, fmt.Errorf("the flags --real and --with specify more than one %s server; only one server of each kind is supported", s.kind)
 		}
 		s.ports = []int{defaultPort(s.kind)}
 	}
@@ -165,7 +168,7 @@ func (t *serviceCommand) startRealServers(ctx context.Context) error {
 				errs[i] = fmt.Errorf("the service needs %s, but %w\nInstall it (Debian: apt-get install %s), or use a running server: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
 					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], defaultPort(s.kind))
 			case errors.Is(err, outside.ErrUnsafe):
-				errs[i] = fmt.Errorf("%s %s: %w\nOr let try start a temporary server: --real %[1]s", s.kind, s.address, err)
+				errs[i] = fmt.Errorf("cannot use the %s server %s: %w\nTo start a temporary server instead, pass --real %[1]s", s.kind, s.address, err)
 			case !missing && err != nil:
 				errs[i] = fmt.Errorf("%s: %w", strings.TrimSpace(s.kind+" "+s.address), err)
 			}
@@ -206,8 +209,8 @@ func (t *serviceCommand) startServers(ctx context.Context) error {
 	return nil
 }
 
-// loadSchema makes each run start with the tables that scripts create on s. If a script fails, the error is recorded in
-// t.schemaError and the other scripts still apply.
+// loadSchema arranges for every simulation run to start with the tables that scripts create on the database server s.
+// If a script fails, the error is recorded in t.schemaError and the other scripts still apply.
 func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []needs.Script) error {
 	s.schema, t.schemaError = scripts, ""
 	texts := make([]string, len(scripts))

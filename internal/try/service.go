@@ -86,7 +86,7 @@ func (t *serviceCommand) run(ctx context.Context) error {
 	if built != nil {
 		return built
 	}
-	if err := t.startAndSurvey(ctx); err != nil {
+	if err := t.startAndDiscoverWorkload(ctx); err != nil {
 		return t.reportUndecided(err)
 	}
 	for _, g := range t.selectedFaultGroups() {
@@ -119,7 +119,7 @@ func (t *serviceCommand) parseFlags() (err error) {
 	}
 	for i, v := range t.env {
 		if name, _, found := strings.Cut(v, "="); !found || name == "" {
-			return fmt.Errorf("--env number %d is not of the form NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
+			return fmt.Errorf("the value of --env flag number %d is not of the form NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
 		}
 	}
 	if t.servers, err = t.serversFromFlags(); err != nil {

@@ -48,7 +48,7 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *surveyWorld, port
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
 		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
-			again = st.addMissingDir(s) || st.applyNextSettings(s)
+			again = st.addMissingDir(s) || st.prepareNextAttempt(s)
 		}
 		if !again && failed == nil && err == nil {
 			return s, port, nil
@@ -67,7 +67,8 @@ func (t *serviceCommand) needsUnsupportedFeature(err error) bool {
 	return len(t.unavailable) > 0 || errors.As(err, &failure) && failure.Rule() == unsupportedRule
 }
 
-// unsupportedRule is the rule that fails when a program needs an unsupported system call.
+// unsupportedRule is the name of the failure that the simulator reports when a program makes an unsupported system
+// call.
 const unsupportedRule = "unsupported"
 
 // candidateArguments returns the command lines with which to try starting the program, or nil if the user specified its
@@ -79,7 +80,7 @@ func (t *serviceCommand) candidateArguments() [][]string {
 	return t.needs.Args
 }
 
-// Database errors for a missing table, and for one that is created twice.
+// Patterns that match the error messages of databases for a missing table, and for a table that already exists.
 var (
 	tableMissing = regexp.MustCompile(`(?i)does not exist|doesn't exist`)
 	tableExists  = regexp.MustCompile(`(?i)already exists|duplicate (column|key)`)
@@ -111,8 +112,9 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *sur
 	return false, nil
 }
 
-// addDialedServers provides a server for a port that the program failed to dial, and reports whether it did. An
-// unknown port is attributed to a real server that has a similar default port and no connection yet.
+// addDialedServers starts a server for a port to which the program tried and failed to connect, and reports whether it
+// started one. If the port belongs to no known server, it is assigned to a real server that has a similar default port
+// and has not been connected to yet.
 func (t *serviceCommand) addDialedServers(ctx context.Context, s *surveyWorld) (bool, error) {
 	for _, port := range s.first.Missed() {
 		var found *server
@@ -153,8 +155,9 @@ func (t *serviceCommand) loadSchemas(ctx context.Context) error {
 
 var missingPath = regexp.MustCompile(`\b(?:open|mkdir|stat|lstat|chdir) ([\w./-]+): no such file or directory`)
 
-// addMissingDir creates a directory that the program failed to find, as its installation would: the parent of a file,
-// or else the path itself. It reports whether it created one.
+// addMissingDir creates a directory on the simulated disk if the program's output reports a missing path, as an
+// installer would have done. If the path looks like a file, it creates the parent directory. It reports whether it
+// created a directory.
 func (st *startupAttempts) addMissingDir(s *surveyWorld) bool {
 	for _, m := range missingPath.FindAllStringSubmatch(s.programOutput(), -1) {
 		dir := path.Clean("/" + m[1])
@@ -172,10 +175,10 @@ func (st *startupAttempts) addMissingDir(s *surveyWorld) bool {
 	return false
 }
 
-// applyNextSettings prepares the next attempt to start the program. It supplies the variables that the program's output
-// mentions, or else the next argument list, or else all remaining variables. It returns false if there is nothing
-// left to try.
-func (st *startupAttempts) applyNextSettings(s *surveyWorld) bool {
+// prepareNextAttempt changes the settings for the next attempt to start the program. It tries, in this order: the
+// environment variables that the program's output mentions, the next candidate command line, and all remaining
+// variables. It returns false if there is nothing left to try.
+func (st *startupAttempts) prepareNextAttempt(s *surveyWorld) bool {
 	text := strings.ToLower(s.programOutput())
 	named := func(v needs.Setting) bool {
 		return regexp.MustCompile(`\b` + regexp.QuoteMeta(strings.ToLower(v.Name)) + `\b`).MatchString(text)
@@ -264,8 +267,8 @@ func (t *serviceCommand) findPort(s *surveyWorld) (best int, err error) {
 	return best, nil
 }
 
-// countRoutesOnPort probes the first few routes on a port, and returns the number that it serves plus one, or 0 if the
-// port does not serve HTTP.
+// countRoutesOnPort sends requests for the first few routes to a port. It returns 0 if the port does not serve HTTP,
+// and otherwise 1 plus the number of those routes that it serves.
 func (t *serviceCommand) countRoutesOnPort(s *surveyWorld, port int, timeout netsim.Time) (count int, err error) {
 	const enough = 8
 	t.machines[0].program.Port = port

@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// surveyWorld is a simulation without faults, in which trial requests are sent to the service one at a time. It
-// implements survey.World.
+// surveyWorld is a simulation without faults that is used to discover how the service behaves, by sending it trial
+// requests one at a time. It implements survey.World.
 type surveyWorld struct {
 	trial   *serviceCommand
 	ctx     context.Context
@@ -25,7 +25,7 @@ type surveyWorld struct {
 	reached map[*server]bool // servers that the program connected to, across resets
 }
 
-// surveyClient is the simulated node that sends the requests.
+// surveyClient is the simulated client that sends trial requests to the service while its routes are being probed.
 type surveyClient struct {
 	next     *program.Message // the request to send
 	response *program.Message // the response to the last request
@@ -64,7 +64,7 @@ func (s *surveyWorld) startSimulation() (err error) {
 	const long = 1000 * 3600 * netsim.Second
 	var names []string
 	var boots []func(netsim.Boot[program.Message]) netsim.Node[program.Message]
-	for _, m := range s.trial.planNodes() {
+	for _, m := range s.trial.simulatedMachines() {
 		for i := range m.Count {
 			names, boots = append(names, fmt.Sprint(m.Prefix, i+1)), append(boots, m.Boot)
 		}

@@ -17,7 +17,7 @@ import (
 // reportUndecided prints the verdict "undecided", with err as the reason. It is used when no workload could be found
 // for the service.
 func (t *serviceCommand) reportUndecided(err error) error {
-	why := stripAPIAdvice(err.Error())
+	why := stripGoAPIAdvice(err.Error())
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
 	if len(t.unavailable) > 0 {
 		t.warn("the service connects to " + words.List(t.unavailable) + ", which try cannot provide; --with \"NAME PACKAGE\" runs a Go program as a substitute")
@@ -40,8 +40,8 @@ func (t *serviceCommand) printWarnings() {
 	}
 }
 
-// printVerdict prints the overall verdict, and returns the error for its exit code. The verdict is "holds" only if
-// writes were read back under every fault group.
+// printVerdict prints the overall verdict, and returns the error for its exit code. The service passes (the verdict
+// "holds") only if, under every group of faults, some writes were verified by a later read.
 func (t *serviceCommand) printVerdict(interrupted bool) error {
 	total := t.warnOfCoverageGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
@@ -67,7 +67,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	case interrupted:
 		t.report.Why = "it was interrupted"
 	case len(t.missedWrites) > 0:
-		t.report.Why = t.missedWriteMessage()
+		t.report.Why = t.unreadableWriteMessage()
 	case len(t.report.Tried) == 0:
 		t.report.Why = "none of these faults can hit this program"
 	}
@@ -94,9 +94,9 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	return exitError(code)
 }
 
-// missedWriteMessage describes the first write that could not be read back without faults. Only the user can decide
-// whether that is data loss.
-func (t *serviceCommand) missedWriteMessage() string {
+// unreadableWriteMessage describes the first write whose value a later read did not return, even in a run without
+// faults. Only the user can decide whether that is data loss.
+func (t *serviceCommand) unreadableWriteMessage() string {
 	return oneLine(t.missedWrites[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
 }
 
@@ -111,7 +111,7 @@ func (t *serviceCommand) countUntestedWrites() int {
 	return count
 }
 
-// suggestFlags returns advice on the flags that would let try test something, or "" if it has none.
+// suggestFlags returns a hint on which flags to pass when a run verified no writes, or "" if no hint applies.
 func (t *serviceCommand) suggestFlags() string {
 	switch {
 	case t.noHTTP || len(t.missedWrites) > 0 || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
@@ -124,7 +124,8 @@ func (t *serviceCommand) suggestFlags() string {
 	return "; --request 'GET /path' names a read that shows what is written"
 }
 
-// warnOfCoverageGaps adds warnings about gaps in coverage, and returns the total number of requests.
+// warnOfCoverageGaps adds a warning for each reason why parts of the service went untested, such as rejected requests
+// or skipped routes. It returns the total number of requests sent.
 func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 	const limit = 8 // routes
 	answered := 0
@@ -137,7 +138,7 @@ func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 	if answered*2 < total {
 		t.warn(fmt.Sprintf("only %d %% of the requests were answered, so much was not tested", answered*100/total))
 	}
-	if refused := t.countRejected(); refused*2 > total {
+	if refused := t.countRejectedRequests(); refused*2 > total {
 		t.warn(fmt.Sprintf("%d %% of the requests were refused, so much was not tested; --request says what clients may ask", refused*100/total))
 	}
 	if few := t.describeGroupsWithFewRuns(); few != "" {
@@ -156,9 +157,9 @@ func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 	return total
 }
 
-// countRejected counts the requests that the program rejected as invalid or unauthorized. It ignores statuses such as
-// 404 and 409, which depend on the state of the data.
-func (t *serviceCommand) countRejected() (sum int) {
+// countRejectedRequests counts the requests that the program rejected as invalid or unauthorized. It ignores statuses
+// such as 404 and 409, which depend on the state of the data.
+func (t *serviceCommand) countRejectedRequests() (sum int) {
 	for answer, n := range t.report.Answers {
 		switch status, _ := strconv.Atoi(answer); status {
 		case http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusPreconditionFailed:

@@ -62,9 +62,9 @@ func (t *serviceCommand) emitPlan(b *bytes.Buffer, secrets *testSecrets, nodes s
 	}
 	t.emitRequests(b, secrets)
 	check, more := "requests", ""
-	if plan := t.newPlan(faultGroupNamed("none"), clientCount); t.settleTime() > 0 {
+	if plan := t.newPlan(faultGroupNamed("none"), clientCount); t.delayBeforeFinalReads() > 0 {
 		check, more = "audit", fmt.Sprintf("Begins: %s,\nHeals: %s,\nEnds: %s,\n", timeLiteral(plan.Begins), timeLiteral(plan.Heals), timeLiteral(plan.Ends))
-		fmt.Fprintf(b, "audit := web.Audit{Requests: requests, Rest: %s}\n", timeLiteral(t.settleTime()))
+		fmt.Fprintf(b, "audit := web.Audit{Requests: requests, Rest: %s}\n", timeLiteral(t.delayBeforeFinalReads()))
 	}
 	if t.targetNodes(realServerNodes) != 0 {
 		more += "Faults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Break, netsim.Partition, netsim.Pause, netsim.Crash, netsim.Stop}},\n"

@@ -85,7 +85,8 @@ func (f *needsFinder) lookupEnv(name string) (string, bool) {
 	return f.Env[i].Value, true
 }
 
-// fillEnv builds f.Env and f.Spare from settings, generating values for the variables that have no usable one.
+// fillEnv builds the program's environment (f.Env) and the optional extra variables (f.Spare) from settings. It
+// generates a value for each variable that has no usable one.
 func (f *needsFinder) fillEnv(settings []Setting) {
 	var unset []envVar
 	for _, s := range settings {
@@ -101,9 +102,9 @@ func (f *needsFinder) fillEnv(settings []Setting) {
 		s.From = settingOrigin(s, settings)
 		switch {
 		case systemEnvVar.MatchString(s.Name) && s.Name != "TZ":
-		case value != "" && f.isUsable(v, value):
+		case value != "" && f.isUsableValue(v, value):
 			f.Env = append(f.Env, Setting{s.Name, f.adaptToSimulation(s.Name, value), s.From})
-		case value != "" && (roleOf(s.Name) == roleSecret && splitName(s.Name).hasAnyOf(signingWords) || !v.hasDefault && !v.allowsEmpty) && !splitName(s.Name).hasAnyOf("SENTRY"):
+		case value != "" && (settingRoleFromName(s.Name) == roleSecret && splitName(s.Name).hasAnyOf(signingWords) || !v.hasDefault && !v.allowsEmpty) && !splitName(s.Name).hasAnyOf("SENTRY"):
 			f.Env = append(f.Env, Setting{s.Name, f.generateValue(v), MadeUp})
 		default:
 			unset = append(unset, v)
@@ -115,10 +116,10 @@ func (f *needsFinder) fillEnv(settings []Setting) {
 	for i, v := range unset {
 		_, done := f.lookupEnv(v.name)
 		if !done && !systemEnvVar.MatchString(v.name) && !slices.ContainsFunc(unset[:i], func(o envVar) bool { return o.name == v.name }) {
-			f.addGenerated(v)
+			f.addGeneratedEnvVar(v)
 		}
 	}
-	f.setClientEnv()
+	f.addClientLibraryEnv()
 }
 
 // isFromPrivateFile reports whether a setting comes from a file that may hold the user's secrets.
@@ -127,8 +128,9 @@ func isFromPrivateFile(s Setting) bool {
 	return s.From != MadeUp && s.From != Given && !dotenvExample.MatchString(base) && !composeName.MatchString(base)
 }
 
-// settingOrigin returns the file that s comes from. If s refers to a value from a file that may hold secrets, it
-// returns that file instead, so that the caller knows not to print the value.
+// settingOrigin returns the path of the file that defines the setting s. If the value of s refers to a variable from a
+// file that may hold secrets, it returns the path of that file instead, so that the caller knows not to print the
+// value.
 func settingOrigin(s Setting, settings []Setting) string {
 	for todo, i := []Setting{s}, 0; i < len(todo); i++ {
 		if isFromPrivateFile(todo[i]) {
@@ -154,7 +156,7 @@ func (f *needsFinder) resolveReferences(value string, settings []Setting, depth 
 				return s.Value
 			}
 			if s.Name == name && depth > 0 && s.Value != value {
-				if found := f.resolveReferences(s.Value, settings, depth-1); found != "" && f.isUsable(v, found) {
+				if found := f.resolveReferences(s.Value, settings, depth-1); found != "" && f.isUsableValue(v, found) {
 					return found
 				}
 			}
@@ -169,14 +171,15 @@ func (f *needsFinder) resolveReferences(value string, settings []Setting, depth 
 	})
 }
 
-// addGenerated adds a value to Env or Spare for a variable that no file sets.
-func (f *needsFinder) addGenerated(v envVar) {
-	r, w := roleOf(v.name), splitName(v.name)
+// addGeneratedEnvVar generates a value for an environment variable that no file sets. It adds the variable to f.Env if
+// the program needs it to start, and otherwise to the optional variables in f.Spare.
+func (f *needsFinder) addGeneratedEnvVar(v envVar) {
+	r, w := settingRoleFromName(v.name), splitName(v.name)
 	weak := v.hasDefault && r == roleSecret && (len(v.fallback) < v.length || placeholderValue.MatchString(v.fallback))
 	switch plain := f.adaptToSimulation(v.name, v.fallback); {
 	case plain != v.fallback:
 		f.Env = append(f.Env, Setting{v.name, plain, MadeUp})
-	case weak || !v.hasDefault && f.isEssential(v):
+	case weak || !v.hasDefault && f.isEssentialEnvVar(v):
 		f.Env = append(f.Env, Setting{v.name, f.generateValue(v), MadeUp})
 	case v.hasDefault && r != roleSecret:
 		if v.fallback != "" {
@@ -188,12 +191,14 @@ func (f *needsFinder) addGenerated(v envVar) {
 	}
 }
 
-// signingWords lists words in the names of secrets that a program uses for its own signing or encryption.
+// signingWords lists words that mark an environment variable as a secret with which the program itself signs or
+// encrypts data, such as JWT in JWT_SECRET.
 const signingWords = "JWT SESSION COOKIE TOKEN SIGNING ENCRYPTION PASETO AUTH APP ACCESS REFRESH"
 
-// isEssential reports whether the program cannot serve without a value for v, which has no default.
-func (f *needsFinder) isEssential(v envVar) bool {
-	r, w := roleOf(v.name), splitName(v.name)
+// isEssentialEnvVar reports whether the program needs the environment variable v, which has no default, in order to
+// serve requests.
+func (f *needsFinder) isEssentialEnvVar(v envVar) bool {
+	r, w := settingRoleFromName(v.name), splitName(v.name)
 	k := f.serverKindForSetting(v.name)
 	s := f.serverOfKind(k)
 	switch {
@@ -203,7 +208,7 @@ func (f *needsFinder) isEssential(v envVar) bool {
 		return r != roleFile || w.hasAnyOf("CONFIG CONF CFG DB DATABASE MIGRATION MIGRATIONS") || !w.hasAnyOf("FILE CERT KEY")
 	case s != nil && !s.Optional || k == sqlite && f.database == sqlite:
 		if r == roleURL || v.shape == dsnText {
-			return !v.allowsEmpty || !f.hasAddress(k)
+			return !v.allowsEmpty || !f.hasServerAddress(k)
 		}
 		if slices.Contains([]settingRole{rolePort, roleHost, roleAddress, roleUser, roleDBName, roleSSLMode, roleDriver}, r) || r == rolePassword && k != Redis || k == S3 && r != roleToggle {
 			return !v.allowsEmpty
@@ -217,28 +222,29 @@ func (f *needsFinder) isEssential(v envVar) bool {
 	}
 	signs := r == roleSecret && (w.hasAnyOf(signingWords) && (w.hasAnyOf("SECRET KEY") && !w.hasAnyOf("API CLIENT BOT AWS ID PUBLIC PRIVATE")) || w[0] == "SECRET")
 	parsed := v.shape == integer || v.shape == duration || v.shape == dsnText
-	return !v.allowsEmpty && (isListenSetting(v.name) || signs || parsed && !f.isFilledByLibrary(v))
+	return !v.allowsEmpty && (isListenSetting(v.name) || signs || parsed && !f.isSetByConfigLibrary(v))
 }
 
-// isFilledByLibrary reports whether a configuration library sets v through a struct tag, so that the program does not
-// parse it itself and the field may keep its zero value.
-func (f *needsFinder) isFilledByLibrary(v envVar) bool {
-	return !slices.Contains(f.src.stringLiterals, v.name) && roleOf(v.name) != roleDuration
+// isSetByConfigLibrary reports whether a configuration library sets v through a struct tag, so that the program does
+// not parse it itself and the field may keep its zero value.
+func (f *needsFinder) isSetByConfigLibrary(v envVar) bool {
+	return !slices.Contains(f.src.stringLiterals, v.name) && settingRoleFromName(v.name) != roleDuration
 }
 
-// hasAddress reports whether Env or a default in the source has the address of the server of kind k.
-func (f *needsFinder) hasAddress(k Kind) bool {
+// hasServerAddress reports whether the address of the server of kind k is already set, either in f.Env or by a default
+// in the program's source.
+func (f *needsFinder) hasServerAddress(k Kind) bool {
 	locates := func(name string) bool {
-		r := roleOf(name)
+		r := settingRoleFromName(name)
 		return f.serverKindForSetting(name) == k && (r == roleHost || r == roleAddress || r == roleURL)
 	}
 	return slices.ContainsFunc(f.Env, func(s Setting) bool { return locates(s.Name) }) ||
 		slices.ContainsFunc(f.vars.all, func(v *envVar) bool { return v.fallback != "" && locates(v.name) })
 }
 
-// setClientEnv adds to f.Env the variables that the PostgreSQL and AWS client libraries read, so that they connect to
-// the local servers without TLS.
-func (f *needsFinder) setClientEnv() {
+// addClientLibraryEnv adds to f.Env the variables that the PostgreSQL and AWS client libraries read, so that they
+// connect to the local servers without TLS.
+func (f *needsFinder) addClientLibraryEnv() {
 	var pairs []string
 	if f.serverOfKind(Postgres) != nil {
 		pairs = append(pairs, "PGSSLMODE=disable")

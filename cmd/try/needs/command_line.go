@@ -108,8 +108,8 @@ func (f *needsFinder) findSubcommands() []string {
 	return slices.DeleteFunc(slices.Clone(serveCommands), func(name string) bool { return !found[name] })
 }
 
-// isRootCommand reports whether the command literal enclosed by stack belongs to a variable or function with "root" in
-// its name.
+// isRootCommand reports whether a CLI command literal, whose enclosing syntax nodes are in stack, is the program's root
+// command. It assumes so if the enclosing variable or function has "root" in its name.
 func isRootCommand(stack []ast.Node) bool {
 	for _, n := range slices.Backward(stack) {
 		switch n := n.(type) {
@@ -135,9 +135,9 @@ func mentionsIdentifier(n ast.Node, names ...string) (found bool) {
 	return found
 }
 
-// hasOtherCommands reports whether file declares a subcommand that does not start a server. The flags in file may
-// then belong to that subcommand.
-func (f *needsFinder) hasOtherCommands(file ast.Node) (found bool) {
+// declaresNonServerCommand reports whether file declares a subcommand that does not start a server. The flags in file
+// may then belong to that subcommand.
+func (f *needsFinder) declaresNonServerCommand(file ast.Node) (found bool) {
 	ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
 		var use ast.Expr
 		switch n := n.(type) {
@@ -170,9 +170,9 @@ func (f *needsFinder) argsForRequiredFlags() []string {
 		case value != fl.fallback:
 		case config && (!fl.hasDefault || fl.fallback != "" && !pathExists(fl.fallback) && f.Files[path.Clean(fl.fallback)] == ""):
 			value = f.configs[0].path
-		case fl.hasDefault || config || !f.isEssential(fl.envVar):
+		case fl.hasDefault || config || !f.isEssentialEnvVar(fl.envVar):
 			continue
-		case f.serverKindForSetting(fl.name) != "" || (fl.dashes == "-" || fl.required) && !f.hasOtherCommands(fl.file):
+		case f.serverKindForSetting(fl.name) != "" || (fl.dashes == "-" || fl.required) && !f.declaresNonServerCommand(fl.file):
 			value = f.generateValue(fl.envVar)
 		default:
 			continue
@@ -187,8 +187,9 @@ var (
 	goRun         = regexp.MustCompile(`\bgo run (?:-\S+ )*(\S+)(.*)`)
 )
 
-// argsFromFiles returns the arguments with which the compose file, a Dockerfile or a Makefile starts the program.
-func (f *needsFinder) argsFromFiles() [][]string {
+// argsFromDeploymentFiles returns the arguments with which the compose file, a Dockerfile or a Makefile starts the
+// program.
+func (f *needsFinder) argsFromDeploymentFiles() [][]string {
 	lines := [][]string{f.findComposeService().command}
 	for _, name := range f.tree.withBaseName(func(base string) bool { return base == "dockerfile" || base == "makefile" || base == "justfile" }) {
 		text, err := readText(name)
@@ -253,7 +254,7 @@ func (f *needsFinder) expandArgs(line []string) []string {
 	return args
 }
 
-func (f *needsFinder) findArgs() {
+func (f *needsFinder) findCandidateArgs() {
 	f.subcommands = f.findSubcommands()
 	flags := f.argsForRequiredFlags()
 	var all [][]string
@@ -265,7 +266,7 @@ func (f *needsFinder) findArgs() {
 	if len(all) == 0 {
 		all = append(all, flags)
 	}
-	for _, args := range slices.Insert(all, min(len(all), 2), f.argsFromFiles()...) {
+	for _, args := range slices.Insert(all, min(len(all), 2), f.argsFromDeploymentFiles()...) {
 		if len(args) > 0 && len(f.Args) < maxArgs && !slices.ContainsFunc(f.Args, func(o []string) bool { return slices.Equal(o, args) }) {
 			f.Args = append(f.Args, args)
 		}

@@ -69,7 +69,8 @@ func (f *needsFinder) viperConfigPaths() []string {
 	return paths
 }
 
-// findConfigs finds the configuration files that the source names, or their examples.
+// findConfigs finds the configuration files whose paths appear in the program's source. For a file that is missing, it
+// looks for an example file to use instead.
 func (f *needsFinder) findConfigs() {
 	wanted := f.viperConfigPaths()
 	f.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
@@ -98,7 +99,7 @@ func (f *needsFinder) findConfigs() {
 		}
 	}
 	if len(f.configs) == 0 && f.src.findImport("yaml", "toml", "viper", "koanf", "cleanenv", "go-zero", "kratos", "ini.v1") != "" {
-		f.guessConfig()
+		f.guessConfigFiles()
 	}
 	if i := slices.IndexFunc(wanted, func(p string) bool { return splitName(baseWithoutExt(p)).hasAnyOf(configWords) }); len(f.configs) == 0 && i >= 0 {
 		f.missingConfig = path.Clean(wanted[i])
@@ -130,9 +131,9 @@ func (f *needsFinder) findExampleConfig(p string) string {
 	return ""
 }
 
-// guessConfig picks the repository's most likely configuration files, for a program that computes the path or takes
-// it as an argument.
-func (f *needsFinder) guessConfig() {
+// guessConfigFiles picks the repository's most likely configuration files, for a program that computes the path or
+// takes it as an argument.
+func (f *needsFinder) guessConfigFiles() {
 	for _, p := range f.tree.paths {
 		plain := path.Join(path.Dir(p), exampleAffix.ReplaceAllString(path.Base(p), ""))
 		inFolder := splitName(path.Base(path.Dir(p))).hasAnyOf("CONFIG CONFIGS CONF ETC")
@@ -176,15 +177,15 @@ func parseConfig(p, text string) *configFile {
 		if e.quoted = len(e.value) >= 2 && strings.ContainsAny(e.value[:1], `"'`); e.quoted {
 			e.value = e.value[1 : len(e.value)-1]
 		}
-		if e.quoted || !c.opensBlock(e, m[3]) {
+		if e.quoted || !c.isNonScalarEntry(e, m[3]) {
 			c.entries = append(c.entries, e)
 		}
 	}
 	return c
 }
 
-// opensBlock reports whether the value of an entry is a list, a map, or text on the following lines.
-func (c *configFile) opensBlock(e configEntry, indent int) bool {
+// isNonScalarEntry reports whether the value of a configuration entry is a list, a map or multi-line text.
+func (c *configFile) isNonScalarEntry(e configEntry, indent int) bool {
 	if e.value != "" {
 		return strings.ContainsAny(e.value[:1], "{[|>&*") && !strings.HasPrefix(e.value, "{{")
 	}
@@ -196,7 +197,8 @@ func (c *configFile) opensBlock(e configEntry, indent int) bool {
 	return false
 }
 
-// isSameSetting reports whether an environment variable, possibly with a prefix, corresponds to a configuration entry.
+// isSameSetting reports whether the name of an environment variable and the name of a configuration file entry refer to
+// the same setting. The variable's name may have an extra prefix.
 func isSameSetting(variable, entry string) bool {
 	prefix, rest, _ := strings.Cut(variable, "_")
 	plain := strings.NewReplacer("_", "").Replace
@@ -206,10 +208,10 @@ func isSameSetting(variable, entry string) bool {
 // isSetInConfigFile reports whether a configuration file already has a value for the setting that the named variable
 // controls.
 func (f *needsFinder) isSetInConfigFile(name string) bool {
-	k, r := f.serverKindForSetting(name), roleOf(name)
+	k, r := f.serverKindForSetting(name), settingRoleFromName(name)
 	for _, c := range f.configs {
 		for _, e := range c.entries {
-			alike := k != "" && r != roleOther && f.serverKindForSetting(e.name) == k && roleOf(e.name) == r || isListenSetting(name) && isListenSetting(e.name)
+			alike := k != "" && r != roleOther && f.serverKindForSetting(e.name) == k && settingRoleFromName(e.name) == r || isListenSetting(name) && isListenSetting(e.name)
 			if e.value != "" && !f.vars.get(name).required && !strings.Contains(e.value, "${") && (alike || isSameSetting(name, e.name)) {
 				return true
 			}
@@ -218,9 +220,9 @@ func (f *needsFinder) isSetInConfigFile(name string) bool {
 	return false
 }
 
-// fixConfigs replaces unusable values in the configuration files. Each file that then differs from the one on disk is
-// added to f.Files.
-func (f *needsFinder) fixConfigs() {
+// replaceUnusableConfigValues replaces unusable values in the configuration files. Each file that then differs from the
+// one on disk is added to f.Files.
+func (f *needsFinder) replaceUnusableConfigValues() {
 	for _, c := range f.configs {
 		for i, e := range c.entries {
 			value := f.usableEntryValue(e)
@@ -258,7 +260,7 @@ func (f *needsFinder) usableEntryValue(e configEntry) string {
 	if strings.Contains(value, "${") {
 		value = f.resolveReferences(value, f.Env, 1)
 	}
-	w, r := splitName(e.name), roleOf(e.name)
+	w, r := splitName(e.name), settingRoleFromName(e.name)
 	v.valueUsage = f.vars.get(e.name).valueUsage
 	for field, u := range f.uses.direct {
 		if field.in == nil && u.length > 0 && r == roleSecret && strings.HasSuffix(strings.Join(w, ""), strings.ToUpper(field.name)) && !commonFieldName.MatchString(field.name) {
@@ -268,7 +270,7 @@ func (f *needsFinder) usableEntryValue(e configEntry) string {
 	s := f.serverOfKind(f.serverKindForSetting(e.name))
 	needed := s != nil && !s.Optional && len(w) <= 3 && slices.Contains([]settingRole{rolePort, roleHost, roleAddress, roleURL, roleUser, roleDBName}, r) ||
 		isListenSetting(e.name) && r == rolePort || r == roleSecret && w.hasAnyOf("JWT SESSION")
-	if value == "" && (needed || e.value != "") || value != "" && !f.isUsable(v, value) && (r != roleOther || v.required) && !strings.Contains(value, "{{") {
+	if value == "" && (needed || e.value != "") || value != "" && !f.isUsableValue(v, value) && (r != roleOther || v.required) && !strings.Contains(value, "{{") {
 		return cmp.Or(v.fallback, f.generateValue(v))
 	}
 	return f.adaptToSimulation(e.name, value)

@@ -14,9 +14,9 @@ var (
 	plainPath = regexp.MustCompile(`^[\w./-]+$`)
 )
 
-// copyImageFiles copies files from the repository to the absolute paths at which the program expects to find them in
-// its container image.
-func (f *needsFinder) copyImageFiles() {
+// copyFilesToImagePaths copies files from the repository to the absolute paths at which the program expects to find
+// them in its container image.
+func (f *needsFinder) copyFilesToImagePaths() {
 	const maxFiles = 500
 	for _, text := range f.src.stringLiterals {
 		m := imagePath.FindStringSubmatch(text)

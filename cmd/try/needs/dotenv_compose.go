@@ -70,8 +70,8 @@ func expandVariables(text string, lookup func(name, fallback string, hasFallback
 	return strings.ReplaceAll(text, literalDollar, "$")
 }
 
-// composeEntry holds the environment and the command of the program's service in a Docker Compose file.
-type composeEntry struct {
+// composeService holds the environment and the command of the program's service in a Docker Compose file.
+type composeService struct {
 	env     []Setting
 	command []string
 }
@@ -82,8 +82,8 @@ var (
 )
 
 // findComposeService returns the service in the nearest compose file that is most likely to be the program.
-func (f *needsFinder) findComposeService() composeEntry {
-	var best composeEntry
+func (f *needsFinder) findComposeService() composeService {
+	var best composeService
 	bestScore := 0
 	for _, name := range f.tree.withBaseName(composeName.MatchString) {
 		var doc struct {
@@ -110,7 +110,7 @@ var thirdPartyImage = regexp.MustCompile(`postgres|postgis|pgvector|mysql|maria|
 
 // parseComposeService parses one service of a compose file. The higher the score, the more likely it is that the
 // service runs the program.
-func (f *needsFinder) parseComposeService(composePath, name string, node *yaml.Node) (s composeEntry, score int) {
+func (f *needsFinder) parseComposeService(composePath, name string, node *yaml.Node) (s composeService, score int) {
 	var entry struct {
 		Image                       string
 		Build, Environment, Command yaml.Node

@@ -25,7 +25,8 @@ var (
 	envVarName    = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	upperCaseName = regexp.MustCompile(`^[A-Z][A-Z0-9_]+$`)
 
-	// libraryReader matches the functions of dependencies that read a variable, such as env.GetString and viper.GetInt.
+	// libraryReader matches the names of library functions that read an environment variable, such as env.GetString and
+	// viper.GetInt.
 	libraryReader = regexp.MustCompile(`(?i)^(env\w*|viper|v|vp|k|cfg|conf|config)\.(must|get|string$|int$|bool$|duration$)|(get|must|lookup|require)env`)
 	viperReader   = regexp.MustCompile(`^(viper|v|vp)\.Get(String|Int|Uint|Bool|Duration|Float)`)
 )
@@ -41,7 +42,8 @@ func (vs *envVarSet) add(name string, u valueUsage) {
 	vs.byName[name].merge(u)
 }
 
-// get returns the named variable. If the source does not seem to read it, only the name is set in the result.
+// get returns the environment variable with the given name. If the program does not seem to read that variable, the
+// result has only its name set.
 func (vs *envVarSet) get(name string) envVar {
 	if v := vs.byName[name]; v != nil {
 		return *v
@@ -69,15 +71,15 @@ func findEnvVars(src *programSource, u *usageGraph) *envVarSet {
 	r := &envReadFinder{src: src, uses: u, vars: &envVarSet{byName: map[string]*envVar{}}, wrappers: map[string]envReaderFunc{}}
 	for known := -1; known < len(r.wrappers); {
 		known = len(r.wrappers)
-		src.inspectCalls(r.recordWrapper)
+		src.inspectCalls(r.recordEnvReaderWrapper)
 	}
-	src.inspectCalls(r.recordRead)
+	src.inspectCalls(r.recordEnvVarRead)
 	src.inspect(r.recordFlagEnvVar)
 	prefix, automatic := r.findViperEnvVars()
 	addEnvVarsFromTags(src, u, r.vars, prefix, automatic)
 	if r.computed {
 		for _, text := range src.stringLiterals {
-			if upperCaseName.MatchString(text) && strings.Contains(text, "_") && r.vars.byName[text] == nil && roleOf(text) != roleOther {
+			if upperCaseName.MatchString(text) && strings.Contains(text, "_") && r.vars.byName[text] == nil && settingRoleFromName(text) != roleOther {
 				r.vars.add(text, valueUsage{allowsEmpty: true})
 			}
 		}
@@ -85,9 +87,9 @@ func findEnvVars(src *programSource, u *usageGraph) *envVarSet {
 	return r.vars
 }
 
-// classifyCall returns how call reads an environment variable; ok is false if it reads none. sure is false if the
+// classifyEnvRead returns how call reads an environment variable; ok is false if it reads none. sure is false if the
 // result was guessed from the function's name alone.
-func (r *envReadFinder) classifyCall(call *ast.CallExpr) (found envReaderFunc, sure, ok bool) {
+func (r *envReadFinder) classifyEnvRead(call *ast.CallExpr) (found envReaderFunc, sure, ok bool) {
 	name := lastIdentifier(call.Fun)
 	if w, is := r.wrappers[name]; is && w.key < len(call.Args) && !strings.HasPrefix(calleeName(call), "os.") {
 		_, selected := call.Fun.(*ast.SelectorExpr)
@@ -118,10 +120,11 @@ func usageFromName(name string) valueUsage {
 	return u
 }
 
-// recordWrapper records the function that encloses call as one that reads an environment variable, if it passes one of
-// its own parameters to call as the variable's name.
-func (r *envReadFinder) recordWrapper(call *ast.CallExpr, stack []ast.Node) {
-	inner, sure, ok := r.classifyCall(call)
+// recordEnvReaderWrapper detects helper functions such as getEnv(name) that wrap a read of an environment variable. It
+// records the function that encloses call as such a helper if call takes the variable's name from one of that
+// function's parameters.
+func (r *envReadFinder) recordEnvReaderWrapper(call *ast.CallExpr, stack []ast.Node) {
+	inner, sure, ok := r.classifyEnvRead(call)
 	if !ok || !sure && !viperReader.MatchString(calleeName(call)) {
 		return
 	}
@@ -162,9 +165,9 @@ func enclosingFunc(stack []ast.Node) (string, *ast.FuncType) {
 	return "", nil
 }
 
-// recordRead records the environment variables that call reads, if any, with their defaults.
-func (r *envReadFinder) recordRead(call *ast.CallExpr, stack []ast.Node) {
-	how, sure, ok := r.classifyCall(call)
+// recordEnvVarRead records the environment variables that call reads, if any, with their defaults.
+func (r *envReadFinder) recordEnvVarRead(call *ast.CallExpr, stack []ast.Node) {
+	how, sure, ok := r.classifyEnvRead(call)
 	if !ok {
 		return
 	}
@@ -182,7 +185,7 @@ func (r *envReadFinder) recordRead(call *ast.CallExpr, stack []ast.Node) {
 		}
 	}
 	u.merge(r.uses.usageOf(valueLocation{in: call}))
-	names := r.possibleNames(call.Args[how.key], stack)
+	names := r.possibleEnvVarNames(call.Args[how.key], stack)
 	if name, _ := enclosingFunc(stack); names == nil && sure {
 		_, wrapper := r.wrappers[name]
 		r.computed = r.computed || !wrapper
@@ -194,7 +197,7 @@ func (r *envReadFinder) recordRead(call *ast.CallExpr, stack []ast.Node) {
 	}
 }
 
-// recordFlagEnvVar records the environment variable that backs a urfave/cli flag.
+// recordFlagEnvVar records the environment variable from which a flag of the urfave/cli library takes its value.
 func (r *envReadFinder) recordFlagEnvVar(n ast.Node, _ []ast.Node) {
 	lit, ok := n.(*ast.CompositeLit)
 	if !ok || !strings.HasSuffix(lastIdentifier(lit.Type), "Flag") {
@@ -216,8 +219,9 @@ func (r *envReadFinder) recordFlagEnvVar(n ast.Node, _ []ast.Node) {
 	r.vars.add(name, u)
 }
 
-// possibleNames returns the possible values of key, which is a constant or the variable of a loop over constants.
-func (r *envReadFinder) possibleNames(key ast.Expr, stack []ast.Node) []string {
+// possibleEnvVarNames returns the environment variable names that the expression key may evaluate to. key is a
+// constant, or the variable of a loop over constants.
+func (r *envReadFinder) possibleEnvVarNames(key ast.Expr, stack []ast.Node) []string {
 	for _, n := range stack {
 		loop, ok := n.(*ast.RangeStmt)
 		if !ok || lastIdentifier(key) == "" || lastIdentifier(loop.Value) != lastIdentifier(key) && lastIdentifier(loop.Key) != lastIdentifier(key) {
@@ -247,8 +251,8 @@ func (r *envReadFinder) possibleNames(key ast.Expr, stack []ast.Node) []string {
 	return nil
 }
 
-// findViperEnvVars finds the environment variables that back viper and koanf keys. It returns their prefix, and whether
-// every key is bound to a variable automatically.
+// findViperEnvVars finds the environment variables from which the configuration libraries viper and koanf read their
+// keys. It returns the common prefix of the variables, and whether every key is bound to a variable automatically.
 func (r *envReadFinder) findViperEnvVars() (prefix string, automatic bool) {
 	if r.src.findImport("spf13/viper", "knadh/koanf") == "" {
 		return "", false

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// generateConfig generates the missing configuration file from the struct that it is decoded into.
+// generateConfig generates a missing configuration file from the Go struct into which the program decodes that file.
 func (f *needsFinder) generateConfig() {
 	format := strings.Replace(strings.TrimPrefix(path.Ext(f.missingConfig), "."), "yml", "yaml", 1)
 	if !slices.Contains([]string{"yaml", "json", "toml"}, format) {
@@ -98,14 +98,14 @@ func (f *needsFinder) configValuesForStruct(s *ast.StructType, format, prefix st
 // field.
 func (f *needsFinder) configFieldValue(v envVar, name, typ, format string) any {
 	i := slices.IndexFunc(f.Env, func(s Setting) bool { return isSameSetting(s.Name, name) })
-	r := roleOf(v.name)
+	r := settingRoleFromName(v.name)
 	var text string
 	switch scalar := typ == "string" || v.shape == integer || v.shape == boolean || v.shape == duration; {
 	case !scalar:
 		return nil
 	case i >= 0:
 		text = f.Env[i].Value
-	case !v.hasDefault && (f.isEssential(v) || r == roleDuration || r == roleCount || r == roleMode || splitName(v.name).hasAnyOf("LEVEL CHARSET")):
+	case !v.hasDefault && (f.isEssentialEnvVar(v) || r == roleDuration || r == roleCount || r == roleMode || splitName(v.name).hasAnyOf("LEVEL CHARSET")):
 		text = f.generateValue(v)
 	default:
 		return nil

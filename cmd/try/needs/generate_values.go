@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// nameWords holds the words of a name, in upper case.
+// nameWords is the name of a setting split into upper-case words, such as DB and URL for dbURL.
 type nameWords []string
 
 var (
@@ -53,7 +53,8 @@ const (
 	roleMode
 )
 
-// wordsByRole lists the words that indicate each role. If a name contains several, the last one determines its role.
+// wordsByRole lists, for each kind of setting (port, password and so on), the words that indicate it in a setting's
+// name. If a name contains several such words, the last one decides.
 var wordsByRole = map[settingRole]string{
 	rolePort:      "PORT PGPORT DBPORT",
 	roleHost:      "HOST HOSTNAME PGHOST DBHOST DOMAIN IP",
@@ -73,7 +74,7 @@ var wordsByRole = map[settingRole]string{
 	roleMode:      "ENV ENVIRONMENT MODE STAGE",
 }
 
-func roleOf(name string) settingRole {
+func settingRoleFromName(name string) settingRole {
 	w := splitName(name)
 	switch {
 	case w.hasAnyOf("SSL") && w.hasAnyOf("MODE"):
@@ -97,13 +98,13 @@ func roleOf(name string) settingRole {
 
 // isListenSetting reports whether the named setting is the port or address on which the program listens.
 func isListenSetting(name string) bool {
-	w, r := splitName(name), roleOf(name)
+	w, r := splitName(name), settingRoleFromName(name)
 	return (r == rolePort || r == roleAddress) && (len(w) == 1 || w[len(w)-2:].hasAnyOf("HTTP SERVER APP API LISTEN BIND WEB SERVICE REST RUN BACKEND SRV") && !w.hasAnyOf("SMTP MAIL EMAIL GRPC METRICS"))
 }
 
-// generateValue returns a value for v that the program is likely to accept.
+// generateValue returns a value for the environment variable v that the program is likely to accept.
 func (f *needsFinder) generateValue(v envVar) string {
-	w, r, k := splitName(v.name), roleOf(v.name), f.serverKindForSetting(v.name)
+	w, r, k := splitName(v.name), settingRoleFromName(v.name), f.serverKindForSetting(v.name)
 	if v.shape == dsnText && (k == "" || k == f.database) {
 		k, r = f.database, roleURL
 	}
@@ -138,16 +139,18 @@ func (f *needsFinder) generateValue(v envVar) string {
 	case (r == roleFile || r == roleDirectory) && w.hasAnyOf("MIGRATION MIGRATIONS"):
 		return f.migrationsDir()
 	}
-	return generatePlainText(w, r)
+	return generateStringValue(w, r)
 }
 
 // hasPortVariable reports whether the program reads the port of server k from a separate environment variable.
 func (f *needsFinder) hasPortVariable(k Kind) bool {
-	return slices.ContainsFunc(f.vars.all, func(v *envVar) bool { return roleOf(v.name) == rolePort && f.serverKindForSetting(v.name) == k })
+	return slices.ContainsFunc(f.vars.all, func(v *envVar) bool {
+		return settingRoleFromName(v.name) == rolePort && f.serverKindForSetting(v.name) == k
+	})
 }
 
-// serverSettingValue returns a value for v if v sets a part of the address or the credentials of server k, and reports
-// whether it does.
+// serverSettingValue returns a value for the environment variable v if v holds a part of the address or the credentials
+// of the server of kind k. The second result reports whether it does.
 func serverSettingValue(v envVar, r settingRole, k Kind) (string, bool) {
 	if k == "" || v.shape == boolean || v.shape == duration {
 		return "", false
@@ -236,7 +239,7 @@ func generateSecret(v envVar) string {
 	}
 }
 
-func generatePlainText(w nameWords, r settingRole) string {
+func generateStringValue(w nameWords, r settingRole) string {
 	switch {
 	case w.hasAnyOf("GIN") && r == roleMode:
 		return "release"
@@ -263,9 +266,10 @@ var (
 	invalidPortInDSN = regexp.MustCompile(`(@|@tcp\(|://)[\w.-]+:[A-Za-z_]+([/)]|$)|\bport=([A-Za-z_]|\s|$)|@:|://:?/|@tcp\(:?\)`)
 )
 
-// isUsable reports whether a value from a file is not a placeholder and has the syntax that v requires.
-func (f *needsFinder) isUsable(v envVar, value string) bool {
-	r := roleOf(v.name)
+// isUsableValue reports whether a value from a file can be used for the environment variable v: it is not a
+// placeholder, and it has the syntax that the program expects.
+func (f *needsFinder) isUsableValue(v envVar, value string) bool {
+	r := settingRoleFromName(v.name)
 	if placeholderValue.MatchString(value) && (r != roleOther || !strings.Contains(value, "@")) {
 		return false
 	}
@@ -301,11 +305,11 @@ var tlsOptions = []struct {
 	{regexp.MustCompile(`^(redis|amqp)s://`), "$1://"},
 }
 
-// adaptToSimulation adjusts a value for the simulated machine, which has neither TLS nor the directories of a container
-// image.
+// adaptToSimulation rewrites the value of a setting so that it works in the simulation, which supports no TLS and lacks
+// the directories of a container image.
 func (f *needsFinder) adaptToSimulation(name, value string) string {
 	rest, scheme := strings.CutPrefix(value, "file://")
-	r := roleOf(name)
+	r := settingRoleFromName(name)
 	if !path.IsAbs(rest) || strings.ContainsAny(rest, " $") || r != roleFile && r != roleDirectory && serverKindForAddress(rest) != sqlite && !scheme {
 		return f.withoutTLS(name, value)
 	}
@@ -323,7 +327,7 @@ func (f *needsFinder) adaptToSimulation(name, value string) string {
 
 // withoutTLS returns the value of a server's setting, changed if necessary so that the client does not use TLS.
 func (f *needsFinder) withoutTLS(name, value string) string {
-	w, r, k, lower := splitName(name), roleOf(name), f.serverKindForSetting(name), strings.ToLower(value)
+	w, r, k, lower := splitName(name), settingRoleFromName(name), f.serverKindForSetting(name), strings.ToLower(value)
 	switch {
 	case (r == roleSSLMode || w.hasAnyOf("SSL")) && slices.Contains([]string{"require", "verify-ca", "verify-full"}, lower):
 		return "disable"

@@ -37,7 +37,8 @@ type Setting struct {
 	From        string // the path of a file, MadeUp or Given
 }
 
-// The values of Setting.From other than file paths: a value that Find generated, and a value that the caller passed.
+// Special values of Setting.From, for a setting that does not come from a file: MadeUp if Find generated its value, and
+// Given if the caller passed it.
 const (
 	MadeUp = "made up"
 	Given  = "--env"
@@ -54,8 +55,8 @@ type Needs struct {
 	// without which the program cannot start.
 	Env []Setting
 
-	// Spare holds values for the environment variables that the source reads and that are not in Env. The caller can
-	// add them if the program does not start with Env alone.
+	// Spare holds optional environment variables: those that the program reads and that are not in Env, each with a
+	// suggested value. The caller can add them if the program does not start with Env alone.
 	Spare []Setting
 
 	// Files holds the contents of files that are missing or must be changed. The paths are slash-separated and
@@ -65,7 +66,8 @@ type Needs struct {
 	// Configs are the paths of the configuration files that the program seems to read, or of their examples.
 	Configs []string
 
-	// Args are argument lists to try, most likely first, if the program does not serve without arguments.
+	// Args holds candidate command-line argument lists to try, most likely first, if the program does not serve without
+	// arguments.
 	Args [][]string
 
 	// Schema holds the scripts that create the tables for Postgres and MySQL.
@@ -75,7 +77,7 @@ type Needs struct {
 	Migrates bool
 }
 
-// needsFinder holds the state of one call of Find.
+// needsFinder holds the state of Find while it works out which servers, variables and files a program needs to start.
 type needsFinder struct {
 	Needs
 	src           *programSource
@@ -97,7 +99,7 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error)
 	for i, g := range given {
 		name, value, ok := strings.Cut(g, "=")
 		if !ok || name == "" {
-			return nil, fmt.Errorf("needs: given variable %d is not of the form NAME=VALUE", i+1)
+			return nil, fmt.Errorf("needs: the environment variable at position %d is not of the form NAME=VALUE", i+1)
 		}
 		settings = append([]Setting{{name, value, Given}}, settings...) // the last value for a name wins
 	}
@@ -117,12 +119,12 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error)
 	settings = append(settings, written...)
 	f.chooseDatabase(settings)
 	f.fillEnv(settings)
-	f.fixConfigs()
+	f.replaceUnusableConfigValues()
 	f.generateConfig()
 	f.replaceDotenvFiles()
-	f.copyImageFiles()
+	f.copyFilesToImagePaths()
 	f.addDataDirs()
-	f.findArgs()
+	f.findCandidateArgs()
 	f.findPorts()
 	f.findSchema()
 	f.Migrates = migratesAtStartup(src, f.migrationsEnabled())

@@ -284,11 +284,11 @@ func TestBadInput(t *testing.T) {
 	})
 	failure := func(_ any, err error) error { return err }
 	for want, err := range map[string]error{
-		".env is not text":      failure(Find(t.Context(), ".", "", nil)),
-		"NAME=VALUE":            failure(Find(t.Context(), ".", "", []string{"hunter2"})),
-		"./absent":              failure(Find(t.Context(), "./absent", "", nil)),
-		"empty contains no SQL": failure(ReadSchema("empty")),
-		"absent.sql":            failure(ReadSchema("absent.sql")),
+		".env is not a text file": failure(Find(t.Context(), ".", "", nil)),
+		"NAME=VALUE":              failure(Find(t.Context(), ".", "", []string{"hunter2"})),
+		"./absent":                failure(Find(t.Context(), "./absent", "", nil)),
+		"empty contains no SQL":   failure(ReadSchema("empty")),
+		"absent.sql":              failure(ReadSchema("absent.sql")),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("want %q, got %v", want, err)

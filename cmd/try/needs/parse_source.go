@@ -17,8 +17,8 @@ import (
 	"strings"
 )
 
-// programSource is the program's own code, without its dependencies. Its paths are slash-separated and relative to the
-// working directory.
+// programSource holds the parsed Go source of the analyzed program, without its dependencies. Its paths are
+// slash-separated and relative to the working directory.
 type programSource struct {
 	root, main     string // the directories of the module and of the main package
 	files          []*ast.File
@@ -288,7 +288,8 @@ func calleeName(call *ast.CallExpr) string {
 	return lastIdentifier(call.Fun)
 }
 
-// literalField returns the value of the first of the named fields that lit sets, or nil.
+// literalField returns the value of a field in the composite literal lit. It uses the first of the named fields that is
+// set, and returns nil if none is.
 func literalField(lit *ast.CompositeLit, names ...string) ast.Expr {
 	for _, name := range names {
 		for _, e := range lit.Elts {

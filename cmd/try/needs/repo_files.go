@@ -16,13 +16,14 @@ import (
 // fileList lists the non-Go files of a repository. Its paths are slash-separated and relative to the working directory.
 type fileList struct{ paths []string }
 
-// Limits that keep Find quick in a large repository.
+// Limits on the number of directory entries that are scanned and on the size of a file that is read. They keep the
+// analysis of a large repository fast.
 const (
 	maxEntries  = 50_000
 	maxFileSize = 16 << 20
 )
 
-// ignoredDirs lists directories whose files do not describe the program.
+// ignoredDirs lists the directories that are skipped when searching the repository for configuration and schema files.
 var ignoredDirs = []string{".git", ".github", ".circleci", ".cache", ".venv", ".next", "node_modules", "vendor", "testdata", "third_party"}
 
 // listFiles lists the files of the module at root. If the repository root is at most two levels up, it adds the rest of
@@ -70,7 +71,7 @@ func absolutePath(name string) string {
 // much as going down.
 func pathDistance(name string) int { return strings.Count(name, "/") + 2*strings.Count(name, "../") }
 
-// withBaseName returns the paths for which match accepts the lower-case base name.
+// withBaseName returns the paths whose base name, in lower case, satisfies match.
 func (t *fileList) withBaseName(match func(base string) bool) []string {
 	var found []string
 	for _, p := range t.paths {
@@ -123,7 +124,7 @@ func readText(name string) (string, error) {
 		text = string(utf16.Decode(units))
 	}
 	if strings.Contains(text, "\x00") {
-		return "", fmt.Errorf("%s is not text", name)
+		return "", fmt.Errorf("%s is not a text file", name)
 	}
 	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff")), nil
 }

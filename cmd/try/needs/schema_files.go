@@ -18,7 +18,7 @@ var (
 	digits        = regexp.MustCompile(`\d+`)
 	versionPrefix = regexp.MustCompile(`^[Vv]?\d`)
 
-	// dialects match syntax that only one database accepts.
+	// dialects maps each kind of database to a pattern for SQL syntax that only that database accepts.
 	dialects = map[Kind]*regexp.Regexp{
 		Postgres: regexp.MustCompile(`(?i)\b(bigserial|jsonb|timestamptz|bytea|plpgsql|create extension|with time zone|gen_random_uuid|as identity)\b`),
 		MySQL:    regexp.MustCompile(`(?i)\bauto_increment\b|\bengine\s*=\s*(innodb|myisam)|\bon update current_timestamp`),
@@ -27,8 +27,8 @@ var (
 	}
 )
 
-// ReadSchema reads the named SQL files, and those in and below the named directories in version order. It keeps the
-// statements that migrate up and that a server can run within one database.
+// ReadSchema reads the named SQL files, and those in and below the named directories in version order. It keeps only
+// the statements of up migrations, and drops those that cannot run within a single database, such as CREATE DATABASE.
 func ReadSchema(paths ...string) ([]Script, error) {
 	var all []Script
 	for _, p := range paths {
@@ -180,8 +180,8 @@ func isForOtherDatabase(s Script, k Kind) bool {
 	return false
 }
 
-// findSchema sets f.Schema. For each database it selects the scripts of the most likely directory, and of every further
-// directory that creates only new tables.
+// findSchema finds the SQL scripts that create the program's tables, and stores them in f.Schema. For each database it
+// takes the scripts of the most likely directory, and of any other directory that creates only additional tables.
 func (f *needsFinder) findSchema() {
 	f.Schema = map[Kind][]Script{}
 	for _, k := range []Kind{Postgres, MySQL} {

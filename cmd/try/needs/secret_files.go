@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A SettingsFile is a file that may hold secrets.
+// A SettingsFile is a configuration, .env or key file, which may hold secrets.
 type SettingsFile struct {
 	Path     string
 	Private  bool // a real .env file, not an example
@@ -46,7 +46,8 @@ func SettingsFiles(root string, named ...string) (files []SettingsFile) {
 	return files
 }
 
-// IsPrivate reports whether a path names a real .env file, not an example.
+// IsPrivate reports whether p is the path of a real .env file, which may hold the user's secrets, rather than of an
+// example file.
 func IsPrivate(p string) bool {
 	base := strings.ToLower(path.Base(p))
 	return anyDotenv.MatchString(base) && !dotenvExample.MatchString(base)

@@ -44,7 +44,8 @@ var knownServers = []serverInfo{
 	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", "", `8001`},
 }
 
-// sqlite stands for SQLite or any other embedded store, where the code decides which database the program uses.
+// sqlite is the Kind that represents SQLite or any other embedded database when deciding which database the program
+// uses. It needs no server.
 const sqlite Kind = "sqlite"
 
 var (
@@ -221,7 +222,7 @@ func (f *needsFinder) findPorts() {
 }
 
 func (f *needsFinder) addPortsFromSetting(name, value string) {
-	k, role := serverKindForAddress(value), roleOf(name)
+	k, role := serverKindForAddress(value), settingRoleFromName(name)
 	if k == "" && (role == rolePort || role == roleAddress || role == roleURL || role == roleHost) {
 		k = f.serverKindForSetting(name)
 	}

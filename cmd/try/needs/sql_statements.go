@@ -6,7 +6,8 @@ import (
 )
 
 var (
-	// migrationDirection matches the lines of goose, sql-migrate, dbmate and tern that start a part of a migration.
+	// migrationDirection matches the comment lines that start the up or down section of a migration file, in the
+	// formats of goose, sql-migrate, dbmate and tern.
 	migrationDirection = regexp.MustCompile(`(?i)^\s*--\s*(?:\+goose\s+|\+migrate\s+|migrate:)(up|down)\b|^---- create above / drop below ----`)
 	sqlcQuery          = regexp.MustCompile(`(?m)^--\s*name:\s*\w+\s+:`)
 
@@ -52,7 +53,7 @@ func runnableStatements(text string) string {
 			statement = qualifier.ReplaceAllString(statement, "$1")
 		}
 		if m := copyStatement.FindStringSubmatch(statement); m != nil {
-			statement = s.copyToInsert(m[1])
+			statement = s.convertCopyToInsert(m[1])
 		}
 		if statement != "" && !adminStatement.MatchString(statement) {
 			b.WriteString(strings.TrimSuffix(statement, ";") + ";\n")
@@ -127,9 +128,9 @@ func (s *sqlSplitter) quotedLength(backslashEscapes bool) int {
 	return len(s.rest)
 }
 
-// copyToInsert converts the rows that follow COPY ... FROM stdin to an INSERT statement. It returns "" if there are
-// no rows.
-func (s *sqlSplitter) copyToInsert(table string) string {
+// convertCopyToInsert converts the rows that follow COPY ... FROM stdin to an INSERT statement. It returns "" if there
+// are no rows.
+func (s *sqlSplitter) convertCopyToInsert(table string) string {
 	n := s.offsetAfter(0, "\n\\.")
 	_, data, _ := strings.Cut(strings.TrimSuffix(s.rest[:n], "\\."), "\n")
 	s.rest = s.rest[n:]

@@ -38,7 +38,8 @@ type valueUsage struct {
 	choices     []string // the cases of a switch on the value
 }
 
-// merge merges o into u. Where both have a syntax, a default or choices, those of u are kept.
+// merge adds the usage information in o to u. If both specify a syntax, a default or a list of choices, u keeps its
+// own.
 func (u *valueUsage) merge(o valueUsage) {
 	u.shape, u.length, u.fallback = cmp.Or(u.shape, o.shape), max(u.length, o.length), cmp.Or(u.fallback, o.fallback)
 	u.required, u.allowsEmpty, u.hasDefault = u.required || o.required, u.allowsEmpty || o.allowsEmpty, u.hasDefault || o.hasDefault
@@ -184,12 +185,12 @@ func (u *usageGraph) recordSwitch(n *ast.SwitchStmt, stack []ast.Node) {
 func (u *usageGraph) recordCondition(cond ast.Expr, then *ast.BlockStmt, otherwise ast.Stmt, stack []ast.Node) {
 	switch e := ast.Unparen(cond).(type) {
 	case *ast.Ident: // the second result of LookupEnv
-		u.recordEmptyCheck(u.findLookupCall(e, stack), otherwise, stack)
+		u.recordEmptyCheck(u.findLookupEnvCall(e, stack), otherwise, stack)
 	case *ast.UnaryExpr:
-		u.recordEmptyCheck(u.findLookupCall(e.X, stack), then, stack)
+		u.recordEmptyCheck(u.findLookupEnvCall(e.X, stack), then, stack)
 	case *ast.BinaryExpr:
 		if e.Op == token.LOR || e.Op == token.LAND {
-			if e.Op == token.LAND && blockFails(then) { // it fails only in some mode
+			if e.Op == token.LAND && blockReportsError(then) { // it fails only in some mode
 				then = nil
 			}
 			u.recordCondition(e.X, then, otherwise, stack)
@@ -208,7 +209,7 @@ func (u *usageGraph) recordCondition(cond ast.Expr, then *ast.BlockStmt, otherwi
 		switch {
 		case !known:
 		case size > 1 && size <= 256 && (e.Op == token.LSS || e.Op == token.NEQ):
-			u.addUsage(value, stack, valueUsage{length: size, exact: e.Op == token.NEQ, required: blockFails(then)})
+			u.addUsage(value, stack, valueUsage{length: size, exact: e.Op == token.NEQ, required: blockReportsError(then)})
 		case e.Op == token.EQL && (text == "" || size == 0):
 			u.recordEmptyCheck(value, then, stack)
 		case (e.Op == token.NEQ || e.Op == token.GTR) && (text == "" || size == 0):
@@ -219,8 +220,9 @@ func (u *usageGraph) recordCondition(cond ast.Expr, then *ast.BlockStmt, otherwi
 	}
 }
 
-// findLookupCall returns the call of LookupEnv that last set the variable ok, or nil.
-func (u *usageGraph) findLookupCall(ok ast.Expr, stack []ast.Node) (found ast.Expr) {
+// findLookupEnvCall returns the call in the latest assignment of the form value, ok := os.LookupEnv(name) that sets the
+// variable ok, or nil if there is none.
+func (u *usageGraph) findLookupEnvCall(ok ast.Expr, stack []ast.Node) (found ast.Expr) {
 	if name := lastIdentifier(ok); name == "" || !strings.Contains("ok exists exist found present set isSet", name) {
 		return nil
 	}
@@ -236,7 +238,7 @@ func (u *usageGraph) findLookupCall(ok ast.Expr, stack []ast.Node) (found ast.Ex
 // recordEmptyCheck records that the program runs body if value is empty. body may be nil.
 func (u *usageGraph) recordEmptyCheck(value ast.Expr, body ast.Stmt, stack []ast.Node) {
 	block, _ := body.(*ast.BlockStmt)
-	if blockFails(block) {
+	if blockReportsError(block) {
 		u.addUsage(value, stack, valueUsage{required: !isInOptionalBranch(stack)})
 		return
 	}
@@ -283,8 +285,8 @@ var (
 	errorName   = regexp.MustCompile(`(?i)^err[A-Z]|missing|errs|errors|problems`)
 )
 
-// blockFails reports whether block exits the program, creates an error, or appends to a list of errors.
-func blockFails(block *ast.BlockStmt) (found bool) {
+// blockReportsError reports whether block exits the program, creates an error, or appends to a list of errors.
+func blockReportsError(block *ast.BlockStmt) (found bool) {
 	if block == nil {
 		return false
 	}
@@ -353,12 +355,13 @@ func (u *usageGraph) addUsage(e ast.Expr, stack []ast.Node, found valueUsage) {
 	u.direct[h].merge(found)
 }
 
-// commonFieldName matches field names that unrelated structs share. A check of such a field is no evidence about a
-// setting.
+// commonFieldName matches generic field names, such as name or id, that many unrelated structs have. A check of such a
+// field in the source is not attributed to a setting.
 var commonFieldName = regexp.MustCompile(`(?i)^(name|id|password|user|username|email|token|key|type|url|path|value|host|port|addr|address|status|title|mode)$`)
 
-// usageOf returns the combined usage of the value in start and in the locations that it flows to, giving precedence to
-// the nearest. It follows the value through at most five locations and one struct field.
+// usageOf returns how the program uses the value at start, combined with its uses in the variables and fields that the
+// value is copied to. Nearer uses take precedence. It follows the value through at most five locations and one struct
+// field.
 func (u *usageGraph) usageOf(start valueLocation) valueUsage {
 	type step struct {
 		valueLocation

@@ -15,19 +15,19 @@ import (
 )
 
 var (
-	// longOptionNames maps short options to their long names.
+	// longOptionNames maps curl's single-letter options to their long names.
 	longOptionNames = map[byte]string{
 		'X': "request", 'd': "data", 'H': "header", 'u': "user", 'b': "cookie", 'A': "user-agent", 'e': "referer", 'F': "form",
 		'T': "upload-file", 'r': "range", 'G': "get", 'I': "head", 'o': "output", 'w': "write-out", 'm': "max-time",
 		'c': "cookie-jar", 'D': "dump-header", 'E': "cert",
 	}
-	// requestOptions take a value and affect the request.
+	// requestOptions lists the curl options that take a value and affect the request.
 	requestOptions = strings.Fields(`request url url-query header user oauth2-bearer cookie user-agent referer range
 		data data-ascii data-binary data-raw data-urlencode json form form-string upload-file`)
-	// ignoredValueOptions take a value and do not affect the request.
+	// ignoredValueOptions lists the curl options that take a value and do not affect the request.
 	ignoredValueOptions = strings.Fields(`output write-out max-time connect-timeout retry retry-delay retry-max-time max-redirs limit-rate
 		cacert capath cert key cookie-jar dump-header resolve noproxy trace trace-ascii`)
-	// ignoredFlags take no value and do not affect the request.
+	// ignoredFlags lists the curl options that take no value and do not affect the request.
 	ignoredFlags = strings.Fields(`silent show-error include show-headers insecure verbose location location-trusted fail fail-with-body
 		compressed globoff no-buffer no-progress-meter progress-bar http1.0 http1.1 http2 http2-prior-knowledge http3 ipv4 ipv6
 		path-as-is basic remote-name remote-header-name retry-connrefused retry-all-errors ssl-no-revoke tlsv1.2 tlsv1.3`)
@@ -35,7 +35,7 @@ var (
 
 const ignoredShortFlags = "sSikvLfgNOJq#046"
 
-// A fileReader returns the contents of a file that a command names.
+// A fileReader returns the contents of a file that a curl command refers to, as in -d @FILE.
 type fileReader func(name string) (string, error)
 
 func readFile(name string) (string, error) {
@@ -85,7 +85,8 @@ func parseCurl(text string, read fileReader) (r web.Request, rest string, err er
 	return r, rest, err
 }
 
-// parseOption parses the first argument and its value, and returns the remaining arguments.
+// parseOption parses the first curl argument in words, with its value if it takes one, and returns the remaining
+// arguments.
 func (c *curlParser) parseOption(words []string) (others []string, err error) {
 	word, others := words[0], words[1:]
 	var name, value string
@@ -130,7 +131,7 @@ func typographicQuoteError(word string) error {
 	return fmt.Errorf("%s begins with a typographic quote or dash; replace it with ', \" or -", firstLine(word))
 }
 
-// setOption applies an option that has a value.
+// setOption applies a curl option that takes a value to the request being built.
 func (c *curlParser) setOption(name, value string) (err error) {
 	if strings.HasPrefix(value, "‘") || strings.HasPrefix(value, "“") && name == "header" {
 		return typographicQuoteError(value)
@@ -142,7 +143,7 @@ func (c *curlParser) setOption(name, value string) (err error) {
 		}
 	case "url":
 		if c.url != "" {
-			return fmt.Errorf("the command has two URLs, %q and %q; a quote may be missing", firstLine(c.url), firstLine(value))
+			return fmt.Errorf("the curl command has two URLs, %q and %q; a quote may be missing", firstLine(c.url), firstLine(value))
 		}
 		c.url = value
 	case "header":

@@ -37,8 +37,8 @@ func (d *rawRequest) setMultipart(fields []formField) {
 	d.setHeader("Content-Type", multipartType+"; boundary="+multipartBoundary)
 }
 
-// fileTypes lists the media types that curl knows. Package mime is not used, because its table depends on the
-// machine.
+// fileTypes maps file extensions to the media types that curl assigns to uploaded files. Package mime is not used,
+// because its table depends on the machine.
 var fileTypes = map[string]string{
 	".gif": "image/gif", ".jpg": "image/jpeg", ".jpeg": "image/jpeg", ".png": "image/png", ".svg": "image/svg+xml",
 	".txt": "text/plain", ".htm": "text/html", ".html": "text/html", ".pdf": "application/pdf", ".xml": "application/xml",

@@ -23,7 +23,7 @@ type harEntry struct {
 	responseBody string // the response body
 }
 
-// parseHAR returns the distinct requests that were sent to the service.
+// parseHAR returns the distinct requests in an HTTP archive (HAR) that were sent to the service under test.
 func parseHAR(recorded []any) (all web.Requests, err error) {
 	var entries []harEntry
 	written := map[string]bool{}
@@ -34,24 +34,24 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 		}
 	}
 	if len(entries) == 0 {
-		return nil, errors.New("the archive contains no requests")
+		return nil, errors.New("the HTTP archive (HAR) contains no requests")
 	}
-	site := siteOf(entries[0].host)
+	site := parentDomain(entries[0].host)
 	entries = slices.DeleteFunc(entries, func(e harEntry) bool { return e.static && !written[e.path] })
 	if len(entries) == 0 {
-		return nil, errors.New("the archive has only requests for scripts, styles or images; record some that read and write data")
+		return nil, errors.New("the HTTP archive (HAR) has only requests for scripts, styles or images; record requests that read and write data")
 	}
-	host, seen := serviceHost(entries, site), map[web.Request]bool{}
+	host, seen := guessServiceHost(entries, site), map[web.Request]bool{}
 	tokens := map[string]string{} // maps a token from a response to its placeholder
 	for _, e := range entries {
 		if e.host != host {
 			continue
 		}
-		e.replaceTokens(tokens)
+		e.replaceLoginTokens(tokens)
 		if r := e.toRequest(); !seen[r] {
 			all, seen[r] = append(all, r), true
 		}
-		e.recordTokens(tokens)
+		e.recordLoginTokens(tokens)
 	}
 	return all, nil
 }
@@ -105,7 +105,8 @@ func nameValuePairs(list any) (all []formField) {
 	return all
 }
 
-// bodyText returns the text of a body. Proxies store a body that is not UTF-8 in base64.
+// bodyText returns the content of a request or response body in an HTTP archive. It decodes base64, which proxies use
+// for bodies that are not UTF-8.
 func bodyText(body object) string {
 	text := asText(body["text"])
 	if body["encoding"] == "base64" || body["_encoding"] == "base64" {
@@ -146,9 +147,10 @@ func encodeFields(fields []formField) string {
 	return strings.Join(parts, "&")
 }
 
-// serviceHost returns the host of the service under test. It prefers a host on the local network, and then one on the
-// site that was opened first. Ties go to the host with the most writes, and then the most requests.
-func serviceHost(entries []harEntry, site string) string {
+// guessServiceHost returns the host in an HTTP archive that is most likely the service under test. It prefers a host on
+// the local network, and then one in the domain site, which the browser opened first. Ties go to the host with the most
+// writes, and then the most requests.
+func guessServiceHost(entries []harEntry, site string) string {
 	writes, requests := map[string]int{}, map[string]int{}
 	for _, e := range entries {
 		if requests[e.host]++; e.isWrite() {
@@ -161,7 +163,7 @@ func serviceHost(entries []harEntry, site string) string {
 		switch {
 		case ip.IsLoopback() || ip.IsPrivate() || ip.IsUnspecified() || !strings.ContainsAny(name, ".:") || strings.HasSuffix(name, ".localhost"):
 			return 2
-		case siteOf(host) == site:
+		case parentDomain(host) == site:
 			return 1
 		}
 		return 0
@@ -173,14 +175,14 @@ func serviceHost(entries []harEntry, site string) string {
 
 func hostName(host string) string { return (&url.URL{Host: strings.ToLower(host)}).Hostname() }
 
-// siteOf returns the last two labels of a host name.
-func siteOf(host string) string {
+// parentDomain returns the last two labels of a host name, such as example.com for api.example.com.
+func parentDomain(host string) string {
 	labels := strings.Split(hostName(host), ".")
 	return strings.Join(labels[max(len(labels)-2, 0):], ".")
 }
 
-// recordTokens records the values in the response that may be tokens issued by a login.
-func (e *harEntry) recordTokens(tokens map[string]string) {
+// recordLoginTokens records the values in the response that may be tokens issued by a login.
+func (e *harEntry) recordLoginTokens(tokens map[string]string) {
 	if !e.isWrite() {
 		return
 	}
@@ -192,9 +194,9 @@ func (e *harEntry) recordTokens(tokens map[string]string) {
 	}
 }
 
-// replaceTokens replaces recorded tokens in headers with placeholders such as $token, because a service with a fresh
-// database would reject them.
-func (e *harEntry) replaceTokens(tokens map[string]string) {
+// replaceLoginTokens replaces recorded tokens in headers with placeholders such as $token, because a service with a
+// fresh database would reject them.
+func (e *harEntry) replaceLoginTokens(tokens map[string]string) {
 	for i, h := range e.headers {
 		at := strings.LastIndexByte(h.value, ' ') + 1
 		if word := tokens[h.value[at:]]; word != "" && !strings.EqualFold(h.name, "Content-Type") {

@@ -23,7 +23,7 @@ var (
 )
 
 func isJSONOrOpenAPI(text string) bool {
-	return strings.IndexAny(skipBlank(text), "{[") == 0 || versionLine.MatchString(text)
+	return strings.IndexAny(skipBlanksAndComments(text), "{[") == 0 || versionLine.MatchString(text)
 }
 
 func parseDocument(text string) (web.Requests, error) {

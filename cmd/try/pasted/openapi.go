@@ -49,10 +49,10 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 		}
 	}
 	if d.externalRef != "" {
-		return nil, fmt.Errorf("references to other files are not supported (%s); bundle the description into one file", d.externalRef)
+		return nil, fmt.Errorf("references to other files are not supported (%s); bundle the OpenAPI description into one file", d.externalRef)
 	}
 	if len(operations) == 0 {
-		return nil, errors.New("the description contains no operations")
+		return nil, errors.New("the OpenAPI description contains no operations")
 	}
 	addAuthorization(operations)
 	for _, o := range operations {
@@ -61,7 +61,7 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 	return all, nil
 }
 
-// pathParameter matches a path parameter: {id}, or :id as some users of swag write it.
+// pathParameter matches a path parameter: {id}, or :id as in some descriptions that the swag tool generates.
 var pathParameter = regexp.MustCompile(`\{[^}]*\}|/:\w+`)
 
 func (o *operation) buildRequest() error {
@@ -112,7 +112,8 @@ func (o *operation) buildRequest() error {
 	return nil
 }
 
-// parameters returns the parameters of the operation, and those of its path item that it does not override.
+// parameters returns the parameters of an OpenAPI operation, including those that it inherits from its path item and
+// does not override.
 func (o *operation) parameters() []object {
 	own := o.resolveObjects(o.spec["parameters"])
 	inherited := slices.DeleteFunc(o.resolveObjects(o.item["parameters"]), func(p object) bool {
@@ -256,7 +257,8 @@ func (o *operation) setBodyFromContent(content object) {
 	}
 }
 
-// formFields converts members to form fields. Those that the schema marks as binary become files.
+// formFields converts the members of a JSON object to form fields. Members that the schema marks as binary become file
+// uploads.
 func (o *operation) formFields(members object, schema any) (all []formField) {
 	s := schemaSampler{document: o.document}
 	properties := asObject(s.flattenSchema(schema, 0)["properties"])

@@ -14,8 +14,8 @@ var (
 	signUpPath = regexp.MustCompile(`(?i)register|sign[-_]?up|/users/?$`)
 )
 
-// addAuthorization makes the operations that need a token send the one that another operation returns, if there is
-// such an operation. It also sorts sign-ups first, followed by logins.
+// addAuthorization adds a bearer token header to the operations that require one, provided that some operation, such as
+// a login, returns a token. It also moves sign-up operations to the front, followed by logins.
 func addAuthorization(operations []*operation) {
 	turn, token := map[*operation]int{}, ""
 	for _, o := range operations {

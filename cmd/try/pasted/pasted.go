@@ -21,7 +21,7 @@ func Request(line string) (web.Request, error) {
 		return parsePlainRequest(line)
 	}
 	r, rest, err := parseFirstRequest(line, readFile)
-	if rest = skipBlank(rest); err == nil && rest != "" {
+	if rest = skipBlanksAndComments(rest); err == nil && rest != "" {
 		return r, fmt.Errorf("unexpected %q after the request; pass each request separately, or end the previous line with a backslash", firstLine(rest))
 	}
 	return r, err
@@ -39,12 +39,12 @@ func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 	if isJSONOrOpenAPI(text) {
 		return parseDocument(text)
 	}
-	for rest := skipBlank(text); rest != ""; {
+	for rest := skipBlanksAndComments(text); rest != ""; {
 		r, after, err := parseFirstRequest(rest, read)
 		if err != nil {
 			return nil, fmt.Errorf("line %d, %q: %w", lineNumberAt(text, len(text)-len(rest)), firstLine(rest), err)
 		}
-		all, rest = append(all, r), skipBlank(after)
+		all, rest = append(all, r), skipBlanksAndComments(after)
 	}
 	if len(all) == 0 {
 		return nil, errors.New("the file contains no requests; write one per line, such as PUT /value hello")
@@ -87,7 +87,7 @@ var (
 	errPowerShell = errors.New(`PowerShell commands are not supported; use "Copy as cURL" for bash or cmd`)
 )
 
-func skipBlank(text string) string { return text[len(blankOrComment.FindString(text)):] }
+func skipBlanksAndComments(text string) string { return text[len(blankOrComment.FindString(text)):] }
 
 func lineNumberAt(text string, offset int) int { return 1 + strings.Count(text[:offset], "\n") }
 

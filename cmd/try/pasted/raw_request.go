@@ -24,7 +24,8 @@ type rawRequest struct {
 	urlParts
 	headers []header
 	body    string
-	// recorded is set if a browser or a proxy recorded the request, so that not every header is intentional.
+	// recorded is set if a browser or a proxy recorded the request. Such a request includes headers that the browser
+	// added on its own.
 	recorded bool
 	// literal is set if every $ in the request is ordinary data, and none starts a placeholder such as $value.
 	literal bool
@@ -83,7 +84,8 @@ var (
 	// response, in which a written value cannot be found.
 	droppedHeaders = strings.Fields(`accept-encoding connection content-length expect http2-settings if-modified-since if-none-match
 		keep-alive proxy-authorization proxy-connection te transfer-encoding upgrade`)
-	// browserHeaders describe the browser, the page that it showed, or the state of its cache.
+	// browserHeaders lists the request headers that only describe the browser, its current page or the state of its
+	// cache.
 	browserHeaders = strings.Fields(`accept-language alt-used authority cache-control dnt host if-match if-range if-unmodified-since origin
 		postman-token pragma priority range referer referrer-policy upgrade-insecure-requests user-agent`)
 )
@@ -129,12 +131,13 @@ var (
 	fieldName   = regexp.MustCompile(`(?:^|[?&])\$[A-Za-z]\w*=`)
 )
 
-// reservedPlaceholders lists the placeholders for which package web generates values.
+// reservedPlaceholders lists the placeholders in a request that the simulated clients (package web) replace with
+// generated values.
 var reservedPlaceholders = []string{"$value", "$number", "$newid", "$client"}
 
-// escapeDollars replaces each $ in text that is data with escaped, so that package web does not treat it as a
-// placeholder. If d.literal is set, every $ is data. Otherwise the user may have written placeholders such as $token,
-// and only the field names that names matches, such as "$set": and $filter=, are data.
+// escapeDollars replaces each literal $ in text with escaped, so that it is not mistaken for a placeholder such as
+// $token. If d.literal is set, it replaces every $. Otherwise the user may have written placeholders, so it replaces
+// only the $ in field names that match names, such as "$set": and $filter=.
 func (d *rawRequest) escapeDollars(text, escaped string, names *regexp.Regexp) string {
 	if d.literal {
 		names = placeholder

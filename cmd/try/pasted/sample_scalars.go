@@ -38,8 +38,9 @@ func sampleNumber(schema object, unit float64) json.Number {
 	return json.Number(strconv.FormatFloat(n, 'f', -1, 64))
 }
 
-// numericBound returns a bound and whether it is exclusive. Since OpenAPI 3.1 the exclusive keyword holds a number;
-// before, it was a boolean that modified the inclusive keyword.
+// numericBound returns the minimum or maximum of a numeric schema, and whether that bound is exclusive. In OpenAPI 3.1,
+// exclusiveMinimum and exclusiveMaximum are numbers; in earlier versions they are booleans that modify minimum and
+// maximum.
 func numericBound(inclusive, exclusive any, unbounded float64) (n float64, isExclusive bool) {
 	if n, given := asNumber(exclusive); given {
 		return n, true
@@ -62,11 +63,11 @@ var examplesByFormat = map[string]string{
 	"byte": "dGV4dA==", "base64": "dGV4dA==", "password": "Secret-word-1", "int32": "1", "int64": "1", "uint64": "1", "decimal": "1",
 }
 
-// formatByName infers the format from the name of a field whose schema has none, as is common in schemas that swag
-// generates.
+// formatByName matches field names that imply a string format, such as email or created_at. It is used for schemas
+// without a format, which the swag tool often generates.
 var formatByName = regexp.MustCompile(`(?i:(email|password|url|uuid))$|(?:_at|[a-z]At)$`)
 
-func sampleText(schema object, name string) string {
+func sampleString(schema object, name string) string {
 	text := cmp.Or(examplesByFormat[asText(schema["format"])], examplesByFormat[asText(schema["contentEncoding"])])
 	if found := formatByName.FindStringSubmatch(name); text == "" && found != nil {
 		text = examplesByFormat[cmp.Or(strings.ToLower(found[1]), "date-time")]

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Limits on one generated value. Schemas may be recursive, and may refer to hundreds of others.
+// Limits on the size of an example value that is generated from a JSON schema. Schemas may be recursive, and may refer
+// to hundreds of others.
 const (
 	maxDepth         = 8    // nesting of objects
 	maxOptionalDepth = 2    // from this depth on, only required members are generated
@@ -49,7 +50,7 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) object {
 	}
 	if reference := asText(asObject(choice)["$ref"]); reference != "" && asObject(schema["discriminator"]) != nil {
 		discriminator := asObject(schema["discriminator"])
-		if name := asText(discriminator["propertyName"]); explicitValue(s.resolveObject(properties[name])) == nil {
+		if name := asText(discriminator["propertyName"]); valueGivenBySchema(s.resolveObject(properties[name])) == nil {
 			properties[name] = object{"const": discriminatorValue(reference, asObject(discriminator["mapping"]))}
 		}
 	}
@@ -57,7 +58,8 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) object {
 	return whole
 }
 
-// discriminatorValue returns the discriminator value for the referenced schema.
+// discriminatorValue returns the value of the OpenAPI discriminator property that selects the schema named by
+// reference.
 func discriminatorValue(reference string, mapping object) string {
 	for _, name := range slices.Sorted(maps.Keys(mapping)) {
 		if path.Base(asText(mapping[name])) == path.Base(reference) {
@@ -84,8 +86,8 @@ func (s *schemaSampler) isRecursive(schema any) bool {
 	return len(all) == 1 && slices.Contains(s.within, all[0])
 }
 
-// explicitValue returns the constant, example, default or enum value that a schema specifies, or nil.
-func explicitValue(schema object) any {
+// valueGivenBySchema returns the constant, example, default or enum value that a schema specifies, or nil.
+func valueGivenBySchema(schema object) any {
 	candidates := slices.Concat([]any{schema["const"], schema["example"], schema["x-example"]}, asList(schema["examples"]), []any{schema["default"]}, asList(schema["enum"]))
 	for _, value := range candidates {
 		if value != nil && value != "" {
@@ -102,7 +104,7 @@ func (s *schemaSampler) sampleValue(raw any, name string, depth int) any {
 		return nil
 	}
 	schema := s.flattenSchema(raw, depth)
-	if value := explicitValue(schema); value != nil || schema == nil {
+	if value := valueGivenBySchema(schema); value != nil || schema == nil {
 		return value
 	}
 	if all := directRefs(raw); len(all) == 1 {
@@ -123,7 +125,7 @@ func (s *schemaSampler) sampleValue(raw any, name string, depth int) any {
 	case "null":
 		return nil
 	}
-	return sampleText(schema, name)
+	return sampleString(schema, name)
 }
 
 // schemaType returns the schema's first non-null type, or the type that its other keywords imply.
@@ -172,7 +174,7 @@ func (s *schemaSampler) sampleArray(schema object, name string, depth int) []any
 	}
 	minItems, _ := asNumber(schema["minItems"])
 	for float64(len(all)) < min(max(minItems, 1), maxItems) {
-		// A list does not add to the depth: its elements get the same members as a single object in its place.
+		// Pass depth unchanged, so that an object in a list gets as many optional members as it would outside the list.
 		value := s.sampleValue(schema["items"], name, depth)
 		if value == nil {
 			break

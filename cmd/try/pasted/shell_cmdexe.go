@@ -8,7 +8,7 @@ import (
 var (
 	cmdSyntax   = regexp.MustCompile(`\s\^(?:"|\s|$)|\^\\\^"|\^%\^|"\[?\{""`)
 	posixSyntax = regexp.MustCompile("\\s\\$?'|\\s[\\\\`]\\s*$")
-	// caretLines matches a line and its caret continuations.
+	// caretLines matches a cmd.exe command line, including the lines that continue it after a trailing ^.
 	caretLines = regexp.MustCompile(`^(?:.*\^[ \t\r]*\n(?:\r?\n)?)*.*`)
 	// browserEscapes matches commands copied from a browser, which puts a caret before every special character, even
 	// within quotes.

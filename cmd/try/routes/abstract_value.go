@@ -19,7 +19,8 @@ type scalar struct {
 	counts bool // the value is the number of path segments
 }
 
-// requestLineParts is a bit set that says whether a value is derived from the request's method, its path, or both.
+// requestLineParts is a bit set that records whether a value is derived from the HTTP request's method, its path, or
+// both.
 type requestLineParts uint8
 
 const (
@@ -27,7 +28,7 @@ const (
 	fromPath
 )
 
-// unknownText stands for an unknown part of a string.
+// unknownText is a marker in a string value that replaces a part whose content static analysis cannot determine.
 const unknownText = "\x00"
 
 type tuple []abstractValue
@@ -61,8 +62,8 @@ type closure struct {
 	scope    *scope
 }
 
-// externalValue is the abstract value of a function from a package that was not loaded, or of the result of such a
-// function. Any such value may turn out to be a router.
+// externalValue represents a function from a dependency whose source is not analyzed, or the result of calling such a
+// function. It also has fields for routing, because any such value may turn out to be an HTTP router.
 type externalValue struct {
 	pkg, name string
 	recv      abstractValue   // the receiver of a method value
@@ -148,9 +149,9 @@ func firstResult(v abstractValue) abstractValue {
 	return v
 }
 
-// asGuess marks a string as uncertain, which means that it may differ at run time. Other scalars become unknown, and
-// values that are not scalars are returned unchanged.
-func asGuess(v abstractValue) abstractValue {
+// asUncertain marks a string as uncertain, which means that it may differ at run time. Other scalars become unknown,
+// and values that are not scalars are returned unchanged.
+func asUncertain(v abstractValue) abstractValue {
 	s, ok := v.(scalar)
 	if !ok {
 		return v
@@ -162,7 +163,8 @@ func asGuess(v abstractValue) abstractValue {
 	return s
 }
 
-// mergeValues returns the more informative of two values that a variable or a result may have.
+// mergeValues combines two possible values of a variable or a function result, by returning the one about which more is
+// known.
 func mergeValues(old, next abstractValue) abstractValue {
 	switch o := old.(type) {
 	case scalar:
@@ -173,7 +175,7 @@ func mergeValues(old, next abstractValue) abstractValue {
 			return next
 		}
 		if s, _ := stringOf(o); strings.Trim(s, unknownText+"/") != "" || next == nil {
-			return asGuess(old)
+			return asUncertain(old)
 		}
 	case *requestField:
 		return old
@@ -192,5 +194,5 @@ func mergeValues(old, next abstractValue) abstractValue {
 	if f, ok := next.(*externalValue); next == nil || ok && old != nil && isOneOf(f.pkg, "errors", "fmt") {
 		return old
 	}
-	return asGuess(next)
+	return asUncertain(next)
 }

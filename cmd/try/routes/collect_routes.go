@@ -8,22 +8,22 @@ import (
 	"strings"
 )
 
-// mount is a place where one router passes requests to another.
+// mount records that a router is attached to an outer router, which forwards the requests under a path prefix to it.
 type mount struct {
 	on      *externalValue
 	prefix  string // stripped before the inner router sees the path
 	headers []string
 }
 
-// walkedHandler is a route registration, with the result of walking one request through its handler.
-type walkedHandler struct {
+// analyzedHandler pairs a route registration with the result of analyzing its handler for one request.
+type analyzedHandler struct {
 	*registration
-	*requestWalk
+	*handlerAnalysis
 }
 
-// collectRoutes walks the handlers of all registrations, and returns their routes.
+// collectRoutes analyzes the handler of every route registration, and returns the resulting routes.
 func (w *interpreter) collectRoutes() (routes []Route) {
-	var found []walkedHandler
+	var found []analyzedHandler
 	rows := map[token.Pos]bool{} // handlers listed in route tables
 	for _, r := range w.effectiveRegistrations() {
 		if w.ctx.Err() != nil {
@@ -33,11 +33,11 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 		if r.pattern == "/" && r.router.fullPrefix() != "" && isOneOf(r.router.rootRouter().pkg, "chi", "fiber") {
 			base = r.router.fullPrefix() // these routers accept the path with or without the slash
 		}
-		for _, v := range w.probeHandler(r, cmp.Or(base, "/")) {
+		for _, v := range w.findAcceptedRequests(r, cmp.Or(base, "/")) {
 			if v.delegate != nil {
 				v.delegate.recordMount(r, v, base)
 			} else if !v.static && (v.handler != "" || !r.listens && !r.mount) {
-				found = append(found, walkedHandler{r, v})
+				found = append(found, analyzedHandler{r, v})
 				if r.fromTable {
 					rows[v.where] = true
 				}
@@ -46,7 +46,7 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 	}
 	seen := map[string]bool{}
 	for _, f := range found {
-		searchesTable := f.indirect && rows[f.requestWalk.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
+		searchesTable := f.indirect && rows[f.handlerAnalysis.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
 		if f.listens && (searchesTable || f.trace == "" && !f.slicedPath && len(found) > 1) {
 			continue
 		}
@@ -61,8 +61,8 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 	return routes
 }
 
-// effectiveRegistrations returns the registrations without duplicates. A row of a route table is omitted if a call also
-// registers its handler or its pattern.
+// effectiveRegistrations returns the route registrations without duplicates. It omits an entry of a route table (a
+// slice or map of routes) if an explicit call registers the same handler or path pattern.
 func (w *interpreter) effectiveRegistrations() []*registration {
 	called := map[*ast.BlockStmt]bool{}
 	var patterns []string
@@ -82,9 +82,9 @@ func (w *interpreter) effectiveRegistrations() []*registration {
 	})
 }
 
-// recordMount records that the router f is reachable through the registration r at the path base. v is the walk in
-// which the request was passed to f.
-func (f *externalValue) recordMount(r *registration, v *requestWalk, base string) {
+// recordMount records that the router f is mounted at the path base by the route registration r. v is the analysis of
+// the handler that forwarded the request to f.
+func (f *externalValue) recordMount(r *registration, v *handlerAnalysis, base string) {
 	m := mount{on: r.router.rootRouter(), headers: v.headers}
 	if r.mount || f.pkg == "chi" && r.router.rootRouter().pkg == "chi" {
 		m.prefix = strings.TrimSuffix(base, "*")
@@ -97,8 +97,8 @@ func (f *externalValue) recordMount(r *registration, v *requestWalk, base string
 	}
 }
 
-// mountPoints returns the full prefixes under which the router is reachable, each with the headers that the outer
-// routers read.
+// mountPoints returns the full path prefixes at which the router f is mounted, each with the request headers that the
+// outer routers read.
 func (f *externalValue) mountPoints(depth int) (all []mount) {
 	if len(f.mounts) == 0 || depth > 5 {
 		return []mount{{}}
@@ -111,11 +111,11 @@ func (f *externalValue) mountPoints(depth int) (all []mount) {
 	return all
 }
 
-func (w *interpreter) buildRoute(f walkedHandler, m mount) Route {
-	v := f.requestWalk
+func (w *interpreter) buildRoute(f analyzedHandler, m mount) Route {
+	v := f.handlerAnalysis
 	r := Route{
 		Method: v.method, Path: canonicalPattern(joinPath(m.prefix, v.requestPath)), Body: v.body, List: v.list,
-		Fields: exportFields(v.fields), Query: exportFields(v.query), Headers: appendUnique(m.headers, v.headers...),
+		Fields: toExportedFields(v.fields), Query: toExportedFields(v.query), Headers: appendUnique(m.headers, v.headers...),
 		Handler: v.handler, Place: w.formatPosition(v.where),
 	}
 	if v.requestPath == "/" && m.prefix != "" && isOneOf(f.router.rootRouter().pkg, "chi", "fiber") {

@@ -101,7 +101,7 @@ func (w *interpreter) variableCell(o types.Object) *variableCell {
 	}
 	w.packages.cells[o] = c
 	outer, visit := w.scope, w.request
-	w.scope, w.request = w.packages.child(), &requestWalk{}
+	w.scope, w.request = w.packages.child(), &handlerAnalysis{}
 	w.frame = &callFrame{name: o.Name(), caller: w.frame, depth: w.frame.depth}
 	if e := w.globals[o]; e != nil {
 		c.value = firstResult(w.eval(e))
@@ -110,7 +110,7 @@ func (w *interpreter) variableCell(o types.Object) *variableCell {
 	}
 	if _, ok := o.(*types.Var); ok {
 		if s, _ := stringOf(c.value); !isPath(s) {
-			c.value = asGuess(c.value)
+			c.value = asUncertain(c.value)
 		}
 	}
 	w.scope, w.request, w.frame = outer, visit, w.frame.caller
@@ -146,7 +146,7 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 		w.setField(owner, e.Sel, v)
 	case *ast.IndexExpr:
 		key := w.eval(e.Index)
-		w.request.recordKeyUse(key)
+		w.request.recordPathSegmentAsKey(key)
 		if l, ok := w.eval(e.X).(*listValue); ok && !w.isInHandler() && v != nil && len(l.keys) == len(l.items) {
 			l.open = true
 			if i := slices.IndexFunc(l.keys, func(k abstractValue) bool { return isSameScalar(k, key) }); i >= 0 {
@@ -179,12 +179,12 @@ func (w *interpreter) setField(owner abstractValue, name *ast.Ident, v abstractV
 			o.setField(name.Name, mergeValues(o.fields[name.Name], v))
 		}
 	}
-	w.rememberField(w.info.Uses[name], v)
+	w.saveFallbackFieldValue(w.info.Uses[name], v)
 }
 
-// rememberField saves the value of a field, as a fallback for objects of the same type whose construction the
-// interpreter did not see.
-func (w *interpreter) rememberField(field types.Object, v abstractValue) {
+// saveFallbackFieldValue saves the value assigned to a struct field. The interpreter uses it as the value of that field
+// in other structs of the same type whose construction it did not see.
+func (w *interpreter) saveFallbackFieldValue(field types.Object, v abstractValue) {
 	if field != nil && v != nil && !w.isInHandler() {
 		w.fields[field] = mergeValues(w.fields[field], v)
 	}

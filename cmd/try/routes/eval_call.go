@@ -18,7 +18,8 @@ type callFrame struct {
 	result  abstractValue
 }
 
-// callStats counts the calls of a function so far, the steps they took, and whether any registered a route.
+// callStats records, for one function, how often the interpreter has called it, how many interpreter steps those calls
+// took, and whether any of them registered a route.
 type callStats struct {
 	calls, steps int
 	registers    bool
@@ -44,7 +45,7 @@ func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
 	case *closure:
 		if w.isInHandler() {
 			indirect := w.isIndirectCall(e.Fun)
-			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isScalar) && w.request.alreadyEntered(f) {
+			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isScalar) && w.request.checkAndMarkVisited(f) {
 				return nil
 			}
 			w.recordHandlerEntry(f, args, indirect)
@@ -55,7 +56,7 @@ func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
 		return w.evalLibraryCall(f, args, e)
 	case scalar, requestPart, *requestField: // c.Request, for example, is a field in one framework and a method in another
 		if p, ok := f.(requestPart); ok {
-			return w.evalPartCall(p, "", args)
+			return w.evalRequestPartCall(p, "", args)
 		}
 		return f
 	}
@@ -147,7 +148,7 @@ func (w *interpreter) evalBuiltin(name string, e *ast.CallExpr) abstractValue {
 	return nil
 }
 
-// closureForFunc returns a declared function or method as a value, or nil if it has no body.
+// closureForFunc returns the abstract value that represents the declared function or method f, or nil if f has no body.
 func (w *interpreter) closureForFunc(f *types.Func, recv abstractValue) *closure {
 	d := w.bodies[f.Origin()]
 	if d == nil {
@@ -173,7 +174,7 @@ func (w *interpreter) bindTypeArguments(c *closure, parameters *types.TypeParamL
 	}
 }
 
-func (w *interpreter) instantiate(v abstractValue, arguments []ast.Expr) abstractValue {
+func (w *interpreter) instantiateGenericFunc(v abstractValue, arguments []ast.Expr) abstractValue {
 	c, ok := v.(*closure)
 	if ok && c.sig != nil {
 		w.bindTypeArguments(c, c.sig.TypeParams(), len(arguments), func(i int) types.Type { return w.info.TypeOf(arguments[i]) })
@@ -181,7 +182,8 @@ func (w *interpreter) instantiate(v abstractValue, arguments []ast.Expr) abstrac
 	return v
 }
 
-// methodOf returns the method of a concrete type, or nil.
+// methodOf returns the method of the concrete type t with the given name, bound to the receiver recv, or nil if there
+// is none.
 func (w *interpreter) methodOf(t types.Type, name string, recv abstractValue) *closure {
 	if t == nil {
 		return nil
@@ -200,13 +202,13 @@ func (w *interpreter) resolveMethod(f *types.Func, owner abstractValue, t types.
 	if !ok {
 		return w.closureForFunc(f, owner)
 	}
-	if all := w.implementers(face); len(all) > 0 {
+	if all := w.typesImplementing(face); len(all) > 0 {
 		return w.methodOf(all[0], f.Name(), nil)
 	}
 	return nil
 }
 
-func (w *interpreter) implementers(face *types.Interface) []*types.Named {
+func (w *interpreter) typesImplementing(face *types.Interface) []*types.Named {
 	all, ok := w.implementing[face]
 	if ok {
 		return all
@@ -231,8 +233,8 @@ func (w *interpreter) implementers(face *types.Interface) []*types.Named {
 	return all
 }
 
-// shouldInvoke reports whether the interpreter should enter c. It bounds the walk by skipping recursion, and repeated
-// calls of expensive functions that registered no route.
+// shouldInvoke reports whether the interpreter should interpret the body of the function c. To limit the work, it skips
+// recursive calls, and repeated calls of expensive functions that have registered no route.
 func (w *interpreter) shouldInvoke(c *closure, args []abstractValue) bool {
 	again := 0
 	for f := w.frame; f != nil; f = f.caller {
@@ -240,7 +242,7 @@ func (w *interpreter) shouldInvoke(c *closure, args []abstractValue) bool {
 			again++
 		}
 	}
-	carries := slices.ContainsFunc(args, carriesRequest) || carriesRequest(c.recv)
+	carries := slices.ContainsFunc(args, containsRequestData) || containsRequestData(c.recv)
 	if w.frame.depth > 60 || again > 0 && !carries && !slices.ContainsFunc(args, isFunction) || again > 3 {
 		return false
 	}

@@ -10,21 +10,21 @@ import (
 )
 
 func (w *interpreter) eval(e ast.Expr) abstractValue {
-	if e == nil || w.outOfSteps() {
+	if e == nil || w.stepBudgetExhausted() {
 		return nil
 	}
 	known := w.info.Types[e]
 	if known.Value != nil {
-		return constantOf(known.Value)
+		return scalarFromConstant(known.Value)
 	}
-	v := w.evalSyntax(e)
+	v := w.evalByNodeType(e)
 	if v == nil && w.isInHandler() && known.Type != nil {
 		return requestPartForType(known.Type)
 	}
 	return v
 }
 
-func constantOf(c constant.Value) abstractValue {
+func scalarFromConstant(c constant.Value) abstractValue {
 	switch c.Kind() {
 	case constant.String:
 		return scalar{is: constant.StringVal(c)}
@@ -38,10 +38,10 @@ func constantOf(c constant.Value) abstractValue {
 	}
 }
 
-func (w *interpreter) evalSyntax(e ast.Expr) abstractValue {
+func (w *interpreter) evalByNodeType(e ast.Expr) abstractValue {
 	switch e := e.(type) {
 	case *ast.BasicLit:
-		return constantOf(constant.MakeFromLiteral(e.Value, e.Kind, 0))
+		return scalarFromConstant(constant.MakeFromLiteral(e.Value, e.Kind, 0))
 	case *ast.Ident:
 		return w.evalIdentifier(e)
 	case *ast.ParenExpr:
@@ -64,11 +64,11 @@ func (w *interpreter) evalSyntax(e ast.Expr) abstractValue {
 		sig, _ := w.info.TypeOf(e).(*types.Signature)
 		return &closure{name: w.frame.name, syntax: e.Type, body: e.Body, sig: sig, scope: w.scope}
 	case *ast.IndexListExpr:
-		return w.instantiate(w.eval(e.X), e.Indices)
+		return w.instantiateGenericFunc(w.eval(e.X), e.Indices)
 	case *ast.IndexExpr:
 		x := w.eval(e.X)
 		if _, ok := x.(*closure); ok {
-			return w.instantiate(x, []ast.Expr{e.Index})
+			return w.instantiateGenericFunc(x, []ast.Expr{e.Index})
 		}
 		v, _ := w.evalIndex(x, w.eval(e.Index))
 		return v
@@ -89,7 +89,7 @@ func (w *interpreter) evalIdentifier(e *ast.Ident) abstractValue {
 			return c
 		}
 	case *types.Const:
-		if v := constantOf(o.Val()); v != nil {
+		if v := scalarFromConstant(o.Val()); v != nil {
 			return v
 		}
 		return w.variableCell(o).value
@@ -124,7 +124,7 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 	switch o := owner.(type) {
 	case requestPart:
 		if t == nil || isOpaqueType(t) || types.IsInterface(t) {
-			return w.evalPartField(o, name)
+			return w.evalRequestPartField(o, name)
 		}
 	case *structValue:
 		if v := o.member(name); v != nil {
@@ -140,7 +140,7 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 			t = o.typ
 		}
 	case *externalValue:
-		if t != nil && types.IsInterface(t) && o.name != "" && !o.isUnknownField() {
+		if t != nil && types.IsInterface(t) && o.name != "" && !o.isFieldOfExternalValue() {
 			t = nil
 		}
 	}
@@ -168,8 +168,9 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 // boundReceiver holds the receiver of a method from an external package.
 type boundReceiver struct{ to abstractValue }
 
-// isUnknownField reports whether f is a field of an external value, so that nothing is known about it.
-func (f *externalValue) isUnknownField() bool { return f.recv != nil }
+// isFieldOfExternalValue reports whether f was selected from a value of a package that is not analyzed, in which case
+// nothing is known about it.
+func (f *externalValue) isFieldOfExternalValue() bool { return f.recv != nil }
 
 func (o *structValue) member(name string) abstractValue {
 	if in := fieldByGoName(o.inputs, name); in != nil {
@@ -224,15 +225,15 @@ func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit, t types.Type) ab
 		if pair, ok := element.(*ast.KeyValueExpr); ok {
 			if key, ok := pair.Key.(*ast.Ident); ok {
 				o.setField(key.Name, firstResult(w.eval(pair.Value)))
-				w.rememberField(w.info.Uses[key], o.fields[key.Name])
+				w.saveFallbackFieldValue(w.info.Uses[key], o.fields[key.Name])
 			}
 		} else if s != nil && i < s.NumFields() {
 			o.setField(s.Field(i).Name(), firstResult(w.eval(element)))
-			w.rememberField(s.Field(i), o.fields[s.Field(i).Name()])
+			w.saveFallbackFieldValue(s.Field(i), o.fields[s.Field(i).Name()])
 		}
 	}
 	if !w.isInHandler() {
-		w.inspectStruct(o, e.Pos())
+		w.findRoutesInStruct(o, e.Pos())
 	}
 	return o
 }
@@ -252,20 +253,20 @@ func (w *interpreter) evalListLiteral(e *ast.CompositeLit, t types.Type) abstrac
 		l.items = append(l.items, firstResult(w.eval(element)))
 	}
 	if !w.isInHandler() {
-		w.inspectMap(l, e.Pos())
+		w.findRoutesInMap(l, e.Pos())
 	}
 	return l
 }
 
-// evalIndex evaluates an index expression. For a map, found is the second result.
+// evalIndex evaluates the index expression x[key]. For a map, found is the value of ok in v, ok := x[key].
 func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue) {
-	w.request.recordKeyUse(key)
+	w.request.recordPathSegmentAsKey(key)
 	switch x := x.(type) {
 	case requestPart:
-		return w.evalPartIndex(x, key), nil
+		return w.evalRequestPartIndex(x, key), nil
 	case *requestField:
 		if x.Kind == List {
-			return elementOf(x), nil
+			return requestListElement(x), nil
 		}
 		return x, nil
 	case *listValue:
@@ -277,7 +278,7 @@ func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue
 			return w.request.recordBodyKey(name), nil
 		}
 		if !ok || k.guess || w.isInHandler() && !x.affectsRouting() {
-			return elementOf(x), nil
+			return requestListElement(x), nil
 		}
 		if i, ok := k.is.(int); ok && x.keys == nil {
 			return valueAt(x.items, i), nil

@@ -78,7 +78,7 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 		case *closure:
 			w.invokeAsCallback(a)
 		case *structValue:
-			a.markGuessed(3)
+			a.markFieldsUncertain(3)
 		}
 	}
 	if isOneOf(f.pkg, "os", "errors", "fmt", "time", "context", "strconv", "strings") {
@@ -93,7 +93,8 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	return made
 }
 
-// owningRouter returns the router that a field such as Engine.RouterGroup belongs to.
+// owningRouter returns the router of which f is a field, such as the gin.Engine for Engine.RouterGroup. It returns f
+// itself if f is not a field.
 func (f *externalValue) owningRouter() *externalValue {
 	if b, ok := f.recv.(boundReceiver); ok {
 		if outer, ok := b.to.(*externalValue); ok {
@@ -112,14 +113,14 @@ func firstOfType[T any](values []abstractValue) (found T) {
 	return found
 }
 
-// markGuessed marks the values of o's fields as uncertain, because a library may overwrite them, for example when it
-// loads a configuration.
-func (o *structValue) markGuessed(depth int) {
+// markFieldsUncertain marks the values of o's fields as uncertain, because a library may overwrite them, for example
+// when it loads a configuration.
+func (o *structValue) markFieldsUncertain(depth int) {
 	for _, name := range o.names {
 		if inner, ok := o.fields[name].(*structValue); ok && depth > 0 {
-			inner.markGuessed(depth - 1)
+			inner.markFieldsUncertain(depth - 1)
 		}
-		o.fields[name] = asGuess(o.fields[name])
+		o.fields[name] = asUncertain(o.fields[name])
 	}
 }
 
@@ -129,17 +130,17 @@ func (w *interpreter) evalConfigDefault(f *externalValue, recv abstractValue, ar
 	key, _ := stringOf(valueAt(args, 0))
 	switch {
 	case isOneOf(f.name, "StringVar", "StringVarP") && len(args) >= 4 && len(e.Args) >= 4:
-		w.assign(e.Args[0], asGuess(args[len(args)-2]))
+		w.assign(e.Args[0], asUncertain(args[len(args)-2]))
 	case isOneOf(f.name, "String", "StringP") && len(args) >= 3:
-		w.settings[key] = asGuess(args[len(args)-2])
+		w.settings[key] = asUncertain(args[len(args)-2])
 		return w.settings[key], true
 	case f.name == "SetDefault" && len(args) == 2:
-		w.settings[key] = asGuess(args[1])
+		w.settings[key] = asUncertain(args[1])
 	case f.name == "GetString", f.name == "String" && recv != nil && len(args) == 1:
 		return w.settings[key], true
 	case f.pkg == "cmp" && f.name == "Or":
 		if i := slices.IndexFunc(args, func(v abstractValue) bool { s, _ := stringOf(v); return s != "" }); i >= 0 {
-			return asGuess(args[i]), true
+			return asUncertain(args[i]), true
 		}
 	default:
 		return nil, false

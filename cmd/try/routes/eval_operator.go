@@ -53,7 +53,7 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 	return nil
 }
 
-// evalLogical evaluates && or
+// evalLogical evaluates x && y or x || y, depending on op.
 func evalLogical(op token.Token, x, y abstractValue) abstractValue {
 	a, _ := x.(scalar)
 	b, _ := y.(scalar)
@@ -89,8 +89,8 @@ func evalAdd(x, y abstractValue) abstractValue {
 	return derivedScalar(formatValue(x)+formatValue(y), x, y)
 }
 
-// derivedScalar returns a scalar with the given result, which was computed from the operands. It depends on the same
-// parts of the request line as they do, and is uncertain if any of them is.
+// derivedScalar returns the abstract value for the result is, which was computed from the operands in from. The result
+// depends on the request's method or path if any operand does, and is uncertain if any operand is.
 func derivedScalar(is any, from ...abstractValue) abstractValue {
 	d := scalar{is: is}
 	for _, v := range from {
@@ -118,7 +118,7 @@ func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstrac
 		x, y, a, b, left, right, op = y, x, b, a, right, left, mirroredOperator[op]
 	}
 	if !left || !right {
-		return compareField(op, x, y)
+		return fieldComparisonCondition(op, x, y)
 	}
 	if a.guess || b.guess {
 		return nil
@@ -132,8 +132,8 @@ func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstrac
 	case int:
 		q, _ := b.is.(int)
 		if a.counts {
-			w.request.proposeLongerPath(q - p)
-			w.request.proposeLongerPath(q - p + 1)
+			w.request.addLongerCandidatePath(q - p)
+			w.request.addLongerCandidatePath(q - p + 1)
 		}
 		order = cmp.Compare(p, q)
 	default:

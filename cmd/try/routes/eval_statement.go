@@ -25,7 +25,7 @@ func (w *interpreter) walkBlock(statements []ast.Stmt) controlFlow {
 }
 
 func (w *interpreter) walkStatement(s ast.Stmt) controlFlow {
-	if w.outOfSteps() {
+	if w.stepBudgetExhausted() {
 		return returned
 	}
 	switch s := s.(type) {
@@ -78,8 +78,8 @@ func (w *interpreter) walkStatement(s ast.Stmt) controlFlow {
 	return fallsThrough
 }
 
-// walkUncertainBranch calls walk for code that may or may not run, so that its assignments are merged with the earlier
-// values.
+// walkUncertainBranch calls walk to interpret a branch that may or may not run. Assignments in the branch are merged
+// with the variables' earlier values instead of replacing them.
 func (w *interpreter) walkUncertainBranch(walk func() controlFlow) controlFlow {
 	w.branchDepth++
 	w.request.routed = false
@@ -164,7 +164,7 @@ func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 	return w.walkCaseClause(s.Body.List[chosen:])
 }
 
-// walkCaseClause walks the first of the clauses, and those that it falls through to.
+// walkCaseClause interprets the first of the given switch clauses, and any clauses that it falls through to.
 func (w *interpreter) walkCaseClause(clauses []ast.Stmt) controlFlow {
 	body := clauses[0].(*ast.CaseClause).Body
 	f := w.walkBlock(body)
@@ -191,7 +191,8 @@ func (w *interpreter) walkTypeSwitch(s *ast.TypeSwitchStmt) {
 	}
 }
 
-// walkRange walks the body of a range statement once per item of a known list, and once in total for any other operand.
+// walkRange interprets a range loop. It interprets the body once per element if the elements are known, and otherwise
+// just once.
 func (w *interpreter) walkRange(s *ast.RangeStmt) controlFlow {
 	over := w.eval(s.X)
 	outer := w.scope
@@ -204,7 +205,7 @@ func (w *interpreter) walkRange(s *ast.RangeStmt) controlFlow {
 	}
 	l, ok := over.(*listValue)
 	if !ok || len(l.items) == 0 || w.isInHandler() && !l.affectsRouting() {
-		w.walkUncertainBranch(func() controlFlow { return turn(nil, elementOf(over)) })
+		w.walkUncertainBranch(func() controlFlow { return turn(nil, requestListElement(over)) })
 		return fallsThrough
 	}
 	for i, item := range l.items {
@@ -223,7 +224,8 @@ func (w *interpreter) walkRange(s *ast.RangeStmt) controlFlow {
 	return fallsThrough
 }
 
-// affectsRouting reports whether l may decide how a request is handled. A list of the service's data does not.
+// affectsRouting reports whether the list may determine how a request is routed, as a list of handlers or HTTP methods
+// does. It returns false for a list of ordinary application data.
 func (l *listValue) affectsRouting() bool {
 	if l.from != 0 || len(l.items) == 0 {
 		return l.from != 0

@@ -86,7 +86,7 @@ func (w *interpreter) evalStringsCall(name, s string, args []abstractValue) abst
 	if !known {
 		if strings.HasPrefix(name, "Trim") {
 			w.request.slicedPath = w.request.slicedPath || subject.from&fromPath != 0
-			return asGuess(subject)
+			return asUncertain(subject)
 		}
 		return nil
 	}
@@ -150,13 +150,13 @@ func (w *interpreter) evalRegexpCall(re regexpValue, name string, subject abstra
 	text, _ := s.is.(string)
 	if s.from&fromPath == 0 || name != "MatchString" || !strings.HasPrefix(strings.TrimPrefix(string(re), "^"), "/") {
 		if s.from&fromPath != 0 && strings.HasPrefix(string(re), "^/") {
-			w.request.proposePath(parametersToWildcards(patternFromRegexp(string(re))))
+			w.request.addCandidatePath(parametersToWildcards(patternFromRegexp(string(re))))
 			w.request.slicedPath = true
 		}
 		return nil
 	}
 	wanted := parametersToWildcards(patternFromRegexp(string(re)))
-	w.request.proposePath(wanted)
+	w.request.addCandidatePath(wanted)
 	w.request.slicedPath = true
 	return scalar{is: text == wanted, from: fromPath}
 }

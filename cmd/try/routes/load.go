@@ -140,7 +140,7 @@ func nameOfImport(path string) string {
 
 func (l *packageLoader) typeCheck(path string, files []*ast.File) *types.Package {
 	for _, f := range files {
-		l.declareImported(f)
+		l.declareImportStubs(f)
 	}
 	config := types.Config{Importer: l, Error: func(error) {}, DisableUnusedImportCheck: true}
 	p, _ := config.Check(path, l.fset, files, l.info) // errors are expected because of the stubs
@@ -161,9 +161,10 @@ func (l *packageLoader) typeCheck(path string, files []*ast.File) *types.Package
 	return p
 }
 
-// declareImported declares every name that f uses from a package that is not loaded. Each becomes a type without a
-// known structure, so that types such as time.Time and gin.Context keep their names.
-func (l *packageLoader) declareImported(f *ast.File) {
+// declareImportStubs declares a stub for every name that the file f uses from a dependency whose source is not loaded.
+// Each stub is a named type of unknown structure, so that the type checker still reports names such as time.Time and
+// gin.Context.
+func (l *packageLoader) declareImportStubs(f *ast.File) {
 	others := map[string]*types.Package{}
 	for _, spec := range f.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
@@ -187,7 +188,8 @@ func (l *packageLoader) declareImported(f *ast.File) {
 	})
 }
 
-// anyFunction is a signature that accepts any arguments and has a result of unknown type.
+// anyFunction is the signature given to stubs of library functions. It accepts any arguments and has a result of
+// unknown type.
 var anyFunction = types.NewSignatureType(nil, nil, nil,
 	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.NewSlice(types.Universe.Lookup("any").Type()))),
 	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Typ[types.Invalid])), true)

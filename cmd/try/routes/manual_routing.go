@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// A handler that inspects the method or the path acts as a router. The interpreter gives it a path whose unknown
-// segments are wildcards, which compare unequal to every literal. When the handler compares a wildcard with a literal,
-// the interpreter notes the path that would have matched, and later walks the handler again with that path.
+// This file finds the routes of handlers that do their own routing by inspecting the request's method or path. The
+// interpreter analyzes such a handler with a path whose unknown segments are wildcards, which are unequal to every
+// string literal. When the handler compares a wildcard with a literal, the interpreter records the path that would have
+// matched, and later analyzes the handler again with that path.
 
 // wildcard is the control character that stands for the first unknown segment of a path. Later unknown segments use the
 // control characters that follow it.
@@ -34,24 +35,25 @@ func numberWildcards(path string) string {
 	}, path)
 }
 
-// proposePath adds path to the paths with which the handler will be walked next, unless it is too long or malformed.
-func (v *requestWalk) proposePath(path string) {
+// addCandidatePath queues path as another request path with which to analyze the handler, unless it is too long or
+// malformed.
+func (v *handlerAnalysis) addCandidatePath(path string) {
 	if strings.Count(path, "/") <= 8 && !strings.Contains(path, "//") && !strings.Contains(path, unknownText) {
 		v.proposals = appendUnique(v.proposals, numberWildcards(path))
 	}
 }
 
 // recordBranch records that the handler took or skipped a branch because of the request's method or path.
-func (v *requestWalk) recordBranch(where token.Pos, taken bool, from requestLineParts) {
+func (v *handlerAnalysis) recordBranch(where token.Pos, taken bool, from requestLineParts) {
 	v.routed, v.dispatched, v.matched = true, true, taken
 	if from&fromPath != 0 {
 		v.trace += fmt.Sprint(where, taken)
 	}
 }
 
-// recordComparison records that the handler compares the request's method or a part of its path with a literal, and
-// proposes the path that would make them equal.
-func (v *requestWalk) recordComparison(piece scalar, literal string) {
+// recordComparison records that the handler compares the request's method, or a part of its path, with a string
+// literal. For a path, it queues the path that would make the comparison true as a candidate route.
+func (v *handlerAnalysis) recordComparison(piece scalar, literal string) {
 	s, _ := piece.is.(string)
 	if piece.from&fromMethod != 0 {
 		method, rest, both := strings.Cut(literal, " ")
@@ -68,20 +70,21 @@ func (v *requestWalk) recordComparison(piece scalar, literal string) {
 		return
 	}
 	if middle := strings.TrimSuffix(literal[i:], s[i+1:]); !strings.Contains(middle, "..") && middle != "." {
-		v.proposePath(strings.Replace(v.requestPath, s[i:i+1], middle, 1))
+		v.addCandidatePath(strings.Replace(v.requestPath, s[i:i+1], middle, 1))
 	}
 }
 
-// proposeLongerPath proposes the current request path with n more unknown segments.
-func (v *requestWalk) proposeLongerPath(n int) {
+// addLongerCandidatePath queues the current request path, extended by n wildcard segments, as another path with which
+// to analyze the handler.
+func (v *handlerAnalysis) addLongerCandidatePath(n int) {
 	if n > 0 && n <= 4 {
-		v.proposePath(strings.TrimSuffix(v.requestPath, "/") + strings.Repeat("/"+wildcard, n))
+		v.addCandidatePath(strings.TrimSuffix(v.requestPath, "/") + strings.Repeat("/"+wildcard, n))
 	}
 }
 
 // recordStringSearch records that the handler calls the named function of package strings to search for literal in s,
-// which is a part of the request path. It proposes paths for which the search would succeed.
-func (v *requestWalk) recordStringSearch(function, s, literal string) {
+// which is a part of the request path. It queues the paths for which the search would succeed as candidate routes.
+func (v *handlerAnalysis) recordStringSearch(function, s, literal string) {
 	v.slicedPath = v.slicedPath || !isOneOf(function, "HasPrefix", "HasSuffix", "Contains", "EqualFold")
 	i := strings.IndexFunc(s, isWildcard)
 	if i < 0 || literal == "" || strings.Contains(literal, ".") {
@@ -90,8 +93,8 @@ func (v *requestWalk) recordStringSearch(function, s, literal string) {
 	switch function {
 	case "HasPrefix", "CutPrefix", "TrimPrefix":
 		if more, ok := strings.CutPrefix(literal, s[:i]); ok && more != "" && more != "/" {
-			v.proposePath(strings.Replace(v.requestPath, s[i:i+1], strings.TrimSuffix(more, "/")+"/"+wildcard, 1))
-			v.proposePath(strings.Replace(v.requestPath, s[i:i+1], more, 1))
+			v.addCandidatePath(strings.Replace(v.requestPath, s[i:i+1], strings.TrimSuffix(more, "/")+"/"+wildcard, 1))
+			v.addCandidatePath(strings.Replace(v.requestPath, s[i:i+1], more, 1))
 		}
 	case "HasSuffix", "CutSuffix", "Contains", "Cut", "Index":
 		if strings.Contains(s, literal) || !strings.ContainsAny(literal[:1], "/:") || literal == "/" && strings.HasSuffix(function, "Suffix") {
@@ -100,13 +103,13 @@ func (v *requestWalk) recordStringSearch(function, s, literal string) {
 		if strings.HasSuffix(literal, "/") {
 			literal += wildcard
 		}
-		v.proposePath(v.requestPath + literal)
+		v.addCandidatePath(v.requestPath + literal)
 	}
 }
 
 // recordRejectionStatus marks the request as rejected if a call's arguments include a status code that rejects the
 // method or the path.
-func (v *requestWalk) recordRejectionStatus(args []abstractValue) {
+func (v *handlerAnalysis) recordRejectionStatus(args []abstractValue) {
 	for _, a := range args {
 		status, _ := scalarOf[int](a)
 		if v.routed && slices.Contains([]int{301, 400, 404, 405, 500, 501}, status) {
@@ -115,9 +118,9 @@ func (v *requestWalk) recordRejectionStatus(args []abstractValue) {
 	}
 }
 
-// probeHandler walks the handler of r with different methods and paths below base. It returns one walk for each method
-// and path that the handler accepts and treats differently from the others.
-func (w *interpreter) probeHandler(r *registration, base string) (accepted []*requestWalk) {
+// findAcceptedRequests analyzes the handler of r with different HTTP methods and with different paths below base. It
+// returns one analysis for each combination of method and path that the handler accepts and handles in a distinct way.
+func (w *interpreter) findAcceptedRequests(r *registration, base string) (accepted []*handlerAnalysis) {
 	paths := []string{base}
 	open := r.subtree || strings.HasSuffix(base, "*")
 	if open {
@@ -126,7 +129,7 @@ func (w *interpreter) probeHandler(r *registration, base string) (accepted []*re
 	}
 	seen := map[string]bool{}
 	for i := 0; i < len(paths) && i < maxPaths; i++ {
-		visits, proposals := w.probeMethods(r, paths[i])
+		visits, proposals := w.analyzeEachMethod(r, paths[i])
 		for _, p := range proposals {
 			if open && strings.HasPrefix(p, base) {
 				paths = appendUnique(paths, p)
@@ -152,18 +155,18 @@ func (w *interpreter) probeHandler(r *registration, base string) (accepted []*re
 	if len(accepted) == 0 && !open {
 		for _, m := range r.methods {
 			if slices.Contains(reportedMethods, m) {
-				accepted = append(accepted, w.walkRequest(r, m, base))
+				accepted = append(accepted, w.analyzeRequest(r, m, base))
 			}
 		}
 	}
 	return accepted
 }
 
-// probeMethods walks path with each method of the registration or, if it has none, with each method that the handler
-// mentions.
-func (w *interpreter) probeMethods(r *registration, path string) (visits []*requestWalk, proposals []string) {
-	serve := func(method string) *requestWalk {
-		v := w.walkRequest(r, method, path)
+// analyzeEachMethod analyzes the handler of r for path, once for each HTTP method that r is registered for. If r
+// specifies no methods, it uses those that the handler's code checks for. It also returns further paths to analyze.
+func (w *interpreter) analyzeEachMethod(r *registration, path string) (visits []*handlerAnalysis, proposals []string) {
+	serve := func(method string) *handlerAnalysis {
+		v := w.analyzeRequest(r, method, path)
 		proposals = appendUnique(proposals, v.proposals...)
 		return v
 	}
@@ -179,7 +182,7 @@ func (w *interpreter) probeMethods(r *registration, path string) (visits []*requ
 	named := other.mentioned
 	if len(named) == 0 || other.delegate != nil {
 		other.method = ""
-		return []*requestWalk{other}, proposals
+		return []*handlerAnalysis{other}, proposals
 	}
 	for i := 0; i < len(named); i++ {
 		v := serve(named[i])
@@ -198,9 +201,9 @@ func (w *interpreter) probeMethods(r *registration, path string) (visits []*requ
 	return visits, proposals
 }
 
-// recordKeyUse records that the handler uses key as a map key or a file name. If key comes from an unknown segment of
-// the request path, that segment is a path parameter.
-func (v *requestWalk) recordKeyUse(key abstractValue) {
+// recordPathSegmentAsKey records that the handler uses key as a map key or a file name. If key comes from an unknown
+// segment of the request path, that segment is a path parameter.
+func (v *handlerAnalysis) recordPathSegmentAsKey(key abstractValue) {
 	s, _ := key.(scalar)
 	text, _ := s.is.(string)
 	v.slicedPath = v.slicedPath || s.from&fromPath != 0 && strings.ContainsFunc(text, isWildcard)

@@ -42,8 +42,8 @@ func (w *interpreter) parseRegistration(name string, args []abstractValue, where
 	for _, a := range args {
 		s, isText := stringOf(a)
 		switch {
-		case len(methodsIn(a)) > 0:
-			r.methods = append(r.methods, methodsIn(a)...)
+		case len(httpMethodsIn(a)) > 0:
+			r.methods = append(r.methods, httpMethodsIn(a)...)
 		case isText && !hasPath:
 			r.pattern, hasPath = s, true
 		case hasPath && !isText:
@@ -64,7 +64,7 @@ func (w *interpreter) parseRegistration(name string, args []abstractValue, where
 	return r
 }
 
-func methodsIn(v abstractValue) (found []string) {
+func httpMethodsIn(v abstractValue) (found []string) {
 	if l, ok := v.(*listValue); ok {
 		for _, item := range l.items {
 			if s, _ := stringOf(item); isHTTPMethod(strings.ToUpper(s)) {
@@ -82,7 +82,7 @@ func methodsIn(v abstractValue) (found []string) {
 	return found
 }
 
-func (w *interpreter) register(r *registration) {
+func (w *interpreter) addRegistration(r *registration) {
 	for f := r.router; f != nil; f = f.parent {
 		f.routes++
 		r.middleware = slices.Concat(f.middleware, r.middleware)
@@ -95,11 +95,12 @@ func (w *interpreter) register(r *registration) {
 
 func (w *interpreter) registerRootHandler(handler abstractValue, where token.Pos) {
 	if handler != nil {
-		w.register(&registration{router: &externalValue{}, pattern: "/", handlers: []abstractValue{handler}, where: where, subtree: true, listens: true})
+		w.addRegistration(&registration{router: &externalValue{}, pattern: "/", handlers: []abstractValue{handler}, where: where, subtree: true, listens: true})
 	}
 }
 
-// assignExternalField interprets an assignment to a field of an external value.
+// assignExternalField interprets an assignment to a field of a library's struct, such as the Handler field of an
+// http.Server.
 func (w *interpreter) assignExternalField(name string, v abstractValue) {
 	if c, ok := v.(*closure); ok && !w.isHandler(c) {
 		w.deferred = append(w.deferred, c)
@@ -112,7 +113,7 @@ func (w *interpreter) assignExternalField(name string, v abstractValue) {
 func (w *interpreter) isHandler(v abstractValue) bool {
 	switch v := v.(type) {
 	case *closure:
-		return slices.ContainsFunc(v.parameterTypes(), takesRequest)
+		return slices.ContainsFunc(v.parameterTypes(), isOrContainsRequestType)
 	case *structValue:
 		return w.methodOf(v.typ, "ServeHTTP", v) != nil
 	case *externalValue:
@@ -121,8 +122,8 @@ func (w *interpreter) isHandler(v abstractValue) bool {
 	return false
 }
 
-// takesRequest reports whether a parameter is a request, or a struct with one.
-func takesRequest(t types.Type) bool {
+// isOrContainsRequestType reports whether t is the type of an HTTP request, or a struct with a field of such a type.
+func isOrContainsRequestType(t types.Type) bool {
 	if s, ok := underlyingType(t).(*types.Struct); ok {
 		for f := range s.Fields() {
 			if requestPartForType(f.Type()) == partRequest {
@@ -149,7 +150,7 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	case f.pkg != "":
 		return nil, false
 	}
-	known := router != nil && !router.isUnknownField()
+	known := router != nil && !router.isFieldOfExternalValue()
 	if router == nil {
 		router = &externalValue{}
 	}
@@ -174,7 +175,7 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	if router.rootRouter().pkg == "echo" || w.hasParameterOfType(r.handlers[0], "echo.Context") { // echo takes middleware after the handler
 		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
 	}
-	w.register(r)
+	w.addRegistration(r)
 	return &externalValue{pkg: router.pkg, name: f.name, parent: router, last: r, args: []abstractValue{}}, true
 }
 
@@ -203,7 +204,7 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 	switch {
 	case isOneOf(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
 		if sub, ok := valueAt(args, 1).(*externalValue); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
-			w.register(&registration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
+			w.addRegistration(&registration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
 		} else if hasPrefix {
 			router.middleware = slices.Concat(router.middleware, []abstractValue{prefixMiddleware{joinPath(router.fullPrefix(), strings.TrimSuffix(prefix, "*")), args[1:]}})
 		} else {
@@ -250,9 +251,9 @@ func evalMuxMatcher(name string, router, group *externalValue, args []abstractVa
 			r.queries = append(r.queries, formatValue(args[i]))
 		}
 	case r != nil:
-		r.methods = methodsIn(&listValue{items: args})
+		r.methods = httpMethodsIn(&listValue{items: args})
 	default:
-		group.prefix, group.partial, group.methods = "", true, methodsIn(&listValue{items: args})
+		group.prefix, group.partial, group.methods = "", true, httpMethodsIn(&listValue{items: args})
 		if router.partial {
 			group.name = router.name
 		}
@@ -274,7 +275,7 @@ func (w *interpreter) evalHumaRegistration(name string, args []abstractValue, e 
 		r.router = api
 	}
 	r.handlers = []abstractValue{humaHandler{r.handlers[0]}}
-	w.register(r)
+	w.addRegistration(r)
 	return nil, true
 }
 
@@ -287,7 +288,8 @@ type prefixMiddleware struct {
 	uses   []abstractValue
 }
 
-// opaqueCallResult returns the result of a call that the interpreter does not understand.
+// opaqueCallResult returns a placeholder value for the result of a library call that the interpreter does not
+// recognize. The placeholder keeps the arguments, because they may include a handler.
 func (w *interpreter) opaqueCallResult(pkg, name string, args []abstractValue) *externalValue {
 	return &externalValue{pkg: pkg, name: name, args: append([]abstractValue{}, args...), wraps: slices.ContainsFunc(args, w.isHandler)}
 }

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// bindByMethod interprets a call of a framework method that fills a struct from the request, such as ShouldBindJSON.
-func (w *interpreter) bindByMethod(name string, args []abstractValue) {
+// evalBindMethodCall interprets a call of a framework method that fills a struct from the request, such as
+// ShouldBindJSON.
+func (w *interpreter) evalBindMethodCall(name string, args []abstractValue) {
 	target := valueAt(args, 0)
 	if how, ok := valueAt(args, 1).(*externalValue); ok {
 		name += how.name
@@ -20,11 +21,11 @@ func (w *interpreter) bindByMethod(name string, args []abstractValue) {
 			w.request.recordHeaderRead(in.Name)
 		}
 	case strings.Contains(name, "Query"), !isWriteMethod(w.request.method) && w.request.method != "OTHER" && isOneOf(name, "Bind", "ShouldBind"):
-		w.bindQuery(target)
+		w.recordQueryDecoding(target)
 	case strings.Contains(name, "Form"), !strings.Contains(name, "JSON") && isFormStruct(typeOfValue(target)):
-		w.bindBody(target, Form)
+		w.recordBodyDecoding(target, Form)
 	default:
-		w.bindBody(target, JSON)
+		w.recordBodyDecoding(target, JSON)
 	}
 }
 
@@ -38,7 +39,7 @@ func typeOfValue(v abstractValue) types.Type {
 	return nil
 }
 
-func (w *interpreter) bindQuery(target abstractValue) {
+func (w *interpreter) recordQueryDecoding(target abstractValue) {
 	if o, ok := target.(*structValue); ok {
 		o.inputs = w.fieldsOfStruct(o.typ, "query", nil)
 		if slices.ContainsFunc(o.inputs, func(in *requestField) bool { return in.tagged }) {
@@ -52,9 +53,9 @@ func (w *interpreter) bindQuery(target abstractValue) {
 	}
 }
 
-// bindBody records that the handler decodes the request body into target. If it decodes the body several times, the
-// first JSON target with named fields is kept.
-func (w *interpreter) bindBody(target abstractValue, encoding Encoding) {
+// recordBodyDecoding records that the handler decodes the request body into target. If it decodes the body several
+// times, the first JSON target with named fields is kept.
+func (w *interpreter) recordBodyDecoding(target abstractValue, encoding Encoding) {
 	v := w.request
 	tag := "json"
 	if encoding == Form {
@@ -85,15 +86,15 @@ func (w *interpreter) bindBody(target abstractValue, encoding Encoding) {
 	}
 }
 
-// bindHumaInput records the body, headers and query parameters that the input struct of a huma operation declares.
-func (w *interpreter) bindHumaInput(t types.Type) abstractValue {
+// recordHumaInput records the body, headers and query parameters that the input struct of a huma operation declares.
+func (w *interpreter) recordHumaInput(t types.Type) abstractValue {
 	o := &structValue{typ: t}
 	s, ok := underlyingType(t).(*types.Struct)
 	for i := 0; ok && i < s.NumFields(); i++ {
 		switch f := s.Field(i); {
 		case f.Name() == "Body":
 			o.setField("Body", w.zeroValue(f.Type()))
-			w.bindBody(o.fields["Body"], JSON)
+			w.recordBodyDecoding(o.fields["Body"], JSON)
 			markRequiredByDefault(w.request.fields)
 		case f.Name() == "RawBody":
 			w.request.recordRawBodyRead()
@@ -116,10 +117,10 @@ func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractVa
 	has := func(p requestPart) bool { return slices.ContainsFunc(args, p.matches) }
 	w.trackBodyCopy(f, recv, args, e)
 	if f.pkg == "os" || isOneOf(f.name, "Get", "Put", "Set", "Load", "Store", "Delete") {
-		v.recordKeyUse(valueAt(args, 0))
+		v.recordPathSegmentAsKey(valueAt(args, 0))
 	}
 	if p, ok := recv.(requestPart); ok {
-		return w.evalPartCall(p, f.name, args)
+		return w.evalRequestPartCall(p, f.name, args)
 	}
 	if isOneOf(f.name, "ServeHTTP", "HandleContext", "") && has(partRequest) {
 		if recv == nil {
@@ -143,12 +144,12 @@ func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractVa
 		}
 	case (has(partForm) || has(partQuery)) && containsAny(f.name, "Decode", "Bind", "Unmarshal"):
 		if target := firstOfType[*structValue](args); target != nil && has(partQuery) {
-			w.bindQuery(target)
+			w.recordQueryDecoding(target)
 		} else if target != nil {
-			w.bindBody(target, Form)
+			w.recordBodyDecoding(target, Form)
 		}
 	case has(partRequest) && containsAny(f.name, "Decode", "Bind", "Parse", "Read", "Unmarshal") && typeOfValue(valueAt(args, len(args)-1)) != nil:
-		w.bindByMethod(strings.TrimPrefix(f.name, "Parse"), args[len(args)-1:])
+		w.evalBindMethodCall(strings.TrimPrefix(f.name, "Parse"), args[len(args)-1:])
 	case has(partRequest) && containsAny(strings.ToLower(f.pkg+f.name), "jwt", "fromrequest", "tokenfromheader"):
 		v.recordHeaderRead("Authorization")
 	case isOneOf(f.name, "CanonicalHeaderKey", "HandlerFunc"):
@@ -160,7 +161,7 @@ func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractVa
 }
 
 func (w *interpreter) evalUnrecognizedCall(f *externalValue, recv abstractValue, args []abstractValue) abstractValue {
-	if v, ok := inferFromCall(f, recv, args); ok {
+	if v, ok := inferFieldFromLibraryCall(f, recv, args); ok {
 		return v
 	}
 	if slices.ContainsFunc(args, w.isHandler) || isOneOf(f.name, "StripPrefix", "FileServer", "FileServerFS") || isOneOf(f.pkg, "validation", "is") {
@@ -180,12 +181,12 @@ func (w *interpreter) evalBodyRead(f *externalValue, args []abstractValue) abstr
 	case f.name == "NewDecoder" && !isOneOf(f.pkg, "xml", "gob", "yaml", "base64"):
 		return partDecoder
 	case containsAny(f.name, "Unmarshal", "Decode") && !isOneOf(f.pkg, "xml", "yaml", "proto", "image") && len(args) >= 2:
-		w.bindBody(args[len(args)-1], JSON)
+		w.recordBodyDecoding(args[len(args)-1], JSON)
 		return nil
 	case f.name == "ParseQuery":
 		return partForm
 	case containsAny(f.name, "MaxBytes", "Limit", "NopCloser", "NewReader", "NewBuffer", "Tee"):
-	case f.pkg == "io" && len(args) == 2 && isDiscard(args[0]):
+	case f.pkg == "io" && len(args) == 2 && isIODiscard(args[0]):
 		return nil
 	default:
 		w.request.recordRawBodyRead()
@@ -193,7 +194,7 @@ func (w *interpreter) evalBodyRead(f *externalValue, args []abstractValue) abstr
 	return partBody
 }
 
-func isDiscard(v abstractValue) bool {
+func isIODiscard(v abstractValue) bool {
 	f, ok := v.(*externalValue)
 	return ok && f.name == "Discard"
 }

@@ -21,13 +21,13 @@ type requestField struct {
 	exhaustive bool // OneOf lists every valid value
 }
 
-func exportFields(inputs []*requestField) (fields []Field) {
+func toExportedFields(inputs []*requestField) (fields []Field) {
 	for _, in := range inputs {
 		f := in.Field
 		if !in.exhaustive && !in.enforced && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
 			f.OneOf = nil // a comparison with one special value does not tell which values are valid
 		}
-		f.Fields = exportFields(in.members)
+		f.Fields = toExportedFields(in.members)
 		fields = append(fields, f)
 	}
 	return fields
@@ -49,8 +49,9 @@ func fieldByGoName(inputs []*requestField, goName string) *requestField {
 	return nil
 }
 
-// elementOf returns a representative element of a list from the request, or nil.
-func elementOf(v abstractValue) abstractValue {
+// requestListElement returns a value that stands for any element of v, if v is a list that was decoded from the
+// request. Otherwise it returns nil.
+func requestListElement(v abstractValue) abstractValue {
 	in, _ := v.(*requestField)
 	if l, ok := v.(*listValue); ok {
 		in = l.element
@@ -69,8 +70,8 @@ var kindsOfLibraries = map[string]Kind{
 	"pgtype.Timestamp": Time, "pgtype.Timestamptz": Time, "pgtype.Numeric": Float,
 }
 
-// fieldForType describes type t as a request field. tag selects the struct tags that name fields. outer holds the
-// enclosing types, to bound recursion.
+// fieldForType returns the description of a request field that has the Go type t. tag selects which struct tags supply
+// field names. outer holds the enclosing types, to limit recursion.
 func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type) *requestField {
 	in := &requestField{Field: Field{Kind: Any}}
 	if t == nil {
@@ -93,7 +94,7 @@ func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type)
 		in.Kind = kindOfBasic(u)
 		w.setEnumValues(in, t)
 	case *types.Struct:
-		if in.Kind = Object; !slices.Contains(outer, t) && (len(outer) < 2 || len(outer) < 5 && !w.outOfSteps()) {
+		if in.Kind = Object; !slices.Contains(outer, t) && (len(outer) < 2 || len(outer) < 5 && !w.stepBudgetExhausted()) {
 			in.members = w.fieldsOfStruct(t, tag, outer)
 		}
 		if u.NumFields() == 1 && nameOfType(u.Field(0).Type()) == "time.Time" && u.Field(0).Embedded() {
@@ -130,7 +131,8 @@ func kindOfBasic(b *types.Basic) Kind {
 	return Any
 }
 
-// setEnumValues sets in.OneOf to the constants of the named type t.
+// setEnumValues sets the allowed values of the request field in to the constants that are declared with the named type
+// t.
 func (w *interpreter) setEnumValues(in *requestField, t types.Type) {
 	if nameOfType(t) == "" {
 		return
@@ -138,14 +140,15 @@ func (w *interpreter) setEnumValues(in *requestField, t types.Type) {
 	for _, c := range w.enums[t] {
 		if s := c.Val().ExactString(); c.Val().Kind() == constant.Int {
 			in.OneOf = appendUnique(in.OneOf, s)
-		} else if s, _ := stringOf(constantOf(c.Val())); s != "" {
+		} else if s, _ := stringOf(scalarFromConstant(c.Val())); s != "" {
 			in.OneOf = appendUnique(in.OneOf, s)
 		}
 	}
 	in.exhaustive = len(in.OneOf) > 0
 }
 
-// nameTags lists, for each part of a request, the struct tags that can name a field.
+// nameTags lists, for each part of a request, the keys of the struct tags that can specify the name of a field, such as
+// json or form.
 var nameTags = map[string][]string{
 	"json": {"json"}, "form": {"form", "schema", "formam"}, "query": {"query", "form", "schema", "url"}, "header": {"header", "reqHeader"},
 }

@@ -23,7 +23,8 @@ const (
 	partBinder   requestPart = "binder"
 )
 
-// matches reports whether v is the part p. A struct that wraps the body counts as a reader of the body.
+// matches reports whether the value v represents the same part of the HTTP request as p. A struct that wraps the
+// request body matches the body.
 func (p requestPart) matches(v abstractValue) bool {
 	if o, ok := v.(*structValue); ok && p == partBody {
 		return slices.ContainsFunc(o.names, func(name string) bool { q, _ := o.fields[name].(requestPart); return q == p })
@@ -49,8 +50,8 @@ var partsByFieldName = map[string]requestPart{
 	"QueryParams": partQuery, "QueryArgs": partQuery, "Queries": partQuery, "FormParams": partForm, "PostArgs": partForm, "GetRawData": partBody, "BodyRaw": partBody,
 }
 
-// evalPartField returns the named field of the request part p, or a method value if name is not a known field.
-func (w *interpreter) evalPartField(p requestPart, name string) abstractValue {
+// evalRequestPartField returns the named field of the request part p, or a method value if name is not a known field.
+func (w *interpreter) evalRequestPartField(p requestPart, name string) abstractValue {
 	v := w.request
 	switch {
 	case p == partResponse:
@@ -68,13 +69,13 @@ func (w *interpreter) evalPartField(p requestPart, name string) abstractValue {
 	return &externalValue{name: name, recv: boundReceiver{p}}
 }
 
-func (w *interpreter) evalPartIndex(p requestPart, key abstractValue) abstractValue {
-	return w.evalPartCall(p, "Get", []abstractValue{key})
+func (w *interpreter) evalRequestPartIndex(p requestPart, key abstractValue) abstractValue {
+	return w.evalRequestPartCall(p, "Get", []abstractValue{key})
 }
 
-// evalPartCall interprets a method call on the request part p. name is "" if the part itself is called, as in
+// evalRequestPartCall interprets a method call on the request part p. name is "" if the part itself is called, as in
 // c.Request().
-func (w *interpreter) evalPartCall(p requestPart, name string, args []abstractValue) abstractValue {
+func (w *interpreter) evalRequestPartCall(p requestPart, name string, args []abstractValue) abstractValue {
 	v := w.request
 	key, named := stringOf(valueAt(args, 0))
 	named = named && key != "" && !strings.Contains(key, unknownText)
@@ -86,11 +87,11 @@ func (w *interpreter) evalPartCall(p requestPart, name string, args []abstractVa
 	case p == partURL && name == "Query":
 		return partQuery
 	case p == partDecoder && name == "Decode":
-		w.bindBody(valueAt(args, 0), JSON)
+		w.recordBodyDecoding(valueAt(args, 0), JSON)
 	case p == partBinder && len(args) == 0:
 		return partBinder
 	case p == partBinder:
-		w.bindByMethod(name, args)
+		w.evalBindMethodCall(name, args)
 	case p == partBody && !isOneOf(name, "Close", "Len"):
 		v.recordRawBodyRead()
 		return partBody
@@ -124,7 +125,7 @@ func (w *interpreter) evalRequestMethod(name, key string, hasKey bool, args []ab
 	case isOneOf(name, "ParseMultipartForm", "MultipartReader") && v.body != JSON:
 		v.body = Multipart
 	case containsAny(name, "Bind", "Parser", "ReadJSON", "ReadEntity", "DecodeJson"), isOneOf(name, "Read", "Decode", "ReadBody", "ReadForm", "ReadQuery"):
-		w.bindByMethod(name, args)
+		w.evalBindMethodCall(name, args)
 	case containsAny(name, "JSON", "String", "Send", "Redirect", "HTML", "Render", "NoContent", "Data", "Write"):
 		v.responded = true
 	case !hasKey:
@@ -148,13 +149,13 @@ func looksLikeHeaderName(key string) bool {
 	return strings.EqualFold(key, "Authorization") || strings.Contains(key, "-") && (key[0] < 'a' || strings.HasPrefix(key, "x-"))
 }
 
-func (v *requestWalk) recordHeaderRead(name string) {
+func (v *handlerAnalysis) recordHeaderRead(name string) {
 	if !slices.ContainsFunc(v.headers, func(h string) bool { return strings.EqualFold(h, name) }) {
 		v.headers = appendUnique(v.headers, name)
 	}
 }
 
-func (v *requestWalk) recordRawBodyRead() {
+func (v *handlerAnalysis) recordRawBodyRead() {
 	if v.body == None {
 		v.body = Raw
 	}
@@ -162,7 +163,7 @@ func (v *requestWalk) recordRawBodyRead() {
 
 // recordFormValue records that the handler reads the named form field, and returns the field. bodyOnly is false for
 // FormValue, which also reads the query. In a GET request the field is always a query parameter.
-func (v *requestWalk) recordFormValue(name string, bodyOnly bool) *requestField {
+func (v *handlerAnalysis) recordFormValue(name string, bodyOnly bool) *requestField {
 	if v.body == JSON || !isWriteMethod(v.method) && (v.method != "OTHER" || !bodyOnly) {
 		return findOrAddField(&v.query, name)
 	}
@@ -172,15 +173,16 @@ func (v *requestWalk) recordFormValue(name string, bodyOnly bool) *requestField 
 	return findOrAddField(&v.fields, name)
 }
 
-func (v *requestWalk) recordFileRead(name string) {
+func (v *handlerAnalysis) recordFileRead(name string) {
 	if v.body != JSON {
 		v.body = Multipart
 		findOrAddField(&v.fields, name).Kind = File
 	}
 }
 
-// recordBodyKey records and returns a key that the handler looks up in a body that it decoded into a map.
-func (v *requestWalk) recordBodyKey(name string) *requestField {
+// recordBodyKey records that the handler looks up the key name in a request body that it has decoded into a map, and
+// returns the corresponding request field.
+func (v *handlerAnalysis) recordBodyKey(name string) *requestField {
 	kind := Any
 	if len(v.fields) > 0 {
 		kind = v.fields[0].Kind

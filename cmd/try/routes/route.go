@@ -39,7 +39,7 @@ type Field struct {
 // Encoding is the encoding of a request body.
 type Encoding int
 
-// The encodings of a body.
+// The possible encodings of a request body.
 const (
 	None Encoding = iota
 	JSON
@@ -53,10 +53,10 @@ func (e Encoding) String() string {
 	return [...]string{"none", "json", "form", "multipart", "raw", "unknown"}[e]
 }
 
-// Kind is the type of a field.
+// Kind is the data type of a body field or query parameter, such as text or a list.
 type Kind int
 
-// The kinds of a field.
+// The possible data types of a body field or query parameter.
 const (
 	Text Kind = iota
 	Integer

@@ -17,8 +17,8 @@ type textFormat struct {
 	split    bool
 }
 
-// describeUnmarshaler fills in the description of a type that has an UnmarshalJSON or UnmarshalText method. It
-// reports whether it understood the method.
+// describeUnmarshaler infers the kind, format and allowed values of the request field in from the UnmarshalJSON or
+// UnmarshalText method of its type t. It reports whether it succeeded.
 func (w *interpreter) describeUnmarshaler(in *requestField, t types.Type) bool {
 	var s textFormat
 	decode := w.methodOf(t, "UnmarshalJSON", nil)
@@ -60,7 +60,7 @@ func (w *interpreter) scanTextFormat(s *textFormat, n ast.Node) {
 	literals := func(all ...ast.Expr) {
 		for _, e := range all {
 			if c := w.info.Types[e].Value; c != nil {
-				if text, _ := stringOf(constantOf(c)); !isOneOf(strings.Trim(text, `"`), "", "null") {
+				if text, _ := stringOf(scalarFromConstant(c)); !isOneOf(strings.Trim(text, `"`), "", "null") {
 					s.literals, s.quoted = appendUnique(s.literals, strings.Trim(text, `"`)), true
 				}
 			}

@@ -10,7 +10,8 @@ import (
 // fieldLength is the result of calling len on a request field.
 type fieldLength struct{ of *requestField }
 
-// fieldCondition is a condition on request fields: a disjunction of its comparisons, or a conjunction if all is set.
+// fieldCondition represents a condition in a handler that tests request fields. Its comparisons are joined by ||, or by
+// && if all is set.
 type fieldCondition struct {
 	comparisons []fieldComparison
 	all         bool
@@ -35,9 +36,9 @@ func (t fieldCondition) negated() fieldCondition {
 	return n
 }
 
-// compareField returns the condition for a comparison whose left operand is a request field or its length, and nil
-// otherwise.
-func compareField(op token.Token, x, y abstractValue) abstractValue {
+// fieldComparisonCondition returns a fieldCondition for the comparison "x op y" if x is a request field or the length
+// of one. Otherwise it returns nil.
+func fieldComparisonCondition(op token.Token, x, y abstractValue) abstractValue {
 	switch x := x.(type) {
 	case fieldLength:
 		return fieldCondition{comparisons: []fieldComparison{{x.of, true, op, y}}}
@@ -50,8 +51,8 @@ func compareField(op token.Token, x, y abstractValue) abstractValue {
 	return nil
 }
 
-// combineConditions joins two conditions with && or ||. It keeps only comparisons that are sufficient to make the
-// result true.
+// combineConditions joins two conditions on request fields with && or ||. It keeps only the comparisons that are enough
+// to make the combined condition true, and drops the parts that a fieldCondition cannot represent.
 func combineConditions(op token.Token, x, y abstractValue) abstractValue {
 	a, left := x.(fieldCondition)
 	b, right := y.(fieldCondition)
@@ -138,7 +139,8 @@ func rejectsRequest(statements []ast.Stmt) (found bool) {
 	return found
 }
 
-// addAllowedValues records the literals that the code compares the field with.
+// addAllowedValues records the literals that the handler compares the request field with, as likely valid values of the
+// field.
 func (in *requestField) addAllowedValues(literals ...abstractValue) {
 	for _, v := range literals {
 		if s, _ := v.(scalar); !in.exhaustive && !s.guess && s.from == 0 {
@@ -164,9 +166,9 @@ func (in *requestField) inferKindFromParser(function string) {
 	}
 }
 
-// inferFromCall infers the format or the constraints of a request field from a call into an external package. It
-// reports whether the call received a request field.
-func inferFromCall(f *externalValue, recv abstractValue, args []abstractValue) (abstractValue, bool) {
+// inferFieldFromLibraryCall infers the format or the constraints of a request field from a call into an external
+// package. It reports whether the call received a request field.
+func inferFieldFromLibraryCall(f *externalValue, recv abstractValue, args []abstractValue) (abstractValue, bool) {
 	in := firstOfType[*requestField](args)
 	if in == nil {
 		in, _ = recv.(*requestField)
@@ -198,7 +200,7 @@ func inferFromCall(f *externalValue, recv abstractValue, args []abstractValue) (
 	return nil, true
 }
 
-// applyOzzoRule applies a rule of ozzo-validation.
+// applyOzzoRule adds the constraint that a rule of the ozzo-validation library expresses to the request field.
 func (in *requestField) applyOzzoRule(v abstractValue) {
 	rule, ok := v.(*externalValue)
 	if !ok {

@@ -93,7 +93,8 @@ func (in *requestField) applyValidationRule(name, argument string) {
 	}
 }
 
-// markRequiredByDefault marks fields as required unless their tags make them optional, as huma does.
+// markRequiredByDefault marks request fields as required unless their struct tags make them optional, which is the rule
+// of the huma framework.
 func markRequiredByDefault(inputs []*requestField) {
 	for _, in := range inputs {
 		in.Required = in.Required || !in.optional && in.goName != ""

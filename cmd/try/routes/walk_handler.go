@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// requestWalk is the state of the walk of one request through a handler and its middleware.
-type requestWalk struct {
+// handlerAnalysis holds what the interpreter learns while it follows one request through a handler and its middleware.
+type handlerAnalysis struct {
 	method      string
 	requestPath string // the path of the request
 	path        string // the path that the handler sees, after StripPrefix
 
-	// How the handler used the method and the path.
+	// The following fields record how the handler used the request's method and path.
 	mentioned  []string // the HTTP methods that the handler compared the request's method with
 	proposals  []string // paths to walk next
 	trace      string   // identifies the branches that depended on the path, and their outcomes
@@ -41,12 +41,12 @@ type requestWalk struct {
 	escaped  bool // the request was passed to unknown code
 }
 
-// isInHandler reports whether the interpreter is walking a request handler, rather than the program's setup code.
+// isInHandler reports whether the interpreter is analyzing a request handler, rather than the program's startup code.
 func (w *interpreter) isInHandler() bool { return w.request.method != "" }
 
-// walkRequest walks a request with the given method and path through the middleware and the handler of r.
-func (w *interpreter) walkRequest(r *registration, method, path string) *requestWalk {
-	v := &requestWalk{method: method, requestPath: path, path: path}
+// analyzeRequest interprets the middleware and the handler of the route r for a request with the given method and path.
+func (w *interpreter) analyzeRequest(r *registration, method, path string) *handlerAnalysis {
+	v := &handlerAnalysis{method: method, requestPath: path, path: path}
 	w.request, w.branchDepth = v, 0
 	all := slices.Concat(r.middleware, r.handlers)
 	for f := r.router; f != nil; f = f.parent {
@@ -58,7 +58,7 @@ func (w *interpreter) walkRequest(r *registration, method, path string) *request
 		w.limit = w.steps + handlerSteps
 		w.walkHandler(middleware, 0)
 	}
-	*v = requestWalk{method: method, requestPath: path, path: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
+	*v = handlerAnalysis{method: method, requestPath: path, path: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
 	if v.body != JSON {
 		v.body, v.fields = None, nil
 	}
@@ -66,19 +66,19 @@ func (w *interpreter) walkRequest(r *registration, method, path string) *request
 		w.limit = w.steps + handlerSteps
 	}
 	w.walkHandler(all[len(all)-1], 0)
-	w.request = &requestWalk{}
+	w.request = &handlerAnalysis{}
 	return v
 }
 
-// walkHandler passes the request to a handler or to middleware.
+// walkHandler interprets a call of the handler or middleware h with the current request.
 func (w *interpreter) walkHandler(h abstractValue, depth int) {
-	if depth > 12 || w.outOfSteps() {
+	if depth > 12 || w.stepBudgetExhausted() {
 		return
 	}
 	switch h := h.(type) {
 	case humaHandler:
 		if c, ok := h.handler.(*closure); ok && len(c.parameterTypes()) == 2 {
-			args := []abstractValue{nil, w.bindHumaInput(c.parameterTypes()[1])}
+			args := []abstractValue{nil, w.recordHumaInput(c.parameterTypes()[1])}
 			w.request.handler, w.request.where, w.request.responded = c.name, c.syntax.Pos(), true
 			w.invoke(c, args)
 		}
@@ -87,7 +87,7 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 			w.walkHandler(&listValue{items: h.uses}, depth+1)
 		}
 	case *closure:
-		if w.request.alreadyEntered(h) {
+		if w.request.checkAndMarkVisited(h) {
 			return
 		}
 		var args []abstractValue
@@ -117,9 +117,9 @@ type handlerCall struct {
 	path  string
 }
 
-// alreadyEntered records that c receives the request, and reports whether it has received it before. Middleware may
-// call the next handler in several branches.
-func (v *requestWalk) alreadyEntered(c *closure) bool {
+// checkAndMarkVisited reports whether the handler c has already been analyzed for the current request, and marks it as
+// analyzed. This avoids repeated work when middleware calls the next handler in several branches.
+func (v *handlerAnalysis) checkAndMarkVisited(c *closure) bool {
 	recv, _ := c.recv.(*structValue)
 	e := handlerCall{c.body, c.scope, recv, v.path}
 	if _, isFunc := c.recv.(*closure); isFunc || v.entered[e] {
@@ -139,7 +139,7 @@ func (w *interpreter) handlerArgument(t types.Type) abstractValue {
 	if _, name, _ := strings.Cut(nameOfType(t), "."); isOpaqueType(t) && isOneOf(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
 		return partRequest // an unknown framework's request
 	}
-	if takesRequest(t) {
+	if isOrContainsRequestType(t) {
 		return &structValue{typ: t, typeOnly: true}
 	}
 	return nil
@@ -182,15 +182,15 @@ func containsAny(s string, words ...string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(s, word) })
 }
 
-// recordHandlerEntry records c as the current handler if the call passes the request on to it. That is the case for a
-// call through a variable, a call selected by the method or the path, and a call of a method with the same name as the
-// current handler, as in generated wrappers.
+// recordHandlerEntry records the function c as the route's handler if the call appears to delegate the request to it.
+// That is assumed for a call through a variable, a call that depends on the request's method or path, and a call of a
+// method with the same name as the current handler, as in generated wrappers.
 func (w *interpreter) recordHandlerEntry(c *closure, args []abstractValue, indirect bool) {
 	v := w.request
 	if v.routed && containsAny(strings.ToLower(c.name), "notfound", "notallowed", "404", "405") {
 		v.rejected = true
 	}
-	if !w.isHandler(c) && v.handler != "" || !slices.ContainsFunc(args, carriesRequest) {
+	if !w.isHandler(c) && v.handler != "" || !slices.ContainsFunc(args, containsRequestData) {
 		return
 	}
 	last := func(name string) string { return name[strings.LastIndex(name, ".")+1:] }
@@ -214,8 +214,8 @@ func (w *interpreter) recordHandlerEntry(c *closure, args []abstractValue, indir
 	v.dispatched, v.escaped, v.static = false, false, false
 }
 
-// carriesRequest reports whether v contains any part of the request.
-func carriesRequest(v abstractValue) bool {
+// containsRequestData reports whether v contains any part of the request.
+func containsRequestData(v abstractValue) bool {
 	switch v := v.(type) {
 	case requestPart, *requestField:
 		return true
@@ -224,7 +224,7 @@ func carriesRequest(v abstractValue) bool {
 	case *listValue:
 		return v.element != nil || v.from != 0
 	case *structValue:
-		return v.inputs != nil || v.typeOnly && takesRequest(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
+		return v.inputs != nil || v.typeOnly && isOrContainsRequestType(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
 			switch v.fields[name].(type) {
 			case requestPart, *requestField:
 				return true

@@ -19,8 +19,8 @@ type interpreter struct {
 	packages    *scope // package-level variables
 	scope       *scope
 	frame       *callFrame
-	branchDepth int          // number of undecided branches around the statement
-	request     *requestWalk // the request being served; empty during setup
+	branchDepth int              // number of undecided branches around the statement
+	request     *handlerAnalysis // the request being served; empty during setup
 
 	fields       map[types.Object]abstractValue // the last known value of each struct field, in any object
 	settings     map[string]abstractValue       // the defaults of flags and configuration keys
@@ -41,7 +41,7 @@ const (
 
 func newInterpreter(ctx context.Context, p *program) *interpreter {
 	w := &interpreter{
-		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &callFrame{}, request: &requestWalk{},
+		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &callFrame{}, request: &handlerAnalysis{},
 		fields: map[types.Object]abstractValue{}, settings: map[string]abstractValue{}, provided: map[string]abstractValue{},
 		stats: map[*ast.BlockStmt]*callStats{}, implementing: map[*types.Interface][]*types.Named{},
 		defaultMux: &externalValue{pkg: "http", name: "NewServeMux", args: []abstractValue{}},
@@ -50,16 +50,17 @@ func newInterpreter(ctx context.Context, p *program) *interpreter {
 	return w
 }
 
-// outOfSteps counts one statement or expression against the budget of the walk, and reports whether the budget is used
-// up or the context is canceled.
-func (w *interpreter) outOfSteps() bool {
+// stepBudgetExhausted counts one interpreted statement or expression, and reports whether the interpreter must stop
+// because it has reached its step limit or the context is canceled.
+func (w *interpreter) stepBudgetExhausted() bool {
 	if w.steps++; w.steps%4096 == 0 && w.ctx.Err() != nil {
 		w.limit = 0
 	}
 	return w.steps > w.limit
 }
 
-// walkSetup walks init and main, and then any function that registers routes and was not reached from them.
+// walkSetup interprets the program's init and main functions, and then any function that registers routes but was not
+// reached from them.
 func (w *interpreter) walkSetup() {
 	w.limit = setupSteps
 	for _, d := range w.functions {
@@ -69,7 +70,7 @@ func (w *interpreter) walkSetup() {
 	}
 	slices.SortStableFunc(w.deferred, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
 	w.walkPendingCallbacks()
-	for _, d := range w.unreachedRegistrars() {
+	for _, d := range w.unvisitedRouteSetupFuncs() {
 		if w.stats[d.Body] == nil {
 			w.limit = w.steps + setupSteps/20
 			w.deferred = append(w.deferred, w.closureForFunc(w.info.Defs[d.Name].(*types.Func), nil))
@@ -86,8 +87,8 @@ func (w *interpreter) walkPendingCallbacks() {
 	}
 }
 
-// invokeAsCallback calls c as a library would. The arguments are the results of earlier constructors, as in dependency
-// injection.
+// invokeAsCallback interprets a call of the function c by a library, such as a dependency injection framework. For each
+// parameter it passes the value of that type that an earlier callback returned.
 func (w *interpreter) invokeAsCallback(c *closure) {
 	if w.isHandler(c) {
 		return
@@ -101,10 +102,11 @@ func (w *interpreter) invokeAsCallback(c *closure) {
 	}
 }
 
-// unreachedRegistrars returns the functions that lead to a route registration but have not been walked, callers first.
-// It omits a function that nothing refers to, with two exceptions: if no route is known yet, and if it is a method that
-// calls a registering function, because a library may call that method.
-func (w *interpreter) unreachedRegistrars() (order []*ast.FuncDecl) {
+// unvisitedRouteSetupFuncs returns the functions that register routes, directly or indirectly, and that the interpreter
+// has not visited. Callers come before their callees. A function that is never referenced is included only if no route
+// has been found yet, or if it is a method that calls a route-registering function, because a library may call that
+// method.
+func (w *interpreter) unvisitedRouteSetupFuncs() (order []*ast.FuncDecl) {
 	users := map[string][]*ast.FuncDecl{}
 	mentioned := map[string]bool{}
 	var registering []*ast.FuncDecl
@@ -156,7 +158,7 @@ func (w *interpreter) mayBePath(e ast.Expr) bool {
 		return w.mayBePath(b.X) || w.mayBePath(b.Y)
 	}
 	if c := w.info.Types[e].Value; c != nil {
-		s, ok := stringOf(constantOf(c))
+		s, ok := stringOf(scalarFromConstant(c))
 		return ok && (s == "" || isPath(s))
 	}
 	return false
@@ -184,13 +186,14 @@ func (w *interpreter) invokeInSetup(c *closure, args []abstractValue, e *ast.Cal
 			}
 		}
 		r.fromTable = true
-		w.register(r)
+		w.addRegistration(r)
 	}
 	return v
 }
 
-// inspectStruct examines a new struct, which may be a server, a command, or a row of a route table.
-func (w *interpreter) inspectStruct(o *structValue, where token.Pos) {
+// findRoutesInStruct examines a newly created struct for route registrations. The struct may be an HTTP server with a
+// handler, a CLI command with a callback, or an entry of a route table.
+func (w *interpreter) findRoutesInStruct(o *structValue, where token.Pos) {
 	var row []abstractValue
 	var handlers []abstractValue
 	for _, name := range o.names {
@@ -218,18 +221,18 @@ func (w *interpreter) inspectStruct(o *structValue, where token.Pos) {
 	if len(handlers) == 1 && len(o.names) <= 8 {
 		if r := w.parseRegistration("Handle", append(row, handlers...), where); r != nil {
 			r.fromTable = true
-			w.register(r)
+			w.addRegistration(r)
 		}
 	}
 }
 
-// inspectMap examines a new map, which may be a route table.
-func (w *interpreter) inspectMap(l *listValue, where token.Pos) {
+// findRoutesInMap examines a newly created map, and registers a route for each entry that maps a path to a handler.
+func (w *interpreter) findRoutesInMap(l *listValue, where token.Pos) {
 	for i, key := range l.keys {
 		if s, _ := stringOf(key); isPath(s) && w.isHandler(valueAt(l.items, i)) {
 			r := w.parseRegistration("Handle", []abstractValue{key, l.items[i]}, where)
 			r.fromTable = true
-			w.register(r)
+			w.addRegistration(r)
 		}
 	}
 }

@@ -15,15 +15,15 @@ import (
 // A Style is a color for text, as the parameters of an SGR escape sequence.
 type Style string
 
-// The styles of verdicts.
+// The colors in which test results are printed.
 const (
 	Good   Style = "32"
 	Unsure Style = "33"
 	Bad    Style = "31;1"
 )
 
-// styleMarker is written before and after a Style in painted text, so that a Writer can replace it with an escape
-// sequence. It is random so that no input can forge it.
+// styleMarker delimits a Style that Paint has embedded in text, so that a Writer can replace the Style with a terminal
+// escape sequence. It is random so that no input can forge it.
 var styleMarker = rand.Text()
 
 var colorSequence = regexp.MustCompile(`\x1b\[[\d;]*m`)
@@ -36,7 +36,8 @@ func (s Style) Paint(text string) string {
 	return styleMarker + string(s) + styleMarker + text + styleMarker + "0" + styleMarker
 }
 
-// withoutColors removes the colors of a program's log, which would be unreadable if they were escaped.
+// withoutColors removes ANSI color sequences from a program's log output. Otherwise they would be escaped like other
+// control characters, and make the log unreadable.
 func withoutColors(text string) string { return colorSequence.ReplaceAllString(text, "") }
 
 // isControl reports whether a character can move the cursor, start an escape sequence or reorder text.

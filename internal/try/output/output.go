@@ -1,5 +1,5 @@
-// Package output is the only way for text to leave try. It masks secrets in printed text, escapes sequences that a
-// terminal or a CI system would interpret, and refuses to save a secret in a file.
+// Package output writes all terminal output and files of the try command. It masks secrets in printed text, escapes
+// sequences that a terminal or a CI system would interpret, and refuses to save a secret in a file.
 //
 // A test fails if other code of the command uses the standard streams or writes a file.
 package output
@@ -134,8 +134,8 @@ func ReplaceFile(path, text string, secrets *secret.Set) error {
 	return writeFile(path, text, secrets, os.O_TRUNC)
 }
 
-// writeFile writes text to a file that it opens with the additional flag. It fails if text contains a secret, because
-// the files are code and data that masking would break.
+// writeFile writes text to the file at path, which it opens with openFlag in addition to the usual flags. If text
+// contains a secret, it fails instead of masking it, because masking would corrupt the code or data in the file.
 func writeFile(path, text string, secrets *secret.Set, openFlag int) error {
 	if leaked := secrets.FindLeak(text); leaked != nil {
 		return fmt.Errorf("%s was not written: it would contain the secret %s from %s", path, leaked.Variable, leaked.Origin)
