@@ -18,7 +18,7 @@ type adminHandler struct {
 	*placement
 	raft      *configLog
 	transfers *transferManager
-	counters  *counterAllocator
+	counters  *requestNumberAllocator
 
 	requests     []*adminRequest
 	lastProgress reshardProgress
@@ -92,8 +92,8 @@ func (ad *adminHandler) advanceRequests() {
 	ad.requests = kept
 }
 
-// proposeUntilDecided proposes req to the configuration log, again if a retry is due, until the configuration shows
-// that req was applied. It reports whether req was applied.
+// proposeUntilDecided proposes the administrative request req to the Raft configuration log, and proposes it again
+// whenever a retry is due. It reports whether the configuration shows that req has been applied.
 func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
 	if req.proposed && own.LastRequest == req.number {
@@ -131,7 +131,8 @@ func (ad *adminHandler) isWaitingForInvitedNode(req *adminRequest) bool {
 	return i >= 0 && ad.incarnationOf(i) == 0
 }
 
-// respondIfFinished responds to a decided request if it has finished, and reports whether it did.
+// respondIfFinished sends the response to a committed administrative request if its membership change or reshard has
+// finished, and reports whether it did.
 func (ad *adminHandler) respondIfFinished(req *adminRequest) bool {
 	response := Response{Status: wire.StatusAnswered, Outcome: req.outcome}
 	switch req.outcome.Result {
@@ -170,7 +171,7 @@ func (ad *adminHandler) operationStatus(req *adminRequest) (over bool, status St
 		a := ad.configuration.Assignment(req.outcome.Replica)
 		switch closed := a == nil || a.Stage == view.Closed; {
 		case !closed:
-			return a.Stage == view.Serving && ad.allUpMembersHaveEpoch(), 0
+			return a.Stage == view.Serving && ad.allUpMembersHaveCurrentEpoch(), 0
 		case req.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only a replica that has served can have writes
 			return true, 0 // it served, and was closed later
 		case req.skipped && (a == nil || a.Claimed != 0): // a replica that never reported a full transfer cannot have served
@@ -184,18 +185,18 @@ func (ad *adminHandler) operationStatus(req *adminRequest) (over bool, status St
 		case req.phase != view.Switched && ad.configuration.Reshard.Started != req.outcome.Index:
 			return true, wire.StatusUnknown // it ended in a configuration that this node skipped
 		}
-		return req.phase == view.Switched && ad.allUpMembersHaveEpoch(), 0
+		return req.phase == view.Switched && ad.allUpMembersHaveCurrentEpoch(), 0
 	default:
 		return true, 0
 	}
 }
 
-// updateRequestProgress records the progress of the pending requests as of the configuration c, which is the
-// configuration about to be adopted or one that leads to it. A later configuration may describe another reshard, or
+// updateRequestProgress records the progress of the pending administrative requests as of the configuration c, which is
+// the configuration about to be adopted or one that leads to it. A later configuration may describe another reshard, or
 // omit the assignment. maybeSkipped is true if this node may have missed configurations before c.
 //
-// When a reshard switches, its deadline is reset. However long the state transfers took, all members then have time
-// to learn the new layout.
+// When a reshard switches to its new layout, the deadline of its request is reset. However long the state transfers
+// took, all members then have time to learn the new layout.
 func (ad *adminHandler) updateRequestProgress(c *view.Configuration, maybeSkipped bool) {
 	reshard := &c.Reshard
 	for _, req := range ad.requests {
@@ -216,7 +217,8 @@ func (ad *adminHandler) updateRequestProgress(c *view.Configuration, maybeSkippe
 	}
 }
 
-// replicaIDCreatedBy returns the replica id that req created, or zero if none is known.
+// replicaIDCreatedBy returns the replica id under which the administrative request req added a node to a shard, or zero
+// if none is known.
 func (ad *adminHandler) replicaIDCreatedBy(req *adminRequest, c *view.Configuration) causal.ReplicaID {
 	outcome := req.outcome
 	if i := c.MemberOf(ad.identity.Life); !req.decided && i >= 0 && c.Members[i].LastRequest == req.number {
@@ -225,8 +227,8 @@ func (ad *adminHandler) replicaIDCreatedBy(req *adminRequest, c *view.Configurat
 	return outcome.Replica
 }
 
-// allUpMembersHaveEpoch reports whether every member that is up has the current configuration or a newer one.
-func (ad *adminHandler) allUpMembersHaveEpoch() bool {
+// allUpMembersHaveCurrentEpoch reports whether every member that is up has the current configuration or a newer one.
+func (ad *adminHandler) allUpMembersHaveCurrentEpoch() bool {
 	return !slices.ContainsFunc(ad.others, func(i int) bool { return ad.detector.Up(i) && ad.peers[i].epoch < ad.configuration.Epoch })
 }
 
@@ -319,7 +321,8 @@ func (ad *adminHandler) abortStalledReshard() {
 	})
 }
 
-// reshardProgress is the state of a reshard when it last made progress.
+// reshardProgress records how far a reshard has come and when it last advanced, so that a stalled reshard can be
+// detected.
 type reshardProgress struct {
 	started, epoch uint64
 	prepared       int    // number of prepared members

@@ -22,7 +22,8 @@ type Config struct {
 	// Entropy is fresh randomness for this boot, of which at least 128 bits must be unpredictable. It seeds all
 	// jitter and, for a node without records, the incarnation id.
 	Entropy [32]byte
-	// Volatile suppresses records, so nothing can be restored after a restart. Positions still advance.
+	// Volatile makes the machine emit no disk records, so nothing can be restored after a restart. Log positions still
+	// advance.
 	Volatile bool
 
 	HeartbeatInterval  time.Duration // 500 ms
@@ -49,7 +50,8 @@ type Config struct {
 	Limits Limits
 }
 
-// Position is a log position: it counts the changes to a machine's durable state. Zero means no change yet.
+// Position is a position in a node's write-ahead log: it counts the changes to the machine's durable state. Zero means
+// no change yet.
 type Position uint64
 
 // InputKind is the kind of an Input.
@@ -64,7 +66,8 @@ const (
 	InputStop                         // begin a graceful shutdown; the shell exits when Machine.CanExit is true, or after a timeout
 )
 
-// Input is one event for a Machine. The clocks and the durable position must be set for every kind.
+// Input is one event for a Machine, such as a client request or a peer's message. The clock readings and the durable
+// log position must be set for every kind of event.
 type Input struct {
 	Kind    InputKind
 	Wall    int64         // wall clock, milliseconds since the Unix epoch; may jump
@@ -89,8 +92,8 @@ const (
 	MemoryFull         // replicated values are dropped too, and pulled when there is memory again
 )
 
-// RequestID identifies a request. The shell chooses it. It must be unique among the shell's pending requests, nonzero
-// and less than 1<<63; higher values are reserved for imports and internal requests.
+// RequestID identifies a request. The caller of Machine.Step chooses it. It must be unique among that caller's pending
+// requests, nonzero and less than 1<<63; higher values are reserved for backup imports and internal requests.
 type RequestID uint64
 
 // Op is the operation of a request.
@@ -158,7 +161,8 @@ func (p Phase) String() string {
 	return names[min(int(p), len(names)-1)]
 }
 
-// Send is a message for the shell to deliver to a peer. The network may lose, duplicate or reorder it.
+// Send is an outgoing message, which the caller of Machine.Step must deliver to a peer. The network may lose, duplicate
+// or reorder it.
 type Send struct {
 	To      string   // address
 	After   Position // the shell must hold the message until the log is durable up to this position
@@ -175,10 +179,11 @@ type Accepted struct {
 	Dot     causal.Dot
 	Life    view.IncarnationID // incarnation of the node that received the request from the client
 	Request RequestID          // id of the request at that node
-	// Anew is the version that the leaseholder rewrote on its own initiative (§34). It is nil for a client's write.
+	// Anew is set if the holder of the leader lease wrote a key's current version again, without a client requesting it
+	// (SPEC §34). It is nil for a client's write.
 	Anew *store.Version
-	// Made is the version written for an OpChange or an idempotency record, under a system key or a client's key.
-	// Request is then zero.
+	// Made is set if the write belongs to an OpChange request or stores an idempotency record. It is the version that
+	// was written, under a system key or a client's key. Request is then zero.
 	Made *store.Version
 }
 

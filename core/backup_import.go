@@ -34,13 +34,14 @@ type backupImporter struct {
 	retryAt    time.Duration   // when the failed imports are retried
 }
 
-// pendingImport is an import and its number.
+// pendingImport is a key from a backup that has yet to be written into the cluster, with its sequence number in the
+// restore.
 type pendingImport struct {
 	number uint64
 	Saved
 }
 
-// remainingCount returns the number of imports not known to be durable at an owner.
+// remainingCount returns the number of backup keys that no replica is known to have stored durably yet.
 func (i *backupImporter) remainingCount() uint64 {
 	return uint64(len(i.pending) + len(i.failed) + i.active)
 }
@@ -50,8 +51,8 @@ func (i *backupImporter) canStartImports() bool {
 	return i.inProgress && i.stage == stageMember && i.durable >= i.waitFor && !i.readOnly && !i.stopping
 }
 
-// maxInFlight returns how many imports may be in flight. It leaves about half of the limit on waiting requests to
-// clients.
+// maxInFlight returns how many keys of a backup may be imported concurrently. It leaves about half of the limit on
+// waiting requests to clients.
 func (i *backupImporter) maxInFlight() int {
 	if i.overloaded {
 		return 0
@@ -85,7 +86,8 @@ func (i *backupImporter) startImportBatch() {
 	}
 }
 
-// nextBatchTime returns when startImportBatch next needs a wake-up. ok is false if another input will trigger it.
+// nextBatchTime returns the time at which the next batch of backup keys should be imported. ok is false if no timer is
+// needed, because another input will start the batch.
 func (i *backupImporter) nextBatchTime() (due time.Duration, ok bool) {
 	switch {
 	case !i.canStartImports() || i.active >= i.maxInFlight():
@@ -114,8 +116,9 @@ func (i *backupImporter) handleImportResult(c *call, r callResult) {
 	i.failed = append(i.failed, pendingImport{number, Saved{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.importTime, TTL: c.ttl}})
 }
 
-// persistUnfinished writes the records of the unfinished imports again, for a new incarnation.
-func (i *backupImporter) persistUnfinished() {
+// persistUnfinishedImports writes the backup keys that are not imported yet to disk again. It is needed when the node
+// discards its other data to rejoin as a new incarnation.
+func (i *backupImporter) persistUnfinishedImports() {
 	if !i.inProgress {
 		return
 	}
@@ -138,7 +141,7 @@ func (i *backupImporter) checkActiveCount(calls []*call) error {
 		}
 	}
 	if i.active != active {
-		return fmt.Errorf("count of active imports is %d, want %d", i.active, active)
+		return fmt.Errorf("count of backup imports in flight is %d, want %d", i.active, active)
 	}
 	return nil
 }
@@ -153,8 +156,8 @@ type Saved struct {
 	TTL     uint32   // seconds after Time at which the key expires; 0 means never
 }
 
-// maxImportTime is in the year 6429. A later timestamp would leave the hybrid clocks little room, and is treated as
-// corruption.
+// maxImportTime limits the timestamps of keys imported from a backup. It is in the year 6429. A later timestamp would
+// leave the hybrid clocks little room, and is treated as corruption.
 const maxImportTime hlc.Time = 1 << 63
 
 // AppendSaved appends the canonical encoding of s.
@@ -209,20 +212,21 @@ func SavedOf(record Record) (s Saved, ok bool, err error) {
 	return s, true, nil
 }
 
-// ImportRecord returns the record that makes a node import s as its nth import, counting from 1.
+// ImportRecord returns the disk record that makes a node import the backup key s. n numbers the keys of the backup,
+// starting at 1.
 func ImportRecord(n uint64, s *Saved) Record {
 	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendSaved(nil, s)}
 }
 
 // ImportsEnd returns the records that must follow n records made by ImportRecord. Without them a node treats the
 // restore as incomplete, and does not start.
-func ImportsEnd(n uint64) []Record { return importsEndRecords(n, firstSchema) }
+func ImportsEnd(n uint64) []Record { return endOfBackupRecords(n, firstSchema) }
 
 // ExpiringImportsEnd is like ImportsEnd, for imports of which some may have a TTL. Releases without expiry reject
 // these records.
-func ExpiringImportsEnd(n uint64) []Record { return importsEndRecords(n, expiringSchema) }
+func ExpiringImportsEnd(n uint64) []Record { return endOfBackupRecords(n, expiringSchema) }
 
-func importsEndRecords(n, schema uint64) []Record {
+func endOfBackupRecords(n, schema uint64) []Record {
 	return []Record{
 		{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, schema)},
 		{Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)},

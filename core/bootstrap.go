@@ -42,8 +42,8 @@ func (m *Machine) notServingStatus() (Status, string) {
 func (m *Machine) sendHellos() {
 	for i, address := range m.bootstrapper.Peers() {
 		if address != m.identity.Address {
-			// Wait for the incarnation's record. Otherwise peers could vote for an incarnation that a crash then
-			// erases.
+			// The Hello is sent only once this node's incarnation id is on disk. Otherwise peers could vote for an id
+			// that a crash then erases.
 			m.sendToAddress(address, 0, m.incarnationSavedAt, m.bootstrapper.Ask(i, m.random.Uint64()|1))
 		}
 	}
@@ -136,10 +136,10 @@ func (m *Machine) receiveBootstrapVote(message *wire.Message, vote *wire.Bootstr
 	}
 }
 
-// bootstrapFromForward bootstraps the cluster named in a forwarded request, if this node has voted for that cluster.
-// The sender can know the cluster id only if it has the votes of all initial members. A process that restored its vote
-// from disk waits for a configuration instead, because the disk may have lost its membership; see joinCluster.
-func (m *Machine) bootstrapFromForward(message *wire.Message) {
+// bootstrapFromForwardedRequest bootstraps the cluster named in a forwarded request, if this node has voted for that
+// cluster. The sender can know the cluster id only if it has the votes of all initial members. A process that restored
+// its vote from disk waits for a configuration instead, because the disk may have lost its membership; see joinCluster.
+func (m *Machine) bootstrapFromForwardedRequest(message *wire.Message) {
 	proposal := m.bootstrapper.LastVote()
 	if m.readOnly || message.To != m.identity.Life || len(proposal.Founders) == 0 || len(m.restoredVote.Founders) > 0 {
 		return

@@ -21,12 +21,12 @@ func (m *Machine) beginCatchUp(deadline time.Duration) {
 		slot, _ := m.serving.Slots.First()
 		m.transfers.startRepair(causal.Dot{}, slot, -1)
 	}
-	m.requestSiblingReports()
+	m.requestReportsFromReplicas()
 }
 
-// requestSiblingReports requests a durability report from each other replica that has not sent a fresh one, while this
-// node is catching up.
-func (m *Machine) requestSiblingReports() {
+// requestReportsFromReplicas requests the lists of durable writes from the other replicas, while this node is catching
+// up after a restart or pause. It skips those that have already sent a fresh durability report.
+func (m *Machine) requestReportsFromReplicas() {
 	for i := range m.sources {
 		if p := &m.peers[m.sources[i].member]; m.catchingUp && !p.hasFreshReport() && p.release != release.V010 {
 			m.collector.sendDurabilityReport(m.sources[i].member, true)
@@ -75,7 +75,7 @@ func (m *Machine) writesDelayedUntil() time.Duration {
 	return by
 }
 
-// postponeCall makes c wait until this node accepts writes, or until its retry is due.
+// postponeCall makes the request c wait until this node accepts writes again, or until its retry is due.
 func (m *Machine) postponeCall(c *call, retryAfter time.Duration) {
 	if c = m.suspendCall(c, callParked, m.config.DependencyWait, retryAfter); c == nil {
 		return

@@ -74,9 +74,9 @@ func (c *clockTracker) isAnyPeerClockKnown() bool {
 	return c.configuration != nil && slices.ContainsFunc(c.peers, func(p peerState) bool { return p.clockKnown })
 }
 
-// requireConfirmation schedules a request for the other members' time, and treats the local time as unconfirmed until
-// they respond.
-func (c *clockTracker) requireConfirmation() {
+// requireClockConfirmation schedules a request for the wall-clock time of the other members, and distrusts the local
+// wall clock until they respond.
+func (c *clockTracker) requireClockConfirmation() {
 	c.confirmed, c.unconfirmedAt, c.next = len(c.configuration.Members) == 1, c.mono, c.mono
 	c.waitUntil = c.mono + c.config.HeartbeatInterval
 }
@@ -108,9 +108,9 @@ func (c *clockTracker) agreeOnMedianTime() {
 	c.useLocalClockIfClose()
 }
 
-// scheduleNotices reports whether this node should send its clock to the other members now, and if so schedules the
-// next time. doubtful is true if the local clock is wrong or unconfirmed.
-func (c *clockTracker) scheduleNotices() (due, doubtful bool) {
+// scheduleClockReports reports whether this node should send its clock to the other members now, and if so schedules
+// the next time. doubtful is true if the local clock is wrong or unconfirmed.
+func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
 	if !c.confirmed {
 		c.agreeOnMedianTime()
 	}

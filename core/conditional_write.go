@@ -48,7 +48,7 @@ func (m *Machine) decideOn(c *call) {
 		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reason + nothingWritten})
 		return
 	}
-	m.numberLease(c)
+	m.assignFencingToken(c)
 	if c.locked = false; !m.lease.acquire(c) {
 		m.awaitVotes(c)
 		return
@@ -57,7 +57,7 @@ func (m *Machine) decideOn(c *call) {
 		return
 	}
 	if c.step != nil {
-		m.runStep(c)
+		m.executeWritePhase(c)
 		return
 	}
 	current, after := m.expirer.lookupWithExpiry(c)
@@ -87,7 +87,7 @@ func (m *Machine) decideOn(c *call) {
 		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusNotFound, current, after))
 	default:
 		if current != nil { // it follows what it takes the place of
-			c.follow(current.Context)
+			c.addDependencies(current.Context)
 		}
 		m.contests.noteWrite(c.key)
 		m.executeWrite(c, current)
@@ -123,7 +123,7 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 	context := c.context
 	again := store.Version{Key: c.key, Deleted: true}
 	if v != nil {
-		c.follow(v.Context)
+		c.addDependencies(v.Context)
 		again.Value, again.Deleted = v.Value, v.Deleted
 		if !v.Deleted && v.TTL != 0 {
 			left := v.Expires().Millis() - m.minTimestamp(c).Millis()
@@ -133,7 +133,7 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 	receipts := m.unrecorded(c, v)
 	again.Notes, c.pendingReceipts = store.Metadata{Receipts: receipts}.Encode(), receipts
 	if state, ok := m.stateToKeep(c, v); ok {
-		state.Touch(m.markOf(c))
+		state.Touch(m.nextCRDTMark(c))
 		again.SetState(&state, receipts)
 	}
 	again, position := m.createVersion(c, again)
@@ -148,7 +148,7 @@ func (m *Machine) stateToKeep(c *call, v *store.Version) (state merge.State, ok 
 	if c.step == nil && m.store.Traces()&store.TraceMerges == 0 {
 		return state, false
 	}
-	state, ok = m.stateOf(v)
+	state, ok = m.crdtStateOf(v)
 	return state, ok && (state.Founded != merge.Set || v.Merges()) && !m.expiredAhead(v) // a plain array would be sorted
 }
 

@@ -51,11 +51,11 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.rebuildPeers(old)
 	m.updateOwnAssignments()
 	m.updateHeldSlots(old)
-	m.updateSiblings(m.store.Applied().Slots())
+	m.updateReplicationPeers(m.store.Applied().Slots())
 	m.lease.adopt()
 	m.rebuildReplicationStreams()
 	if old == nil {
-		m.clocks.requireConfirmation()
+		m.clocks.requireClockConfirmation()
 	}
 	if old == nil || old.Epoch != next.Epoch {
 		if m.transfers.repair.hasReceivedVersions() || m.transfers.full.hasReceivedVersions() {
@@ -113,8 +113,8 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
 		m.store.Drop(&surplus, m.keyRecordDeleter())
-		// Heartbeats and pulls of this epoch wait until this step is durable, and by then the data of these slots is
-		// gone.
+		// Stop advertising these slots at once. Heartbeats and state transfer requests of the new epoch are sent only
+		// when this step is durable, and by then the data of these slots is gone.
 		m.advertised.dropSlots(&surplus)
 	}
 	m.store.Hold(&held)
@@ -133,15 +133,15 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	}
 }
 
-// isTransferStillValid reports whether a full state transfer made under the configuration old still counts for the
-// assignment a. It does if old already had a, with the same earliest valid epoch for the transfer.
+// isTransferStillValid reports whether a full state transfer that was made under the configuration old is still usable
+// for the shard assignment a. It is if old already contained a, and a's transfers have not been invalidated since.
 func isTransferStillValid(old *view.Configuration, a *view.Assignment) bool {
 	was := old.Assignment(a.Replica)
 	return was != nil && was.Since == a.Since
 }
 
 // rebuildReplicationStreams rebuilds the list of replication streams, and keeps the buffered writes of those that
-// continue. Streams of ended incarnations are dropped.
+// continue. It drops the streams from nodes that were removed or lost their data.
 func (m *Machine) rebuildReplicationStreams() {
 	before := m.streams
 	m.streams = make([]replicationStream, 0, len(m.configuration.Assignments))
@@ -187,7 +187,7 @@ func (m *Machine) rerouteWaitingCalls() {
 			m.routeCall(c)
 		case callForwarded:
 			if life := c.lastForwardTarget(); m.configuration.MemberOf(life) < 0 {
-				m.failForwardsTo(life)
+				m.failRequestsForwardedTo(life)
 			}
 		case callWatching:
 			if c.epoch != m.configuration.Epoch { // otherwise the owners are unchanged
@@ -204,8 +204,8 @@ func (m *Machine) rerouteWaitingCalls() {
 	m.waiting.pruneEmptyWaitLists()
 }
 
-// updateForwardedCallShards updates the shard of every forwarded call. It must finish before any call is forwarded
-// again.
+// updateForwardedCallShards recomputes which shard each forwarded request belongs to after a configuration change. It
+// must finish before any request is forwarded again.
 func (m *Machine) updateForwardedCallShards() {
 	for _, c := range m.waiting.all() {
 		switch {

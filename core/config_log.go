@@ -37,8 +37,8 @@ type configLogState struct {
 	nextUnseat    time.Duration // earliest time to propose view.Unseat again
 }
 
-// open creates the log: from the records of an earlier boot, as one of the initial members, or empty, to wait for a
-// snapshot.
+// open creates this node's copy of the Raft log. The log is restored from the disk records of an earlier run, or
+// bootstrapped with the initial members, or left empty until the leader sends a snapshot.
 func (l *configLog) open(initial []view.InitialMember, records []consensus.Record) error {
 	config := consensus.Config{
 		Self: consensus.ID(l.identity.Life), Random: rand.New(rand.NewPCG(l.random.Uint64(), l.random.Uint64())),
@@ -122,8 +122,8 @@ func (m *Machine) processConfigLogOutput() {
 }
 
 // compactIfDue replaces the older part of the log with a snapshot, if the log requested that in an earlier step.
-// Deferring it ensures that no message is sent before any record of its own step is durable. compact never waits for
-// the log to catch up with the current configuration, since that may depend on a follower that needs the snapshot.
+// Deferring it ensures that no message is sent before any record of its own step is durable. compactIfDue never waits
+// for the log to catch up with the current configuration, since that may depend on a follower that needs the snapshot.
 func (l *configLog) compactIfDue() {
 	if !l.compactDue || l.committed == nil {
 		return
@@ -209,8 +209,8 @@ func (l *configLog) proposeEntry(entry view.Entry) bool {
 	return l.Propose(bytes.Clone(l.scratch))
 }
 
-// reconcileVoters aligns the Raft membership with the cluster's members, if this node is the leader. A leaving member
-// leaves the Raft group first; see view.Unseat.
+// reconcileVoters aligns the Raft membership with the cluster's members, if this node is the leader. A member that is
+// being deleted is removed from the Raft group before it is removed from the cluster; see view.Unseat.
 func (l *configLog) reconcileVoters() {
 	if !l.Leading() {
 		return
@@ -285,10 +285,10 @@ func (l *configLog) majorityStatus() (up bool, missing string) {
 	return len(status.Voters) == 0 || l.HasQuorum(seen), missing
 }
 
-// proposeAwaitedReport proposes the progress report that the configuration needs from this node, if any: which slots it
-// has copied, and the last writes of its closed replica ids. Like every message, the proposal is sent only once the
-// state that it reports is durable.
-func (l *configLog) proposeAwaitedReport(writesUnfinished bool) {
+// proposeProgressReportIfNeeded proposes this node's progress report to the Raft log, if a membership change is waiting
+// for one. The report lists the slots that the node has copied, and its last write under each replica id that it no
+// longer uses. Like every message, the proposal is sent only once the state that it reports is durable.
+func (l *configLog) proposeProgressReportIfNeeded(writesUnfinished bool) {
 	l.nextReport = l.mono + l.config.HeartbeatInterval/8
 	have := l.store.Applied()
 	wanted := l.configuration.Awaits(l.identity.Life, have)
@@ -313,7 +313,8 @@ func (l *configLog) proposeAwaitedReport(writesUnfinished bool) {
 	}
 }
 
-// proposeViaPeer asks a member that is up to propose the entry, choosing a different member each time.
+// proposeViaPeer asks another member that is up to propose entry to the Raft log on this node's behalf. It chooses a
+// different member each time.
 func (l *configLog) proposeViaPeer(entry view.Entry) {
 	members := l.configuration.Members
 	for range members {
@@ -337,9 +338,10 @@ func (l *configLog) receivePropose(p *wire.Propose) {
 	l.Propose(p.Entry)
 }
 
-// isVoterSetReady reports whether, as far as this node is concerned, the Raft group can tolerate the loss of another
-// voter: this node is a voter, and no ended incarnation is. This node need not be a voter if there are enough others.
-// With two voters, it must also know that the last change of voters is complete, or it could not commit entries alone.
+// isVoterSetReady reports whether, as far as this node knows, the Raft group can tolerate the loss of another voter.
+// That requires that no voter has been removed or lost its data, and that this node is a voter unless there are enough
+// others. With two voters, this node must also know that the last change of voters is complete, or it could not commit
+// entries alone.
 func (l *configLog) isVoterSetReady() bool {
 	status := l.Status()
 	voters := status.Voters
@@ -351,8 +353,8 @@ func (l *configLog) isVoterSetReady() bool {
 	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(l.identity.Life)))
 }
 
-// markEndedIncarnationsDead reports ended incarnations to the log, so that it does not wait for their votes. That is
-// safe even if one of them is still running; see package consensus.
+// markEndedIncarnationsDead marks the nodes that were removed or lost their data as dead, so that Raft does not wait
+// for their votes. That is safe even if one of them is still running; see package consensus.
 func (l *configLog) markEndedIncarnationsDead() {
 	if l.Log == nil {
 		return

@@ -6,9 +6,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// counterAllocator allocates the numbers of this incarnation's forwarded requests, vote requests and administrative
-// requests. It never returns a number twice, even across crashes, because it reserves blocks of numbers on disk.
-type counterAllocator struct {
+// requestNumberAllocator allocates the numbers of this incarnation's forwarded requests, vote requests and
+// administrative requests. It never returns a number twice, even across crashes, because it reserves blocks of numbers
+// on disk.
+type requestNumberAllocator struct {
 	*journal
 	last           uint64
 	reserved       uint64   // numbers up to this one need no further record
@@ -18,9 +19,9 @@ type counterAllocator struct {
 	unreserved     uint64   // count of reads forwarded without a reservation, while read-only
 }
 
-// allocate returns an unused number, and the position that must be durable before the number is revealed. It reserves
-// the next block when half of the current one is left, in case the disk hangs later.
-func (n *counterAllocator) allocate() (counter uint64, after Position) {
+// allocate returns an unused request number, and the log position that must be durable before the number is sent to a
+// peer. It reserves the next block when half of the current one is left, in case the disk hangs later.
+func (n *requestNumberAllocator) allocate() (counter uint64, after Position) {
 	n.last++
 	if left := n.reserved - min(n.last, n.reserved); n.last > n.reserved || !n.readOnly && left < uint64(n.config.Limits.Counters)/2 {
 		n.reserveBlock()
@@ -33,14 +34,14 @@ func (n *counterAllocator) allocate() (counter uint64, after Position) {
 
 // allocateAbove is like allocate, but returns a number greater than used, which peers have already seen from this
 // incarnation. A disk that lost durable data may have lost the reservation of that number.
-func (n *counterAllocator) allocateAbove(used uint64) uint64 {
+func (n *requestNumberAllocator) allocateAbove(used uint64) uint64 {
 	n.last = max(n.last, used)
 	number, _ := n.allocate()
 	return number
 }
 
-// reserveBlock persists a reservation for the next block of numbers.
-func (n *counterAllocator) reserveBlock() {
+// reserveBlock reserves the next block of request numbers on disk, so that they are not used again after a restart.
+func (n *requestNumberAllocator) reserveBlock() {
 	more := uint64(n.config.Limits.Counters)
 	if n.readOnly {
 		more = uint64(n.config.Limits.ReadOnlyCounters)
@@ -53,7 +54,7 @@ func (n *counterAllocator) reserveBlock() {
 // allocateForForward is like allocate, for a forwarded request with the operation op. On a read-only node, a read gets
 // an unreserved number derived from the boot id. That is safe because owners do not deduplicate reads, and a collision
 // with a reply to an earlier boot is as unlikely as two equal incarnation ids.
-func (n *counterAllocator) allocateForForward(op Op) (counter uint64, after Position) {
+func (n *requestNumberAllocator) allocateForForward(op Op) (counter uint64, after Position) {
 	if !n.readOnly || op.Writes() {
 		return n.allocate()
 	}
@@ -61,8 +62,8 @@ func (n *counterAllocator) allocateForForward(op Op) (counter uint64, after Posi
 	return 1<<63 | (n.boot + n.unreserved), 0
 }
 
-// checkReservations returns an error if a restart could reuse a number.
-func (n *counterAllocator) checkReservations() error {
+// checkReservations returns an error if a restart could reuse a request number.
+func (n *requestNumberAllocator) checkReservations() error {
 	if n.last > n.reserved || n.prevReserved > n.reserved || n.prevReservedAt > n.reservedAt {
 		return fmt.Errorf("inconsistent counters for forwarded requests: last used %d, reserved %d, previously reserved %d", n.last, n.reserved, n.prevReserved)
 	}

@@ -5,7 +5,7 @@ package core
 // to the following constants that have none.
 type Probe string
 
-// The probes of the data plane.
+// The coverage probes for reads, writes and replication.
 const (
 	ProbeBadMAC             Probe = "token.bad_mac"                  // rejects a token that its cluster did not issue (§6)
 	ProbeFormLifeChanged    Probe = "form.life_changed_after_pledge" // casts a new bootstrap vote because a listed incarnation ended (§4)
@@ -61,7 +61,7 @@ const (
 	ProbeMandateForeign     Probe = "mandate.of_other_owners"        // drops a leader lease message for another set of owners
 )
 
-// The probes of the configuration: membership and slot ownership.
+// The coverage probes for changes of membership and slot ownership.
 const (
 	ProbeTokenNewer            Probe = "token.newer_epoch"                   // holds a request until it has a newer configuration (§22)
 	ProbeForwardMoved          Probe = "forward.moved"                       // rejects a forwarded request for a slot that it does not own (§22)
@@ -88,7 +88,7 @@ const (
 	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // receives a join request that replaces a Raft voter (§18)
 )
 
-// The probes of idempotent writes and transactions.
+// The coverage probes for idempotent writes and transactions.
 const (
 	ProbeWriteRepeated  Probe = "write.repeated"       // retries an idempotent write or a decision whose outcome is unknown (§36)
 	ProbeWriteReplayed  Probe = "write.replayed"       // replays the first response to an idempotent write (§36)
@@ -101,7 +101,7 @@ const (
 	ProbeIntentHelped   Probe = "joint.intent_helped"  // writes a committed key on behalf of a reader
 )
 
-// The probes of a full or hanging disk.
+// The coverage probes for a full or hanging disk.
 const (
 	ProbeFull          Probe = "disk.full"           // has run out of disk space (§3)
 	ProbeFullRefused   Probe = "disk.full_refused"   // rejects a write or admin request because its disk or every owner's is full

@@ -18,8 +18,8 @@ func (m *Machine) detectDataLoss(peerApplied causal.Coverage) bool {
 	return false
 }
 
-// detectLostOwnWrite reports whether known, a dot that another node has seen, is a write of this node that it no longer
-// has. If so, the node stops serving.
+// detectLostOwnWrite reports whether known, the id of a write that another node has seen, names a write that this node
+// made but no longer has. If so, its disk has lost data, and the node stops serving.
 func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
 	if known.Replica != m.replica || known.Seq <= m.lastWriteSeq {
 		return false

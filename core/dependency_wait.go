@@ -7,10 +7,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// serveWhenCovered runs a call on a key of this shard if this node has all the writes that the call depends on, and
-// otherwise makes it wait for them. This check, made by each owner at the time of the request, is all that causal
+// serveWhenDependenciesMet runs a call on a key of this shard if this node has all the writes that the call depends on,
+// and otherwise makes it wait for them. This check, made by each owner at the time of the request, is all that causal
 // consistency across shards requires.
-func (m *Machine) serveWhenCovered(c *call) {
+func (m *Machine) serveWhenDependenciesMet(c *call) {
 	if c.op == wire.OpList {
 		m.serveListing(c)
 		return
@@ -24,8 +24,9 @@ func (m *Machine) serveWhenCovered(c *call) {
 	}
 }
 
-// parkForDependency makes c wait for the missing write, or for a newer configuration if missing is zero, and starts
-// fetching it. Another replica may serve a read in the meantime.
+// parkForDependency suspends the request c until the missing write that it depends on has arrived, and starts fetching
+// that write. If missing is zero, c waits for a newer configuration instead. Another replica may serve a read in the
+// meantime.
 func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 	if m.detectLostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
 		if c == &m.current { // a parked call has been rejected already
@@ -60,7 +61,7 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 		m.sendWaitingReply(c)
 	}
 	if missing != (causal.Dot{}) {
-		m.proxyReadToSibling(c)
+		m.proxyReadToOtherReplica(c)
 	}
 }
 
@@ -87,7 +88,7 @@ func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
 // client may be gone.
 func (m *Machine) resumeParkedCall(c *call) {
 	if m.isPauseDelayOver() && m.servesSlot(c.slot) {
-		m.serveWhenCovered(c)
+		m.serveWhenDependenciesMet(c)
 	} else {
 		m.routeCall(c)
 	}

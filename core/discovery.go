@@ -54,8 +54,8 @@ type formerMember struct {
 	rounds  int // search rounds since it was added
 }
 
-// isHelloDue reports whether f gets a Hello in this round. The search never ends, because a node may return at any
-// time.
+// isHelloDue reports whether the removed member f should be contacted in this round, to notify it of its removal. The
+// attempts never end, because the node may come back at any time.
 func (f *formerMember) isHelloDue() bool {
 	late := f.rounds - searchesBeforeBackoff
 	return late <= 0 || late&(late-1) == 0 || late%maxSearchBackoff == 0
@@ -65,7 +65,7 @@ func (f *formerMember) isHelloDue() bool {
 func (d *peerDiscovery) addFormerMembers(addresses ...string) {
 	for _, address := range addresses {
 		if address != d.identity.Address && d.configuration.MemberAt(address) < 0 {
-			d.stopSearchingAt(address)
+			d.forgetFormerMember(address)
 			d.formerMembers = append(d.formerMembers, formerMember{address: address})
 		}
 	}
@@ -78,7 +78,7 @@ func (d *peerDiscovery) searchFormerMembers() {
 	if d.mono < d.nextSearch {
 		return
 	}
-	d.scheduleNextSearch()
+	d.scheduleNextFormerMemberSearch()
 	d.formerMembers = slices.DeleteFunc(d.formerMembers, func(f formerMember) bool { return d.configuration.MemberAt(f.address) >= 0 })
 	for i := range d.formerMembers {
 		f := &d.formerMembers[i]
@@ -88,12 +88,12 @@ func (d *peerDiscovery) searchFormerMembers() {
 	}
 }
 
-func (d *peerDiscovery) scheduleNextSearch() {
+func (d *peerDiscovery) scheduleNextFormerMemberSearch() {
 	d.nextSearch = d.mono + heartbeatsPerSearch*d.config.HeartbeatInterval
 }
 
-// stopSearchingAt stops searching at an address.
-func (d *peerDiscovery) stopSearchingAt(address string) {
+// forgetFormerMember removes address from the former members that this node keeps trying to contact.
+func (d *peerDiscovery) forgetFormerMember(address string) {
 	d.formerMembers = slices.DeleteFunc(d.formerMembers, func(f formerMember) bool { return f.address == address })
 }
 
@@ -103,7 +103,7 @@ func (m *Machine) sendConfigurationIfOutdated(address string, incarnation view.I
 	member := m.configuration.MemberOf(incarnation)
 	switch {
 	case epoch >= m.configuration.Epoch || epoch == 0 && member < 0:
-		m.discovery.stopSearchingAt(address)
+		m.discovery.forgetFormerMember(address)
 	case member >= 0:
 		m.syncConfigurationWith(member, epoch)
 	default:
@@ -111,7 +111,8 @@ func (m *Machine) sendConfigurationIfOutdated(address string, incarnation view.I
 	}
 }
 
-// sendConfigurationToRemoved sends the configuration to an incarnation that is no longer a member.
+// sendConfigurationToRemoved sends the current configuration to a node that is no longer a member, so that it learns of
+// its removal.
 func (d *peerDiscovery) sendConfigurationToRemoved(address string, incarnation view.IncarnationID) {
 	d.sendWithClusterHeader(d.configuration, address, incarnation, d.latestPosition(), &wire.Configuration{Encoded: d.encoded})
 }
@@ -130,10 +131,10 @@ func (d *peerDiscovery) addHelloSender(address string) {
 	d.helloSenders = slices.Delete(d.helloSenders, 0, max(0, len(d.helloSenders)-d.config.Limits.Callers))
 }
 
-// advanceRegularHeartbeat reports whether this heartbeat falls on the normal schedule, and if so schedules the next
-// such heartbeat. A node that is shutting down sends heartbeats more often, but only to hand over its writes: Hello
-// messages and catch-up requests keep their normal rate.
-func (d *peerDiscovery) advanceRegularHeartbeat() bool {
+// scheduleRegularHeartbeatIfDue reports whether this heartbeat falls on the normal schedule, and if so schedules the
+// next such heartbeat. A node that is shutting down sends heartbeats more often, but only to hand over its writes:
+// Hello messages and catch-up requests keep their normal rate.
+func (d *peerDiscovery) scheduleRegularHeartbeatIfDue() bool {
 	if d.stopping && !d.wasAway && d.mono < d.nextRegular {
 		return false
 	}
@@ -171,8 +172,8 @@ func (d *peerDiscovery) sendHelloToSilentMembers() {
 	}
 }
 
-// newHello returns the Hello message used outside bootstrap. Its challenge can stay constant, because responses to it
-// never make a node an initial member.
+// newHello returns the Hello message with which this node asks a peer to identify itself once the cluster is
+// bootstrapped. Its challenge (a nonce) can stay constant, because responses to it never make a node an initial member.
 func (d *peerDiscovery) newHello() *wire.Hello {
 	if d.challenge == 0 {
 		d.challenge = d.random.Uint64() | 1
@@ -180,11 +181,11 @@ func (d *peerDiscovery) newHello() *wire.Hello {
 	return &wire.Hello{Address: d.identity.Address, Challenge: d.challenge, View: d.config.View, ShardCount: d.config.ShardCount}
 }
 
-// notifyRemovedMembers sends the configuration to the incarnations that it removes, since they get no other messages
-// from now on. It also adds them to the search, in case this message is lost.
+// notifyRemovedMembers sends the new configuration to the nodes that it removes, since they get no other messages from
+// now on. It also adds them to the former members that are contacted periodically, in case this message is lost.
 func (d *peerDiscovery) notifyRemovedMembers(old *view.Configuration) {
 	if old == nil {
-		d.scheduleNextSearch()
+		d.scheduleNextFormerMemberSearch()
 		d.addFormerMembers(d.config.View...)
 		return
 	}
@@ -194,17 +195,17 @@ func (d *peerDiscovery) notifyRemovedMembers(old *view.Configuration) {
 			continue
 		}
 		d.addFormerMembers(gone.Address)
-		d.scheduleNextSearch()
+		d.scheduleNextFormerMemberSearch()
 		if d.detector.Up(i) {
 			d.sendConfigurationToRemoved(gone.Address, gone.Life)
 		}
 	}
 }
 
-// addJoinTargets makes this node contact all members of the cluster that it is joining, even those outside VIEW, so
-// that each learns that the previous incarnation has ended. If half of the voters have lost their data, the log
-// continues only once all others know that. The current incarnation at an address can always attest to this, since
-// incarnations at one address never overlap.
+// addJoinTargets makes this node contact all members of the cluster that it is joining, even those that its VIEW
+// setting omits, so that each learns that the previous incarnation at this address has lost its data. If half of the
+// Raft voters have lost their data, the log continues only once all other voters know that. The current incarnation at
+// an address can always attest to the loss, since incarnations at one address never overlap.
 func (d *peerDiscovery) addJoinTargets(c *view.Configuration) {
 	for _, address := range memberAddresses(c) {
 		if !slices.Contains(d.joinTargets, address) {
@@ -245,15 +246,15 @@ func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.We
 			m.sendConfigurationIfOutdated(welcome.Address, message.From, message.Epoch)
 		}
 	case m.discovery.reached && m.configuration.MemberAt(welcome.Address) < 0:
-		m.discovery.stopSearchingAt(welcome.Address) // a former member that has joined another cluster
+		m.discovery.forgetFormerMember(welcome.Address) // a former member that has joined another cluster
 	case !m.discovery.reached && m.isMemberUpAt(welcome.Address): // the members of this cluster have not had time to respond yet
 	default:
 		m.handleWelcomeConfiguration(message, welcome)
 	}
 }
 
-// addForeignPeer records a peer of another cluster, if its address is a member or in VIEW. It raises an alarm,
-// whichever side is misconfigured.
+// addForeignPeer records that the node at address belongs to another cluster, if that address is a member of this
+// cluster or is listed in the VIEW setting. It alerts the operator, whichever side is misconfigured.
 func (d *peerDiscovery) addForeignPeer(address string, c *view.Configuration) {
 	met := foreignPeer{address, c.Cluster, c.MemberAt(d.identity.Address) >= 0}
 	asked := d.configuration.MemberAt(address) >= 0 || slices.Contains(d.config.View, address)

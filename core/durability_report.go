@@ -8,14 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// updateAllMembersReady records whether every member allows tombstone collection. A member does not while it imports a
-// backup, whose writes have old timestamps.
-func (c *tombstoneCollector) updateAllMembersReady() {
+// updateAllMembersAllowCollection records whether every member allows tombstone collection. A member does not while it
+// imports a backup, whose writes have old timestamps.
+func (c *tombstoneCollector) updateAllMembersAllowCollection() {
 	c.ready = c.allowsCollection() && !slices.ContainsFunc(c.others, func(i int) bool { return !c.peers[i].ready })
 }
 
 // broadcastDurabilityReport sends this node's durability report to all members, while any member has tombstones. The
-// reports advance the watermark.
+// reports determine the watermark, the time up to which tombstones may be dropped.
 func (c *tombstoneCollector) broadcastDurabilityReport() {
 	if c.hasTombstones() {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
@@ -25,7 +25,7 @@ func (c *tombstoneCollector) broadcastDurabilityReport() {
 	if c.mono >= c.announceUntil {
 		return
 	}
-	c.updateAllMembersReady()
+	c.updateAllMembersAllowCollection()
 	report := c.newDurabilityReport(false)
 	for _, i := range c.others {
 		c.sendToMember(i, c.latestPosition(), report)
@@ -64,7 +64,7 @@ func (c *tombstoneCollector) applyReportedWatermark(report *wire.DurabilityRepor
 	if report.Wanted {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
 	}
-	c.updateAllMembersReady()
+	c.updateAllMembersAllowCollection()
 	return c.raiseWatermark(report.Watermark)
 }
 
@@ -96,32 +96,33 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 
 // findLostDurableWrite returns a write in vector that this node must have reported as durable, but does not have. Such
 // a write proves that the disk lost durable data. If all owners of a slot lost their data, this node may have started
-// with less than they held. So a write of a dead replica id proves nothing until that id's last sequence number is
-// known.
+// with less than they held. So a write whose author has lost its data proves nothing until the author's last surviving
+// write is known.
 func (m *Machine) findLostDurableWrite(vector causal.Vector) (missing causal.Dot, ok bool) {
 	complete := m.complete.Intersect(&m.active)
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
 		common := p.Slots.Intersect(&complete)
-		if missing, ok = m.findMissingInSlots(&common, p.Vector, vector, false); ok {
+		if missing, ok = m.findMissingWriteInSlots(&common, p.Vector, vector, false); ok {
 			return missing, true
 		}
 	}
 	return causal.Dot{}, false
 }
 
-// receiveNotUnderstood handles a member's reply that it did not understand a message. That shows that the member runs
-// release 0.1.0, which has no durability reports.
-func (m *Machine) receiveNotUnderstood(from int) {
+// receiveUnknownMessageReply handles a member's reply that it did not understand a message. That shows that the member
+// runs release 0.1.0, which has no durability reports.
+func (m *Machine) receiveUnknownMessageReply(from int) {
 	p := &m.peers[from]
 	p.release, p.reportAt, p.reportPending = release.V010, 0, false
 	m.resumeTTLWrites()
 }
 
-// withholdTransferIfBehind checks whether the sender of a pull is behind the tombstone watermark. If so, it sends the
-// watermark instead of the data, and returns true. A new replica must first know up to which time tombstones are
-// omitted from the state transfer. A replica that has lost writes below the watermark must learn of that loss, because
-// the transfer would not reveal it. Only the first pull of a transfer is checked.
+// withholdTransferIfBehind checks whether the node that requests a state transfer is behind the tombstone watermark,
+// the time up to which tombstones may have been dropped. If so, it sends the watermark instead of the data, and returns
+// true. A new replica must first know up to which time tombstones are omitted from the transfer. A replica that has
+// lost writes below the watermark must learn of that loss, because the transfer would not reveal it. Only the first
+// request of a transfer is checked.
 func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull) bool {
 	p := &c.peers[from]
 	switch {
@@ -138,7 +139,7 @@ func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull)
 	case pull.Boot == c.boot:
 		return false
 	default:
-		if _, lacks := c.findMissingInSlots(&pull.Slots, pull.Have, c.watermark.Vector, true); !lacks {
+		if _, lacks := c.findMissingWriteInSlots(&pull.Slots, pull.Have, c.watermark.Vector, true); !lacks {
 			return false
 		}
 	}

@@ -97,7 +97,7 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 	}
 	c.after, c.forward = after, &wire.Forward{
 		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.importTime, TTL: c.ttl,
-		Sent: m.stampForForward(c, target), If: c.condition, Client: client,
+		Sent: m.sendTimeForForwardedWrite(c, target), If: c.condition, Client: client,
 	}
 	if c.step != nil {
 		c.forward.Value = c.step.Encode()
@@ -130,10 +130,10 @@ func (m *Machine) retryReadAtNextOwner(c *call) {
 	m.sendForward(c, target, false)
 }
 
-// proxyReadToSibling also sends a read that is waiting for a missing write to another replica, which may be able to
-// serve it sooner. It prefers a replica known to have all of the read's dependencies, and falls back to the author of
-// the missing write.
-func (m *Machine) proxyReadToSibling(c *call) {
+// proxyReadToOtherReplica also sends a read that is waiting for a missing write to another replica, which may be able
+// to serve it sooner. It prefers a replica known to have all of the read's dependencies, and falls back to the author
+// of the missing write.
+func (m *Machine) proxyReadToOtherReplica(c *call) {
 	if c.op != wire.OpGet {
 		return
 	}
@@ -157,9 +157,9 @@ func (m *Machine) proxyReadToSibling(c *call) {
 	}
 }
 
-// failForwardsTo handles the calls forwarded to an incarnation that is down or has ended. The outcome of a write is
-// unknown, and a read goes to another owner.
-func (m *Machine) failForwardsTo(target view.IncarnationID) {
+// failRequestsForwardedTo gives up on the requests that were forwarded to target, a node that is down, was removed or
+// lost its data. A write ends with an unknown outcome, and a read is retried at another replica.
+func (m *Machine) failRequestsForwardedTo(target view.IncarnationID) {
 	var affected []*call
 	for _, c := range m.waiting.timers.Items() {
 		if c.state == callForwarded && c.lastForwardTarget() == target {
@@ -204,7 +204,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	switch {
 	case err != nil:
 		m.respond(c, callResult{status: wire.StatusInvalid, reason: "The step is malformed"})
-	case m.shouldReturnForShutdown(c):
+	case m.shouldSendBackDuringShutdown(c):
 		m.returnToForwarder(c)
 	case m.stage == stageEnding:
 		m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
@@ -239,7 +239,7 @@ func (m *Machine) replyToForwardedCall(c *call, r callResult) {
 	}
 	switch {
 	case !r.status.RevealsState():
-	case r.includesContextOf(c):
+	case r.includesCausalContextOf(c):
 		reply.Context = r.context
 	default:
 		m.mergeContexts(c, r)
@@ -289,7 +289,8 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		m.waiting.dropForward(c, reply.Counter)
 		m.retryAfterMovedReply(c, epoch)
 	case reply.Status == wire.StatusRefused && c.op.Writes():
-		// The target's disk lost data, perhaps including the record that a duplicate of this forward has run.
+		// The node that received the forwarded write has lost data on its disk. It may have run a duplicate of the
+		// write and lost the record of that, so the outcome is unknown.
 		m.respond(c, callResult{status: wire.StatusUnknown})
 	case reply.Status == wire.StatusFull && c.op.Writes() && reply.Reason == "": // a full disk, not full memory
 		m.setPeerDiskFull(from, true)

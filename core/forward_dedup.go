@@ -25,7 +25,7 @@ func newDedupWindow(life view.IncarnationID, window int) *dedupWindow {
 	return &dedupWindow{life: life, window: uint64(window)}
 }
 
-// windowFor returns the window of an incarnation, creating it if necessary.
+// windowFor returns the deduplication window for the writes that sender forwards, creating it if necessary.
 func (d *forwardDeduplicator) windowFor(sender view.IncarnationID) *dedupWindow {
 	for _, e := range d.windows {
 		if e.life == sender {
@@ -48,13 +48,15 @@ func (w *dedupWindow) bitForCounter(counter uint64) (word *uint64, bit uint64) {
 
 func (w *dedupWindow) isTooOld(counter uint64) bool { return counter+w.window <= w.highest }
 
-// wasAccepted reports whether counter was accepted. The counter must not be too old.
+// wasAccepted reports whether the forwarded write with the given number has already been accepted. The number must not
+// be older than the deduplication window.
 func (w *dedupWindow) wasAccepted(counter uint64) bool {
 	word, bit := w.bitForCounter(counter)
 	return counter <= w.highest && *word&bit != 0
 }
 
-// markAccepted records that counter was accepted. It ignores a counter that is too old.
+// markAccepted records that the forwarded write with the given number was accepted. It ignores a number that is older
+// than the deduplication window.
 func (w *dedupWindow) markAccepted(counter uint64) {
 	if w.isTooOld(counter) {
 		return

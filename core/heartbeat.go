@@ -32,27 +32,28 @@ func (m *Machine) sendHeartbeats() {
 	}
 	m.collector.broadcastDurabilityReport()
 	m.recoverer.look()
-	usual := m.discovery.advanceRegularHeartbeat()
+	usual := m.discovery.scheduleRegularHeartbeatIfDue()
 	if usual {
-		m.requestSiblingReports()
+		m.requestReportsFromReplicas()
 	}
 	if m.stopping {
-		m.pollLaggingSiblings()
+		m.pollLaggingReplicas()
 	}
 	if usual {
 		m.discovery.sendHelloToSilentMembers()
 	}
 	m.transfers.fetchMissingData() // fetch the data of newly assigned slots
 	if usual || m.mono >= m.raft.nextReport {
-		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites()) // if the configuration needs one
+		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites()) // if the configuration needs one
 	}
 	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
-	m.administration.expelRedundantLeavingMembers()
+	m.administration.expelLeaversBlockedByDownMembers()
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavingMembers()
 }
 
-// newHeartbeat returns this node's heartbeat. Its vector is already durable, so the message need not wait for the disk.
+// newHeartbeat returns this node's heartbeat. The version vector in it names only durable writes, so the message need
+// not wait for the disk.
 func (m *Machine) newHeartbeat() *wire.Heartbeat {
 	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
 }
@@ -74,7 +75,8 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 }
 
 // markHeardFrom records that a message arrived from a member. After the member's shutdown the message may be a delayed
-// one, so no requests are forwarded to the member until a notice or a Welcome shows that it has restarted.
+// one, so no requests are forwarded to the member until a wire.Notice or a wire.Welcome from it shows that it has
+// restarted.
 func (m *Machine) markHeardFrom(from int) {
 	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
 		m.discovery.markClusterReached(m.addressOf(from))
@@ -101,6 +103,6 @@ func (m *Machine) detectFailures() {
 		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)
 	}
 	for _, member := range m.expired {
-		m.failForwardsTo(m.incarnationOf(member))
+		m.failRequestsForwardedTo(m.incarnationOf(member))
 	}
 }

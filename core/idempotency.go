@@ -43,11 +43,11 @@ func (m *Machine) replays(c *call, current *store.Version, after Position) bool 
 	}
 	m.probe(ProbeWriteReplayed)
 	if !receipt.Wrote() {
-		c.follow(kept.Context) // it shows the value of that time
+		c.addDependencies(kept.Context) // it shows the value of that time
 		if receipt.Large && current != nil {
 			receipt.Effect.Value = current.Value
 		}
-		m.leaveKey(c, current, after, &receipt, true)
+		m.respondWithoutWriting(c, current, after, &receipt, true)
 		return true
 	}
 	if rides {
@@ -59,7 +59,7 @@ func (m *Machine) replays(c *call, current *store.Version, after Position) bool 
 		}
 	}
 	c.round = m.lease.nextRound() // a vote from before this moment says nothing of it
-	r := stepResult(receipt.Effect.Status, kept, Position(position), &receipt.Effect, true)
+	r := resultWithEffect(receipt.Effect.Status, kept, Position(position), &receipt.Effect, true)
 	r.clock = receipt.Clock
 	m.respondWhenConfirmed(c, r)
 	return true
@@ -91,7 +91,7 @@ func (m *Machine) unrecorded(c *call, v *store.Version) []byte {
 	list := v.Metadata().Receipts
 	for id, first, rest := hidden.Next(list); len(first) > 0; id, first, rest = hidden.Next(list) {
 		if kept := m.recorded(c.slot, id); kept != nil {
-			c.follow(causal.Pack(causal.Context{Epoch: kept.Context.Epoch(), Vector: causal.Vector{kept.Dot}}))
+			c.addDependencies(causal.Pack(causal.Context{Epoch: kept.Context.Epoch(), Vector: causal.Vector{kept.Dot}}))
 		} else if !m.isStale(first) {
 			return list
 		}
@@ -127,7 +127,7 @@ func (m *Machine) recordReceipts(slot shard.Slot, list []byte, context causal.Pa
 // keepReceipt writes the hidden key of a receipt, which follows a context.
 func (m *Machine) keepReceipt(slot shard.Slot, r *hidden.Receipt, follows causal.Packed, window time.Duration) (store.Version, Position) {
 	c := call{context: follows.Unpack()}
-	return m.mintMade(&c, store.Version{Key: hidden.ReceiptKey(slot, r.ID), Value: hidden.AppendReceipt(nil, r), TTL: secondsOf(window)})
+	return m.createAndReportVersion(&c, store.Version{Key: hidden.ReceiptKey(slot, r.ID), Value: hidden.AppendReceipt(nil, r), TTL: secondsOf(window)})
 }
 
 func secondsOf(d time.Duration) uint32 {

@@ -74,7 +74,8 @@ func (tr *taskRunner) runDueCallbacks() (ranAny bool) {
 	return ranAny
 }
 
-// abandonTasks runs all tasks to completion. Their pending requests must have finished already.
+// abandonTasks runs the remaining callbacks of all internal tasks, so that the tasks end. Their pending requests must
+// have finished already.
 func (tr *taskRunner) abandonTasks() {
 	for tr.abandoned = true; tr.runDueCallbacks(); {
 	}
@@ -99,7 +100,8 @@ func (tr *taskRunner) deliverResult(c *call, r callResult) {
 	}
 }
 
-// internalTask is a sequence of internal requests that share a causal context.
+// internalTask is an operation, such as a transaction, that the node carries out by sending a sequence of requests of
+// its own. These requests share a causal context.
 type internalTask struct {
 	*taskRunner
 	seen  causal.Context // its dependencies, and everything that it has observed
@@ -108,7 +110,7 @@ type internalTask struct {
 	limit time.Duration  // deadline for all its requests; if zero, each has its own
 }
 
-// internalRequest is a request of an internal task.
+// internalRequest is a read or write that the node issues itself, as part of an internalTask such as a transaction.
 type internalRequest struct {
 	key     string
 	step    *hidden.Step // nil for a read

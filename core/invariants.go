@@ -31,7 +31,7 @@ func (m *Machine) Check() error {
 	return cmp.Or(
 		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.lease.check(), m.contests.check(),
 		m.lister.checkWaitingWatches(), m.lister.checkIdleIndexReleased(),
-		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicated(), m.counters.checkReservations(),
+		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkReservations(),
 		m.advertised.checkAgainstApplied(m.store.Applied(), m.position, m.durable, m.isRetired),
 	)
 }
@@ -52,17 +52,17 @@ func (m *Machine) CheckAgain(next *Machine) error {
 	here, there := &m.collector.watermark, &next.collector.watermark
 	switch {
 	case m.identity != next.identity:
-		return fmt.Errorf("restart changes incarnation %s at %s to %s at %s", m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
+		return fmt.Errorf("restart changes the node's identity from incarnation %s at address %s to incarnation %s at address %s", m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
 	case m.schema != next.schema:
 		return fmt.Errorf("restart changes the record format from %d to %d", m.schema, next.schema)
 	case m.clock.Highest() != next.clock.Highest():
-		return fmt.Errorf("restart changes the highest hybrid time from %s to %s", m.clock.Highest(), next.clock.Highest())
+		return fmt.Errorf("restart changes the hybrid logical clock from %s to %s", m.clock.Highest(), next.clock.Highest())
 	case m.complete != next.complete:
-		return fmt.Errorf("restart changes the set of complete slots (%d before, %d after)", m.complete.Len(), next.complete.Len())
+		return fmt.Errorf("restart changes the set of completely copied slots (%d before, %d after)", m.complete.Len(), next.complete.Len())
 	case !m.store.Applied().Equal(next.store.Applied()):
-		return fmt.Errorf("restart changes the applied vector from %v to %v", m.store.Applied(), next.store.Applied())
+		return fmt.Errorf("restart changes the version vector of applied writes from %v to %v", m.store.Applied(), next.store.Applied())
 	case here.Epoch != there.Epoch || here.Clock != there.Clock || !bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
-		return fmt.Errorf("restart changes the watermark from %s to %s", here.Clock, there.Clock)
+		return fmt.Errorf("restart changes the tombstone collection watermark from %s to %s", here.Clock, there.Clock)
 	case m.collector.expiredUpTo > next.collector.expiredUpTo:
 		return fmt.Errorf("restart lowers the time up to which expired keys may have been dropped from %s to %s", m.collector.expiredUpTo, next.collector.expiredUpTo)
 	case m.lease.Voter != next.lease.Voter || m.lease.voted != next.lease.voted:
@@ -92,13 +92,14 @@ func (m *Machine) checkRestoredVersions(restarted *Machine) (err error) {
 	return err
 }
 
-// checkRestoredPlacement compares the configurations and the configuration logs.
+// checkRestoredPlacement returns an error if the restarted machine has a different cluster configuration or Raft log
+// than m.
 func (m *Machine) checkRestoredPlacement(restarted *Machine) error {
 	if m.configuration == nil {
 		return nil
 	}
 	if restarted.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, restarted.restored)) {
-		return errors.New("restart changes the configuration")
+		return errors.New("restart changes the cluster configuration")
 	}
 	return m.raft.CheckAgain(restarted.raft.Log)
 }
@@ -123,7 +124,7 @@ func (m *Machine) checkRestoredDedup(restarted *Machine) error {
 
 func (m *Machine) checkRestoredImports(restarted *Machine) error {
 	if here, there := m.imports.remainingCount(), restarted.imports.remainingCount(); m.imports.inProgress != restarted.imports.inProgress || here != there {
-		return fmt.Errorf("restart changes the pending imports (%d before, %d after)", here, there)
+		return fmt.Errorf("restart changes the backup keys that remain to be imported (%d before, %d after)", here, there)
 	}
 	return nil
 }

@@ -17,8 +17,9 @@ import (
 func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wire.Welcome) {
 	if m.isKnownConfiguration(welcome.Store) {
 		if c := m.deletion; m.stage == stageDeleted && message.Epoch < c.Epoch && !welcome.Decides && welcome.Missing != "" {
-			// The member is waiting for this incarnation's vote, and all others that knew of the deletion may have
-			// lost their disks.
+			// This node was deleted, but the responding member does not know that and is waiting for this node's vote.
+			// Send it the newer configuration, since all other nodes that knew of the deletion may have lost their
+			// disks.
 			m.sendWithClusterHeader(c, welcome.Address, message.From, m.latestPosition(), &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)})
 		}
 		return
@@ -43,8 +44,8 @@ func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wir
 	}
 }
 
-// adoptIfListedIn adopts the configuration c if it lists this incarnation, either as a member or as ended, and reports
-// whether it does.
+// adoptIfListedIn adopts the configuration c if it names this node's incarnation, as a current or a former member, and
+// reports whether it does.
 func (m *Machine) adoptIfListedIn(c *view.Configuration) bool {
 	switch {
 	case c.MemberOf(m.identity.Life) >= 0:
@@ -185,7 +186,7 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	m.out.Records = m.out.Records[:0]
 	m.persistIncarnation()
 	m.persistMemberAddresses()
-	m.imports.persistUnfinished()
+	m.imports.persistUnfinishedImports()
 	m.startSeekingCluster(view.BootstrapProposal{})
 	m.log("%s discarded its data and is rejoining as a new incarnation", m.identity.Address)
 }
@@ -204,8 +205,8 @@ func (m *Machine) receiveFirstConfiguration(message *wire.Message) {
 	}
 }
 
-// receiveWelcomeFromHelloSender handles the Welcome of a node that this node contacted only because it had sent a
-// Hello. It ignores clusters that have no member at this node's address.
+// receiveWelcomeFromHelloSender handles a Welcome from a peer that is not in this node's VIEW setting, and was
+// contacted only because it had sent a Hello first. It ignores clusters that have no member at this node's address.
 func (m *Machine) receiveWelcomeFromHelloSender(message *wire.Message, welcome *wire.Welcome) {
 	r := codec.NewReader(welcome.Store)
 	c := view.ReadConfiguration(&r)

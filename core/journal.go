@@ -15,13 +15,14 @@ type journal struct {
 }
 
 // markDirty notes that this Step changes durable state, and returns the position at which the change will be durable.
-// Every change must call markDirty or record.
+// Every change must call markDirty or addRecord.
 func (j *journal) markDirty() Position {
 	j.dirty = true
 	return j.position + 1
 }
 
-// latestPosition returns the position of all changes so far, including this Step's.
+// latestPosition returns the log position that covers all changes to durable state so far, including those of the
+// current Step.
 func (j *journal) latestPosition() Position {
 	if j.dirty {
 		return j.position + 1
@@ -29,7 +30,8 @@ func (j *journal) latestPosition() Position {
 	return j.position
 }
 
-// addRecord adds a record to this Step, and returns its position. It copies id and value.
+// addRecord adds a disk record to the output of the current Step, and returns the log position at which it will be
+// durable. It copies id and value.
 func (j *journal) addRecord(kind byte, id []byte, value []byte) Position {
 	position := j.markDirty()
 	if !j.config.Volatile {

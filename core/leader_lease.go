@@ -24,12 +24,12 @@ import (
 type lease struct {
 	*replicaState
 	host interface {
-		serveWhenCovered(*call)
+		serveWhenDependenciesMet(*call)
 		respondWhenConfirmed(*call, callResult)
 		respond(*call, callResult)
 	}
 	deciding  *callList // conditional writes that wait for the lease, or for votes
-	numbers   *counterAllocator
+	numbers   *requestNumberAllocator
 	copier    *transferManager
 	collector *tombstoneCollector
 	confirmer *writeConcernTracker

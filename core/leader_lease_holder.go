@@ -309,7 +309,7 @@ func (l *lease) countVotes() {
 		case !c.isWaiting() || c.contest != nil:
 		case !c.decided:
 			if l.mayDecide(c) {
-				l.host.serveWhenCovered(c)
+				l.host.serveWhenDependenciesMet(c)
 			}
 		case l.hasQuorum(c):
 			l.host.respondWhenConfirmed(c, c.result)

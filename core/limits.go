@@ -19,14 +19,15 @@ type Limits struct {
 	Changes       int // versions examined for a watcher in one step; 1,024
 	Recoveries    int // intents and decisions that an owner recovers concurrently; 64
 
-	// ReadOnlyCounters replaces Counters on a read-only node. Such a node forwards its clients' writes, and the
-	// reservation is the only record that it writes for them; 1,048,576.
+	// ReadOnlyCounters is how many request numbers a read-only node reserves on disk at a time, in place of Counters.
+	// Such a node forwards its clients' writes, and the reservation is the only record that it writes for them. The
+	// default is 1,048,576.
 	ReadOnlyCounters int
-	// Confirming is the number of writes waiting for their write concern above which scans of them are rate limited.
-	// The pause is about ten times as long as the scan; 100.
+	// Confirming is how many writes may wait for acknowledgments from replicas before the scans of these writes are
+	// rate limited. The pause between scans is then about ten times as long as a scan. The default is 100.
 	Confirming int
-	// Contended is the number of versions of a key on which conditions must fail before the key gets a contention
-	// queue; 8.
+	// Contended is how many versions of a key must cause conditional writes to fail before further conditional writes
+	// to that key are queued. The default is 8.
 	Contended int
 
 	Sorted    int           // keys sorted for one part of a listing; 2,048

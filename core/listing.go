@@ -47,9 +47,9 @@ func (l *keyLister) releaseIdleIndex() {
 func (l *keyLister) checkIdleIndexReleased() error {
 	switch {
 	case l.lastListedAt == 0 && l.store.IsFollowed():
-		return errors.New("the key index is maintained although no listing is active")
+		return errors.New("the sorted key index is still maintained although no key listing or watch is active")
 	case l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
-		return errors.New("the key index was not released after Limits.OrderKept without a listing")
+		return errors.New("the sorted key index was not freed although it has been unused for longer than Limits.OrderKept")
 	}
 	return nil
 }
@@ -70,8 +70,9 @@ func (m *Machine) routeListing(c *call) {
 	}
 }
 
-// serveListing responds with one part of a listing once this node has the call's dependencies in every slot of the
-// shard. The query must have the current epoch, because parts from different configurations cannot be merged.
+// serveListing responds with one page of this shard's keys, once this node has all writes that the request depends on
+// in every slot of the shard. The query must have the current epoch, because pages from different configurations cannot
+// be merged.
 func (m *Machine) serveListing(c *call) {
 	q, err := wire.ReadListing(c.value)
 	if err != nil || m.servedShard == nil || m.servedShard.ID != c.shard || q.Epoch != m.configuration.Epoch {
@@ -112,7 +113,8 @@ func (m *Machine) serveListing(c *call) {
 func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	l.lastListedAt = max(l.mono, 1)
 	observed := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: l.spare[:0]}
-	// The buffer is retained until it is sent. Its capacity fits a full part of short keys.
+	// The buffer stays in memory until the response is sent, so its capacity is only enough for a full page of short
+	// keys.
 	part := make([]byte, 0, min(l.config.ChunkBytes, 32*q.Limit)+64)
 	count, after := 0, Position(0)
 	now, expired := max(l.clocks.timeForExpiry(), c.context.Clock), hlc.Time(0)
@@ -133,7 +135,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 			part = wire.AppendEntry(part, v.Key, value, v.Expires())
 			count++
 		}
-		// The client's token must cover the deleted keys too.
+		// The causal token returned to the client must also depend on the deletions that the listing has observed.
 		v.Context.MergeInto(&observed)
 		after = max(after, Position(position))
 		return true
@@ -176,8 +178,8 @@ func (l *keyLister) forEachSelectedKey(q *wire.Listing, yield func(*store.Versio
 	return lastKey, true
 }
 
-// rerouteListings does nothing unless this node is out of space. It then reroutes parked listings, since the writes
-// that they wait for will be dropped.
+// rerouteListings routes the key listings that are waiting for missing writes again, if this node is out of disk space
+// or memory. Such a node drops replicated writes, so the wait would not end.
 func (m *Machine) rerouteListings() {
 	if !m.isOutOfSpace() {
 		return
@@ -190,7 +192,8 @@ func (m *Machine) rerouteListings() {
 	}
 }
 
-// trackDroppedWrites records the writes in a message that was dropped while out of space.
+// trackDroppedWrites records which replicated writes this node discarded with message for lack of disk space or memory,
+// so that it can detect when a key listing would be incomplete.
 func (l *keyLister) trackDroppedWrites(message *wire.Message) {
 	l.mayLackKeys = true
 	b, ok := message.Body.(*wire.Batch)

@@ -25,13 +25,14 @@ var (
 
 // Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.
 type Machine struct {
-	// State that all components share. Its methods never call a component.
+	// The state that all components of the machine share. The methods of these fields never call a component.
 	nodeEnv
 	journal
 	placement
 	replicaState
 
-	// Components. Each has access to the shared state, and to the other components that Machine.reset passes to it.
+	// The components of the machine. Each has access to the shared state above, and to the other components that
+	// Machine.reset passes to it.
 	raft           configLog
 	administration adminHandler
 	discovery      peerDiscovery
@@ -45,12 +46,12 @@ type Machine struct {
 	expirer        keyExpirer
 	imports        backupImporter
 	tasks          taskRunner
-	changer        changer
+	changer        writeCoordinator
 	recoverer      recoverer
-	counters       counterAllocator
+	counters       requestNumberAllocator
 	dedup          forwardDeduplicator
 
-	// Finding the cluster; see bootstrap.go and join.go.
+	// State for finding or bootstrapping a cluster; see bootstrap.go and join.go.
 	bootstrapper           *forming.Former
 	incarnationUnsaved     bool                   // the incarnation is not persisted yet
 	incarnationSavedAt     Position               // position of the incarnation's record
@@ -65,7 +66,7 @@ type Machine struct {
 	seenIntentChanges    uint64              // store.Turns when the calls blocked by intents were last checked
 	intentWaitProgressed bool                // one of those calls has made progress since
 
-	// Pauses, restarts and shutdown; see pause_detection.go, catchup.go and shutdown.go.
+	// State for handling process pauses, restarts and shutdown; see pause_detection.go, catchup.go and shutdown.go.
 	disk              diskHangDetector
 	dueAt             time.Duration // the last Output.WakeAt; zero before the first step
 	pauseDelayUntil   time.Duration // client writes wait until then after a pause
@@ -112,8 +113,8 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	return m, nil
 }
 
-// reset reinitializes m without an incarnation. It works in place because the components point to each other. It
-// keeps the fields of e that belong to the process.
+// reset clears all state of m, including its incarnation id, and connects its components. It works in place because the
+// components point to each other. It keeps the fields of e that describe the process rather than the incarnation.
 func (m *Machine) reset(e nodeEnv) {
 	e.identity, e.stage, e.refusal = view.InitialMember{Address: e.config.Address}, stageStarting, ""
 	e.boot = e.random.Uint64() | 1
@@ -136,9 +137,9 @@ func (m *Machine) reset(e nodeEnv) {
 		expirer:   keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
 		imports:   backupImporter{journal: journal, submit: m.importKey},
 		tasks:     newTaskRunner(env, m.submitInternalCall),
-		changer:   changer{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*writing)},
+		changer:   writeCoordinator{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*coordinatedWrite)},
 		recoverer: recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
-		counters:  counterAllocator{journal: journal},
+		counters:  requestNumberAllocator{journal: journal},
 		dedup:     forwardDeduplicator{journal: journal},
 		waiting:   newWaitingCalls(),
 	}
@@ -177,7 +178,7 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.handleClientRequest(&input.Request)
 	case InputCancel:
 		m.cancelRequest(input.Request.ID)
-		m.changer.cancel(input.Request.ID)
+		m.changer.cancelWrite(input.Request.ID)
 	case InputMessage:
 		m.receiveMessage(input.Message)
 	case InputStop:

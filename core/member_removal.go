@@ -15,17 +15,17 @@ import (
 // might arrive after this node has been removed.
 const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
 
-// hasUnfinishedWrites reports whether some writes would end with an unknown outcome if this incarnation's closed
-// replica ids retired now. These are conditional writes waiting for the votes of former owners, and all writes that a
-// leaving member has forwarded.
+// hasUnfinishedWrites reports whether this node has writes in progress that would end with an unknown outcome if it
+// finished handing over its slots now. These are conditional writes waiting for the votes of former owners, and all
+// writes that a leaving member has forwarded.
 func (m *Machine) hasUnfinishedWrites() bool {
 	return m.lease.holder.superseded || m.configuration.Members[m.self].Leaving &&
 		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.isImport() })
 }
 
-// downMembersBlockingRemoval returns the members whose reports the removal of leaver is waiting for, if all of them
-// have been down for ForwardTimeout. Otherwise it returns nil: either no member is blocking the removal, or one will
-// report soon.
+// downMembersBlockingRemoval returns the members that must confirm that they have the data of leaver before it can be
+// removed, if all of them have been down for ForwardTimeout. Otherwise it returns nil: either no member is blocking the
+// removal, or one will confirm soon.
 func (ad *adminHandler) downMembersBlockingRemoval(leaver view.IncarnationID) (down []view.IncarnationID, addresses []string) {
 	down = ad.configuration.WaitsFor(leaver)
 	for _, life := range down {
@@ -38,9 +38,9 @@ func (ad *adminHandler) downMembersBlockingRemoval(leaver view.IncarnationID) (d
 	return down, addresses
 }
 
-// expelRedundantLeavingMembers proposes to remove leaving members that are waiting only for members that are down, if
-// this node is the Raft leader.
-func (ad *adminHandler) expelRedundantLeavingMembers() {
+// expelLeaversBlockedByDownMembers proposes to remove each leaving member whose data handover is delayed only by
+// members that are down. It acts only on the Raft leader.
+func (ad *adminHandler) expelLeaversBlockedByDownMembers() {
 	if !ad.raft.Leading() {
 		return
 	}

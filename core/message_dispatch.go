@@ -24,7 +24,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 		return
 	}
 	if _, ok := message.Body.(*wire.Forward); ok && m.stage == stageSeeking {
-		m.bootstrapFromForward(message)
+		m.bootstrapFromForwardedRequest(message)
 	}
 	if m.configuration == nil {
 		m.receiveFirstConfiguration(message) // other messages come from a peer that bootstrapped a moment earlier
@@ -76,7 +76,7 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.DurabilityReport:
 		m.receiveDurabilityReport(from, message.Epoch, body)
 	case *wire.NotUnderstood:
-		m.receiveNotUnderstood(from)
+		m.receiveUnknownMessageReply(from)
 	case *wire.Reply:
 		m.receiveReply(from, message.Epoch, body)
 	case *wire.Notice:

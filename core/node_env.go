@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// nodeEnv is the state that all components share: the process, the incarnation and the current input.
+// nodeEnv is the state that all components of a Machine share. It describes the process, the node's identity and the
+// input that is being handled.
 type nodeEnv struct {
 	config        Config
 	random        *rand.ChaCha8
@@ -44,8 +45,8 @@ func (e *nodeEnv) alarm(format string, args ...any) {
 	e.out.Alarms = append(e.out.Alarms, fmt.Sprintf(format, args...))
 }
 
-// sendToAddress queues a message to an address, without a cluster id. life is zero if the receiver's incarnation is
-// unknown.
+// sendToAddress queues a message to an address, without a cluster id. receiver is zero if the incarnation at that
+// address is unknown.
 func (e *nodeEnv) sendToAddress(address string, receiver view.IncarnationID, after Position, body wire.Body) {
 	e.out.Sends = append(e.out.Sends, Send{To: address, After: after, Message: &wire.Message{From: e.identity.Life, To: receiver, Body: body}})
 }
@@ -76,8 +77,8 @@ const (
 	stageDeleted                        // deleted from the cluster, and waiting for an invitation
 )
 
-// hasEnded reports whether the incarnation has ended, and so permanently rejects requests. nodeEnv.refusal holds the
-// reason.
+// hasEnded reports whether this incarnation of the node was deleted or has lost its data, and so permanently rejects
+// requests. nodeEnv.refusal holds the reason.
 func (s lifecycleStage) hasEnded() bool { return s == stageEnding || s == stageDeleted }
 
 // isSeekingCluster reports whether the node is looking for a cluster.

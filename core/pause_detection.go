@@ -19,7 +19,7 @@ func (m *Machine) detectPause(wall int64) {
 	m.pauseDelayUntil = m.mono + m.config.HeartbeatInterval/4
 	m.disk.since = 0 // the disk may have caught up during the pause
 	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
-		// The other members have treated this node as down.
+		// The pause was so long that the other members have treated this node as down, so contact them at once.
 		m.discovery.wasAway, m.nextHeartbeat = true, m.mono
 		for i := range m.peers {
 			m.peers[i].stale = true

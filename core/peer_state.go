@@ -24,14 +24,14 @@ type peerState struct {
 	releaseDoubted   time.Duration // when the first of these requests was sent
 	releaseIsEarlier bool          // they went unanswered for so long that the peer must run an earlier release
 
-	// From the peer's heartbeats.
+	// The following fields are set from the peer's heartbeats.
 	have, lastHave    causal.Coverage // durable applied vectors in the last two heartbeats
 	copied, toCopy    uint64          // keys of its full transfers since the last reshard began
 	diskFull          bool            // its disk is full, so it accepts no writes
 	restoreStateKnown bool            // a heartbeat has set restoring
 	restoring         bool            // it is still importing a backup
 
-	// From the peer's notices, which report its clock and announce its shutdown.
+	// The following fields are set from the peer's notices, which report its clock and announce its shutdown.
 	latest              wire.Stamp    // stamp of the last notice
 	latestWall          uint64        // wall clock in the last notice
 	stoppedProcessStamp wire.Stamp    // last stamp of its previous process, once a new process has been seen
@@ -49,7 +49,7 @@ type peerState struct {
 	clockNoticeStamp    wire.Stamp    // stamp of the notice that set clock and stamp
 	nextResync          time.Duration // earliest time to respond to an old-looking notice again
 
-	// From the peer's durability reports.
+	// The following fields are set from the peer's durability reports, which list the writes that it has on disk.
 	report            *wire.DurabilityReport // its last report in this epoch, or nil
 	stale             bool                   // report predates a pause of this node
 	reportAt          time.Duration          // when the last report arrived, which shows its release; 0 if never
@@ -57,7 +57,8 @@ type peerState struct {
 	reportRequestedAt time.Duration          // when a report was last requested
 	reportPending     bool                   // that request is unanswered
 
-	// For state transfers that are withheld until the peer has the tombstone watermark.
+	// The following fields track a state transfer that this node delays until the peer knows up to which time
+	// tombstones were dropped (the watermark).
 	withheldFor   hlc.Time      // the watermark last sent to it
 	withheldUntil time.Duration // earliest time to send that watermark again
 }
@@ -92,13 +93,14 @@ func (p *peerState) wasReportRequestedWithin(now, d time.Duration) bool {
 	return p.reportRequestedAt != 0 && now-p.reportRequestedAt < d
 }
 
-// mayBeRestoringBackup reports whether the peer is importing a backup, or is up and has yet to report on that.
+// mayBeRestoringBackup reports whether the peer is importing a backup, or is up and has not yet reported whether it is.
 func (p *peerState) mayBeRestoringBackup(up bool) bool {
 	return p.restoring || !p.restoreStateKnown && up
 }
 
-// stampAt converts a local monotonic time to the peer's stamp. It returns zero if the peer's clock is unknown.
-func (p *peerState) stampAt(now time.Duration) wire.Stamp {
+// estimatePeerClockAt estimates the reading of the peer's monotonic clock at the local time now. It returns zero if the
+// peer's clock is unknown.
+func (p *peerState) estimatePeerClockAt(now time.Duration) wire.Stamp {
 	if !p.clockKnown {
 		return 0
 	}
@@ -113,7 +115,8 @@ func (p *peerState) isNoticeFromStoppedProcess(n *wire.Notice, now wire.Stamp) b
 	return n.Stopping && p.stoppedProcessStamp != 0 && !clocksDisagree(p.stoppedProcessStamp.Since(n.Stamp), 0) && !sentSince
 }
 
-// isNoticeFromOtherProcess reports whether n comes from a different process than the last notice.
+// isNoticeFromOtherProcess reports whether the clock report n comes from a different process than the peer's previous
+// report, as it does after a restart.
 func (p *peerState) isNoticeFromOtherProcess(n *wire.Notice) bool {
 	return p.latest != 0 && clocksDisagree(p.latest.Since(n.Stamp), 0)
 }
@@ -130,10 +133,10 @@ func (p *peerState) allowTimeRequest(now, interval time.Duration) bool {
 	return p.timeRequests <= most
 }
 
-// allowClockResync reports whether to request the peer's time in response to a notice that looks old, and allows that
-// at most once per interval. The notice may look old only because the peer misjudges this node's clock. If both sides
-// misjudge, neither would ever accept another notice. A response echoes the request's stamp exactly, and so corrects
-// the estimate.
+// allowClockResync reports whether to request the peer's time after a clock report from it that looks old, and allows
+// that at most once per interval. The report may look old only because the peer's estimate of this node's clock is
+// wrong. If both estimates are wrong, neither side would ever accept another report. A response echoes the request's
+// clock reading exactly, and so corrects the estimate.
 func (p *peerState) allowClockResync(now, interval time.Duration) bool {
 	if !p.clockKnown || now < p.nextResync {
 		return false
@@ -172,7 +175,8 @@ func (p *peerState) applyNotice(n *wire.Notice, now wire.Stamp) bool {
 	return true
 }
 
-// updateClockOffsets records the peer's clocks from a notice that arrived promptly.
+// updateClockOffsets records how far the peer's clocks differ from the local monotonic clock. n is a clock report from
+// the peer that arrived promptly.
 func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration) {
 	if p.clockKnown && n.Stamp == p.clockNoticeStamp {
 		return // a duplicate, which was in flight for longer

@@ -53,7 +53,8 @@ func (pl *placement) canPeerAcceptWrites(member int) bool {
 	return pl.isPeerAvailable(member) && !pl.peers[member].diskFull
 }
 
-// updateOwnAssignments derives this node's assignments from the configuration.
+// updateOwnAssignments recomputes from the configuration which shards are assigned to this node, and which one it
+// serves.
 func (pl *placement) updateOwnAssignments() {
 	pl.own = pl.configuration.AssignmentsOf(pl.identity.Life)
 	pl.serving, pl.servedShard, pl.replica = nil, nil, 0
@@ -64,8 +65,8 @@ func (pl *placement) updateOwnAssignments() {
 	}
 }
 
-// updateSiblings derives the members that share slots with this node.
-func (pl *placement) updateSiblings(held shard.Set) {
+// updateReplicationPeers recomputes which other members are replicas of some of this node's slots.
+func (pl *placement) updateReplicationPeers(held shard.Set) {
 	pl.others, pl.recipients, pl.sources = pl.others[:0], pl.recipients[:0], pl.sources[:0]
 	for i := range pl.configuration.Members {
 		life := pl.incarnationOf(i)
@@ -98,7 +99,8 @@ func (pl *placement) updateSiblings(held shard.Set) {
 	}
 }
 
-// rebuildPeers rebuilds peers, keeping the state of the incarnations that were already members.
+// rebuildPeers rebuilds the per-member state after a configuration change. It keeps the state of the nodes that were
+// already members.
 func (pl *placement) rebuildPeers(old *view.Configuration) {
 	members := pl.configuration.Members
 	peers := make([]peerState, len(members))
@@ -119,7 +121,8 @@ func (pl *placement) rebuildPeers(old *view.Configuration) {
 	pl.detector = view.NewDetector(len(members), pl.config.SuspectAfter, pl.mono).Following(pl.detector, before)
 }
 
-// sendToMember queues a message for a member. The shell holds it until the log is durable up to after.
+// sendToMember queues a message for a member. It is not sent until the write-ahead log is durable up to the position
+// after.
 func (pl *placement) sendToMember(member int, after Position, body wire.Body) {
 	pl.fillAndSendMessage(new(wire.Message), member, after, body)
 }
@@ -180,8 +183,8 @@ func (pl *placement) isDiskFull(member int) bool {
 	return pl.peers[member].diskFull
 }
 
-// isRetired reports whether a replica id has retired, which means that every replica of its slots has all its writes
-// there.
+// isRetired reports whether a replica id has retired: it makes no more writes, and every replica of its slots has all
+// the writes that it made.
 func (pl *placement) isRetired(replica causal.ReplicaID) bool {
 	return pl.configuration.Assignment(replica) == nil
 }
@@ -192,8 +195,9 @@ func (pl *placement) memberOwnsReplicaID(member int, replica causal.ReplicaID) b
 	return a != nil && a.Life == pl.incarnationOf(member)
 }
 
-// upSiblingWithSlot returns the entry of member in sources if it is up and holds slot, and nil otherwise.
-func (pl *placement) upSiblingWithSlot(member int, slot shard.Slot) *siblingReplica {
+// replicaIfUpAndHoldsSlot returns member as a source for state transfers if it is up and is a replica of slot, and nil
+// otherwise.
+func (pl *placement) replicaIfUpAndHoldsSlot(member int, slot shard.Slot) *siblingReplica {
 	for i := range pl.sources {
 		if s := &pl.sources[i]; s.member == member && pl.detector.Up(member) && s.slots.Has(slot) {
 			return s
@@ -208,10 +212,11 @@ func (pl *placement) replicaMembersFor(c *call) []int {
 	return pl.configuration.Shard(pl.configuration.Layout.Owner(c.slot)).Members
 }
 
-// findMissingInSlots returns a write that the vector need includes and have does not. It is like
-// view.Configuration.Missing, for a set of slots with the same applied vector. If includeUnsettled is set, a write of a
-// dead replica id counts as missing while that id's last sequence number is unknown.
-func (pl *placement) findMissingInSlots(slots *shard.Set, have, need causal.Vector, includeUnsettled bool) (missing causal.Dot, ok bool) {
+// findMissingWriteInSlots returns a write to one of slots that the version vector need includes and the version vector
+// have does not. It is like view.Configuration.Missing, for a set of slots with the same applied vector. If
+// includeUnsettled is set, a write whose author has lost its data counts as missing while the author's last surviving
+// write is unknown.
+func (pl *placement) findMissingWriteInSlots(slots *shard.Set, have, need causal.Vector, includeUnsettled bool) (missing causal.Dot, ok bool) {
 	for _, dot := range need {
 		a := pl.configuration.Assignment(dot.Replica)
 		if a == nil || have.Covers(dot) {
@@ -236,7 +241,7 @@ func (m *Machine) checkPlacement() error {
 	again := placement{nodeEnv: &m.nodeEnv, configuration: m.configuration, self: m.configuration.MemberOf(m.identity.Life)}
 	again.others, again.recipients, again.sources = make([]int, 0, len(m.others)), make([]siblingReplica, 0, len(m.recipients)), make([]siblingReplica, 0, len(m.sources))
 	again.updateOwnAssignments()
-	again.updateSiblings(has)
+	again.updateReplicationPeers(has)
 	var held, growing shard.Set
 	for _, a := range again.own {
 		held = held.Union(&a.Slots)
@@ -248,13 +253,13 @@ func (m *Machine) checkPlacement() error {
 	case !bytes.Equal(m.encoded, view.AppendConfiguration(make([]byte, 0, len(m.encoded)), m.configuration)):
 		return errors.New("cached encoding of the configuration is stale")
 	case m.self != again.self || !slices.Equal(m.others, again.others) || len(m.peers) != len(m.configuration.Members):
-		return fmt.Errorf("cached membership is stale: member %d of %d, want %d of %d", m.self, len(m.peers), again.self, len(m.configuration.Members))
+		return fmt.Errorf("cached membership is stale: this node has index %d among %d members, want index %d among %d", m.self, len(m.peers), again.self, len(m.configuration.Members))
 	case !slices.Equal(m.own, again.own) || m.serving != again.serving || m.servedShard != again.servedShard || m.replica != again.replica:
-		return fmt.Errorf("cached assignments or shard are stale: replica id %d, want %d", m.replica, again.replica)
+		return fmt.Errorf("this node's cached shard assignments differ from the configuration: its replica id is %d, want %d", m.replica, again.replica)
 	case has != held:
-		return fmt.Errorf("held slots differ from assigned slots (%d held, %d assigned)", has.Len(), held.Len())
+		return fmt.Errorf("the slots in the local store differ from those assigned to this node (%d stored, %d assigned)", has.Len(), held.Len())
 	case m.active != growing:
-		return fmt.Errorf("active slots differ from the configuration (%d active, want %d)", m.active.Len(), growing.Len())
+		return fmt.Errorf("the cached set of slots that this node serves or copies differs from the configuration (%d slots, want %d)", m.active.Len(), growing.Len())
 	case !has.Contains(&m.complete):
 		return errors.New("some slots are marked as completely copied, but the local store does not hold them")
 	case !slices.Equal(m.recipients, again.recipients):

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// The first byte of a record's key is its kind (§10).
+// The first byte of a disk record's key identifies the kind of record (SPEC §10).
 const (
 	recordFormat          = 'a' // the format number
 	recordIncarnation     = 'l' // this node's incarnation id and share of the cluster secret
@@ -33,7 +33,8 @@ const (
 	firstSchema     = 1
 	watermarkSchema = 2 // tombstones are dropped
 	expiringSchema  = 3 // keys expire
-	// Conditional writes: an older release would forget its node's vote for a leader lease.
+	// conditionalSchema is the record format for conditional writes. An older release must reject it, because it would
+	// forget the node's vote for a leader lease.
 	conditionalSchema = 4
 	metadataSchema    = 5 // system keys or version metadata
 	newestSchema      = metadataSchema

@@ -19,7 +19,7 @@ import (
 func (m *Machine) restoreFromRecords(records []Record) error {
 	m.incarnationUnsaved = len(records) == 0
 	if m.incarnationUnsaved != (m.position == 0) {
-		return fmt.Errorf("%w: %d records at position %d", ErrDamaged, len(records), m.position)
+		return fmt.Errorf("%w: found %d records at log position %d, but the position must be zero exactly if there are no records", ErrDamaged, len(records), m.position)
 	}
 	if m.incarnationUnsaved {
 		return nil
@@ -83,12 +83,13 @@ func (m *Machine) validateRestoredState() error {
 		return fmt.Errorf("%w: the restore that wrote them was interrupted; restore again into an empty directory", ErrRecords)
 	case m.incarnationUnsaved:
 	case m.identity.Life == 0:
-		return fmt.Errorf("%w: the incarnation record is missing", ErrDamaged)
+		return fmt.Errorf("%w: the incarnation record is missing, so the node's identity is unknown", ErrDamaged)
 	case m.restored != nil && !m.hasMatchingAddress(m.restored):
 		return fmt.Errorf("%w: they belong to %s in cluster %016x, but this node is %s; give it its own data directory, or start it at that address",
 			ErrRecords, m.recordedAddress(), uint64(m.restored.Cluster), m.config.Address)
 	case m.restored == nil && len(m.restoredVote.Founders) > 0:
-		// Otherwise the others could bootstrap with the old vote while this node casts a new one.
+		// The settings must match those of the persisted bootstrap vote. Otherwise the other nodes could bootstrap with
+		// the old vote while this node casts a new one.
 		addresses := make([]string, len(m.restoredVote.Founders))
 		for i, f := range m.restoredVote.Founders {
 			addresses[i] = f.Address
@@ -103,8 +104,8 @@ func (m *Machine) validateRestoredState() error {
 	return nil
 }
 
-// hasMatchingAddress reports whether the configuration c lists this incarnation at Config.Address, or lists it as
-// ended.
+// hasMatchingAddress reports whether the configuration c lists this node's incarnation at Config.Address, or as a
+// former member.
 func (m *Machine) hasMatchingAddress(c *view.Configuration) bool {
 	i := c.MemberOf(m.identity.Life)
 	return i < 0 && c.HasEnded(m.identity.Life) || i >= 0 && c.Members[i].Address == m.config.Address

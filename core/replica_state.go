@@ -46,7 +46,7 @@ func (rs *replicaState) advanceClock(t hlc.Time) Position {
 	return rs.latestPosition()
 }
 
-// minTimestamp returns a lower bound on the timestamp of a write for c.
+// minTimestamp returns a lower bound on the timestamp that a write made for the request c will get.
 func (rs *replicaState) minTimestamp(c *call) hlc.Time {
 	return max(hlc.At(rs.wall), rs.clock.Highest()+1, c.context.Clock+1)
 }
@@ -108,8 +108,8 @@ type advertisedVector struct {
 	nextAt Position        // position of next; zero if there is none
 }
 
-// update advertises the current vector if it is durable, or else the pending snapshot once that is durable. It
-// reports whether the advertised vector was updated.
+// update advances the version vector that this node reports to its peers: to the current vector have if that is
+// durable, or else to an earlier snapshot once that is durable. It reports whether the advertised vector was updated.
 func (av *advertisedVector) update(have causal.Coverage, position, durable Position) (updated bool) {
 	if av.nextAt != 0 && av.nextAt <= durable {
 		av.have, av.next = av.next, av.have
@@ -138,11 +138,11 @@ func (av *advertisedVector) dropSlots(slots *shard.Set) {
 func (av *advertisedVector) checkAgainstApplied(have causal.Coverage, position, durable Position, isRetired func(causal.ReplicaID) bool) error {
 	switch {
 	case av.at > durable:
-		return fmt.Errorf("advertised state is at log position %d, beyond the durable position %d", av.at, durable)
+		return fmt.Errorf("the version vector advertised to peers is from log position %d, beyond the durable position %d", av.at, durable)
 	case av.at == position && !av.have.Equal(have) || av.nextAt == position && position != 0 && !av.next.Equal(have):
-		return fmt.Errorf("applied vector %v differs from the advertised %v or the pending %v", have, av.have, av.next)
+		return fmt.Errorf("the version vector of applied writes, %v, differs from its copy for the same log position (advertised to peers: %v, waiting for a disk sync: %v)", have, av.have, av.next)
 	case !have.CoversAll(av.have.Clone().Forget(isRetired)):
-		return fmt.Errorf("applied vector %v does not cover the advertised %v", have, av.have)
+		return fmt.Errorf("this node has applied the writes %v, but advertises more to its peers: %v", have, av.have)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 		m.probe(ProbeForeignMessage)
 		return
 	}
-	b = m.trimBatch(b)
+	b = m.restrictBatchToOwnSlots(b)
 	switch m.classifyBatch(b) {
 	case batchForOtherSlots:
 		m.probe(ProbeSlotSet) // the batch names none of this node's slots, so it must not advance the applied vector
@@ -111,10 +111,11 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	}
 }
 
-// trimBatch returns b restricted to the slots that are currently assigned to this node. If b begins below the tombstone
-// watermark, it also removes the slots that await a full state transfer. Such a batch has been in flight since this
-// node last held these slots, and the tombstones for its keys may have been dropped.
-func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
+// restrictBatchToOwnSlots returns the replication batch b restricted to the slots that are currently assigned to this
+// node. If b begins below the tombstone watermark, it also removes the slots that await a full state transfer. Such a
+// batch has been in flight since this node last held these slots, and the tombstones for its keys may have been
+// dropped.
+func (m *Machine) restrictBatchToOwnSlots(b *wire.Batch) *wire.Batch {
 	slots := &m.active
 	if b.From < m.collector.watermark.Vector.Get(b.Replica) {
 		complete := m.active.Intersect(&m.complete)
@@ -128,7 +129,8 @@ func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 	return &cut
 }
 
-// startRepairForBatch starts a repair for b and the writes before it, in the slots where they are missing.
+// startRepairForBatch starts an incremental state transfer to fetch the batch b and the writes before it, in the slots
+// where they are missing.
 func (m *Machine) startRepairForBatch(b *wire.Batch, from int) {
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
@@ -141,19 +143,20 @@ func (m *Machine) startRepairForBatch(b *wire.Batch, from int) {
 	}
 }
 
-// batchOrder is the position of a batch relative to the applied vector.
-type batchOrder uint8
+// batchSequenceStatus describes how a batch of replicated writes relates to the writes that this node has already
+// applied, for example whether there is a gap before it.
+type batchSequenceStatus uint8
 
 const (
-	batchForOtherSlots batchOrder = iota // it names none of this node's slots
-	batchApplied                         // all its writes are applied
-	batchAfterGap                        // an earlier batch is missing
-	batchInOrder                         // it is next in at least one slot
+	batchForOtherSlots batchSequenceStatus = iota // it names none of this node's slots
+	batchApplied                                  // all its writes are applied
+	batchAfterGap                                 // an earlier batch is missing
+	batchInOrder                                  // it is next in at least one slot
 )
 
-// classifyBatch compares b with the applied vector. Slots that await a full transfer never have a gap, since the
-// transfer will bring the missing writes.
-func (m *Machine) classifyBatch(b *wire.Batch) batchOrder {
+// classifyBatch determines whether the batch b is next in sequence, already applied, or preceded by a gap. Slots that
+// await a full state transfer never have a gap, since the transfer will bring the missing writes.
+func (m *Machine) classifyBatch(b *wire.Batch) batchSequenceStatus {
 	place := batchForOtherSlots
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
@@ -185,7 +188,7 @@ func (m *Machine) applyBufferedBatches() {
 
 func (m *Machine) applyStreamBuffer(s *replicationStream) (moved bool) {
 	for len(s.buffered) > 0 {
-		b := m.trimBatch(s.buffered[0])
+		b := m.restrictBatchToOwnSlots(s.buffered[0])
 		place := m.classifyBatch(b)
 		if place == batchAfterGap {
 			break
@@ -209,7 +212,8 @@ func (m *Machine) applyStreamBuffer(s *replicationStream) (moved bool) {
 	return moved
 }
 
-// applyBatch applies the writes of b until one has to wait. done is true if none had to.
+// applyBatch applies the replicated writes in batch until it reaches one whose dependencies are missing. done is true
+// if it applied all of them.
 func (m *Machine) applyBatch(batch *wire.Batch) (done, changed bool) {
 	from := batch.From
 	for i := range batch.Writes {
@@ -259,7 +263,8 @@ func (m *Machine) mergeVersion(v *store.Version, position Position) {
 	}
 }
 
-// checkStreams compares the streams with the assignments that share slots with this node.
+// checkStreams returns an error unless this node has exactly one replication stream for each other replica that may
+// write to its slots.
 func (m *Machine) checkStreams() error {
 	held, followed := m.store.Applied().Slots(), 0
 	for i := range m.configuration.Assignments {
@@ -278,18 +283,19 @@ func (m *Machine) checkStreams() error {
 	return nil
 }
 
-// checkBuffer verifies the order of the buffer and its counters.
+// checkBuffer returns an error if the stream's buffered batches are out of order, or their cached count or size is
+// wrong.
 func (s *replicationStream) checkBuffer() error {
 	count, size := 0, 0
 	for i, b := range s.buffered {
 		count += len(b.Writes)
 		size += batchBytes(b)
 		if i > 0 && b.From < s.buffered[i-1].From {
-			return fmt.Errorf("stream of replica id %d: the batch from %d is buffered after the batch from %d", s.replica, b.From, s.buffered[i-1].From)
+			return fmt.Errorf("replication stream of replica id %d is out of order: the batch from sequence number %d is buffered after the batch from %d", s.replica, b.From, s.buffered[i-1].From)
 		}
 	}
 	if s.count != count || s.size != size {
-		return fmt.Errorf("stream of replica id %d: buffer counts %d writes and %d bytes, want %d and %d",
+		return fmt.Errorf("replication stream of replica id %d: buffer counts %d writes and %d bytes, want %d and %d",
 			s.replica, s.count, s.size, count, size)
 	}
 	return nil

@@ -48,7 +48,7 @@ func (m *Machine) handleClientRequest(r *Request) {
 		return
 	}
 	if r.Op == wire.OpChange {
-		m.changer.begin(c)
+		m.changer.startWrite(c)
 		return
 	}
 	m.routeCall(c)
@@ -81,7 +81,7 @@ func (m *Machine) routeCall(c *call) {
 	}
 	switch {
 	case m.stopping && c.condition.Asked && c.isInternal():
-		m.forwardStepDuringShutdown(c)
+		m.forwardInternalRequestDuringShutdown(c)
 	case m.stopping && c.condition.Asked:
 		m.rejectDuringShutdown(c)
 	case !c.isForwardedByMember() && c.op.Writes() && !c.isImport() && !m.isPauseDelayOver():
@@ -101,7 +101,7 @@ func (m *Machine) routeCall(c *call) {
 		if c.step != nil && m.forwardsStep(c) || c.condition.Asked && m.forwardsToLeaseholder(c) {
 			return
 		}
-		m.serveWhenCovered(c)
+		m.serveWhenDependenciesMet(c)
 	case c.isForwardedByMember():
 		m.probe(ProbeForwardMoved)
 		m.respond(c, callResult{status: wire.StatusMoved})
@@ -120,7 +120,7 @@ func (m *Machine) executeCall(c *call) {
 		return
 	}
 	if c.step != nil {
-		m.runStep(c)
+		m.executeWritePhase(c)
 		return
 	}
 	current, after := m.expirer.lookupWithExpiry(c)

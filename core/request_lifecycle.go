@@ -20,14 +20,14 @@ type call struct {
 	key        string
 	value      []byte
 	context    causal.Context // the request's dependencies
-	ttl        uint32         // importTime to live of the written value; see store.Version
+	ttl        uint32         // time to live of the written value; see store.Version
 	importTime hlc.Time       // original timestamp of an import; otherwise zero
 	slot       shard.Slot     // the key's slot
 	shard      shard.ID       // the key's shard, or the shard that the request names
 	step       *hidden.Step   // OpStep
 	state      callState
 
-	// The origin of the call.
+	// The following fields identify the client or member that sent the request.
 	request   RequestID          // id of a local request; zero for a forwarded call
 	forwarder view.IncarnationID // the member that forwarded the call
 	counter   uint64
@@ -38,7 +38,7 @@ type call struct {
 	copies    Copies             // write concern; local requests only
 	condition Condition          // precondition of a write; Asked also marks a step that the leaseholder decides
 
-	// State while the call waits.
+	// The following fields are used while the request is waiting.
 	deadline        time.Duration
 	maxDeadline     time.Duration      // upper bound on deadline, however often an owner extends it
 	due             time.Duration      // time of the next retry, or the deadline
@@ -154,8 +154,8 @@ func resultForVersion(status Status, v *store.Version, after Position) callResul
 
 // resultForLookup returns the result of a call that looked up the version v. v is nil if the key has neither a value
 // nor a tombstone. Its tombstone may then have been garbage collected, while a removed node that is unaware of its
-// removal still serves an older version. So the result carries the epoch of the tombstone watermark, which that node
-// does not know and must wait for (§29).
+// removal still serves an older version. So the result depends on the configuration epoch in which tombstones were last
+// collected, which the removed node does not have and must wait for (§29).
 func (m *Machine) resultForLookup(status Status, v *store.Version, after Position) callResult {
 	if v == nil {
 		return callResult{status: status, context: m.collector.absence, after: after}
@@ -195,8 +195,8 @@ func (m *Machine) suspendCall(c *call, state callState, timeout, retryAfter time
 // hasRoomToWait reports whether the limits on waiting calls allow c to wait in the given state. c may already be
 // waiting in another state.
 func (m *Machine) hasRoomToWait(c *call, state callState) bool {
-	load := m.waiting.loadForState(state)
-	return c != &m.current && load == m.waiting.loadForState(c.state) || load.hasRoomFor(c, &m.config)
+	load := m.waiting.totalsForState(state)
+	return c != &m.current && load == m.waiting.totalsForState(c.state) || load.hasRoomFor(c, &m.config)
 }
 
 // removeWaitingCall removes c from the waiting calls, if it is among them.
@@ -262,7 +262,7 @@ func (m *Machine) respond(c *call, r callResult) {
 // and the result's context.
 func (m *Machine) responseToken(c *call, r callResult) []byte {
 	start := len(m.out.text)
-	if r.includesContextOf(c) {
+	if r.includesCausalContextOf(c) {
 		m.out.text, m.scratch = m.configuration.Tokens.AppendPacked(m.out.text, m.scratch, r.context)
 	} else {
 		m.mergeContexts(c, r)
@@ -271,10 +271,11 @@ func (m *Machine) responseToken(c *call, r callResult) []byte {
 	return m.out.text[start:len(m.out.text):len(m.out.text)]
 }
 
-// includesContextOf reports whether r.context can be returned as it is: it already includes the context of c, and names
-// no retired replica ids. That is so if the call was forwarded to an owner, which may know a newer epoch than this
-// node. It is also so if c has no context, and r.context comes from a single write.
-func (r *callResult) includesContextOf(c *call) bool {
+// includesCausalContextOf reports whether the causal context of the result r can be returned to the client without
+// merging: it already includes the context of the request c, and names no retired replica ids. That is so if c was
+// forwarded to an owner, which may know a newer epoch than this node. It is also so if c has no context, and r.context
+// comes from a single write.
+func (r *callResult) includesCausalContextOf(c *call) bool {
 	return r.merged || c.context.IsZero() && !r.joined
 }
 
@@ -341,7 +342,7 @@ func (m *Machine) retryCall(c *call) {
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats already show peers that this node needs a newer configuration
 	case c.state == callParked:
 		m.transfers.startRepair(c.missing, c.slot, -1)
-		m.proxyReadToSibling(c)
+		m.proxyReadToOtherReplica(c)
 	case !c.op.Writes():
 		m.retryReadAtNextOwner(c)
 	default:

@@ -36,14 +36,16 @@ func (m *Machine) beginShutdownIfRequested() {
 	}
 }
 
-// isStampAfterShutdownBegan reports whether a stamp echoed by a peer is from after the announcement of this shutdown.
-// An acknowledgment of an earlier shutdown does not cover the requests that the peer has forwarded since.
-func (m *Machine) isStampAfterShutdownBegan(sent wire.Stamp) bool {
-	return m.stopping && m.isStampAtOrAfter(sent, m.stoppedAt)
+// isEchoedTimeAfterShutdownBegan reports whether sent, a reading of this node's clock that a peer has echoed, was taken
+// after this node announced its current shutdown. An acknowledgment of an earlier shutdown does not cover the requests
+// that the peer has forwarded since.
+func (m *Machine) isEchoedTimeAfterShutdownBegan(sent wire.Stamp) bool {
+	return m.stopping && m.isEchoedTimeAtOrAfter(sent, m.stoppedAt)
 }
 
-// blocksShutdown reports whether c may wait for a long time, here or at an owner, and has had no effect. A write that
-// is waiting at an owner may still run there, so the shutdown waits for its reply.
+// blocksShutdown reports whether the request c should be rejected rather than delay a shutdown: it may wait for a long
+// time, here or at an owner, and has had no effect yet. A write that is waiting at an owner may still run there, so the
+// shutdown waits for its reply.
 func (c *call) blocksShutdown() bool {
 	return !c.isFromLocalRestore() && (c.state == callParked || c.state == callAwaitingVotes || c.isBlockingWatch() || c.waitsAtOwner && !c.op.Writes())
 }
@@ -60,9 +62,9 @@ func (m *Machine) rejectDuringShutdown(c *call) {
 	}
 }
 
-// forwardStepDuringShutdown forwards an internal task's request that needs the leader lease to another owner, because
-// this node is shutting down. This node finishes the task before it exits.
-func (m *Machine) forwardStepDuringShutdown(c *call) {
+// forwardInternalRequestDuringShutdown forwards an internal task's request that needs the leader lease to another
+// owner, because this node is shutting down. This node finishes the task before it exits.
+func (m *Machine) forwardInternalRequestDuringShutdown(c *call) {
 	if target, _ := m.pickOwner(c, 0); target >= 0 {
 		m.forwardToMember(c, target, false)
 		return
@@ -72,9 +74,9 @@ func (m *Machine) forwardStepDuringShutdown(c *call) {
 
 const reasonStopping = "This node stops; ask another one. Nothing was done"
 
-// shouldReturnForShutdown reports whether a forwarded call should be sent back because this node is shutting down.
+// shouldSendBackDuringShutdown reports whether a forwarded call should be sent back because this node is shutting down.
 // Calls from older releases are served, since those would retry at this node.
-func (m *Machine) shouldReturnForShutdown(c *call) bool {
+func (m *Machine) shouldSendBackDuringShutdown(c *call) bool {
 	from := m.configuration.MemberOf(c.forwarder)
 	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].release >= release.V030
 }
@@ -163,7 +165,7 @@ func (m *Machine) RejoinWarning() string {
 func (m *Machine) unreplicatedSlots() (unreplicated shard.Set, siblingAvailable bool) {
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
-		if left := m.uncoveredSlots(&p.Slots, p.Vector); len(p.Vector) > 0 || m.store.LiveIn(&left) > 0 {
+		if left := m.slotsWithUnconfirmedWrites(&p.Slots, p.Vector); len(p.Vector) > 0 || m.store.LiveIn(&left) > 0 {
 			unreplicated = unreplicated.Union(&left)
 		}
 	}
@@ -173,8 +175,9 @@ func (m *Machine) unreplicatedSlots() (unreplicated shard.Set, siblingAvailable 
 	return unreplicated, siblingAvailable
 }
 
-// checkUnreplicated returns an error if unreplicatedSlots finds slots although nothing was written.
-func (m *Machine) checkUnreplicated() error {
+// checkUnreplicatedSlots returns an error if this node claims to have unreplicated writes although it has no writes at
+// all.
+func (m *Machine) checkUnreplicatedSlots() error {
 	written := m.store.Live() > 0
 	for _, p := range m.store.Applied() {
 		written = written || len(p.Vector) > 0
@@ -185,9 +188,9 @@ func (m *Machine) checkUnreplicated() error {
 	return nil
 }
 
-// uncoveredSlots returns the subset of slots in which no other available owner has reported all the writes of the
-// vector have.
-func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set {
+// slotsWithUnconfirmedWrites returns those of slots in which no other available owner has confirmed that it has all
+// writes in the version vector have.
+func (m *Machine) slotsWithUnconfirmedWrites(slots *shard.Set, have causal.Vector) shard.Set {
 	left := *slots
 	for i := range m.sources {
 		s := &m.sources[i]
@@ -208,9 +211,9 @@ func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set
 	return left
 }
 
-// pollLaggingSiblings requests durability reports from the other replicas that may be missing some of this node's
+// pollLaggingReplicas requests durability reports from the other replicas that may be missing some of this node's
 // writes. The heartbeats sent in the same step make them fetch those writes.
-func (m *Machine) pollLaggingSiblings() {
+func (m *Machine) pollLaggingReplicas() {
 	alone, _ := m.unreplicatedSlots()
 	for i := range m.sources {
 		if s := &m.sources[i]; m.isPeerAvailable(s.member) && s.slots.Intersects(&alone) {

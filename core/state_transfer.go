@@ -32,12 +32,12 @@ type incomingTransfers struct {
 
 	installed Position // position of the last installed transfer, or zero
 
-	// The number of consecutive repairs that returned no new writes; the replica with the missing write may be down.
-	// Each source is tried once without delay, and then the node backs off.
+	// emptyRepairs is the number of consecutive incremental transfers (repairs) that returned no new writes; the
+	// replica with the missing write may be down. Each source is tried once without delay, and then the node backs off.
 	emptyRepairs int
 	backoffUntil time.Duration
 
-	// Progress of the last reshard, in keys.
+	// copied and toCopy are the number of keys transferred so far and in total for the last reshard.
 	copied, toCopy uint64
 	abandoned      uint64 // keys in toCopy whose transfers were abandoned and not yet restarted
 }
@@ -76,14 +76,14 @@ func (ts *incomingTransfers) checkProgress() error {
 	if t := ts.full; t != nil {
 		left += t.keys - t.copied
 		if came := t.staged; came != nil && t.forReshard && !t.catchingUp && t.copied != uint64(came.Len()) {
-			return fmt.Errorf("state transfer counts %d keys, but %d are staged", t.copied, came.Len())
+			return fmt.Errorf("state transfer counts %d keys as copied, but has buffered %d", t.copied, came.Len())
 		}
 	}
 	if ts.toCopy-ts.copied != left {
-		return fmt.Errorf("reshard progress is %d of %d keys, but %d remain", ts.copied, ts.toCopy, int64(left))
+		return fmt.Errorf("reshard progress says that %d of %d keys are copied, which does not match the %d keys left to transfer", ts.copied, ts.toCopy, int64(left))
 	}
 	if t := ts.repair; t != nil && !t.slots.Has(t.wantSlot) {
-		return fmt.Errorf("the state transfer for write %s does not include its slot", t.want)
+		return fmt.Errorf("the state transfer that should fetch the missing write %s does not include that write's slot", t.want)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 	if preferred < 0 && tm.emptyRepairs >= len(tm.sources) && tm.mono < tm.backoffUntil {
 		return
 	}
-	source := tm.upSiblingWithSlot(preferred, slot)
+	source := tm.replicaIfUpAndHoldsSlot(preferred, slot)
 	if source == nil {
 		source = tm.pickRepairSource(missing, slot)
 	}
@@ -132,8 +132,9 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 			t.slots = t.slots.Intersect(&tm.complete) // a repair omits writes of retired replica ids, which new slots need
 		}
 	}
-	// The pull states the durable vector, so it can be sent at once. The exception is a transfer that was just
-	// installed: waiting for the sync is cheaper than fetching its data again.
+	// The request names only the writes that are already durable here, so it can be sent without waiting for the disk.
+	// The exception is right after another transfer was installed: waiting for the sync is then cheaper than fetching
+	// that data again.
 	t.have = tm.advertised.have.Least(&t.slots)
 	if tm.installed > tm.advertised.at {
 		t.have, t.after = tm.store.Applied().Least(&t.slots), tm.latestPosition()
@@ -187,20 +188,20 @@ func (tm *transferManager) resendPulls(source int) {
 	}
 }
 
-// isRepairOutdated reports whether the repair t should be restarted with a newer vector: the vector in its request is
-// behind the tombstone watermark, but this node has caught up since. No source responds to such a request, because it
-// looks like data loss.
+// isRepairOutdated reports whether the incremental transfer t should be restarted with a newer version vector. That is
+// so if the vector in its request lacks writes below the tombstone watermark, which this node has received since. No
+// source responds to such a request, because it looks like data loss.
 func (tm *transferManager) isRepairOutdated(t *stateTransfer) bool {
 	lacks := func(have causal.Vector) bool {
-		_, lacks := tm.findMissingInSlots(&t.slots, have, tm.collector.watermark.Vector, true)
+		_, lacks := tm.findMissingWriteInSlots(&t.slots, have, tm.collector.watermark.Vector, true)
 		return lacks
 	}
 	return t.boot == 0 && lacks(t.have) && !lacks(tm.advertised.have.Least(&t.slots))
 }
 
-// alternativeSource returns another member that has the write wanted by the current repair, if the repair's source has
-// announced its shutdown and stopped responding. Otherwise it returns -1. Without switching sources, requests would
-// wait until that source counts as down.
+// alternativeSource returns another member that has the write that the current incremental transfer is fetching, if
+// that transfer's source has announced its shutdown and stopped responding. Otherwise it returns -1. Without switching
+// sources, requests would wait until that source counts as down.
 func (tm *transferManager) alternativeSource() int {
 	t := tm.repair
 	if t == nil || !tm.peers[t.source].stopping || tm.mono < t.due-tm.config.RetryInterval*3/4 {

@@ -72,9 +72,9 @@ func (tm *transferManager) receiveTransferPart(from int, epoch uint64, s *wire.S
 	}
 }
 
-// splitLargeTransfer leaves the slots that a large transfer has not reached to a later transfer. Each transfer is
-// persisted as one unit, which costs memory and time. The source sends slots in order, so all slots up to the last
-// version's have at least been started.
+// splitLargeTransfer shortens a state transfer that has grown too large: the slots that it has not reached yet are left
+// for a later transfer. Each transfer is persisted as one unit, which costs memory and time. The source sends slots in
+// order, so all slots up to the last version's have at least been started.
 func (tm *transferManager) splitLargeTransfer(t *stateTransfer, last []store.Version) {
 	if len(last) == 0 {
 		return
@@ -90,7 +90,8 @@ func (tm *transferManager) splitLargeTransfer(t *stateTransfer, last []store.Ver
 	t.staged.Restrict(&slots)
 }
 
-// updateBackoff counts consecutive repairs that returned no new writes, and delays the next repair after each of them.
+// updateBackoff counts consecutive incremental state transfers that returned no new writes, and delays the next
+// transfer after each of them.
 func (tm *transferManager) updateBackoff(t *stateTransfer) {
 	if t.staged.Len() > 0 || !tm.store.Applied().CoversAll(t.staged.To()) {
 		tm.emptyRepairs, tm.backoffUntil = 0, 0
@@ -187,7 +188,7 @@ func (m *Machine) resumeAfterTransfer() {
 }
 
 // fetchMissingData fetches the data that this node needs before it may serve: first a full transfer of its new slots,
-// then the last writes of closed replica ids.
+// then the last writes of the former replicas of these slots.
 func (tm *transferManager) fetchMissingData() {
 	if tm.readOnly {
 		return
@@ -241,7 +242,7 @@ func (tm *transferManager) startFullTransfer() {
 			down = append(down, tm.addressOf(s.member))
 		}
 	}
-	tm.alarmAboutDownHolders(down, awaited.Len())
+	tm.alarmAboutUnreachableData(down, awaited.Len())
 	if left := orphans.Minus(&awaited); !left.IsEmpty() {
 		tm.markDirty()
 		tm.complete = tm.complete.Union(&left)
@@ -251,9 +252,9 @@ func (tm *transferManager) startFullTransfer() {
 	}
 }
 
-// alarmAboutDownHolders raises an alarm that names the down members that may hold the remaining data of slots without
-// an owner.
-func (tm *transferManager) alarmAboutDownHolders(down []string, slots int) {
+// alarmAboutUnreachableData alerts the operator that some slots have no serving replica, and names the members that are
+// down and may hold the remaining data of these slots.
+func (tm *transferManager) alarmAboutUnreachableData(down []string, slots int) {
 	if len(down) == 0 {
 		return
 	}

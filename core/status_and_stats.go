@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// This file has the accessors that a shell may call between steps.
+// This file has the accessors that the code driving a Machine may call between two calls to Step.
 
 // Configuration returns the current configuration, or nil if the node belongs to no cluster. The result is immutable.
 func (m *Machine) Configuration() *view.Configuration { return m.configuration }
@@ -48,7 +48,7 @@ func (m *Machine) Copied() uint64 { return m.transfers.totalProgress().Moved }
 // contradict it.
 func (m *Machine) Wall() int64 { return m.wall }
 
-// Incarnation returns this node's incarnation.
+// Incarnation returns the id of this node's incarnation, which changes only when the node starts over without its data.
 func (m *Machine) Incarnation() view.IncarnationID { return m.identity.Life }
 
 // Replica returns the replica id that the node writes under, or zero if it serves no shard.

@@ -31,7 +31,7 @@ func (m *Machine) runDueTimers() {
 	m.transfers.retryPulls()
 	m.handleDueCalls()
 	if m.raft.reportAwaited && m.mono >= m.raft.nextReport && !m.readOnly {
-		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites())
+		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites())
 	}
 	if len(m.administration.requests) > 0 {
 		m.administration.advanceRequests()

@@ -18,7 +18,8 @@ import (
 // every replica and no more can be created, the tombstone can be dropped. The watermark is the time up to which that
 // holds (§29).
 
-// tombstoneCollector advances the watermark and garbage collects tombstones.
+// tombstoneCollector garbage collects tombstones. It agrees with the other members on the watermark, the time up to
+// which they may be dropped.
 type tombstoneCollector struct {
 	*replicaState
 	imports *backupImporter
@@ -51,7 +52,8 @@ func (c *tombstoneCollector) hasTombstones() bool {
 	return !c.config.KeepTombstones && c.store.Tombstones() > 0
 }
 
-// allowsCollection reports whether this node permits collection: KeepTombstones is off, and no import is in progress.
+// allowsCollection reports whether this node permits the garbage collection of tombstones: KeepTombstones is off, and
+// no backup import is in progress.
 func (c *tombstoneCollector) allowsCollection() bool {
 	return !c.config.KeepTombstones && !c.imports.inProgress
 }
@@ -74,7 +76,7 @@ func (c *tombstoneCollector) advanceWatermark() {
 	if c.readOnly {
 		return
 	}
-	if c.isWaitingForOwnSync() {
+	if c.isWaitingForLocalDiskSync() {
 		return
 	}
 	if len(c.others) == 0 {
@@ -83,17 +85,18 @@ func (c *tombstoneCollector) advanceWatermark() {
 	if c.next.Clock == 0 {
 		c.next = c.nextWatermark()
 	}
-	if c.next.Clock != 0 && c.allMembersCover(c.next.Vector) {
+	if c.next.Clock != 0 && c.allMembersHaveWrites(c.next.Vector) {
 		c.raiseWatermark(c.next)
 		c.next = causal.Context{}
 	}
 	c.updateAgreedWatermark()
 }
 
-// isWaitingForOwnSync reports whether this node is the only member and its watermark is not durable yet. The tombstones
-// below the watermark may not be durable either, and a read that finds nothing does not wait for a sync. With other
-// members the problem does not arise: they learn only of durable state, so their watermarks prove durability.
-func (c *tombstoneCollector) isWaitingForOwnSync() bool {
+// isWaitingForLocalDiskSync reports whether tombstone collection must wait for the local disk, because this node is the
+// only member and has not synced its watermark yet. The tombstones below the watermark may not be durable either, and a
+// read that finds nothing does not wait for a sync. With other members the problem does not arise: they learn only of
+// durable state, so their watermarks prove durability.
+func (c *tombstoneCollector) isWaitingForLocalDiskSync() bool {
 	return len(c.others) == 0 && c.watermarkSavedAt > c.durable
 }
 
@@ -128,12 +131,12 @@ func (c *tombstoneCollector) nextWatermark() causal.Context {
 	return next
 }
 
-// allMembersCover reports whether every member durably holds the writes of vector in its slots.
-func (c *tombstoneCollector) allMembersCover(vector causal.Vector) bool {
-	return c.memberCovers(c.self, vector) && !slices.ContainsFunc(c.others, func(i int) bool { return !c.memberCovers(i, vector) })
+// allMembersHaveWrites reports whether every member durably holds the writes of vector in its slots.
+func (c *tombstoneCollector) allMembersHaveWrites(vector causal.Vector) bool {
+	return c.memberHasWrites(c.self, vector) && !slices.ContainsFunc(c.others, func(i int) bool { return !c.memberHasWrites(i, vector) })
 }
 
-func (c *tombstoneCollector) memberCovers(member int, vector causal.Vector) bool {
+func (c *tombstoneCollector) memberHasWrites(member int, vector causal.Vector) bool {
 	have := c.store.Applied() // the watermark is persisted after these writes
 	if member != c.self {
 		have = c.peers[member].report.Have
@@ -172,7 +175,7 @@ func (c *tombstoneCollector) setWatermark(to causal.Context) {
 // updateAgreedWatermark finds the lowest watermark that any member has persisted. Tombstones below it may be dropped,
 // because a replica that still has one knows that it no longer counts.
 func (c *tombstoneCollector) updateAgreedWatermark() {
-	if c.isWaitingForOwnSync() {
+	if c.isWaitingForLocalDiskSync() {
 		return
 	}
 	lowest := c.watermark
@@ -185,7 +188,7 @@ func (c *tombstoneCollector) updateAgreedWatermark() {
 			lowest = report.Watermark
 		}
 	}
-	c.startDroppingIfCovered()
+	c.startDroppingIfCaughtUp()
 	if lowest.Clock > c.dropBelow && c.agreed.Clock == 0 && !c.config.KeepTombstones {
 		c.agreed = causal.Context{Epoch: lowest.Epoch, Clock: lowest.Clock}
 		for _, i := range c.others {
@@ -193,20 +196,20 @@ func (c *tombstoneCollector) updateAgreedWatermark() {
 				c.agreed.Vector = c.agreed.Vector.RaiseAll(part.Vector)
 			}
 		}
-		c.startDroppingIfCovered()
+		c.startDroppingIfCaughtUp()
 	}
 }
 
-// startDroppingIfCovered starts dropping the tombstones below the agreed watermark, if this node has all the writes
+// startDroppingIfCaughtUp starts dropping the tombstones below the agreed watermark, if this node has all the writes
 // that the members had when they reported that watermark.
-func (c *tombstoneCollector) startDroppingIfCovered() {
-	if c.agreed.Clock != 0 && c.memberCovers(c.self, c.agreed.Vector) {
+func (c *tombstoneCollector) startDroppingIfCaughtUp() {
+	if c.agreed.Clock != 0 && c.memberHasWrites(c.self, c.agreed.Vector) {
 		c.epoch, c.dropBelow, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
 		c.dropping, c.nextScanSlot, c.due, c.progressAt = true, 0, c.mono, c.mono
 	}
 }
 
-// canDropTombstones reports whether dropTombstoneBatch will have work when it is due.
+// canDropTombstones reports whether there are tombstones that the next call to dropTombstoneBatch may drop.
 func (c *tombstoneCollector) canDropTombstones() bool {
 	return c.dropping && !c.readOnly && c.configuration != nil
 }
@@ -239,7 +242,7 @@ func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 	}
 }
 
-// checkWatermarkState verifies the state derived from the watermark.
+// checkWatermarkState returns an error if the state derived from the tombstone watermark is inconsistent with it.
 func (c *tombstoneCollector) checkWatermarkState() error {
 	absence := causal.Context{}
 	if c.watermark.Epoch > 1 {
@@ -247,11 +250,11 @@ func (c *tombstoneCollector) checkWatermarkState() error {
 	}
 	switch epoch, clock := c.store.Watermark(); {
 	case epoch != c.watermark.Epoch || clock != c.watermark.Clock:
-		return fmt.Errorf("watermark is %s in epoch %d, but the store has %s in epoch %d", c.watermark.Clock, c.watermark.Epoch, clock, epoch)
+		return fmt.Errorf("tombstone collection watermark is %s in epoch %d, but the local store has %s in epoch %d", c.watermark.Clock, c.watermark.Epoch, clock, epoch)
 	case c.absence.Epoch() != absence.Epoch:
 		return fmt.Errorf("the causal context for reads of missing keys must have epoch %d, got %d", absence.Epoch, c.absence.Epoch())
 	case c.dropBelow > c.watermark.Clock:
-		return fmt.Errorf("tombstones are dropped up to %s, beyond the watermark %s", c.dropBelow, c.watermark.Clock)
+		return fmt.Errorf("tombstones are being dropped up to time %s, but that is safe only up to the watermark %s", c.dropBelow, c.watermark.Clock)
 	}
 	return nil
 }
@@ -297,7 +300,7 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		}
 	}
 	for _, i := range c.others {
-		if c.peers[i].report == nil || !c.memberCovers(i, c.next.Vector) {
+		if c.peers[i].report == nil || !c.memberHasWrites(i, c.next.Vector) {
 			return members[i].Address, "lacks writes"
 		}
 	}
@@ -320,6 +323,6 @@ func (c *tombstoneCollector) mayMissDeletions(since *wire.Since) bool {
 			return true
 		}
 	}
-	_, lacks := c.findMissingInSlots(&c.servedShard.Slots, since.Vector, w.Vector, true)
+	_, lacks := c.findMissingWriteInSlots(&c.servedShard.Slots, since.Vector, w.Vector, true)
 	return lacks
 }

@@ -18,21 +18,21 @@ import (
 
 // joint is a write of several keys at the node that its client has asked.
 type joint struct {
-	*writing
+	*coordinatedWrite
 	tries    int
 	try      hidden.Attempt // the current one
 	prepared []callResult   // of its intents, by change; the zero value: not asked
 	fence    hlc.Time       // up to which attempts are known to be in vain
 }
 
-func newJoint(w *writing) *joint { return &joint{writing: w} }
+func newJoint(w *coordinatedWrite) *joint { return &joint{coordinatedWrite: w} }
 
 // attempt puts intents on all keys. The first attempt does that at once, and gives way to any lock. Later ones wait for locks,
 // and take them in the order of the keys, so that no two wait for each other.
 func (j *joint) attempt() {
 	ch := j.changer
 	if j.gone || j.abandoned {
-		j.answer(callResult{status: wire.StatusUnsatisfied})
+		j.respondToClient(callResult{status: wire.StatusUnsatisfied})
 		return
 	}
 	j.tries++
@@ -46,7 +46,7 @@ func (j *joint) attempt() {
 	j.try.Decision = hidden.DecisionKey(j.Changes[0].Key, id)
 	if j.Alone {
 		if j.try.Arbiter = ch.arbiterOf(shard.SlotOf(j.try.Decision)); j.try.Arbiter == 0 {
-			j.answer(callResult{status: wire.StatusShardDown})
+			j.respondToClient(callResult{status: wire.StatusShardDown})
 			return
 		}
 	}
@@ -166,9 +166,9 @@ func (j *joint) giveWay(r callResult) {
 		j.attempt()
 	case again && j.scheduleRetry(j.attempt):
 	case r.status == wire.StatusUnknown: // an intent is no write
-		j.answer(callResult{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys did not respond in time" + nothingWritten})
+		j.respondToClient(callResult{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys did not respond in time" + nothingWritten})
 	default:
-		j.answer(r)
+		j.respondToClient(r)
 	}
 }
 
@@ -178,7 +178,7 @@ func (j *joint) fail(i int) {
 	outcome := wire.Outcome{Failed: i, Effects: []wire.Effect{effectOf(&j.prepared[i])}}
 	whole := wire.AppendOutcome(nil, &outcome)
 	if j.prepared = nil; j.ID == "" {
-		j.tell(callResult{value: whole})
+		j.respondWithOutcome(callResult{value: whole})
 		return
 	}
 	proposal := hidden.Decision{Verdict: hidden.Failed, Attempt: j.try, Print: j.print, Outcome: whole}
@@ -199,7 +199,7 @@ func (j *joint) propose(proposal *hidden.Decision, whole []byte) {
 		case d == nil && j.scheduleRetry(func() { j.propose(proposal, whole) }):
 			j.probe(ProbeWriteRepeated)
 		case d == nil:
-			j.answer(callResult{status: wire.StatusUnknown})
+			j.respondToClient(callResult{status: wire.StatusUnknown})
 		case d.Verdict == hidden.Undecided:
 			j.probe(ProbeJointFenced)
 			j.fence, j.doubt = d.Fence, false
@@ -207,7 +207,7 @@ func (j *joint) propose(proposal *hidden.Decision, whole []byte) {
 		case d.Commits(&j.try):
 			j.complete(d, r, j.resultOf(d, r, false))
 		case d.Attempt.Nonce == j.try.Nonce:
-			j.tell(callResult{value: whole})
+			j.respondWithOutcome(callResult{value: whole})
 		default:
 			j.undo()
 			j.repeat(d, r)
@@ -221,21 +221,21 @@ func (j *joint) complete(d *hidden.Decision, commit, answer callResult) {
 	needed := j.copies == CopiesAll || j.Alone && j.copies == CopiesMajority
 	var impatient *delayedFunc
 	if !needed {
-		impatient = j.schedule(j.config.RetryInterval, func() { j.tell(answer) })
+		impatient = j.schedule(j.config.RetryInterval, func() { j.respondWithOutcome(answer) })
 	}
 	j.settleAll(d, commit.context.Unpack(), j.copies, func(done bool) {
 		if j.unschedule(impatient); needed && !done {
 			answer.status = wire.StatusUnconfirmed
 			answer.reason = "The write took effect, but fewer replicas than requested have confirmed it. It may still reach the others"
 		}
-		j.tell(answer)
+		j.respondWithOutcome(answer)
 	})
 }
 
 // repeat gives the answer of an earlier request with the same id.
 func (j *joint) repeat(d *hidden.Decision, r callResult) {
 	if d.Print != j.print {
-		j.answer(callResult{status: wire.StatusReused, reason: reused})
+		j.respondToClient(callResult{status: wire.StatusReused, reason: reused})
 		return
 	}
 	j.probe(ProbeWriteReplayed)
@@ -247,10 +247,10 @@ func (j *joint) repeat(d *hidden.Decision, r callResult) {
 		j.sendRequest(internalRequest{key: j.Changes[outcome.Failed].Key, context: j.seen}, func(now callResult) {
 			outcome.Effects[0].Value = now.value
 			answer.value = wire.AppendOutcome(nil, &outcome)
-			j.tell(answer)
+			j.respondWithOutcome(answer)
 		})
 	default:
-		j.tell(answer)
+		j.respondWithOutcome(answer)
 	}
 }
 

@@ -69,7 +69,7 @@ func (m *Machine) decide(c *call) {
 		return
 	}
 	if current != nil {
-		c.follow(current.Context)
+		c.addDependencies(current.Context)
 	}
 	if current != nil && !current.Deleted && c.condition.Asked && d.Settles(proposal) && !m.mayBeOvertaken(current) {
 		m.confirmDecision(c, &d, resultForVersion(wire.StatusFound, current, after))
@@ -114,7 +114,7 @@ func (m *Machine) keepDecision(c *call, d *hidden.Decision, finished bool) (stor
 	if finished || d.Final && d.Verdict != hidden.Committed {
 		v.TTL = secondsOf(m.config.RepeatWindow)
 	}
-	return m.mintMade(c, v)
+	return m.createAndReportVersion(c, v)
 }
 
 // finalize notes that a quorum has a decision. Beyond its lease this node could overwrite what the next leaseholder decides.
@@ -136,7 +136,7 @@ func (m *Machine) finish(c *call) {
 		m.respond(c, m.resultForLookup(wire.StatusNotFound, current, position))
 		return
 	}
-	c.follow(current.Context)
+	c.addDependencies(current.Context)
 	d.Final = true
 	v, position := m.keepDecision(c, &d, true)
 	m.respond(c, resultForVersion(wire.StatusReplaced, &v, position))
@@ -150,14 +150,14 @@ func (m *Machine) settle(c *call) {
 		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusNotFound, held, Position(position)))
 		return
 	}
-	c.follow(held.Context)
+	c.addDependencies(held.Context)
 	var end store.Version
 	var after Position
 	m.writeInOneBatch(func() {
 		if intent := hidden.IntentOf(held); c.step.At != 0 && intent.Writes {
 			m.writePart(c, intent.Next, c.step.At)
 		}
-		end, after = m.mintMade(c, store.Version{Key: key, Deleted: true})
+		end, after = m.createAndReportVersion(c, store.Version{Key: key, Deleted: true})
 	})
 	m.respondWhenConfirmed(c, resultForVersion(wire.StatusDeleted, &end, after))
 }
@@ -167,10 +167,10 @@ func (m *Machine) settle(c *call) {
 func (m *Machine) writePart(c *call, next store.Version, at hlc.Time) {
 	next.Dot, next.Context = causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq + 1}, causal.Pack(causal.Context{Clock: at})
 	if current, _ := m.store.Lookup(c.key); current != nil && store.Join(current, &next) == current {
-		c.follow(current.Context)
+		c.addDependencies(current.Context)
 		return
 	}
-	m.mintMade(&call{context: c.context, importTime: at}, next)
+	m.createAndReportVersion(&call{context: c.context, importTime: at}, next)
 }
 
 // intentsOn returns the intents on the key of a call.

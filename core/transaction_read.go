@@ -122,7 +122,7 @@ func (m *Machine) releaseHeld() bool {
 	}
 	for _, c := range m.waiting.deciding.all() {
 		if c.isWaiting() && c.locked && !c.decided && c.contest == nil && m.servesSlot(c.slot) && m.lease.mayDecide(c) {
-			m.serveWhenCovered(c)
+			m.serveWhenDependenciesMet(c)
 		}
 	}
 	return true

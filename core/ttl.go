@@ -107,7 +107,8 @@ func (m *Machine) checkTTLSupport(c *call) bool {
 	return !waits
 }
 
-// resumeTTLWrites routes the calls that checkTTLSupport has postponed.
+// resumeTTLWrites continues the writes with a TTL that were waiting to learn whether all members support expiry; see
+// checkTTLSupport.
 func (m *Machine) resumeTTLWrites() {
 	for _, c := range m.waiting.ahead.all() {
 		if c.ttl != 0 && c.timerIndex >= 0 {

@@ -21,8 +21,8 @@ type waitingCalls struct {
 	confirming  []*call             // writes waiting for their write concern; may include finished calls
 	deciding    callList            // conditional writes waiting for the votes of other owners
 	watching    callList            // watch queries waiting for a change
-	parked      waitingLoad         // load of the calls waiting for dependencies
-	elsewhere   waitingLoad         // load of the calls waiting for other nodes
+	parked      waitingCallTotals   // load of the calls waiting for dependencies
+	elsewhere   waitingCallTotals   // load of the calls waiting for other nodes
 }
 
 func newWaitingCalls() waitingCalls {
@@ -30,26 +30,28 @@ func newWaitingCalls() waitingCalls {
 	return waitingCalls{byRequestID: make(map[RequestID]*call), forwarded: make(map[uint64]*call), timers: timers}
 }
 
-// waitingLoad counts waiting calls and the bytes of their keys and values.
-type waitingLoad struct{ calls, size int }
+// waitingCallTotals counts waiting calls and the bytes of their keys and values.
+type waitingCallTotals struct{ calls, size int }
 
-// hasRoomFor reports whether there is room for c.
-func (l *waitingLoad) hasRoomFor(c *call, config *Config) bool {
+// hasRoomFor reports whether the request c can wait too without exceeding the limits on the number and size of waiting
+// requests.
+func (l *waitingCallTotals) hasRoomFor(c *call, config *Config) bool {
 	return l.calls < config.MaxWaiting && l.size+c.payloadBytes() <= config.MaxWaitingBytes
 }
 
-// loadForState returns the load that a state counts toward. Calls waiting for dependencies and calls waiting for other
-// nodes have separate limits.
-func (w *waitingCalls) loadForState(state callState) *waitingLoad {
+// totalsForState returns the counters that track the requests waiting in the given state. Requests waiting for
+// dependencies and requests waiting for other nodes have separate limits.
+func (w *waitingCalls) totalsForState(state callState) *waitingCallTotals {
 	if state == callParked {
 		return &w.parked
 	}
 	return &w.elsewhere
 }
 
-// adjustLoad adds c to the load of its state, or subtracts it if change is -1.
-func (w *waitingCalls) adjustLoad(c *call, delta int) {
-	load := w.loadForState(c.state)
+// adjustCountAndSize adds the request c to the count and size of the requests that wait in the same state, or subtracts
+// it if delta is -1.
+func (w *waitingCalls) adjustCountAndSize(c *call, delta int) {
+	load := w.totalsForState(c.state)
 	load.calls += delta
 	load.size += delta * c.payloadBytes()
 }
@@ -63,7 +65,7 @@ func (w *waitingCalls) len() int { return len(w.timers.Items()) }
 // add registers a waiting call.
 func (w *waitingCalls) add(c *call) {
 	w.timers.Push(c)
-	w.adjustLoad(c, 1)
+	w.adjustCountAndSize(c, 1)
 	if !c.isForwardedByMember() {
 		w.byRequestID[c.request] = c
 	}
@@ -73,7 +75,7 @@ func (w *waitingCalls) add(c *call) {
 func (w *waitingCalls) remove(c *call) {
 	if c.isWaiting() {
 		w.timers.Remove(c.timerIndex)
-		w.adjustLoad(c, -1)
+		w.adjustCountAndSize(c, -1)
 	}
 	w.removeFromStateIndex(c)
 	w.dropForwards(c)
@@ -82,12 +84,12 @@ func (w *waitingCalls) remove(c *call) {
 	}
 }
 
-// changeState moves c to another state.
+// changeState makes the request c wait for another kind of event, and updates the counts and indexes.
 func (w *waitingCalls) changeState(c *call, state callState) {
 	w.removeFromStateIndex(c)
-	w.adjustLoad(c, -1)
+	w.adjustCountAndSize(c, -1)
 	c.state = state
-	w.adjustLoad(c, 1)
+	w.adjustCountAndSize(c, 1)
 }
 
 // reschedule sets when c is next due, capped at its deadline.
@@ -115,7 +117,7 @@ func (w *waitingCalls) indexByMissingWrite(c *call, missing causal.Dot) {
 	}
 }
 
-// removeFromStateIndex removes c from the list of its state.
+// removeFromStateIndex removes the request c from the index of the requests that wait for the same kind of event.
 func (w *waitingCalls) removeFromStateIndex(c *call) {
 	switch {
 	case c.waitIndex >= 0:
@@ -217,13 +219,13 @@ func (w *waitingCalls) pruneEmptyWaitLists() {
 	w.missing = slices.DeleteFunc(w.missing, func(list *replicaWaitList) bool { return len(list.calls.Items()) == 0 })
 }
 
-// checkIndexes verifies the indexes and counters against the calls.
+// checkIndexes returns an error if the indexes and counters are inconsistent with the set of waiting requests.
 func (w *waitingCalls) checkIndexes() error {
 	own, forwarded, parked, ahead := 0, 0, 0, 0
-	loads := map[*waitingLoad]waitingLoad{}
+	loads := map[*waitingCallTotals]waitingCallTotals{}
 	for _, c := range w.timers.Items() {
-		l := loads[w.loadForState(c.state)]
-		loads[w.loadForState(c.state)] = waitingLoad{calls: l.calls + 1, size: l.size + c.payloadBytes()}
+		l := loads[w.totalsForState(c.state)]
+		loads[w.totalsForState(c.state)] = waitingCallTotals{calls: l.calls + 1, size: l.size + c.payloadBytes()}
 		if !c.isForwardedByMember() {
 			own++
 		}
@@ -232,7 +234,7 @@ func (w *waitingCalls) checkIndexes() error {
 		case !c.isForwardedByMember() && w.byRequestID[c.request] != c:
 			return fmt.Errorf("waiting request %d is not indexed by its id", c.request)
 		case slices.ContainsFunc(c.attempts, func(a forwardAttempt) bool { return w.forwarded[a.counter] != c }):
-			return fmt.Errorf("forwarded call for %q is not indexed by its counter", c.key)
+			return fmt.Errorf("forwarded request for key %q is missing from the index of requests that await a reply", c.key)
 		case c.state == callAwaitingReplicas && !slices.Contains(w.confirming, c):
 			return fmt.Errorf("write of %q is waiting for replicas, but is missing from the list of such writes", c.key)
 		case c.state == callParked && c.waitIndex >= 0:
@@ -240,56 +242,56 @@ func (w *waitingCalls) checkIndexes() error {
 		case c.state == callParked:
 			ahead++
 			if !w.ahead.contains(c) {
-				return fmt.Errorf("call for %q is waiting for a newer configuration, but is missing from the list of such calls", c.key)
+				return fmt.Errorf("request for key %q is waiting for a newer configuration, but is missing from the list of such requests", c.key)
 			}
 		case c.state == callAwaitingVotes && !w.deciding.contains(c):
 			return fmt.Errorf("conditional write of %q is waiting for votes, but is missing from the list of such writes", c.key)
 		case c.state == callWatching && !w.watching.contains(c):
 			return fmt.Errorf("a watch is waiting, but is missing from the list of waiting watches")
 		case c.waitIndex >= 0:
-			return fmt.Errorf("call for %q is not parked, but is indexed as waiting for write %s", c.key, c.missing)
+			return fmt.Errorf("request for key %q is not waiting for a dependency, but is indexed as waiting for write %s", c.key, c.missing)
 		}
 	}
 	for _, list := range w.missing {
 		for _, c := range list.calls.Items() {
 			if !c.isWaiting() || c.state != callParked || c.missing.Replica != list.replica {
-				return fmt.Errorf("call for %q is indexed under replica id %d, but is not waiting for its writes", c.key, list.replica)
+				return fmt.Errorf("request for key %q is in the wait list for writes of replica id %d, but is not waiting for such a write", c.key, list.replica)
 			}
 		}
 		parked -= len(list.calls.Items())
 		if err := list.calls.Check(); err != nil {
-			return fmt.Errorf("calls parked on replica id %d: %w", list.replica, err)
+			return fmt.Errorf("list of requests waiting for writes of replica id %d: %w", list.replica, err)
 		}
 	}
 	switch {
 	case !w.ahead.isCountConsistent() || !w.deciding.isCountConsistent() || !w.watching.isCountConsistent():
-		return errors.New("a call list has a wrong count of removed calls")
+		return errors.New("a list of waiting requests has a wrong count of removed elements")
 	case len(w.byRequestID) != own:
 		return fmt.Errorf("index of local requests has %d entries, want %d", len(w.byRequestID), own)
 	case len(w.forwarded) != forwarded:
 		return fmt.Errorf("index of forwarded requests has %d entries, want %d", len(w.forwarded), forwarded)
 	case parked != 0:
-		return fmt.Errorf("%d calls are waiting for a write, but are not indexed by that write", parked)
+		return fmt.Errorf("%d requests are waiting for a missing write, but are not in the wait list for that write", parked)
 	case w.ahead.len() != ahead:
-		return fmt.Errorf("%d calls are waiting for a newer configuration, but the list of such calls has %d", ahead, w.ahead.len())
+		return fmt.Errorf("%d requests are waiting for a newer configuration, but the list of such requests has %d", ahead, w.ahead.len())
 	case w.parked != loads[&w.parked] || w.elsewhere != loads[&w.elsewhere]:
-		return fmt.Errorf("counts and sizes of waiting calls are %v for dependencies and %v for other nodes, want %v and %v",
+		return fmt.Errorf("cached count and size are %v for requests waiting for dependencies and %v for requests waiting for other nodes, want %v and %v",
 			w.parked, w.elsewhere, loads[&w.parked], loads[&w.elsewhere])
 	}
 	return w.timers.Check()
 }
 
-// checkParkedCalls returns an error if a call is parked although it could proceed.
+// checkParkedCalls returns an error if a request is still waiting for its dependencies although it could proceed.
 func (m *Machine) checkParkedCalls() error {
 	for _, c := range m.waiting.timers.Items() {
 		switch {
 		case c.state != callParked:
 		case m.stopping && !c.isFromLocalRestore():
-			return fmt.Errorf("call for %q is still waiting for its dependencies during shutdown", c.key)
+			return fmt.Errorf("request for key %q is still waiting for its dependencies during shutdown", c.key)
 		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
-			return fmt.Errorf("call for %q is waiting for write %s, which is already applied", c.key, c.missing)
+			return fmt.Errorf("request for key %q is waiting for write %s, which is already applied", c.key, c.missing)
 		case c.waitIndex < 0 && (!m.postponed || m.canAcceptWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
-			return fmt.Errorf("call for %q is waiting although this node has caught up: the call needs epoch %d, and the current epoch is %d",
+			return fmt.Errorf("request for key %q is waiting although this node has caught up: the request needs configuration epoch %d, and the current epoch is %d",
 				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 		}
 	}

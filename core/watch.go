@@ -24,8 +24,8 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 		l.host.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
-	// The watcher's time may come from a clock that has since been set back. New writes are not ordered after that
-	// time, so it must not expire them.
+	// The time in the watch query may come from a clock that has since been set back. New writes can then have earlier
+	// timestamps, so that time must not make them count as expired.
 	now := max(l.clocks.timeForExpiry(), c.context.Clock, min(since.Expired, l.clock.Highest()))
 	a := changesPartBuilder{limit: l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
 	from := uint64(1)
@@ -89,7 +89,7 @@ type changesPartBuilder struct {
 	unlimited bool // the size limit does not apply
 }
 
-// addVersion appends v to the part if the query selects its key. It returns false if the part is full.
+// addVersion appends v to the watch response if the query selects its key. It returns false if the response is full.
 func (a *changesPartBuilder) addVersion(v *store.Version) bool {
 	gone := v.Deleted || v.ExpiredBy(a.now)
 	if !a.q.Asks(v.Key) {
@@ -196,7 +196,7 @@ func (l *keyLister) checkWaitingWatches() (err error) {
 		l.store.Versions(func(v *store.Version) bool {
 			known := since.Vector.Covers(v.Dot) || since.Epoch != 0 && l.configuration.Retired(v.Dot.Replica, since.Epoch)
 			if !known && q.Asks(v.Key) && l.servedShard.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
-				err = fmt.Errorf("a watch is still waiting although write %s of %s matches it", v.Dot, v.Key)
+				err = fmt.Errorf("a watch is still waiting although write %s to key %s matches its query", v.Dot, v.Key)
 			}
 			return err == nil
 		})
@@ -204,7 +204,7 @@ func (l *keyLister) checkWaitingWatches() (err error) {
 	return err
 }
 
-// pollWatches calls pollWatch for each waiting query.
+// pollWatches responds to each waiting watch query that has a change to report or has timed out.
 func (l *keyLister) pollWatches() {
 	for _, c := range l.waiting.watching.all() {
 		l.pollWatch(c)

@@ -149,13 +149,14 @@ func (cf *writeConcernTracker) checkWaitingWrites() error {
 	return nil
 }
 
-// markUnconfirmed changes r to StatusUnconfirmed, with the number of replicas known to have the write.
+// markUnconfirmed turns r into the result of a write that took effect but reached too few replicas: StatusUnconfirmed,
+// with the number of replicas known to have the write.
 func (cf *writeConcernTracker) markUnconfirmed(c *call, r *callResult) {
 	have, want := cf.countReplicas(c, r)
 	cf.probe(ProbeUnconfirmed)
 	r.status = wire.StatusUnconfirmed
 	r.reason = fmt.Sprintf("The write took effect, but only %d of its %s confirmed it; %d were requested. It may still reach the others",
-		have, formatReplicasHave(len(cf.replicaMembersFor(c))), want)
+		have, formatReplicaCountWithVerb(len(cf.replicaMembersFor(c))), want)
 	if have == 0 && cf.configuration.HasEnded(c.writer) {
 		r.reason = reasonMayBeLost
 	}
@@ -173,7 +174,7 @@ func (cf *writeConcernTracker) respondAfterDeadline(c *call) {
 	cf.host.respond(c, r)
 }
 
-func formatReplicasHave(n int) string {
+func formatReplicaCountWithVerb(n int) string {
 	if n == 1 {
 		return "1 replica has"
 	}

@@ -11,11 +11,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The node that gets a wire.Write runs it as an internal task. One key takes one step. With an id that step is repeated until its
-// outcome is known. Several keys take the steps of transaction_coordinator.go.
+// The node that receives a wire.Write from a client coordinates it as an internal task. A write of one key takes one
+// request to an owner of the key. If the write has an idempotency key, that request is retried until its outcome is
+// known. A write of several keys is a transaction; see transaction_coordinator.go.
 
-// changer is the part that runs the writes of this node's clients.
-type changer struct {
+// writeCoordinator runs the wire.Write requests of this node's clients, such as transactions and idempotent writes.
+type writeCoordinator struct {
 	*replicaState
 	host interface {
 		respond(*call, callResult)
@@ -23,31 +24,32 @@ type changer struct {
 	}
 	errands *taskRunner
 
-	running  map[RequestID]*writing
-	upgraded bool           // no member that was up has been of an earlier release
-	starts   []*delayedFunc // of writes that wait for members to tell their releases
-	answered call           // working memory
+	running  map[RequestID]*coordinatedWrite
+	upgraded bool           // all members that were up support these writes
+	starts   []*delayedFunc // writes that wait for members to report their release numbers
+	answered call           // reused for each response
 }
 
-// writing is a wire.Write under way.
-type writing struct {
+// coordinatedWrite is a client's wire.Write that this node is coordinating.
+type coordinatedWrite struct {
 	internalTask
-	changer *changer
+	changer *writeCoordinator
 	wire.Write
 	request RequestID
 	follows causal.Context // what the client has seen
 	copies  Copies
 	print   uint32
 
-	gone    bool      // the client waits no more
-	doubt   bool      // a step may have taken effect
-	pending RequestID // the one step of a write of one key, while it is under way
+	gone    bool      // the client has disconnected
+	doubt   bool      // an earlier attempt may have taken effect
+	pending RequestID // the request in flight for a write of one key, or zero
 }
 
-// begin takes the call of a client. The call ends here; the answer is that of the task.
-func (ch *changer) begin(c *call) {
+// startWrite validates a client's OpChange request and starts an internal task for it. The call c ends here, and the
+// task sends the response later.
+func (ch *writeCoordinator) startWrite(c *call) {
 	write, err := wire.ReadWrite(c.value)
-	if problem := problemOf(&write, err); problem != "" {
+	if problem := invalidWriteReason(&write, err); problem != "" {
 		ch.host.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
 		return
 	}
@@ -60,7 +62,7 @@ func (ch *changer) begin(c *call) {
 		ch.host.respond(c, callResult{status: wire.StatusOverloaded})
 		return
 	}
-	w := &writing{changer: ch, Write: write, request: c.request, follows: c.context.Clone(), copies: c.copies}
+	w := &coordinatedWrite{changer: ch, Write: write, request: c.request, follows: c.context.Clone(), copies: c.copies}
 	w.internalTask = internalTask{
 		taskRunner: ch.errands, seen: c.context.Clone(),
 		until: ch.mono + 2*ch.config.ForwardTimeout, limit: ch.mono + ch.config.DependencyWait + 2*ch.config.ForwardTimeout,
@@ -72,8 +74,9 @@ func (ch *changer) begin(c *call) {
 	w.enqueue(w.start)
 }
 
-// problemOf says why a write is none, "" if it is one.
-func problemOf(w *wire.Write, err error) string {
+// invalidWriteReason returns the reason why the write w is invalid, or "" if it is valid. err is the error from
+// decoding w.
+func invalidWriteReason(w *wire.Write, err error) string {
 	if err != nil {
 		return "The write is malformed"
 	}
@@ -94,26 +97,28 @@ func problemOf(w *wire.Write, err error) string {
 
 const reservedKey = "The key begins with a prefix that is reserved for system keys"
 
-// start waits until no member is of an earlier release, and takes the first step.
-func (w *writing) start() {
-	old, waits := w.changer.findEarlier()
+// start waits until all members that are up are known to support this kind of write, and then sends its first request.
+// It rejects the write if a member runs a release that is too old.
+func (w *coordinatedWrite) start() {
+	old, waits := w.changer.findMemberOnOldRelease()
 	switch {
 	case w.gone:
-		w.answer(callResult{status: wire.StatusUnsatisfied})
+		w.respondToClient(callResult{status: wire.StatusUnsatisfied})
 	case old != "":
-		w.answer(callResult{status: wire.StatusTooOld, reason: old + " runs an earlier release, which does not support this kind of write; update it" + nothingWritten})
+		w.respondToClient(callResult{status: wire.StatusTooOld, reason: old + " runs an earlier release, which does not support this kind of write; update it" + nothingWritten})
 	case waits:
-		w.changer.awaits(w.schedule(w.config.RetryInterval/4, w.start))
+		w.changer.resumeOnReleaseReport(w.schedule(w.config.RetryInterval/4, w.start))
 	case len(w.Changes) == 1:
-		w.apply()
+		w.sendSingleKeyWrite()
 	default:
 		newJoint(w).attempt()
 	}
 }
 
-// findEarlier names a member that is up, and has not told its release though it was asked for long. waits says that an answer
-// may still come. A store that has such writes already asks no more: an earlier release cannot follow it anyway.
-func (ch *changer) findEarlier() (address string, waits bool) {
+// findMemberOnOldRelease returns the address of a member that is up but has long ignored requests for its release
+// number, and so must run a release before 0.4.0. waits is true if some member has yet to respond. The check is skipped
+// once the local store holds data that needs 0.4.0, since an older release could not replicate it anyway.
+func (ch *writeCoordinator) findMemberOnOldRelease() (address string, waits bool) {
 	if ch.upgraded || ch.store.Traces() != 0 || ch.configuration == nil || ch.errands.abandoned {
 		return "", false
 	}
@@ -123,8 +128,8 @@ func (ch *changer) findEarlier() (address string, waits bool) {
 			p.releaseAsked = 0
 			continue
 		}
-		// Silence counts only while this node keeps requesting the release. A conclusion stands for a while, after which
-		// the member may have been upgraded.
+		// A member's silence indicates an old release only while this node keeps requesting its release number. That
+		// conclusion expires after a while, because the member may have been upgraded.
 		gap := ch.mono - p.releaseAsked
 		if p.releaseAsked == 0 || gap > ch.config.DependencyWait || gap > ch.config.RetryInterval && !p.releaseIsEarlier {
 			p.releaseDoubted, p.releaseIsEarlier = ch.mono, false
@@ -141,10 +146,10 @@ func (ch *changer) findEarlier() (address string, waits bool) {
 	return address, waits
 }
 
-// receiveRelease takes what a member says of its release.
-func (ch *changer) receiveRelease(from int, said *wire.Release) {
+// receiveRelease records the release number that a member reports, and resumes the writes that were waiting for it.
+func (ch *writeCoordinator) receiveRelease(from int, said *wire.Release) {
 	p := &ch.peers[from]
-	p.release, p.releaseAsked = max(p.release, said.Number), 0 // a notice lowers it again, and the next question begins anew
+	p.release, p.releaseAsked = max(p.release, said.Number), 0 // a notice can lower the release again; the next request then starts a new wait
 	if said.Asked {
 		ch.sendToMember(from, 0, &wire.Release{Number: release.Current})
 	}
@@ -157,48 +162,50 @@ func (ch *changer) receiveRelease(from int, said *wire.Release) {
 	ch.starts = nil
 }
 
-// awaits has paused work go on as soon as a member tells its release.
-func (ch *changer) awaits(start *delayedFunc) {
+// resumeOnReleaseReport arranges for the delayed function start to run early, as soon as a member reports its release
+// number.
+func (ch *writeCoordinator) resumeOnReleaseReport(start *delayedFunc) {
 	ch.starts = append(slices.DeleteFunc(ch.starts, func(p *delayedFunc) bool { return p.then == nil }), start)
 }
 
-// apply makes the change of one key.
-func (w *writing) apply() {
+// sendSingleKeyWrite sends a write that changes only one key to an owner of that key.
+func (w *coordinatedWrite) sendSingleKeyWrite() {
 	change := &w.Changes[0]
 	step := &hidden.Step{Kind: hidden.Apply, Change: *change, Print: w.print}
 	if w.ID != "" {
 		step.ID = hidden.IDOf(change.Key, w.ID)
 	}
-	if w.gone { // a late repetition could undo what its client has written since
-		w.answer(callResult{status: wire.StatusUnknown})
+	if w.gone { // a late retry could overwrite what its client has written since
+		w.respondToClient(callResult{status: wire.StatusUnknown})
 		return
 	}
 	decided := change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
-	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: decided, copies: w.copies}, w.applied)
+	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: decided, copies: w.copies}, w.handleSingleKeyResult)
 }
 
-func (w *writing) applied(r callResult) {
+func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
 	w.pending, w.doubt = 0, w.doubt || r.status == wire.StatusUnknown
 	switch {
 	case r.status.RevealsState():
-		w.tell(r)
+		w.respondWithOutcome(r)
 	case r.status == wire.StatusReused || !w.doubt:
-		w.answer(r)
-	case w.ID != "" && w.scheduleRetry(w.apply):
+		w.respondToClient(r)
+	case w.ID != "" && w.scheduleRetry(w.sendSingleKeyWrite):
 		w.probe(ProbeWriteRepeated)
 	default:
-		w.answer(callResult{status: wire.StatusUnknown})
+		w.respondToClient(callResult{status: wire.StatusUnknown})
 	}
 }
 
-// tell answers with a result whose value is a wire.Outcome.
-func (w *writing) tell(r callResult) {
+// respondWithOutcome responds to the client with r, whose value is an encoded wire.Outcome. It derives the status of
+// the response from that outcome.
+func (w *coordinatedWrite) respondWithOutcome(r callResult) {
 	outcome, _ := wire.ReadOutcome(r.value)
 	switch {
 	case len(outcome.Effects) > 0 && outcome.Effects[0].Failed():
 		r.status, r.reason = outcome.Effects[0].Status, ""
 		if r.status == wire.StatusUnfit {
-			r.reason = unfitFor(&w.Changes[min(outcome.Failed, len(w.Changes)-1)])
+			r.reason = wrongValueTypeMessage(&w.Changes[min(outcome.Failed, len(w.Changes)-1)])
 		}
 	case r.status != wire.StatusUnconfirmed:
 		r.status = wire.StatusAnswered
@@ -207,18 +214,19 @@ func (w *writing) tell(r callResult) {
 		w.seen.Vector = w.changer.configuration.Trim(w.seen.Vector, w.seen.Epoch)
 		r.context, r.merged = causal.Pack(w.seen), true
 	}
-	w.answer(r)
+	w.respondToClient(r)
 }
 
-func unfitFor(c *wire.Change) string {
+func wrongValueTypeMessage(c *wire.Change) string {
 	if c.Action == wire.Add {
 		return "Cannot add: the current value must be an integer without a time to live, and the sum must be within ±9007199254740991" + nothingWritten
 	}
 	return "Cannot change the set: the current value must be an array without a time to live, and the result must not exceed the size limit" + nothingWritten
 }
 
-// answer ends the write for its client.
-func (w *writing) answer(r callResult) {
+// respondToClient finishes the write and sends the result r to its client. It does nothing if the write has already
+// finished.
+func (w *coordinatedWrite) respondToClient(r callResult) {
 	ch := w.changer
 	if ch.running[w.request] != w {
 		return
@@ -233,8 +241,9 @@ func (w *writing) answer(r callResult) {
 	ch.host.respond(c, r)
 }
 
-// cancel notes that a client is gone. Its write is not made any more, unless it is under way.
-func (ch *changer) cancel(id RequestID) {
+// cancelWrite records that the client of a write has disconnected. The write is abandoned unless it is already being
+// executed.
+func (ch *writeCoordinator) cancelWrite(id RequestID) {
 	w := ch.running[id]
 	if w == nil {
 		return
@@ -242,7 +251,7 @@ func (ch *changer) cancel(id RequestID) {
 	if w.gone = true; w.pending == 0 {
 		return
 	}
-	if ch.host.cancelRequest(w.pending); w.callbacks[w.pending] != nil { // else the step has been answered
+	if ch.host.cancelRequest(w.pending); w.callbacks[w.pending] != nil { // otherwise the request has already completed
 		delete(w.callbacks, w.pending)
 		delete(ch.running, id)
 	}

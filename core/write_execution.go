@@ -9,14 +9,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// An owner runs the steps of tasks. Apply and Prepare work out what a change makes of its key; the first writes that, the
-// second keeps it in an intent. A step with c.when.Asked runs at the leaseholder, and is answered when a quorum has it.
+// An owner of a key executes the requests (hidden.Step) that the coordinator of a write sends it. Apply and Prepare
+// both compute the key's next version: Apply writes it, and Prepare stores it in a transaction intent. A request with
+// c.condition.Asked runs at the holder of the leader lease, which responds once a quorum has the result.
 
-// runStep runs a step whose dependencies are here, and which has the lease if it needs that.
-func (m *Machine) runStep(c *call) {
+// executeWritePhase executes one phase of a coordinated write, such as preparing a key for a transaction. This node
+// must have the request's dependencies and, if the request needs it, the leader lease.
+func (m *Machine) executeWritePhase(c *call) {
 	switch c.step.Kind {
 	case hidden.Apply, hidden.Prepare:
-		m.runChange(c)
+		m.applyOrPrepareChange(c)
 	case hidden.Decide:
 		m.decide(c)
 	case hidden.Settle:
@@ -26,17 +28,19 @@ func (m *Machine) runStep(c *call) {
 	}
 }
 
-// leaseBits is by how much the number of a lease is coarser than hybrid time. So it stays below 2⁵³.
+// leaseBits is the number of low bits that are dropped from a hybrid timestamp to form a lease's fencing token, so that
+// the token stays below 2⁵³.
 const leaseBits = 6
 
-// numberLease has a call that takes a lease dated beyond a number which no earlier holder can have.
-func (m *Machine) numberLease(c *call) {
+// assignFencingToken advances the timestamp of a request that acquires a lease, so that the fencing token derived from
+// it is greater than that of every earlier holder.
+func (m *Machine) assignFencingToken(c *call) {
 	if c.step != nil && c.step.Change.Action == wire.Acquire {
 		c.context.Clock = (m.minTimestamp(c)>>leaseBits + 1) << leaseBits
 	}
 }
 
-func (m *Machine) runChange(c *call) {
+func (m *Machine) applyOrPrepareChange(c *call) {
 	change := &c.step.Change
 	current, after := m.expirer.lookupWithExpiry(c)
 	if c.step.ID != (hidden.ID{}) && m.replays(c, current, after) {
@@ -53,11 +57,11 @@ func (m *Machine) runChange(c *call) {
 	}
 	context := c.context
 	if current != nil && (c.condition.Asked || change.Action == wire.Add || change.Action == wire.Amend) {
-		c.follow(current.Context) // what it takes the place of
+		c.addDependencies(current.Context) // the new version depends on the one that it replaces
 	}
 	next, effect := store.Version{}, wire.Effect{Status: wire.StatusUnmet}
 	if holds {
-		next, effect = m.changed(c, current)
+		next, effect = m.computeNextVersion(c, current)
 	}
 	if effect.Failed() && exists {
 		effect.Value, effect.Expires = value, current.Expires()
@@ -67,23 +71,24 @@ func (m *Machine) runChange(c *call) {
 	case writes && !next.Deleted && m.memory != MemoryFree:
 		m.rejectWriteLowMemory(c)
 	case c.step.Kind == hidden.Prepare && !effect.Failed():
-		m.prepare(c, current, next, effect)
+		m.prepareIntent(c, current, next, effect)
 	case writes:
 		m.applyChange(c, current, next, effect)
 	default:
 		c.context = context
-		m.leaveKey(c, current, after, &hidden.Receipt{Effect: effect}, false)
+		m.respondWithoutWriting(c, current, after, &hidden.Receipt{Effect: effect}, false)
 	}
 }
 
-// follow has a call depend on a context as well.
-func (c *call) follow(context causal.Packed) {
-	c.context = c.context.Clone() // the message that brought it stays as it is
+// addDependencies adds the writes in context to the causal dependencies of the request c.
+func (c *call) addDependencies(context causal.Packed) {
+	c.context = c.context.Clone() // do not modify the message that carried the context
 	context.MergeInto(&c.context)
 }
 
-// changed is what the change of a call makes of its key, whose conditions hold.
-func (m *Machine) changed(c *call, current *store.Version) (next store.Version, effect wire.Effect) {
+// computeNextVersion returns the version that the change in c gives its key, and the result to report to the client.
+// The conditions of the change must hold.
+func (m *Machine) computeNextVersion(c *call, current *store.Version) (next store.Version, effect wire.Effect) {
 	change, exists := &c.step.Change, current != nil && !current.Deleted
 	next, effect.Status = store.Version{Key: c.key, Value: change.Value, TTL: change.TTL}, wire.StatusCreated
 	if exists {
@@ -104,7 +109,7 @@ func (m *Machine) changed(c *call, current *store.Version) (next store.Version, 
 		next.Value = wire.LeaseValue(uint64(c.context.Clock>>leaseBits), change.Value)
 		effect.Value = next.Value
 	case wire.Add, wire.Amend:
-		if failure := m.merged(c, current, &next); failure != 0 {
+		if failure := m.applyCounterOrSetChange(c, current, &next); failure != 0 {
 			return next, wire.Effect{Status: failure}
 		}
 		if change.Action == wire.Add {
@@ -115,26 +120,27 @@ func (m *Machine) changed(c *call, current *store.Version) (next store.Version, 
 	return next, effect
 }
 
-// merged makes next the counter or the set that a change leads to. It returns the status of a failure, or zero.
-func (m *Machine) merged(c *call, current, next *store.Version) Status {
+// applyCounterOrSetChange stores in next the counter or set that results from applying the change in c to current. It
+// returns the status of a failure, or zero on success.
+func (m *Machine) applyCounterOrSetChange(c *call, current, next *store.Version) Status {
 	change := &c.step.Change
-	state, ok := m.stateOf(current)
+	state, ok := m.crdtStateOf(current)
 	kind := state.Kind()
 	if change.Action == wire.Amend {
 		if !ok || kind == merge.Counter {
 			return wire.StatusUnfit
 		}
-		state.Amend(m.markOf(c), change.Insert, change.Remove)
+		state.Amend(m.nextCRDTMark(c), change.Insert, change.Remove)
 	} else {
-		before := state.Sum() // additions that have merged can be beyond the range, and may come back
+		before := state.Sum() // merged increments can leave the valid range, and later ones may return to it
 		sum := before + change.Amount
-		if !ok || kind == merge.Set || sum > max(before, wire.MaxCount) || sum < min(before, -wire.MaxCount) || !isCount(before, current) {
+		if !ok || kind == merge.Set || sum > max(before, wire.MaxCount) || sum < min(before, -wire.MaxCount) || !isUsableAsCounter(before, current) {
 			return wire.StatusUnfit
 		}
 		if b := change.Bounds; b != nil && (sum < b.Min || sum > b.Max) {
 			return wire.StatusUnmet
 		}
-		state.Add(m.markOf(c), change.Amount)
+		state.Add(m.nextCRDTMark(c), change.Amount)
 	}
 	if next.SetState(&state, nil); len(change.Insert) > 0 && len(next.Value) > m.config.MaxSetBytes {
 		return wire.StatusUnfit
@@ -142,13 +148,15 @@ func (m *Machine) merged(c *call, current, next *store.Version) Status {
 	return 0
 }
 
-// isCount tells whether the sum of a key is one to add to.
-func isCount(sum int64, v *store.Version) bool {
+// isUsableAsCounter reports whether the version v, whose numeric value is sum, can be incremented: it is a counter or
+// set already, or sum is within ±wire.MaxCount.
+func isUsableAsCounter(sum int64, v *store.Version) bool {
 	return v != nil && v.Merges() || -wire.MaxCount <= sum && sum <= wire.MaxCount
 }
 
-// stateOf is a key as a counter or a set; ok is false if its value is neither.
-func (m *Machine) stateOf(v *store.Version) (state merge.State, ok bool) {
+// crdtStateOf returns the version v as the state of a counter or set. ok is false if its value cannot be used as
+// either.
+func (m *Machine) crdtStateOf(v *store.Version) (state merge.State, ok bool) {
 	switch {
 	case v == nil:
 		return merge.State{Since: m.collector.watermark.Clock}, true
@@ -166,15 +174,16 @@ func (m *Machine) stateOf(v *store.Version) (state merge.State, ok bool) {
 	}
 }
 
-// markOf names the change that a call is about to make.
-func (m *Machine) markOf(c *call) merge.Mark {
+// nextCRDTMark returns the unique id of the change that the request c is about to make to a counter or set.
+func (m *Machine) nextCRDTMark(c *call) merge.Mark {
 	if c.condition.Asked {
 		return merge.Mark{Author: merge.Decided, Seq: uint64(m.minTimestamp(c))}
 	}
 	return merge.Mark{Author: m.replica, Seq: m.lastWriteSeq + 1}
 }
 
-// applyChange writes the key of a call, and keeps the answer if the call has an id.
+// applyChange writes next as the new version of the request's key, and responds. If the request has an idempotency key,
+// it also stores the result for retries.
 func (m *Machine) applyChange(c *call, current *store.Version, next store.Version, effect wire.Effect) {
 	receipt := hidden.Receipt{ID: c.step.ID, Print: c.step.Print, Clock: m.minTimestamp(c), Effect: effect}
 	notes, hasID := next.Metadata(), receipt.ID != hidden.ID{}
@@ -189,19 +198,20 @@ func (m *Machine) applyChange(c *call, current *store.Version, next store.Versio
 	}
 	var position Position
 	m.writeInOneBatch(func() {
-		if next, position = m.mintMade(c, next); hasID && !c.condition.Asked {
+		if next, position = m.createAndReportVersion(c, next); hasID && !c.condition.Asked {
 			m.keepReceipt(c.slot, &receipt, next.Context, min(m.config.RepeatWindow, aloneWindow))
 		}
 	})
-	m.respondWhenConfirmed(c, stepResult(effect.Status, &next, position, &effect, false))
+	m.respondWhenConfirmed(c, resultWithEffect(effect.Status, &next, position, &effect, false))
 }
 
-// prepare keeps what a change will make of its key in an intent.
-func (m *Machine) prepare(c *call, current *store.Version, next store.Version, effect wire.Effect) {
+// prepareIntent stores next, the version that a transaction will write if it commits, in an intent (a provisional
+// write), and responds.
+func (m *Machine) prepareIntent(c *call, current *store.Version, next store.Version, effect wire.Effect) {
 	intent := hidden.Intent{Attempt: c.step.Attempt, Writes: c.step.Change.Action != wire.Check}
 	if !intent.Writes && m.mayNotLast(current) {
 		current, _ = m.writeAnew(c, current)
-		c.follow(current.Context)
+		c.addDependencies(current.Context)
 	}
 	notes := next.Metadata()
 	notes.Joint, notes.Receipts = intent.Nonce, m.unrecorded(c, current)
@@ -212,12 +222,14 @@ func (m *Machine) prepare(c *call, current *store.Version, next store.Version, e
 		intent.Next = next
 		intent.Next.Notes = notes.Encode()
 	}
-	v, position := m.mintMade(c, store.Version{Key: hidden.IntentKey(c.key, intent.Nonce), Value: intent.Encode()})
-	m.respondWhenConfirmed(c, stepResult(wire.StatusCreated, &v, position, &effect, false))
+	v, position := m.createAndReportVersion(c, store.Version{Key: hidden.IntentKey(c.key, intent.Nonce), Value: intent.Encode()})
+	m.respondWhenConfirmed(c, resultWithEffect(wire.StatusCreated, &v, position, &effect, false))
 }
 
-// leaveKey answers a call that does not write its key. With an id that answer is kept: a late copy of the request must not write.
-func (m *Machine) leaveKey(c *call, current *store.Version, after Position, receipt *hidden.Receipt, repeated bool) {
+// respondWithoutWriting responds to a request that leaves its key unchanged, for example because its condition failed.
+// If the request has an idempotency key, the response is stored, so that a delayed duplicate cannot write the key
+// later.
+func (m *Machine) respondWithoutWriting(c *call, current *store.Version, after Position, receipt *hidden.Receipt, repeated bool) {
 	if c.condition.Asked && m.mayNotLast(current) {
 		if m.memory != MemoryFree && current != nil && !current.Deleted {
 			m.rejectWriteLowMemory(c)
@@ -235,7 +247,7 @@ func (m *Machine) leaveKey(c *call, current *store.Version, after Position, rece
 		if receipt.Clock = m.minTimestamp(c); len(effect.Value) > hidden.MaxShown || receipt.Large {
 			receipt.Effect.Value, receipt.Large = nil, true
 		}
-		c.follow(r.context)
+		c.addDependencies(r.context)
 		window := m.config.RepeatWindow
 		if !c.condition.Asked {
 			window = min(window, aloneWindow)
@@ -243,21 +255,21 @@ func (m *Machine) leaveKey(c *call, current *store.Version, after Position, rece
 		kept, position := m.keepReceipt(c.slot, receipt, causal.Pack(c.context), window)
 		r = resultForVersion(status, &kept, position)
 	}
-	r.value, r.expires = outcomeOf(&effect, repeated), 0
+	r.value, r.expires = encodeSingleKeyOutcome(&effect, repeated), 0
 	m.respondWhenConfirmed(c, r)
 }
 
-func outcomeOf(effect *wire.Effect, repeated bool) []byte {
+func encodeSingleKeyOutcome(effect *wire.Effect, repeated bool) []byte {
 	return wire.AppendOutcome(nil, &wire.Outcome{Repeated: repeated, Effects: []wire.Effect{*effect}})
 }
 
-// stepResult describes the version that an answer rests on, with the effect of a change.
-func stepResult(status Status, v *store.Version, after Position, effect *wire.Effect, repeated bool) callResult {
-	return callResult{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, value: outcomeOf(effect, repeated)}
+// resultWithEffect returns a result that reports effect to the client and causally depends on the version v.
+func resultWithEffect(status Status, v *store.Version, after Position, effect *wire.Effect, repeated bool) callResult {
+	return callResult{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, value: encodeSingleKeyOutcome(effect, repeated)}
 }
 
-// mintMade is mint for a version that a step makes.
-func (m *Machine) mintMade(c *call, v store.Version) (store.Version, Position) {
+// createAndReportVersion is like createVersion, and also reports the new version in Output.Accepted.
+func (m *Machine) createAndReportVersion(c *call, v store.Version) (store.Version, Position) {
 	v, position := m.createVersion(c, v)
 	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: v.Dot, Life: m.identity.Life, Made: &v})
 	return v, position

@@ -84,7 +84,7 @@ func (p Packed) MergeInto(c *Context) {
 	}
 }
 
-// Unpack returns the context.
+// Unpack decodes p into a Context.
 func (p Packed) Unpack() Context {
 	var c Context
 	p.MergeInto(&c)

@@ -23,7 +23,7 @@ type Part struct {
 // slices. The zero value holds no slots. As with Vector, methods that return a Coverage may modify their receiver.
 type Coverage []Part
 
-// At returns the vector of a slot, or nil if the slot is not held. The caller must not modify it.
+// At returns the version vector of a slot, or nil if c does not include the slot. The caller must not modify it.
 func (c Coverage) At(slot shard.Slot) Vector {
 	for i := range c {
 		if c[i].Slots.Has(slot) {
@@ -33,7 +33,7 @@ func (c Coverage) At(slot shard.Slot) Vector {
 	return nil
 }
 
-// Slots returns the set of slots that are held.
+// Slots returns the set of slots for which c has a version vector.
 func (c Coverage) Slots() (all shard.Set) {
 	for i := range c {
 		all = all.Union(&c[i].Slots)
@@ -72,7 +72,7 @@ func (v Vector) Meet(other Vector) Vector {
 	return kept
 }
 
-// CoversAll reports whether c covers everything that other covers, in every slot of other.
+// CoversAll reports whether c includes every write that other includes, in every slot of other.
 func (c Coverage) CoversAll(other Coverage) bool {
 	if len(c) == 1 && len(other) == 1 && c[0].Slots == other[0].Slots { // the common case
 		return c[0].Vector.CoversAll(other[0].Vector)
@@ -143,7 +143,8 @@ func (c Coverage) Raise(slots *shard.Set, from uint64, dot Dot) (raised Coverage
 	return c, changed
 }
 
-// RaiseAll raises each slot of c to the vector that other has for that slot.
+// RaiseAll advances the version vector of each slot in c to include the writes that other has for that slot. It adds no
+// slots.
 func (c Coverage) RaiseAll(other Coverage) Coverage {
 	if len(c) == 1 && len(other) == 1 && other[0].Slots.Contains(&c[0].Slots) { // the common case
 		c[0].Vector = c[0].Vector.RaiseAll(other[0].Vector)
@@ -157,7 +158,8 @@ func (c Coverage) RaiseAll(other Coverage) Coverage {
 	return c
 }
 
-// Join adds the slots of other to c, and raises each slot to the maximum of both.
+// Join returns the union of c and other: it has the slots of both, each with the pointwise maximum of the two version
+// vectors.
 func (c Coverage) Join(other Coverage) Coverage {
 	for i := range other {
 		c = c.Hold(&other[i].Slots)

@@ -157,7 +157,8 @@ func ReadVector(r *codec.Reader, into Vector) Vector {
 	return into
 }
 
-// readDot reads the next dot of a vector, given the previous replica id.
+// readDot decodes the next (replica id, sequence number) pair of a version vector. last is the replica id of the
+// previous pair.
 func readDot(r *codec.Reader, last ReplicaID) Dot {
 	replica := uint64(last) + r.UintMax(1<<32-1)
 	seq := r.Uint()

@@ -37,8 +37,8 @@ var ErrRecords = errors.New("consensus: invalid records")
 // Config is the configuration of a Log.
 type Config struct {
 	Self ID // neither 0 nor one of the two highest uint64 values
-	// Founders lists the initial members in ascending order. The first MaxVoters are voters and the rest learners.
-	// The very first starts an election at once. A node that is not listed joins later: it waits, without a vote,
+	// Founders lists the initial members in ascending order. The first MaxVoters are voters and the rest learners. The
+	// first in the list starts an election at once. A node that is not listed joins later: it waits, without a vote,
 	// until a leader sends it a snapshot. Founders is ignored if there are records.
 	Founders []ID
 	// Genesis is the application's initial state: the snapshot at index 1.
@@ -81,7 +81,7 @@ func (c *Config) setDefaults() {
 func (c *Config) validate() error {
 	switch {
 	case !c.Self.isValid():
-		return fmt.Errorf("%w: Self is not a valid id: %d", ErrConfig, c.Self)
+		return fmt.Errorf("%w: Config.Self is not a valid node id: %d", ErrConfig, c.Self)
 	case c.HeartbeatInterval <= 0 || c.ElectionTimeout <= c.HeartbeatInterval:
 		return fmt.Errorf("%w: HeartbeatInterval (%v) must be positive and less than ElectionTimeout (%v)", ErrConfig, c.HeartbeatInterval, c.ElectionTimeout)
 	case c.Random == nil:
@@ -93,7 +93,7 @@ func (c *Config) validate() error {
 	}
 	for i, id := range c.Founders {
 		if !id.isValid() || i > 0 && c.Founders[i-1] >= id {
-			return fmt.Errorf("%w: Founders must be valid ids in ascending order, got %d", ErrConfig, c.Founders)
+			return fmt.Errorf("%w: Founders (the initial members) must be valid node ids in ascending order, got %d", ErrConfig, c.Founders)
 		}
 	}
 	return nil
@@ -127,8 +127,8 @@ type Output struct {
 	Records  []Record  // persist in this order; all records that result from one input must be written atomically
 	Messages []Message // send only after all Records so far are durable
 
-	// Installed replaces the application's whole state, before Committed is applied. It is Config.Genesis, the snapshot
-	// found at a restart, or a snapshot that a leader sent to a lagging follower.
+	// Installed is a snapshot that replaces the application's whole state, before Committed is applied. It is
+	// Config.Genesis, the snapshot found at a restart, or a snapshot that a leader sent to a lagging follower.
 	Installed Snapshot
 	Committed []Entry
 	// Compact requests a call to Log.Compact after the fields above have been applied.
@@ -180,11 +180,12 @@ type Log struct {
 	timers
 	lastHeard          map[ID]time.Duration // as leader: time of each peer's last message
 	pendingChangeIndex uint64               // as leader: a membership change may be pending until this index is applied
-	settling           bool                 // as leader: settleVoterChange has appended its entry
+	settling           bool                 // as leader: finalizeVoterChange has appended its entry
 	appliedTerm        uint64               // term of the entry at status.Applied
 
 	scratch []byte // reusable buffer
-	// inbox holds the latest message. The library's responses point into it until Ready has consumed them.
+	// inbox holds the last Raft message received. The Raft library's responses point into it until Ready has consumed
+	// them.
 	inbox *messageStorage
 
 	heartbeatCommit uint64 // highest commit index in a heartbeat; the leader knows that this node had those entries
@@ -283,8 +284,8 @@ func (l *Log) collectOutput(out *Output) {
 // drainRaftNode moves all pending work of the Raft library into out, and immediately reports that work to the library
 // as done, before the records are durable. The package comment explains why that is safe.
 func (l *Log) drainRaftNode(out *Output) {
-	l.agreeOnBehalfOfDead()
-	l.settleVoterChange()
+	l.voteOnBehalfOfDeadVoters()
+	l.finalizeVoterChange()
 	for l.node.HasReady() {
 		work := l.node.Ready()
 		if !raft.IsEmptySnap(work.Snapshot) {
@@ -314,8 +315,8 @@ func (l *Log) drainRaftNode(out *Output) {
 		}
 		l.node.Advance(work)
 		l.refreshStatus()
-		l.agreeOnBehalfOfDead()
-		l.settleVoterChange()
+		l.voteOnBehalfOfDeadVoters()
+		l.finalizeVoterChange()
 	}
 	l.updateQuorumLost()
 	l.status.Last, l.status.LastTerm = l.storage.lastIndex(), l.storage.lastTerm()

@@ -24,7 +24,8 @@ func (l *Log) MarkDead(id ID) {
 	}
 }
 
-// IsDead reports whether an incarnation has been marked as dead and is still a member of the log.
+// IsDead reports whether MarkDead has declared the node id permanently gone, and that node is still a member of the
+// Raft group.
 func (l *Log) IsDead(id ID) bool {
 	_, found := slices.BinarySearch(l.storage.dead, id)
 	return found
@@ -52,7 +53,7 @@ func (l *Log) HasQuorum(up func(ID) bool) bool {
 	if 2*count > len(l.status.Voters) {
 		return true
 	}
-	_, rest := l.deadHalfAndSurvivors()
+	_, rest := l.deadAndSurvivingVoters()
 	return len(rest) > 0 && !slices.ContainsFunc(rest, func(id ID) bool { return !up(id) })
 }
 
@@ -80,24 +81,25 @@ func (l *Log) updateQuorumLost() {
 			dead++
 		}
 	}
-	_, rest := l.deadHalfAndSurvivors()
+	_, rest := l.deadAndSurvivingVoters()
 	l.status.Lost = 2*dead > len(l.status.Voters) || dead > 0 && 2*dead == len(l.status.Voters) && len(rest) == 0
 }
 
-// deadHalfAndSurvivors returns the dead voters and the surviving ones if exactly half of the voters are marked as dead.
-// The survivors may then elect a leader and commit entries if they are unanimous. Otherwise both results are nil: with
-// fewer dead voters an ordinary majority remains, and with more, some committed entry may be on no survivor.
-func (l *Log) deadHalfAndSurvivors() (dead, rest []ID) {
+// deadAndSurvivingVoters returns the dead voters and the surviving ones if exactly half of the voters are marked as
+// dead. The survivors may then elect a leader and commit entries if they are unanimous. Otherwise both results are nil:
+// with fewer dead voters an ordinary majority remains, and with more, some committed entry may be on no survivor.
+func (l *Log) deadAndSurvivingVoters() (dead, rest []ID) {
 	if len(l.storage.dead) == 0 || !l.status.Settled {
 		return nil, nil
 	}
-	return splitDeadHalf(l.status.Voters, l.nextVoters(), l.IsDead)
+	return splitVotersIfHalfDead(l.status.Voters, l.nextVoters(), l.IsDead)
 }
 
-// splitDeadHalf implements deadHalfAndSurvivors. voters are the current voters, and next are the voters after a
-// membership change in the log that may or may not be committed. The result must be safe in both cases, so rest
-// includes the survivors of both sets, and at least half of each set must survive.
-func splitDeadHalf(voters, next []ID, isDead func(ID) bool) (dead, rest []ID) {
+// splitVotersIfHalfDead divides the Raft voters into dead ones and survivors, for deadAndSurvivingVoters. voters are
+// the current voters, and next are the voters after a membership change in the log that may or may not be committed.
+// The result must be safe in both cases, so rest includes the survivors of both sets, and at least half of each set
+// must survive.
+func splitVotersIfHalfDead(voters, next []ID, isDead func(ID) bool) (dead, rest []ID) {
 	for _, id := range voters {
 		if isDead(id) {
 			dead = append(dead, id)
@@ -157,10 +159,10 @@ func (l *Log) recordVote(m *pb.Message) {
 	}
 }
 
-// agreeOnBehalfOfDead applies when exactly half of the voters are dead. It injects votes and acknowledgments from the
-// dead voters for everything that all surviving voters have agreed to.
-func (l *Log) agreeOnBehalfOfDead() {
-	dead, rest := l.deadHalfAndSurvivors()
+// voteOnBehalfOfDeadVoters lets Raft make progress when exactly half of the voters are permanently gone (see MarkDead).
+// It injects votes and acknowledgments from the dead voters for everything that all surviving voters have agreed to.
+func (l *Log) voteOnBehalfOfDeadVoters() {
+	dead, rest := l.deadAndSurvivingVoters()
 	if len(dead) == 0 {
 		return
 	}
@@ -173,13 +175,13 @@ func (l *Log) agreeOnBehalfOfDead() {
 	case l.role == raft.StateCandidate && unanimous:
 		l.injectResponsesFrom(dead, pb.MsgVoteResp, l.status.Term, 0)
 	case l.role == raft.StateLeader:
-		l.acknowledgeOnBehalfOfDead(dead, rest)
+		l.acknowledgeOnBehalfOfDeadVoters(dead, rest)
 	}
 }
 
-// acknowledgeOnBehalfOfDead acknowledges, on behalf of the dead voters, the entries that every voter in rest has
-// acknowledged.
-func (l *Log) acknowledgeOnBehalfOfDead(dead, rest []ID) {
+// acknowledgeOnBehalfOfDeadVoters injects acknowledgments from the voters that are permanently gone, for the log
+// entries that all surviving voters (rest) have acknowledged.
+func (l *Log) acknowledgeOnBehalfOfDeadVoters(dead, rest []ID) {
 	match, found := uint64(unknownLastIndex), 0
 	var behind []ID
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
@@ -197,10 +199,10 @@ func (l *Log) acknowledgeOnBehalfOfDead(dead, rest []ID) {
 	}
 }
 
-// answerHeartbeatsOnBehalfOfDead responds to heartbeats on behalf of the dead half if all other voters are alive, so
-// that this leader does not step down.
-func (l *Log) answerHeartbeatsOnBehalfOfDead() {
-	dead, rest := l.deadHalfAndSurvivors()
+// ackHeartbeatsOnBehalfOfDeadVoters injects heartbeat responses from the half of the voters that is permanently gone,
+// if all other voters are alive, so that this leader does not step down.
+func (l *Log) ackHeartbeatsOnBehalfOfDeadVoters() {
+	dead, rest := l.deadAndSurvivingVoters()
 	if !slices.ContainsFunc(rest, func(id ID) bool { return !l.isAlive(id) }) {
 		l.injectResponsesFrom(dead, pb.MsgHeartbeatResp, l.status.Term, 0)
 	}
@@ -219,7 +221,7 @@ func (l *Log) injectResponsesFrom(dead []ID, kind pb.MessageType, term, index ui
 // requestVotesOfPendingVoters also sends vote requests to nodes that an uncommitted entry may already have made voters.
 // When half of the voters are marked as dead, these must agree too.
 func (l *Log) requestVotesOfPendingVoters(requests []*pb.Message, out *Output) {
-	_, rest := l.deadHalfAndSurvivors()
+	_, rest := l.deadAndSurvivingVoters()
 	at := slices.IndexFunc(requests, func(m *pb.Message) bool {
 		return m.GetType() == pb.MsgVote || m.GetType() == pb.MsgPreVote
 	})

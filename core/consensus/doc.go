@@ -51,13 +51,13 @@
 // after such a change intersect. R need not intersect them: if the voters 1 and 2 become 1, 2 and 3, then node 1 is a
 // half before the change, and nodes 2 and 3 are a majority after it. Three rules close this gap:
 //   - Pending: if the log contains a change, all surviving voters after the change must agree too, and at most half of
-//     those voters may be marked as dead (splitDeadHalf, requestVotesOfPendingVoters). The change, and entries after
+//     those voters may be marked as dead (splitVotersIfHalfDead, requestVotesOfPendingVoters). The change, and entries after
 //     it, may be committed.
 //   - Steady: a leader appends nothing after a change that it does not know to be committed, except for the first entry
 //     of its term, which it cannot avoid. Otherwise the old voters could commit an entry that the surviving half of the
 //     new voters does not have.
 //   - Settled: R acts only after an entry has been committed that follows the last change and is not the first of its
-//     term (Status.Settled; leaders append one, see settleVoterChange). That entry's leader knew of the change, and
+//     term (Status.Settled; leaders append one, see finalizeVoterChange). That entry's leader knew of the change, and
 //     leaders that do not can no longer be elected or commit. Until then, the log cannot survive the loss of half of
 //     the voters.
 //

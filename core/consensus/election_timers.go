@@ -17,7 +17,8 @@ const never = time.Duration(math.MaxInt64)
 // pending work has been processed.
 const unknownLastIndex = math.MaxUint64
 
-// timers replaces the library's timers, which count ticks and take random timeouts from crypto/rand.
+// timers holds deterministic election and heartbeat timers. They replace those of the Raft library, which count ticks
+// and take random timeouts from crypto/rand.
 type timers struct {
 	started           bool          // Tick has been called
 	now               time.Duration // time of the last Tick
@@ -121,7 +122,7 @@ func (l *Log) runLeaderTimers() {
 		l.quorumDue = l.now + l.config.ElectionTimeout
 		l.dirty = true
 		l.resendSnapshots()
-		l.answerHeartbeatsOnBehalfOfDead()
+		l.ackHeartbeatsOnBehalfOfDeadVoters()
 		// Run the library's quorum check deterministically: a leader steps down if it has not heard from a majority
 		// since the last check. Otherwise a leader that can send but not receive would never be replaced. The message
 		// is local, and RawNode accepts it only from this sender.
@@ -149,7 +150,7 @@ func (l *Log) resendSnapshots() {
 	l.snapshotReceivers = sending
 }
 
-// refreshStatus updates the status and the timers from the library's state.
+// refreshStatus updates the status and the timers from the state of the Raft library.
 func (l *Log) refreshStatus() {
 	s := l.node.BasicStatus()
 	if s.RaftState != l.role || s.GetTerm() != l.status.Term {

@@ -2,8 +2,8 @@ package consensus
 
 import "fmt"
 
-// nopLogger discards the library's log, since a Log reports through its results. Fatal messages indicate a broken
-// invariant, and panic.
+// nopLogger discards the log output of the Raft library, since a Log reports through its results. Fatal messages
+// indicate a broken invariant, and panic.
 type nopLogger struct{}
 
 func (nopLogger) Debug(...any)            {}

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// members is the membership at some log index. Both slices are sorted and never modified.
+// members lists the Raft voters and learners at some log index. Both slices are sorted and never modified.
 type members struct{ voters, learners []ID }
 
 // membersOf converts a membership from the Raft library's type.
@@ -55,10 +55,10 @@ func (l *Log) isMember(id ID) bool {
 	return slices.Contains(l.status.Voters, id) || slices.Contains(l.status.Learners, id)
 }
 
-// settleVoterChange runs on a leader. It first determines the index up to which the log may contain an uncommitted
-// membership change. Once no change is pending, it appends an empty entry. When that entry commits, the last change of
-// voters is complete (Status.Settled).
-func (l *Log) settleVoterChange() {
+// finalizeVoterChange makes a leader confirm that the last change of Raft voters is complete. It first determines the
+// index up to which the log may contain an uncommitted membership change. Once no change is pending, it appends an
+// empty entry. When that entry commits, the last change of voters is complete (Status.Settled).
+func (l *Log) finalizeVoterChange() {
 	if l.leading && l.pendingChangeIndex == unknownLastIndex && !l.node.HasReady() {
 		l.pendingChangeIndex = l.storage.lastIndex()
 	}

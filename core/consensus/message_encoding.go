@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// messageVersion is the first byte of a payload.
+// messageVersion is the format version of an encoded Raft message, and its first byte.
 const messageVersion = 1
 
 // appendMessage appends the encoding of a Raft message. It omits the sender, which the transport provides.

@@ -118,7 +118,7 @@ func (x *explorer) rest(voters, next, marked set) set {
 	if !x.pending {
 		next = voters
 	}
-	_, others := splitDeadHalf(lives(voters), lives(next), isMarked)
+	_, others := splitVotersIfHalfDead(lives(voters), lives(next), isMarked)
 	switch {
 	case x.half:
 	case marked&voters != 0:

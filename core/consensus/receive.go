@@ -50,7 +50,8 @@ func (l *Log) Step(from ID, payload []byte) Result {
 	return Stepped
 }
 
-// filterMessage returns Stepped if Raft may see m, and otherwise the reason why not.
+// filterMessage returns Stepped if the message m may be passed to the Raft library, and otherwise the reason for
+// dropping it.
 func (l *Log) filterMessage(m *pb.Message) Result {
 	if l.IsDead(ID(m.GetFrom())) {
 		return Ignored

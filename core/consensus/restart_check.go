@@ -15,7 +15,7 @@ func (l *Log) CheckAgain(next *Log) error {
 	here, there := &l.storage, &next.storage
 	switch {
 	case here.hard.GetTerm() != there.hard.GetTerm() || here.hard.GetVote() != there.hard.GetVote():
-		return fmt.Errorf("restart changes term %d, vote %d to term %d, vote %d",
+		return fmt.Errorf("restart changes the Raft state from term %d, vote %d to term %d, vote %d",
 			here.hard.GetTerm(), here.hard.GetVote(), there.hard.GetTerm(), there.hard.GetVote())
 	case here.hard.GetCommit() != there.hard.GetCommit():
 		return fmt.Errorf("restart changes the commit index from %d to %d", here.hard.GetCommit(), there.hard.GetCommit())
@@ -24,7 +24,7 @@ func (l *Log) CheckAgain(next *Log) error {
 	case !bytes.Equal(appendSnapshot(nil, here.snapshot), appendSnapshot(nil, there.snapshot)):
 		return errors.New("restart changes the snapshot of the configuration log")
 	case len(l.deadMemberRecords) == 0 && !slices.Equal(here.dead, there.dead):
-		return fmt.Errorf("restart changes the dead incarnations from %d to %d", here.dead, there.dead)
+		return fmt.Errorf("restart changes the Raft members that are marked as dead from %d to %d", here.dead, there.dead)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ type storedSnapshot struct {
 
 var _ raft.Storage = (*storage)(nil)
 
-// genesisIndex is the index, and the term, at which every log starts.
+// genesisIndex is the index, and also the term, of the initial snapshot with which every Raft log starts.
 const genesisIndex = 1
 
 // bootstrap starts the log with a snapshot that all initial members share, so that no entries are needed to establish
@@ -199,8 +199,8 @@ func deadMemberRecord(id ID) Record {
 	return Record{Key: deadMemberKey(id), Value: []byte{recordVersion}}
 }
 
-// pruneDead removes the incarnations for which keep returns false from the list of dead ones, and appends the deletions
-// of their records. That is safe for an incarnation that has left the membership, since it never returns.
+// pruneDead removes the nodes for which keep returns false from the list of those marked as dead, and appends the
+// deletions of their records. That is safe for a node that has left the Raft group, since it never returns.
 func (s *storage) pruneDead(keep func(ID) bool, records []Record) []Record {
 	kept := make([]ID, 0, len(s.dead))
 	for _, id := range s.dead {
@@ -247,10 +247,10 @@ func (s *storage) appendAllRecords(records []Record) []Record {
 func (s *storage) restore(records []Record) error {
 	for _, record := range records {
 		if len(record.Key) == 0 || len(record.Value) == 0 {
-			return fmt.Errorf("%w: empty key or value", ErrRecords)
+			return fmt.Errorf("%w: a record of the Raft log has an empty key or value", ErrRecords)
 		}
 		if version := record.Value[0]; version != recordVersion {
-			return fmt.Errorf("%w: written in version %d, this release reads version %d", ErrRecords, version, recordVersion)
+			return fmt.Errorf("%w: a record of the Raft log has format version %d, but this release reads version %d", ErrRecords, version, recordVersion)
 		}
 		if !s.restoreRecord(record.Key, codec.NewReader(record.Value[1:])) {
 			return fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
@@ -288,12 +288,12 @@ func (s *storage) restoreRecord(key []byte, r codec.Reader) bool {
 // checkConsistency returns an error if the restored state is inconsistent, which no crash can cause.
 func (s *storage) checkConsistency() error {
 	if s.hard == nil {
-		return fmt.Errorf("%w: the record of the current term is missing", ErrRecords)
+		return fmt.Errorf("%w: the record of the current Raft term is missing", ErrRecords)
 	}
 	term := s.base.term
 	for i, e := range s.entries {
 		if e.GetIndex() != s.base.index+uint64(i)+1 || e.GetTerm() < term || e.GetTerm() > s.hard.GetTerm() {
-			return fmt.Errorf("%w: entry %d of term %d is out of order", ErrRecords, e.GetIndex(), e.GetTerm())
+			return fmt.Errorf("%w: Raft log entry %d of term %d is out of order", ErrRecords, e.GetIndex(), e.GetTerm())
 		}
 		term = e.GetTerm()
 	}

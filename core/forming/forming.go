@@ -65,14 +65,14 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 // Peers returns the sorted addresses of all initial members, including this node.
 func (f *Former) Peers() []string { return f.view }
 
-// Ask returns a Hello for the peer at index, with a new, nonzero challenge. Responses to earlier challenges no longer
-// count.
+// Ask returns the Hello message that asks the peer at index to identify itself. challenge is a new, nonzero nonce that
+// the response must echo. Responses to earlier challenges no longer count.
 func (f *Former) Ask(index int, challenge uint64) *wire.Hello {
 	f.peers[index].challenge = challenge
 	return &wire.Hello{Address: f.view[f.self], Challenge: challenge, View: f.view, ShardCount: f.shardCount}
 }
 
-// Answer returns the response to h from a node that belongs to no cluster.
+// Answer returns the Welcome message with which a node that belongs to no cluster responds to the Hello h.
 func Answer(h *wire.Hello, self view.InitialMember, addresses []string, shardCount int) *wire.Welcome {
 	return &wire.Welcome{Address: self.Address, Challenge: h.Challenge, Key: self.Key, View: addresses, ShardCount: shardCount}
 }
@@ -151,7 +151,8 @@ func (f *Former) Vote() (proposal view.BootstrapProposal, fresh, replaced, ok bo
 // LastVote returns this node's last vote, or the zero value.
 func (f *Former) LastVote() view.BootstrapProposal { return f.peers[f.self].vote }
 
-// Formed returns the proposal if every initial member has cast the same vote as this node.
+// Formed returns the agreed bootstrap proposal. ok is false until every initial member has cast the same vote as this
+// node.
 func (f *Former) Formed() (proposal view.BootstrapProposal, ok bool) {
 	proposal = f.peers[f.self].vote
 	if len(proposal.Founders) == 0 {
@@ -174,8 +175,9 @@ func (f *Former) requestedShardCount() int {
 	return max(count, 1)
 }
 
-// Joining returns a message if a peer belongs to a cluster that this node must join, and "" otherwise. The message
-// explains any delay. It prefers a peer that sees a majority, and then one that knows the missing voters.
+// Joining returns a status message for the operator if a peer belongs to a cluster that this node must join, and ""
+// otherwise. The message explains any delay. It is based on a peer that can reach a majority of the Raft voters or,
+// failing that, one that knows which voters are missing.
 func (f *Former) Joining() string {
 	text, named := "", false
 	for i := range len(f.peers) + len(f.outsideView) {

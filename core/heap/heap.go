@@ -54,7 +54,7 @@ func (h *Heap[T]) Check() error {
 	for i, item := range h.items {
 		switch place := *h.index(item); {
 		case place != i:
-			return fmt.Errorf("heap element %d stores the index %d", i, place)
+			return fmt.Errorf("heap element at index %d records its own index as %d", i, place)
 		case i > 0 && h.less(item, h.items[(i-1)/2]):
 			return fmt.Errorf("heap element %d sorts before its parent", i)
 		}

@@ -19,8 +19,8 @@ type Known struct {
 	Expired hlc.Time // expiries are known up to this time
 }
 
-// beginChangeQuery prepares a page for a watcher, so that every shard is queried for its changes since the watcher's
-// position.
+// beginChangeQuery sets up the page to collect watch events: every shard will be queried for the changes that the
+// watcher has not seen.
 func (p *Page) beginChangeQuery() {
 	p.seen.Merge(p.query.Since.Context)
 	if p.query.Least != nil {
@@ -35,8 +35,8 @@ func (p *Page) beginChangeQuery() {
 	p.tokens, p.requestedVector = string(p.readerToken()), p.seen.Vector.Clone()
 }
 
-// changesPosition returns the position from which s is queried for changes.
-func (p *Page) changesPosition(s *Source) *wire.Since {
+// changeQueryStart returns the starting point for the next query of the changes in the shard s.
+func (p *Page) changeQueryStart(s *Source) *wire.Since {
 	since := &wire.Since{Epoch: p.configuration.Epoch, Vector: s.covered, Expired: s.expiryTime}
 	if p.query.Since != nil && p.rounds == 0 {
 		since.Epoch = p.query.Since.Epoch
@@ -44,8 +44,8 @@ func (p *Page) changesPosition(s *Source) *wire.Since {
 	return since
 }
 
-// Forgotten records that the shard s cannot report its changes since its last response, because it has dropped the
-// tombstones of some of them or takes too long.
+// Forgotten records that the shard s cannot list the changes since its last response, either because it has dropped the
+// tombstones of some of them or because it takes too long.
 func (p *Page) Forgotten(s *Source) {
 	p.Skip(s)
 	s.hasVector = false
@@ -192,7 +192,8 @@ func (p *Page) truncateToLimit() {
 	}
 }
 
-// Known returns the watcher's position after these changes. Call it only when no more parts are needed.
+// Known returns the position from which a watcher resumes after it has seen the changes on this page. Call it only when
+// no more responses from shards are needed.
 func (p *Page) Known() Known {
 	k := Known{Context: p.seen.Clone()}
 	first := true
@@ -206,8 +207,8 @@ func (p *Page) Known() Known {
 	return k
 }
 
-// expiryOverlap is how far before a token's time a resumed watch looks for expired keys. The token's time may be that
-// far ahead of the owners' clocks. Reporting an expiry twice is harmless.
+// expiryOverlap is how far before the timestamp in its resume token a watch looks for expired keys. That timestamp may
+// be that far ahead of the owners' clocks. Reporting an expiry twice is harmless.
 const expiryOverlap = 60_000 // ms
 
 // Resume returns the position of a watcher from the token of its last changes, or of the first page of a listing. It

@@ -68,8 +68,8 @@ type Page struct {
 	torn            bool
 }
 
-// New starts an empty page for a reader with the given tokens. If c is nil, the page has the single source shard 0,
-// and the response to its query explains why the node has no configuration.
+// New starts an empty page of keys for a client that sent the given causal tokens. If the configuration c is nil, the
+// page queries only the placeholder shard 0, and the response to that query explains why the node has no configuration.
 func New(c *view.Configuration, q Query, tokens string) *Page {
 	q.setDefaults()
 	p := &Page{query: q, configuration: c, tokens: tokens, lastKey: []byte(q.After)}
@@ -101,15 +101,16 @@ func (s *Source) hasQueriedKeys(q *Query) bool {
 	return len(q.Keys) == 0
 }
 
-// MayEndEarly reports whether the page may time out and end with the keys that it has. Without a configuration it
-// cannot make a token, so its source must be queried.
+// MayEndEarly reports whether the page may be returned after a timeout with the keys collected so far. That is not so
+// without a cluster configuration, because the page then cannot make a causal token, and must wait for the response to
+// its query.
 func (p *Page) MayEndEarly() bool { return p.configuration != nil }
 
-// Tokens returns the tokens with which to request parts.
+// Tokens returns the causal tokens to send with each query to a shard.
 func (p *Page) Tokens() string { return p.tokens }
 
-// Question returns the query for the next part of the shard s. Keys are spread evenly over the shards, so it requests
-// only a little more than that shard's share of the remaining keys.
+// Question returns the query that fetches the next keys from the shard s. Keys are spread evenly over the shards, so it
+// requests only a little more than that shard's share of the remaining keys.
 func (p *Page) Question(s *Source) wire.Listing {
 	left := p.query.Limit - len(p.entries)
 	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, Values: p.query.Values, Keys: p.query.Keys}
@@ -122,7 +123,7 @@ func (p *Page) Question(s *Source) wire.Listing {
 		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.Since{}, Decisions: true}
 	}
 	if s.pollsChanges {
-		question.After, question.Since = s.after, p.changesPosition(s)
+		question.After, question.Since = s.after, p.changeQueryStart(s)
 		return question
 	}
 	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {
@@ -168,7 +169,7 @@ func (p *Page) isFull() bool {
 	return len(p.entries) >= p.query.Limit || p.query.Bytes > 0 && p.size >= p.query.Bytes
 }
 
-// needsMoreParts reports whether any source needs another part.
+// needsMoreParts reports whether any shard must be queried again before the page can continue.
 func (p *Page) needsMoreParts() bool {
 	for i := range p.Sources {
 		if p.Sources[i].Lacks() {
@@ -218,13 +219,13 @@ func (p *Page) Entries() []wire.Entry { return p.entries }
 // than they could be fetched, or an owner runs an older release.
 func (p *Page) Torn() bool { return p.torn }
 
-// End returns the last key that the page accounts for, and the causal token for its reader. If more is true, another
-// page follows, which starts after lastKey.
+// End returns the key at which the page's range ends, and the causal token to return to the client. If more is true,
+// another page follows, which starts after lastKey.
 func (p *Page) End() (lastKey string, more bool, token []byte) {
 	return string(p.lastKey), p.more, p.readerToken()
 }
 
-// readerToken returns the token for the reader's context.
+// readerToken returns the causal token to return to the client with this page.
 func (p *Page) readerToken() (text []byte) {
 	if p.configuration != nil {
 		p.seen.Vector = p.configuration.Trim(p.seen.Vector, p.seen.Epoch)

@@ -39,11 +39,11 @@ type Source struct {
 	traces  store.Traces
 }
 
-// Lacks reports whether the page needs another part from this shard.
+// Lacks reports whether this shard must be queried again before the page can continue.
 func (s *Source) Lacks() bool { return s.pollsChanges || !s.hasEntry && !s.part.Last }
 
-// Take adds the next encoded part of the shard, and retains its memory. have and now are the fields Have and Clock of
-// the core.Response that carried it. The only error is codec.ErrMalformed.
+// Take decodes and adds part, the shard's next response, and retains its memory. have and now are the fields Have and
+// Clock of the core.Response that carried it. The only error is codec.ErrMalformed.
 func (s *Source) Take(part, have []byte, now hlc.Time) error {
 	p, err := wire.ReadPart(part)
 	if err != nil {
@@ -75,8 +75,8 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 	return s.addIntents(&p, nil)
 }
 
-// addChanges adds a part that lists changed keys. If the part comes from another node than the previous one, or that
-// node has restarted, the scan has started over.
+// addChanges adds a shard's response that lists changed keys. If it comes from another node than the previous response,
+// or that node has restarted, the scan for changes has started over.
 func (s *Source) addChanges(p *wire.Part, covered causal.Vector, now hlc.Time) {
 	const boot = 8 // length of the boot id at the start of a cursor
 	if len(s.after) < boot || len(p.Up) < boot || s.after[:boot] != p.Up[:boot] {

@@ -17,8 +17,8 @@ import (
 // transaction if the page's causal context includes that of the commit. Reading a decision does not extend the page's
 // context, so one round of queries is enough, however often the keys change (SPEC §37).
 
-// addIntents records the transaction intents in a part. They replace the intents that earlier parts had on the same
-// keys.
+// addIntents records the provisional writes of open transactions (intents) that the shard's response p lists. They
+// replace the intents that earlier responses had on the same keys.
 func (s *Source) addIntents(p *wire.Part, changed []wire.Entry) error {
 	s.traces |= store.Traces(p.Traces)
 	if len(s.pending) > 0 && len(changed) > 0 {
@@ -60,9 +60,9 @@ func (s *Source) addDecisions(p *wire.Part) {
 	s.lookups, s.pollsChanges = nil, false
 }
 
-// forEachCoveredIntent calls yield for each transaction intent that the page's causal context includes. home is the
-// shard that stores the transaction's decision.
-func (p *Page) forEachCoveredIntent(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
+// forEachVisibleTransactionIntent calls yield for each transaction intent that the page's causal context includes. home
+// is the shard that stores the transaction's decision.
+func (p *Page) forEachVisibleTransactionIntent(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
 	for i := range p.Sources {
 		for j := range p.Sources[i].pending {
 			pending := &p.Sources[i].pending[j]
@@ -88,7 +88,7 @@ func (p *Page) requestDecisions() (needsMore bool) {
 	if needsMore {
 		p.forgetDecisions()
 	} else {
-		p.forEachCoveredIntent(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
+		p.forEachVisibleTransactionIntent(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
 			switch _, known := home.decided[intent.Decision]; {
 			case known:
 			case !home.hasVector:
@@ -104,18 +104,19 @@ func (p *Page) requestDecisions() (needsMore bool) {
 	return needsMore
 }
 
-// forgetDecisions discards the decisions received so far, because the page's context is about to grow.
+// forgetDecisions discards the commit and abort decisions of transactions received so far. They may be outdated,
+// because the page's causal context is about to grow.
 func (p *Page) forgetDecisions() {
 	for i := range p.Sources {
 		p.Sources[i].decided = nil
 	}
 }
 
-// applyCommits adds the writes of the transactions whose commits are in the page's context.
+// applyCommits adds to the page the writes of each transaction whose commit the page's causal context includes.
 func (p *Page) applyCommits() {
 	var keys []string
 	versions := make(map[string]*store.Version)
-	p.forEachCoveredIntent(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
+	p.forEachVisibleTransactionIntent(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
 		key := intent.Next.Key
 		versions[key] = joinOptionalVersions(versions[key], pending.Current)
 		if d := home.decided[intent.Decision]; d.Commits(&intent.Attempt) && hidden.Includes(p.configuration, &p.seen, &d.Context) {

@@ -20,7 +20,7 @@ const (
 	V040 Number = 4_000
 	V050 Number = 5_000
 
-	// Current is the release of this tree.
+	// Current is the release number of this source tree.
 	Current = V050
 )
 

@@ -99,7 +99,8 @@ func (l *Layout) Resized(count int) *Layout {
 	wanted := append(Even(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // shards beyond count get no slots
 	resized := *l
 	receiver := compactShardID(1)
-	// Go from the highest slot down, and fill one receiver at a time, so that the sets stay contiguous.
+	// Move slots from the highest down, and fill one growing shard at a time, so that each shard's slots stay
+	// contiguous.
 	for slot := Slots - 1; slot >= 0; slot-- {
 		owner := l.owner[slot]
 		if sizes[owner] <= wanted[owner] {
@@ -177,7 +178,8 @@ func ReadLayout(r *codec.Reader) *Layout {
 	return l
 }
 
-// fillOwners sets all owners to id. Each copy doubles the filled prefix.
+// fillOwners sets every element of owners to the shard id. For speed, it repeatedly copies the part that is already
+// filled.
 func fillOwners(owners []compactShardID, id compactShardID) {
 	for done := copy(owners, []compactShardID{id}); done < len(owners); {
 		done += copy(owners[done:], owners[:done])

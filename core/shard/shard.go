@@ -56,7 +56,8 @@ func IsHidden[Key string | []byte](key Key) bool {
 	return len(key) > HiddenPrefix && key[0] == systemKeyMarker[0] && string(key[:len(systemKeyMarker)]) == systemKeyMarker
 }
 
-// Hide returns the system key for a name in a slot. The name must not be empty.
+// Hide returns the system key (a key that clients cannot access) with the given name in slot. The name must not be
+// empty.
 func Hide(slot Slot, name []byte) string {
 	return systemKeyMarker + string([]byte{byte(slot >> 8), byte(slot)}) + string(name)
 }

@@ -96,7 +96,8 @@ func (s *Set) First() (slot Slot, ok bool) {
 	return Slot(first % Slots), first < Slots
 }
 
-// runEnd returns the first slot from start on whose membership differs from present, or Slots if there is none.
+// runEnd returns the end of the run of slots that begins at start and lies in the set (if present is true) or outside
+// it (if false). The result is the first slot after that run, or Slots.
 func (s *Set) runEnd(start int, present bool) int {
 	var flip uint64
 	if present {

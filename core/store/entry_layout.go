@@ -11,8 +11,8 @@ import (
 // entry is the in-memory form of one key and its current version. It takes 48 bytes, which is an allocator size class:
 // one more field would cost 16 bytes per key.
 type entry struct {
-	// data holds the current version in one allocation: key, dot, TTL, metadata, context and value. A new version
-	// gets new memory, because contexts and values returned earlier point into the old one.
+	// data holds the current version in one allocation: key, write id (dot), TTL, metadata, context and value. A new
+	// version gets new memory, because contexts and values returned earlier point into the old one.
 	data            []byte
 	expiry          *expiry // nil if the key does not expire
 	position        uint64  // log position at which it is durable; 0 means slotTable.floor

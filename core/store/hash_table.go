@@ -57,7 +57,7 @@ func (t *hashTable) get(key string) *entry {
 		return nil
 	}
 	both, tag := t.candidateBuckets(xxhash.Sum64String(key))
-	// Matching both buckets at once overlaps their cache misses.
+	// Search both buckets in one loop, so that the CPU can wait for their cache misses in parallel.
 	for places := both[0].matchTag(tag) | both[1].matchTag(tag)<<1; places != 0; places &= places - 1 {
 		bit := bits.TrailingZeros64(places)
 		if e := both[bit&1].entries[bit/8]; e != nil && string(e.key()) == key {
@@ -105,7 +105,7 @@ func (t *hashTable) remove(e *entry) {
 // isFull reports whether the table must grow before another key is added.
 func (t *hashTable) isFull() bool { return bucketsFor(t.count+1) > len(t.buckets) }
 
-// newHashTable returns a table of the entries in order, with space for the given number of keys.
+// newHashTable returns a hash table that holds the entries listed in order, and has space for the given number of keys.
 func newHashTable(order []arrival, keys int) hashTable {
 	t := hashTable{buckets: make([]bucket, bucketsFor(keys))}
 	for _, a := range order {

@@ -41,10 +41,10 @@ func TestTableIsAMap(t *testing.T) {
 		for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(keys)-1), 100, 300).Draw(t, "keys that come or go") {
 			key := keys[len(keys)-1-i] // rapid favors low numbers
 			if e := model[key]; e == nil {
-				s.stageTransferred(&Version{Key: key})
+				s.stageTransferredVersion(&Version{Key: key})
 				model[key] = s.order[len(s.order)-1].entry
 			} else {
-				s.stageTransferred(&Version{Key: key, Deleted: true})
+				s.stageTransferredVersion(&Version{Key: key, Deleted: true})
 				s.dropTombstones(watermark{clock: 1}, func(*entry) {})
 				delete(model, key)
 			}
@@ -70,7 +70,7 @@ func TestTableSpills(t *testing.T) {
 		var s slotTable
 		s.entries = newHashTable(nil, len(keys))
 		for _, key := range keys {
-			s.stageTransferred(&Version{Key: key})
+			s.stageTransferredVersion(&Version{Key: key})
 		}
 		if got, want := len(s.entries.buckets), bucketsFor(len(keys)); got != want {
 			t.Errorf("%d keys have %d buckets, want %d", len(keys), got, want)

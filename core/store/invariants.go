@@ -14,17 +14,17 @@ import (
 func (s *Store) Check(isRetired func(causal.ReplicaID) bool) error {
 	keys, live := 0, 0
 	for slot, st := range s.tables.all {
-		if err := cmp.Or(st.checkInvariants(), s.checkGrowthMarks(st, isRetired)); err != nil {
+		if err := cmp.Or(st.checkInvariants(), s.checkArrivalCheckpoints(st, isRetired)); err != nil {
 			return fmt.Errorf("slot %d: %w", slot, err)
 		}
 		keys += st.entries.count
 		live += st.live
 		if due := st.expiring.earliestExpiry(); due != 0 && (s.due == 0 || s.due > due) {
-			return fmt.Errorf("slot %d has a key that expires at %s, but the store's next expiry is %s", slot, due, s.due)
+			return fmt.Errorf("slot %d has a key that expires at %s, but the store's cached earliest expiry time is %s", slot, due, s.due)
 		}
 	}
-	if i := slices.IndexFunc(s.growth, func(c growthMark) bool { return isRetired != nil && isRetired(c.dot.Replica) }); i >= 0 {
-		return fmt.Errorf("growth mark %s of a retired replica id was not removed", s.growth[i].dot)
+	if i := slices.IndexFunc(s.growth, func(c arrivalCheckpoint) bool { return isRetired != nil && isRetired(c.dot.Replica) }); i >= 0 {
+		return fmt.Errorf("the state transfer index still has a checkpoint for write %s, although its replica id has retired", s.growth[i].dot)
 	}
 	if s.keys != keys || s.live != live {
 		return fmt.Errorf("store counts %d keys and %d live keys, want %d and %d", s.keys, s.live, keys, live)
@@ -32,15 +32,16 @@ func (s *Store) Check(isRetired func(causal.ReplicaID) bool) error {
 	return s.checkListing()
 }
 
-// checkGrowthMarks returns an error if some version in st has no growth mark at or before its arrival. A state transfer
-// starts at such a mark, and would skip that version.
-func (s *Store) checkGrowthMarks(st *slotTable, isRetired func(causal.ReplicaID) bool) error {
+// checkArrivalCheckpoints returns an error if the index for state transfers (Store.growth) has no checkpoint for some
+// version in st at or before its place in the arrival order. A state transfer starts at such a checkpoint, and would
+// skip that version.
+func (s *Store) checkArrivalCheckpoints(st *slotTable, isRetired func(causal.ReplicaID) bool) error {
 	if isRetired == nil {
 		return nil
 	}
 	for _, a := range st.order {
 		if a.number >= s.next {
-			return fmt.Errorf("arrival number %d is not below the next number %d", a.number, s.next)
+			return fmt.Errorf("a stored version has arrival number %d, which must be less than the next number to be assigned, %d", a.number, s.next)
 		}
 		if a.entry == nil {
 			continue
@@ -49,9 +50,9 @@ func (s *Store) checkGrowthMarks(st *slotTable, isRetired func(causal.ReplicaID)
 		if isRetired(dot.Replica) {
 			continue
 		}
-		behind, _ := slices.BinarySearchFunc(s.growth, a.number+1, func(c growthMark, number uint64) int { return cmp.Compare(c.number, number) })
-		if !slices.ContainsFunc(s.growth[:behind], func(c growthMark) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
-			return fmt.Errorf("write %s has arrival number %d, but no growth mark up to that number covers it", dot, a.number)
+		behind, _ := slices.BinarySearchFunc(s.growth, a.number+1, func(c arrivalCheckpoint, number uint64) int { return cmp.Compare(c.number, number) })
+		if !slices.ContainsFunc(s.growth[:behind], func(c arrivalCheckpoint) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
+			return fmt.Errorf("write %s has arrival number %d, but the state transfer index has no checkpoint for it at or before that number, so a transfer would skip it", dot, a.number)
 		}
 	}
 	return nil

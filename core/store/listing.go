@@ -34,7 +34,7 @@ func (n *keyIndex) add(e *entry) {
 type listingPosition struct {
 	slots         shard.Set
 	prefix, after string
-	heads         []tableHead // a min-heap; nil before the first call
+	heads         []nextKeyOfTable // a min-heap; nil before the first call
 }
 
 // buildKeyIndex starts maintaining the key index of a table.
@@ -54,7 +54,8 @@ func compareEntryKeys(a, b *entry) int { return bytes.Compare(a.key(), b.key()) 
 func (n *keyIndex) sortNewKeys(limit int) int {
 	fresh := slices.Clone(n.all[n.sorted:min(n.sorted+limit, len(n.all))])
 	slices.SortFunc(fresh, compareEntryKeys)
-	// Merge from the end: greater keys shift up by the number of keys still to be inserted.
+	// Merge the new keys into the sorted ones from the end, shifting each greater key up by the number of keys still to
+	// be inserted.
 	end := n.sorted
 	for i, e := range slices.Backward(fresh) {
 		at, _ := slices.BinarySearchFunc(n.all[:end], e, compareEntryKeys)
@@ -75,8 +76,8 @@ func (n *keyIndex) searchKey(from string) int {
 	return sort.Search(len(n.all), after)
 }
 
-// tableHead is the next key that one slot table contributes to a listing.
-type tableHead struct {
+// nextKeyOfTable is the next key that one slot table contributes to a listing.
+type nextKeyOfTable struct {
 	key   string
 	table *slotTable
 }
@@ -90,7 +91,7 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 		return after, false
 	}
 	var u slabAllocator
-	s.seekHeads(slots, prefix, after, &u)
+	s.seekAllTables(slots, prefix, after, &u)
 	l := &s.listing
 	heads := l.heads
 	for looked := 0; len(heads) > 0; looked++ {
@@ -113,9 +114,9 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 	return l.after, true
 }
 
-// seekHeads finds the first key greater than after in each table, and builds a heap of these keys. When it continues
-// the previous listing, it searches only the tables that have changed since.
-func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *slabAllocator) {
+// seekAllTables finds the first key greater than after in each table, and builds a heap of these keys. When it
+// continues the previous listing, it searches only the tables that have changed since.
+func (s *Store) seekAllTables(slots *shard.Set, prefix, after string, u *slabAllocator) {
 	from := prefix
 	if after >= prefix {
 		from = after + "\x00" // the smallest key greater than after
@@ -124,7 +125,7 @@ func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *slabAllocat
 	goesOn := l.heads != nil && l.slots == *slots && l.prefix == prefix && l.after == after
 	heads := l.heads[:0]
 	if goesOn {
-		heads = slices.DeleteFunc(l.heads, func(h tableHead) bool {
+		heads = slices.DeleteFunc(l.heads, func(h nextKeyOfTable) bool {
 			return h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table // the table has been replaced
 		})
 	}
@@ -135,7 +136,7 @@ func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *slabAllocat
 		}
 		st.keyIndex.next, st.keyIndex.moved = st.keyIndex.searchKey(from), false
 		if key, ok := st.keyIndex.nextKey(prefix, u); ok {
-			heads = append(heads, tableHead{key, st})
+			heads = append(heads, nextKeyOfTable{key, st})
 		}
 	}
 	if !goesOn || len(heads) != before || before != len(l.heads) {
@@ -156,7 +157,7 @@ func (n *keyIndex) nextKey(prefix string, u *slabAllocator) (key string, ok bool
 }
 
 // siftDown moves heads[i] down to its position in a min-heap.
-func siftDown(heads []tableHead, i int) {
+func siftDown(heads []nextKeyOfTable, i int) {
 	for {
 		least := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(heads); child++ {
@@ -211,11 +212,11 @@ func (s *Store) IsFollowed() bool {
 // is out of order. systemKeys is the number of other keys in entries.
 func (n *keyIndex) checkInvariants(entries *hashTable, systemKeys int) error {
 	if want := entries.count - systemKeys; n.enabled && len(n.all) != want || !n.enabled && len(n.all) != 0 {
-		return fmt.Errorf("key index has %d keys, but the table has %d", len(n.all), want)
+		return fmt.Errorf("sorted key index has %d keys, but the slot's hash table has %d", len(n.all), want)
 	}
 	for i, e := range n.all {
 		if entries.get(string(e.key())) != e {
-			return fmt.Errorf("key index has %q, which is not in the table", e.key())
+			return fmt.Errorf("sorted key index has key %q, which is not in the slot's hash table", e.key())
 		}
 		if i > 0 && i < n.sorted && compareEntryKeys(n.all[i-1], e) >= 0 {
 			return fmt.Errorf("key index is not sorted: %q follows %q", e.key(), n.all[i-1].key())
@@ -229,13 +230,13 @@ func (s *Store) checkListing() error {
 	heads := s.listing.heads
 	for i, h := range heads {
 		if i > 0 && h.key < heads[(i-1)/2].key {
-			return fmt.Errorf("listing heap is not ordered: %q precedes %q", heads[(i-1)/2].key, h.key)
+			return fmt.Errorf("the heap that merges slots for a key listing is out of order: key %q precedes key %q", heads[(i-1)/2].key, h.key)
 		}
 		if h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table {
 			continue // the next call to List searches this table again
 		}
 		if next, _ := h.table.keyIndex.nextKey(s.listing.prefix, new(slabAllocator)); next != h.key {
-			return fmt.Errorf("listing heap has %q, but the slot's next key is %q", h.key, next)
+			return fmt.Errorf("key listing would continue with key %q in a slot whose next key is %q", h.key, next)
 		}
 	}
 	return nil

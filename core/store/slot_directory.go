@@ -2,8 +2,8 @@ package store
 
 import "github.com/sequitur-kv/sequitur/core/shard"
 
-// slotTables maps each slot to its table, or nil. It allocates rows on demand, so that a store with few keys is small
-// and quick to iterate. The zero value is empty.
+// slotTables maps each slot to its table, or nil. It is a two-level array whose inner arrays are allocated on demand,
+// so that a store with few keys is small and quick to iterate. The zero value is empty.
 type slotTables [shard.Slots / rowLength]*row
 
 const rowLength = 32

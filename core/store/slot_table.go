@@ -32,8 +32,8 @@ type arrival struct {
 // durableAt returns the position in the node's write-ahead log from which the entry e is durable.
 func (s *slotTable) durableAt(e *entry) uint64 { return max(e.position, s.floor) }
 
-// storeIfNewer stores v unless the key has a version that wins against it. In either case the key gets the given
-// arrival number.
+// storeIfNewer stores v unless its key already has a version that wins the conflict. In either case the key moves to
+// the end of the arrival order, with the given number.
 func (s *slotTable) storeIfNewer(v *Version, position, number uint64, w watermark) Result {
 	e := s.entries.get(v.Key)
 	if e == nil {
@@ -69,9 +69,9 @@ func (s *slotTable) mergeVersion(e *entry, here, v *Version, position uint64) Re
 	return Joined
 }
 
-// stageTransferred stores a version received in a state transfer, replacing any version of that key that the source
-// sent earlier.
-func (s *slotTable) stageTransferred(v *Version) {
+// stageTransferredVersion stores a version received in a state transfer, replacing any version of that key that the
+// source sent earlier.
+func (s *slotTable) stageTransferredVersion(v *Version) {
 	e := s.entries.get(v.Key)
 	if e == nil {
 		e = s.add(v, 0)
@@ -94,7 +94,7 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 	} else {
 		s.keyIndex.add(e)
 	}
-	s.live += liveCount(v.Deleted)
+	s.live += oneIfLive(v.Deleted)
 	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
 	return e
@@ -105,7 +105,7 @@ func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 	if shard.IsHidden(v.Key) {
 		s.system.update(e, v, false, !e.deleted)
 	}
-	s.live += liveCount(v.Deleted) - liveCount(e.deleted)
+	s.live += oneIfLive(v.Deleted) - oneIfLive(e.deleted)
 	e.setVersion(v, position)
 	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
@@ -125,8 +125,8 @@ func (s *slotTable) reserve(keys int) {
 	s.order = make([]arrival, 0, keys+keys/8)
 }
 
-// liveCount returns 1 for a value and 0 for a tombstone.
-func liveCount(deleted bool) int {
+// oneIfLive returns 1 for a value and 0 for a tombstone.
+func oneIfLive(deleted bool) int {
 	if deleted {
 		return 0
 	}
@@ -150,10 +150,11 @@ func (s *slotTable) moveToEndOfArrivals(e *entry, number uint64) {
 	}
 }
 
-// makeRoomForArrival makes space in s.order when it is full. It compacts the slice if it has many holes, and otherwise
-// grows it by a quarter; with append, an overwritten key could take up to four elements. numbered is false for a state
-// transfer that has not been installed, which is never compacted here: replaceTable numbers its holes too, and arrival
-// numbers must not depend on the capacity of a slice.
+// makeRoomForArrival makes space in s.order, the list of entries in arrival order, when it is full. It compacts the
+// slice if many elements are unused (holes), and otherwise grows it by a quarter; with the growth of append, an
+// overwritten key could take up to four elements. numbered is false for a state transfer that has not been installed,
+// which is never compacted here: replaceTable numbers its holes too, and arrival numbers must not depend on the
+// capacity of a slice.
 func (s *slotTable) makeRoomForArrival(numbered bool) {
 	if numbered && s.holes > len(s.order)/4 {
 		s.compactArrivals()
@@ -162,7 +163,8 @@ func (s *slotTable) makeRoomForArrival(numbered bool) {
 	s.order = append(slices.Grow([]arrival(nil), len(s.order)+len(s.order)/4+4), s.order...)
 }
 
-// compactArrivals removes the holes that superseded versions have left in the arrival order.
+// compactArrivals removes the unused elements that overwritten versions have left in the list of entries in arrival
+// order.
 func (s *slotTable) compactArrivals() {
 	kept := s.order[:0]
 	for i, a := range s.order {
@@ -178,7 +180,8 @@ func (s *slotTable) compactArrivals() {
 	s.order, s.holes = kept, 0
 }
 
-// arrivalsSince returns the arrivals whose number is at least number.
+// arrivalsSince returns the entries that the store received with the given arrival number or later, in order of
+// arrival.
 func (s *slotTable) arrivalsSince(number uint64) []arrival {
 	start, _ := slices.BinarySearchFunc(s.order, number, func(a arrival, number uint64) int {
 		return cmp.Compare(a.number, number)
@@ -202,35 +205,35 @@ func (s *slotTable) checkInvariants() error {
 		e := a.entry
 		switch {
 		case i > 0 && a.number < s.order[i-1].number:
-			return fmt.Errorf("arrivals are not sorted: %d follows %d", a.number, s.order[i-1].number)
+			return fmt.Errorf("a slot's entries are not in order of arrival: arrival number %d follows %d", a.number, s.order[i-1].number)
 		case e == nil:
 			holes++
 			continue
 		case int(e.index) != i || s.entries.get(string(e.key())) != e:
-			return fmt.Errorf("%q is at index %d of the arrival order, but stores index %d or is not in the hash table", e.key(), i, e.index)
+			return fmt.Errorf("key %q is at index %d of the slot's arrival list, but its entry records index %d or is missing from the hash table", e.key(), i, e.index)
 		case e.deleted && !e.inTombstoneList:
 			return fmt.Errorf("tombstone %q is missing from the tombstone list", e.key())
 		case e.inTombstoneList:
 			listed++
 		}
-		live += liveCount(e.deleted)
+		live += oneIfLive(e.deleted)
 	}
 	for _, e := range s.deleted {
 		if !e.inTombstoneList || e.index < 0 {
-			return fmt.Errorf("%q is in the tombstone list, but is removed or not marked as listed", e.key())
+			return fmt.Errorf("key %q is in the tombstone list, but its entry was removed or lacks the inTombstoneList flag", e.key())
 		}
 	}
 	switch keys := len(s.order) - holes; {
 	case s.holes != holes:
-		return fmt.Errorf("count of holes is %d, want %d", s.holes, holes)
+		return fmt.Errorf("count of unused elements in the slot's arrival list is %d, want %d", s.holes, holes)
 	case s.entries.count != keys:
-		return fmt.Errorf("hash table has %d keys, but the arrival order has %d", s.entries.count, keys)
+		return fmt.Errorf("hash table has %d keys, but the slot's list of entries in arrival order has %d", s.entries.count, keys)
 	case s.live != live:
 		return fmt.Errorf("count of live keys is %d, want %d", s.live, live)
 	case 2*s.gone > keys:
 		return fmt.Errorf("table of %d keys was not compacted after %d removals", keys, s.gone)
 	case len(s.deleted) != listed:
-		return fmt.Errorf("tombstone list has %d keys, but %d are marked as listed", len(s.deleted), listed)
+		return fmt.Errorf("tombstone list has %d keys, but %d entries have the inTombstoneList flag", len(s.deleted), listed)
 	}
 	return cmp.Or(s.entries.checkInvariants(), s.expiring.checkInvariants(s.order), s.system.checkInvariants(s), s.keyIndex.checkInvariants(&s.entries, s.system.all))
 }

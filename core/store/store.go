@@ -18,8 +18,8 @@ type Store struct {
 	keys    int        // number of keys in all tables
 	live    int        // number of keys that are not deleted
 	applied causal.Coverage
-	next    uint64       // the next arrival number, starting at 1
-	growth  []growthMark // oldest first; bounded by Limits.Growth
+	next    uint64              // the next arrival number, starting at 1
+	growth  []arrivalCheckpoint // oldest first; bounded by Limits.Growth
 	limits  Limits
 
 	watermark watermark
@@ -32,11 +32,11 @@ type Store struct {
 	intentChanges uint64
 }
 
-// growthMark records when the writes of one replica id began to arrive, so that a state transfer can skip older
-// arrivals. The writes of dot.Replica after that id's previous mark, up to dot.Seq, have arrival numbers of at least
-// number. Every current version of an unretired replica id has such a mark at or before its arrival, whether or not the
-// applied vector includes it.
-type growthMark struct {
+// arrivalCheckpoint is an element of the index that lets a state transfer skip the versions that the requester already
+// has. It records where in the arrival order a range of one replica's writes begins. The writes of dot.Replica after
+// that id's previous checkpoint, up to dot.Seq, have arrival numbers of at least number. Every current version of an
+// unretired replica id has such a checkpoint at or before its arrival, whether or not the applied vector includes it.
+type arrivalCheckpoint struct {
 	dot    causal.Dot
 	number uint64
 }
@@ -49,8 +49,8 @@ type Limits struct {
 	Growth int // advances of the applied vector that are tracked individually; see Remember (default 1,024)
 	Sorted int // keys sorted in one call to List (default 2,048)
 	Listed int // versions examined in one call to List (default 256)
-	// Lapses is the number of expired keys remembered for watchers. If more expire between two queries, all tombstones
-	// are scanned. The default is 4,096.
+	// Lapses is the number of expired keys remembered for watchers. If more keys expire between two watch queries, all
+	// tombstones are scanned. The default is 4,096.
 	Lapses int
 }
 
@@ -64,21 +64,22 @@ func (l Limits) WithDefaults() Limits {
 // SetLimits replaces all limits. None may be negative.
 func (s *Store) SetLimits(l Limits) { s.limits = l.WithDefaults() }
 
-// Remember sets Limits.Growth: about how many advances of the applied vector the store tracks individually. It merges
-// older ones, so a state transfer to a node that is far behind examines more versions than it sends.
+// Remember sets Limits.Growth, the approximate size of the index with which state transfers find recent writes. The
+// index has one element for each advance of the applied vector. The store merges older elements, so a state transfer to
+// a node that is far behind examines more versions than it sends.
 func (s *Store) Remember(steps int) { s.limits.Growth = steps }
 
 // Applied returns the applied vector of each slot that the store holds. The caller must not modify it.
 func (s *Store) Applied() causal.Coverage { return s.applied }
 
-// Hold adds slots to the store. New slots start with an empty applied vector.
+// Hold adds slots to the set of slots whose keys the store keeps. A new slot starts with an empty applied vector.
 func (s *Store) Hold(slots *shard.Set) { s.applied = s.applied.Hold(slots) }
 
 // Forget removes the replica ids for which gone returns true from the applied vector. They must be retired, which means
 // that every replica of a slot already has all their writes to it.
 func (s *Store) Forget(gone func(causal.ReplicaID) bool) {
 	s.applied = s.applied.Forget(gone)
-	s.growth = slices.DeleteFunc(s.growth, func(c growthMark) bool { return gone(c.dot.Replica) })
+	s.growth = slices.DeleteFunc(s.growth, func(c arrivalCheckpoint) bool { return gone(c.dot.Replica) })
 }
 
 // Drop removes slots from the store. If dropped is not nil, Drop calls it for each key removed; otherwise its cost
@@ -165,7 +166,7 @@ func (s *Store) Restored(have causal.Coverage) {
 		}
 	}
 	for _, dot := range newest {
-		s.growth = append(s.growth, growthMark{dot: dot, number: 1})
+		s.growth = append(s.growth, arrivalCheckpoint{dot: dot, number: 1})
 	}
 }
 
@@ -196,7 +197,7 @@ func (s *Store) find(key string) (*entry, *slotTable) {
 // Result says what Store.Offer did with a version.
 type Result uint8
 
-// The results of offering a version.
+// The possible results of Store.Offer.
 const (
 	Stored  Result = iota // it is now the current version
 	Present               // it was already the current version
@@ -209,23 +210,23 @@ const (
 // vector changed. The caller must then immediately pass those writes to Offer, unless the store already has them.
 func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bool) {
 	if s.applied, changed = s.applied.Raise(slots, from, dot); changed {
-		s.markGrowth(dot)
+		s.addArrivalCheckpoint(dot)
 	}
 	return changed
 }
 
-// markGrowth records that the writes of dot.Replica up to dot.Seq get arrival numbers from the next one on, so that
-// state transfers can find them.
-func (s *Store) markGrowth(dot causal.Dot) {
+// addArrivalCheckpoint records that the writes of dot.Replica up to dot.Seq get arrival numbers from the next one on,
+// so that state transfers can find them.
+func (s *Store) addArrivalCheckpoint(dot causal.Dot) {
 	if len(s.growth) >= s.limits.Growth {
-		s.mergeOldGrowthMarks()
+		s.mergeOldArrivalCheckpoints()
 	}
-	s.growth = append(s.growth, growthMark{dot: dot, number: s.next})
+	s.growth = append(s.growth, arrivalCheckpoint{dot: dot, number: s.next})
 }
 
-// mergeOldGrowthMarks shortens the list of growth marks. In its older half, it merges each pair of marks of the same
-// replica id into one.
-func (s *Store) mergeOldGrowthMarks() {
+// mergeOldArrivalCheckpoints shrinks the index with which state transfers find recent writes. In the older half of the
+// index, it merges each pair of checkpoints of the same replica id into one.
+func (s *Store) mergeOldArrivalCheckpoints() {
 	old := s.growth[:len(s.growth)/2]
 	kept := old[:0]
 	single := make(map[causal.ReplicaID]int) // indexes into kept
@@ -258,7 +259,7 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 	s.keys += st.entries.count - keys
 	s.live += st.live - live
 	if v.IsNoted() {
-		s.addTraces(tracesOf(v))
+		s.recordSpecialKinds(specialKindsOf(v))
 	}
 	if v.TTL != 0 {
 		s.lowerNextExpiry(v.Expires())

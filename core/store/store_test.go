@@ -108,8 +108,8 @@ func (w *world) copyAll(t *rapid.T, r, source *replica) {
 	}
 }
 
-// The growth marks and the arrival order are bounded. A requester that is further behind than they reach still gets
-// everything, and one that is nearly up to date gets little.
+// The arrival checkpoints and the arrival order are bounded. A requester that is further behind than they reach still
+// gets everything, and one that is nearly up to date gets little.
 func TestLongHistory(t *testing.T) {
 	const writes, keys, once = 5000, 100, 50 // the first keys are never written again
 	s := full()

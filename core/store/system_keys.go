@@ -34,13 +34,13 @@ type systemKeys struct {
 	unresolved []*entry // the live keys without a TTL, which have yet to be resolved
 }
 
-// update accounts for the new version v of a system key. isNew is true if the key had no version before, and hadValue
-// is true if it had a value.
+// update adjusts the counts and the list of open transactions for the new version v of a system key. isNew is true if
+// the key had no version before, and hadValue is true if it had a value.
 func (h *systemKeys) update(e *entry, v *Version, isNew, hadValue bool) {
 	if isNew {
 		h.all++
 	}
-	h.live += liveCount(v.Deleted) - liveCount(!hadValue)
+	h.live += oneIfLive(v.Deleted) - oneIfLive(!hadValue)
 	switch at, open := slices.Index(h.unresolved, e), !v.Deleted && v.TTL == 0; {
 	case open && at < 0:
 		h.unresolved = append(h.unresolved, e)
@@ -62,15 +62,16 @@ func (h *systemKeys) hasIntentOn(e *entry) bool {
 // sets and transactions is skipped until their bit is set.
 type Traces uint8
 
-// The kinds of versions.
+// The special kinds of versions that Traces records.
 const (
 	TraceAny     Traces = 1 << iota // a system key, or version metadata
 	TraceMerges                     // a counter or a set
 	TraceIntents                    // a transaction
 )
 
-// tracesOf returns the Traces bits for a version that has metadata or a system key.
-func tracesOf(v *Version) Traces {
+// specialKindsOf returns the bits for the special kind of the version v, such as a counter or part of a transaction. v
+// must have metadata or a system key.
+func specialKindsOf(v *Version) Traces {
 	switch kind := KindOf(v.Key); {
 	case kind == KindIntent || kind == KindDecision || v.Metadata().Joint != 0:
 		return TraceAny | TraceIntents
@@ -81,15 +82,16 @@ func tracesOf(v *Version) Traces {
 	}
 }
 
-// addTraces records that the store has seen versions of the special kinds t.
-func (s *Store) addTraces(t Traces) {
+// recordSpecialKinds records that the store has seen the special kinds of versions in t, such as counters or
+// transaction writes.
+func (s *Store) recordSpecialKinds(t Traces) {
 	s.traces |= t
 	if t&TraceIntents != 0 {
 		s.intentChanges++
 	}
 }
 
-// Traces returns the special kinds of versions that the store has seen.
+// Traces returns which special kinds of versions, such as counters or transaction writes, the store has seen.
 func (s *Store) Traces() Traces { return s.traces }
 
 // Turns returns a counter that increases whenever a transaction intent or decision may have changed.
@@ -137,15 +139,15 @@ func (h *systemKeys) checkInvariants(s *slotTable) error {
 		if !shard.IsHidden(e.key()) {
 			continue
 		}
-		all, live = all+1, live+liveCount(e.deleted)
+		all, live = all+1, live+oneIfLive(e.deleted)
 		if !e.deleted && e.version().TTL == 0 {
 			if open++; !slices.Contains(h.unresolved, e) {
-				return fmt.Errorf("system key %q is unresolved, but is missing from the list of unresolved keys", e.key())
+				return fmt.Errorf("system key %q belongs to an unfinished transaction, but is missing from the list of such keys", e.key())
 			}
 		}
 	}
 	if all != h.all || live != h.live || open != len(h.unresolved) {
-		return fmt.Errorf("system keys are counted as %d total, %d live and %d open, want %d, %d and %d", h.all, h.live, len(h.unresolved), all, live, open)
+		return fmt.Errorf("system keys are counted as %d in total, %d not deleted and %d in unfinished transactions, want %d, %d and %d", h.all, h.live, len(h.unresolved), all, live, open)
 	}
 	return nil
 }

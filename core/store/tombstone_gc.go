@@ -83,7 +83,7 @@ func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int
 	return count
 }
 
-// remove deletes an entry that is not counted as live and has no pending expiry.
+// remove deletes the entry e from the table. e must not be counted as a live key, and must not be in the expiry queue.
 func (s *slotTable) remove(e *entry) {
 	if shard.IsHidden(e.key()) {
 		s.system.all--

@@ -5,7 +5,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Installed is the result of Install.
+// Installed is the result of merging a state transfer into the store with Store.Install.
 type Installed struct {
 	Skipped bool // some versions were already present or superseded
 }
@@ -13,16 +13,16 @@ type Installed struct {
 // Install merges the completed state transfer c into the store. For every write in the vector c.To, c must contain that
 // write or a later one of the same key, unless the store already had the write when it requested the transfer.
 //
-// gone reports whether a replica id has retired; neither vector names such ids. If full is true, the transfer includes
-// their writes, which the store may lack; otherwise the store must have all of them. Versions in slots that the store
-// no longer holds are ignored.
+// gone reports whether a replica id has retired; neither c.To nor the store's applied vector names such ids. If full is
+// true, the transfer includes their writes, which the store may lack; otherwise the store must have all of them.
+// Versions in slots that the store no longer holds are ignored.
 //
 // If stored is not nil, Install calls it for each version that may have changed a key. If it is nil, a slot that is
 // nearly empty here costs almost nothing. c must not be used afterwards.
 func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n Installed) {
 	before, held := s.applied.Clone(), s.applied.Slots()
 	var u slabAllocator
-	s.addTraces(c.traces)
+	s.recordSpecialKinds(c.traces)
 	for i := range c.to {
 		for _, dot := range c.to[i].Vector {
 			if !gone(dot.Replica) {
@@ -32,7 +32,7 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 	}
 	for _, dot := range c.beyond {
 		if !gone(dot.Replica) {
-			s.markGrowth(dot) // transfers from this store must find these too
+			s.addArrivalCheckpoint(dot) // transfers from this store must find these too
 		}
 	}
 	for slot, theirs := range c.tables.all {
@@ -65,8 +65,8 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 	return n
 }
 
-// replaceTable replaces a nearly empty local table with the staged one, after merging the local versions into it. It
-// reports whether a local version won against or equaled a transferred one.
+// replaceTable replaces a nearly empty local table with theirs, the table received in a state transfer, after merging
+// the local versions into it. It reports whether a local version won against or equaled a transferred one.
 func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64, stored func(*Version), u *slabAllocator) (skipped bool) {
 	mine := s.tables.at(slot)
 	for e := range mine.all {

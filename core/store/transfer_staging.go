@@ -59,7 +59,7 @@ func (c *Copy) Add(versions []Version) {
 	for i := range versions {
 		v := &versions[i]
 		slot := shard.SlotOf(v.Key)
-		c.tableFor(slot).stageTransferred(v)
+		c.tableFor(slot).stageTransferredVersion(v)
 		c.clock = max(c.clock, v.Known())
 		c.bytes += len(v.Key) + len(v.Value) + len(v.Notes) + entryBytes
 		var one [1]causal.Dot
@@ -69,7 +69,7 @@ func (c *Copy) Add(versions []Version) {
 			}
 		}
 		if v.IsNoted() {
-			c.traces |= tracesOf(v)
+			c.traces |= specialKindsOf(v)
 		}
 	}
 	c.count += len(versions)

@@ -19,8 +19,8 @@ func (v *Version) Expires() hlc.Time {
 // ExpiredBy reports whether v is a value that has expired at the time now.
 func (v *Version) ExpiredBy(now hlc.Time) bool { return v.TTL != 0 && !v.Deleted && v.Expires() <= now }
 
-// Expired returns the tombstone that replaces v when it expires. The tombstone has the same rank among the writes of
-// the key, so it wins against the same versions.
+// Expired returns the tombstone that replaces v when it expires. The tombstone keeps the timestamp and write id of v,
+// so it wins conflicts against the same versions.
 func (v *Version) Expired() *Version {
 	return &Version{Key: v.Key, Dot: v.Dot, Context: v.Context, Deleted: true, TTL: v.TTL, Notes: v.Notes}
 }
@@ -119,7 +119,7 @@ func (x *expiryQueue) checkInvariants(keys []arrival) error {
 		}
 		expire++
 		if known := e.expiry; known == nil || known.entry != e || known.at != v.Expires() {
-			return fmt.Errorf("%q expires at %s, but has no matching expiry entry", e.key(), v.Expires())
+			return fmt.Errorf("key %q expires at %s, but has no matching entry in the expiry queue", e.key(), v.Expires())
 		}
 	}
 	if queued := len(x.next.Items()); noted != expire || queued != expire {
@@ -131,7 +131,8 @@ func (x *expiryQueue) checkInvariants(keys []arrival) error {
 // Due returns a lower bound on the next expiry time, or zero if no key expires.
 func (s *Store) Due() hlc.Time { return s.due }
 
-// lowerNextExpiry lowers s.due to at, unless at is zero.
+// lowerNextExpiry moves s.due, the earliest time at which a key may expire, back to at if that is earlier. It ignores a
+// zero time.
 func (s *Store) lowerNextExpiry(at hlc.Time) {
 	if at != 0 && (s.due == 0 || at < s.due) {
 		s.due = at

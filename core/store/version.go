@@ -94,7 +94,7 @@ func AppendVersion(buf []byte, v *Version) []byte {
 	return buf
 }
 
-// AppendLifetime appends whether a key is deleted, and its TTL.
+// AppendLifetime appends the encoding of a version's deleted flag and its TTL.
 func AppendLifetime(buf []byte, deleted bool, ttl uint32) []byte {
 	flags := byte(0)
 	if deleted {

@@ -34,12 +34,14 @@ func Join(here, v *Version) *Version {
 	}
 }
 
-// mergeState returns the CRDT state of v. If v is not a counter or set, the state holds only its rank, as the Floor.
+// mergeState returns the CRDT state of v. If v is not a counter or set, the state holds only its last-writer-wins sort
+// key, in the field Floor.
 func (v *Version) mergeState() merge.State {
 	if v.Merges() {
 		return v.State()
 	}
-	// A value with a TTL may have expired at some replicas but not at others.
+	// Do not treat a value with a TTL as the base of a counter or set: it may have expired at some replicas but not at
+	// others.
 	return merge.State{Floor: v.Rank(), OnValue: !v.Deleted && v.TTL == 0}
 }
 
@@ -52,7 +54,7 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 	context := here.Context.Unpack()
 	v.Context.MergeInto(&context)
 	joined.Context = causal.Pack(context)
-	// Keep the idempotency records of the state that a quorum decided last.
+	// Keep the idempotency records of whichever version has the more recent write decided by a quorum.
 	receipts, others := here.Metadata().Receipts, v.Metadata().Receipts
 	if cmp.Or(cmp.Compare(b.DecidedAt(), a.DecidedAt()), bytes.Compare(others, receipts)) > 0 {
 		receipts = others

@@ -10,8 +10,8 @@ import (
 // key has changed.
 func (s *Store) Arrived() uint64 { return s.next + s.expiryLog.count }
 
-// Since returns the arrival number at which Changes must start for a watcher that has seen the writes in known. The
-// watcher has seen all earlier arrivals, apart from those of retired replica ids.
+// Since returns the place in the store's arrival order at which Changes must start for a watcher that has seen the
+// writes in known. The watcher has seen all earlier arrivals, apart from those of retired replica ids.
 func (s *Store) Since(known causal.Vector) uint64 {
 	for _, c := range s.growth {
 		if !known.Covers(c.dot) {

@@ -45,7 +45,7 @@ type Codec struct {
 // NewCodec returns the codec for a cluster.
 func NewCodec(cluster ClusterID, secret Secret) Codec {
 	r := codec.NewReader(secret[:])
-	// Without Strict, one token would have several valid encodings.
+	// Use strict base64 decoding, since one token would otherwise have several valid encodings.
 	return Codec{cluster: cluster, k0: r.Fixed64(), k1: r.Fixed64(), base64: base64.RawURLEncoding.Strict()}
 }
 

@@ -57,7 +57,7 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	return &draft.Configuration, outcome
 }
 
-// startEpoch marks the change as one that starts a new epoch.
+// startEpoch marks the pending configuration as changed in a way that increments the epoch, its version number.
 func (c *pendingConfig) startEpoch() { c.changed, c.startsEpoch = true, true }
 
 // apply executes the operation once, however often the request is proposed.
@@ -75,7 +75,7 @@ func (e Request) apply(c *pendingConfig) Outcome {
 	return e.Operation.execute(c)
 }
 
-// execute adds a member that has not joined yet, unless the address already belongs to one.
+// execute applies an Invite: it adds a member that has not joined yet, unless the address already belongs to a member.
 func (o Invite) execute(c *pendingConfig) Outcome {
 	if c.MemberAt(o.Address) >= 0 {
 		return Outcome{Result: Exists}
@@ -122,9 +122,9 @@ func (o Remove) execute(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// isLastHolderOfShard reports whether removing an incarnation would leave its shard without a member, or with no owner
-// outside the list down. Such a removal is rejected even if the member itself is down, because unreachable data is not
-// lost until the node returns with an empty disk.
+// isLastHolderOfShard reports whether removing a node would leave its shard without any member, or only with serving
+// replicas that are listed in down. Such a removal is rejected even if the member itself is down, because unreachable
+// data is not lost until the node returns with an empty disk.
 func (c *pendingConfig) isLastHolderOfShard(incarnation IncarnationID, down []IncarnationID) bool {
 	own := c.currentAssignment(incarnation)
 	if own == nil {
@@ -142,7 +142,7 @@ func (c *pendingConfig) isLastHolderOfShard(incarnation IncarnationID, down []In
 	return true
 }
 
-// hasAssignments reports whether an incarnation has unretired assignments.
+// hasAssignments reports whether a node is still assigned to any shard, including one that it is handing over.
 func (c *pendingConfig) hasAssignments(incarnation IncarnationID) bool {
 	return slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Life == incarnation })
 }
@@ -174,7 +174,8 @@ func (o AddMember) execute(c *pendingConfig) Outcome {
 	return Outcome{Result: Done, Replica: c.assignShard(incarnation, o.Shard, c.Layout)}
 }
 
-// assignShard assigns a shard of layout to an incarnation, under a new replica id.
+// assignShard makes a node a replica of the shard id in layout, and returns the new replica id that it will write
+// under.
 func (c *pendingConfig) assignShard(incarnation IncarnationID, id shard.ID, layout *shard.Layout) causal.ReplicaID {
 	a := Assignment{
 		Replica: c.NextReplica, Life: incarnation, Shard: id, Slots: layout.SlotsOf(id),
@@ -186,9 +187,10 @@ func (c *pendingConfig) assignShard(incarnation IncarnationID, id shard.ID, layo
 	return a.Replica
 }
 
-// closeAssignment closes a, so that its replica id makes no more writes. An assignment that never served has no writes.
-// For any other, the sequence number of its last write becomes known when its node reports it or, if that node has lost
-// its data, when the other replicas have reported what they hold.
+// closeAssignment ends the shard assignment a, so that its node makes no more writes under that replica id. An
+// assignment that never served requests has no writes. For any other, the sequence number of its last write becomes
+// known when its node reports it or, if that node has lost its data, when the other replicas have reported what they
+// hold.
 func (c *pendingConfig) closeAssignment(a *Assignment) {
 	if a.Stage == Closed {
 		return

@@ -36,8 +36,8 @@ type Assignment struct {
 	Finals []Extent // if Fixed: that number by slot; disjoint, sorted by Seq, and without zeros
 }
 
-// Extent holds the final sequence number of a closed replica id in a set of slots. Its writes up to Seq count there,
-// and any later ones are lost.
+// Extent records, for a set of slots, how many writes of a former replica (a closed replica id) are kept. Its writes up
+// to the sequence number Seq count in these slots, and any later ones are lost.
 type Extent struct {
 	Slots shard.Set
 	Seq   uint64
@@ -58,8 +58,8 @@ func (a *Assignment) Final(slot shard.Slot) uint64 {
 	return 0
 }
 
-// Need returns how many writes of dot.Replica a replica must hold in slot to satisfy a dependency on dot. It returns
-// zero if the replica id was never assigned the slot, or has retired.
+// Need returns how many writes of dot.Replica a replica must hold in slot to satisfy a causal dependency on the write
+// dot. It returns zero if the replica id was never assigned the slot, or has retired.
 func (c *Configuration) Need(slot shard.Slot, dot causal.Dot) uint64 {
 	a := c.Assignment(dot.Replica)
 	if a == nil || !a.Slots.Has(slot) {

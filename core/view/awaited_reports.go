@@ -2,15 +2,17 @@ package view
 
 import "github.com/sequitur-kv/sequitur/core/causal"
 
-// Wanted lists the reports that the configuration is waiting for from an incarnation. The zero value means none.
+// Wanted lists the progress reports that a node must send before a membership change or reshard can continue. The zero
+// value means none.
 type Wanted struct {
 	Seal   []causal.ReplicaID // closed replica ids whose last write it must report, once that is durable
 	Copy   []causal.ReplicaID // replica ids whose full state transfer it must report, once that is complete
 	Report bool               // a report with the current applied vector would make progress
 }
 
-// Awaits returns the reports that c is waiting for from an incarnation with the durable applied vector have. It
-// considers only the last report recorded in c, so its result does not change while a report is in flight.
+// Awaits returns the progress reports that a node must send before a membership change or reshard can continue. have
+// lists the writes that the node has on disk. It considers only the last report recorded in c, so its result does not
+// change while a report is in flight.
 func (c *Configuration) Awaits(incarnation IncarnationID, have causal.Coverage) (w Wanted) {
 	if c.settled {
 		return Wanted{}
@@ -23,7 +25,7 @@ func (c *Configuration) Awaits(incarnation IncarnationID, have causal.Coverage) 
 		a := &c.Assignments[i]
 		switch {
 		case a.Dead && !a.Fixed:
-			w.Report = w.Report || r.Epoch < a.Round && c.mustReportFor(incarnation, a)
+			w.Report = w.Report || r.Epoch < a.Round && c.mustReportOnDeadReplica(incarnation, a)
 		case a.Life != incarnation:
 		case a.Stage == Closed:
 			if !a.Fixed {
@@ -31,22 +33,23 @@ func (c *Configuration) Awaits(incarnation IncarnationID, have causal.Coverage) 
 			}
 			w.Report = w.Report || r.Epoch < a.Round // the handover needs its applied vector
 		case a.isServingOrPrepared():
-			w.Report = w.Report || !c.hasInheritedWrites(a, r.Have) && c.hasInheritedWrites(a, have)
+			w.Report = w.Report || !c.hasReceivedHandedOverWrites(a, r.Have) && c.hasReceivedHandedOverWrites(a, have)
 		case a.Claimed < a.Since:
 			w.Copy = append(w.Copy, a.Replica)
 		default: // a learner of slots without an owner
 			orphaned := c.slotsWithoutOwner(a)
-			w.Report = w.Report || !c.coversClosedReplicas(r.Have, &orphaned) && c.coversClosedReplicas(have, &orphaned)
+			w.Report = w.Report || !c.hasAllWritesOfClosedReplicas(r.Have, &orphaned) && c.hasAllWritesOfClosedReplicas(have, &orphaned)
 		}
 	}
 	return w
 }
 
-// mustReportFor reports whether an incarnation must report which writes of the dead assignment it holds, before the
-// last surviving write of that assignment can be determined.
-func (c *Configuration) mustReportFor(incarnation IncarnationID, dead *Assignment) bool {
+// mustReportOnDeadReplica reports whether the given node is one of those that must report which writes they hold from
+// dead, a replica that lost its data or was expelled. The last surviving write of dead cannot be determined until all
+// of them have.
+func (c *Configuration) mustReportOnDeadReplica(incarnation IncarnationID, dead *Assignment) bool {
 	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Life == incarnation && a.isPolledFor(dead) {
+		if a := &c.Assignments[i]; a.Life == incarnation && a.mayHoldWritesOf(dead) {
 			return true
 		}
 	}

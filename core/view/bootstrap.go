@@ -20,7 +20,8 @@ func (l IncarnationID) String() string {
 	return hex.EncodeToString(codec.AppendFixed64(nil, uint64(l)))
 }
 
-// Key is an incarnation's share of the cluster secret. It is sent only to peers.
+// Key is one node's random contribution to the cluster secret, which authenticates causal tokens. It is sent only to
+// peers.
 type Key [16]byte
 
 // InitialMember is one of the first nodes of a cluster: an address, the incarnation that responded there, and its share

@@ -54,8 +54,8 @@ type Member struct {
 	Shard   shard.ID         // zero if unassigned
 }
 
-// Retirement records the epoch in which a replica id retired. From then on all owners have its writes, and version
-// vectors omit it.
+// Retirement records the configuration epoch in which a replica id that makes no more writes was retired. From then on
+// all replicas of its slots have its writes, and version vectors omit it.
 type Retirement struct {
 	Replica causal.ReplicaID
 	Epoch   uint64
@@ -148,8 +148,8 @@ func (c *Configuration) buildReplicaTable() {
 	}
 }
 
-// currentAssignment returns the assignment of an incarnation in the current layout, or nil if it has none that is not
-// closed.
+// currentAssignment returns the shard assignment of a node in the current slot layout, or nil if it has none or is
+// giving it up.
 func (c *Configuration) currentAssignment(incarnation IncarnationID) *Assignment {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage != Closed && !a.Target {
@@ -159,7 +159,7 @@ func (c *Configuration) currentAssignment(incarnation IncarnationID) *Assignment
 	return nil
 }
 
-// Settled reports whether all assignments are serving, so that no slots are moving.
+// Settled reports whether every replica is serving its shard, so that no data is being copied or handed over.
 func (c *Configuration) Settled() bool { return c.settled }
 
 // MemberAt returns the index of the member with the given address, or -1.
@@ -227,7 +227,7 @@ func (c *Configuration) AssignmentsOf(incarnation IncarnationID) []*Assignment {
 	return own
 }
 
-// Retired reports whether a replica id had retired at the given epoch. Contexts of that epoch omit it.
+// Retired reports whether a replica id had retired at the given epoch. Causal contexts of that epoch omit such an id.
 func (c *Configuration) Retired(replica causal.ReplicaID, epoch uint64) bool {
 	i, ok := slices.BinarySearchFunc(c.Retirements, replica, compareRetirement)
 	return ok && c.Retirements[i].Epoch <= epoch

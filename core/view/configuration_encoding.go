@@ -71,7 +71,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	copy(c.Secret[:], r.Raw(len(c.Secret)))
 	c.Epoch = r.Uint()
 	n := r.Count(1)
-	for c.Members = makeBounded[Member](n); n > 0 && r.Err() == nil; n-- {
+	for c.Members = makeSliceWithCappedCapacity[Member](n); n > 0 && r.Err() == nil; n-- {
 		c.Members = append(c.Members, readMember(r))
 	}
 	for n := r.Count(8); n > 0; n-- {
@@ -86,7 +86,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	c.Reshard = readReshard(r)
 	n = r.Count(1)
-	for c.Assignments = makeBounded[Assignment](n); n > 0 && r.Err() == nil; n-- {
+	for c.Assignments = makeSliceWithCappedCapacity[Assignment](n); n > 0 && r.Err() == nil; n-- {
 		c.Assignments = append(c.Assignments, readAssignment(r))
 	}
 	for n := r.Count(2); n > 0; n-- {
@@ -94,7 +94,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	c.NextReplica = readReplica(r)
 	n = r.Count(8)
-	for c.Reports = makeBounded[Reported](n); n > 0 && r.Err() == nil; n-- {
+	for c.Reports = makeSliceWithCappedCapacity[Reported](n); n > 0 && r.Err() == nil; n-- {
 		c.Reports = append(c.Reports, Reported{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
 	c.Rounds = r.Uint()
@@ -109,9 +109,9 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	return c
 }
 
-// makeBounded returns an empty slice for n elements that are about to be read. It caps the capacity, so that a
-// hostile count cannot cause a large allocation.
-func makeBounded[T any](n int) []T { return make([]T, 0, min(n, 32)) }
+// makeSliceWithCappedCapacity returns an empty slice for n elements that are about to be read. It caps the capacity, so
+// that a hostile count cannot cause a large allocation.
+func makeSliceWithCappedCapacity[T any](n int) []T { return make([]T, 0, min(n, 32)) }
 
 // isConsistent reports whether all lists are sorted and all references are valid, which Apply relies on.
 func (c *Configuration) isConsistent() bool {

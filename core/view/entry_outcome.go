@@ -8,7 +8,7 @@ import (
 // Result is the result of a log entry.
 type Result uint8
 
-// The results. Only Done changes the membership or the assignments.
+// The possible results of applying a log entry. Only Done changes the membership or the shard assignments.
 const (
 	Ignored    Result = iota // no effect: the entry is out of date
 	Done                     // took effect; its consequences may take a while
@@ -28,7 +28,7 @@ const (
 	resultCount
 )
 
-// String returns the message for the client.
+// String returns the message that explains the result to the client.
 func (r Result) String() string {
 	switch r {
 	case Done:

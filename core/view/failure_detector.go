@@ -22,8 +22,9 @@ func NewDetector(count int, timeout, now time.Duration) *Detector {
 	return d
 }
 
-// Following copies the state of the members of an earlier configuration from old, which may be nil. before[i] is the
-// earlier index of member i, or negative if the member is new. Following returns d.
+// Following carries over which members are up, and when each was last heard from, from old, the detector of the
+// previous configuration. old may be nil. before[i] is the earlier index of member i, or negative if the member is new.
+// Following returns d.
 func (d *Detector) Following(old *Detector, before []int) *Detector {
 	for i, was := range before {
 		if old != nil && was >= 0 {

@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// WaitsFor returns the incarnations that delay the removal of the leaving member leaver. Each of them has yet to report
-// one of three things: that it holds the writes of the closed replica ids, its own last write, or which writes of a
-// dead replica id it holds.
+// WaitsFor returns the nodes that delay the removal of the leaving member leaver. Each of them has yet to report one of
+// three things: that it has received the writes that are being handed over, which write was its own last, or which
+// writes it holds from a replica that lost its data.
 func (c *Configuration) WaitsFor(leaver IncarnationID) (incarnations []IncarnationID) {
 	var slots shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
@@ -22,34 +22,34 @@ func (c *Configuration) WaitsFor(leaver IncarnationID) (incarnations []Incarnati
 			continue
 		}
 		switch {
-		case a.isServingOrPrepared() && !c.hasInheritedWrites(a, c.reportedVector(a.Life)),
-			a.Stage == Closed && (!a.Fixed || c.lacksReportSinceClose(a)),
-			c.owesRoundReport(a):
+		case a.isServingOrPrepared() && !c.hasReceivedHandedOverWrites(a, c.reportedVector(a.Life)),
+			a.Stage == Closed && (!a.Fixed || c.hasNotReportedSinceClosing(a)),
+			c.owesReportOnDeadReplica(a):
 			incarnations = append(incarnations, a.Life)
 		}
 	}
 	return incarnations
 }
 
-// owesRoundReport reports whether the node of the assignment a has yet to report which writes of some dead assignment
-// it holds.
-func (c *Configuration) owesRoundReport(a *Assignment) bool {
+// owesReportOnDeadReplica reports whether the node with the assignment a has yet to report which writes it holds from
+// some replica that lost its data or was expelled.
+func (c *Configuration) owesReportOnDeadReplica(a *Assignment) bool {
 	r := c.lastReport(a.Life)
 	return slices.ContainsFunc(c.Assignments, func(dead Assignment) bool {
-		return dead.Dead && !dead.Fixed && a.isPolledFor(&dead) && (r == nil || r.Epoch < dead.Round)
+		return dead.Dead && !dead.Fixed && a.mayHoldWritesOf(&dead) && (r == nil || r.Epoch < dead.Round)
 	})
 }
 
-// Redundant reports whether a leaving member can be removed although the absent incarnations lack some of its writes.
-// That requires that every other replica serving its slots has reported all of them. As for retirement, the leaving
-// member must have reported after its last write.
+// Redundant reports whether the leaving member leaver can be removed although the nodes listed in absent lack some of
+// its writes. That requires that every other replica serving its slots has reported all of them. As for the retirement
+// of a replica id, the leaving member must have sent a report after its last write.
 func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) bool {
 	if !c.ServedWithout(leaver, absent) {
 		return false
 	}
 	leaverReport := c.lastReport(leaver)
 	for _, left := range c.AssignmentsOf(leaver) {
-		if left.Stage != Closed || !left.Fixed || c.lacksReportSinceClose(left) {
+		if left.Stage != Closed || !left.Fixed || c.hasNotReportedSinceClosing(left) {
 			return false
 		}
 		for i := range c.Assignments {
@@ -58,7 +58,7 @@ func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) 
 			if !heir.isServingOrPrepared() || common.IsEmpty() || slices.Contains(absent, heir.Life) {
 				continue
 			}
-			if have := c.reportedVector(heir.Life); !c.hasInheritedWrites(heir, have) || !c.coversWritesWithUnknownFinal(have, leaverReport.Have, common) {
+			if have := c.reportedVector(heir.Life); !c.hasReceivedHandedOverWrites(heir, have) || !c.hasLeaverWritesOfClosedReplicas(have, leaverReport.Have, common) {
 				return false
 			}
 		}
@@ -66,7 +66,8 @@ func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) 
 	return true
 }
 
-// ServedWithout reports whether each slot of a leaving member has an owner that is not absent.
+// ServedWithout reports whether each slot of the leaving member leaver is served by a node that is not listed in
+// absent.
 func (c *Configuration) ServedWithout(leaver IncarnationID, absent []IncarnationID) bool {
 	var left shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
@@ -80,14 +81,14 @@ func (c *Configuration) ServedWithout(leaver IncarnationID, absent []Incarnation
 	return left.IsEmpty()
 }
 
-// coversWritesWithUnknownFinal reports whether the applied vector have includes, in slots, the writes that a leaving
-// member holds (leaverHas) from closed replica ids whose last write is still unknown. The leaving member may be the
-// only holder of such a write.
-func (c *Configuration) coversWritesWithUnknownFinal(have, leaverHas causal.Coverage, slots shard.Set) bool {
+// hasLeaverWritesOfClosedReplicas reports whether a replica with the applied vector have has received, in slots, the
+// writes that a leaving member holds (leaverHas) from former replicas whose last write is still unknown. The leaving
+// member may be the only holder of such a write.
+func (c *Configuration) hasLeaverWritesOfClosedReplicas(have, leaverHas causal.Coverage, slots shard.Set) bool {
 	for _, p := range leaverHas {
 		part := p.Slots.Intersect(&slots)
 		for _, dot := range p.Vector {
-			if a := c.searchAssignment(dot.Replica); a != nil && a.Stage == Closed && !a.Fixed && !coversInSlots(have, part.Intersect(&a.Slots), dot) {
+			if a := c.searchAssignment(dot.Replica); a != nil && a.Stage == Closed && !a.Fixed && !hasWriteInAllSlots(have, part.Intersect(&a.Slots), dot) {
 				return false
 			}
 		}

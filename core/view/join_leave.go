@@ -29,9 +29,9 @@ func (e Enter) apply(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// replaceIncarnation replaces the incarnation of a member that lost its data. The new one becomes a learner of the
-// same shard, under a new replica id. A leaving member has nothing left to hand over, and is removed once its
-// assignments are gone.
+// replaceIncarnation gives the member m, which has lost its data, its new incarnation id. The node becomes a learner of
+// the same shard, and copies it under a new replica id. A member that was leaving has nothing left to hand over, and is
+// removed once its assignments are gone.
 func (c *pendingConfig) replaceIncarnation(m *Member, incarnation IncarnationID) {
 	home := shard.ID(0)
 	if a := c.currentAssignment(m.Life); a != nil {
@@ -73,7 +73,8 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 	}
 }
 
-// expelMember removes the member at index i and ends its incarnation.
+// expelMember removes the member at index i without waiting for it to hand over its data. Its incarnation can never
+// rejoin.
 func (c *pendingConfig) expelMember(i int) {
 	if incarnation := c.Members[i].Life; incarnation != 0 {
 		c.endIncarnation(incarnation)
@@ -93,7 +94,8 @@ func (e Unseat) apply(c *pendingConfig) Outcome {
 	return Outcome{}
 }
 
-// apply expels a leaving member. A late Expel has no effect if its incarnation is gone or is not leaving.
+// apply removes a leaving member without waiting for it to hand over its data. A delayed Expel entry has no effect if
+// the node that it names is gone or is not leaving.
 func (e Expel) apply(c *pendingConfig) Outcome {
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Life == e.Life && m.Leaving {
@@ -104,8 +106,8 @@ func (e Expel) apply(c *pendingConfig) Outcome {
 	return Outcome{}
 }
 
-// removeLeavingMembers removes the leaving members that have neither a Raft vote nor an assignment, and reports whether
-// there were any.
+// removeLeavingMembers removes the leaving members that are no longer Raft voters and have handed over all their
+// shards, and reports whether there were any.
 func (c *pendingConfig) removeLeavingMembers() (changed bool) {
 	for i := len(c.Members) - 1; i >= 0; i-- {
 		if m := &c.Members[i]; m.Leaving && m.Unseated && !c.hasAssignments(m.Life) {
@@ -123,12 +125,13 @@ func (c *Configuration) HasEnded(incarnation IncarnationID) bool {
 	return ended
 }
 
-// HasReported reports whether an incarnation has made a report, which proves that it had persisted a configuration.
+// HasReported reports whether the log contains a progress report (see Report) from an incarnation, which proves that it
+// had persisted a configuration.
 func (c *Configuration) HasReported(incarnation IncarnationID) bool {
 	return c.lastReport(incarnation) != nil
 }
 
-// lastReport returns the last report of an incarnation, or nil.
+// lastReport returns the last progress report that the log has recorded from a node, or nil.
 func (c *Configuration) lastReport(incarnation IncarnationID) *Reported {
 	i, ok := slices.BinarySearchFunc(c.Reports, incarnation, func(r Reported, incarnation IncarnationID) int { return cmp.Compare(r.Life, incarnation) })
 	if !ok {

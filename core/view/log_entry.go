@@ -54,8 +54,8 @@ type StartReshard struct {
 // Abort rolls back the reshard that started at the given log index, if it is still Copying.
 type Abort struct{ Started uint64 }
 
-// Enter is the log entry that a node was seen at an address with the given incarnation. That incarnation becomes a
-// member, or replaces the previous one at that address.
+// Enter is the log entry with which a node joins: it states that the given incarnation was seen at an address. That
+// incarnation becomes a member, or replaces the previous one at that address.
 type Enter struct {
 	Address string
 	Life    IncarnationID
@@ -72,8 +72,8 @@ type Report struct {
 	Have   causal.Coverage    // its applied vector, including its own writes
 }
 
-// Unseat is the log entry that a leaving member is no longer a Raft voter. The member must not be removed before that:
-// a quorum may need its vote, and a removed member does not vote.
+// Unseat is the log entry which records that a leaving member has been removed from the Raft voters. The member must
+// not be removed from the cluster before that: a quorum may need its vote, and a removed member does not vote.
 type Unseat struct{ Life IncarnationID }
 
 // Expel removes a leaving incarnation without waiting for its handover, for example because it has been silent for

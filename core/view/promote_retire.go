@@ -30,7 +30,7 @@ func (c *pendingConfig) promoteLearners() (changed bool) {
 			continue
 		}
 		orphaned := c.slotsWithoutOwner(a)
-		if !orphaned.IsEmpty() && (a.Target || !c.coversClosedReplicas(c.reportedVector(a.Life), &orphaned)) {
+		if !orphaned.IsEmpty() && (a.Target || !c.hasAllWritesOfClosedReplicas(c.reportedVector(a.Life), &orphaned)) {
 			continue
 		}
 		changed = true
@@ -55,18 +55,18 @@ func (c *Configuration) servedSlots() (slots shard.Set) {
 	return slots
 }
 
-// slotsWithoutOwner returns the slots of a that have no owner.
+// slotsWithoutOwner returns the slots of the assignment a that no replica is currently serving.
 func (c *Configuration) slotsWithoutOwner(a *Assignment) shard.Set {
 	serving := c.servedSlots()
 	return a.Slots.Minus(&serving)
 }
 
-// coversClosedReplicas reports whether the applied vector have includes all surviving writes of the closed replica ids
-// in slots. It returns false while the last write of any of them is unknown.
-func (c *Configuration) coversClosedReplicas(have causal.Coverage, slots *shard.Set) bool {
+// hasAllWritesOfClosedReplicas reports whether the applied vector have includes all surviving writes that former
+// replicas (closed replica ids) made to slots. It returns false while the last write of any of them is unknown.
+func (c *Configuration) hasAllWritesOfClosedReplicas(have causal.Coverage, slots *shard.Set) bool {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if a.Stage == Closed && a.Slots.Intersects(slots) && (!a.Fixed || !a.finalWritesCoveredBy(have, slots)) {
+		if a.Stage == Closed && a.Slots.Intersects(slots) && (!a.Fixed || !a.allWritesIncludedIn(have, slots)) {
 			return false
 		}
 	}
@@ -91,19 +91,19 @@ func (c *pendingConfig) invalidateTransfers(slots *shard.Set) {
 	}
 }
 
-// finalWritesCoveredBy reports whether the applied vector have includes, in slots, all writes of the closed assignment
-// a up to its last one. a.Fixed must be true.
-func (a *Assignment) finalWritesCoveredBy(have causal.Coverage, slots *shard.Set) bool {
+// allWritesIncludedIn reports whether the applied vector have includes, in slots, all writes made under the closed
+// assignment a. The last of these writes must be known (a.Fixed).
+func (a *Assignment) allWritesIncludedIn(have causal.Coverage, slots *shard.Set) bool {
 	for i := range a.Finals {
-		if part := a.Finals[i].Slots.Intersect(slots); !coversInSlots(have, part, causal.Dot{Replica: a.Replica, Seq: a.Finals[i].Seq}) {
+		if part := a.Finals[i].Slots.Intersect(slots); !hasWriteInAllSlots(have, part, causal.Dot{Replica: a.Replica, Seq: a.Finals[i].Seq}) {
 			return false
 		}
 	}
 	return true
 }
 
-// coversInSlots reports whether the applied vector have includes the write dot in every one of slots.
-func coversInSlots(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
+// hasWriteInAllSlots reports whether the applied vector have includes the write dot in every one of slots.
+func hasWriteInAllSlots(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 	for i := range have {
 		if have[i].Vector.Covers(dot) {
 			slots = slots.Minus(&have[i].Slots)
@@ -112,9 +112,9 @@ func coversInSlots(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 	return slots.IsEmpty()
 }
 
-// retireClosedReplicas retires the closed replica ids whose writes all owners have, and reports whether there were any.
-// Assignments whose slots overlap, directly or indirectly, retire together, so that learners have to restart their
-// transfers only once.
+// retireClosedReplicas retires the replica ids that make no more writes and whose writes all owners have, so that
+// version vectors can omit them. It reports whether there were any. Assignments whose slots overlap, directly or
+// indirectly, retire together, so that learners have to restart their transfers only once.
 func (c *pendingConfig) retireClosedReplicas() (changed bool) {
 	closed := false
 	for i := range c.Assignments {
@@ -131,7 +131,7 @@ func (c *pendingConfig) retireClosedReplicas() (changed bool) {
 		component := c.connectedSlots(c.Assignments[i].Slots)
 		seen = seen.Union(&component)
 		if c.canRetire(&component) {
-			c.retireClosedInSlots(&component)
+			c.retireClosedReplicasInSlots(&component)
 			changed, i = true, -1 // restart the loop; seen skips this component
 		}
 	}
@@ -154,9 +154,10 @@ func (c *Configuration) connectedSlots(slots shard.Set) shard.Set {
 	}
 }
 
-// canRetire reports whether all closed replica ids in component, a set of connected slots, can retire. The last write
-// of each must be known, its slots must have owners, and its node must have reported since the close. Every serving or
-// prepared replica must hold all these writes.
+// canRetire reports whether the ids of all former replicas (closed replica ids) of the slots in component can be
+// dropped from version vectors. component is a result of connectedSlots. The last write of each must be known, its
+// slots must have owners, and its node must have reported since the close. Every serving or prepared replica must hold
+// all these writes.
 func (c *Configuration) canRetire(component *shard.Set) bool {
 	closed, serving := false, c.servedSlots()
 	for i := range c.Assignments {
@@ -165,12 +166,12 @@ func (c *Configuration) canRetire(component *shard.Set) bool {
 			continue
 		}
 		closed = true
-		if !a.Fixed || !serving.Contains(&a.Slots) || !a.Dead && c.lacksReportSinceClose(a) {
+		if !a.Fixed || !serving.Contains(&a.Slots) || !a.Dead && c.hasNotReportedSinceClosing(a) {
 			return false
 		}
 	}
 	for i := range c.Assignments {
-		if a := &c.Assignments[i]; closed && a.isServingOrPrepared() && a.Slots.Intersects(component) && !c.hasInheritedWrites(a, c.reportedVector(a.Life)) {
+		if a := &c.Assignments[i]; closed && a.isServingOrPrepared() && a.Slots.Intersects(component) && !c.hasReceivedHandedOverWrites(a, c.reportedVector(a.Life)) {
 			return false
 		}
 	}
@@ -181,22 +182,23 @@ func (c *Configuration) canRetire(component *shard.Set) bool {
 // nodes may rely on its data.
 func (a *Assignment) isServingOrPrepared() bool { return a.Stage == Serving || a.Stage == Prepared }
 
-// lacksReportSinceClose reports whether the incarnation of a closed assignment has not reported since it closed.
-func (c *Configuration) lacksReportSinceClose(a *Assignment) bool {
+// hasNotReportedSinceClosing reports whether the node that gave up the shard assignment a has sent no progress report
+// since then.
+func (c *Configuration) hasNotReportedSinceClosing(a *Assignment) bool {
 	r := c.lastReport(a.Life)
 	return r == nil || r.Epoch < a.Round
 }
 
-// hasInheritedWrites reports whether the assignment heir, whose applied vector is have, has received everything that it
-// takes over: the writes of the closed replica ids in its slots, and all writes held by the nodes that are leaving
-// these slots.
-func (c *Configuration) hasInheritedWrites(heir *Assignment, have causal.Coverage) bool {
+// hasReceivedHandedOverWrites reports whether heir, a replica that is taking over slots and has the applied vector
+// have, has received all their data: the writes of the former replicas of these slots, and all writes held by the nodes
+// that are leaving them.
+func (c *Configuration) hasReceivedHandedOverWrites(heir *Assignment, have causal.Coverage) bool {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if a.Stage != Closed || !a.Slots.Intersects(&heir.Slots) {
 			continue
 		}
-		if a.Fixed && !a.finalWritesCoveredBy(have, &heir.Slots) {
+		if a.Fixed && !a.allWritesIncludedIn(have, &heir.Slots) {
 			return false
 		}
 		if !a.Dead && !c.isHandoverComplete(a, heir, have) {
@@ -206,10 +208,10 @@ func (c *Configuration) hasInheritedWrites(heir *Assignment, have causal.Coverag
 	return true
 }
 
-// isHandoverComplete reports whether heir, whose applied vector is have, holds all writes that the node of the
-// assignment closed has reported in the slots that it passes to heir. That node may be the only holder of a write whose
-// author fails before the handover ends. Slots that the node keeps are exempt. Slots that it has been assigned again
-// since its report are not, because it drops their data in between.
+// isHandoverComplete reports whether the new replica heir, whose applied vector is have, has all writes that the former
+// replica closed has reported in the slots that it passes to heir. The former replica's node may be the only holder of
+// a write whose author fails before the handover ends. Slots that the node keeps are exempt. Slots that it has been
+// assigned again since its report are not, because it drops their data in between.
 func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal.Coverage) bool {
 	r := c.lastReport(closed.Life)
 	if r == nil {
@@ -221,8 +223,8 @@ func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal
 	for _, p := range r.Have {
 		part := p.Slots.Intersect(&left)
 		for _, dot := range p.Vector {
-			// The writes of closed replica ids are checked separately, by finalWritesCoveredBy.
-			if a := c.searchAssignment(dot.Replica); a != nil && a.Stage != Closed && !coversInSlots(have, part.Intersect(&a.Slots), dot) {
+			// Skip the writes of former replicas (closed replica ids), which allWritesIncludedIn checks separately.
+			if a := c.searchAssignment(dot.Replica); a != nil && a.Stage != Closed && !hasWriteInAllSlots(have, part.Intersect(&a.Slots), dot) {
 				return false
 			}
 		}
@@ -230,7 +232,8 @@ func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal
 	return true
 }
 
-// openSlotsAsOf returns the slots of an incarnation's open assignments that date from the given epoch or earlier.
+// openSlotsAsOf returns the slots that were assigned to a node in the given epoch or earlier, and that it has not given
+// up.
 func (c *Configuration) openSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage != Closed && a.Born <= epoch {
@@ -240,10 +243,10 @@ func (c *Configuration) openSlotsAsOf(incarnation IncarnationID, epoch uint64) (
 	return slots
 }
 
-// retireClosedInSlots retires and removes the closed assignments in component, a set of connected slots. Learners of
-// these slots must restart their state transfers from a source that holds all writes of the retired replica ids, since
-// no version vector names these writes any more.
-func (c *pendingConfig) retireClosedInSlots(component *shard.Set) {
+// retireClosedReplicasInSlots retires the replica ids of the former replicas of the slots in component, and removes
+// their assignments. Learners of these slots must restart their state transfers from a source that holds all writes of
+// the retired replica ids, since no version vector names these writes any more.
+func (c *pendingConfig) retireClosedReplicasInSlots(component *shard.Set) {
 	c.startEpoch()
 	c.Assignments = slices.DeleteFunc(c.Assignments, func(a Assignment) bool {
 		if a.Stage != Closed || !a.Slots.Intersects(component) {
@@ -256,7 +259,8 @@ func (c *pendingConfig) retireClosedInSlots(component *shard.Set) {
 	c.invalidateTransfers(component)
 	for i := range c.Reports {
 		r := &c.Reports[i]
-		// Slots assigned after the report may have been dropped and regained empty.
+		// The node's report counts only for the slots that it had at that time. It may since have dropped the others,
+		// and been assigned them again without their data.
 		held := c.assignedSlotsAsOf(r.Life, r.Epoch)
 		r.Have = r.Have.Within(&held).Forget(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
 	}

@@ -8,15 +8,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Reported combines all reports of one incarnation. Have is a lower bound on the writes that it holds in its assigned
-// slots.
+// Reported combines all progress reports that one node has made through the log. Have is a lower bound on the writes
+// that the node holds in its assigned slots.
 type Reported struct {
 	Life  IncarnationID
 	Epoch uint64 // epoch of the last report
 	Have  causal.Coverage
 }
 
-// ReportedIn returns the epoch of an incarnation's last report, or zero if it has made none.
+// ReportedIn returns the configuration epoch in which a node made its last progress report, or zero if it has made
+// none.
 func (c *Configuration) ReportedIn(incarnation IncarnationID) uint64 {
 	if r := c.lastReport(incarnation); r != nil {
 		return r.Epoch
@@ -24,8 +25,8 @@ func (c *Configuration) ReportedIn(incarnation IncarnationID) uint64 {
 	return 0
 }
 
-// apply records a report. Vectors never shrink while an incarnation holds the slots, so reports of one epoch can be
-// merged in any order. A report from an earlier epoch than the last one adds nothing.
+// apply records a node's progress report. Version vectors never shrink while a node holds the slots, so reports of one
+// epoch can be merged in any order. A report from an earlier epoch than the last one adds nothing.
 func (e Report) apply(c *pendingConfig) Outcome {
 	if e.Life == 0 || c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch {
 		return Outcome{}
@@ -54,8 +55,8 @@ func (e Report) apply(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// recordFinalWrites records the last write of each closed replica id that the report lists as sealed. Only the
-// incarnation that made these writes may report that.
+// recordFinalWrites records the sequence number of the last write under each replica id that the reporting node has
+// stopped using (Report.Sealed). Only the incarnation that made these writes may report that.
 func (e Report) recordFinalWrites(c *pendingConfig) {
 	for _, dot := range e.Sealed {
 		a := c.searchAssignment(dot.Replica)
@@ -69,7 +70,7 @@ func (e Report) recordFinalWrites(c *pendingConfig) {
 	}
 }
 
-// recordCompletedTransfers records the learners that have completed a full transfer.
+// recordCompletedTransfers marks the new replicas that, according to this report, have finished copying their shard.
 func (e Report) recordCompletedTransfers(c *pendingConfig) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == e.Life && a.Stage == Learning && a.Claimed < e.Epoch && slices.Contains(e.Ready, a.Replica) {
@@ -78,8 +79,8 @@ func (e Report) recordCompletedTransfers(c *pendingConfig) {
 	}
 }
 
-// assignedSlotsAsOf returns the slots of an incarnation's assignments, open or closed, that date from the given epoch
-// or earlier.
+// assignedSlotsAsOf returns the slots that were assigned to a node in the given epoch or earlier, including those that
+// it is handing over.
 func (c *Configuration) assignedSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == incarnation && a.Born <= epoch {
@@ -89,15 +90,15 @@ func (c *Configuration) assignedSlotsAsOf(incarnation IncarnationID, epoch uint6
 	return slots
 }
 
-// finalizeDeadReplicas records the last surviving write of each dead replica id for which all other replicas have
-// reported. It reports whether there were any.
+// finalizeDeadReplicas records the last surviving write of each replica that lost its data or was expelled, once all
+// other replicas have reported which of its writes they hold. It reports whether it recorded any.
 func (c *pendingConfig) finalizeDeadReplicas() (changed bool) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if !a.Dead || a.Fixed {
 			continue
 		}
-		if finals, complete := c.finalsOfDeadReplica(a); complete {
+		if finals, complete := c.lastSurvivingWritesOf(a); complete {
 			a.Fixed, a.Finals = true, finals
 			c.Rounds++
 			changed = true
@@ -106,14 +107,15 @@ func (c *pendingConfig) finalizeDeadReplicas() (changed bool) {
 	return changed
 }
 
-// finalsOfDeadReplica returns, for each slot, the highest sequence number of the dead assignment's writes that any node
-// holds, or zero if no holder is left. complete is false until all nodes that may hold such writes have reported.
-// Assignments created later need not report, since they got their data from these nodes.
-func (c *Configuration) finalsOfDeadReplica(dead *Assignment) (finals []Extent, complete bool) {
+// lastSurvivingWritesOf returns, for each slot, the sequence number of the last surviving write of dead, a replica that
+// lost its data or was expelled. That is the highest one that any node holds, or zero if no holder is left. complete is
+// false until all nodes that may hold such writes have reported. Assignments created later need not report, since they
+// got their data from these nodes.
+func (c *Configuration) lastSurvivingWritesOf(dead *Assignment) (finals []Extent, complete bool) {
 	var most [shard.Slots]uint64
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if !a.isPolledFor(dead) {
+		if !a.mayHoldWritesOf(dead) {
 			continue
 		}
 		r := c.lastReport(a.Life)
@@ -133,8 +135,9 @@ func (c *Configuration) finalsOfDeadReplica(dead *Assignment) (finals []Extent, 
 	return groupSlotsBySeq(&most), true
 }
 
-// isPolledFor reports whether the node of a may hold writes of the dead assignment, and so must report them.
-func (a *Assignment) isPolledFor(dead *Assignment) bool {
+// mayHoldWritesOf reports whether the node with the assignment a may hold writes of dead, a replica that lost its data
+// or was expelled, and so must report which ones it has.
+func (a *Assignment) mayHoldWritesOf(dead *Assignment) bool {
 	return !a.Dead && a.Born < dead.Round && a.Slots.Intersects(&dead.Slots)
 }
 

@@ -19,7 +19,7 @@ const (
 	Aborted                // rolled back: the old layout remains
 )
 
-// Reshard describes the last change of the layout.
+// Reshard describes the most recent redistribution of slots among shards.
 type Reshard struct {
 	Phase   Phase
 	Count   int                // number of shards
@@ -140,7 +140,7 @@ func placeMembers(homes []shard.ID, members []reshardCandidate, sizes, limits []
 	return append(homes, chosen...)
 }
 
-// Prepared returns the number of members that have all their data for the target layout.
+// Prepared returns the number of members that have copied all the data that they will serve after the current reshard.
 func (c *Configuration) Prepared() (count int) {
 	for i := range c.Assignments {
 		if c.Assignments[i].Stage == Prepared {
@@ -159,8 +159,8 @@ func (o Abort) execute(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// abortReshard rolls back the current reshard. The target layout's replica ids have no writes, but their incarnations
-// may hold writes that others have lost since. So they hand over their data before these replica ids retire.
+// abortReshard rolls back the current reshard. The replicas created for the new layout have made no writes, but their
+// nodes may hold writes that others have lost since. So they hand over their data before their replica ids retire.
 func (c *pendingConfig) abortReshard() {
 	c.Target, c.Reshard.Phase = nil, Aborted
 	for i := range c.Assignments {
@@ -170,8 +170,8 @@ func (c *pendingConfig) abortReshard() {
 	}
 }
 
-// switchToTargetLayout makes the target layout current once all required assignments are prepared. The other target
-// assignments keep learning. Every replica id of the old layout is closed.
+// switchToTargetLayout switches to the new slot layout of a reshard once all required replicas have copied their data.
+// The other new replicas keep copying. Every replica id of the old layout is closed, and makes no more writes.
 func (c *pendingConfig) switchToTargetLayout() bool {
 	if c.Reshard.Phase != Copying {
 		return false

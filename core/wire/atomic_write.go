@@ -20,10 +20,10 @@ type Write struct {
 	Changes []Change // 1 to MaxChanges, with distinct keys
 }
 
-// MaxChanges bounds the keys of one write.
+// MaxChanges is the maximum number of keys in one atomic write.
 const MaxChanges = 128
 
-// MaxCount limits the magnitude of a counter and of an addition. All JSON parsers represent integers up to it
+// MaxCount limits the absolute value of a counter and of an increment. All JSON parsers represent integers up to it
 // exactly.
 const MaxCount = 1<<53 - 1
 
@@ -57,7 +57,7 @@ type Change struct {
 	Lease uint64 // if not 0, the key must be a lease with this fencing token
 }
 
-// Bounds is the inclusive range in which the result of an addition must lie.
+// Bounds is the inclusive range in which a counter must lie after an increment.
 type Bounds struct{ Min, Max int64 }
 
 // NeedsQuorum reports whether the change depends on the key's current value, so that only the holder of the leader

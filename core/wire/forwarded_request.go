@@ -105,7 +105,8 @@ const (
 	// StatusUnmet means that the condition of a write did not hold. The response has the key's current value, if any.
 	StatusUnmet
 
-	// More statuses that guarantee no effect. They apply only to an OpChange and its steps. Reason has the details.
+	// The following statuses also guarantee that the request had no effect. They apply only to an OpChange and to the
+	// OpStep requests that carry it out. Reason has the details.
 	StatusUnfit   // the key's value has the wrong type or size for Add or Amend. Never between nodes
 	StatusReused  // the idempotency key belongs to a different write
 	StatusTooOld  // a member's release does not support this write. Never between nodes
@@ -164,7 +165,7 @@ func (b *Forward) append(buf []byte) []byte {
 	return buf
 }
 
-// appendOriginalFields appends the fields that every release knows.
+// appendOriginalFields encodes the fields of a Forward that all releases understand, without those added later.
 func (b *Forward) appendOriginalFields(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Counter)
 	buf = codec.AppendUint(buf, b.Request)
@@ -220,7 +221,7 @@ func (b *Reply) append(buf []byte) []byte {
 	return codec.AppendUint(codec.AppendBytes(b.appendOriginalFields(buf), b.Have), uint64(b.Expires))
 }
 
-// appendOriginalFields appends the fields that every release knows.
+// appendOriginalFields encodes the fields of a Reply that all releases understand, without those added later.
 func (b *Reply) appendOriginalFields(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Counter)
 	buf = append(buf, byte(b.Status))

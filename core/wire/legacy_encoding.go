@@ -68,7 +68,8 @@ func encodingFor(body Body, to release.Number) encoder {
 	return body
 }
 
-// readLegacyBody decodes a body of one of the three legacy kinds, and returns the message that it stands for.
+// readLegacyBody decodes a Pull, Forward or Reply in the encoding of releases before 0.4.0. If a newer type of message
+// is embedded in it, readLegacyBody returns that message instead.
 func readLegacyBody(k kind, encoded []byte) (Body, error) {
 	r := codec.NewReader(encoded)
 	switch k {

@@ -26,8 +26,8 @@ type Listing struct {
 	Decisions bool
 }
 
-// Since makes a Listing a query for the current versions, including deletions, that are new to the requester.
-// Listing.After is then the cursor from the previous part, or empty.
+// Since turns a Listing into a query for changes: it selects the current versions, including deletions, that the
+// requester has not seen. Listing.After is then the cursor from the previous part, or empty.
 type Since struct {
 	Epoch   uint64        // writes of replicas retired by this epoch are known; zero requests all existing keys
 	Vector  causal.Vector // the known writes of the other replicas
@@ -134,7 +134,7 @@ type Entry struct {
 	Key, Value []byte   // Value is JSON text, or empty
 	Expires    hlc.Time // when the key expires; zero: it does not
 
-	// Set only for Since queries.
+	// The following fields are set only in the response to a query for changes (Listing.Since).
 	Deleted bool       // deleted or expired
 	Clock   hlc.Time   // timestamp of the write
 	Dot     causal.Dot // identifies the write
@@ -152,7 +152,7 @@ const (
 	entryTraces  // no key: Part.Traces
 )
 
-// AppendEntry appends the encoding of one key of a part. value is JSON text, or empty.
+// AppendEntry appends the encoding of one key and its value to a listing response. value is JSON text, or empty.
 func AppendEntry(buf []byte, key string, value []byte, expires hlc.Time) []byte {
 	if expires == 0 {
 		buf = append(buf, entryPlain)
@@ -162,7 +162,7 @@ func AppendEntry(buf []byte, key string, value []byte, expires hlc.Time) []byte 
 	return codec.AppendBytes(codec.AppendString(buf, key), value)
 }
 
-// AppendChange appends the encoding of an entry for a Since query.
+// AppendChange appends the encoding of one changed key to the response to a query for changes (Listing.Since).
 func AppendChange(buf []byte, e *Entry) []byte {
 	kind := entryChanged
 	if e.Deleted {
@@ -181,7 +181,8 @@ func AppendPending(buf, pending []byte) []byte {
 	return codec.AppendBytes(append(buf, entryPending), pending)
 }
 
-// AppendTraces appends Part.Traces after the keys of a part.
+// AppendTraces appends Part.Traces, the bit set of the special kinds of versions that the node has seen, to an encoded
+// listing response. Call it after the last key.
 func AppendTraces(buf []byte, traces byte) []byte { return append(buf, entryTraces, traces) }
 
 // AppendEnd appends the end of an encoded part, with its fields Up and Last. Call it after the last entry.

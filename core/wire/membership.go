@@ -100,7 +100,8 @@ func readViewAndShardCount(r *codec.Reader) (addresses []string, shardCount int)
 	return addresses, int(r.UintMax(1<<31 - 1))
 }
 
-// Enter is a request to a member to add the sender's incarnation through the configuration log.
+// Enter is a node's request to join the cluster. The member that receives it proposes the sender's admission to the
+// Raft configuration log.
 type Enter struct {
 	Address string
 	Instead view.IncarnationID // the incarnation to replace, from the configuration that the sender received; zero for none

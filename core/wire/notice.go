@@ -56,7 +56,7 @@ func (b *Release) read(r *codec.Reader) {
 // arbitrary origin, and has the highest bit set. The zero value means no time.
 type Stamp uint32
 
-// stampMark is the bit that distinguishes a stamp from the zero value.
+// stampMark is the bit that is set in every valid Stamp, so that a clock reading is never the zero value.
 const stampMark = 1 << 31
 
 // StampAt returns the stamp for a clock reading in milliseconds.
@@ -65,7 +65,7 @@ func StampAt(millis uint64) Stamp { return Stamp(millis) | stampMark }
 // Since returns s minus other, in milliseconds. Stamps wrap around after 24 days.
 func (s Stamp) Since(other Stamp) int64 { return int64(int32((s-other)<<1) >> 1) }
 
-// readStamp reads a stamp, or zero.
+// readStamp decodes a Stamp, which may be the zero value.
 func readStamp(r *codec.Reader) Stamp {
 	s := Stamp(r.UintMax(math.MaxUint32))
 	if s != 0 && s < stampMark {

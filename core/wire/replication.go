@@ -78,8 +78,8 @@ type Pull struct {
 	Boot     uint64
 	Cursor   uint64
 
-	// Watermark is the time of the sender's persisted tombstone watermark, or 1 if it has none. It is set only in the
-	// first pull of a full transfer, and only by 0.3.0 and later.
+	// Watermark is the persisted time up to which the sender knows that tombstones may have been dropped, or 1 if it
+	// has no such time. It is set only in the first pull of a full transfer, and only by 0.3.0 and later.
 	Watermark hlc.Time
 }
 
@@ -89,7 +89,7 @@ func (b *Pull) append(buf []byte) []byte {
 	return codec.AppendUint(b.appendOriginalFields(buf), uint64(b.Watermark))
 }
 
-// appendOriginalFields appends the fields that a Pull has in every release.
+// appendOriginalFields encodes the fields of a Pull that all releases understand, without those added later.
 func (b *Pull) appendOriginalFields(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Transfer)
 	buf = codec.AppendBool(buf, b.Full)

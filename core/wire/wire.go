@@ -40,7 +40,7 @@ type Body interface {
 	read(r *codec.Reader)
 }
 
-// encoder is a body in one particular encoding, current or legacy.
+// encoder is a message body that can encode itself, in either the current format or that of older releases.
 type encoder interface {
 	kind() kind
 	append(buf []byte) []byte
@@ -49,7 +49,7 @@ type encoder interface {
 // kind is the type of a message, as encoded in its header.
 type kind byte
 
-// The numbers 6, 8 and 9 are the legacy kinds in legacy_encoding.go.
+// The message types. The numbers 6, 8 and 9 are reserved for the encodings of older releases; see legacy_encoding.go.
 const (
 	kindHello              kind = 1
 	kindWelcome            kind = 2
