@@ -2,16 +2,16 @@ package netsim
 
 import "math/bits"
 
-// Clock returns the clock that a node would read now, for use in invariants. The reading does not count toward
-// FaultReport.Touched.
+// Clock returns the clock that a node would read now, for use in invariants. Unlike a reading by the node itself, it is
+// not counted as an effect of a clock fault (FaultReport.Touched).
 func (w *World[M]) Clock(id NodeID) Clock { return w.distortedClock(&w.nodes[id], 0) }
 
 // readClockForNode returns the clock reading that is passed to the node of p. Each fault that distorts the reading is
 // recorded as having had an effect (FaultReport.Touched).
 func (w *World[M]) readClockForNode(p *process[M]) Clock { return w.distortedClock(p, 1) }
 
-// distortedClock returns the time of p after applying the active clock faults. It adds touches to the effect counter of
-// each fault that changes the reading.
+// distortedClock returns the clock reading of process p after applying the active clock faults. For each fault that
+// changes the reading, it adds touches to that fault's FaultReport.Touched counter.
 func (w *World[M]) distortedClock(p *process[M], touches uint64) Clock {
 	now := Clock{Mono: w.now, Wall: w.epoch + int64(w.now)}
 	if len(w.active[ofClocks]) == 0 {
@@ -34,7 +34,7 @@ func (w *World[M]) distortedClock(p *process[M], touches uint64) Clock {
 	return now
 }
 
-// clockOffset returns the amount that a Skew or Jump adds to the wall clock at now.
+// clockOffset returns the amount that a clock fault (Skew or Jump) adds to the node's wall clock at time now.
 func (f *runningFault) clockOffset(now Time) Time {
 	switch f.Kind {
 	case Skew:

@@ -7,23 +7,23 @@ import (
 	"slices"
 )
 
-// Config describes a world. Names, Boot and End are required. For every other field the zero value is valid and
-// disables the feature.
+// Config configures a simulation (a World). Names, Boot and End are required. For every other field the zero value is
+// valid and disables the feature.
 type Config[M any] struct {
 	Seed Seed
 	// Branches lists the times at which the run switches to another seed, in ascending order.
 	Branches []Branch
 	// Names of the nodes (at most MaxNodes), used in schedules and traces.
 	Names []string
-	// Boot creates a node's state machine, at the start of the world and after each crash. It decides which state
-	// survives.
+	// Boot creates a node's state machine, at the start of the run and after each crash. Its argument holds the node's
+	// log and previous state, from which it restores whatever should survive a restart.
 	Boot func(boot Boot[M]) Node[M]
 
 	Network Network
 	// Links overrides Network for some links. If several entries match a link, the last one wins.
 	Links []Link
 	Disk  DiskModel
-	// Schedule holds the faults. Faults that would begin at or after ChaosEnd are ignored.
+	// Schedule lists the faults to inject. Faults that would begin at or after ChaosEnd are ignored.
 	Schedule Schedule
 	// StartWithin staggers the first starts: each node starts at a random time in [0, StartWithin]. Messages that
 	// arrive earlier are lost.
@@ -34,8 +34,8 @@ type Config[M any] struct {
 	// Stored holds the initial records on each node's disk. A missing entry means an empty disk.
 	Stored [][][]byte
 
-	// ChaosEnd is the time at which all faults end, including the Network's loss and duplication. Crashed nodes
-	// restart then, unless they were killed. Zero means End.
+	// ChaosEnd is the end of the chaos phase, the part of the run in which faults are injected. All faults end then,
+	// including the Network's loss and duplication, and crashed nodes restart unless they were killed. Zero means End.
 	ChaosEnd Time
 	// End is when the run stops; events at exactly that time still happen.
 	End Time
@@ -43,8 +43,8 @@ type Config[M any] struct {
 	// Unix epoch; zero means DefaultEpoch.
 	Epoch int64
 
-	// Encode appends the encoding of a message. The bytes feed the digest and are used to detect messages that are
-	// modified in flight. If Encode is nil, the digest omits message contents.
+	// Encode appends the encoding of a message to buf. The bytes are added to the hash of the run (World.Digest) and
+	// are used to detect messages that are modified in flight. If Encode is nil, the hash omits message contents.
 	Encode func(buf []byte, m M) []byte
 	// Clone returns a deep copy of a message. It is called for each Send and each duplicate, so that nodes never
 	// share memory. It may be nil if messages are immutable.
@@ -68,11 +68,13 @@ const DefaultEpoch int64 = 1_767_225_600_000_000_000
 
 // Network describes how links behave in the absence of faults.
 type Network struct {
-	// Latency is the range from which each link (one direction) picks its base latency, once.
+	// Latency is the range of base latencies. Each direction of each link gets a random value from it, which stays the
+	// same for all its messages.
 	Latency Range
 	// Jitter is the maximum extra delay of each message.
 	Jitter Time
-	// Loss and Duplicate are per-message probabilities. They apply until ChaosEnd.
+	// Loss and Duplicate are the probabilities that a message is dropped or delivered twice. They apply until
+	// Config.ChaosEnd, when all faults end.
 	Loss, Duplicate Ratio
 	// Reorder lets messages on a link overtake each other within the jitter. Otherwise links are FIFO, except for
 	// messages affected by Duplicate or by a reorder, delay or duplicate fault.
@@ -92,9 +94,9 @@ type Link struct {
 func (l *Link) validate(numNodes int, hasEncode bool) error {
 	switch world := FirstNodes(numNodes); {
 	case l.From == 0 || l.To == 0 || (l.From|l.To)&^world != 0:
-		return errors.New("netsim: Config.Links needs From and To, which must name existing nodes")
+		return errors.New("netsim: From and To of each entry in Config.Links must be non-empty sets of existing nodes")
 	case !l.Latency.valid():
-		return errors.New("netsim: Config.Links needs 0 <= Latency.Min <= Latency.Max")
+		return fmt.Errorf("netsim: the Latency of an entry in Config.Links must satisfy 0 <= Min <= Max, got %+v", l.Latency)
 	case l.Bandwidth > 0 && !hasEncode:
 		return errors.New("netsim: a bandwidth in Config.Links needs Config.Encode, to determine the size of messages")
 	}
@@ -121,19 +123,19 @@ func (c *Config[M]) validate() error {
 	case c.End <= 0:
 		return errors.New("netsim: Config.End must be positive; the run would stop before it starts")
 	case c.End > 1<<60:
-		return errors.New("netsim: Config.End is beyond 36 years; times would overflow")
+		return fmt.Errorf("netsim: Config.End must be at most about 36 years, or simulated times would overflow; got %v", c.End)
 	case c.ChaosEnd < 0 || c.ChaosEnd > c.End:
-		return fmt.Errorf("netsim: Config.ChaosEnd %v is outside of [0, End = %v]", c.ChaosEnd, c.End)
+		return fmt.Errorf("netsim: Config.ChaosEnd must be between 0 and Config.End (%v), got %v", c.End, c.ChaosEnd)
 	case c.StartWithin < 0:
-		return errors.New("netsim: Config.StartWithin is negative")
+		return fmt.Errorf("netsim: Config.StartWithin must not be negative, got %v", c.StartWithin)
 	case len(c.StartAt) > len(c.Names):
-		return fmt.Errorf("netsim: Config.StartAt has %d times for %d nodes", len(c.StartAt), len(c.Names))
+		return fmt.Errorf("netsim: Config.StartAt has %d start times, but there are only %d nodes", len(c.StartAt), len(c.Names))
 	case len(c.StartAt) > 0 && (slices.Min(c.StartAt) < 0 || slices.Max(c.StartAt) > c.End):
-		return fmt.Errorf("netsim: Config.StartAt names a time outside of [0, End = %v]", c.End)
+		return fmt.Errorf("netsim: each time in Config.StartAt must be between 0 and Config.End (%v), got %v", c.End, c.StartAt)
 	case !c.Network.Latency.valid() || c.Network.Jitter < 0:
 		return errors.New("netsim: Config.Network needs 0 <= Latency.Min <= Latency.Max and 0 <= Jitter")
 	case !c.Network.Loss.valid() || !c.Network.Duplicate.valid():
-		return errors.New("netsim: Config.Network has a probability above one")
+		return fmt.Errorf("netsim: the probabilities Config.Network.Loss and Duplicate must be at most 1, got %v and %v", c.Network.Loss, c.Network.Duplicate)
 	case !c.Disk.Sync.valid() || !c.Disk.Write.valid():
 		return errors.New("netsim: Config.Disk needs 0 <= Sync.Min <= Sync.Max, and likewise for Write")
 	}

@@ -11,8 +11,8 @@ import (
 // prevents it.
 var ErrMessageChanged = errors.New("netsim: the message changed between send and delivery; set Config.Clone, or do not modify a message after sending it")
 
-// The digest is the hash of one byte stream with fixed-width fields. The bytes are buffered in w.scratch and hashed
-// in batches.
+// The digest of a run (World.Digest) is the hash of a stream of fixed-width fields that describe its events. The
+// functions below buffer those fields in w.scratch, which is hashed in batches.
 
 func (w *World[M]) hashEvent(kind eventKind, id NodeID) {
 	w.scratch = append(binary.LittleEndian.AppendUint64(w.scratch, uint64(w.now)), byte(kind), byte(id))
@@ -22,8 +22,8 @@ func (w *World[M]) hashNumber(x uint64) {
 	w.scratch = binary.LittleEndian.AppendUint64(w.scratch, x)
 }
 
-// hashMessage adds the encoded message to the digest and returns its checksum, or zero if there is no Encode or
-// messages are Frozen.
+// hashMessage adds the encoded message to the digest of the run and returns the message's checksum. It returns zero if
+// Config.Encode is nil or Config.Frozen is set.
 func (w *World[M]) hashMessage(m M) uint64 {
 	if w.config.Encode == nil {
 		return 0

@@ -11,17 +11,18 @@ type disk struct {
 	ends  []int // ends[i] is the end offset of record i in bytes
 	// forgotten is the number of records dropped from the front of the log.
 	forgotten Position
-	// durable is the position covered by syncs that reported success.
+	// durable is the log position up to which syncs have reported success.
 	durable Position
-	// persisted is the position that is guaranteed to survive a crash. It equals durable except after a FalseSync.
+	// persisted is the log position up to which records are guaranteed to survive a crash. It equals durable, except
+	// after a FalseSync fault has made a sync report success without writing.
 	persisted Position
-	// written is the position covered by the latest sync to begin. Later records exist only in the memory of the
-	// process.
+	// written is the log position up to which records were handed to the disk by the most recently started sync. Later
+	// records exist only in the memory of the process.
 	written Position
 	// syncing is true from the time a sync is scheduled until the process is notified of its completion.
 	syncing bool
-	// syncs counts the syncs started and tears the torn crashes. They are the keys for the corresponding random
-	// choices.
+	// syncs counts the syncs started, and tears counts the crashes with a torn write. The counts seed the random
+	// choices for the next sync and the next torn write.
 	syncs, tears uint64
 	// torn is the partial record that a crash left after the last complete one. reportedDurable is the value of
 	// durable before that crash.
@@ -152,7 +153,7 @@ func (w *World[M]) startSync(p *process[M]) {
 // handleWrite starts a sync after the DiskModel.Write delay has passed.
 func (w *World[M]) handleWrite(slot int32) dispatchResult {
 	e := &w.events[slot]
-	if p := &w.nodes[e.node]; p.isRunningBoot(e.boot) {
+	if p := &w.nodes[e.node]; p.isUpSinceBoot(e.boot) {
 		w.beginDiskWrite(p)
 	}
 	return dropped
@@ -166,7 +167,7 @@ func (w *World[M]) beginDiskWrite(p *process[M]) {
 	d.syncs++
 	slot := w.allocateSlot(event[M]{kind: eventSync, node: p.id, boot: p.boot, index: uint64(d.written)})
 	w.queue.push(w.applySlowSyncFaults(&w.events[slot], w.now+latency), slot)
-	w.reachDiskPoint(PointWriting, p.id)
+	w.fireDiskStageTriggers(PointWriting, p.id)
 }
 
 // applySlowSyncFaults returns the completion time of a sync after applying the SlowSync faults that have not been
@@ -186,9 +187,9 @@ func (w *World[M]) applySlowSyncFaults(e *event[M], due Time) Time {
 	return at
 }
 
-// touchDiskFault returns an active fault of the given kind on a node's disk, or nil if there is none. It records that
-// the fault had an effect.
-func (w *World[M]) touchDiskFault(kind FaultKind, id NodeID) *runningFault {
+// recordDiskFaultHit returns an active fault of the given kind on a node's disk, or nil if there is none. It increments
+// that fault's FaultReport.Touched counter, to record that the fault had an effect.
+func (w *World[M]) recordDiskFaultHit(kind FaultKind, id NodeID) *runningFault {
 	for _, index := range w.active[ofDisks] {
 		if fault := &w.faults[index]; fault.Kind == kind && fault.Nodes.Has(id) {
 			fault.touched++
@@ -203,7 +204,7 @@ func (w *World[M]) touchDiskFault(kind FaultKind, id NodeID) *runningFault {
 func (w *World[M]) completeSync(slot int32) dispatchResult {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
-	if !p.isRunningBoot(e.boot) {
+	if !p.isUpSinceBoot(e.boot) {
 		return dropped
 	}
 	if at := w.applySlowSyncFaults(e, w.now); at > w.now {
@@ -211,11 +212,11 @@ func (w *World[M]) completeSync(slot int32) dispatchResult {
 		return requeued
 	}
 	if len(w.active[ofDisks]) > 0 {
-		if fault := w.touchDiskFault(FailDisk, p.id); fault != nil {
+		if fault := w.recordDiskFaultHit(FailDisk, p.id); fault != nil {
 			w.crashOnWriteError(p, fault)
 			return handled
 		}
-		if w.touchDiskFault(FalseSync, p.id) == nil {
+		if w.recordDiskFaultHit(FalseSync, p.id) == nil {
 			p.disk.persisted = Position(e.index)
 		}
 	} else {
@@ -223,7 +224,7 @@ func (w *World[M]) completeSync(slot int32) dispatchResult {
 	}
 	p.disk.durable = Position(e.index)
 	e.kind = eventSynced
-	if w.reachDiskPoint(PointDurable, p.id) { // a triggered fault begins before the process is notified
+	if w.fireDiskStageTriggers(PointDurable, p.id) { // a triggered fault begins before the process is notified
 		w.queue.push(w.now, slot)
 		return requeued
 	}
@@ -245,7 +246,7 @@ func (w *World[M]) crashOnWriteError(p *process[M], fault *runningFault) {
 func (w *World[M]) notifySynced(slot int32) dispatchResult {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
-	if !p.isRunningBoot(e.boot) {
+	if !p.isUpSinceBoot(e.boot) {
 		return dropped
 	}
 	if !w.admitOrRequeue(slot) {
@@ -273,7 +274,7 @@ func (w *World[M]) notifySynced(slot int32) dispatchResult {
 		p.syncer.Synced(now, p.disk.durable, &p.out)
 		p.out.open = false
 	}
-	w.reachDiskPoint(PointSynced, p.id)
+	w.fireDiskStageTriggers(PointSynced, p.id)
 	w.startSync(p)
 	return handled
 }
@@ -285,17 +286,17 @@ func (w *World[M]) sendHeldMessages(p *process[M]) bool {
 		return true
 	}
 	synced := w.currentCause()
-	whole := p.held.Release(p.disk.durable, func(s *heldSend[M]) bool {
+	whole := p.held.Release(p.disk.durable, func(s *messageAwaitingSync[M]) bool {
 		w.setCause(s.cause)
 		w.transmit(p.id, s.to, s.message, s.sum)
-		return !w.reachDiskPoint(PointReleased, p.id)
+		return !w.fireDiskStageTriggers(PointReleased, p.id)
 	})
 	w.setCause(synced)
 	return whole
 }
 
-// Disk points are stages of a disk's work. A Trigger can wait for them as for a probe, but they are not counted as
-// probes.
+// Disk points name the stages that a record passes on its way to the disk. A Trigger can start a fault at one of these
+// stages, as it does at a coverage probe, but the stages are not counted as probes.
 const (
 	PointAppended = "disk.appended" // a record is appended
 	PointWriting  = "disk.writing"  // a sync begins
@@ -304,14 +305,15 @@ const (
 	PointSynced   = "disk.synced"   // the process has been notified of a sync
 )
 
-// DiskPoints returns the disk points in the order in which a record passes them.
+// DiskPoints returns the names of the stages of a disk write at which a Trigger can start a fault, in the order in
+// which a record passes them.
 func DiskPoints() []string {
 	return []string{PointAppended, PointWriting, PointDurable, PointReleased, PointSynced}
 }
 
-// reachDiskPoint fires the fault triggers that wait for this stage of a node's disk work (see DiskPoints), and reports
-// whether any fired.
-func (w *World[M]) reachDiskPoint(point string, id NodeID) bool {
+// fireDiskStageTriggers fires the fault triggers that wait for this stage of a disk write on the given node (see
+// DiskPoints), and reports whether any fired.
+func (w *World[M]) fireDiskStageTriggers(point string, id NodeID) bool {
 	waiting := len(w.waitingFaults)
 	if waiting > 0 {
 		w.fireTriggers(point, id)

@@ -1,6 +1,7 @@
 package netsim
 
-// eventKind is the kind of an event or output. The values are part of the digest.
+// eventKind is the kind of a simulation event, or of a node's output such as a send. The values are hashed into the
+// digest of a run, so changing them changes all digests.
 type eventKind uint8
 
 const (
@@ -22,22 +23,23 @@ const (
 	outputExit // a process has shut down gracefully
 )
 
-// event is a slot in the world's event table. Slots are reused, so a run allocates only as many as are pending at one
-// time.
+// event is a pending simulation event, such as a message delivery or a timer. It is stored in a slot of World.events.
+// Slots are reused, so a run allocates only as many as are pending at one time.
 type event[M any] struct {
 	kind eventKind
-	// arrived is set on a message that has crossed its link and is waiting for the node, and on a sync whose process
-	// has been notified but still has held messages to send.
+	// arrived marks an event that is partly processed: a message that has crossed its link and is waiting for the node
+	// to handle it, or a sync whose process has been notified but has not yet sent all messages that waited for the
+	// sync.
 	arrived bool
 	node    NodeID
 	from    NodeID
-	// boot ties the event to one process. The event is dropped if that process has died.
+	// boot is the node's boot count when the event was created. The event is dropped if that process has since died.
 	boot uint64
-	// seen is the number of the newest link or disk fault that was applied to this event, and slowed is that of the
-	// newest Slow fault. They keep a fault from applying twice.
+	// Faults are numbered in the order in which they begin. seen is the number of the newest link or disk fault that
+	// was applied to this event, and slowed is that of the newest Slow fault. They keep a fault from applying twice.
 	seen, slowed uint64
-	// index depends on kind. It is the message's number on its link, the log position that the sync makes durable, or
-	// the index of the fault.
+	// The meaning of index depends on the event's kind. It is a message's sequence number on its link, the log position
+	// that a sync makes durable, or a fault's index in World.faults.
 	index uint64
 	// sum is the hash of the encoded message when it was sent.
 	sum     uint64
@@ -51,12 +53,12 @@ func (w *World[M]) allocateSlot(e event[M]) int32 {
 		slot := w.free[last]
 		w.free = w.free[:last]
 		w.events[slot] = e
-		w.observer.slotCreated(slot, e.kind, w.now)
+		w.observer.recordEventOrigin(slot, e.kind, w.now)
 		return slot
 	}
 	w.events = append(w.events, e)
 	slot := int32(len(w.events) - 1)
-	w.observer.slotCreated(slot, e.kind, w.now)
+	w.observer.recordEventOrigin(slot, e.kind, w.now)
 	return slot
 }
 
@@ -67,7 +69,7 @@ func (w *World[M]) freeSlot(slot int32) {
 	w.free = append(w.free, slot)
 }
 
-// dispatchResult is the result of dispatching a queue entry.
+// dispatchResult says what dispatch did with an event: handled it, dropped it or queued it again.
 type dispatchResult uint8
 
 const (
@@ -109,8 +111,8 @@ func (w *World[M]) dispatch(slot int32) dispatchResult {
 	return handled
 }
 
-// admitOrRequeue reports whether an event may be handled now. If its node is paused or slow, admit requeues the event
-// and returns false.
+// admitOrRequeue reports whether an event may be handled now. If its node is paused or slow, it requeues the event for
+// a later time and returns false.
 func (w *World[M]) admitOrRequeue(slot int32) bool {
 	if len(w.active[ofHandling]) == 0 {
 		return true

@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// ChoiceKind is the kind of event that a Choice runs.
+// ChoiceKind is the kind of a pending event (a Choice), such as a message delivery or a timer.
 type ChoiceKind uint8
 
-// The kinds of choices.
+// The kinds of pending events that a caller can choose to run next.
 const (
 	Starts   ChoiceKind = iota + 1 // a process starts
 	Delivers                       // a message is delivered, or lost if the node is down
@@ -28,21 +28,23 @@ type Choice struct {
 	Nodes NodeSet
 	// From is the sender of a message.
 	From NodeID
-	// Index depends on Kind. It is the message's number on its link, the log position that the sync makes durable, or
-	// the index of the fault that ends.
+	// The meaning of Index depends on Kind. It is a message's sequence number on its link, the log position that a sync
+	// makes durable, or the index of the fault that ends.
 	Index uint64
-	// Due is the time at which Step would run the event. It may be in the past.
+	// Due is the time at which World.Step would run the event. It is in the past if the caller has run later events
+	// first.
 	Due Time
-	// Sequence is unique among the pending choices of a world, and orders choices with the same Due.
+	// Sequence is the event's sequence number in the queue. It is unique among the pending events, and breaks ties
+	// between those with the same Due time.
 	Sequence uint64
 
 	slot int32
 }
 
-// Choices appends the events that can run next, in the order in which Step would run them. They are the oldest
-// message of each link (all messages with Network.Reorder), each pending sync, start and end of a fault, and each
-// timer that is due before the end of the chaos phase. The beginning of a scheduled fault is not a choice; see
-// Disturb. If there are no choices, only Step can advance the world.
+// Choices appends the events that can run next to into, in the order in which Step would run them. They are the oldest
+// message of each link (all messages with Network.Reorder), each pending sync, process start and end of a fault, and
+// each timer that is due before Config.ChaosEnd. The beginning of a scheduled fault is not included; use Disturb to
+// inject a fault. If the result is empty, only Step can advance the simulation.
 func (w *World[M]) Choices(into []Choice) []Choice {
 	first := len(into)
 	into = w.appendChoices(into)
@@ -64,7 +66,8 @@ func (w *World[M]) Choices(into []Choice) []Choice {
 	return kept
 }
 
-// appendChoices appends all queued events that are choices, including messages that are behind others on their link.
+// appendChoices appends a Choice for each queued event that a caller may run out of order. Unlike Choices, it includes
+// messages that are behind others on their link.
 func (w *World[M]) appendChoices(into []Choice) []Choice {
 	first := len(into)
 	for _, e := range w.queue.all() {
@@ -103,13 +106,13 @@ func (w *World[M]) choiceForEntry(e queueEntry) (Choice, bool) {
 		return c, true
 	case eventStop:
 		c.Kind = Stops
-		return c, p.isRunningBoot(event.boot) && !p.stopRequested
+		return c, p.isUpSinceBoot(event.boot) && !p.stopRequested
 	case eventWake:
 		c.Kind, c.Due, c.Index = Wakes, max(e.at, p.wakeAt), 0
 		return c, event.index == p.wakeNumber && p.wakeAt != 0 && c.Due < w.chaosEnd
 	default:
 		c.Kind = Syncs
-		return c, p.isRunningBoot(event.boot)
+		return c, p.isUpSinceBoot(event.boot)
 	}
 }
 
@@ -119,7 +122,7 @@ func (w *World[M]) choiceForEntry(e queueEntry) (Choice, bool) {
 func (w *World[M]) Take(c Choice) bool {
 	at := slices.IndexFunc(w.queue.all(), func(e queueEntry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
 	if at < 0 || w.over {
-		panic("netsim: Take of a choice that is no longer available; call Choices again after each Take")
+		panic("netsim: Take was called with an event that is no longer pending; call Choices again after each Take")
 	}
 	w.queue.remove(at)
 	if c.Kind == Wakes && c.Due > w.now {
@@ -130,17 +133,17 @@ func (w *World[M]) Take(c Choice) bool {
 }
 
 // DescribeChoice returns a description of c.
-func (w *World[M]) DescribeChoice(c Choice) string { return w.describeSafely(c.slot) }
+func (w *World[M]) DescribeChoice(c Choice) string { return w.describeEventSafely(c.slot) }
 
-// Disturb injects f now, ignoring f.At. The fault ends with the chaos phase at the latest. Disturb returns an error
-// if f is invalid or has a trigger, or if the chaos phase is over.
+// Disturb injects the fault f now, ignoring f.At. The fault ends at Config.ChaosEnd at the latest. Disturb returns an
+// error if f is invalid or has a trigger, or if Config.ChaosEnd has passed.
 func (w *World[M]) Disturb(f Fault) error {
 	f.At = 0
 	if err := f.validate(len(w.nodes)); err != nil {
 		return fmt.Errorf("netsim: Disturb: %w", err)
 	}
 	if f.hasTrigger() || w.over || w.now >= w.chaosEnd {
-		return errors.New("netsim: cannot inject a fault that has a trigger, or after the chaos phase has ended")
+		return errors.New("netsim: Disturb requires a fault without a trigger, and a run that has not ended or reached Config.ChaosEnd")
 	}
 	f.At = w.now
 	index := len(w.faults)

@@ -14,7 +14,7 @@ type queueEntry struct {
 }
 
 func (e queueEntry) before(other queueEntry) bool {
-	return e.precedesBit(other) == 1
+	return e.beforeAsBit(other) == 1
 }
 
 // eventQueue is the priority queue of pending events. Most entries are messages that are due very soon. A short sorted
@@ -27,14 +27,15 @@ type eventQueue struct {
 	sequence uint64
 }
 
-// The sorted list holds up to maxSoon entries that are due within soonWithin. Neither constant affects the order of
-// events.
+// The sorted list eventQueue.soon holds up to maxSoon entries that are due within soonWithin; all others go to the
+// heap. Neither constant affects the order of events.
 const (
 	maxSoon    = 32
 	soonWithin = 100 * Millisecond
 )
 
-// normalPriority is added to the sequence of entries that are not urgent.
+// normalPriority is added to the sequence number of queue entries that are not urgent, so that they sort after the
+// urgent entries with the same time.
 const normalPriority uint64 = 1 << 63
 
 func (q *eventQueue) push(at Time, slot int32) {
@@ -127,7 +128,7 @@ func (q *eventQueue) removeFromHeap(i int) {
 		}
 		least := child
 		for c := child + 1; c < min(child+4, last); c++ {
-			least += (c - least) & -int(q.later[c].precedesBit(q.later[least]))
+			least += (c - least) & -int(q.later[c].beforeAsBit(q.later[least]))
 		}
 		if !q.later[least].before(moved) {
 			break
@@ -138,9 +139,9 @@ func (q *eventQueue) removeFromHeap(i int) {
 	q.later[i] = moved
 }
 
-// precedesBit returns 1 if e precedes other, and 0 otherwise. It is branch-free because the processor mispredicts these
+// beforeAsBit returns 1 if e precedes other, and 0 otherwise. It is branch-free because the processor mispredicts these
 // comparisons.
-func (e queueEntry) precedesBit(other queueEntry) uint64 {
+func (e queueEntry) beforeAsBit(other queueEntry) uint64 {
 	_, borrow := bits.Sub64(e.sequence, other.sequence, 0)
 	_, borrow = bits.Sub64(uint64(e.at)^1<<63, uint64(other.at)^1<<63, borrow)
 	return borrow

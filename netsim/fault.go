@@ -31,8 +31,8 @@ const (
 	Loss
 	// Duplicate delivers messages again, later: "duplicate 1/4 n1,n2".
 	Duplicate
-	// Reorder delays each message by a random time: "reorder 50ms all". Later messages may overtake it, even after
-	// the fault has ended.
+	// Reorder delays each message by a random time: "reorder 50ms all". Later messages may overtake a delayed one, even
+	// after the fault has ended.
 	Reorder
 	// Delay delays each message by a fixed time: "delay 100ms n1 -> n2".
 	Delay
@@ -42,11 +42,11 @@ const (
 	Pause
 	// Slow delays each event that a node handles, at most until the fault ends: "slow 5ms n2".
 	Slow
-	// Crash kills processes and restarts them when it ends: "crash n1". Unsynced records, held messages and messages
-	// that arrive in the meantime are lost.
+	// Crash kills processes and restarts them when the fault ends: "crash n1". Unsynced records, outgoing messages that
+	// wait for a sync, and messages that arrive in the meantime are lost.
 	Crash
-	// Wipe is a crash that also erases the disk: "wipe n1". It can destroy the only copy of some data, so Swarm
-	// generates it only on request.
+	// Wipe is a crash that also erases the disk: "wipe n1". It can destroy the only copy of some data, so random
+	// schedules include it only if it is listed in Swarm.Kinds.
 	Wipe
 	// Skew offsets a wall clock until the fault ends: "skew -250ms n1".
 	Skew
@@ -58,8 +58,8 @@ const (
 	// SlowSync delays each sync of a disk, at most until the fault ends: "slow-sync 30ms n1". If the delay is as long
 	// as the fault, the disk hangs until then.
 	SlowSync
-	// Kill is a permanent crash: "kill n3". The process does not restart, even after the chaos phase. Swarm generates
-	// it only on request.
+	// Kill is a permanent crash: "kill n3". The process does not restart, even after all other faults have ended.
+	// Random schedules include it only on request; see Swarm.Kills.
 	Kill
 	// Tear is a crash with a torn write: "tear n1". A random prefix of the records in the sync in flight survives,
 	// from none to all.
@@ -70,23 +70,24 @@ const (
 	// FillDisk makes Outbox.DiskFull report true: "fill-disk n1".
 	FillDisk
 	// FalseSync makes syncs report success without persisting anything: "false-sync n1". A crash loses those records
-	// unless a real sync has followed. No store can guarantee durability under it, so Swarm generates it only on
-	// request.
+	// unless a real sync has followed. No store can guarantee durability under it, so random schedules include it only
+	// if it is listed in Swarm.Kinds.
 	FalseSync
-	// ShortMemory makes Outbox.MemoryShort report true: "short-memory n1". Many machines ignore memory pressure, so
-	// Swarm generates memory faults only on request.
+	// ShortMemory simulates low memory by making Outbox.MemoryShort report true: "short-memory n1". Many state machines
+	// ignore memory pressure, so random schedules include memory faults only if they are listed in Swarm.Kinds.
 	ShortMemory
 	// FillMemory makes both Outbox.MemoryFull and Outbox.MemoryShort report true: "fill-memory n1".
 	FillMemory
 	// Stop asks processes to shut down gracefully (see Stopper): "stop n1". When the fault ends, any that are still
-	// running are killed as in a Crash, and all restart. Machines may handle an announced shutdown differently from a
-	// crash, or may not have time for it, so Swarm generates it only on request.
+	// running are killed as in a Crash, and all restart. A state machine may handle an announced shutdown differently
+	// from a crash, or may not have time for it, so random schedules include Stop only if it is listed in Swarm.Kinds.
 	Stop
-	// Replace is a Stop that also erases the disk: "replace n1".
+	// Replace shuts a node down gracefully, like Stop, and restarts it with an empty disk: "replace n1".
 	Replace
 	// FailSync makes file syncs fail with a probability: "fail-sync 1/2 n1". The affected data is never written, and
 	// the next sync succeeds. This and the following file faults apply to nodes that have files and call
-	// Outbox.DiskFails; see package netsim/program. Swarm generates them only on request.
+	// Outbox.DiskFails; see package netsim/program. Random schedules include them only if they are listed in
+	// Swarm.Kinds.
 	FailSync
 	// FailFiles makes opening, reading and writing files fail with a probability: "fail-files 1/10 n1". A failed
 	// write may still reach the file in part.
@@ -101,14 +102,15 @@ const (
 	// restart, both locations have the wrong contents.
 	MisplaceWrite
 	// Interrupt delays one goroutine of a program while the others continue. "interrupt 12 n1" suspends the goroutine
-	// that reaches the 12th preemption point from now, for the duration of the fault. See Outbox.Pass. Swarm
-	// generates it only on request.
+	// that reaches the 12th preemption point from now, for the duration of the fault. See Outbox.Pass. Random schedules
+	// include it only if it is listed in Swarm.Kinds.
 	Interrupt
-	// Echo redelivers messages after a delay of up to the given amount: "echo 1/20 8s all". By then the sender or
-	// receiver may have restarted, or their shared state may have changed. Swarm generates it only on request.
+	// Echo delivers a copy of a message again, with a probability and after a delay of up to the given time:
+	// "echo 1/20 8s all". By then the sender or receiver may have restarted, or their shared state may have changed.
+	// Random schedules include it only if it is listed in Swarm.Kinds.
 	Echo
 	// Break breaks a connection to a server during a request or its response, with a probability: "break 1/5 db1". It
-	// applies to nodes that call Outbox.Breaks. Swarm generates it only on request.
+	// applies to nodes that call Outbox.Breaks. Random schedules include it only if it is listed in Swarm.Kinds.
 	Break
 	lastKind = Break
 )
@@ -116,15 +118,16 @@ const (
 // Fault describes one injected fault. Only the fields that its kind uses are set. ParseSchedule lists all forms.
 type Fault struct {
 	Kind FaultKind
-	// When, if set, makes the fault wait for a probe instead of a time. At must then be zero, and the node sets may
-	// contain Met and ButMet.
+	// When, if set, starts the fault when a node hits a coverage probe instead of at a fixed time. At must then be
+	// zero, and the node sets may refer to that node with the placeholders Met and ButMet.
 	When Trigger
 	// At is the start time and For the duration. For must be positive, except that it is zero for Kill. The fault
 	// ends at Config.ChaosEnd at the latest.
 	At, For Time
 	// Groups are the sides of a Partition (two or more) or a Bridge (two).
 	Groups []NodeSet
-	// Via is the node that connects the groups of a Bridge. MetNode stands for the node that triggered the fault.
+	// Via is the only node that can reach both groups of a Bridge fault. The value MetNode stands for the node that
+	// triggered the fault.
 	Via NodeID
 	// Nodes are the targets of a node fault. A link fault applies to the links from Nodes to Peers; if Peers is
 	// empty, to the links to and from Nodes; and if both are empty, to all links. Isolate cuts both directions
@@ -132,7 +135,8 @@ type Fault struct {
 	Nodes, Peers NodeSet
 	// Chance is the probability of Loss, Duplicate and Echo, per message.
 	Chance Ratio
-	// Points selects the preemption point at which an Interrupt fires, counting from 1.
+	// Points is the number of the preemption point at which an Interrupt fault suspends a goroutine, counted from 1
+	// since the fault began.
 	Points uint32
 	// Amount is the maximum delay for Reorder and Echo, the delay for Delay, Slow and SlowSync, and the offset for
 	// Skew and Jump.
@@ -173,23 +177,23 @@ func (f *Fault) validate(numNodes int) error {
 	case f.At < 0 || f.For < 0 || f.For == 0 && f.Kind != Kill:
 		return errors.New("a fault needs a non-negative start time and a positive duration")
 	case f.For != 0 && f.Kind == Kill:
-		return errors.New("kill is permanent and takes no duration")
+		return errors.New("a kill fault is permanent, so it must not have a duration")
 	case (f.Nodes|f.Peers)&^placeholderBits&^world != 0:
 		return fmt.Errorf("the fault names a node that does not exist; there are %d nodes", numNodes)
 	case !f.Nodes.isValidIn(world, f.hasTrigger()) || !f.Peers.isValidIn(world, f.hasTrigger()):
-		return errMisplacedMet
+		return errMisplacedPlaceholder
 	case f.hasTrigger() && f.At != 0:
 		return errors.New("a fault cannot have both a trigger and a start time")
 	case f.Kind.info().chance && (f.Chance.Num == 0 || !f.Chance.valid()):
-		return fmt.Errorf("%v needs a probability above 0 and at most 1", f.Kind)
+		return fmt.Errorf("the %v fault needs a probability above 0 and at most 1, got %v", f.Kind, f.Chance)
 	case !f.Kind.info().chance && f.Chance != Ratio{}:
-		return fmt.Errorf("%v takes no probability", f.Kind)
+		return fmt.Errorf("the %v fault does not take a probability, got %v", f.Kind, f.Chance)
 	case (f.Kind == Interrupt) != (f.Points > 0):
-		return errors.New("interrupt needs a positive number of points, and other faults take none")
-	case f.Kind.hasAmount() && (f.Amount == 0 || f.Amount < 0 && !f.Kind.info().signed):
-		return fmt.Errorf("%v needs an amount of time", f.Kind)
-	case !f.Kind.hasAmount() && f.Amount != 0:
-		return fmt.Errorf("%v takes no amount of time", f.Kind)
+		return errors.New("an interrupt fault needs a positive number of preemption points (Fault.Points), and other faults must have none")
+	case f.Kind.hasDelayOrOffset() && (f.Amount == 0 || f.Amount < 0 && !f.Kind.info().signed):
+		return fmt.Errorf("the %v fault needs a positive delay or a nonzero clock offset, such as 50ms, got %v", f.Kind, f.Amount)
+	case !f.Kind.hasDelayOrOffset() && f.Amount != 0:
+		return fmt.Errorf("the %v fault does not take a delay or clock offset (Fault.Amount), got %v", f.Kind, f.Amount)
 	}
 	if f.hasTrigger() {
 		if err := f.When.validate(world); err != nil {
@@ -199,45 +203,45 @@ func (f *Fault) validate(numNodes int) error {
 	return f.validateTarget(world)
 }
 
-var errMisplacedMet = errors.New("met is valid only in a triggered fault, at most once per node set, and \"but met\" needs other nodes before it")
+var errMisplacedPlaceholder = errors.New(`"met" (the node that triggered the fault) is valid only in a triggered fault and at most once per node set; "but met" must follow other nodes`)
 
 func (f *Fault) validateTarget(world NodeSet) error {
 	if f.Kind.info().target == onGroups {
-		return f.validateGroups(world)
+		return f.validatePartitionGroups(world)
 	}
 	needsNodes := f.Kind.info().target == onNodes || f.Kind == Block || f.Kind == Isolate
 	switch {
 	case len(f.Groups) != 0 || f.Via != 0:
-		return fmt.Errorf("%v takes no groups", f.Kind)
+		return fmt.Errorf("the %v fault does not take groups of nodes (Fault.Groups and Fault.Via)", f.Kind)
 	case f.Nodes == 0 && (needsNodes || f.Peers != 0):
-		return fmt.Errorf("%v needs nodes", f.Kind)
+		return fmt.Errorf("the %v fault needs at least one target node", f.Kind)
 	case f.Peers == 0 && f.Kind == Block:
-		return fmt.Errorf("%v needs a direction, like n1 -> n2", f.Kind)
+		return fmt.Errorf("the %v fault needs a direction, such as n1 -> n2", f.Kind)
 	case f.Peers != 0 && f.Kind.info().target == onNodes:
-		return fmt.Errorf("%v takes no second set of nodes", f.Kind)
+		return fmt.Errorf("the %v fault applies to nodes, not links, so Fault.Peers must be empty", f.Kind)
 	}
 	return nil
 }
 
-func (f *Fault) validateGroups(world NodeSet) error {
+func (f *Fault) validatePartitionGroups(world NodeSet) error {
 	if f.Nodes|f.Peers != 0 {
-		return fmt.Errorf("%v takes groups only", f.Kind)
+		return fmt.Errorf("the %v fault takes its nodes from Fault.Groups, so Fault.Nodes and Fault.Peers must be empty", f.Kind)
 	}
 	if len(f.Groups) < 2 || f.Kind == Bridge && len(f.Groups) != 2 {
-		return fmt.Errorf("%v needs groups, like n1 | n2,n3", f.Kind)
+		return fmt.Errorf("the %v fault needs groups of nodes, such as n1 | n2,n3 (two for a bridge, two or more for a partition), got %d", f.Kind, len(f.Groups))
 	}
 	var named NodeSet
 	for _, group := range f.Groups {
 		if group == 0 || group&^placeholderBits&^world != 0 || group&named != 0 {
-			return fmt.Errorf("the groups of %v must be non-empty, disjoint sets of existing nodes", f.Kind)
+			return fmt.Errorf("the groups of the %v fault must be non-empty, disjoint sets of existing nodes", f.Kind)
 		}
 		if !group.isValidIn(world, f.hasTrigger()) {
-			return errMisplacedMet
+			return errMisplacedPlaceholder
 		}
 		named |= group &^ ButMet
 	}
 	if f.Kind == Partition && f.Via != 0 {
-		return errors.New("only a bridge takes a via node")
+		return errors.New("a partition fault must not set Fault.Via; only a bridge fault has a node that connects its groups")
 	}
 	if f.Kind == Bridge && f.Via == MetNode && f.hasTrigger() {
 		if named&Met != 0 {
@@ -251,7 +255,7 @@ func (f *Fault) validateGroups(world NodeSet) error {
 	return nil
 }
 
-var errBridgeVia = errors.New("the via node of a bridge must exist and must not be in either group")
+var errBridgeVia = errors.New(`the node that connects the groups of a bridge fault ("via") must exist and must not be in either group`)
 
 // format writes the fault in the form that ParseSchedule reads.
 func (f *Fault) format(names []string) string {
@@ -276,7 +280,7 @@ func (f *Fault) formatEffect(names []string) string {
 	if f.Kind == Interrupt {
 		text += " " + strconv.FormatUint(uint64(f.Points), 10)
 	}
-	if f.Kind.hasAmount() {
+	if f.Kind.hasDelayOrOffset() {
 		text += " "
 		if f.Kind.info().signed && f.Amount > 0 {
 			text += "+"

@@ -9,7 +9,7 @@ const (
 	onNodes
 )
 
-// faultClass groups active faults by the part of the simulator that consults them.
+// faultClass groups active faults by the part of the simulator that applies them, such as links, disks or clocks.
 type faultClass uint8
 
 const (
@@ -37,7 +37,7 @@ type faultKindInfo struct {
 	prose string
 }
 
-// info returns the properties of k. An unknown kind has no target.
+// info returns the static properties of the fault kind k. For an unknown kind, the target field is zero.
 func (k FaultKind) info() faultKindInfo {
 	switch k {
 	case 0:
@@ -97,12 +97,12 @@ func (k FaultKind) info() faultKindInfo {
 	case Echo:
 		return faultKindInfo{word: "echo", target: onLinks, chance: true, scale: Ratio{10, 1}, optIn: true, prose: "{chance} of the messages {links} arrive again, up to {amount} later,"}
 	default:
-		return k.programFaultInfo()
+		return k.programFaultKindInfo()
 	}
 }
 
-// programFaultInfo returns the properties of the kinds that apply only to nodes with files and goroutines.
-func (k FaultKind) programFaultInfo() faultKindInfo {
+// programFaultKindInfo returns the properties of the kinds that apply only to nodes with files and goroutines.
+func (k FaultKind) programFaultKindInfo() faultKindInfo {
 	switch k {
 	case FailSync:
 		return faultKindInfo{word: "fail-sync", target: onNodes, class: ofDisks, chance: true, optIn: true, prose: "{chance} of the syncs of {nodes} fail and lose their data"}
@@ -130,4 +130,4 @@ func (k FaultKind) String() string { return k.info().word }
 // {is}, {peers}, {links}, {sides}, {via}, {chance} and {amount}.
 func (k FaultKind) Prose() string { return k.info().prose }
 
-func (k FaultKind) hasAmount() bool { return k.info().scale.Num > 0 }
+func (k FaultKind) hasDelayOrOffset() bool { return k.info().scale.Num > 0 }

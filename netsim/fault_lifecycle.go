@@ -4,25 +4,25 @@ import "iter"
 
 // runningFault is a scheduled fault with its run-time state.
 type runningFault struct {
-	// Fault is the scheduled fault, or its resolved form once it has been triggered.
+	// Fault is the fault as scheduled. Once its trigger has fired, it holds the actual start time and nodes instead.
 	Fault
 	// triggerNode is the node that triggered the fault, and probe is the name of the probe that it reported. For a
 	// timed fault, and until the trigger fires, triggerNode is NoNode.
 	triggerNode NodeID
 	probe       string
-	// skipped counts the probe hits ignored because of Trigger.Skip.
+	// skipped counts how often the trigger's probe was hit without starting the fault, up to Trigger.Skip.
 	skipped uint32
-	// until is the end time, capped at the end of the chaos phase.
+	// until is the time at which the fault ends. It is no later than Config.ChaosEnd.
 	until Time
 	// number is 1 for the first fault to begin, 2 for the second, and so on. It is zero until the fault begins.
 	number       uint64
 	began, ended Time
 	cuts         bool // cached from faultKindInfo
-	// crashed holds the nodes that this FailDisk has crashed.
+	// crashed holds the nodes that this fault, if it is a FailDisk, has crashed by failing their sync.
 	crashed NodeSet
 	touched uint64
-	// checks counts the operations that a probabilistic fault could have hit. For an Interrupt, it counts the
-	// preemption points in the last event that had any.
+	// checks counts the operations for which a probabilistic fault has decided whether to fire. For an Interrupt, it
+	// counts the preemption points in the last event that had any.
 	checks    uint64
 	countedAt Time // time of that event
 }
@@ -31,10 +31,11 @@ type runningFault struct {
 type FaultReport struct {
 	// Fault is the fault as scheduled.
 	Fault Fault
-	// Effect is the fault that began: Fault itself or, for a triggered fault, its resolved form with a fixed time and
-	// concrete nodes. Its Kind is zero until the fault begins.
+	// Effect is the fault as it actually began. It equals Fault, except that for a triggered fault it has a fixed time
+	// and concrete nodes instead of the trigger. Its Kind is zero until the fault begins.
 	Effect Fault
-	// Met is the node that triggered the fault, or NoNode if none has or the fault has no trigger.
+	// Met is the node that triggered the fault by hitting a coverage probe. It is NoNode if the trigger has not fired
+	// or the fault has none.
 	Met NodeID
 	// Began and Ended are zero until the fault begins and ends. A Kill never ends.
 	Began, Ended Time
@@ -81,7 +82,7 @@ func (w *World[M]) scheduleFaults() {
 	w.queue.push(w.chaosEnd, w.allocateSlot(event[M]{kind: eventHeal, node: NoNode}))
 }
 
-// queueFault queues the beginning and the end of a fault that begins before the chaos phase ends.
+// queueFault queues the events for the beginning and the end of a fault. The fault must begin before Config.ChaosEnd.
 func (w *World[M]) queueFault(index int32, push func(at Time, slot int32)) {
 	push(w.faults[index].At, w.allocateSlot(event[M]{kind: eventBegin, node: NoNode, index: uint64(index)}))
 	w.queueFaultEnd(index, push)
@@ -113,7 +114,7 @@ func (w *World[M]) recordFault(kind eventKind, index int32, word string) {
 	}
 }
 
-// processesHitBy yields the processes of f.Nodes in ascending order.
+// processesHitBy iterates over the processes that the fault f targets (f.Nodes), in order of node ID.
 func (w *World[M]) processesHitBy(f *runningFault) iter.Seq[*process[M]] {
 	return func(yield func(*process[M]) bool) {
 		for i := range w.nodes {

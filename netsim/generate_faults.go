@@ -11,13 +11,13 @@ type Swarm struct {
 	Kinds []FaultKind
 	// Count is the usual number of faults, give or take a third; zero means 12.
 	Count int
-	// Begin and End delimit the chaos phase, in which faults occur. The schedule is empty unless End is after Begin.
+	// Begin and End delimit the period in which faults are generated. The schedule is empty unless End is after Begin.
 	Begin, End Time
-	// Longest bounds the length of a fault; zero means a third of the phase.
+	// Longest is the maximum duration of a fault. Zero means a third of the time from Begin to End.
 	Longest Time
-	// Situations lists probe names. A fraction Triggered of the faults waits for a target to report one of these
-	// probes, instead of for a time. Such a fault usually hits the reporting node or all other targets. It may begin
-	// before Begin or after End; the world ends it with the chaos phase.
+	// Situations lists the coverage probes that can trigger faults, and Triggered is the fraction of faults that begin
+	// when a target hits one of them instead of at a fixed time. Such a fault usually affects the node that hit the
+	// probe, or all other targets. It may begin before Begin or after End, and ends at Config.ChaosEnd at the latest.
 	Situations []string
 	Triggered  Ratio
 	// AtSyncs is the fraction of crashes that are triggered by a sync instead of a time: when it begins, when it
@@ -26,8 +26,8 @@ type Swarm struct {
 	AtSyncs Ratio
 	// Kills is the maximum number of nodes killed in a run. Zero disables Kill.
 	Kills int
-	// Strongest is the maximum Amount of Delay and Reorder. Slow and SlowSync get at most a quarter of it, and clock
-	// faults at most ten times as much. Zero means one second.
+	// Strongest is the maximum delay (Fault.Amount) of Delay and Reorder faults. Slow and SlowSync faults get at most a
+	// quarter of it, and clock faults at most ten times as much. Zero means one second.
 	Strongest Time
 }
 
@@ -44,8 +44,8 @@ func Recoverable() []FaultKind {
 	return recoverable
 }
 
-// Draw returns the schedule for a seed, sorted by time. The choice of each kind and each fault has its own key, so
-// adding a kind does not reshuffle the faults of the others.
+// Draw generates the fault schedule for a seed, sorted by time. Each kind and each fault is derived from the seed
+// independently, so adding a kind does not reshuffle the faults of the others.
 func (s Swarm) Draw(seed Seed) Schedule {
 	if s.End <= s.Begin || s.Targets == 0 {
 		return nil
@@ -67,9 +67,9 @@ func (s Swarm) Draw(seed Seed) Schedule {
 	third := uint64(s.Count / 3)
 	count := s.Count + int(number.Below(2*third+1)) - int(third)
 	var schedule Schedule
-	limit := killLimit{left: s.Kills}
+	limit := killedNodeBudget{left: s.Kills}
 	for i := range count {
-		kind := pickKind(seed, kinds, uint64(i))
+		kind := pickFaultKind(seed, kinds, uint64(i))
 		fault := s.generateFault(seed, kind, uint64(i))
 		if kind == Kill && !limit.tryReserve(fault.Nodes) {
 			continue
@@ -85,14 +85,15 @@ func (s Swarm) Draw(seed Seed) Schedule {
 	return schedule
 }
 
-// killLimit keeps the kills of a run within Swarm.Kills.
-type killLimit struct {
+// killedNodeBudget tracks the nodes that a generated schedule kills permanently, to keep their number within
+// Swarm.Kills.
+type killedNodeBudget struct {
 	left   int
 	killed NodeSet
 }
 
 // tryReserve reports whether killing the nodes stays within the limit, and if so counts them as killed.
-func (l *killLimit) tryReserve(nodes NodeSet) bool {
+func (l *killedNodeBudget) tryReserve(nodes NodeSet) bool {
 	more := nodes &^ l.killed &^ placeholderBits
 	need := more.Len()
 	if nodes&Met != 0 { // it may resolve to a node that is not yet killed
@@ -124,12 +125,12 @@ func (s Swarm) chooseFaultKinds(seed Seed) []FaultKind {
 		}
 	}
 	if len(drawn) == 0 && len(possible) > 0 {
-		drawn = append(drawn, pickKind(seed, possible, ^uint64(0)))
+		drawn = append(drawn, pickFaultKind(seed, possible, ^uint64(0)))
 	}
 	return drawn
 }
 
-// canGenerate reports whether there are enough targets for a kind.
+// canGenerate reports whether s.Targets has enough nodes for a fault of the given kind.
 func (s Swarm) canGenerate(kind FaultKind) bool {
 	switch {
 	case kind == 0 || kind > lastKind:
@@ -144,9 +145,9 @@ func (s Swarm) canGenerate(kind FaultKind) bool {
 	return true
 }
 
-// pickKind chooses the kind of a fault by rendezvous hashing, so that an additional kind takes over some faults and
-// leaves the rest unchanged.
-func pickKind(seed Seed, kinds []FaultKind, index uint64) FaultKind {
+// pickFaultKind chooses the kind of a fault by rendezvous hashing, so that an additional kind takes over some faults
+// and leaves the rest unchanged.
+func pickFaultKind(seed Seed, kinds []FaultKind, index uint64) FaultKind {
 	key := seed.Key("swarm winner")
 	best := kinds[0]
 	for _, kind := range kinds[1:] {
@@ -166,18 +167,18 @@ func (s Swarm) generateFault(seed Seed, kind FaultKind, index uint64) Fault {
 	f.At = draw.Between(s.Begin, s.End-f.For)
 	f.At = max(s.Begin, f.At-f.At%Millisecond) // round for readability
 	if kind.info().chance {
-		// One strength per kind and run, from 1/50 to 1/2.
+		// All faults of one kind in a run get the same probability, between 1/50 and 1/2.
 		f.Chance = Ratio{1, uint32(2 + strength.Below(6)*strength.Below(9) + strength.Below(9))}
 	}
-	if kind.hasAmount() {
-		f.Amount = s.chooseAmount(&draw, &strength, kind)
+	if kind.hasDelayOrOffset() {
+		f.Amount = s.chooseDelayOrOffset(&draw, &strength, kind)
 	}
 	if kind == Interrupt { // log-uniform, since the number of points is unknown
 		f.Points = uint32(1 + draw.Below(2<<draw.Below(12)))
 	}
 	switch kind.info().target {
 	case onGroups:
-		s.chooseGroups(&draw, &f)
+		s.choosePartitionGroups(&draw, &f)
 	case onLinks:
 		s.chooseLinks(&draw, &f)
 	default:
@@ -194,9 +195,9 @@ func (s Swarm) generateFault(seed Seed, kind FaultKind, index uint64) Fault {
 	return f
 }
 
-// chooseAmount returns a random Fault.Amount. Its magnitude is near the strength that the seed has chosen for this kind
-// of fault.
-func (s Swarm) chooseAmount(draw, strength *Stream, kind FaultKind) Time {
+// chooseDelayOrOffset returns a random delay or clock offset for Fault.Amount. Its order of magnitude comes from the
+// strength stream, which is the same for all faults of this kind in a run.
+func (s Swarm) chooseDelayOrOffset(draw, strength *Stream, kind FaultKind) Time {
 	scale := kind.info().scale
 	most := max(s.Strongest*Time(scale.Num)/Time(scale.Den), Millisecond)
 	limit := logUniform(strength, most/100, most)
@@ -227,7 +228,7 @@ func truncateToThreeDigits(t Time) Time {
 	return max(1, t/unit*unit)
 }
 
-func (s Swarm) chooseGroups(draw *Stream, f *Fault) {
+func (s Swarm) choosePartitionGroups(draw *Stream, f *Fault) {
 	rest := s.Targets
 	if f.Kind == Bridge {
 		f.Via = rest.nth(int(draw.Below(uint64(rest.Len()))))
@@ -238,7 +239,7 @@ func (s Swarm) chooseGroups(draw *Stream, f *Fault) {
 		sides = 3
 	}
 	f.Groups = make([]NodeSet, sides)
-	// One node for each side first, so that none is empty.
+	// First put one node in each group, so that no side of the partition is empty.
 	for i := range f.Groups {
 		id := rest.nth(int(draw.Below(uint64(rest.Len()))))
 		f.Groups[i] |= Nodes(id)
@@ -249,7 +250,8 @@ func (s Swarm) chooseGroups(draw *Stream, f *Fault) {
 	}
 }
 
-// chooseLinks picks two disjoint sets of targets, or all links between targets.
+// chooseLinks sets the links that f affects: those between two random disjoint sets of targets, or all links between
+// targets.
 func (s Swarm) chooseLinks(draw *Stream, f *Fault) {
 	if f.Kind == Isolate {
 		f.Nodes = Nodes(s.Targets.nth(int(draw.Below(uint64(s.Targets.Len())))))
@@ -269,7 +271,8 @@ func (s Swarm) chooseLinks(draw *Stream, f *Fault) {
 	}
 }
 
-// chooseNodes picks one node, or sometimes two. A Skew or Jump may hit many.
+// chooseNodes picks the nodes that a fault affects: usually one, sometimes two. A clock fault (Skew or Jump) may affect
+// many.
 func (s Swarm) chooseNodes(draw *Stream, kind FaultKind) NodeSet {
 	var set NodeSet
 	count := uint64(1)

@@ -2,19 +2,21 @@ package netsim
 
 import "slices"
 
-// addRandomTrigger gives f a random trigger. It uses separate random keys, so timed faults are unaffected.
+// addRandomTrigger makes f begin at a random coverage probe instead of at a fixed time. It uses its own random stream,
+// so the faults that have no trigger stay the same.
 func (s Swarm) addRandomTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	f.At = 0
 	f.When = Trigger{Probe: s.pickProbe(seed, index), By: s.Targets}
 	if draw.Below(3) == 0 {
-		// Some probes are hit once in a run, others constantly.
+		// Skip a random number of hits, of varying magnitude: some probes are hit once in a run, others constantly.
 		f.When.Skip = uint32(draw.Below(1 << (1 + draw.Below(6))))
 	}
 	if draw.Below(2) == 0 {
 		f.When.After = logUniform(&draw, Microsecond, max(s.Strongest, Millisecond))
 	}
 	if slices.Contains(DiskPoints(), f.When.Probe) {
-		// Disk points are hit constantly. Pick one anywhere in the run, and begin exactly there.
+		// The stages of a disk write are reached constantly. Pick one occurrence anywhere in the run, and start the
+		// fault there without a delay.
 		f.When.Skip, f.When.After = uint32(draw.Below(1<<(1+draw.Below(10)))), 0
 	}
 	others := s.Targets | ButMet
@@ -37,8 +39,8 @@ func (s Swarm) addRandomTrigger(draw Stream, seed Seed, index uint64, f *Fault) 
 	}
 }
 
-// pickProbe chooses a probe by rendezvous hashing, so that an additional probe takes over some faults and leaves the
-// rest unchanged.
+// pickProbe chooses the coverage probe that triggers a fault. It uses rendezvous hashing, so that adding a probe to the
+// list changes only the faults that now choose it.
 func (s Swarm) pickProbe(seed Seed, index uint64) string {
 	key := seed.Key("swarm situation")
 	best := s.Situations[0]
@@ -50,8 +52,8 @@ func (s Swarm) pickProbe(seed Seed, index uint64) string {
 	return best
 }
 
-// placeTriggerNodeInGroups places the triggering node in a group of its own, in one of the existing groups, or in the
-// middle of a bridge.
+// placeTriggerNodeInGroups decides where the node that triggers a partition or bridge fault goes: in a group of its
+// own, in one of the existing groups, or between the groups as the bridge node.
 func (s Swarm) placeTriggerNodeInGroups(draw *Stream, f *Fault) {
 	if f.Kind == Bridge {
 		f.Groups[0] |= Nodes(f.Via)
@@ -68,7 +70,7 @@ func (s Swarm) placeTriggerNodeInGroups(draw *Stream, f *Fault) {
 	}
 }
 
-// triggerOnSync makes a crash wait for a sync on one of its nodes, early or late in the run.
+// triggerOnSync gives the crash fault f a trigger, so that it begins during a random disk sync of one of its nodes.
 func triggerOnSync(draw Stream, f *Fault) {
 	points := [...]string{PointWriting, PointDurable, PointSynced}
 	f.When = Trigger{Probe: points[draw.Below(uint64(len(points)))], By: f.Nodes, Skip: uint32(draw.Below(1 << (1 + draw.Below(8))))}

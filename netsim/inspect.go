@@ -6,7 +6,7 @@ import "fmt"
 // and ends of faults. Beginnings of faults are omitted. Each line starts with the time at which the event is due.
 func (w *World[M]) Upcoming() (all []string) {
 	for _, c := range w.appendChoices(nil) {
-		text := w.describeSafely(c.slot)
+		text := w.describeEventSafely(c.slot)
 		if c.Kind == Delivers {
 			text = fmt.Sprintf("%s receives %s from %s", w.config.Names[w.events[c.slot].node], w.describe(w.events[c.slot].message), w.config.Names[c.From])
 		}
@@ -15,7 +15,7 @@ func (w *World[M]) Upcoming() (all []string) {
 	return all
 }
 
-// Held describes the outgoing messages of a node that are waiting for a sync.
+// Held returns a description of each outgoing message of a node that is held back until a disk sync completes.
 func (w *World[M]) Held(id NodeID) (all []string) {
 	for i := range w.nodes[id].held {
 		h := &w.nodes[id].held[i]

@@ -273,7 +273,7 @@ func TestWorldAgainstModel(t *testing.T) {
 				f.When.Probe, f.When.By, f.When.Skip, f.When.After = "odd", f.When.By&FirstNodes(n), f.When.Skip%4, f.When.After%Second
 			}
 			f.Amount %= Second
-			if f.Kind.hasAmount() && f.Amount == 0 {
+			if f.Kind.hasDelayOrOffset() && f.Amount == 0 {
 				f.Amount = 1
 			}
 			return f

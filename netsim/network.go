@@ -15,12 +15,13 @@ type link struct {
 	// have been transmitted.
 	bandwidth uint64
 	idleAt    Time
-	// faults caches the active faults that cover the link. It is valid while changes equals World.changes.
+	// faults caches the indexes of the active faults that affect the link. The cache is valid until a fault begins or
+	// ends, which is detected by comparing changes with World.changes.
 	faults  []int32
 	changes uint64
 }
 
-// Keys for the random choices of a link and its messages.
+// Keys that select an independent random value for each decision about a link or one of its messages.
 const (
 	keyBaseLatency uint64 = iota
 	keyJitter
@@ -51,11 +52,12 @@ func (w *World[M]) activeFaultsOnLink(l *link, from, to NodeID) []int32 {
 	return l.faults
 }
 
-// lostByNetwork replaces the fault index when a message is lost to Network.Loss.
+// lostByNetwork is used instead of a fault's index when a message is lost to the background loss rate, Network.Loss.
 const lostByNetwork int32 = -1
 
-// isMessageLost reports whether a message is lost on its link now, and to which fault. The random choice is keyed by
-// the kind of loss and the message, so a second check on arrival gives the same result.
+// isMessageLost reports whether a message is dropped on its link now, and returns the index of the responsible fault.
+// The random decision depends only on the kind of loss and the message, so a second check on arrival gives the same
+// result.
 func (w *World[M]) isMessageLost(from, to NodeID, l *link, index uint64) (faultIndex int32, lost bool) {
 	for _, i := range w.activeFaultsOnLink(l, from, to) {
 		fault := &w.faults[i]
@@ -74,16 +76,16 @@ func (w *World[M]) isMessageLost(from, to NodeID, l *link, index uint64) (faultI
 	return 0, false
 }
 
-// linkEffects is the combined effect on a message of the faults that began since it was last checked, other than
-// loss.
+// linkEffects is the combined effect of link faults on one message, such as delay and duplication but not loss. It
+// covers only the faults that began since the message was last checked.
 type linkEffects struct {
 	extra Time
 	twice bool
 	echo  Time // delay until redelivery; zero means none
 }
 
-// newLinkEffects returns the delay and duplication that a message gets from the faults on its link. It skips faults
-// numbered up to seen, which were already applied.
+// newLinkEffects returns the delay and duplication that a message gets from the faults on its link. It skips the faults
+// whose runningFault.number is at most seen, because they were already applied to the message.
 func (w *World[M]) newLinkEffects(from, to NodeID, l *link, index, seen uint64) linkEffects {
 	var f linkEffects
 	for _, i := range w.activeFaultsOnLink(l, from, to) {
@@ -126,7 +128,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	var f linkEffects
 	if from != to {
 		if by, lost := w.isMessageLost(from, to, l, index); lost {
-			w.traceLost(from, to, m, by)
+			w.traceLostMessage(from, to, m, by)
 			return
 		}
 		if len(l.faults) > 0 {
@@ -201,8 +203,8 @@ func (w *World[M]) handleArrival(slot int32) dispatchResult {
 		}
 		e.arrived, e.boot = true, p.boot
 	}
-	if !p.isRunningBoot(e.boot) || p.exiting {
-		w.countLostToCrash(e.node)
+	if !p.isUpSinceBoot(e.boot) || p.exiting {
+		w.countMessageLostToCrash(e.node)
 		w.traceLostToCrash(slot)
 		return dropped
 	}
@@ -222,13 +224,13 @@ func (w *World[M]) handleArrival(slot int32) dispatchResult {
 	return handled
 }
 
-// applyLinkFaults applies the active faults to a message at the end of its link. It returns handled if the message
-// gets through now.
+// applyLinkFaults applies the active faults to a message at the end of its link. It returns the result handled if the
+// message can be delivered now, that is, if it was neither dropped nor delayed.
 func (w *World[M]) applyLinkFaults(slot int32) dispatchResult {
 	e := w.events[slot]
 	l := w.linkBetween(e.from, e.node)
 	if by, lost := w.isMessageLost(e.from, e.node, l, e.index); lost {
-		w.traceLost(e.from, e.node, e.message, by)
+		w.traceLostMessage(e.from, e.node, e.message, by)
 		return dropped
 	}
 	f := w.newLinkEffects(e.from, e.node, l, e.index, e.seen)
@@ -253,8 +255,9 @@ func (w *World[M]) applyLinkFaults(slot int32) dispatchResult {
 	return requeued
 }
 
-// countLostToCrash attributes a lost message to the fault that keeps its receiver down.
-func (w *World[M]) countLostToCrash(id NodeID) {
+// countMessageLostToCrash records a message that was lost because its receiver is down as an effect of the fault that
+// crashed the receiver (FaultReport.Touched).
+func (w *World[M]) countMessageLostToCrash(id NodeID) {
 	for _, i := range w.active[ofProcesses] {
 		if w.faults[i].Nodes.Has(id) {
 			w.faults[i].touched++

@@ -9,7 +9,7 @@ type Position uint64
 type Node[M any] interface {
 	// Start is called once per boot, before anything else.
 	Start(now Clock, out *Outbox[M])
-	// Receive handles a message. The node owns it from now on.
+	// Receive handles a message from another node. The receiver may keep or modify the message.
 	Receive(now Clock, from NodeID, message M, out *Outbox[M])
 	// Wake is called at the time last given to Outbox.WakeAt.
 	Wake(now Clock, out *Outbox[M])
@@ -30,7 +30,7 @@ type Stopper[M any] interface {
 	Stop(now Clock, out *Outbox[M])
 }
 
-// Stater is implemented by a node whose state should be part of the digest.
+// Stater is implemented by nodes whose state should be included in the hash of the run (World.Digest).
 type Stater interface {
 	// AppendState appends an encoding of the state to buf and returns it. Equal
 	// states give equal bytes; nothing in the node changes.
@@ -52,7 +52,7 @@ type Releaser interface {
 	Release()
 }
 
-// Boot is the state available to a node when its process starts.
+// Boot holds the information that a node gets when its process starts or restarts, such as the log on its disk.
 type Boot[M any] struct {
 	ID NodeID
 	// Names holds the names of all nodes, by NodeID. It must not be modified.
@@ -64,8 +64,8 @@ type Boot[M any] struct {
 	Records [][]byte
 	// Position is the position of the last record: len(Records) plus the number of records dropped by Outbox.Forget.
 	Position Position
-	// Synced is the position that the disk had reported durable when the previous process died. It exceeds Position
-	// only after a FalseSync.
+	// Synced is the log position that the disk had reported durable when the previous process died. It exceeds Position
+	// only if a FalseSync fault has lost synced records.
 	Synced Position
 	// Torn is a prefix of the record after the last complete one, left by a crash. A log with checksums ignores it.
 	Torn []byte
@@ -74,8 +74,9 @@ type Boot[M any] struct {
 	// Ended is true if the previous process shut down gracefully, with all its records durable. The records are still
 	// missing if the disk was erased afterward.
 	Ended bool
-	// Crashed is the previous node in the state in which it died, including unsynced changes. It is nil on the first
-	// boot and after a wipe. A world without disks can use it to decide how much in-memory state survives.
+	// Crashed is the node's previous state machine as it was when it died, including unsynced changes. It is nil on the
+	// first boot and after the disk was wiped. A simulation that does not model disks can use it to decide how much
+	// in-memory state survives a restart.
 	Crashed Node[M]
 	// Random is a new random value for every boot. The node must derive all its randomness from it.
 	Random uint64

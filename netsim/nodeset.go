@@ -9,19 +9,20 @@ import (
 // NodeID is a node's index in Config.Names.
 type NodeID int
 
-// MaxNodes is the maximum number of nodes in a world. It lets a NodeSet fit in 64 bits, with two bits left for Met and
-// ButMet.
+// MaxNodes is the maximum number of nodes in a simulation. It lets a NodeSet fit in 64 bits, with two bits left for the
+// placeholders Met and ButMet.
 const MaxNodes = 62
 
 // NodeSet is a set of nodes; the zero value is empty.
 type NodeSet uint64
 
-// Placeholder members for faults with a Trigger. They refer to the node that reports the probe, which is not known
-// before the run.
+// Placeholders for use in the node sets of a fault with a Trigger. They refer to the node that triggers the fault by
+// hitting a coverage probe, which is not known before the run.
 const (
-	// Met adds the node that reported the probe to the set: "met", "n1,met".
+	// Met is a placeholder for the node that triggered the fault. In a schedule it is written "met", as in "n1,met".
 	Met NodeSet = 1 << 63
-	// ButMet removes the node that reported the probe from the set: "n1..n6 but met".
+	// ButMet is a placeholder that excludes the node that triggered the fault from a set. In a schedule it is written
+	// "but met", as in "n1..n6 but met".
 	ButMet NodeSet = 1 << 62
 
 	placeholderBits = Met | ButMet
@@ -44,10 +45,11 @@ func FirstNodes(n int) NodeSet {
 // Has reports whether id is a member.
 func (s NodeSet) Has(id NodeID) bool { return s>>uint(id)&1 != 0 }
 
-// Len returns the number of members, not counting placeholders.
+// Len returns the number of nodes in s, not counting the placeholders Met and ButMet.
 func (s NodeSet) Len() int { return bits.OnesCount64(uint64(s &^ placeholderBits)) }
 
-// isValidIn reports whether s is a subset of world and uses the placeholders Met and ButMet correctly.
+// isValidIn reports whether all nodes of s are in the set world, and s uses the placeholders for a fault's triggering
+// node (Met and ButMet) correctly.
 func (s NodeSet) isValidIn(world NodeSet, allowPlaceholders bool) bool {
 	nodes := s &^ placeholderBits
 	switch {
@@ -57,7 +59,8 @@ func (s NodeSet) isValidIn(world NodeSet, allowPlaceholders bool) bool {
 	return s&ButMet == 0 || nodes != 0
 }
 
-// resolvePlaceholders returns s with its placeholders resolved to id, the node that reported the probe.
+// resolvePlaceholders returns s with the node id, which triggered a fault, added in place of the placeholder Met or
+// removed in place of ButMet.
 func (s NodeSet) resolvePlaceholders(id NodeID) NodeSet {
 	nodes := s &^ placeholderBits
 	switch {
@@ -80,8 +83,9 @@ func (s NodeSet) nth(n int) NodeID {
 	return s.first()
 }
 
-// format returns s in schedule syntax, as in "n1,met" or "n1..n5 but met". Three or more consecutive nodes become a
-// range, as in "n1,n2,n4..n6". The set of all nodes with ButMet is "all but met".
+// format returns s in the syntax of a fault schedule, as in "n1,met" or "n1..n5 but met", where "met" is the node that
+// triggers the fault. Three or more consecutive nodes become a range, as in "n1,n2,n4..n6". The set of all nodes with
+// ButMet is "all but met".
 func (s NodeSet) format(names []string) string {
 	var b strings.Builder
 	if s == FirstNodes(len(names))|ButMet {
@@ -157,7 +161,7 @@ func indexOf(names []string, name string) int {
 // validateNodeNames rejects node names that would be ambiguous in a schedule.
 func validateNodeNames(names []string) error {
 	if len(names) == 0 || len(names) > MaxNodes {
-		return fmt.Errorf("netsim: %d node names; a world has 1 to %d nodes", len(names), MaxNodes)
+		return fmt.Errorf("netsim: the number of node names must be between 1 and %d, got %d", MaxNodes, len(names))
 	}
 	for i, name := range names {
 		if !isValidNodeName(name) {

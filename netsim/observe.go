@@ -43,18 +43,18 @@ type Observation struct {
 	// A send, probe or timer is caused by the event during which the node requested it, even if the message then
 	// waited for a sync. A crash is caused by its fault, and the restart by the end of that fault.
 	Cause uint64
-	// At is when it happened. Sent is when the message left its sender.
+	// At is the time of the event. For a message, Sent is the time at which it left its sender.
 	At, Sent Time
 	// Node is the node concerned: the sender for Sent, the receiver for Arrived and Lost, and NoNode for a fault.
 	Node NodeID
-	// Peer is the other end of the message, else NoNode.
+	// Peer is the node at the other end of a message, or NoNode if the event is not about a message.
 	Peer NodeID
 	// Nodes holds the nodes involved in a fault.
 	Nodes NodeSet
 	// Fault is the index in World.Faults of the fault that begins or ends, or that dropped the message or ended the
 	// process. Otherwise it is NoFault.
 	Fault int
-	// Why is a short reason for a loss.
+	// Why briefly explains why a message was lost.
 	Why string
 
 	text func() string
@@ -78,16 +78,17 @@ func (o Observation) Text() string {
 type observer struct {
 	emit func(Observation)
 	last uint64
-	// current is the observation being handled, which is the cause of all its effects.
+	// current is the Number of the observation for the event that is being handled. It becomes the Cause of the
+	// observations that this event produces.
 	current uint64
 	// message identifies the observation in which the current message was sent.
 	message eventOrigin
-	// origins is indexed like World.events. timers holds the cause of each node's timer, and begun the observation
-	// that began each fault.
+	// These slices track causes. origins holds the observation that created each event in World.events, timers the one
+	// that set each node's timer, and begun the one that began each fault.
 	origins []eventOrigin
 	timers  []uint64
 	begun   []uint64
-	// states holds the last result of each node's String method.
+	// states holds the last result of each node's String method, to detect when a node's state changes.
 	states []string
 }
 
@@ -97,15 +98,15 @@ type eventOrigin struct {
 	at    Time
 }
 
-// slotCreated records which observation created the event in a new slot. It does nothing if o is nil.
-func (o *observer) slotCreated(slot int32, kind eventKind, now Time) {
+// recordEventOrigin records which observation created the event in a new slot. It does nothing if o is nil.
+func (o *observer) recordEventOrigin(slot int32, kind eventKind, now Time) {
 	if o != nil {
 		o.storeOrigin(slot, kind, now)
 	}
 }
 
-// storeOrigin is the slow path of slotCreated, which is called for every event and must stay small enough to inline.
-// Merging the two would slow all runs by about 10%.
+// storeOrigin is the slow path of recordEventOrigin, which is called for every event and must stay small enough to
+// inline. Merging the two would slow all runs by about 10%.
 //
 //go:noinline
 func (o *observer) storeOrigin(slot int32, kind eventKind, now Time) {
@@ -118,8 +119,8 @@ func (o *observer) storeOrigin(slot int32, kind eventKind, now Time) {
 	}
 }
 
-// restoreCause makes the observation that created an event the current cause. In this way, events that are not observed
-// themselves pass their cause on.
+// restoreCause sets the current cause to the observation that created the event in the given slot. If that event has no
+// observation of its own, its effects are thereby attributed to the earlier one.
 func (o *observer) restoreCause(slot int32) {
 	if o != nil {
 		o.message = o.origins[slot]
@@ -127,7 +128,7 @@ func (o *observer) restoreCause(slot int32) {
 	}
 }
 
-// currentCause returns the observation being handled, or zero if there is no observer.
+// currentCause returns the Number of the observation for the event being handled, or zero if Config.Observe is not set.
 func (w *World[M]) currentCause() uint64 {
 	if w.observer == nil {
 		return 0
@@ -135,14 +136,16 @@ func (w *World[M]) currentCause() uint64 {
 	return w.observer.current
 }
 
-// setCause sets the current cause, so that deferred work is attributed to the event that requested it.
+// setCause sets the Observation.Cause of subsequent observations, so that deferred work is attributed to the event that
+// requested it.
 func (w *World[M]) setCause(cause uint64) {
 	if w.observer != nil {
 		w.observer.current = cause
 	}
 }
 
-// observe numbers and emits an observation. Its cause defaults to the current one.
+// observe assigns the next number to o and passes it to Config.Observe. If o has no Cause, the event being handled is
+// used.
 func (w *World[M]) observe(o Observation) (number uint64) {
 	w.observer.last++
 	o.Number, o.At = w.observer.last, w.now
@@ -153,7 +156,8 @@ func (w *World[M]) observe(o Observation) (number uint64) {
 	return o.Number
 }
 
-// observeEvent emits the event that a node is about to handle and makes it the current cause.
+// observeEvent reports the event that a node is about to handle to Config.Observe, and makes it the Cause of subsequent
+// observations.
 func (w *World[M]) observeEvent(slot int32) {
 	e := &w.events[slot]
 	o := Observation{Node: e.node, Peer: NoNode, Fault: NoFault}
@@ -176,7 +180,7 @@ func (w *World[M]) observeEvent(slot int32) {
 	w.observer.current = w.observe(o)
 }
 
-// observeSend emits the departure of a message.
+// observeSend reports a sent message to Config.Observe.
 func (w *World[M]) observeSend(from, to NodeID, m M) {
 	number := w.observe(Observation{
 		Kind: Sent, Sent: w.now, Node: from, Peer: to, Fault: NoFault,
@@ -185,15 +189,15 @@ func (w *World[M]) observeSend(from, to NodeID, m M) {
 	w.observer.message = eventOrigin{number, w.now}
 }
 
-// observeLost emits the loss of the current message.
-func (w *World[M]) observeLost(from, to NodeID, m M, fault int, why string) {
+// observeLostMessage reports the loss of the message being processed to Config.Observe.
+func (w *World[M]) observeLostMessage(from, to NodeID, m M, fault int, why string) {
 	w.observe(Observation{
 		Kind: Lost, Cause: w.observer.message.cause, Sent: w.observer.message.at, Node: to, Peer: from,
 		Fault: fault, Why: why, text: func() string { return w.describe(m) },
 	})
 }
 
-// observeState emits the result of a node's String method if it has changed.
+// observeState reports a node's state, as returned by its String method, to Config.Observe if it has changed.
 func (w *World[M]) observeState(id NodeID) {
 	if id == NoNode {
 		return
@@ -208,19 +212,19 @@ func (w *World[M]) observeState(id NodeID) {
 	}
 }
 
-// observeProbe emits a probe.
+// observeProbe reports to Config.Observe that a node has hit a coverage probe.
 func (w *World[M]) observeProbe(id NodeID, name string) {
 	w.observe(Observation{Kind: Probed, Node: id, Peer: NoNode, Fault: NoFault, text: func() string { return name }})
 }
 
-// observeCrash emits the end of a process, caused by the current fault.
+// observeCrash reports to Config.Observe that the fault being handled has ended a node's process.
 func (w *World[M]) observeCrash(id NodeID, kind FaultKind) {
-	w.observe(Observation{Kind: Crashed, Node: id, Peer: NoNode, Fault: w.faultKeepingDown(id), text: kind.String})
+	w.observe(Observation{Kind: Crashed, Node: id, Peer: NoNode, Fault: w.faultKeepingNodeDown(id), text: kind.String})
 }
 
-// faultKeepingDown returns the newest active fault that keeps a node down. It returns NoFault if there is none, because
-// the node has restarted or has not started yet.
-func (w *World[M]) faultKeepingDown(id NodeID) int {
+// faultKeepingNodeDown returns the newest active fault that keeps a node down. It returns NoFault if there is none,
+// because the node has restarted or has not started yet.
+func (w *World[M]) faultKeepingNodeDown(id NodeID) int {
 	newest, index := uint64(0), NoFault
 	for i := range w.faults {
 		f := &w.faults[i]
@@ -237,7 +241,8 @@ func (w *World[M]) faultKeepingDown(id NodeID) int {
 	return index
 }
 
-// observeFault emits the beginning or end of a fault and makes it the current cause.
+// observeFault reports the beginning or end of a fault to Config.Observe, and makes it the Cause of subsequent
+// observations.
 func (w *World[M]) observeFault(kind eventKind, index int32) {
 	f := &w.faults[index]
 	o := Observation{

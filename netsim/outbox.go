@@ -2,9 +2,9 @@ package netsim
 
 import "fmt"
 
-// Outbox is the interface through which a node acts on the world. It is valid only during the call to which it is
-// passed. Misuse, such as an unknown node, a position that was never appended, or use after the call, causes a panic,
-// which the world reports as a violation.
+// Outbox is the handle through which a node sends messages, appends to its log and sets its timer. It is valid only
+// during the call to which it is passed. Misuse, such as an unknown node, a position that was never appended, or use
+// after the call, causes a panic, which the world reports as a violation.
 type Outbox[M any] struct {
 	world *World[M]
 	id    NodeID
@@ -14,7 +14,7 @@ type Outbox[M any] struct {
 // Send sends m to a node once the sender's log is durable up to position after, or immediately if after is zero. A
 // crash before then loses the message.
 func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
-	w, p := o.mustBeOpen("Send")
+	w, p := o.mustBeInCallback("Send")
 	if to < 0 || int(to) >= len(w.nodes) {
 		panic(fmt.Sprintf("netsim: Send to node %d; the world has nodes 0 to %d", to, len(w.nodes)-1))
 	}
@@ -26,7 +26,7 @@ func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 	}
 	sum := w.hashSend(o.id, to, m, after)
 	if after > p.disk.durable {
-		p.held.Add(after, heldSend[M]{to: to, sum: sum, message: m, cause: w.currentCause()})
+		p.held.Add(after, messageAwaitingSync[M]{to: to, sum: sum, message: m, cause: w.currentCause()})
 		return
 	}
 	w.transmit(o.id, to, m, sum)
@@ -35,19 +35,19 @@ func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 // Append adds a copy of the record to the node's log and returns its position.
 // It survives a crash once that position is durable.
 func (o *Outbox[M]) Append(record []byte) Position {
-	w, p := o.mustBeOpen("Append")
+	w, p := o.mustBeInCallback("Append")
 	w.hashEvent(outputAppend, o.id)
 	w.hashNumber(uint64(len(record)))
 	w.scratch = append(w.scratch, record...)
 	position := p.disk.append(record)
-	w.reachDiskPoint(PointAppended, o.id)
+	w.fireDiskStageTriggers(PointAppended, o.id)
 	return position
 }
 
 // Forget permanently drops the records up to upTo, because a later snapshot supersedes them. Both the records and the
 // snapshot must be durable first. Positions do not change.
 func (o *Outbox[M]) Forget(upTo Position) {
-	w, p := o.mustBeOpen("Forget")
+	w, p := o.mustBeInCallback("Forget")
 	if upTo > p.disk.persisted {
 		panic(fmt.Sprintf("netsim: Forget up to position %d; only %d records are durable", upTo, p.disk.persisted))
 	}
@@ -59,21 +59,21 @@ func (o *Outbox[M]) Forget(upTo Position) {
 // DiskFull reports whether the node's disk is nearly full. Appends still succeed, but the node should reserve the
 // space for work that it has to finish.
 func (o *Outbox[M]) DiskFull() bool {
-	w, _ := o.mustBeOpen("DiskFull")
-	return len(w.active[ofDisks]) > 0 && w.touchDiskFault(FillDisk, o.id) != nil
+	w, _ := o.mustBeInCallback("DiskFull")
+	return len(w.active[ofDisks]) > 0 && w.recordDiskFaultHit(FillDisk, o.id) != nil
 }
 
 // DiskFails reports whether a fault of the given kind hits the node's current file operation. The kind is FailSync,
 // FailFiles, FlipBit, LoseWrite or MisplaceWrite. The node must apply the effect itself.
 func (o *Outbox[M]) DiskFails(kind FaultKind) bool {
-	w, _ := o.mustBeOpen("DiskFails")
+	w, _ := o.mustBeInCallback("DiskFails")
 	return o.chanceFaultHits(w, kind)
 }
 
-// Breaks reports whether a Break fault hits the connection that the node is serving. The node must apply the effect
-// itself.
+// Breaks reports whether a Break fault should sever the connection that the node is currently serving. The node must
+// break the connection itself.
 func (o *Outbox[M]) Breaks() bool {
-	w, _ := o.mustBeOpen("Breaks")
+	w, _ := o.mustBeInCallback("Breaks")
 	return o.chanceFaultHits(w, Break)
 }
 
@@ -95,20 +95,20 @@ func (o *Outbox[M]) chanceFaultHits(w *World[M], kind FaultKind) bool {
 
 // MemoryShort reports whether memory is low, so that the node should reject optional work that needs more.
 func (o *Outbox[M]) MemoryShort() bool {
-	w, _ := o.mustBeOpen("MemoryShort")
-	return len(w.active[ofDisks]) > 0 && w.touchDiskFault(ShortMemory, o.id) != nil || o.MemoryFull()
+	w, _ := o.mustBeInCallback("MemoryShort")
+	return len(w.active[ofDisks]) > 0 && w.recordDiskFaultHit(ShortMemory, o.id) != nil || o.MemoryFull()
 }
 
 // MemoryFull reports whether memory is exhausted, so that the node should avoid all work that needs more.
 func (o *Outbox[M]) MemoryFull() bool {
-	w, _ := o.mustBeOpen("MemoryFull")
-	return len(w.active[ofDisks]) > 0 && w.touchDiskFault(FillMemory, o.id) != nil
+	w, _ := o.mustBeInCallback("MemoryFull")
+	return len(w.active[ofDisks]) > 0 && w.recordDiskFaultHit(FillMemory, o.id) != nil
 }
 
 // WakeAt sets the node's only timer to a time of Clock.Mono, replacing any earlier setting. A time in the past means
 // now, and zero means never. The timer is cleared when Wake is called and by a crash.
 func (o *Outbox[M]) WakeAt(t Time) {
-	w, p := o.mustBeOpen("WakeAt")
+	w, p := o.mustBeInCallback("WakeAt")
 	w.hashEvent(outputWakeAt, o.id)
 	w.hashNumber(uint64(t))
 	if w.observer != nil && p.wakeAt != max(t, w.now) { // an unchanged timer keeps its cause
@@ -131,7 +131,7 @@ func (o *Outbox[M]) WakeAt(t Time) {
 // events. The process ends once all its records are durable and the messages waiting for them are sent, unless it
 // crashes first.
 func (o *Outbox[M]) Exit() {
-	_, p := o.mustBeOpen("Exit")
+	_, p := o.mustBeInCallback("Exit")
 	if !p.stopRequested {
 		panic("netsim: Exit called without a shutdown request")
 	}
@@ -141,7 +141,7 @@ func (o *Outbox[M]) Exit() {
 // Probe counts one occurrence of the named coverage probe. Faults that it triggers begin after the node has handled
 // the current event; see Trigger.
 func (o *Outbox[M]) Probe(name string) {
-	w, _ := o.mustBeOpen("Probe")
+	w, _ := o.mustBeInCallback("Probe")
 	w.hashEvent(outputProbe, o.id)
 	w.hashNumber(uint64(len(name)))
 	w.scratch = append(w.scratch, name...)
@@ -159,16 +159,16 @@ func (o *Outbox[M]) Probe(name string) {
 
 // Log adds a line to the trace, if tracing is on. The line is not part of the digest.
 func (o *Outbox[M]) Log(line string) {
-	if w, _ := o.mustBeOpen("Log"); w.tracing {
+	if w, _ := o.mustBeInCallback("Log"); w.tracing {
 		w.traceText(w.config.Names[o.id] + " " + line)
 	}
 }
 
-// Tell briefly describes the node's activity for failure traces and pictures, as in "wrote log (3 bytes)". A failure
-// trace joins these texts until the next request, or until one ends with a newline. The text is not part of the
-// digest.
+// Tell records a short description of what the node is doing, such as "wrote log (3 bytes)", for failure traces and
+// timeline diagrams. A failure trace joins these texts into one entry until the next client request, or until one ends
+// with a newline. The text does not affect World.Digest.
 func (o *Outbox[M]) Tell(text string) {
-	w, _ := o.mustBeOpen("Tell")
+	w, _ := o.mustBeInCallback("Tell")
 	if w.observer != nil {
 		w.observe(Observation{Kind: Told, Node: o.id, Peer: NoNode, Fault: NoFault, text: func() string { return text }})
 	}
@@ -177,15 +177,15 @@ func (o *Outbox[M]) Tell(text string) {
 	}
 }
 
-// Heard reports whether Tell has any effect, that is, whether the run is traced or observed.
+// Heard reports whether text passed to Tell is recorded, which is the case if Config.Trace or Config.Observe is set.
 func (o *Outbox[M]) Heard() bool {
-	w, _ := o.mustBeOpen("Heard")
+	w, _ := o.mustBeInCallback("Heard")
 	return w.tracing
 }
 
-// mustBeOpen returns the outbox's world and process. It panics if the outbox is used outside the call that it was
+// mustBeInCallback returns the outbox's world and process. It panics if the outbox is used outside the call that it was
 // passed to.
-func (o *Outbox[M]) mustBeOpen(method string) (*World[M], *process[M]) {
+func (o *Outbox[M]) mustBeInCallback(method string) (*World[M], *process[M]) {
 	if !o.open {
 		panic("netsim: Outbox." + method + " outside of the call that the outbox was passed to")
 	}

@@ -28,11 +28,11 @@ type process[M any] struct {
 	stopRequested, exiting bool
 
 	disk disk
-	held outbox.Queue[Position, heldSend[M]]
+	held outbox.Queue[Position, messageAwaitingSync[M]]
 
-	// wakeAt is the deadline set by the node, or zero. The queue holds at most one live entry for it, which has the
-	// number wakeNumber and is due at wakeQueued or later. When a timer is postponed, the entry fires early and is
-	// requeued, so that postponing, the common case, costs nothing.
+	// wakeAt is the deadline of the node's timer, or zero. The event queue holds at most one valid entry for the timer;
+	// wakeNumber identifies that entry, and it is due at wakeQueued or later. Postponing the timer, the common case,
+	// leaves the queue unchanged: the entry fires early and is then requeued.
 	wakeAt, wakeQueued Time
 	wakeNumber         uint64
 
@@ -41,8 +41,8 @@ type process[M any] struct {
 	frozenWall int64
 }
 
-// heldSend is a message that waits for a sync of its sender's disk.
-type heldSend[M any] struct {
+// messageAwaitingSync is a message that waits for a sync of its sender's disk.
+type messageAwaitingSync[M any] struct {
 	to      NodeID
 	sum     uint64
 	message M
@@ -50,10 +50,10 @@ type heldSend[M any] struct {
 	cause uint64
 }
 
-// isRunningBoot reports whether the process is up and has not restarted since the boot with the given number.
-func (p *process[M]) isRunningBoot(boot uint64) bool { return p.up && p.boot == boot }
+// isUpSinceBoot reports whether the process is up and has not restarted since the boot with the given number.
+func (p *process[M]) isUpSinceBoot(boot uint64) bool { return p.up && p.boot == boot }
 
-// bootNode creates the machine of a process.
+// bootNode creates the state machine of process p by calling Config.Boot.
 func (w *World[M]) bootNode(p *process[M]) {
 	boot := Boot[M]{ID: p.id, Names: w.config.Names, Count: int(p.boot), Wiped: p.wiped, Ended: p.ended, Random: w.keys.boot.At(uint64(p.id), p.boot)}
 	if (p.boot > 0 || p.disk.appendedPosition() > 0) && !p.wiped {
@@ -112,7 +112,7 @@ func (w *World[M]) crashProcess(p *process[M], kind FaultKind) (hit bool) {
 
 // endProcess ends a running process.
 func (w *World[M]) endProcess(p *process[M], kind FaultKind) {
-	w.notifyEnd(p)
+	w.notifyProcessEnded(p)
 	p.up, p.booted = false, false
 	p.stopRequested, p.exiting = false, false
 	if w.observer != nil {
@@ -127,8 +127,8 @@ func (w *World[M]) endProcess(p *process[M], kind FaultKind) {
 	}
 }
 
-// notifyEnd calls End if the node is an Ender.
-func (w *World[M]) notifyEnd(p *process[M]) {
+// notifyProcessEnded calls the node's End method, if it implements Ender, so that it can free its resources.
+func (w *World[M]) notifyProcessEnded(p *process[M]) {
 	if node, ok := p.node.(Ender); ok {
 		node.End()
 	}
@@ -155,8 +155,8 @@ func (w *World[M]) killPermanently(p *process[M]) bool {
 	return true
 }
 
-// scheduleRestart undoes one crash or shutdown by queuing a start. The start is dropped if another fault still keeps
-// the process down.
+// scheduleRestart queues the restart of a process when the fault that crashed or stopped it ends. The restart is
+// dropped if another fault still keeps the process down.
 func (w *World[M]) scheduleRestart(p *process[M]) {
 	p.down--
 	w.queue.push(w.now, w.allocateSlot(event[M]{kind: eventStart, node: p.id}))

@@ -19,8 +19,8 @@ func (s Seed) Draw(domain string, indices ...uint64) uint64 {
 	return s.Key(domain).At(indices...)
 }
 
-// Key derives the seed of a domain. Cache the result on hot paths:
-// s.Key(d).At(i) equals s.Draw(d, i).
+// Key derives a separate seed for the named domain, such as "latency". Cache the result on hot paths: s.Key(d).At(i)
+// equals s.Draw(d, i).
 func (s Seed) Key(domain string) Seed {
 	return Seed(mixBits(mixBits(uint64(s)+goldenRatioIncrement) ^ xxhash.Sum64String(domain)))
 }
@@ -86,7 +86,7 @@ func reduceToRange(draw, n uint64) uint64 {
 // value means never, and Num >= Den > 0 means always.
 type Ratio struct{ Num, Den uint32 }
 
-// Hits maps a uniform random value to true with probability r.
+// Hits converts draw, a uniform random 64-bit value, to a result that is true with probability r.
 func (r Ratio) Hits(draw uint64) bool { return reduceToRange(draw, uint64(r.Den)) < uint64(r.Num) }
 
 // String formats r like "1/5".

@@ -145,16 +145,16 @@ func (p *lineParser) parseFault() (Fault, error) {
 		f.Chance = p.parseProbability()
 	}
 	if p.err == nil && f.Kind == Interrupt {
-		f.Points = p.parsePointCount()
+		f.Points = p.parsePreemptionPoints()
 	}
-	if p.err == nil && f.Kind.hasAmount() {
+	if p.err == nil && f.Kind.hasDelayOrOffset() {
 		f.Amount = p.parseTime()
 	}
 	if p.err != nil {
 		return f, p.err
 	}
 	if f.Kind.info().target == onGroups {
-		p.parseGroups(&f)
+		p.parsePartitionGroups(&f)
 	} else {
 		p.parseTargetNodes(&f)
 	}
@@ -170,29 +170,29 @@ func (p *lineParser) parseFault() (Fault, error) {
 // parseFaultDuration parses the duration of a fault.
 func (p *lineParser) parseFaultDuration(f *Fault, where string) {
 	if len(p.words) == 0 || p.words[0] != "for" {
-		p.fail(fmt.Errorf("missing duration; add one such as \"for 3s\" %s", where))
+		p.fail(fmt.Errorf("missing duration of the fault; add one such as \"for 3s\" %s", where))
 		return
 	}
 	p.words = p.words[1:]
 	f.For = p.parseTime()
 }
 
-func (p *lineParser) parseGroups(f *Fault) {
-	f.Groups = append(f.Groups, p.parseSetWithExclusions())
+func (p *lineParser) parsePartitionGroups(f *Fault) {
+	f.Groups = append(f.Groups, p.parseNodesWithExclusions())
 	for p.accept("|") {
-		f.Groups = append(f.Groups, p.parseSetWithExclusions())
+		f.Groups = append(f.Groups, p.parseNodesWithExclusions())
 	}
 	if f.Kind != Bridge {
 		return
 	}
 	p.expect("via")
-	switch via := p.parseSetWithExclusions(); {
+	switch via := p.parseNodesWithExclusions(); {
 	case via == Met:
 		f.Via = MetNode
 	case via.Len() == 1 && via&placeholderBits == 0:
 		f.Via = via.first()
 	default:
-		p.fail(errors.New("a bridge needs exactly one via node"))
+		p.fail(errors.New(`a bridge fault needs exactly one node after "via", to connect its two groups`))
 	}
 }
 
@@ -202,13 +202,13 @@ func (p *lineParser) parseTargetNodes(f *Fault) {
 	if everything && alone && p.accept("all") {
 		return
 	}
-	f.Nodes = p.parseSetWithExclusions()
+	f.Nodes = p.parseNodesWithExclusions()
 	arrow := "->"
 	if f.Kind == Isolate {
 		arrow = "from"
 	}
 	if f.Kind.info().target == onLinks && p.accept(arrow) {
-		f.Peers = p.parseSetWithExclusions()
+		f.Peers = p.parseNodesWithExclusions()
 	}
 }
 
@@ -250,11 +250,11 @@ func (p *lineParser) parseTime() Time {
 	return t
 }
 
-func (p *lineParser) parsePointCount() uint32 {
+func (p *lineParser) parsePreemptionPoints() uint32 {
 	word := p.nextWord()
 	n, err := strconv.ParseUint(word, 10, 32)
 	if err != nil {
-		p.fail(fmt.Errorf("invalid number of points %q: expected a number such as 12", word))
+		p.fail(fmt.Errorf("invalid number of preemption points %q for an interrupt fault: expected a number such as 12", word))
 	}
 	return uint32(n)
 }
@@ -281,26 +281,26 @@ func (p *lineParser) parseFaultKind() FaultKind {
 	return 0
 }
 
-func (p *lineParser) parseSetWithExclusions() NodeSet {
-	set := p.parsePlainSet()
+func (p *lineParser) parseNodesWithExclusions() NodeSet {
+	set := p.parseNodeList()
 	if p.accept("but") {
-		left := p.parsePlainSet()
+		left := p.parseNodeList()
 		set &^= left &^ placeholderBits
 		switch {
 		case left&placeholderBits == Met && set&Met == 0:
 			set |= ButMet
 		case left&placeholderBits != 0:
-			p.fail(errMisplacedMet)
+			p.fail(errMisplacedPlaceholder)
 		}
 		if p.err == nil && set&^ButMet == 0 {
-			p.fail(errors.New("the set of nodes is empty"))
+			p.fail(errors.New(`the set of nodes is empty after removing those listed after "but"`))
 		}
 	}
 	return set
 }
 
-// parsePlainSet parses a node set without a "but" clause.
-func (p *lineParser) parsePlainSet() NodeSet {
+// parseNodeList parses a set of nodes such as "n1..n5", without a following exclusion such as "but n3".
+func (p *lineParser) parseNodeList() NodeSet {
 	set, err := parseNodeSet(p.nextWord(), p.names)
 	if err != nil {
 		p.fail(err)

@@ -117,12 +117,12 @@ func TestParseScheduleExplainsErrors(t *testing.T) {
 		{"at 1s for 2s pause n1 -> n2", "at the end of the line"},
 		{"at 1s for 2s pause n1 n2", "at the end of the line"},
 		{"at 1s for 2s pause", "unexpected end of line"},
-		{"at 1s for 2s interrupt n1", "invalid number of points"},
-		{"at 1s for 2s interrupt 0 n1", "positive number of points"},
+		{"at 1s for 2s interrupt n1", "invalid number of preemption points"},
+		{"at 1s for 2s interrupt 0 n1", "positive number of preemption points"},
 		{"at 1s for 2s loss n1", "invalid probability"},
 		{"at 1s for 2s loss 6/5 n1", "invalid probability"},
 		{"at 1s for 2s loss 0/5 n1", "above 0"},
-		{"at 1s for 2s delay -1s n1", "needs an amount of time"},
+		{"at 1s for 2s delay -1s n1", "needs a positive delay"},
 		{"at 1s for 2s block n1", "needs a direction"},
 		{"at 1s for 2s block all", "needs a direction"},
 		{"at 1s for 2s partition n1,n2", "needs groups"},
@@ -197,7 +197,7 @@ func anyFault(t *rapid.T) Fault {
 	if f.Kind == Interrupt {
 		f.Points = rapid.Uint32Min(1).Draw(t, "points")
 	}
-	if f.Kind.hasAmount() {
+	if f.Kind.hasDelayOrOffset() {
 		f.Amount = Time(rapid.Int64Range(1, 1<<50).Draw(t, "amount"))
 		if f.Kind.info().signed && rapid.Bool().Draw(t, "negative") {
 			f.Amount = -f.Amount
@@ -206,7 +206,7 @@ func anyFault(t *rapid.T) Fault {
 	if f.Kind.info().target == onGroups {
 		swarm := Swarm{Targets: NodeSet(set.Filter(func(s uint64) bool { return NodeSet(s).Len() > 2 }).Draw(t, "groups"))}
 		draw := Seed(rapid.Uint64().Draw(t, "seed")).Stream("groups")
-		swarm.chooseGroups(&draw, &f)
+		swarm.choosePartitionGroups(&draw, &f)
 		return f
 	}
 	f.Nodes = NodeSet(set.Draw(t, "nodes"))

@@ -2,9 +2,10 @@ package netsim
 
 import "fmt"
 
-// Branch switches a run to another seed partway through. The run is unchanged up to At. From then on, the world takes
-// its random choices from Seed: message and sync latencies, message loss, and the records that survive a crash. The
-// continuation is therefore a function of the two seeds and the time, and needs no snapshot of the past.
+// Branch switches a run to another seed partway through. The run is unchanged up to At. From then on, the simulator
+// takes its random choices from Seed: message and sync latencies, message loss, and the records that survive a crash.
+// The rest of the run is therefore determined by the two seeds and the time, and no snapshot of the earlier state is
+// needed.
 type Branch struct {
 	At   Time // applies to the first event at or after this time
 	Seed Seed
@@ -22,11 +23,11 @@ func (w *World[M]) reseed(seed Seed) {
 	w.config.Seed = seed
 	w.keys.boot, w.keys.sync, w.keys.start = seed.Key("boot"), seed.Key("sync"), seed.Key("start")
 	w.keys.write, w.keys.tear = seed.Key("write"), seed.Key("tear")
-	w.seedLinks(seed.Key("link"))
+	w.initLinkRandomness(seed.Key("link"))
 }
 
-// switchToNextBranch reseeds the world and its nodes with the next entry of Config.Branches, whose time has come.
-func (w *World[M]) switchToNextBranch() {
+// switchToNextSeed reseeds the world and its nodes with the next entry of Config.Branches, whose time has come.
+func (w *World[M]) switchToNextSeed() {
 	b := w.config.Branches[w.branched]
 	w.branched++
 	w.reseed(b.Seed)

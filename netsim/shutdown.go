@@ -3,8 +3,8 @@ package netsim
 // In a graceful shutdown, the process receives a stop request, keeps running until it calls Exit, and ends once all
 // its records are durable. Messages that arrive after Exit are lost.
 
-// requestStop asks a process to shut down. As after a crash, the node does not start again before a matching call of
-// scheduleRestart.
+// requestStop asks a process to shut down gracefully. As after a crash, the node does not start again before a matching
+// call of scheduleRestart.
 func (w *World[M]) requestStop(p *process[M], kind FaultKind) (hit bool) {
 	p.down++
 	if !p.up {
@@ -17,7 +17,7 @@ func (w *World[M]) requestStop(p *process[M], kind FaultKind) (hit bool) {
 // handleStop delivers a shutdown request to a process.
 func (w *World[M]) handleStop(slot int32) dispatchResult {
 	p := &w.nodes[w.events[slot].node]
-	if !p.isRunningBoot(w.events[slot].boot) || p.stopRequested {
+	if !p.isUpSinceBoot(w.events[slot].boot) || p.stopRequested {
 		return dropped
 	}
 	if !w.admitOrRequeue(slot) {
@@ -60,7 +60,8 @@ func (w *World[M]) isBeingReplaced(id NodeID) bool {
 	return false
 }
 
-// eraseDisk erases a node's disk. It returns false if the node has not joined the world yet.
+// eraseDisk erases a node's disk. It does nothing and returns false before the node's first start time
+// (Config.StartAt).
 func (w *World[M]) eraseDisk(p *process[M]) bool {
 	if w.now < p.startAt {
 		return false

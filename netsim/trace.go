@@ -53,7 +53,7 @@ func (w *World[M]) describeEvent(slot int32) string {
 	}
 }
 
-// faultText formats a resolved fault, with the probe that triggered it, if any.
+// faultText formats a fault that has begun, with its actual nodes and the coverage probe that triggered it, if any.
 func (w *World[M]) faultText(f *runningFault) string {
 	text := f.format(w.config.Names)
 	if f.triggerNode != NoNode {
@@ -69,15 +69,15 @@ func (w *World[M]) describe(m M) string {
 	return w.config.Describe(m)
 }
 
-func (w *World[M]) traceLost(from, to NodeID, m M, by int32) {
+func (w *World[M]) traceLostMessage(from, to NodeID, m M, by int32) {
 	if !w.tracing {
 		return
 	}
 	if w.observer != nil {
 		if by == lostByNetwork {
-			w.observeLost(from, to, m, NoFault, "by the network")
+			w.observeLostMessage(from, to, m, NoFault, "by the network")
 		} else {
-			w.observeLost(from, to, m, int(by), "by a fault")
+			w.observeLostMessage(from, to, m, int(by), "by a fault")
 		}
 	}
 	if w.config.Trace == nil {
@@ -96,7 +96,7 @@ func (w *World[M]) traceLostToCrash(slot int32) {
 	}
 	e := &w.events[slot]
 	if w.observer != nil {
-		w.observeLost(e.from, e.node, e.message, w.faultKeepingDown(e.node), "the receiver is down")
+		w.observeLostMessage(e.from, e.node, e.message, w.faultKeepingNodeDown(e.node), "the receiver is down")
 	}
 	if w.config.Trace != nil {
 		w.traceText(w.config.Names[e.from] + " -> " + w.config.Names[e.node] + " lost " + w.describe(e.message) + " (the receiver is down)")

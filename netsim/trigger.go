@@ -12,15 +12,17 @@ import (
 type Trigger struct {
 	// Probe is the name of the probe: a letter followed by letters, digits, '-', '_', ':' and '.'.
 	Probe string
-	// By restricts the trigger to probes from these nodes. Empty means any node.
+	// By restricts the trigger to probe hits on these nodes. Empty means any node.
 	By NodeSet
-	// Skip is the number of matching probes to ignore first.
+	// Skip is the number of matching probe hits to ignore before the fault is triggered.
 	Skip uint32
-	// After is the delay from the probe to the fault. With zero, the fault begins as the next event.
+	// After is the delay between the probe hit and the start of the fault. With zero, the fault begins as the next
+	// event.
 	After Time
 }
 
-// MetNode is the value of Fault.Via that stands for the node that reported the probe.
+// MetNode is a placeholder for Fault.Via. It makes the node that triggered a Bridge fault the one that connects the two
+// groups.
 const MetNode NodeID = -2
 
 // hasTrigger reports whether the fault has a trigger.
@@ -31,7 +33,7 @@ func (t *Trigger) validate(world NodeSet) error {
 	case !isValidProbeName(t.Probe):
 		return fmt.Errorf("invalid probe name %q: use a letter, then letters, digits, '-', '_', ':' and '.'", t.Probe)
 	case !t.By.isValidIn(world, false):
-		return errors.New("the trigger names a node that does not exist")
+		return errors.New("the fault's trigger names a node that does not exist")
 	case t.After < 0:
 		return errors.New("the delay after a trigger must not be negative")
 	}
@@ -90,7 +92,7 @@ func (p *lineParser) parseTrigger() (t Trigger) {
 	if digits := strings.TrimRight(word, "stndrh"); digits != "" && '0' <= word[0] && word[0] <= '9' {
 		n, err := strconv.ParseUint(digits, 10, 32)
 		if err != nil || n == 0 || word != ordinal(n) {
-			p.fail(fmt.Errorf("invalid ordinal %q: expected one such as 3rd", word))
+			p.fail(fmt.Errorf("invalid probe occurrence %q: expected an ordinal number such as 3rd", word))
 			return t
 		}
 		t.Skip = uint32(n - 1)
@@ -98,7 +100,7 @@ func (p *lineParser) parseTrigger() (t Trigger) {
 	}
 	t.Probe = word
 	if p.accept("at") {
-		t.By = p.parseSetWithExclusions()
+		t.By = p.parseNodesWithExclusions()
 	}
 	p.expect("then")
 	if p.accept("after") {
@@ -160,8 +162,8 @@ func (w *World[M]) fireTriggers(name string, id NodeID) {
 	w.waitingFaults = waiting
 }
 
-// queueTriggeredFault queues the beginning and end of a fault ahead of other events at the same times. A fault that
-// would begin at or after the end of the chaos phase is dropped.
+// queueTriggeredFault queues the beginning and end of a fault whose trigger has fired, ahead of other events at the
+// same times. A fault that would begin at or after Config.ChaosEnd is dropped.
 func (w *World[M]) queueTriggeredFault(index int32, id NodeID) {
 	f := &w.faults[index]
 	begins := w.now + min(f.When.After, w.chaosEnd)

@@ -13,10 +13,10 @@ var ErrSpinning = errors.New("netsim: livelock: a million events without time ad
 // spinLimit is the number of events at the same virtual time above which a run is reported as a livelock.
 const spinLimit = 1 << 20
 
-// NoNode stands for the world itself where an event has no node.
+// NoNode is the NodeID of events that belong to no node, such as the beginning of a fault.
 const NoNode NodeID = -1
 
-// Violation describes why a run ended early: the invariant failed, or the machine or the invariant panicked.
+// Violation describes why a run ended early: Config.Invariant returned an error, or a node or the invariant panicked.
 type Violation struct {
 	At Time
 	// Node is the node that handled the event, or NoNode if a fault began or ended.
@@ -49,11 +49,11 @@ func (w *World[M]) failWithViolation(slot int32, err error, stack []byte) {
 		return
 	}
 	w.violation = &Violation{At: w.now, Node: w.events[slot].node, Err: err, Panic: stack != nil, Stack: stack}
-	w.violation.Event = w.describeSafely(slot)
+	w.violation.Event = w.describeEventSafely(slot)
 }
 
-// describeSafely is like describeEvent but recovers from a panic in Config.Describe.
-func (w *World[M]) describeSafely(slot int32) (text string) {
+// describeEventSafely is like describeEvent but recovers from a panic in Config.Describe.
+func (w *World[M]) describeEventSafely(slot int32) (text string) {
 	defer func() {
 		if recover() != nil {
 			text = "an event that cannot be described"

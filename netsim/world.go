@@ -28,7 +28,7 @@ type World[M any] struct {
 	waitingFaults []int32
 	// active holds the indexes in faults of the faults that are in effect, by class.
 	active [numClasses][]int32
-	// changes counts the beginnings and ends of faults.
+	// changes counts how often a fault has begun or ended. Links use it to invalidate their cached lists of faults.
 	changes uint64
 
 	keys struct{ boot, sync, write, tear, start Seed }
@@ -84,12 +84,13 @@ func New[M any](c Config[M]) (*World[M], error) {
 	return w, w.bootAll()
 }
 
-// seedLinks chooses the key and base latency of each link. Messages in flight are unaffected.
-func (w *World[M]) seedLinks(key Seed) {
+// initLinkRandomness derives the random seed and base latency of each link from key. Messages in flight are unaffected.
+func (w *World[M]) initLinkRandomness(key Seed) {
 	for i := range w.links {
 		l := &w.links[i]
 		from, to := i/len(w.nodes), i%len(w.nodes)
-		// Key by the two nodes rather than by i, so that adding a node does not change other links.
+		// Derive the seed from the two node IDs rather than from the link's index, so that adding a node does not
+		// change other links.
 		l.key = Seed(key.At(uint64(from), uint64(to)))
 		latency := w.config.Network.Latency
 		for _, special := range w.config.Links {
@@ -135,7 +136,7 @@ func (w *World[M]) Step() bool {
 			w.over = true
 			return false
 		}
-		if w.runEntry(next) {
+		if w.runQueueEntry(next) {
 			return !w.over
 		}
 	}
@@ -149,12 +150,12 @@ func (w *World[M]) RunUntil(t Time) {
 		if !ok || next.at > min(t, w.config.End) {
 			return
 		}
-		w.runEntry(next)
+		w.runQueueEntry(next)
 	}
 }
 
-// runEntry pops and runs the first entry of the queue. It reports whether an event occurred.
-func (w *World[M]) runEntry(next queueEntry) bool {
+// runQueueEntry pops and runs the first entry of the queue. It reports whether an event occurred.
+func (w *World[M]) runQueueEntry(next queueEntry) bool {
 	w.queue.pop(next)
 	if next.at > w.now { // otherwise Take has skipped it, and it runs late
 		w.now, w.spin = next.at, 0
@@ -167,7 +168,7 @@ func (w *World[M]) runEntry(next queueEntry) bool {
 func (w *World[M]) runEvent(slot int32) bool {
 	defer w.recoverPanic(slot)
 	for w.branched < len(w.config.Branches) && w.now >= w.config.Branches[w.branched].At {
-		w.switchToNextBranch()
+		w.switchToNextSeed()
 	}
 	switch w.dispatch(slot) {
 	case requeued:
@@ -219,7 +220,7 @@ func (w *World[M]) Close() {
 	w.over = true
 	for i := range w.nodes {
 		if p := &w.nodes[i]; p.up {
-			w.notifyEnd(p)
+			w.notifyProcessEnded(p)
 		}
 		if node, ok := w.nodes[i].node.(Releaser); ok {
 			node.Release()
@@ -236,16 +237,17 @@ func (w *World[M]) Len() int { return len(w.nodes) }
 // Name returns the name of a node.
 func (w *World[M]) Name(id NodeID) string { return w.config.Names[id] }
 
-// Node returns the machine of a node. A crashed machine is in the state in which it died.
+// Node returns the state machine of a node. If the node has crashed, it is in the state in which it died.
 func (w *World[M]) Node(id NodeID) Node[M] { return w.nodes[id].node }
 
 // Up reports whether a node's process is running. A paused process counts as running.
 func (w *World[M]) Up(id NodeID) bool { return w.nodes[id].up }
 
-// Killed returns the nodes hit by a Kill. They stay down even after the chaos phase.
+// Killed returns the nodes that a Kill fault has crashed permanently. They stay down even after Config.ChaosEnd.
 func (w *World[M]) Killed() NodeSet { return w.killed }
 
-// Durable returns the position that a node's disk has reported durable, including by false syncs.
+// Durable returns the log position that a node's disk has reported durable. Under a FalseSync fault, those records may
+// not be persisted.
 func (w *World[M]) Durable(id NodeID) Position { return w.nodes[id].disk.durable }
 
 // Appended returns the position of a node's last appended record.
@@ -254,7 +256,7 @@ func (w *World[M]) Appended(id NodeID) Position { return w.nodes[id].disk.append
 // Log returns the records in a node's log, including those that are not yet durable.
 func (w *World[M]) Log(id NodeID) [][]byte { return w.nodes[id].disk.records() }
 
-// Healed reports whether the chaos phase is over.
+// Healed reports whether fault injection has ended, that is, whether the run has reached Config.ChaosEnd.
 func (w *World[M]) Healed() bool { return w.healed }
 
 // Events returns the number of events so far.

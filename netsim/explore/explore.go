@@ -33,22 +33,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Bounds limits an exploration. Within the bounds, it is exhaustive.
+// Bounds limits the search over event orders. Within these limits, every order is tried.
 type Bounds struct {
-	// Depth is the number of choices in a path. After them, events run in time order again.
+	// Depth is the number of consecutive steps at which the search chooses the next event. After them, events run in
+	// time order again.
 	Depth int
-	// Departures is the number of choices that may deviate from the default order. Skipped events are postponed until
-	// nothing else can run without advancing the time, so one departure can delay a message as much as possible. If
-	// Departures >= Depth, every order is tried.
+	// Departures is the maximum number of reorderings in a path: steps that run another event than the default one.
+	// Skipped events are postponed until nothing else can run without advancing the time, so one reordering can delay a
+	// message as much as possible. If Departures >= Depth, every order is tried.
 	Departures int
-	// Faults lists the faults to try. A path contains at most one of them, at any position, and it does not count as
-	// a departure. Their start times are ignored.
+	// Faults lists the faults to inject. Each explored order contains at most one of them, at any step, and it does not
+	// count toward the limit on reorderings (Departures). Their start times are ignored.
 	Faults netsim.Schedule
 }
 
-// Path holds the index of the event taken at each choice. The options are numbered in this order: events that can run
-// now, by time; skipped events; future timers and ends of faults; Bounds.Faults. Beyond the end of the path the first
-// option is taken, so the empty path is the default time order.
+// Path identifies one order of events. It holds the index of the option chosen at each step. The options are numbered
+// in this order: events that can run now, by time; skipped events; future timers and ends of faults; Bounds.Faults.
+// Beyond the end of the path the first option is taken, so the empty path is the default time order.
 type Path []uint16
 
 // String formats p like "0.0.3", or "-" if it is empty. ParsePath accepts the result.
@@ -82,8 +83,8 @@ func ParsePath(text string) (Path, error) {
 	return p, nil
 }
 
-// Explorer tracks the paths that remain to be walked. It is not safe for concurrent use, except that calls of Walk
-// may run concurrently between Next and the first Add.
+// Explorer tracks the event orders (paths) that remain to be run. It is not safe for concurrent use, except that calls
+// of Walk may run concurrently between Next and the first Add.
 type Explorer struct {
 	bounds  Bounds
 	known   map[uint64]stateRecord
@@ -93,7 +94,8 @@ type Explorer struct {
 	walked  uint64
 }
 
-// stateRecord is the explorer's record of a state.
+// stateRecord records whether the search has reached a state of the simulation, and the fewest reorderings that lead to
+// it.
 type stateRecord struct {
 	fewestDepartures uint16 // minimum over the walked and pending paths to the state
 	reached          bool
@@ -104,7 +106,7 @@ type pendingPath struct {
 	state uint64
 }
 
-// New returns an explorer with only the empty path pending.
+// New returns an explorer whose only pending path is the empty one, which runs all events in the default order.
 func New(b Bounds) *Explorer {
 	e := &Explorer{bounds: b, known: make(map[uint64]stateRecord)}
 	e.bounds.Departures = min(b.Departures, b.Depth)
@@ -113,8 +115,8 @@ func New(b Bounds) *Explorer {
 	return e
 }
 
-// Next removes and returns up to count of the pending paths that deviate least from the default order. It returns none
-// when the exploration is complete. Pass the result of walking each path to Add before calling Next again.
+// Next removes and returns up to count of the pending paths with the fewest reorderings. It returns none when the
+// exploration is complete. Run each path with Walk and pass the result to Add before calling Next again.
 func (e *Explorer) Next(count int) (paths []Path) {
 	for departures := range e.pending {
 		left := e.pending[departures]
@@ -134,15 +136,15 @@ func (e *Explorer) Next(count int) (paths []Path) {
 	return paths
 }
 
-// isStateKnown reports whether a walked or pending path reaches state with at most the given number of departures from
-// the default order.
+// isStateKnown reports whether a completed or pending path reaches the state with this hash, using at most the given
+// number of reorderings.
 func (e *Explorer) isStateKnown(state uint64, departures int) bool {
 	v, known := e.known[state]
 	return known && v.fewestDepartures <= uint16(departures)
 }
 
-// Add records the result of a walk. Add trails in the order of their paths, so that the remaining paths do not depend
-// on the timing of concurrent walks.
+// Add records the result of Walk and queues the alternative paths that it found. Call Add in the order in which Next
+// returned the paths, so that the remaining paths do not depend on the timing of concurrent Walk calls.
 func (e *Explorer) Add(t *Trail) {
 	e.walked++
 	if t.Joined {
@@ -153,23 +155,24 @@ func (e *Explorer) Add(t *Trail) {
 		if i > 0 && e.isStateKnown(state, t.departures) {
 			return // another path, possibly of the same batch, continues from this state
 		}
-		e.markReached(state, t.departures)
+		e.markStateReached(state, t.departures)
 		for depth := len(t.path) + i; len(branches) > 0 && branches[0].depth == depth; branches = branches[1:] {
-			e.enqueueBranch(t.path, &branches[0])
+			e.enqueueAlternative(t.path, &branches[0])
 		}
 	}
 }
 
-// markReached records that a walk reached a state.
-func (e *Explorer) markReached(state uint64, departures int) {
+// markStateReached records that a path has reached the state with this hash, using the given number of reorderings.
+func (e *Explorer) markStateReached(state uint64, departures int) {
 	if !e.known[state].reached {
 		e.states++
 	}
 	e.known[state] = stateRecord{uint16(departures), true}
 }
 
-// enqueueBranch adds a branch to the pending paths, unless another path leads to its state.
-func (e *Explorer) enqueueBranch(path Path, b *branch) {
+// enqueueAlternative queues a new path that extends path with the alternative choice b, unless another path already
+// leads to the resulting state.
+func (e *Explorer) enqueueAlternative(path Path, b *alternative) {
 	if e.isStateKnown(b.state, b.departures) {
 		return
 	}

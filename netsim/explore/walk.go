@@ -8,33 +8,35 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// ErrPath is the value with which Walk panics if a path contains a choice that the world does not offer, because it
-// belongs to another world or other bounds.
-var ErrPath = errors.New("explore: the path contains a choice that does not exist in this run")
+// ErrPath is the value with which Walk panics if a path chooses an event that is not available at that step, because
+// the path was recorded for another simulation or with other Bounds.
+var ErrPath = errors.New("explore: the path selects an event that is not available at that step of the run")
 
-// branch is an alternative choice and the state that it would lead to.
-type branch struct {
+// alternative is an event or fault that could have been chosen at one step of a path, with the hash of the state that
+// it would lead to.
+type alternative struct {
 	depth      int
 	choice     uint16
 	departures int
 	state      uint64
 }
 
-// Trail records the states and alternatives that a walk encountered.
+// Trail is the result of Walk: the states that a path passed through, and the alternative events that could have run in
+// them.
 type Trail struct {
 	path       Path
 	departures int      // choices in the path that deviate from the default order
 	states     []uint64 // state hashes at the end of the path, and after each later choice
-	branches   []branch
-	// Joined is true if the walk reached a state from which another path continues. The world was stopped there,
+	branches   []alternative
+	// Joined is true if the path reached a state that another path already explores. The simulation was stopped there,
 	// since it would show nothing new.
 	Joined bool
-	// Struck is the index in Bounds.Faults of the injected fault, or -1.
+	// Struck is the index in Bounds.Faults of the fault that the path injected, or -1 if it injected none.
 	Struck int
 }
 
-// walker is the state of a walk in progress.
-type walker[M any] struct {
+// pathRunner holds the state of one call of Walk, which runs the events of a simulation in the order given by a path.
+type pathRunner[M any] struct {
 	world       *netsim.World[M]
 	bounds      *Bounds
 	trail       *Trail
@@ -45,15 +47,15 @@ type walker[M any] struct {
 	skippedHash uint64   // hash of the skipped choices not yet taken
 }
 
-// Walk advances a world along a path and records the alternatives. The world must start in the same state each time,
-// and its machines must be deterministic.
+// Walk runs the events of w in the order given by path, and records the alternative events that could have run instead.
+// The world must start in the same state each time, and its nodes must be deterministic.
 func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
-	k := walker[M]{world: w, bounds: &e.bounds, history: make([]uint64, w.Len()), trail: &Trail{path: path, Struck: -1}}
+	k := pathRunner[M]{world: w, bounds: &e.bounds, history: make([]uint64, w.Len()), trail: &Trail{path: path, Struck: -1}}
 	if len(path) == 0 {
 		k.trail.states = append(k.trail.states, k.stateHash())
 	}
 	for depth := range k.bounds.Depth {
-		k.loadChoices()
+		k.loadPendingEvents()
 		if len(k.choices) == 0 { // the run is over, or is idle until the chaos phase ends
 			break
 		}
@@ -61,7 +63,7 @@ func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 		if depth < len(path) {
 			choice = int(path[depth])
 		} else {
-			k.recordBranches(depth)
+			k.recordAlternatives(depth)
 		}
 		k.takeChoice(choice)
 		if depth+1 == len(path) {
@@ -81,15 +83,15 @@ func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 	return k.trail
 }
 
-// loadChoices gets the world's choices and sorts them as documented for Path.
-func (k *walker[M]) loadChoices() {
+// loadPendingEvents fetches the events that can run next and sorts them in the order that Path documents.
+func (k *pathRunner[M]) loadPendingEvents() {
 	k.choices = k.world.Choices(k.choices[:0])
-	slices.SortStableFunc(k.choices, func(a, b netsim.Choice) int { return cmp.Compare(k.sortRank(&a), k.sortRank(&b)) })
+	slices.SortStableFunc(k.choices, func(a, b netsim.Choice) int { return cmp.Compare(k.choiceSortRank(&a), k.choiceSortRank(&b)) })
 }
 
-// sortRank returns 0 for a choice that can run now, 1 for one that was skipped earlier, and 2 for one that is due in
-// the future.
-func (k *walker[M]) sortRank(c *netsim.Choice) int {
+// choiceSortRank returns 0 for a choice that can run now, 1 for one that was skipped earlier, and 2 for one that is due
+// in the future.
+func (k *pathRunner[M]) choiceSortRank(c *netsim.Choice) int {
 	switch {
 	case (c.Kind == netsim.Wakes || c.Kind == netsim.Recovers) && c.Due > k.world.Now():
 		return 2
@@ -99,13 +101,13 @@ func (k *walker[M]) sortRank(c *netsim.Choice) int {
 	return 0
 }
 
-func (k *walker[M]) wasSkipped(c *netsim.Choice) bool {
+func (k *pathRunner[M]) wasSkipped(c *netsim.Choice) bool {
 	_, late := slices.BinarySearch(k.skipped, c.Sequence)
 	return late
 }
 
-// skipChoicesBefore marks the choices before the given one as skipped.
-func (k *walker[M]) skipChoicesBefore(choice int) {
+// skipChoicesBefore marks the events that precede the chosen one in k.choices as skipped, which postpones them.
+func (k *pathRunner[M]) skipChoicesBefore(choice int) {
 	for i := range k.choices[:choice] {
 		c := &k.choices[i]
 		if at, late := slices.BinarySearch(k.skipped, c.Sequence); !late {
@@ -123,12 +125,13 @@ func hashChoice(c *netsim.Choice) uint64 {
 	return splitMix64(splitMix64(splitMix64(uint64(c.Nodes)^uint64(c.Kind)<<62)^uint64(c.From)) ^ c.Index)
 }
 
-// recordBranches records the alternatives to the default choice.
-func (k *walker[M]) recordBranches(depth int) {
+// recordAlternatives records each event or fault that could be chosen at this step instead of the default event, so
+// that it is explored later.
+func (k *pathRunner[M]) recordAlternatives(depth int) {
 	past, late, lateness := slices.Clone(k.history), slices.Clone(k.skipped), k.skippedHash
 	note := func(choice, departures int, nodes netsim.NodeSet, what []uint64) {
-		k.addToHistory(nodes, what)
-		k.trail.branches = append(k.trail.branches, branch{depth, uint16(choice), departures, k.stateHashAt(what[0])})
+		k.addToNodeHistories(nodes, what)
+		k.trail.branches = append(k.trail.branches, alternative{depth, uint16(choice), departures, k.stateHashAt(what[0])})
 		copy(k.history, past)
 		k.skipped, k.skippedHash = append(k.skipped[:0], late...), lateness
 	}
@@ -147,14 +150,14 @@ func (k *walker[M]) recordBranches(depth int) {
 }
 
 // takeChoice runs the event with the given index, or injects a fault if the index is beyond the list of events.
-func (k *walker[M]) takeChoice(choice int) {
+func (k *pathRunner[M]) takeChoice(choice int) {
 	if choice < len(k.choices) {
 		c := k.choices[choice]
 		if choice > 0 {
 			k.departures++
 		}
 		k.skipChoicesBefore(choice)
-		k.addToHistory(c.Nodes, k.eventKey(&c))
+		k.addToNodeHistories(c.Nodes, k.eventKey(&c))
 		k.world.Take(c)
 		return
 	}
@@ -163,14 +166,15 @@ func (k *walker[M]) takeChoice(choice int) {
 		panic(ErrPath)
 	}
 	k.trail.Struck = fault
-	k.addToHistory(k.faultNodes(fault), k.faultKey(fault))
+	k.addToNodeHistories(k.faultNodes(fault), k.faultKey(fault))
 	if err := k.world.Disturb(k.bounds.Faults[fault]); err != nil {
 		panic(err)
 	}
 }
 
-// eventKey uniquely identifies a choice among all events of its nodes. The first element is the time.
-func (k *walker[M]) eventKey(c *netsim.Choice) []uint64 {
+// eventKey returns numbers that distinguish the event c from all other events of the same nodes. The first number is
+// the time at which c runs.
+func (k *pathRunner[M]) eventKey(c *netsim.Choice) []uint64 {
 	at := k.world.Now()
 	if c.Kind == netsim.Wakes {
 		at = max(at, c.Due)
@@ -178,20 +182,20 @@ func (k *walker[M]) eventKey(c *netsim.Choice) []uint64 {
 	return []uint64{uint64(at), uint64(c.Kind), uint64(c.From), c.Index}
 }
 
-func (k *walker[M]) faultKey(fault int) []uint64 {
+func (k *pathRunner[M]) faultKey(fault int) []uint64 {
 	return []uint64{uint64(k.world.Now()), 0, 0, uint64(fault)}
 }
 
 // faultNodes returns the nodes that a fault affects.
-func (k *walker[M]) faultNodes(fault int) netsim.NodeSet {
+func (k *pathRunner[M]) faultNodes(fault int) netsim.NodeSet {
 	if f := &k.bounds.Faults[fault]; len(f.Groups) == 0 && f.Nodes != 0 {
 		return f.Nodes | f.Peers
 	}
 	return netsim.FirstNodes(k.world.Len())
 }
 
-// addToHistory mixes an event key into the history of each of the nodes.
-func (k *walker[M]) addToHistory(nodes netsim.NodeSet, what []uint64) {
+// addToNodeHistories mixes the key of an event into the hash of the event history of each of the given nodes.
+func (k *pathRunner[M]) addToNodeHistories(nodes netsim.NodeSet, what []uint64) {
 	for i := range k.history {
 		if !nodes.Has(netsim.NodeID(i)) {
 			continue
@@ -202,12 +206,12 @@ func (k *walker[M]) addToHistory(nodes netsim.NodeSet, what []uint64) {
 	}
 }
 
-// stateHash returns a hash of the world's state. Machines are deterministic, so each node's sequence of events
+// stateHash returns a hash of the simulation's state. Nodes are deterministic, so each node's sequence of events
 // determines all nodes, disks and messages in flight. Apart from the time, the interleaving between nodes does not
-// matter. If departures are limited, the set of skipped events matters too.
-func (k *walker[M]) stateHash() uint64 { return k.stateHashAt(uint64(k.world.Now())) }
+// matter. If the number of reorderings is limited, the set of skipped events matters too.
+func (k *pathRunner[M]) stateHash() uint64 { return k.stateHashAt(uint64(k.world.Now())) }
 
-func (k *walker[M]) stateHashAt(now uint64) uint64 {
+func (k *pathRunner[M]) stateHashAt(now uint64) uint64 {
 	state := splitMix64(now)
 	if k.bounds.Departures < k.bounds.Depth {
 		state = splitMix64(state ^ k.skippedHash)

@@ -30,7 +30,8 @@ func (c *Capsule) Expect(r *Result) {
 	c.Verdict, c.Rule, c.Digest = r.Verdict, r.Failure.Rule(), r.Digest
 }
 
-// Run runs the capsule and fills in Result.Story. If trace is not nil, it receives one line per event.
+// Run replays the capsule and returns the result, including its failure trace (Result.Story). If trace is not nil, it
+// receives one line per event.
 func (c *Capsule) Run(trace func(line string)) Result {
 	return c.System.Runner().Replay(&c.Case, Options{Trace: trace, Tell: true})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Limits on the size of a capsule.
+// Limits on the number of lines in a capsule (replay file) and on the simulated time that it may cover.
 const (
 	maxCapsuleLines = 100_000
 	maxCapsuleEnd   = 600 * netsim.Second
@@ -108,7 +108,7 @@ type capsuleParser struct {
 func (p *capsuleParser) parseLine(words []string) error {
 	if len(words) == 1 && (words[0] == "faults" || words[0] == "operations") {
 		if p.capsule.System == nil {
-			return errors.New("missing scenario; a capsule must begin with the lines capsule, scenario and seed")
+			return errors.New(`missing "scenario" line; a capsule file must begin with the lines "capsule 1", "scenario NAME" and "seed NUMBER"`)
 		}
 		p.section = words[0]
 		return p.rejectDuplicate(words[0])
@@ -145,10 +145,10 @@ func (p *capsuleParser) parseHeaderLine(word string, rest []string) (err error) 
 	case "expect":
 		return p.parseExpectLine(rest)
 	case "branch":
-		return p.parseBranchLine(rest)
+		return p.parseSeedSwitchLine(rest)
 	}
 	if len(rest) != 1 {
-		return fmt.Errorf("%q takes exactly one value", word)
+		return fmt.Errorf("the keyword %q takes exactly one value, got %d", word, len(rest))
 	}
 	switch value := rest[0]; word {
 	case "capsule":
@@ -183,10 +183,11 @@ func (p *capsuleParser) parseHeaderLine(word string, rest []string) (err error) 
 	return trimPackagePrefix(err)
 }
 
-// parseBranchLine parses the arguments of a branch line.
-func (p *capsuleParser) parseBranchLine(words []string) error {
+// parseSeedSwitchLine parses the time and seed of a line such as "branch 3.5s 17", which switches the run to another
+// seed.
+func (p *capsuleParser) parseSeedSwitchLine(words []string) error {
 	if len(words) != 2 {
-		return errors.New("branch takes a time and a seed, for example: branch 3.5s 17")
+		return errors.New(`a "branch" line needs a time and the seed to switch to at that time, for example: branch 3.5s 17`)
 	}
 	at, err := netsim.ParseTime(words[0])
 	if err != nil {
@@ -198,7 +199,7 @@ func (p *capsuleParser) parseBranchLine(words []string) error {
 	}
 	branches := p.capsule.Branches
 	if len(branches) > 0 && at < branches[len(branches)-1].At {
-		return fmt.Errorf("the branch at %v is out of order; sort the branches by time", at)
+		return fmt.Errorf(`the "branch" line for %v is earlier than the previous one; sort these lines by time`, at)
 	}
 	p.capsule.Branches = append(branches, netsim.Branch{At: at, Seed: netsim.Seed(seed)})
 	return nil
@@ -225,7 +226,7 @@ func (p *capsuleParser) parseExpectLine(words []string) error {
 		return fmt.Errorf("unknown verdict %q (known: holds, violated, undecided)", words[0])
 	}
 	if c.Rule == "" {
-		return fmt.Errorf("missing rule after \"expect %s\"; use the name from the failure report", words[0])
+		return fmt.Errorf("missing rule name after \"expect %s\"; use the name from the failure report", words[0])
 	}
 	return nil
 }
@@ -321,7 +322,7 @@ func (p *capsuleParser) parseOperationName(o *Operation, word string) error {
 func (p *capsuleParser) finish() error {
 	for _, word := range []string{"capsule", "scenario", "seed", "expect", "faults", "operations"} {
 		if !p.seen[word] {
-			return fmt.Errorf("the line %q is missing", word)
+			return fmt.Errorf("the required %q line is missing", word)
 		}
 	}
 	c := &p.capsule
@@ -336,11 +337,11 @@ func (p *capsuleParser) finish() error {
 		c.End = p.phases.End
 	}
 	if c.ChaosEnd <= 0 || c.Settled < c.ChaosEnd || c.End <= c.Settled || c.End > maxCapsuleEnd {
-		return fmt.Errorf("heals (%v), settles (%v) and ends (%v) must be positive, in this order, and at most %v", c.ChaosEnd, c.Settled, c.End, maxCapsuleEnd)
+		return fmt.Errorf(`the times in the lines "heals" (%v), "settles" (%v) and "ends" (%v) must be positive, in ascending order, and at most %v`, c.ChaosEnd, c.Settled, c.End, maxCapsuleEnd)
 	}
 	for i := range c.Operations {
 		if o := &c.Operations[i]; o.At > c.Settled {
-			return fmt.Errorf("operation %s starts at %v, which is after settles (%v)", o.Name(&p.cast), o.At, c.Settled)
+			return fmt.Errorf(`operation %s starts at %v, but all operations must start by the time in the "settles" line (%v)`, o.Name(&p.cast), o.At, c.Settled)
 		}
 	}
 	// Group the operations by client, so that the run does not depend on how the file interleaves them.
@@ -348,7 +349,8 @@ func (p *capsuleParser) finish() error {
 	return nil
 }
 
-// enableExtraCheck enables the capsule's extra check once both the check and the system are known.
+// enableExtraCheck enables the optional check that the capsule's "judge" line names. It does nothing until both that
+// line and the "scenario" line have been parsed.
 func (p *capsuleParser) enableExtraCheck() (err error) {
 	if p.judge == "" || p.capsule.System == nil {
 		return nil

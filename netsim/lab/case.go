@@ -40,13 +40,13 @@ type Request interface {
 	Text() (ask, flags string)
 }
 
-// Simplifier is implemented by requests that have simpler forms for the shrinker to try. The list must always have
-// the same length; a nil entry means that the form does not apply.
+// Simplifier is implemented by requests that can be replaced by simpler ones when Shrink minimizes a failing run.
+// Simpler must always return a list of the same length; a nil entry means that this simplification does not apply.
 type Simplifier interface {
 	Simpler() []Request
 }
 
-// clone returns a copy that the shrinker can modify.
+// clone returns a copy of the case whose faults and operations can be modified without affecting c.
 func (c *Case) clone() Case {
 	d := *c
 	d.Branches, d.Faults, d.Operations = slices.Clone(c.Branches), slices.Clone(c.Faults), slices.Clone(c.Operations)

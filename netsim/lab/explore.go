@@ -9,24 +9,26 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 )
 
-// Explorable is a system that supports exhaustive exploration, starting at a probe.
+// Explorable is a system whose event orders can be searched exhaustively, starting when a node hits a coverage probe.
 type Explorable interface {
 	Name() string
-	// Situations returns the probes at which an exploration can start.
+	// Situations returns the names of the coverage probes at which a search of event orders can start.
 	Situations() []string
-	// Explore returns the exploration with these bounds (see explore.Bounds) and faults.
+	// Explore returns a search of event orders that starts at the probe named from, with the given depth and number of
+	// reorderings (see explore.Bounds). The system chooses the faults to inject.
 	Explore(from string, depth, departures int) Exploration
 }
 
 // Exploration describes a small run in which every order of events is tried, starting at a coverage probe.
 type Exploration struct {
 	Text string // description, such as "merge of 4 nodes"
-	// Strikes describes Bounds.Faults, as in "one crash".
+	// Strikes is a description of the faults that the search injects (Bounds.Faults), such as "one crash".
 	Strikes string
-	// From is the probe whose first hit starts the exploration.
+	// From names the coverage probe at whose first hit the search of event orders starts.
 	From   string
 	Bounds explore.Bounds
-	// Walker returns a Walk for one worker. Several workers run concurrently.
+	// Walker returns the function with which one worker goroutine runs paths (event orders). Several workers run
+	// concurrently.
 	Walker func() Walk
 }
 
@@ -39,11 +41,11 @@ func (x *Exploration) String() string {
 	return text
 }
 
-// Walk runs one path. It advances a world to the starting probe, calls explore.Walk, finishes the run unless the path
-// has reached a state that another path covers, and checks the result.
+// Walk is a function that runs one order of events (a path). It advances a new simulation to the starting probe, calls
+// explore.Walk, finishes the run unless the path has reached a state that another path covers, and checks the result.
 type Walk func(e *explore.Explorer, path explore.Path, o Options) Walked
 
-// Walked is the result of one path.
+// Walked is the result of running one order of events (a path) in an exploration.
 type Walked struct {
 	Trail  *explore.Trail // nil if the path is invalid or the harness panicked
 	Result Result
@@ -71,7 +73,7 @@ type Explored struct {
 	Interrupted bool // stopped early by the context, the budget or FirstFailure
 }
 
-// ExploredPath is a failed path and its result.
+// ExploredPath is an order of events that failed in an exploration, with the result of its run.
 type ExploredPath struct {
 	Path   explore.Path
 	Result Result
@@ -80,7 +82,8 @@ type ExploredPath struct {
 // maxFailures is the number of failures that an exploration keeps. All are counted.
 const maxFailures = 20
 
-// Verdict returns the overall verdict. Violated takes precedence over Undecided, and Undecided over Holds.
+// Verdict returns the verdict of the whole exploration: Violated if any path failed, Undecided if the search is
+// incomplete or the starting probe was not hit, and otherwise Holds.
 func (x *Explored) Verdict() Verdict {
 	switch {
 	case x.Failed > 0:
@@ -91,14 +94,14 @@ func (x *Explored) Verdict() Verdict {
 	return Holds
 }
 
-// Reached returns the counts for the named probe.
+// Reached returns how often the named coverage probe was hit in the exploration.
 func (x *Explored) Reached(name string) ProbeStats { return findProbeStats(x.Probes, name) }
 
-// explorationBatch is the number of paths walked before their results are added to the explorer. It is a constant so
-// that the set of walked paths does not depend on the number of workers.
+// explorationBatch is the number of paths that are run before their results are added to the explorer. It is a constant
+// so that the set of explored paths does not depend on the number of workers.
 const explorationBatch = 64
 
-// Explore walks all paths within the bounds, or stops early when the budget runs out or ctx is done.
+// Explore runs every order of events within x.Bounds. It stops early after options.Budget paths, or when ctx is done.
 func Explore(ctx context.Context, x Exploration, options ExploreOptions) Explored {
 	explorer := explore.New(x.Bounds)
 	walkers := make([]Walk, max(1, options.Workers))
@@ -143,7 +146,7 @@ func Explore(ctx context.Context, x Exploration, options ExploreOptions) Explore
 	return total
 }
 
-// RunPath runs one path. It returns explore.ErrPath if the exploration has no such path.
+// RunPath runs a single order of events. It returns explore.ErrPath if the exploration has no such path.
 func (x *Exploration) RunPath(path explore.Path, options Options) (Result, error) {
 	w := x.Walker()(explore.New(x.Bounds), path, options)
 	if w.Trail == nil {

@@ -11,31 +11,31 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// numFutures is the number of reruns with other seeds ("futures") that are tried from each point in time. The failure
-// counts as inevitable from that point if at most maxPassing of the reruns pass.
-const numFutures, maxPassing = 20, 1
+// numReruns is the number of reruns with other seeds that are tried from each point in time of a failing run. The
+// failure counts as inevitable from that point if at most maxPassing of the reruns pass.
+const numReruns, maxPassing = 20, 1
 
 // Decided finds the time from which the run of a capsule was bound to fail, and returns trace entries that give this
 // time and how certain the failure was. It returns nil if the run does not fail.
 //
-// It reruns the case from selected points in time. In such a rerun (a "future"), the past is unchanged, clients send
-// the same requests, no further faults begin, and random choices come from another seed. This takes about fifty runs,
-// or a few hundred if the failure depends on chance. The result does not depend on the number of workers.
+// It reruns the case from selected points in time. Up to that point, a rerun is identical to the original. After it,
+// clients send the same requests, no further faults begin, and random choices come from another seed. This takes about
+// fifty runs, or a few hundred if the failure depends on chance. The result does not depend on the number of workers.
 func Decided(c *Capsule, workers int) []TraceEntry {
 	d := inevitabilitySearch{runCase: &c.Case, tried: make(map[int]*rerunCounts)}
 	for range max(1, workers) {
 		d.runners = append(d.runners, c.System.Runner())
 	}
-	if d.recordBranchPoints(); d.original.Failure == nil || d.original.Failure.Slow {
+	if d.recordRerunPoints(); d.original.Failure == nil || d.original.Failure.Slow {
 		return nil
 	}
 	at := d.firstInevitablePoint()
-	entries := []TraceEntry{d.describePoint("inevitable", at)}
-	if at > 0 && 2*d.countFailingReruns(at-1) > numFutures {
-		entries = append(entries, d.describePoint("likely", sort.Search(at-1, func(i int) bool { return 2*d.countFailingReruns(i) > numFutures })))
+	entries := []TraceEntry{d.describeRerunPoint("inevitable", at)}
+	if at > 0 && 2*d.countFailingReruns(at-1) > numReruns {
+		entries = append(entries, d.describeRerunPoint("likely", sort.Search(at-1, func(i int) bool { return 2*d.countFailingReruns(i) > numReruns })))
 	}
 	if later := (at + len(d.points)) / 2; !d.isInevitableFrom(later) {
-		entries = append(entries, d.describePoint("avoidable again", later))
+		entries = append(entries, d.describeRerunPoint("avoidable again", later))
 	}
 	return entries
 }
@@ -61,17 +61,18 @@ func (d *inevitabilitySearch) firstInevitablePoint() int {
 	return from + sort.Search(steps[step]-from, func(i int) bool { return d.isInevitableFrom(from + i) })
 }
 
-// describePoint returns a trace entry that compares the number of failing reruns from a point with the number from the
-// previous point.
-func (d *inevitabilitySearch) describePoint(likelihood string, at int) TraceEntry {
+// describeRerunPoint returns a trace entry that compares the number of failing reruns from a point with the number from
+// the previous point.
+func (d *inevitabilitySearch) describeRerunPoint(likelihood string, at int) TraceEntry {
 	if at == 0 {
-		return TraceEntry{Text: fmt.Sprintf("failure %s from the start: %d of %d reruns without faults fail", likelihood, d.countFailingReruns(0), numFutures)}
+		return TraceEntry{Text: fmt.Sprintf("failure %s from the start: %d of %d reruns without faults fail", likelihood, d.countFailingReruns(0), numReruns)}
 	}
 	m := &d.points[at]
-	return TraceEntry{At: m.at, Text: fmt.Sprintf("failure %s%s: %d of %d reruns from here fail (%d from just before)", likelihood, m.text, d.countFailingReruns(at), numFutures, d.countFailingReruns(at-1))}
+	return TraceEntry{At: m.at, Text: fmt.Sprintf("failure %s%s: %d of %d reruns from here fail (%d from just before)", likelihood, m.text, d.countFailingReruns(at), numReruns, d.countFailingReruns(at-1))}
 }
 
-// WithDecided merges the result of Decided into a failure trace, in time order.
+// WithDecided adds the entries returned by Decided, which say when the failure became inevitable, to the failure trace
+// story, in time order.
 func WithDecided(story, decided []TraceEntry) []TraceEntry {
 	story = append(slices.Clone(story), decided...)
 	slices.SortStableFunc(story, func(a, b TraceEntry) int { // at equal times, the violation comes last
@@ -85,29 +86,29 @@ type inevitabilitySearch struct {
 	runCase  *Case
 	original Result // result of the unmodified case
 	runners  []Runner
-	points   []branchPoint        // the start, and every time with an event up to the failure
+	points   []rerunPoint         // the start, and every time with an event up to the failure
 	tried    map[int]*rerunCounts // rerun results, by index into points
 }
 
 // rerunCounts holds the results of the reruns from one point so far.
 type rerunCounts struct{ runs, failed int }
 
-// branchPoint is a time from which a run can be continued with another seed. Its text describes the event at that time,
+// rerunPoint is a time from which a run can be continued with another seed. Its text describes the event at that time,
 // as in " once n2 receives …".
-type branchPoint struct {
+type rerunPoint struct {
 	at   netsim.Time
 	text string
 }
 
-// recordBranchPoints runs the original case and records the times of its events, up to the failure.
-func (d *inevitabilitySearch) recordBranchPoints() {
-	d.points = []branchPoint{{at: -1}}
+// recordRerunPoints runs the original case and records the times of its events, up to the failure.
+func (d *inevitabilitySearch) recordRerunPoints() {
+	d.points = []rerunPoint{{at: -1}}
 	d.original = d.runners[0].Replay(d.runCase, Options{Tell: true, Observe: func(names []string) func(netsim.Observation) {
 		return func(o netsim.Observation) {
 			last := &d.points[len(d.points)-1]
 			text := describeObservation(&o, names)
 			if o.At > last.at {
-				d.points = append(d.points, branchPoint{o.At, text})
+				d.points = append(d.points, rerunPoint{o.At, text})
 			} else if text != "" {
 				last.text = "" // several events at this time, so the cause is ambiguous
 			}
@@ -115,7 +116,7 @@ func (d *inevitabilitySearch) recordBranchPoints() {
 	}})
 	for _, s := range d.original.Story {
 		if s.Mark != "" {
-			d.points = slices.DeleteFunc(d.points, func(m branchPoint) bool { return m.at > s.At })
+			d.points = slices.DeleteFunc(d.points, func(m rerunPoint) bool { return m.at > s.At })
 		}
 	}
 }
@@ -141,31 +142,33 @@ func describeObservation(o *netsim.Observation, names []string) string {
 	}
 }
 
-// isInevitableFrom reports whether at most maxPassing of the reruns from a point pass.
+// isInevitableFrom reports whether the failure is inevitable from d.points[at]: at most maxPassing of the reruns with
+// other seeds from that time pass.
 func (d *inevitabilitySearch) isInevitableFrom(at int) bool {
 	t := d.rerunFrom(at, func(t *rerunCounts) bool { return t.runs-t.failed <= maxPassing })
 	return t.runs-t.failed <= maxPassing
 }
 
-// countFailingReruns returns how many of the numFutures reruns from a point fail.
+// countFailingReruns reruns the case from the time d.points[at] with numReruns other seeds, and returns how many of
+// those runs fail.
 func (d *inevitabilitySearch) countFailingReruns(at int) int {
 	return d.rerunFrom(at, func(*rerunCounts) bool { return true }).failed
 }
 
-// rerunFrom reruns the case from a point with different seeds while more returns true, at most numFutures times. It
-// returns the counts so far.
+// rerunFrom reruns the case from the time d.points[at], each time with another seed, until more returns false or
+// numReruns reruns are done. It returns the counts so far.
 func (d *inevitabilitySearch) rerunFrom(at int, more func(t *rerunCounts) bool) *rerunCounts {
 	t := d.tried[at]
 	if t == nil {
 		t = &rerunCounts{}
 		d.tried[at] = t
 	}
-	for t.runs < numFutures && more(t) {
-		failed := make([]bool, min(len(d.runners), numFutures-t.runs))
+	for t.runs < numReruns && more(t) {
+		failed := make([]bool, min(len(d.runners), numReruns-t.runs))
 		var group sync.WaitGroup
 		for i := range failed {
 			group.Go(func() {
-				future := d.runCase.withSeedFrom(d.points[at].at+1, uint64(t.runs+i+1), d.original.Faults)
+				future := d.runCase.withSeedSwitchAt(d.points[at].at+1, uint64(t.runs+i+1), d.original.Faults)
 				r := d.runners[i].Replay(&future, Options{})
 				failed[i] = r.Failure != nil && r.Failure.Rule() == d.original.Failure.Rule()
 			})
@@ -181,10 +184,10 @@ func (d *inevitabilitySearch) rerunFrom(at int, more func(t *rerunCounts) bool) 
 	return t
 }
 
-// withSeedFrom returns a copy of the case that continues with another seed at time from, and in which no further faults
-// begin. Those faults are postponed rather than removed, because a system may relax its checks if the schedule
+// withSeedSwitchAt returns a copy of the case that continues with another seed at time from, and in which no further
+// faults begin. Those faults are postponed rather than removed, because a system may relax its checks if the schedule
 // contains a permanent loss.
-func (c *Case) withSeedFrom(from netsim.Time, seed uint64, faults []netsim.FaultReport) Case {
+func (c *Case) withSeedSwitchAt(from netsim.Time, seed uint64, faults []netsim.FaultReport) Case {
 	future := c.clone()
 	future.Branches = slices.DeleteFunc(future.Branches, func(b netsim.Branch) bool { return b.At >= from })
 	future.Branches = append(future.Branches, netsim.Branch{At: from, Seed: netsim.Seed(seed)})

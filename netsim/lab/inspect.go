@@ -22,7 +22,7 @@ func ParseBreakpoint(text string) (l Breakpoint, err error) {
 	moment, steps, more := strings.Cut(text, "+")
 	if more {
 		if l.Steps, err = strconv.Atoi(steps); err != nil || l.Steps < 0 {
-			return l, fmt.Errorf("lab: invalid number of events %q; expected a moment such as 9.6s+3", steps)
+			return l, fmt.Errorf("lab: invalid number of events %q in the breakpoint; expected a form such as 9.6s+3, for 3 events after 9.6s", steps)
 		}
 	}
 	if moment == "" || !strings.ContainsRune("0123456789.", rune(moment[0])) {
@@ -38,12 +38,13 @@ func ParseBreakpoint(text string) (l Breakpoint, err error) {
 // Inspectable is implemented by nodes that can describe their state for inspection. For other nodes, the fields are
 // printed.
 type Inspectable interface {
-	// Inside returns the state as lines of text. It is the last call that the node receives.
+	// Inside returns the node's internal state as lines of text. The run ends afterward, so the node receives no
+	// further calls.
 	Inside() []string
 }
 
-// inspectAtBreakpoint runs a world up to the breakpoint l and describes its state. It sets *trace to collect the events
-// of the extra steps.
+// inspectAtBreakpoint runs a simulation up to the breakpoint l and returns a description of its state. It sets *trace
+// to a function that adds the l.Steps events after the breakpoint to that description.
 func inspectAtBreakpoint[M any](w *netsim.World[M], l *Breakpoint, trace *func(line string)) string {
 	if l.Situation == "" {
 		w.RunUntil(l.At)

@@ -6,9 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// generateInterrupts generates Interrupt faults, in addition to the other faults, for a fraction of the seeds. The
-// message type supplies the fraction, because it determines whether nodes have goroutines. A plan that lists its fault
-// kinds gets none.
+// generateInterrupts generates Interrupt faults, which delay a goroutine, for a fraction of the seeds and in addition
+// to the other faults. The fraction comes from the Interrupted method of the message type M, because that type
+// determines whether nodes have goroutines. A plan that lists its fault kinds gets no Interrupt faults.
 //
 // Half of these runs get only a few, as in probabilistic concurrency testing (PCT): most races need one or two
 // interruptions, and more only disturb them. The other half get many, to hit code that runs only once.
@@ -25,8 +25,8 @@ func (s *planSystem[M]) generateInterrupts(seed netsim.Seed) netsim.Schedule {
 	return swarm.Draw(seed)
 }
 
-// dropInterrupts removes interruptions one at a time. A goroutine that is no longer delayed runs earlier, so later
-// interruptions are moved earlier too.
+// dropInterrupts tries to remove the Interrupt faults of the failing case one at a time. A goroutine that is no longer
+// delayed runs earlier, so the later Interrupt faults are moved earlier too.
 func (s *shrinker) dropInterrupts() {
 	if !slices.ContainsFunc(s.best.Faults, isTimedInterrupt) {
 		return
@@ -93,7 +93,7 @@ func (s *shrinker) trySingleInterrupt() {
 			})
 		}
 	}
-	s.tryFirst(list)
+	s.acceptFirstFailing(list)
 }
 
 // isTimedInterrupt reports whether f is an Interrupt without a trigger.

@@ -12,7 +12,7 @@ type KnownFailure struct {
 	First uint64 `json:"first"` // the lowest of these seeds
 }
 
-// KnownFailures is a list of counts, sorted by name.
+// KnownFailures holds the number of failed runs for each known defect, sorted by the defect's name.
 type KnownFailures []KnownFailure
 
 // Add adds counts to the list.
@@ -27,7 +27,7 @@ func (k *KnownFailures) Add(counts ...KnownFailure) {
 	}
 }
 
-// Seeds returns the total number of runs.
+// Seeds returns the total number of runs that failed because of known defects.
 func (k KnownFailures) Seeds() (total uint64) {
 	for _, f := range k {
 		total += f.Seeds

@@ -174,7 +174,7 @@ func TestWeakenShortens(t *testing.T) {
 	c := Record(s, &found)
 	c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Slow, At: netsim.Second, For: 8 * netsim.Second, Amount: 200 * netsim.Microsecond, Nodes: 1})
 	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, budget: 1 << 40, runners: []Runner{s.Runner()}}
-	x.weakenFault(len(c.Faults) - 1)
+	x.simplifyFault(len(c.Faults) - 1)
 	if f := &x.best.Faults[len(c.Faults)-1]; f.For > 10*netsim.Millisecond {
 		t.Errorf("left is\n%s", x.best.Format())
 	}
@@ -265,7 +265,7 @@ func TestRules(t *testing.T) {
 		{"a panic", func(p *Plan[note]) {
 			p.Always = func(*netsim.World[note]) error { panic("oh 17") }
 		}, KindPanic, "panic oh", "panic: oh 17"},
-		{"too many events", func(p *Plan[note]) { p.MaxEvents = 100 }, KindInvariant, "always", "message storm: 101 events by "},
+		{"too many events", func(p *Plan[note]) { p.MaxEvents = 100 }, KindInvariant, "always", "message storm: 101 events in the first "},
 	} {
 		p := sums(false)
 		test.change(&p)
@@ -289,7 +289,7 @@ func TestInvalidPlans(t *testing.T) {
 		{func(p *Plan[note]) { p.Nodes[0].Prefix = "c" }, "invalid plan"},
 		{func(p *Plan[note]) { p.Links = []netsim.Link{{}} }, "invalid plan"},
 		{func(p *Plan[note]) { p.Sometimes = []string{"two words"} }, `invalid probe name "two words"`},
-		{func(p *Plan[note]) { p.Clients.Ask = 2 }, "Plan.Clients.Ask is 2"},
+		{func(p *Plan[note]) { p.Clients.Ask = 2 }, "Plan.Clients.Ask (how many nodes receive requests) is 2"},
 	} {
 		p := sums(false)
 		test.change(&p)

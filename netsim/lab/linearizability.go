@@ -34,8 +34,8 @@ func (s *linearizabilityCheck) verdictAsOf(moment int64) Verdict {
 	return Search(model, s.operationsAsOf(moment), linearizabilityBudget)
 }
 
-// check checks the whole history and returns nil if it is linearizable. The culprit is the first response that no
-// order explains. It is nil if the budget does not suffice to identify one.
+// check checks the whole history and returns nil if it is linearizable. Otherwise culprit is the operation with the
+// first response that no linearization explains, or nil if the search budget runs out before it is found.
 func (s *linearizabilityCheck) check() (f *Failure, culprit *porcupine.Operation) {
 	switch s.verdictAsOf(s.end) {
 	case Holds:
@@ -124,7 +124,7 @@ func truncateHistory(history []porcupine.Operation, moment, end int64) (known []
 	return known
 }
 
-// operationNumber returns the number of o in the case, or zero if o is nil.
+// operationNumber returns the position of o in Case.Operations, counted from 1, or zero if o is nil.
 func (h *History) operationNumber(o *porcupine.Operation) int {
 	if o == nil {
 		return 0
@@ -153,7 +153,7 @@ type Call struct {
 	Invoked, Returned netsim.Time
 }
 
-// Judge checks a history and returns nil if it is valid.
+// Judge is a function that checks the history of client requests and responses, and returns nil if it is valid.
 type Judge func(h *History) *Failure
 
 // JudgeFunc adapts a check that returns an error to a Judge.

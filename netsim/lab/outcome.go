@@ -29,8 +29,9 @@ func (r *Result) countOutcome(outcome string) {
 	r.Outcomes[i].Count++
 }
 
-// nodeConditions returns the problems that the first numNodes nodes report through their optional Condition method.
-func nodeConditions[M any](w *netsim.World[M], numNodes int) (all []string) {
+// reportedNodeProblems returns the problems that the first numNodes nodes report through their optional Condition
+// method.
+func reportedNodeProblems[M any](w *netsim.World[M], numNodes int) (all []string) {
 	for id := range numNodes {
 		if n, ok := w.Node(netsim.NodeID(id)).(interface{ Condition() string }); ok {
 			if text := n.Condition(); text != "" {

@@ -18,10 +18,11 @@ type PairCoverage struct {
 	met   []uint64          // scratch space
 }
 
-// seedsPerPoint is the number of seeds per point of PairCoverage.Curve.
+// seedsPerPoint is the number of seeds that each element of PairCoverage.Curve covers.
 const seedsPerPoint = 1000
 
-// add records the probes of a run.
+// add records each pair of coverage probes that one run hit. offset is the position of the run's seed in the range of
+// seeds.
 func (g *PairCoverage) add(offset uint64, probes []netsim.ProbeCount) {
 	if g.first == nil {
 		g.first = make(map[uint64]uint64)
@@ -40,11 +41,11 @@ func (g *PairCoverage) add(offset uint64, probes []netsim.ProbeCount) {
 	}
 }
 
-// Pairs returns the number of distinct pairs.
+// Pairs returns the number of distinct pairs of coverage probes that were hit in the same run.
 func (g *PairCoverage) Pairs() int { return len(g.first) }
 
-// Curve returns the number of new pairs in each block of 1,000 seeds, up to the last block that had any. It does not
-// depend on the order in which the seeds ran.
+// Curve returns the number of probe pairs that were first seen in each block of 1,000 seeds, up to the last block that
+// had any. It does not depend on the order in which the seeds ran.
 func (g *PairCoverage) Curve() []int {
 	latest := uint64(0)
 	for _, offset := range g.first {

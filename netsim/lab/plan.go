@@ -15,7 +15,7 @@ import (
 // Plan describes a system of machines that exchange messages of type M. Nodes is required. For other fields, the zero
 // value selects the documented default or disables the feature.
 type Plan[M any] struct {
-	// Name identifies the system in a capsule. It must be one word.
+	// Name identifies the system in replay files (capsules). It must be one word.
 	Name string
 	// Nodes are the system under test. Faults hit them, and clients send requests to them.
 	Nodes []Machines[M]
@@ -27,7 +27,8 @@ type Plan[M any] struct {
 	// Eventually is checked at the end, long after all faults are over. Use it for liveness, such as the convergence
 	// of replicas.
 	Eventually func(w *netsim.World[M]) error
-	// Sometimes lists the probes (netsim.Outbox.Probe) that a sweep must hit. They also trigger faults.
+	// Sometimes lists the coverage probes (netsim.Outbox.Probe) that at least one seed of a sweep must hit. They are
+	// also used to trigger faults.
 	Sometimes []string
 	// History checks the requests and responses that the clients observed.
 	History Judge
@@ -85,9 +86,9 @@ type Clients[M any] struct {
 	Ask int
 	// Patience is the request timeout. The default is 500 ms.
 	Patience netsim.Time
-	// Last is the number of each client's final requests that are sent only after an idle period of Rest, when all
-	// other activity is long over. The idle period is taken from the time before the midpoint between Plan.Heals and
-	// Plan.Ends.
+	// Last is the number of requests that each client saves for the end. It sends them only after being idle for the
+	// duration Rest, when all other activity is long over. The idle period is taken from the time before the midpoint
+	// between Plan.Heals and Plan.Ends.
 	Last int
 	Rest netsim.Time
 	// Insist makes a client retry a timed-out request on the next node until it gets a response, so the system must
@@ -126,15 +127,15 @@ func New[M any](p Plan[M]) (System, error) {
 	case p.Clients.Count > 0 && (p.Clients.Next == nil || p.Clients.Answers == nil):
 		return nil, errors.New("lab: Plan.Clients needs Next, which generates a request, and Answers, which matches a response to it")
 	case p.Clients.Ask < 0 || p.Clients.Ask > s.cast.Nodes:
-		return nil, fmt.Errorf("lab: Plan.Clients.Ask is %d, but must be between 0 and the number of nodes, %d", p.Clients.Ask, s.cast.Nodes)
+		return nil, fmt.Errorf("lab: Plan.Clients.Ask (how many nodes receive requests) is %d, but must be between 0 and the number of nodes, %d", p.Clients.Ask, s.cast.Nodes)
 	case p.Hit&^s.cast.faultTargets() != 0:
-		return nil, fmt.Errorf("lab: Plan.Hit names a node that does not exist; the plan has %d nodes", s.cast.Nodes)
+		return nil, fmt.Errorf("lab: Plan.Hit (the targets of faults) names a node that does not exist; the plan has %d nodes", s.cast.Nodes)
 	case p.Begins < 0 || p.Begins > 0 && p.Begins >= s.Heals:
-		return nil, fmt.Errorf("lab: Plan.Begins %v is not between zero and Plan.Heals %v", p.Begins, s.Heals)
+		return nil, fmt.Errorf("lab: the start time Plan.Begins (%v) must be between zero and the end of faults, Plan.Heals (%v)", p.Begins, s.Heals)
 	case p.Clients.Rest < 0 || p.Clients.Rest > max(0, (s.Ends-s.Heals)/2):
-		return nil, fmt.Errorf("lab: Plan.Clients.Rest %v is more than half of the time between Plan.Heals and Plan.Ends", p.Clients.Rest)
+		return nil, fmt.Errorf("lab: the idle period Plan.Clients.Rest must be between zero and half of the time from Plan.Heals to Plan.Ends, got %v", p.Clients.Rest)
 	case s.Ends <= s.Heals:
-		return nil, fmt.Errorf("lab: Plan.Ends %v is not after Plan.Heals %v", s.Ends, s.Heals)
+		return nil, fmt.Errorf("lab: the end of the run, Plan.Ends (%v), is not after the end of faults, Plan.Heals (%v)", s.Ends, s.Heals)
 	}
 	if p.Script != "" {
 		var err error
@@ -145,7 +146,7 @@ func New[M any](p Plan[M]) (System, error) {
 	for _, name := range p.Sometimes {
 		when := netsim.Fault{Kind: netsim.Pause, When: netsim.Trigger{Probe: name}, For: 1, Nodes: netsim.Met}
 		if err := (netsim.Schedule{when}).Validate(s.cast.Nodes); err != nil {
-			return nil, fmt.Errorf("lab: Plan.Sometimes: %w", errors.Unwrap(err))
+			return nil, fmt.Errorf("lab: invalid entry in Plan.Sometimes: %w", errors.Unwrap(err))
 		}
 	}
 	for i := range min(20, p.Clients.Count*s.Clients.Requests) {
@@ -209,8 +210,8 @@ func (s *planSystem[M]) applyDefaults() {
 	}
 }
 
-// phases returns the phases of a run. Clients get the first half of the time after the chaos phase to finish their
-// requests.
+// phases returns the end times of the phases of a run. After the faults end, clients get half of the remaining time to
+// finish their requests.
 func (s *planSystem[M]) phases() Phases {
 	return Phases{ChaosEnd: s.Heals, Settled: s.Heals + (s.Ends-s.Heals)/2, End: s.Ends}
 }

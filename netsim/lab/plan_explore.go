@@ -11,8 +11,8 @@ import (
 // Situations implements Explorable.
 func (s *planSystem[M]) Situations() []string { return s.Sometimes }
 
-// Explore implements Explorable. It explores the run of seed 1 without that seed's faults, and tries a single crash of
-// each node before each choice.
+// Explore implements Explorable. It searches the event orders of the run of seed 1, without that seed's faults, and
+// tries a single crash of each node before each step.
 func (s *planSystem[M]) Explore(from string, depth, departures int) Exploration {
 	x := Exploration{
 		Text: fmt.Sprintf("%s with %s", s.Name(), words.Counted(s.cast.Nodes, "node")), Strikes: "one crash",

@@ -62,7 +62,7 @@ func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 					}
 				}
 			}
-			r.Conditions = nodeConditions(w, p.Clients.Ask)
+			r.Conditions = reportedNodeProblems(w, p.Clients.Ask)
 			if o.Tell {
 				if f := r.Failure; f != nil && f.Name == answeredRule {
 					f.Explanation += describeBlockedGoroutines(w, p.Clients.Ask)
@@ -107,13 +107,13 @@ func (p *planRun[M]) newClient(index int) netsim.Node[M] {
 	return c
 }
 
-// answeredRule names the rule that every request eventually gets a response.
+// answeredRule is the name of the liveness check that every request eventually gets a response.
 const answeredRule = "answered"
 
 func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	const mostPending = 200_000
 	if w.Events() > p.MaxEvents || w.Pending() > mostPending {
-		return fmt.Errorf("message storm: %d events by %s, and %d more pending", w.Events(), formatSeconds(w.Now()), w.Pending())
+		return fmt.Errorf("message storm: %d events in the first %s of simulated time, and %d more are pending", w.Events(), formatSeconds(w.Now()), w.Pending())
 	}
 	if p.Always == nil {
 		return nil

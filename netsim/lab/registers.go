@@ -19,7 +19,7 @@ type Access struct {
 	// If makes a write conditional: it takes effect only if the register holds Expects, where "" means no value.
 	If      bool
 	Expects string
-	// Condition, unless it is nil, takes the place of Expects.
+	// Condition, if not nil, decides which current values a conditional write may replace. Expects is then ignored.
 	Condition Condition
 
 	Client            int
@@ -29,7 +29,8 @@ type Access struct {
 	Invoked, Returned netsim.Time
 }
 
-// Condition selects the values that a write may replace. "" means no value.
+// Condition is the precondition of a conditional write: it decides which current values the write may replace. "" means
+// no value.
 type Condition interface {
 	Holds(value string) bool
 	String() string // describes the matching values
@@ -89,7 +90,7 @@ func splitByKey(history []Access, clients []string, end netsim.Time) (all []line
 		}
 		part := byKey[first:next]
 		all = append(all, linearizabilityCheck{
-			what: historyName(part[0].Key), clients: clients, model: registerModel(), end: int64(end),
+			what: describeKeyHistory(part[0].Key), clients: clients, model: registerModel(), end: int64(end),
 			operationsAsOf: func(moment int64) []porcupine.Operation { return accessesAsOf(part, netsim.Time(moment), end) },
 		})
 		first = next
@@ -97,7 +98,7 @@ func splitByKey(history []Access, clients []string, end netsim.Time) (all []line
 	return all
 }
 
-func historyName(key string) string {
+func describeKeyHistory(key string) string {
 	if key == "" {
 		return "the history"
 	}
@@ -153,13 +154,13 @@ func registerModel() porcupine.Model {
 			a := input.(*Access)
 			switch {
 			case !a.Write:
-				return fmt.Sprintf("get %s at %s: %s", a.Key, a.Node, orNothing(output.(string)))
+				return fmt.Sprintf("get %s at %s: %s", a.Key, a.Node, valueOrNothing(output.(string)))
 			case a.Value == "":
 				return fmt.Sprintf("delete %s at %s%s", a.Key, a.Node, describeCondition(a))
 			}
 			return fmt.Sprintf("put %s %s at %s%s", a.Key, a.Value, a.Node, describeCondition(a))
 		},
-		DescribeState: func(state any) string { return orNothing(state.(string)) },
+		DescribeState: func(state any) string { return valueOrNothing(state.(string)) },
 	}
 }
 
@@ -171,10 +172,10 @@ func describeCondition(a *Access) string {
 	if a.Condition != nil {
 		return " if it holds " + a.Condition.String()
 	}
-	return " if it holds " + orNothing(a.Expects)
+	return " if it holds " + valueOrNothing(a.Expects)
 }
 
-func orNothing(value string) string {
+func valueOrNothing(value string) string {
 	if value == "" {
 		return "nothing"
 	}

@@ -20,7 +20,7 @@ const (
 	Violated
 )
 
-// String returns the verdict as written in a capsule.
+// String returns "holds", "violated" or "undecided", as written in a replay file.
 func (v Verdict) String() string {
 	switch v {
 	case Holds:
@@ -76,21 +76,22 @@ func (f *Failure) Rule() string {
 		return f.Guarantee
 	case f.Kind == KindPanic:
 		first, _, _ := strings.Cut(f.Explanation, "\n")
-		return strings.Join(strings.Fields(strings.Map(dropUnstableRune, f.Name+" "+first)), " ") // numbers in the message may vary
+		return strings.Join(strings.Fields(strings.Map(dropDigitOrUnprintable, f.Name+" "+first)), " ") // numbers in the message may vary
 	}
 	return f.Name
 }
 
-// dropUnstableRune is a mapping function for strings.Map. It drops digits, '#' (which starts a comment in a capsule),
-// and unprintable characters.
-func dropUnstableRune(c rune) rune {
+// dropDigitOrUnprintable is a mapping function for strings.Map. It drops digits, '#' (which starts a comment in a
+// capsule), and unprintable characters.
+func dropDigitOrUnprintable(c rune) rune {
 	if c >= '0' && c <= '9' || c == '#' || c == utf8.RuneError || !unicode.IsPrint(c) {
 		return -1
 	}
 	return c
 }
 
-// Sentence reports whether the first line of the explanation is complete without the rule's name.
+// Sentence reports whether the first line of f.Explanation can be shown on its own, without the name of the violated
+// rule as a prefix.
 func (f *Failure) Sentence() bool {
 	return f.Plain || f.Kind != KindInvariant && f.Kind != KindPromise && f.Kind != KindPanic
 }
@@ -119,14 +120,15 @@ type Result struct {
 	Operations int                 // number of operations in the case
 	Answered   int                 // operations that got a response
 	Outcomes   []netsim.ProbeCount // operations by the response's Outcome method or Unanswered, sorted by name
-	// Conditions describes problems at the end of the run, from the Condition method of the nodes that clients use,
-	// as in "s1 has ended, …".
+	// Conditions describes the problems that the nodes serving clients report at the end of the run through their
+	// optional Condition method, such as "s1 has ended, …".
 	Conditions []string
 	Virtual    netsim.Time          // simulated time that the run covered
 	Probes     []netsim.ProbeCount  // the probes that were hit, sorted by name
 	Failure    *Failure             // nil when the verdict is Holds
 	Faults     []netsim.FaultReport // in the order of the schedule
-	// Recovery is the time from the end of the chaos phase to the last response to a request sent before it.
+	// Recovery is the time from the end of all faults until the last response to a request that was sent before they
+	// ended.
 	Recovery netsim.Time
 	// Ruin describes unrecoverable damage that exceeds the system's fault tolerance, for which checks were waived. It
 	// is "" if there was none.
@@ -135,7 +137,8 @@ type Result struct {
 	Inside  string       // the state where the run stopped; only with Options.Look
 	Details any          // system-specific data
 	Tally   Tally        // counters for checks of a whole sweep; see Reviewed
-	// Excused lists the exemptions from rules that the run used, one line each, with the fault that justifies them.
+	// Excused lists the checks that were waived in this run because an injected fault justifies it. Each line names the
+	// rule and the fault.
 	Excused []string
 }
 

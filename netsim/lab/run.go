@@ -13,15 +13,17 @@ type Setup[M any] struct {
 	Config func() netsim.Config[M]
 	// Begin, if not nil, is called before the first event.
 	Begin func(w *netsim.World[M])
-	// Walk, if not nil, drives the start of the run. If it returns true, the run ends there and passes.
+	// Walk, if not nil, runs the first events itself, for example in an order chosen by package explore. If it returns
+	// true, the run ends there and passes.
 	Walk func(w *netsim.World[M]) bool
 	// Judge checks the finished run and returns nil if it passes. The violation is the result of World.Run.
 	Judge func(w *netsim.World[M], violation error) *Failure
-	// Tell, if not nil, adds system-specific results and the failure trace.
+	// Tell, if not nil, is called after the run to add system-specific results and the failure trace to r.
 	Tell func(w *netsim.World[M], r *Result)
 }
 
-// Play runs a world and checks it. The caller must fill in the result's Seed, Scenario and Operations.
+// Play builds a simulation from s, runs it to the end and checks it. The caller must fill in the result's Seed,
+// Scenario and Operations.
 func Play[M any](s Setup[M], o Options) (result Result) {
 	defer func() {
 		if cause := recover(); cause != nil { // in the harness; the world recovers its own panics

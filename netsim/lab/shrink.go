@@ -19,8 +19,8 @@ type ShrinkOptions struct {
 	Workers  int    // candidates to run at the same time, at least one; the result does not depend on it
 	Events   uint64 // total event budget for all candidates; zero: 12 million
 	Progress func(ShrinkProgress)
-	// Enough, if not nil, is called between candidates and stops shrinking by returning true, for example after a
-	// deadline.
+	// Enough, if not nil, is called between attempts to shrink the case. Returning true stops the shrinking, for
+	// example after a deadline.
 	Enough func() bool
 }
 
@@ -55,16 +55,16 @@ func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 		return Shrunk{}, err
 	}
 	s.kind, s.rule, s.eventsPerRun = first.Failure.Kind, c.Rule, first.Events
-	s.dropIrrelevant(&first)
+	s.dropIrrelevantInputs(&first)
 	for again := true; again && !s.isBudgetSpent(); {
 		before := s.caseSize()
-		s.dropBranches()
+		s.dropSeedSwitches()
 		s.dropInterrupts()
 		s.dropFaultsAndOperations()
 		s.trySingleInterrupt()
-		s.weakenAll()
+		s.simplifyFaultsAndOperations()
 		s.compressTime()
-		again = s.caseSize() < before || s.tryOtherSeeds() || s.resolveTriggers()
+		again = s.caseSize() < before || s.tryOtherSeeds() || s.replaceTriggersWithTimes()
 	}
 	s.roundTimes()
 	c = s.best
@@ -112,13 +112,14 @@ func (s *shrinker) isBudgetSpent() bool {
 	return s.budget == 0 || s.options.Enough != nil && s.options.Enough()
 }
 
-// shrinkCandidate modifies a copy of the best case. It returns false if there is nothing to change.
+// shrinkCandidate is one attempt at simplification. It modifies c, a copy of the smallest failing case found so far,
+// and returns false if there is nothing to change.
 type shrinkCandidate func(c *Case) (ok bool)
 
-// tryFirst runs candidates until one still violates the rule, and makes that one the best case. Candidates run
-// concurrently, but the first in list order wins, so the result is deterministic. It returns the winner's index, or
-// len(list).
-func (s *shrinker) tryFirst(list []shrinkCandidate) int {
+// acceptFirstFailing runs the candidates until one still violates the rule, and stores its case in s.best. Candidates
+// run concurrently, but the first in list order wins, so the result is deterministic. It returns the index of that
+// candidate, or len(list) if there is none.
+func (s *shrinker) acceptFirstFailing(list []shrinkCandidate) int {
 	type attempt struct {
 		change Case
 		index  int
@@ -166,14 +167,15 @@ func (s *shrinker) reportProgress() {
 	}
 }
 
-// tryCandidate runs one candidate, and reports whether it still fails and so became the best case.
+// tryCandidate applies one simplification and reports whether the run still fails. If so, the simplified case replaces
+// s.best.
 func (s *shrinker) tryCandidate(change shrinkCandidate) bool {
-	return s.tryFirst([]shrinkCandidate{change}) == 0
+	return s.acceptFirstFailing([]shrinkCandidate{change}) == 0
 }
 
-// tryEach tries the candidates derive(0), derive(1) and so on until derive returns nil. Each applies on top of the
-// earlier successful ones.
-func (s *shrinker) tryEach(derive func(index int) shrinkCandidate) {
+// tryEachCandidate tries the simplifications derive(0), derive(1) and so on until derive returns nil. Each is applied
+// on top of the earlier ones that kept the run failing.
+func (s *shrinker) tryEachCandidate(derive func(index int) shrinkCandidate) {
 	for index := 0; ; {
 		var list []shrinkCandidate
 		for i := index; ; i++ {
@@ -186,7 +188,7 @@ func (s *shrinker) tryEach(derive func(index int) shrinkCandidate) {
 		if len(list) == 0 || s.isBudgetSpent() {
 			return
 		}
-		won := s.tryFirst(list)
+		won := s.acceptFirstFailing(list)
 		if won == len(list) {
 			return
 		}
@@ -194,8 +196,8 @@ func (s *shrinker) tryEach(derive func(index int) shrinkCandidate) {
 	}
 }
 
-// dropIrrelevant removes faults and operations that come after the failure, and faults that had no effect.
-func (s *shrinker) dropIrrelevant(first *Result) {
+// dropIrrelevantInputs removes faults and operations that come after the failure, and faults that had no effect.
+func (s *shrinker) dropIrrelevantInputs(first *Result) {
 	s.step = "dropping irrelevant events"
 	if at := first.Failure.At; at != 0 && first.Failure.Kind != KindPromise {
 		s.tryCandidate(func(c *Case) bool {
@@ -223,7 +225,7 @@ func (s *shrinker) dropIrrelevant(first *Result) {
 // smaller pieces of the combined list.
 func (s *shrinker) dropFaultsAndOperations() {
 	s.step = "dropping"
-	s.tryFirst([]shrinkCandidate{
+	s.acceptFirstFailing([]shrinkCandidate{
 		func(c *Case) bool { c.Faults, c.Operations = nil, nil; return true },
 		func(c *Case) bool { c.Operations = nil; return true },
 		func(c *Case) bool { c.Faults = nil; return true },
@@ -232,7 +234,7 @@ func (s *shrinker) dropFaultsAndOperations() {
 	for i := range s.best.Operations {
 		clients = max(clients, s.best.Operations[i].Client+1)
 	}
-	s.tryEach(func(client int) shrinkCandidate {
+	s.tryEachCandidate(func(client int) shrinkCandidate {
 		if client >= clients {
 			return nil
 		}
@@ -251,20 +253,23 @@ func (s *shrinker) dropFaultsAndOperations() {
 	}
 }
 
-// dropBranches tries to remove each switch to another seed (Case.Branches). These only affect random choices.
-func (s *shrinker) dropBranches() {
+// dropSeedSwitches tries to remove each mid-run switch to another seed (Case.Branches) from the failing case. These
+// switches only affect random choices.
+func (s *shrinker) dropSeedSwitches() {
 	s.step = "dropping branches"
 	for i := len(s.best.Branches) - 1; i >= 0; i-- {
 		s.tryCandidate(func(c *Case) bool { c.Branches = slices.Delete(c.Branches, i, i+1); return true })
 	}
 }
 
-// smallCaseSize is the number of faults and operations that can be understood at a glance.
+// smallCaseSize is the number of faults and operations up to which a failing case is small enough to understand at a
+// glance.
 const smallCaseSize = 4
 
-// resolveTriggers replaces triggered faults with their timed equivalents, if that allows dropping the operations that
-// led to the trigger. Otherwise it keeps the triggers, which explain more than times do.
-func (s *shrinker) resolveTriggers() bool {
+// replaceTriggersWithTimes replaces faults that are triggered by a probe with faults at fixed times, if that allows
+// dropping the operations that led to the probe. Otherwise it keeps the triggers, because they explain a failure better
+// than times do.
+func (s *shrinker) replaceTriggersWithTimes() bool {
 	waiting := slices.ContainsFunc(s.best.Faults, func(f netsim.Fault) bool { return f.When.Probe != "" })
 	if !waiting || s.caseSize() <= smallCaseSize {
 		return false
@@ -272,7 +277,7 @@ func (s *shrinker) resolveTriggers() bool {
 	s.step = "replacing triggers with times"
 	was := s.best
 	result := s.runners[0].Replay(&s.best.Case, Options{})
-	s.tryFirst([]shrinkCandidate{func(c *Case) bool {
+	s.acceptFirstFailing([]shrinkCandidate{func(c *Case) bool {
 		for i := range c.Faults {
 			if effect := result.Faults[i].Effect; effect.Kind != 0 {
 				if c.Faults[i].When.Probe != "" {
@@ -326,16 +331,16 @@ func (s *shrinker) tryOtherSeeds() bool {
 				})
 			}
 		}
-		if s.tryFirst(list) < len(list) {
+		if s.acceptFirstFailing(list) < len(list) {
 			return true
 		}
 	}
 	return false
 }
 
-// withoutRange returns a candidate that removes the elements in [start, end) from the combined list of faults and
-// operations.
-func withoutRange(start, end int) shrinkCandidate {
+// removeRangeCandidate returns a candidate that removes the elements in [start, end) from the combined list of faults
+// and operations.
+func removeRangeCandidate(start, end int) shrinkCandidate {
 	return func(c *Case) bool {
 		faults := len(c.Faults)
 		c.Faults = slices.Delete(c.Faults, min(start, faults), min(end, faults))
@@ -352,9 +357,9 @@ func (s *shrinker) dropChunks(chunkSize int) {
 		for e := end; e > 0; e -= chunkSize {
 			start := max(0, e-chunkSize)
 			starts = append(starts, start)
-			list = append(list, withoutRange(start, e))
+			list = append(list, removeRangeCandidate(start, e))
 		}
-		won := s.tryFirst(list)
+		won := s.acceptFirstFailing(list)
 		if won == len(list) {
 			return
 		}

@@ -7,12 +7,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// weakenAll makes the remaining faults and operations shorter, smaller and narrower.
-func (s *shrinker) weakenAll() {
+// simplifyFaultsAndOperations simplifies the faults and operations that could not be removed from the failing case, for
+// example by shortening faults and applying them to fewer nodes.
+func (s *shrinker) simplifyFaultsAndOperations() {
 	s.step = "weakening"
 	for fault := 0; fault < len(s.best.Faults); fault++ {
-		s.weakenTrigger(fault)
-		s.weakenFault(fault)
+		s.simplifyTrigger(fault)
+		s.simplifyFault(fault)
 	}
 	s.simplifyRequests()
 	s.useFewerNodes()
@@ -27,7 +28,7 @@ func (s *shrinker) simplifyRequests() {
 		}
 	}
 	for form := range forms {
-		s.tryEach(func(i int) shrinkCandidate {
+		s.tryEachCandidate(func(i int) shrinkCandidate {
 			if i >= len(s.best.Operations) {
 				return nil
 			}
@@ -43,8 +44,9 @@ func (s *shrinker) simplifyRequests() {
 	}
 }
 
-// weakenTrigger tries to make a fault begin immediately at the first hit of its probe, on any node.
-func (s *shrinker) weakenTrigger(fault int) {
+// simplifyTrigger tries to simplify the trigger of a fault, so that the fault begins without delay at the first hit of
+// its probe on any node.
+func (s *shrinker) simplifyTrigger(fault int) {
 	s.tryCandidate(func(c *Case) bool {
 		by := &c.Faults[fault].When.By
 		named := *by != 0
@@ -67,8 +69,9 @@ func (s *shrinker) weakenTrigger(fault int) {
 	})
 }
 
-// weakenFault reduces the duration, amount and nodes of a fault.
-func (s *shrinker) weakenFault(fault int) {
+// simplifyFault tries to reduce the duration of a fault, its delay or clock offset, and the number of nodes that it
+// affects.
+func (s *shrinker) simplifyFault(fault int) {
 	s.repeatWhileFailing(func(c *Case) bool { return halveDuration(&c.Faults[fault].For, 10*netsim.Millisecond) })
 	s.repeatWhileFailing(func(c *Case) bool {
 		f := &c.Faults[fault]
@@ -78,7 +81,7 @@ func (s *shrinker) weakenFault(fault int) {
 		}
 		return f.Amount != 0 && halveDuration(&f.Amount, netsim.Millisecond)
 	})
-	s.tryEach(func(i int) shrinkCandidate {
+	s.tryEachCandidate(func(i int) shrinkCandidate {
 		one := netsim.Met // remove Met first: named nodes are easier to read
 		if i > netsim.MaxNodes {
 			return nil
@@ -153,7 +156,7 @@ func (s *shrinker) useFewerNodes() {
 			})
 		}
 	}
-	s.tryEach(func(i int) shrinkCandidate {
+	s.tryEachCandidate(func(i int) shrinkCandidate {
 		if i >= len(list) {
 			return nil
 		}
@@ -161,7 +164,8 @@ func (s *shrinker) useFewerNodes() {
 	})
 }
 
-// compressTime shortens the idle gaps between faults and operations, and the chaos phase.
+// compressTime shortens the idle gaps between the faults and operations of the failing case, and moves the end of fault
+// injection (Phases.ChaosEnd) earlier.
 func (s *shrinker) compressTime() {
 	s.step = "shortening idle time"
 	s.repeatWhileFailing(func(c *Case) bool { return c.Phases.moveEarlier(-c.Phases.ChaosEnd/2, c.lastScheduledTime()) })
@@ -236,8 +240,8 @@ func (c *Case) lastScheduledTime() netsim.Time {
 	return latest
 }
 
-// moveEarlier adds the negative duration by to the ends of all phases, but keeps the end of the chaos phase at least a
-// second after latest. It reports whether anything changed.
+// moveEarlier moves the ends of all phases earlier by adding the negative duration by, but keeps p.ChaosEnd at least a
+// second after the time latest. It reports whether anything changed.
 func (p *Phases) moveEarlier(by, latest netsim.Time) bool {
 	by = max(by, latest+netsim.Second-p.ChaosEnd)
 	by -= by % netsim.Second
@@ -248,7 +252,7 @@ func (p *Phases) moveEarlier(by, latest netsim.Time) bool {
 	return true
 }
 
-// roundTimes rounds the times in the best case for readability, wherever the run still fails afterward.
+// roundTimes rounds the times in the shrunk case for readability, wherever the run still fails afterward.
 func (s *shrinker) roundTimes() {
 	s.step = "rounding"
 	for i := range s.best.Branches {

@@ -11,7 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// minSeedsForCoverage is the number of seeds from which a sweep is undecided if it misses a required probe.
+// minSeedsForCoverage is the number of seeds that is expected to hit every required coverage probe. A sweep of at least
+// this many seeds that misses one gets the verdict Undecided.
 const minSeedsForCoverage = 500
 
 // SweepOptions configures Sweep.
@@ -38,7 +39,8 @@ type ProbeStats struct {
 	Seeds uint64 // runs with at least one hit
 }
 
-// Swept is the result of a sweep. Except for Interrupted, it does not depend on the number of workers.
+// Swept is the result of Sweep, which runs a range of seeds. Except for Interrupted, it does not depend on the number
+// of workers.
 type Swept struct {
 	Scenario    string
 	First, Last uint64
@@ -59,7 +61,8 @@ type Swept struct {
 	Stopped           bool          // SweepOptions.FirstFailure ended the sweep early
 }
 
-// Verdict returns the overall verdict. Violated takes precedence over Undecided, and Undecided over Holds.
+// Verdict returns the verdict for the whole range of seeds. A violation (Violated) takes precedence over an
+// inconclusive result (Undecided), and that over a pass (Holds).
 func (s *Swept) Verdict() Verdict {
 	switch {
 	case s.Failed > 0 || s.Review.Verdict() == Violated:
@@ -152,7 +155,7 @@ func (s *Swept) addRun(r *Result) {
 	}
 }
 
-// Reached returns the counts for the named probe.
+// Reached returns how often the named coverage probe was hit, over all seeds.
 func (s *Swept) Reached(name string) ProbeStats { return findProbeStats(s.Probes, name) }
 
 func findProbeStats(probes []ProbeStats, name string) ProbeStats {

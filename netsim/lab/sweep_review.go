@@ -4,7 +4,7 @@ package lab
 // runs and across machines.
 type Tally map[string][]uint64
 
-// Count adds numbers to a row.
+// Count adds numbers, element by element, to the named row of counters. It creates or extends the row as needed.
 func (t *Tally) Count(name string, numbers ...uint64) {
 	if *t == nil {
 		*t = make(Tally)
@@ -34,26 +34,26 @@ func (t Tally) At(name string, column int) uint64 {
 	return 0
 }
 
-// Reviewed is implemented by systems that also check whole sweeps. Some defects show in no single run, such as a
-// tenfold increase in messages.
+// Reviewed is implemented by systems that also check statistics summed over many seeds (a sweep). Some defects show in
+// no single run, such as a tenfold increase in messages.
 type Reviewed interface {
 	// Review checks the summed counters of a sweep with the given number of seeds. It must return the same sections for
 	// every tally.
 	Review(seeds uint64, t Tally) Review
 }
 
-// Review is the assessment of a sweep, by topic.
+// Review is the result of checking the summed statistics of many seeds, with one section per topic.
 type Review []ReviewSection
 
-// ReviewSection is one topic of a review.
+// ReviewSection holds the statistics of many seeds for one topic, and the limits and coverage goals that they missed.
 type ReviewSection struct {
 	Name    string
 	Summary string   // one line; may be empty
 	Table   string   // full statistics, printed on request
 	Broken  []string // exceeded bounds, a sentence each; the sweep is violated
 	Missed  []string // missed coverage goals; the sweep is undecided
-	// Unsteered is true if the bounds apply only to runs of the unbiased Swarm, and not to runs of the biased one that
-	// Swarm.Toward returns.
+	// Unsteered is true if this section's limits hold only when seeds select the systems of a Swarm without bias. They
+	// are then not checked for runs of Swarm.Toward, which favors rarely covered systems.
 	Unsteered bool
 }
 
@@ -71,7 +71,8 @@ func (r Review) Verdict() Verdict {
 	return verdict
 }
 
-// ReviewOf returns the system's review of a tally, or nil if the system does not implement Reviewed.
+// ReviewOf checks t, the counters summed over the given number of seeds, with the system's Review method. It returns
+// nil if the system does not implement Reviewed.
 func ReviewOf(system System, seeds uint64, t Tally) Review {
 	if reviewed, ok := system.(Reviewed); ok {
 		return reviewed.Review(seeds, t)

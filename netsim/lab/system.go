@@ -4,11 +4,11 @@ import "github.com/sequitur-kv/sequitur/netsim"
 
 // System is a system under test, as used by the tools of this package. New builds one from a Plan.
 type System interface {
-	// Name identifies the system in a capsule.
+	// Name identifies the system in replay files (capsules).
 	Name() string
-	// Cast returns the names of the system's nodes and clients, and its required probes.
+	// Cast returns the names of the system's nodes and clients, and the coverage probes that its runs must hit.
 	Cast() Cast
-	// Draw generates the case for a seed.
+	// Draw generates the inputs of a run, its faults and client operations, from a seed.
 	Draw(seed uint64) Case
 	// Runner returns a new runner. Several runners may be used concurrently.
 	Runner() Runner
@@ -25,16 +25,18 @@ type Judged interface {
 	Judge() string
 }
 
-// Swarm is a family of systems, of which each seed selects one. A capsule names the selected system, so it replays
-// the same run even if the swarm changes.
+// Swarm is a family of system configurations, of which each seed selects one (swarm testing). A replay file names the
+// selected system, so it replays the same run even if the family changes.
 type Swarm interface {
 	// Of returns the system that a seed selects.
 	Of(seed uint64) System
-	// Toward returns a swarm that favors the systems which the counters in t show to be least covered.
+	// Toward returns a variant of the swarm that more often selects the systems which have the least coverage according
+	// to the counters in t.
 	Toward(t Tally) System
 }
 
-// Drawn returns the system that runs a seed: the selected one for a Swarm, and otherwise system itself.
+// Drawn returns the system that a seed runs. If system is a Swarm, that is the member which the seed selects, and
+// otherwise it is system itself.
 func Drawn(system System, seed uint64) System {
 	if swarm, ok := system.(Swarm); ok {
 		return swarm.Of(seed)
@@ -42,13 +44,13 @@ func Drawn(system System, seed uint64) System {
 	return system
 }
 
-// Cast lists the participants in the runs of a system.
+// Cast holds the names of a system's nodes and clients, and the coverage probes that its runs must hit.
 type Cast struct {
 	Names   []string // all node names, as in a schedule; the system's nodes come first
 	Nodes   int      // number of the system's nodes, the targets of faults and requests
 	Clients []string // client names, as in the names of operations
 	Again   string   // how to replay a capsule, for its header comment
-	// Sometimes lists the coverage probes that a sweep must hit.
+	// Sometimes lists the coverage probes that at least one seed of a sweep must hit.
 	Sometimes []string
 }
 
@@ -56,7 +58,7 @@ type Cast struct {
 type Runner interface {
 	// Run runs the case generated from a seed.
 	Run(seed uint64) Result
-	// Replay runs a case.
+	// Replay runs the given faults and operations, instead of generating them from a seed.
 	Replay(c *Case, o Options) Result
 }
 

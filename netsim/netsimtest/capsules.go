@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// replaySavedFailures replays the saved capsules of earlier failures, which must now pass. A capsule that belongs to no
-// existing test is also an error, so that it cannot silently stop being run.
+// replaySavedFailures runs the replay files (capsules) saved for earlier failures, which must now pass. A file that
+// belongs to no existing test is also an error, so that it cannot silently stop being run.
 func replaySavedFailures(t testing.TB, system lab.System) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(capsuleDir, "*.capsule")) // the pattern is valid
@@ -35,7 +35,7 @@ func replayFile(t testing.TB, system lab.System, file string) {
 	switch {
 	case name != "" && name != system.Name():
 		if !isNameInTestSource(name) {
-			t.Fatalf("netsim: %s belongs to %s, which no longer exists; put the test's new name in its \"scenario\" line, or delete the file", file, name)
+			t.Fatalf("netsim: the saved failure %s belongs to %s, which no longer exists; put the test's new name in its \"scenario\" line, or delete the file", file, name)
 		}
 	case err != nil:
 		t.Fatalf("netsim: %s: %s", file, strings.TrimPrefix(err.Error(), "lab: "))
@@ -54,7 +54,7 @@ func replayCapsule(t testing.TB, file string, capsule *lab.Capsule) {
 		if flagValue(traceFlag) == "true" {
 			capsule.Run(func(line string) { t.Log(line) })
 		}
-		t.Fatalf("netsim: saved failure %s still fails: %s\n%s%s", file, headline(&result), formatTrace(&result)+failureDetails(&result), writePictureIfRequested(capsule))
+		t.Fatalf("netsim: saved failure %s still fails: %s\n%s%s", file, failureHeadline(&result), formatTrace(&result)+failureDetails(&result), writePictureIfRequested(capsule))
 	}
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Touched == 0 {

@@ -158,7 +158,7 @@ func TestAPanicShowsItsStack(t *testing.T) {
 
 func TestABadConfiguration(t *testing.T) {
 	got := record(t, 9, func(netsim.Seed) Case[int] { return Case[int]{} }).fatal
-	if !strings.Contains(got, "netsim: seed 1: 0 node names") {
+	if !strings.Contains(got, "netsim: seed 1: the number of node names must be") {
 		t.Errorf("the failure says\n%s", got)
 	}
 }

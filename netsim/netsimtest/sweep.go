@@ -20,7 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// capsuleDir holds the capsules of failures, relative to the test's directory.
+// capsuleDir is the directory for the replay files (capsules) of failed runs, relative to the test's directory.
 const capsuleDir = "testdata/netsim"
 
 const nondeterminismMessage = "netsim: seed 1 gives two different runs; the machine depends on something besides its inputs (map order, time.Now, a random source, memory shared between runs)"
@@ -88,19 +88,20 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 		words.Counted(swept.Seeds, "seed"), words.Grouped(swept.Events), words.Grouped(uint64(effective)), words.Grouped(uint64(faults)),
 		words.Counted(swept.Ground.Pairs(), "pair"), swept.Ground.Curve())
 	if swept.Operations > 0 {
-		t.Logf("netsim: %s%s", summarizeOutcomes(&swept), lowResponseWarning(&swept))
+		t.Logf("netsim: %s%s", summarizeOutcomes(&swept), lowResponseRateWarning(&swept))
 	}
-	untested := untestedParts(plan.Script, system, &swept, first.Faults, touched)
+	untested := unusedProbesAndFaults(plan.Script, system, &swept, first.Faults, touched)
 	if swept.Operations > 0 && swept.Answered == 0 {
-		untested = append(untested, noResponsesMessage+conditionText(conditions))
+		untested = append(untested, noResponsesMessage+formatNodeProblems(conditions))
 	}
 	if len(untested) > 0 {
 		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), describeReachedProbes(swept.Probes))
 	}
 }
 
-// untestedParts describes the required probes that were never hit and the scripted faults that never had an effect.
-func untestedParts(script string, system lab.System, swept *lab.Swept, faults netsim.Schedule, touched []bool) (untested []string) {
+// unusedProbesAndFaults describes the required probes that were never hit and the scripted faults that never had an
+// effect.
+func unusedProbesAndFaults(script string, system lab.System, swept *lab.Swept, faults netsim.Schedule, touched []bool) (untested []string) {
 	if len(swept.Unreached) > 0 {
 		untested = append(untested, "coverage probes never reached: "+words.List(swept.Unreached))
 	}
@@ -123,16 +124,16 @@ func summarizeOutcomes(s *lab.Swept) string {
 	return words.Counted(s.Operations, "request") + ": " + strings.Join(each, ", ")
 }
 
-// lowResponseWarning returns a warning if most requests got no response.
-func lowResponseWarning(s *lab.Swept) string {
+// lowResponseRateWarning returns a warning if most requests got no response.
+func lowResponseRateWarning(s *lab.Swept) string {
 	if s.Answered*2 >= s.Operations {
 		return ""
 	}
 	return fmt.Sprintf("; WARNING: only %d %% got a response, so little was tested", s.Answered*100/s.Operations)
 }
 
-// conditionText formats lab.Result.Conditions as indented lines.
-func conditionText(conditions []string) string {
+// formatNodeProblems formats lab.Result.Conditions as indented lines.
+func formatNodeProblems(conditions []string) string {
 	if len(conditions) == 0 {
 		return ""
 	}
@@ -187,7 +188,7 @@ func runSingleSeed(t testing.TB, system lab.System, seed uint64) {
 		shrinkAndReportFailure(t, system, &result)
 	}
 	if result.Operations > 0 && result.Answered == 0 {
-		t.Fatalf("netsim: seed %d tested nothing: %s", seed, noResponsesMessage+conditionText(result.Conditions))
+		t.Fatalf("netsim: seed %d tested nothing: %s", seed, noResponsesMessage+formatNodeProblems(result.Conditions))
 	}
 }
 
@@ -195,7 +196,7 @@ func runSingleSeed(t testing.TB, system lab.System, seed uint64) {
 func shrinkAndReportFailure(t testing.TB, system lab.System, r *lab.Result) {
 	t.Helper()
 	if r.Failure.Slow {
-		t.Fatalf("netsim: seed %d: %s", r.Seed, headline(r))
+		t.Fatalf("netsim: seed %d: %s", r.Seed, failureHeadline(r))
 	}
 	capsule := lab.Record(system, r)
 	all := capsule.Case
@@ -209,7 +210,7 @@ func shrinkAndReportFailure(t testing.TB, system lab.System, r *lab.Result) {
 		result.Story = lab.WithDecided(result.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "netsim: seed %d: %s\n", r.Seed, headline(&result))
+	fmt.Fprintf(&b, "netsim: seed %d: %s\n", r.Seed, failureHeadline(&result))
 	fmt.Fprintf(&b, "  shrunk to %d of %s and %d of %s:\n", len(capsule.Faults), words.Counted(len(all.Faults), "fault"),
 		len(capsule.Operations), words.Counted(len(all.Operations), "request"))
 	for _, f := range capsule.Faults {
@@ -239,7 +240,7 @@ func writePictureIfRequested(c *lab.Capsule) string {
 	result, drawn := lab.Draw(c)
 	out, err := os.Create(file)
 	if err == nil {
-		err = errors.Join(drawn.WriteHTML(out, c.System.Name()+": "+headline(&result)), out.Close())
+		err = errors.Join(drawn.WriteHTML(out, c.System.Name()+": "+failureHeadline(&result)), out.Close())
 	}
 	if err != nil {
 		return fmt.Sprintf("  diagram:   not written: %v\n", err)
@@ -247,7 +248,7 @@ func writePictureIfRequested(c *lab.Capsule) string {
 	return fmt.Sprintf("  diagram:   %s\n", file)
 }
 
-func headline(r *lab.Result) string { return r.Failure.Headline() }
+func failureHeadline(r *lab.Result) string { return r.Failure.Headline() }
 
 // failureDetails returns the stack of a panic, or the last output of a program.
 func failureDetails(r *lab.Result) string {
@@ -296,7 +297,7 @@ func Fuzz[M any](f *testing.F, plan lab.Plan[M]) {
 		if result.Verdict == lab.Violated {
 			capsule := lab.Capsule{System: system, Case: c}
 			capsule.Expect(&result)
-			t.Fatalf("netsim: %s\n%s\n%s", headline(&result), formatTrace(&result), capsule.Format())
+			t.Fatalf("netsim: %s\n%s\n%s", failureHeadline(&result), formatTrace(&result), capsule.Format())
 		}
 	})
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// eventAtMark returns the index of the last event that the mark's node handled up to the mark's time, or -1.
-func (p *Picture) eventAtMark(m mark) int {
+// eventAtAnnotation returns the index of the last event that the node of the annotation m handled at or before m's
+// time, or -1.
+func (p *Picture) eventAtAnnotation(m annotation) int {
 	for i := len(p.events) - 1; i >= 0; i-- {
 		e := &p.events[i]
 		if e.at > m.at || m.node != netsim.NoNode && e.node != m.node {

@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// limitEvents reduces the events to at most limit. In order of priority, it keeps the causes of the marks, the events
-// of faults and processes, the events around the marks, and the events around the faults. If there is no mark, the end
-// of the run counts as one.
+// limitEvents reduces the events to at most limit. In order of priority, it keeps the causes of the annotations added
+// by Mark, the events of faults and processes, the events around the annotations, and the events around the faults. If
+// there is no annotation, the end of the run counts as one.
 func (p *Picture) limitEvents(limit int) {
 	if len(p.events) <= limit {
 		return
@@ -17,7 +17,7 @@ func (p *Picture) limitEvents(limit int) {
 	k := eventSelection{keep: make([]bool, len(p.events)), left: limit}
 	var marks, faults []int
 	for _, m := range slices.Backward(p.marks) {
-		if i := p.eventAtMark(m); i >= 0 {
+		if i := p.eventAtAnnotation(m); i >= 0 {
 			marks = append(marks, i)
 			for _, cause := range slices.Backward(p.causalChain(i)) {
 				k.keepEvent(cause)
@@ -51,7 +51,7 @@ func (p *Picture) limitEvents(limit int) {
 	p.events = kept
 }
 
-// eventSelection selects events up to a limit.
+// eventSelection tracks which events are kept when a run has more than the picture can show.
 type eventSelection struct {
 	keep []bool
 	left int
@@ -64,7 +64,7 @@ func (k *eventSelection) keepEvent(i int) {
 	}
 }
 
-// keepEventsAround keeps up to budget events around the given ones, with the largest radius that fits. It keeps four
+// keepEventsAround keeps the events just before and after each event in around, as many as fit in budget. It keeps four
 // times as many events before each as after it, because earlier events explain more.
 func (k *eventSelection) keepEventsAround(around []int, budget int) {
 	open := make([]int, len(k.keep)+1) // open[i] counts the unselected events among the first i

@@ -36,7 +36,7 @@ type Point struct {
 	Skipped     int         // number of operations omitted just before this one on its line
 }
 
-// Arrow leads from one Point to another. A Strong arrow is part of the explanation.
+// Arrow connects two operations (points) in a Diagram. If Strong is set, it is highlighted as part of the explanation.
 type Arrow struct {
 	From, To int // indices into Points
 	Text     string
@@ -45,10 +45,10 @@ type Arrow struct {
 	Along    bool // drawn straight along its line; other arrows within a line are curved
 }
 
-// unitsPerColumn is the length of one unit of position on the page's time axis.
+// unitsPerColumn converts a Point's horizontal position to the page's time axis: one column is this many time units.
 const unitsPerColumn = 1e6
 
-// diagramData is the input of page/diagram.js. Its points correspond to the events, in the same order.
+// diagramData is the JSON input of page/diagram.js. Points[i] describes the same operation as pageData.Events[i].
 type diagramData struct {
 	Summary string  `json:"summary"`
 	Story   string  `json:"story"`

@@ -47,7 +47,7 @@ func (t traceMicroseconds) MarshalJSON() ([]byte, error) {
 }
 
 // WritePerfetto writes the run in the Trace Event Format, for ui.perfetto.dev and chrome://tracing. It has a track
-// per node, arrows for messages, tracks for the faults, and a track for the causal chain of the last mark.
+// per node, arrows for messages, tracks for the faults, and a track for the causal chain of the last Mark.
 func (p *Picture) WritePerfetto(w io.Writer) error {
 	p.limitEvents(p.eventLimit())
 	t := perfettoTrace{picture: p}
@@ -101,8 +101,8 @@ func (t *perfettoTrace) addNodeEvents() {
 			Name: p.describeEvent(e), Category: e.kind.String(), Phase: "X", Time: traceMicroseconds(e.at), Duration: &lasts[i],
 			Process: nodesProcess, Thread: thread, Args: args,
 		})
-		// Each delivery of a message gets its own arrow, identified by the number of the arrival. Both ends bind to
-		// the slice written last, which is this one.
+		// Each delivery of a message gets its own arrow, whose ID is the number of the arrival event. Perfetto attaches
+		// each end of an arrow to the most recently written slice, which is the one for this event.
 		arrow := traceEvent{Name: "message", Category: "message", Time: traceMicroseconds(e.at), Process: nodesProcess, Thread: thread}
 		for _, number := range copies[e.number] {
 			arrow.Phase, arrow.ID = "s", strconv.FormatUint(number, 10)
@@ -115,7 +115,7 @@ func (t *perfettoTrace) addNodeEvents() {
 	}
 }
 
-// sliceDurations returns the slice duration of each event.
+// sliceDurations returns how long each event is drawn in the Perfetto timeline.
 func (p *Picture) sliceDurations() []traceMicroseconds {
 	lasts := make([]traceMicroseconds, len(p.events))
 	type times struct{ at, next netsim.Time }
@@ -140,7 +140,8 @@ func (p *Picture) sliceDurations() []traceMicroseconds {
 	return lasts
 }
 
-// arrivalsBySend maps the number of each send to the numbers of its arrivals.
+// arrivalsBySend maps the event number of each sent message to the event numbers of its deliveries. A duplicated
+// message has several.
 func (p *Picture) arrivalsBySend() map[uint64][]uint64 {
 	copies := make(map[uint64][]uint64)
 	for i := range p.events {
@@ -167,8 +168,8 @@ func (t *perfettoTrace) addFaultTracks() {
 	}
 }
 
-// addFailureTrack writes the marks as global instant events, and the causal chain of the last mark as consecutive
-// slices.
+// addFailureTrack writes the annotations added by Mark as global instant events. It writes the chain of events that
+// caused the last annotation, the failure, as consecutive slices on a separate track.
 func (t *perfettoTrace) addFailureTrack() {
 	p := t.picture
 	if len(p.marks) == 0 {
@@ -178,7 +179,7 @@ func (t *perfettoTrace) addFailureTrack() {
 	for _, m := range p.marks {
 		t.add(traceEvent{Name: m.text, Category: "mark", Phase: "i", Scope: "g", Time: traceMicroseconds(m.at), Process: failureProcess, Thread: 1})
 	}
-	chain := p.causalChain(p.eventAtMark(p.marks[len(p.marks)-1]))
+	chain := p.causalChain(p.eventAtAnnotation(p.marks[len(p.marks)-1]))
 	for i, index := range chain {
 		e, lasts := &p.events[index], traceMicroseconds(netsim.Microsecond)
 		if i+1 < len(chain) {

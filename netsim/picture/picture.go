@@ -40,20 +40,20 @@ const DefaultLimit = 20_000
 // maxEventTextBytes bounds the text of one event, in bytes.
 const maxEventTextBytes = 2000
 
-// Picture collects the observations of one run.
+// Picture collects the events of one simulated run and renders them as a timeline diagram.
 type Picture struct {
 	// Limit is the maximum number of events shown; zero means DefaultLimit. For a longer run, the picture keeps the
-	// causes of the marks and the events around marks and faults (or the end of the run, if there is no mark yet),
-	// and shows the gaps. After a much longer run, the events around a new mark may already be gone. In that case,
-	// set the mark first and repeat the run with the same seed.
+	// causes of the annotations added by Mark and the events around annotations and faults (or the end of the run, if
+	// there is no annotation yet), and shows the gaps. After a much longer run, the events around a new annotation may
+	// already be gone. In that case, call Mark first and repeat the run with the same seed.
 	Limit int
-	// Holds is true if the run had no violation, so that the marks are only annotations.
+	// Holds is true if the run passed. The last annotation added by Mark is then not shown as a violation.
 	Holds bool
 
 	names []string
 	// events holds the retained events, sorted by number.
 	events []event
-	marks  []mark
+	marks  []annotation
 	// faults holds the texts of the faults that have begun, by index.
 	faults map[int]string
 	// seen is the number of the latest event, and until is its time.
@@ -72,8 +72,8 @@ type event struct {
 	text, why     string
 }
 
-// mark is an annotation added by Mark.
-type mark struct {
+// annotation is a text that Mark has attached to a time and a node.
+type annotation struct {
 	at   netsim.Time
 	node netsim.NodeID
 	text string
@@ -108,10 +108,10 @@ func (p *Picture) Observe(o netsim.Observation) {
 	p.seen, p.until = o.Number, o.At
 }
 
-// Mark annotates a time at a node, or at no particular node with netsim.NoNode. The last mark is the violation, and
-// earlier marks give its context.
+// Mark adds a text annotation at the given time and node, or at no particular node with netsim.NoNode. The last
+// annotation is shown as the violation, and earlier ones give its context.
 func (p *Picture) Mark(at netsim.Time, node netsim.NodeID, text string) {
-	p.marks = append(p.marks, mark{at, node, truncateText(text)})
+	p.marks = append(p.marks, annotation{at, node, truncateText(text)})
 }
 
 func (p *Picture) eventLimit() int {

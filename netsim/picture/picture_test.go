@@ -78,7 +78,7 @@ func TestChainLeadsFromTheBeginningToTheMark(t *testing.T) {
 	play(t, p, twoFaults, 100*netsim.Millisecond)
 	p.Mark(85*netsim.Millisecond, 0, "a is wrong")
 	var steps []string
-	for _, i := range p.causalChain(p.eventAtMark(p.marks[0])) {
+	for _, i := range p.causalChain(p.eventAtAnnotation(p.marks[0])) {
 		steps = append(steps, fmt.Sprint(p.events[i].at, " ", p.names[p.events[i].node], " ", p.describeEvent(&p.events[i])))
 	}
 	want := `81ms a woke

@@ -97,7 +97,7 @@ type pageData struct {
 // the causing event, and the indexes in Texts of the event's text and of the reason for a message loss.
 type eventRow [8]int64
 
-// Special values for the index of a cause.
+// Special values for the element of an eventRow that holds the index of the causing event.
 const (
 	noCause      = -1
 	missingCause = -2 // the cause was dropped by limitEvents
@@ -143,7 +143,7 @@ func (p *Picture) pageData() pageData {
 		}
 	}
 	for _, m := range p.marks {
-		event := p.eventAtMark(m)
+		event := p.eventAtAnnotation(m)
 		d.Marks = append(d.Marks, markData{m.at, int(m.node), texts.add(m.text), event, p.causalChain(event)})
 	}
 	for _, g := range p.omittedIntervals() {

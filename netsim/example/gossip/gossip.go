@@ -62,12 +62,12 @@ func New(boot netsim.Boot[Counts], n int, goal uint64, every netsim.Time) *Count
 	return c
 }
 
-// Start schedules the first step.
+// Start sets the timer for the first increment.
 func (c *Counter) Start(now netsim.Clock, out *netsim.Outbox[Counts]) {
 	out.WakeAt(now.Mono + c.random.Between(1, c.every))
 }
 
-// Wake counts one step and sends the counts to a random peer.
+// Wake increments the node's own count, unless it has reached the goal, and sends all counts to a random peer.
 func (c *Counter) Wake(now netsim.Clock, out *netsim.Outbox[Counts]) {
 	out.WakeAt(now.Mono + c.every)
 	if c.counts[c.id] < c.goal {
@@ -102,7 +102,7 @@ func (c *Counter) Receive(_ netsim.Clock, _ netsim.NodeID, counts Counts, out *n
 	}
 }
 
-// AppendState lets the digest of a run cover the counts.
+// AppendState implements netsim.Stater, so that the counts are included in the hash of the run.
 func (c *Counter) AppendState(buf []byte) []byte { return Encode(buf, c.counts) }
 
 // Total returns the sum of all counts known to this node.
@@ -128,7 +128,7 @@ func Invariant(w *netsim.World[Counts]) error {
 		own := w.Node(about).(*Counter).counts[about]
 		for by := range netsim.NodeID(w.Len()) {
 			if known := w.Node(by).(*Counter).counts[about]; known > own {
-				return fmt.Errorf("gossip: %s has the count %d for %s, whose own count is only %d",
+				return fmt.Errorf("gossip: node %s has recorded the count %d for node %s, but that node's own count is only %d",
 					w.Name(by), known, w.Name(about), own)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// writeFailureCapsules writes the capsules of the first failures and records their file names.
+// writeFailureCapsules writes a replay file (capsule) for each of the first failed runs, and records the file names.
 func (c *commandState) writeFailureCapsules(system lab.System, results []lab.Result) error {
 	c.written = make(map[uint64]string)
 	for i := range results {
@@ -29,7 +29,7 @@ func (c *commandState) writeFailureCapsules(system lab.System, results []lab.Res
 	return nil
 }
 
-// makeCapsuleDir creates the directory for capsules if it does not exist.
+// makeCapsuleDir creates the directory for replay files (capsules) if it does not exist.
 func makeCapsuleDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return capsuleWriteError(err)

@@ -30,7 +30,7 @@ func (p *Program) explorableSystems() []lab.Explorable {
 	return all
 }
 
-// exploreCommand is an exploration as configured on the command line.
+// exploreCommand holds the settings of the explore command, which tries every order of a few events.
 type exploreCommand struct {
 	*commandState
 	lab.Exploration
@@ -121,7 +121,7 @@ func (p *Program) exploreFlagName() string {
 	return p.ExploreFlag
 }
 
-// runPath runs one path and prints the result like the run command.
+// runPath runs the single order of events given by --path, and prints the result like the run command.
 func (x *exploreCommand) runPath(text, trace string) error {
 	path, err := explore.ParsePath(text)
 	if err != nil {
@@ -152,7 +152,7 @@ func (x *exploreCommand) runPath(text, trace string) error {
 // report prints the result of an exploration. The error carries the exit code.
 func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	if x.json {
-		return exitWithVerdict(e.Verdict(), writeJSON(x.stdout, x.exploredJSON(e)))
+		return exitWithVerdict(e.Verdict(), writeJSON(x.stdout, x.resultJSON(e)))
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", &x.Exploration)
@@ -170,7 +170,7 @@ func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	case lab.Violated:
 		fmt.Fprintf(&b, "%s\n", inBoldRed(fmt.Sprintf("%s of %s failed", words.Grouped(e.Failed), orders)))
 	case lab.Undecided:
-		fmt.Fprintf(&b, "%s: no violation so far, %s left\n", orders, words.Grouped(e.Left))
+		fmt.Fprintf(&b, "%s: no violation so far, %s paths left to explore\n", orders, words.Grouped(e.Left))
 	}
 	seconds := max(elapsed.Seconds(), 1e-9)
 	fmt.Fprintf(&b, "  states       %s distinct, in %s paths; %s paths ended early at a state already visited\n", words.Grouped(e.States), words.Grouped(e.Walked), words.Grouped(e.Joined))
@@ -184,7 +184,7 @@ func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	return exitWithVerdict(e.Verdict(), err)
 }
 
-// reproduceCommand returns the command that reruns a path.
+// reproduceCommand returns the command line that reruns one explored order of events.
 func (x *exploreCommand) reproduceCommand(path explore.Path) string {
 	noFaults := ""
 	if len(x.Bounds.Faults) == 0 {
@@ -193,16 +193,17 @@ func (x *exploreCommand) reproduceCommand(path explore.Path) string {
 	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlagName(), x.name, x.From, x.Bounds.Depth, noFaults, path)
 }
 
-// exploredJSON returns the JSON result. The key for the system's name is the name of its flag.
-func (x *exploreCommand) exploredJSON(e *lab.Explored) map[string]any {
+// resultJSON returns the result of an exploration for --json. The system's name is stored under the name of the flag
+// that selects it (Program.ExploreFlag).
+func (x *exploreCommand) resultJSON(e *lab.Explored) map[string]any {
 	reached := make(map[string]uint64)
 	for _, p := range e.Probes {
 		reached[p.Name] = p.Seeds
 	}
-	failures := make([]exploredFailureJSON, 0, len(e.Failures))
+	failures := make([]failedPathJSON, 0, len(e.Failures))
 	for i := range e.Failures {
 		f := e.Failures[i].Result.Failure
-		failures = append(failures, exploredFailureJSON{
+		failures = append(failures, failedPathJSON{
 			Path: e.Failures[i].Path.String(), Kind: string(f.Kind), Name: f.Name, Explanation: f.Explanation, Reproduce: x.reproduceCommand(e.Failures[i].Path),
 		})
 	}
@@ -218,7 +219,7 @@ func (x *exploreCommand) exploredJSON(e *lab.Explored) map[string]any {
 	}
 }
 
-type exploredFailureJSON struct {
+type failedPathJSON struct {
 	Path        string `json:"path"`
 	Kind        string `json:"kind"`
 	Name        string `json:"name"`

@@ -57,7 +57,8 @@ combinations with the least recent coverage. The exit codes are the same as for 
 	return command
 }
 
-// huntResult accumulates the results of one scenario over all its time slices.
+// huntResult accumulates the results of one scenario in the hunt command, which runs each scenario repeatedly for a
+// short time slice.
 type huntResult struct {
 	Scenario   string            `json:"scenario"`
 	Seeds      uint64            `json:"seeds"`
@@ -69,15 +70,16 @@ type huntResult struct {
 	Tally      lab.Tally         `json:"tally,omitempty"`
 
 	system lab.System
-	// unbiasedTally sums the counters of the seeds that ran without a bias toward rare features. The system's bounds
-	// apply only to those seeds.
+	// unbiasedTally sums the counters of the seeds that ran without a bias toward rare features (see lab.Swarm.Toward).
+	// The system's limits on these counters apply only to those seeds.
 	unbiasedTally lab.Tally
 	unbiasedSeeds uint64
 	recent        lab.Tally // counters of all seeds, with exponential decay
 	intervals     int
 }
 
-// runHunt runs fresh seeds of the systems in turn for the given duration, and prints the results.
+// runHunt implements the hunt command. It runs random seeds of each system in turn for the given duration, and prints
+// the results.
 func runHunt(ctx context.Context, c *commandState, systems []lab.System, duration time.Duration, workers int) error {
 	begin := time.Now()
 	ctx, cancel := context.WithDeadline(ctx, begin.Add(duration))
@@ -107,11 +109,11 @@ func runHunt(ctx context.Context, c *commandState, systems []lab.System, duratio
 			return err
 		}
 	}
-	return c.concludeHunt(all, time.Since(begin))
+	return c.finishHunt(all, time.Since(begin))
 }
 
-// concludeHunt reviews and prints the results of all scenarios.
-func (c *commandState) concludeHunt(all []*huntResult, duration time.Duration) error {
+// finishHunt checks the summed counters of each scenario at the end of the hunt command, and prints the results.
+func (c *commandState) finishHunt(all []*huntResult, duration time.Duration) error {
 	var whole lab.Swept
 	var reviews strings.Builder
 	for _, x := range all {
@@ -140,14 +142,14 @@ func (c *commandState) concludeHunt(all []*huntResult, duration time.Duration) e
 	return exitWithVerdict(whole.Verdict(), err)
 }
 
-// runTimeSlice runs fresh seeds for one time slice. A swarm alternates between intervals with and without a bias toward
-// rare features.
+// runTimeSlice runs random seeds of the scenario for the duration slice. If the scenario is a lab.Swarm, it alternates
+// between intervals with and without a bias toward rare features.
 func (x *huntResult) runTimeSlice(ctx context.Context, c *commandState, slice time.Duration, workers int) error {
 	ctx, cancel := context.WithTimeout(ctx, slice)
 	defer cancel()
 	swarm, ok := x.system.(lab.Swarm)
 	if !ok {
-		return x.runFreshSeeds(ctx, c, x.system, workers)
+		return x.runRandomSeeds(ctx, c, x.system, workers)
 	}
 	for {
 		system := x.system
@@ -160,18 +162,18 @@ func (x *huntResult) runTimeSlice(ctx context.Context, c *commandState, slice ti
 			}
 		}
 		stretch, cancel := context.WithTimeout(ctx, steerInterval)
-		err := x.runFreshSeeds(stretch, c, system, workers)
+		err := x.runRandomSeeds(stretch, c, system, workers)
 		if cancel(); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
 }
 
-// runFreshSeeds runs fresh seeds of a system until ctx is done. Failures are printed right away, because a hunt takes
-// long.
-func (x *huntResult) runFreshSeeds(ctx context.Context, c *commandState, system lab.System, workers int) error {
+// runRandomSeeds runs random seeds of a system until ctx is done. Failures are printed right away, because the hunt
+// command runs for a long time.
+func (x *huntResult) runRandomSeeds(ctx context.Context, c *commandState, system lab.System, workers int) error {
 	c.scenario = system.Name()
-	first, _ := freshSeedRange()
+	first, _ := randomSeedRange()
 	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
 	x.Seeds += swept.Seeds
 	x.Failed += swept.Failed

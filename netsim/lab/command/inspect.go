@@ -21,7 +21,7 @@ To continue from a moment with different random choices, add a line such as "bra
 capsule, above "expect".`,
 		Args: func(command *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return fmt.Errorf("expected a capsule file and a moment, for example: %s seed-7.capsule 9.6s", command.CommandPath())
+				return fmt.Errorf("expected a capsule file and a time or probe name to stop at, for example: %s seed-7.capsule 9.6s", command.CommandPath())
 			}
 			return nil
 		},

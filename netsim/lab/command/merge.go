@@ -48,8 +48,9 @@ type seedRange struct {
 	Last  uint64 `json:"last"`
 }
 
-// missingSeedsAtEnds lists the seeds of the whole range that come before First and after Last.
-func (s *sweepJSON) missingSeedsAtEnds() (before, after []string) {
+// missingSeedsBeforeAndAfter returns the parts of the requested seed range that this result does not cover: those
+// before s.First and those after s.Last.
+func (s *sweepJSON) missingSeedsBeforeAndAfter() (before, after []string) {
 	if s.Whole != nil && s.Whole.First < s.First {
 		before = []string{fmt.Sprintf("%d..%d", s.Whole.First, s.First-1)}
 	}
@@ -109,7 +110,7 @@ The exit codes are the same as for sweep. If a part is missing, the result is un
 			if err != nil {
 				return err
 			}
-			return c.reportMerged(&whole, len(parts))
+			return c.reportMergedSweeps(&whole, len(parts))
 		},
 	}
 	c.addShowFlag(command)
@@ -167,7 +168,7 @@ func (c *commandState) mergeSweeps(parts []sweepJSON) (whole sweepJSON, err erro
 		case p.Scenario != whole.Scenario:
 			return whole, fmt.Errorf("cannot merge results of different scenarios, %s and %s; merge each scenario separately", whole.Scenario, p.Scenario)
 		case i > 0 && p.First <= whole.Last:
-			return whole, fmt.Errorf("seeds %d..%d are in two results; remove one of them", p.First, min(p.Last, whole.Last))
+			return whole, fmt.Errorf("cannot merge: seeds %d..%d appear in two results; remove one of those results", p.First, min(p.Last, whole.Last))
 		case i > 0 && p.First > whole.Last+1:
 			whole.Missing = append(whole.Missing, fmt.Sprintf("%d..%d", whole.Last+1, p.First-1))
 		}
@@ -183,7 +184,7 @@ func (c *commandState) mergeSweeps(parts []sweepJSON) (whole sweepJSON, err erro
 		whole.SeedsPerSecond += p.SeedsPerSecond
 		whole.EventsPerSecond += p.EventsPerSecond
 		whole.Failures = append(whole.Failures, p.Failures...)
-		ends := slices.Concat(p.missingSeedsAtEnds()) // missing in an earlier merge, but other results may cover them
+		ends := slices.Concat(p.missingSeedsBeforeAndAfter()) // missing in an earlier merge, but other results may cover them
 		whole.Missing = append(whole.Missing, slices.DeleteFunc(p.Missing, func(m string) bool { return slices.Contains(ends, m) })...)
 		if p.Whole != nil {
 			known := cmp.Or(whole.Whole, p.Whole)
@@ -194,18 +195,18 @@ func (c *commandState) mergeSweeps(parts []sweepJSON) (whole sweepJSON, err erro
 			whole.Reached[name] += p.Reached[name]
 		}
 	}
-	before, after := whole.missingSeedsAtEnds()
+	before, after := whole.missingSeedsBeforeAndAfter()
 	whole.Missing = append(slices.Insert(whole.Missing, 0, before...), after...)
 	if _, err := c.findSystem(whole.Scenario); err != nil && whole.Tallied > 0 {
 		return whole, fmt.Errorf("cannot check the results: %w", err)
 	}
-	swept := whole.toSwept(c)
+	swept := whole.toSweepResult(c)
 	whole.Verdict, whole.Complaints = swept.Verdict().String(), reviewProblems(swept.Review)
 	return whole, nil
 }
 
-// toSwept returns a lab.Swept with the fields that determine the verdict.
-func (s *sweepJSON) toSwept(c *commandState) lab.Swept {
+// toSweepResult converts a JSON sweep result to a lab.Swept. It sets only the fields that determine the verdict.
+func (s *sweepJSON) toSweepResult(c *commandState) lab.Swept {
 	swept := lab.Swept{Passed: s.Passed, Undecided: s.Undecided, Interrupted: len(s.Missing) > 0}
 	swept.Seeds, swept.Failed = s.Seeds, s.Failed
 	if system, err := c.findSystem(s.Scenario); err == nil {
@@ -215,8 +216,8 @@ func (s *sweepJSON) toSwept(c *commandState) lab.Swept {
 	return swept
 }
 
-func (c *commandState) reportMerged(s *sweepJSON, parts int) error {
-	swept := s.toSwept(c)
+func (c *commandState) reportMergedSweeps(s *sweepJSON, parts int) error {
+	swept := s.toSweepResult(c)
 	verdict := swept.Verdict()
 	if c.json {
 		return exitWithVerdict(verdict, writeJSON(c.stdout, s))

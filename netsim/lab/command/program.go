@@ -55,7 +55,8 @@ type Program struct {
 	FindHelp string // appended to the help of --scenario, which lists only the first few names
 	// Explorable lists the systems for the explore command. Nil means those in Systems that support it.
 	Explorable []lab.Explorable
-	// ExploreFlag is the name of the flag that selects one of them. The default is "scenario".
+	// ExploreFlag is the name of the explore command's flag that selects a system from Explorable. The default is
+	// "scenario".
 	ExploreFlag string
 	// Judge names an optional extra check and the flag that enables it; see lab.Judged. JudgeHelp is the flag's help
 	// text.
@@ -64,7 +65,8 @@ type Program struct {
 	Figures func() Stats
 	// Draw, if not nil, renders an HTML page for the run of a seed.
 	Draw func(w io.Writer, system lab.System, seed uint64) error
-	// TableAliases maps former names of review tables to their current names. --show accepts both.
+	// TableAliases maps former names of the statistics tables that --show prints to their current names. The flag
+	// accepts both.
 	TableAliases map[string]string
 	// More holds additional commands. Their errors are reported as usage or input errors, unless they come from Exit.
 	More []*cobra.Command

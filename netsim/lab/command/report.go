@@ -60,7 +60,7 @@ func (c *commandState) describeRun(b *strings.Builder, r *lab.Result) {
 	for i, p := range r.Probes {
 		names[i] = fmt.Sprintf("%s %s", p.Name, words.Grouped(p.Count))
 	}
-	fmt.Fprintf(b, "  probes       %s\n", orNone(strings.Join(names, " · ")))
+	fmt.Fprintf(b, "  probes       %s\n", textOrNone(strings.Join(names, " · ")))
 	describeExemptions(b, r)
 	fmt.Fprintf(b, "  events       %s in %v of virtual time\n", words.Grouped(r.Events), r.Virtual.Duration().Round(time.Millisecond))
 	fmt.Fprintf(b, "  digest       %016x\n", r.Digest)
@@ -103,7 +103,8 @@ func (c *commandState) reportSweep(system lab.System, s *lab.Swept, whole *seedR
 	return exitWithVerdict(s.Verdict(), err)
 }
 
-// slowestSeedSuffix names the seed with the longest recovery. It returns "" if no response was delayed.
+// slowestSeedSuffix returns text such as " (seed 7)" for the seed that took longest to respond after the faults ended.
+// It returns "" if no response was delayed.
 func slowestSeedSuffix(s *lab.Swept) string {
 	if s.Recovery.Longest == 0 {
 		return ""
@@ -161,7 +162,7 @@ func describeUnrecoverable(b *strings.Builder, r *lab.Result) {
 	}
 }
 
-// describeExemptions prints the exemptions from rules that a run used.
+// describeExemptions prints the checks that were waived in a run because an injected fault justifies it.
 func describeExemptions(b *strings.Builder, r *lab.Result) {
 	head := "exemptions"
 	for _, line := range r.Excused {
@@ -329,7 +330,7 @@ func inGreen(text string) string { return color.New(color.FgGreen).Sprint(text) 
 
 func inBoldRed(text string) string { return color.New(color.FgRed, color.Bold).Sprint(text) }
 
-func orNone(text string) string {
+func textOrNone(text string) string {
 	if text == "" {
 		return "none"
 	}

@@ -3,8 +3,8 @@ package command
 import "testing"
 
 func TestFreshSeedsDiffer(t *testing.T) {
-	first, last := freshSeedRange()
-	other, _ := freshSeedRange()
+	first, last := randomSeedRange()
+	other, _ := randomSeedRange()
 	if first == other || last-first+1 != defaultSweepSeeds {
 		t.Errorf("%d..%d, then %d", first, last, other)
 	}

@@ -11,10 +11,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxProblemsPerSection is the number of exceeded bounds and missed coverage goals printed per section.
+// maxProblemsPerSection is the maximum number of exceeded limits and missed coverage goals that are printed for each
+// section of a lab.Review.
 const maxProblemsPerSection = 8
 
-// addShowFlag adds the --show flag if the systems check whole sweeps (see lab.Reviewed).
+// addShowFlag adds the --show flag, which prints tables of statistics, if the systems provide any (see lab.Reviewed).
 func (c *commandState) addShowFlag(command *cobra.Command) {
 	var known []string
 	for _, section := range lab.ReviewOf(c.Systems[0], 0, nil) {
@@ -56,7 +57,7 @@ func (c *commandState) describeReview(b *strings.Builder, review lab.Review) {
 	}
 }
 
-// reviewProblems returns the exceeded bounds and missed coverage goals of a review.
+// reviewProblems returns one line for each limit that a range of seeds exceeded and each coverage goal that it missed.
 func reviewProblems(review lab.Review) (all []string) {
 	for _, section := range review {
 		all = slices.Concat(all, section.Broken, section.Missed)

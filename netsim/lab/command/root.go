@@ -25,7 +25,8 @@ type commandState struct {
 	written        map[uint64]string // capsule file names, by seed
 }
 
-// selectedSystem returns the system selected by --scenario, with the extra check if it is enabled.
+// selectedSystem returns the system selected by --scenario. It enables the optional check Program.Judge if its flag is
+// set.
 func (c *commandState) selectedSystem() (lab.System, error) {
 	s, err := c.findSystem(c.scenario)
 	if err != nil || !c.judged {
@@ -63,12 +64,12 @@ func (c *commandState) addRunFlags(command *cobra.Command) {
 	c.addCapsulesFlag(command)
 }
 
-// addCapsulesFlag adds the flag of commands that write capsules.
+// addCapsulesFlag adds the --capsules flag, which sets the directory for the replay files of failed runs.
 func (c *commandState) addCapsulesFlag(command *cobra.Command) {
 	command.Flags().StringVar(&c.capsules, "capsules", ".", "write a capsule (replay file) for each failure to `DIR`; \"\" disables this")
 }
 
-// rejectUnknownCommand rejects an unknown command.
+// rejectUnknownCommand returns an error that lists the known subcommands if args names an unknown one.
 func rejectUnknownCommand(command *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

@@ -51,7 +51,7 @@ failure trace. The result is deterministic.`,
 			if err != nil {
 				return err
 			}
-			return reportShrunk(c, output, &capsule, &shrunk, time.Since(begin))
+			return reportShrinkResult(c, output, &capsule, &shrunk, time.Since(begin))
 		},
 	}
 	command.Flags().StringVarP(&output, "output", "o", "", "write the result to `FILE`, overwriting it (default: NAME.min.capsule, or the next unused name)")
@@ -59,10 +59,10 @@ failure trace. The result is deterministic.`,
 	return command
 }
 
-func reportShrunk(c *commandState, file string, from *lab.Capsule, s *lab.Shrunk, elapsed time.Duration) error {
+func reportShrinkResult(c *commandState, file string, from *lab.Capsule, s *lab.Shrunk, elapsed time.Duration) error {
 	to := &s.Capsule
 	if c.json {
-		err := writeJSON(c.stdout, shrunkJSON{
+		err := writeJSON(c.stdout, shrinkResultJSON{
 			File: file, Rule: to.Rule, Kind: string(s.Result.Failure.Kind), Faults: len(to.Faults), Operations: len(to.Operations),
 			FromFaults: len(from.Faults), FromOperations: len(from.Operations),
 			Runs: s.Runs, Seconds: elapsed.Seconds(), Complete: s.Complete,
@@ -99,7 +99,7 @@ func writeTrace(b *strings.Builder, story []lab.TraceEntry) {
 	}
 }
 
-type shrunkJSON struct {
+type shrinkResultJSON struct {
 	File           string  `json:"file"`
 	Rule           string  `json:"rule"`
 	Kind           string  `json:"kind"`

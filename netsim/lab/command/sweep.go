@@ -33,7 +33,7 @@ combine the outputs with merge.`,
 			if err != nil {
 				return err
 			}
-			first, last := freshSeedRange()
+			first, last := randomSeedRange()
 			if seeds != "" {
 				if first, last, err = ParseSeeds(seeds); err != nil {
 					return err
@@ -129,8 +129,8 @@ func invalidPartError(text string) error {
 	return fmt.Errorf("invalid --part %q: expected I/N with I less than N, such as 0/10 for the first of ten parts", text)
 }
 
-// freshSeedRange returns a random range of seeds that has probably never been run.
-func freshSeedRange() (first, last uint64) {
+// randomSeedRange returns a random range of seeds that has probably never been run.
+func randomSeedRange() (first, last uint64) {
 	first = rand.Uint64N(1<<40)*defaultSweepSeeds + 1
 	return first, first + defaultSweepSeeds - 1
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// Lab holds the systems and lessons that the page offers.
+// Lab holds the simulated systems and the annotated example runs (lessons) that the browser page offers.
 type Lab struct {
 	Systems []lab.System // see lab.New
 	// Find looks up the system that a capsule names. Set it if there are systems besides those in Systems.
@@ -128,7 +128,7 @@ func (l *Lab) handle(q *pageRequest) (a pageResponse, err error) {
 		return l.findFailingSeed(q)
 	case "picture":
 		if l.drawn == nil {
-			return a, errors.New("nothing has run yet")
+			return a, errors.New("there is no picture to show, because no simulation has run yet")
 		}
 		var page strings.Builder
 		err := l.drawn.WriteHTML(&page, l.title)
