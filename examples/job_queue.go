@@ -14,8 +14,8 @@ type Queue struct {
 	Lease time.Duration // time to live of a job's lease: how long a dead worker keeps its job
 }
 
-// Work performs a job and returns the writes that make up its result. Its context is canceled when another worker may
-// take the job.
+// Work performs a job and returns the writes that store its result. Its context is canceled when the worker's lease on
+// the job ends, after which another worker may take the job.
 type Work func(ctx context.Context, job string) ([]client.Part, error)
 
 // Submit adds a job, unless it is already queued.
@@ -23,7 +23,7 @@ func (q Queue) Submit(ctx context.Context, job string) error {
 	return q.Store.Put(ctx, "job/"+job, "waiting", client.IfAbsent())
 }
 
-// Drain makes one pass over the jobs, and performs those that no other worker holds.
+// Drain makes one pass over the queued jobs, and performs each job that no other worker has leased.
 func (q Queue) Drain(ctx context.Context, worker string, work Work) error {
 	for key, err := range q.Store.Keys(ctx, "job/") {
 		if err == nil {

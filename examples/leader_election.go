@@ -7,14 +7,14 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// Election elects one leader at a time. Only the current leader can write the journal, even if an earlier one still
-// believes that it leads.
+// Election elects one leader at a time. Only the current leader can write to a shared journal of decisions, even if an
+// earlier leader still believes that it leads.
 type Election struct {
 	Store *client.Store
 	Lease time.Duration // time to live of the leader's lease: how long it takes to replace a dead leader
 }
 
-// Term is a journal entry: a leader's fencing token, and the number of decisions that it made.
+// Term is the journal entry of one leader: the fencing token of its lease, and the number of decisions that it made.
 type Term struct {
 	Number    int64
 	Decisions int
@@ -39,7 +39,7 @@ func (e Election) Decide(ctx context.Context, lease *client.Lease) error {
 	return err
 }
 
-// Journal returns the terms in the order in which they were written.
+// Journal returns the journal's entries, one per term of a leader, in the order in which they were written.
 func (e Election) Journal(ctx context.Context) (terms []Term, err error) {
 	_, err = e.Store.Get(ctx, "journal", &terms)
 	return terms, err

@@ -186,7 +186,7 @@ func TestJudgeFlags(t *testing.T) {
 		{"judge --level monotonic-reads album.edn.gz", command.ExitHolds, "monotonic reads holds"},
 		{"--json judge album.edn.gz", command.ExitViolated, `"format": "edn"`},
 		{"judge album.txt --level linearizable,mr", command.ExitUndecided, "has no times"},
-		{"judge album.txt missing.txt", command.ExitUsage, "1 not read"},
+		{"judge album.txt missing.txt", command.ExitUsage, "unreadable: 1"},
 	} {
 		stdout, stderr, code := startIn(t, dir, binary, strings.Fields(test.args)...)
 		if code != test.code || !strings.Contains(stdout, test.want) {

@@ -44,7 +44,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 				return listExemptions(c, wanted)
 			}
 			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
-				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, ruleRemarks(r)}, " "))
+				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, formatRuleNotes(r)}, " "))
 				return slices.ContainsFunc(wanted, func(word string) bool {
 					if section, err := strconv.Atoi(strings.TrimPrefix(word, "§")); err == nil {
 						return section != r.Spec
@@ -56,7 +56,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 				return fmt.Errorf("no rule matches %q", strings.Join(wanted, " "))
 			}
 			if cost {
-				return listRuleCosts(c, found, scenario, seeds)
+				return profileRuleChecks(c, found, scenario, seeds)
 			}
 			return printJSONOrText(c, found, func(w io.Writer) {
 				for i, r := range found {
@@ -67,7 +67,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 					if r.Spec != 0 {
 						section = "§" + strconv.Itoa(r.Spec)
 					}
-					printWithHangingIndent(w, fmt.Sprintf("  %-38s %-4s", r.Name, section), r.Says+" ("+ruleRemarks(r)+")")
+					printWithHangingIndent(w, fmt.Sprintf("  %-38s %-4s", r.Name, section), r.Says+" ("+formatRuleNotes(r)+")")
 				}
 			})
 		},
@@ -81,10 +81,11 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 	return command
 }
 
-// listExemptions prints the exemptions that match all of the wanted words.
+// listExemptions prints the exemptions, the conditions under which the simulator does not enforce a rule. It prints
+// only those whose text contains all of the wanted words.
 func listExemptions(c *cobra.Command, wanted []string) error {
 	found := slices.DeleteFunc(kvsim.Excuses(), func(e kvsim.Excuse) bool {
-		text := strings.ToLower(e.Name + " " + e.Says + " " + exemptionCauses(&e) + " " + strings.Join(e.Faults, " "))
+		text := strings.ToLower(e.Name + " " + e.Says + " " + formatExemptionConditions(&e) + " " + strings.Join(e.Faults, " "))
 		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 	})
 	if len(found) == 0 {
@@ -93,14 +94,14 @@ func listExemptions(c *cobra.Command, wanted []string) error {
 	return printJSONOrText(c, found, func(w io.Writer) {
 		for i := range found {
 			printWithHangingIndent(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
-			printWithHangingIndent(w, fmt.Sprintf("%25s", "requires:"), exemptionCauses(&found[i]))
+			printWithHangingIndent(w, fmt.Sprintf("%25s", "requires:"), formatExemptionConditions(&found[i]))
 		}
 		fmt.Fprintln(w)
 		printWithHangingIndent(w, "Disruptions:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
 	})
 }
 
-func exemptionCauses(e *kvsim.Excuse) string {
+func formatExemptionConditions(e *kvsim.Excuse) string {
 	causes := e.Grounds
 	if len(e.Faults) > 0 {
 		when := "a recent"
@@ -116,8 +117,9 @@ func exemptionCauses(e *kvsim.Excuse) string {
 	return strings.Join(causes, "; or ")
 }
 
-// ruleRemarks returns the scenario that targets a rule, and the rule's special properties.
-func ruleRemarks(r kvsim.Rule) string {
+// formatRuleNotes returns the notes printed next to a rule: the name of the scenario that tests it, and any conditions
+// under which it is not checked or not reported.
+func formatRuleNotes(r kvsim.Rule) string {
 	text := r.Scenario
 	if r.Lesser {
 		text += "; reported only if no worse violation follows"
@@ -154,7 +156,7 @@ sweep must reach.`,
 					}
 					return
 				}
-				fmt.Fprintf(w, "%-23s %5s  purpose (base and modifiers)\n", "scenario", "seeds")
+				fmt.Fprintf(w, "%-23s %5s  purpose (base scenario and the modifiers applied to it)\n", "scenario", "seeds")
 				for _, row := range rows {
 					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "-")
 					printWithHangingIndent(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "no base")+")")
@@ -174,14 +176,15 @@ sweep must reach.`,
 // sampledSeeds is the number of seeds used to estimate which faults a scenario generates.
 const sampledSeeds = 500
 
-// describeScenario prints the phases, faults and required probes of a scenario.
+// describeScenario prints the phases of a simulation scenario, the faults that it injects, and the coverage probes
+// (rare events) that its runs must reach.
 func describeScenario(c *cobra.Command, name string) error {
 	system, err := kvsim.Find(name)
 	if err != nil {
 		return err
 	}
 	if _, ok := system.(lab.Swarm); ok {
-		return describeSwarm(c, system)
+		return describeSwarmScenario(c, system)
 	}
 	drawn, faults := map[string]uint64{}, 0
 	for seed := range uint64(sampledSeeds) {
@@ -211,11 +214,12 @@ func describeScenario(c *cobra.Command, name string) error {
 	})
 }
 
-// describeSwarm prints the features whose pairwise combinations the swarm scenario must cover.
-func describeSwarm(c *cobra.Command, system lab.System) error {
+// describeSwarmScenario prints the store features that the swarm scenario combines at random. Its runs must cover every
+// pair of them.
+func describeSwarmScenario(c *cobra.Command, system lab.System) error {
 	features := kvsim.Features()
 	return printJSONOrText(c, map[string]any{"name": system.Name(), "features": features}, func(w io.Writer) {
-		fmt.Fprintf(w, "%s\nEach feature must overlap with every other feature and every fault kind; \"sweep --show pairs\" shows the coverage.\n", system)
+		fmt.Fprintf(w, "%s\nEach feature below must be tested together with every other feature and every kind of fault.\nRun \"simulate sweep --show pairs\" to see which pairs are covered.\n", system)
 		fmt.Fprintf(w, "\n%-11s %-15s active while\n", "feature", "modifier")
 		for _, f := range features {
 			printWithHangingIndent(w, fmt.Sprintf("%-11s %-15s", f.Name, cmp.Or(f.Modifier, "(always)")), f.Says)

@@ -54,7 +54,7 @@ a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule
 	}))
 }
 
-// sweepStats collects the store's statistics.
+// sweepStats sums the statistics of the simulated store, such as operations and faults, over the runs of many seeds.
 type sweepStats struct{ kvsim.Stats }
 
 // Add implements command.Stats.
@@ -70,11 +70,11 @@ func (f *sweepStats) Lines() string {
 		share(s.Waited), share(s.Proxied), share(s.Forwarded))
 	if s.Admin > 0 {
 		share := func(n uint64) string { return formatPercent(n, s.Admin) }
-		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined, %s rejected, %s unknown or unfinished (%s more were skipped)\n",
+		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined by consensus, %s rejected before it, %s unknown or unfinished (%s more were not sent)\n",
 			words.Grouped(s.Admin), share(s.AdminDone), share(s.AdminDeclined), share(s.AdminRefused), share(s.AdminUnknown), words.Grouped(s.AdminWithheld))
 	}
 	if s.Lost > 0 {
-		fmt.Fprintf(b, "  writes       %s, of which %s lost every copy to a fault and were excluded from the checks\n", words.Grouped(s.Writes), words.Grouped(s.Lost))
+		fmt.Fprintf(b, "  writes       %s, of which %s were not checked because faults destroyed all their copies\n", words.Grouped(s.Writes), words.Grouped(s.Lost))
 	}
 	fmt.Fprintf(b, "  faults       %s injected, overlapping %s of the operations (%s more had no effect)\n",
 		words.Grouped(s.Faults), share(s.Overlapping), words.Grouped(s.Idle))

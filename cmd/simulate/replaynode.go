@@ -78,13 +78,14 @@ Exit codes:
 	return c
 }
 
-// trimPackagePrefixes removes the package names from an error.
+// trimPackagePrefixes removes the prefixes "recording: " and "core: " from the message of err.
 func trimPackagePrefixes(err error) error {
 	return errors.New(strings.ReplaceAll(strings.ReplaceAll(err.Error(), "recording: ", ""), "core: ", ""))
 }
 
-// newestRecording selects a recording in a directory: the newest one that contains the named request, or else the
-// newest one, provided that all are of the same node. If path is a file, it is returned as is.
+// newestRecording returns the recording file to replay. If path is a file, that is path itself. In a directory, it is
+// the newest file that contains the named request, or else the newest file, provided that all files are from the same
+// node.
 func newestRecording(path, request string) (string, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return path, err
@@ -173,7 +174,7 @@ type nodeReplay struct {
 	awaitingSync []*requestTrace // traced requests whose responses wait for a sync
 }
 
-// maxSlowestRequests is the length of the list of requests that waited longest.
+// maxSlowestRequests is how many of the slowest requests are listed in the output.
 const maxSlowestRequests = 5
 
 func (r *nodeReplay) openRecording(until, request string) error {
@@ -236,7 +237,8 @@ func (r *nodeReplay) parseUntil(text string) (time.Duration, error) {
 
 func formatClockTime(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
-// run replays until the end of the recording or --until, and returns the player's error.
+// run replays the recording until its end or the time given by --until. It returns the error that stopped the replay,
+// if any.
 func (r *nodeReplay) run() error {
 	begin := time.Now()
 	in := &r.player.Input
@@ -250,7 +252,7 @@ func (r *nodeReplay) run() error {
 		if err = r.player.Step(); err != nil {
 			break
 		}
-		r.observeStep()
+		r.updateRequestTraces()
 	}
 	r.Inputs, r.Digests = r.player.Number, r.player.Digests
 	r.Recorded, r.Replayed = (in.Mono - first.Mono).Seconds(), time.Since(begin).Seconds()

@@ -43,8 +43,9 @@ func (a *requestTrace) addEvent(now time.Duration, format string, args ...any) {
 	}
 }
 
-// observeStep updates the request traces from the last input and its output.
-func (r *nodeReplay) observeStep() {
+// updateRequestTraces updates the request traces after the replayed node has handled one input, such as a request or a
+// message.
+func (r *nodeReplay) updateRequestTraces() {
 	in, out := &r.player.Input, &r.player.Output
 	switch in.Kind {
 	case core.InputRequest:
@@ -92,7 +93,8 @@ func filterTraces(traces []*requestTrace, keep func(*requestTrace) bool) []*requ
 	return kept
 }
 
-// trackRequest starts tracking a request, unless it was handled immediately and is not selected for tracing.
+// trackRequest starts a trace for a client request. It skips a request that got an immediate response, unless --request
+// or --key selects it.
 func (r *nodeReplay) trackRequest(q *core.Request) {
 	in := &r.player.Input
 	traced := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.OnKey()
@@ -114,7 +116,8 @@ func (r *nodeReplay) trackRequest(q *core.Request) {
 	}
 }
 
-// traceMessage adds an event to the requests that are waiting for a write or reply in message.
+// traceMessage adds an event to the trace of each request that was waiting for a write or a reply that this peer
+// message delivers.
 func (r *nodeReplay) traceMessage(message *wire.Message) {
 	var writes []store.Version
 	switch body := message.Body.(type) {
@@ -150,8 +153,8 @@ func (r *nodeReplay) traceMessage(message *wire.Message) {
 	}
 }
 
-// notFoundReason explains a not-found response that was caused by a deletion or expiry, if this node still has that
-// version.
+// notFoundReason returns text that says whether the key of a not-found response was deleted or had expired. It returns
+// "" if the node no longer stores the version of the key that dot identifies.
 func (r *nodeReplay) notFoundReason(key string, dot causal.Dot) string {
 	switch v := r.player.Machine.Lookup(key); {
 	case v == nil || v.Dot != dot:

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// nodeSnapshot is a snapshot of a replayed node.
+// nodeSnapshot is the state of a replayed node at one point in time, including its waiting requests.
 type nodeSnapshot struct {
 	At       time.Time       `json:"at"`
 	Obstacle string          `json:"obstacle"` // why the node is not serving
@@ -75,15 +75,15 @@ func (r *nodeReplay) formatResult() string {
 	if r.State != nil {
 		r.State.describe(b, r.key)
 	}
-	fmt.Fprintf(b, "\n%s, %s and %s (%s waited) over %.1f s, replayed in %.1f s\n", words.Counted(r.Inputs, "input"),
+	fmt.Fprintf(b, "\n%s, %s and %s (%s had to wait) were recorded in %.1f s and replayed in %.1f s\n", words.Counted(r.Inputs, "input"),
 		words.Counted(r.Messages, "message"), words.Counted(r.Requests, "request"), words.Grouped(r.Waited), r.Recorded, r.Replayed)
 	switch {
 	case r.Differs != "":
 		fmt.Fprintf(b, "REPLAY DIFFERS: %s\n", r.Differs)
 	case r.End == "--until":
-		fmt.Fprintf(b, "replay matches so far (%s compared)\n", words.Counted(r.Digests, "digest"))
+		fmt.Fprintf(b, "the replay matches the recording so far (%s compared)\n", words.Counted(r.Digests, "digest"))
 	default:
-		fmt.Fprintf(b, "replay matches (%s compared); end of recording: %s\n", words.Counted(r.Digests, "digest"), r.End)
+		fmt.Fprintf(b, "the replay matches the recording (%s compared); end of recording: %s\n", words.Counted(r.Digests, "digest"), r.End)
 	}
 	return b.String()
 }
@@ -130,20 +130,20 @@ func (s *nodeSnapshot) describe(b *strings.Builder, key string) {
 	case s.Obstacle != "":
 		fmt.Fprintf(b, "  not serving: %s\n", s.Obstacle)
 	case s.Shard == "":
-		b.WriteString("  serves no shard\n")
+		b.WriteString("  the node serves no shard\n")
 	default:
-		fmt.Fprintf(b, "  serves shard %s as replica %d, in configuration %d\n", s.Shard, s.Replica, s.Epoch)
+		fmt.Fprintf(b, "  the node serves shard %s as replica %d, in configuration epoch %d\n", s.Shard, s.Replica, s.Epoch)
 	}
-	fmt.Fprintf(b, "  holds %s and %s; has applied writes up to %s\n", words.Counted(s.Keys, "key"), words.Counted(s.Deleted, "tombstone"), s.Have)
+	fmt.Fprintf(b, "  the node holds %s and %s, and has applied writes up to %s\n", words.Counted(s.Keys, "key"), words.Counted(s.Deleted, "tombstone"), s.Have)
 	if key != "" && s.Version != "" {
 		fmt.Fprintf(b, "  %q is %s, write %s\n", key, valueOrDeleted(s.Value), s.Version)
 	}
 	if len(s.Silent) > 0 {
-		fmt.Fprintf(b, "  considers %s down\n", words.List(s.Silent))
+		fmt.Fprintf(b, "  the node considers %s down\n", words.List(s.Silent))
 	}
 	for i, a := range s.Waiting {
 		if i == maxListedWaitingRequests {
-			fmt.Fprintf(b, "  and %d more waiting\n", len(s.Waiting)-i)
+			fmt.Fprintf(b, "  and %d more waiting requests\n", len(s.Waiting)-i)
 			break
 		}
 		fmt.Fprintf(b, "  %s\n", a.summary())

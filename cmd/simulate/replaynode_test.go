@@ -135,7 +135,7 @@ func TestReplayNode(t *testing.T) {
 	}{
 		{nil, []string{
 			`node a:1, started 2023-11-14 22:13:20.000 UTC with 0 records on disk, recorded by v1.2.3`,
-			`request 7  GET "cart"  found \d.1 after 50.0 ms`, `6 requests \(\d waited\)`, `replay matches \(\d+ digests compared\); end of recording: the node was stopped`,
+			`request 7  GET "cart"  found \d.1 after 50.0 ms`, `6 requests \(\d had to wait\)`, `replay matches the recording \(\d+ digests compared\); end of recording: the node was stopped`,
 		}},
 		{[]string{"--request", "why"}, []string{
 			`the client has seen writes up to (\d).1`, `\+0.0 ms  write \d.1 of b:1 has not arrived; the request was also forwarded to b:1`,
@@ -145,7 +145,7 @@ func TestReplayNode(t *testing.T) {
 			`request 10  GET "cart"  not found \d.1, which deleted it after`, `request 12  GET "cart"  not found \d.2, which expired at 22:13:28.\d+ after`,
 		}},
 		{[]string{"--until", "22:13:25.010"}, []string{
-			`at 22:13:25.0`, `serves shard 1 as replica`, `request 7  GET "cart"  waiting for \d+.0 ms: write \d.1 of b:1 has not arrived`, `replay matches so far`,
+			`at 22:13:25.0`, `serves shard 1 as replica`, `request 7  GET "cart"  waiting for \d+.0 ms: write \d.1 of b:1 has not arrived`, `replay matches the recording so far`,
 		}},
 		{[]string{"--until", "1s"}, []string{`0 keys`}},
 	} {

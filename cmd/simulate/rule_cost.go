@@ -14,8 +14,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-// listRuleCosts runs seeds of a scenario and prints the time spent in each of the wanted rules.
-func listRuleCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) error {
+// profileRuleChecks simulates a scenario for the given seeds, and prints the time spent checking each of the wanted
+// rules (invariants).
+func profileRuleChecks(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) error {
 	system, err := kvsim.Find(scenario)
 	if err != nil {
 		return err
@@ -32,11 +33,12 @@ func listRuleCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string
 	costs.Rules = slices.DeleteFunc(costs.Rules, func(cost kvsim.Cost) bool {
 		return !slices.ContainsFunc(wanted, func(r kvsim.Rule) bool { return r.Name == cost.Name })
 	})
-	return printJSONOrText(c, costs, func(w io.Writer) { printCosts(w, &costs, len(wanted)) })
+	return printJSONOrText(c, costs, func(w io.Writer) { printRuleCheckTimes(w, &costs, len(wanted)) })
 }
 
-// printCosts prints the time spent in each rule, and how many of the wanted rules were never called.
-func printCosts(w io.Writer, costs *kvsim.Costs, wanted int) {
+// printRuleCheckTimes prints the time spent checking each rule (invariant), and how many of the selected rules were
+// never checked. wanted is the number of selected rules.
+func printRuleCheckTimes(w io.Writer, costs *kvsim.Costs, wanted int) {
 	seeds := float64(costs.Seeds)
 	fmt.Fprintf(w, "%s, %s: %.1f ms per seed\n", costs.Scenario, words.Counted(costs.Seeds, "seed"), costs.Time.Seconds()*1e3/seeds)
 	if costs.Failed > 0 {
@@ -57,6 +59,6 @@ func printCosts(w io.Writer, costs *kvsim.Costs, wanted int) {
 		line(sum)
 	}
 	if idle := wanted - len(costs.Rules); idle > 0 {
-		fmt.Fprintf(w, "\nNot called in these seeds: %s.\n", words.Counted(idle, "rule"))
+		fmt.Fprintf(w, "\nThe table omits %s that these seeds never checked.\n", words.Counted(idle, "rule"))
 	}
 }

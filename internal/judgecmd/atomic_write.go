@@ -42,9 +42,9 @@ func resolveSymlinks(path string) string {
 
 // atomicFileWriter writes files under a temporary name and renames them when complete. Its errors include no path.
 type atomicFileWriter struct {
-	mu        sync.Mutex
-	tempPath  string // the file being written
-	abandoned bool
+	mu       sync.Mutex
+	tempPath string // the file being written
+	aborted  bool
 }
 
 // writeFile writes or replaces a file. A device or a pipe is written directly.
@@ -78,7 +78,8 @@ func (o *atomicFileWriter) writeFile(path string, write func(io.Writer) error) e
 	})
 }
 
-// writeDirectory writes a directory that is new or empty.
+// writeDirectory calls write to fill a temporary directory, and then renames that directory to path. path must not
+// exist, or must be an empty directory.
 func (o *atomicFileWriter) writeDirectory(path string, write func(dir string) error) error {
 	if entries, err := os.ReadDir(path); len(entries) > 0 || err != nil && !errors.Is(err, os.ErrNotExist) {
 		return errors.New("the output already exists; choose a new or empty directory")
@@ -95,7 +96,7 @@ func (o *atomicFileWriter) writeDirectory(path string, write func(dir string) er
 func (o *atomicFileWriter) replaceAtomically(path string, create, fill func(temp string) error) error {
 	path = resolveSymlinks(path)
 	temp := filepath.Join(filepath.Dir(path), fmt.Sprintf(".judge-%016x", rand.Uint64()))
-	err := o.unlessAbandoned(func() error {
+	err := o.runUnlessAborted(func() error {
 		o.tempPath = temp
 		return create(temp)
 	})
@@ -106,23 +107,23 @@ func (o *atomicFileWriter) replaceAtomically(path string, create, fill func(temp
 	if err := fill(temp); err != nil {
 		return withoutPath(err)
 	}
-	return withoutPath(o.unlessAbandoned(func() error { return os.Rename(temp, path) }))
+	return withoutPath(o.runUnlessAborted(func() error { return os.Rename(temp, path) }))
 }
 
-func (o *atomicFileWriter) unlessAbandoned(do func() error) error {
+func (o *atomicFileWriter) runUnlessAborted(do func() error) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.abandoned {
+	if o.aborted {
 		return errors.New("interrupted")
 	}
 	return do()
 }
 
-// abandon removes the temporary file and prevents further writes, because the program is about to exit.
-func (o *atomicFileWriter) abandon() {
+// abort removes the temporary file and prevents further writes, because the program is about to exit.
+func (o *atomicFileWriter) abort() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.abandoned = true; o.tempPath != "" {
+	if o.aborted = true; o.tempPath != "" {
 		_ = os.RemoveAll(o.tempPath)
 	}
 }

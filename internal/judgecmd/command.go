@@ -21,8 +21,8 @@ const (
 	ExitUndecided = 3
 )
 
-// ExitFunc returns an error that makes the program exit with the given code and print nothing more. The program must
-// print any other error of a command, and exit with ExitUsage.
+// ExitFunc returns an error that makes the program exit with the given code and print nothing more. If a command
+// returns any other error, the program must print that error and exit with ExitUsage.
 type ExitFunc func(code int) error
 
 const judgeHelp = `judge checks whether a recorded history of client operations is consistent. If it is not, judge
@@ -134,8 +134,8 @@ func (c console) warn(about, text string) {
 	_, _ = fmt.Fprintf(c.err, "%s: %s: %s\n", c.program, quoteIfUnprintable(about), quoteIfUnprintable(text))
 }
 
-// runUntilDone runs work and returns when it finishes or ctx ends. A check cannot be canceled, so in the second case
-// the program exits while it is still running.
+// runUntilDone runs work and returns when it finishes or ctx is done. work cannot be canceled, so if ctx is done first,
+// the program exits while work is still running.
 func (c console) runUntilDone(ctx context.Context, exit ExitFunc, work func() (int, error)) error {
 	done := make(chan error, 1)
 	go func() {
@@ -149,7 +149,7 @@ func (c console) runUntilDone(ctx context.Context, exit ExitFunc, work func() (i
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		c.files.abandon()
+		c.files.abort()
 		_, _ = fmt.Fprintf(c.err, "%s: interrupted\n", c.program)
 		return exit(ExitUndecided)
 	}
@@ -166,7 +166,7 @@ func exitCode(status checker.Status) int {
 	return ExitUndecided
 }
 
-// levelFlagName returns the name of a level as it is spelled in flags and JSON.
+// levelFlagName returns the name of a consistency level as it is spelled in flags and JSON.
 func levelFlagName(level checker.Level) string {
 	return strings.ToLower(strings.ReplaceAll(level.String(), " ", "-"))
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/format"
 )
 
-// extensions lists the file extensions that identify a format. Several formats share .json and .log.
+// extensions lists the file extensions that identify a history format. It omits .json and .log, because several formats
+// use them.
 var extensions = []struct {
 	name   string
 	format format.Format
@@ -83,7 +84,7 @@ func (c *convertCommand) outputFormat(out string) (to format.Format, compression
 		name, compression = strings.TrimSuffix(name, extension), extension
 	}
 	if to = c.to.value; to == format.Cobra && (out == "-" || compression != "") {
-		return "", "", errors.New("the format cobra is a directory; OUT must be a new directory, without .gz or .zst")
+		return "", "", errors.New("the cobra format is written as a directory, so the output cannot be standard output or a .gz or .zst file")
 	} else if to != "" && to != format.Auto {
 		return to, compression, nil
 	}

@@ -39,7 +39,7 @@ func (l *levelsFlag) Set(text string) error {
 		}
 	}
 	if l.all && len(l.named) > 0 {
-		return errors.New("all cannot be combined with level names")
+		return errors.New(`the value "all" cannot be combined with the names of specific consistency levels`)
 	}
 	return nil
 }
@@ -65,9 +65,9 @@ func (c *countFlag) Set(text string) error {
 	n, err := strconv.ParseFloat(text, 64)
 	switch {
 	case c.most > 0 && !(n >= 1 && n <= float64(c.most) && n == math.Trunc(n)):
-		return fmt.Errorf("must be a whole number from 1 to %d", c.most)
+		return fmt.Errorf("the value must be a whole number from 1 to %d", c.most)
 	case err != nil || !(n >= 1 && n <= 1e18 && n == math.Trunc(n)):
-		return errors.New("must be a whole number from 1 to 1e18")
+		return errors.New("the value must be a whole number from 1 to 1e18")
 	}
 	c.value = int64(n)
 	return nil
@@ -93,9 +93,9 @@ func (s *sizeFlag) Set(text string) error {
 	n, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
 	switch {
 	case err != nil || !known || n*unit > 1<<60:
-		return errors.New("must be a size such as 300MiB or 2GB")
+		return errors.New("the value must be a size such as 300MiB or 2GB")
 	case n*unit < minMemory:
-		return fmt.Errorf("must be at least %dMiB; use a size such as 300MiB or 2GB", minMemory>>20)
+		return fmt.Errorf("the memory limit must be at least %dMiB; use a size such as 300MiB or 2GB", minMemory>>20)
 	}
 	s.bytes, s.text = int64(n*unit), text
 	return nil

@@ -25,7 +25,7 @@ type judgeCommand struct {
 	exact, json     bool
 	stream          bool
 	picture         string
-	interrupt       interruptRouter
+	interrupt       interruptSignalHandler
 }
 
 // checkResult is the outcome of checking one history.
@@ -45,22 +45,22 @@ func (j *judgeCommand) run(paths []string) (int, error) {
 	if j.exact && j.attempts.value > 1 {
 		return 0, errors.New("--exact requires unique versions, but --attempts allows repeated ones; remove one of the flags")
 	}
-	if err := j.prepareStream(); err != nil {
+	if err := j.validateStreamFlags(); err != nil {
 		return 0, err
 	}
 	defer j.source.memory.configureGC()()
 	if len(paths) == 1 && !j.isDirectoryOfHistories(paths[0]) {
 		j.interrupt.offered = true
-		return j.runOne(paths[0])
+		return j.checkSingleHistory(paths[0])
 	}
 	if j.picture != "" {
 		return 0, errors.New("--picture requires a single history; pass only one file")
 	}
-	return j.runMany(paths)
+	return j.checkMultipleHistories(paths)
 }
 
-// runOne checks a single history and prints the full report.
-func (j *judgeCommand) runOne(path string) (int, error) {
+// checkSingleHistory checks a single history and prints the full report.
+func (j *judgeCommand) checkSingleHistory(path string) (int, error) {
 	if j.picture != "" {
 		if err := j.validatePicturePath(path); err != nil {
 			return 0, fmt.Errorf("--picture %s: %w", quoteIfUnprintable(j.picture), err)
@@ -71,7 +71,7 @@ func (j *judgeCommand) runOne(path string) (int, error) {
 		return 0, fmt.Errorf("%s: %w", quoteIfUnprintable(path), err)
 	}
 	if !j.levels.isSet() && !r.partial && len(r.report.Verdicts) == 1 && r.report.Status() == checker.Violated {
-		options := j.checkerOptions(r.history, levelsBelowConvergence(r.history))
+		options := j.checkerOptions(r.history, levelsWeakerThanCausalConvergence(r.history))
 		if weaker, err := checker.Judge(r.history, options); err == nil {
 			r.weaker = &weaker
 		}
@@ -80,7 +80,7 @@ func (j *judgeCommand) runOne(path string) (int, error) {
 		return 0, fmt.Errorf("cannot write the result: %w", withoutPath(err))
 	}
 	if j.picture != "" {
-		if err := j.writePicture(r); err != nil {
+		if err := j.writeViolationDiagram(r); err != nil {
 			return 0, fmt.Errorf("--picture %s: %w", quoteIfUnprintable(j.picture), err)
 		}
 	}
@@ -103,12 +103,13 @@ func (j *judgeCommand) checkHistory(path string) (*checkResult, error) {
 	if !j.levels.isSet() {
 		r.dropUndecidedRealTimeLevels()
 	}
-	r.requireAcknowledged()
+	r.markUndecidedIfNothingAcknowledged()
 	r.remarks = append(r.remarks, r.initialStateHint()...)
 	return r, nil
 }
 
-// dropUndecidedRealTimeLevels removes the real-time levels that are undecided because the history has no times.
+// dropUndecidedRealTimeLevels removes the verdicts on linearizability and strict serializability if they are undecided
+// because some operations have no timestamps.
 func (r *checkResult) dropUndecidedRealTimeLevels() {
 	untimed := func(op *checker.Operation) bool { return op.Outcome == checker.Acknowledged && op.Returned == 0 }
 	r.report.Verdicts = slices.DeleteFunc(r.report.Verdicts, func(v checker.Verdict) bool {
@@ -122,9 +123,10 @@ func (r *checkResult) dropUndecidedRealTimeLevels() {
 	})
 }
 
-// requireAcknowledged changes each level that holds to undecided if the history has no acknowledged operation. The
-// warning about this is removed and becomes the reason of those verdicts.
-func (r *checkResult) requireAcknowledged() {
+// markUndecidedIfNothingAcknowledged keeps a history without any acknowledged operation from passing the check. For
+// such a history it changes every passing verdict to undecided, and gives the cause as the verdict's reason instead of
+// as a warning.
+func (r *checkResult) markUndecidedIfNothingAcknowledged() {
 	at := slices.Index(r.remarks, nothingAcknowledged)
 	if at < 0 {
 		return
@@ -146,7 +148,7 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 	traits := featuresOf(r.history)
 	r.remarks = append(r.remarks, traits.warnings(r.history)...)
 	if err == nil && j.attempts.value > 1 {
-		r.history, err = j.withEarlierAttempts(r.history)
+		r.history, err = j.addPossibleWriteRetries(r.history)
 		added := words.Counted(len(r.history.Operations)-r.operations, "earlier attempt")
 		r.remarks = append(r.remarks, "the checked operations include "+added)
 		if traits.appends {
@@ -170,8 +172,9 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 	return r, nil
 }
 
-// withEarlierAttempts returns h with the possible earlier attempts of each write added, as --attempts requests.
-func (j *judgeCommand) withEarlierAttempts(h checker.History) (checker.History, error) {
+// addPossibleWriteRetries implements --attempts, for clients that may have retried writes without recording it. It
+// returns h with each possible earlier attempt added as a write with an unknown outcome.
+func (j *judgeCommand) addPossibleWriteRetries(h checker.History) (checker.History, error) {
 	total := int64(len(h.Operations))
 	for i := range h.Operations {
 		if h.Operations[i].Kind.Writes() {
@@ -179,12 +182,12 @@ func (j *judgeCommand) withEarlierAttempts(h checker.History) (checker.History, 
 		}
 	}
 	if m := &j.source.memory; 2*total*operationBytes > m.availableBytes() { // record.Repeated holds two copies
-		return h, fmt.Errorf("%w %s with --attempts %d; raise it", errMemoryLimit, m.text, j.attempts.value)
+		return h, fmt.Errorf("%w %s with --attempts %d; raise the memory limit", errMemoryLimit, m.text, j.attempts.value)
 	}
 	return record.Repeated(h, int(j.attempts.value)), nil
 }
 
-// levelsFor returns the levels to check; nil means all that apply to the history.
+// levelsFor returns the consistency levels to check for h. A nil result means all levels that apply to h.
 func (j *judgeCommand) levelsFor(h checker.History) []checker.Level {
 	return j.levelsForFeatures(featuresOf(h))
 }
@@ -199,9 +202,10 @@ func (j *judgeCommand) levelsForFeatures(t historyFeatures) []checker.Level {
 	return []checker.Level{checker.CausalConvergence}
 }
 
-// levelsBelowConvergence returns the levels that causal convergence implies, none of which needs a search for an order.
-// It includes read committed and read atomic only if the history has transactions.
-func levelsBelowConvergence(h checker.History) []checker.Level {
+// levelsWeakerThanCausalConvergence returns the consistency levels that are weaker than causal convergence. They are
+// cheap to check, because none requires searching for an order of the operations. Read committed and read atomic are
+// included only if the history has transactions.
+func levelsWeakerThanCausalConvergence(h checker.History) []checker.Level {
 	transactions := anyOperation(h, func(op *checker.Operation) bool { return op.Transaction != 0 })
 	return slices.DeleteFunc(checker.Levels(), func(l checker.Level) bool {
 		return l == checker.CausalConvergence || !checker.CausalConvergence.Implies(l) ||
@@ -255,7 +259,8 @@ func (r *checkResult) explanation() (string, error) {
 	return text.String(), err
 }
 
-// weakerLevelsSummary returns the summary line for the levels below a violated one.
+// weakerLevelsSummary returns the line, printed after a violation, that lists the weaker consistency levels that the
+// history still satisfies.
 func weakerLevelsSummary(weaker checker.Report) string {
 	text := "no weaker level holds"
 	undecided := levelNamesWithStatus(weaker, checker.Undecided, checker.Level.String)
@@ -270,7 +275,7 @@ func weakerLevelsSummary(weaker checker.Report) string {
 	return text + " (--level all checks every level)"
 }
 
-// levelNamesWithStatus names the levels that have a status.
+// levelNamesWithStatus returns the names of the consistency levels whose verdict in report has the given status.
 func levelNamesWithStatus(report checker.Report, status checker.Status, name func(checker.Level) string) []string {
 	var names []string
 	for _, v := range report.Verdicts {
@@ -294,13 +299,14 @@ func (r *checkResult) weakestViolation() (checker.Verdict, bool) {
 // validatePicturePath validates the path of --picture before the check runs.
 func (j *judgeCommand) validatePicturePath(path string) error {
 	if name := strings.ToLower(j.picture); !strings.HasSuffix(name, ".html") && !strings.HasSuffix(name, ".htm") {
-		return errors.New("the picture is a web page, so its name must end in .html")
+		return errors.New("the diagram is written as a web page, so the file name must end in .html")
 	}
 	return validateOutputPath(j.picture, path, j.in)
 }
 
-// writePicture writes the picture of the violation, or else of the first anomaly.
-func (j *judgeCommand) writePicture(r *checkResult) error {
+// writeViolationDiagram writes an HTML diagram of the violation to the file given by --picture. If there is no
+// violation, the diagram shows the first anomaly.
+func (j *judgeCommand) writeViolationDiagram(r *checkResult) error {
 	title := r.path
 	if title == "-" {
 		title = "standard input"

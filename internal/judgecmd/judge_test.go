@@ -27,7 +27,7 @@ func TestMemory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "long.txt", long(100_000, 4))
 	write(t, "album.txt", album)
-	const unread = "the history alone needs more than --memory 24MiB; raise it"
+	const unread = "loading the history needs more than --memory 24MiB; raise the memory limit"
 	for _, test := range []struct {
 		args string
 		code int
@@ -135,7 +135,7 @@ func TestNoHalfFile(t *testing.T) {
 			if !interrupted {
 				return io.ErrShortWrite
 			}
-			if o.abandon(); len(files(t)) != 1 {
+			if o.abort(); len(files(t)) != 1 {
 				t.Errorf("the program would leave %q", files(t))
 			}
 			return nil

@@ -17,15 +17,17 @@ const (
 	// nonHeapBytes estimates the size of the program's code, stacks and runtime tables.
 	nonHeapBytes = 10 << 20
 
-	// firstCollection is the heap size at which the first garbage collection runs without --memory. A history is full
-	// of pointers and stays live until the end, so scanning it earlier gains nothing.
-	firstCollection = 1 << 30
+	// firstGCHeapBytes is the heap size at which the first garbage collection runs if --memory is not set. A loaded
+	// history contains many pointers and is needed until the program exits, so collecting earlier would cost time and
+	// free little.
+	firstGCHeapBytes = 1 << 30
 )
 
 // memoryLimit is the --memory limit for the whole program. The zero value means no limit.
 type memoryLimit struct{ sizeFlag }
 
-// configureGC configures the garbage collector, and returns a function that lifts the limit.
+// configureGC tunes the garbage collector for the --memory limit, or for no limit. It returns a function that restores
+// the runtime's previous memory limit if --memory is set.
 func (m *memoryLimit) configureGC() (lift func()) {
 	if m.bytes > 0 {
 		before := debug.SetMemoryLimit(m.bytes - nonHeapBytes/2)
@@ -33,7 +35,7 @@ func (m *memoryLimit) configureGC() (lift func()) {
 	}
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetGCPercent(-1)
-		debug.SetMemoryLimit(firstCollection)
+		debug.SetMemoryLimit(firstGCHeapBytes)
 		runtime.AddCleanup(new(*int), func(struct{}) { // after the first collection
 			debug.SetGCPercent(100)
 			debug.SetMemoryLimit(math.MaxInt64)
@@ -49,7 +51,8 @@ func heapBytes() int64 {
 	return int64(sample[0].Value.Uint64())
 }
 
-// heapLimit returns the limit for heap objects. The collector needs the rest as headroom.
+// heapLimit returns how many bytes heap objects may use. It is less than --memory, because the garbage collector needs
+// headroom.
 func (m *memoryLimit) heapLimit() int64 { return (m.bytes - nonHeapBytes) / 10 * 9 }
 
 // availableBytes returns how many more bytes may be allocated.

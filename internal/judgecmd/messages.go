@@ -7,11 +7,12 @@ import (
 	"unicode"
 )
 
-// apiNamePattern matches the Go API names in a checker message, and quoted history data, which must stay unchanged.
+// apiNamePattern matches the Go identifiers in an error message of package checker, which are replaced with flag names.
+// It also matches quoted strings, so that data from the history can be skipped and left unchanged.
 var apiNamePattern = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|^checker: |Limits\.\w+|History\.Exact`)
 
-// replaceAPINamesWithFlags rewrites a checker message to name flags instead of Go fields. The message already
-// identifies operations by line.
+// replaceAPINamesWithFlags rewrites a message of package checker to name command-line flags instead of Go fields.
+// References to operations need no rewriting, because they are already line numbers.
 func replaceAPINamesWithFlags(message string) string {
 	flags := map[string]string{
 		"checker: ": "", "Limits.Bytes": "--memory", "Limits.Steps": "--steps", "History.Exact": "--exact",

@@ -21,8 +21,8 @@ type batchSummary struct {
 	Histories []resultJSON `json:"histories"`
 }
 
-// runMany checks the histories one after another, and continues past those that it cannot read.
-func (j *judgeCommand) runMany(paths []string) (int, error) {
+// checkMultipleHistories checks the histories one after another, and continues past those that it cannot read.
+func (j *judgeCommand) checkMultipleHistories(paths []string) (int, error) {
 	var histories []string
 	for _, path := range paths {
 		found := j.findHistories(path)
@@ -39,7 +39,7 @@ func (j *judgeCommand) runMany(paths []string) (int, error) {
 	if err == nil && j.json {
 		err = printJSON(j.out, s)
 	} else if err == nil {
-		_, err = fmt.Fprintf(j.out, "\n%d checked: %d holding, %d violated, %d undecided; %d not read\n",
+		_, err = fmt.Fprintf(j.out, "\nhistories checked: %d (%d passed, %d violated, %d undecided); unreadable: %d\n",
 			s.Holds+s.Violated+s.Undecided, s.Holds, s.Violated, s.Undecided, s.Errors)
 	}
 	switch {
@@ -55,7 +55,8 @@ func (j *judgeCommand) runMany(paths []string) (int, error) {
 	return ExitHolds, nil
 }
 
-// checkAndTally checks a history and counts it in s. It returns only output errors.
+// checkAndTally checks the history at path, prints or stores its verdict, and counts it in s. An unreadable history is
+// counted too; an error is returned only if the output cannot be written.
 func (j *judgeCommand) checkAndTally(s *batchSummary, path string) error {
 	r, problem := j.checkHistory(path)
 	if problem != nil {
@@ -92,14 +93,14 @@ func (j *judgeCommand) printSummaryLine(verdict, path, summary string) error {
 	return err
 }
 
-// summaryLine returns the text that follows the verdict in a history's line.
+// summaryLine returns a one-line explanation of the verdict, which is printed when several histories are checked.
 func (r *checkResult) summaryLine() string {
 	if r.unread != "" {
 		return r.unread
 	}
 	var parts []string
 	if v, violated := r.weakestViolation(); violated {
-		parts = append(parts, v.Level.String()+r.witnessLineSuffix(v.Witness))
+		parts = append(parts, v.Level.String()+r.violationLineNumberSuffix(v.Witness))
 	}
 	for _, v := range r.report.Verdicts {
 		if v.Status == checker.Undecided && len(parts) == 0 {
@@ -124,9 +125,9 @@ func (r *checkResult) summaryLine() string {
 	return strings.Join(parts, "; ")
 }
 
-// witnessLineSuffix returns ", by line N" for the last input line of a witness, or "" if its operations have no line
-// numbers.
-func (r *checkResult) witnessLineSuffix(witness []int) string {
+// violationLineNumberSuffix returns ", by line N", where N is the last input line among the operations that prove a
+// violation (the witness). It returns "" if those operations have no line numbers.
+func (r *checkResult) violationLineNumberSuffix(witness []int) string {
 	last := 0
 	for _, i := range witness {
 		last = max(last, r.history.Operations[i].Line)
@@ -137,7 +138,8 @@ func (r *checkResult) witnessLineSuffix(witness []int) string {
 	return fmt.Sprintf(", by line %d", last)
 }
 
-// isDirectoryOfHistories reports whether a path is a directory of histories, and not itself one.
+// isDirectoryOfHistories reports whether path is a directory that contains separate histories. It returns false for a
+// directory whose files together form a single history, as in the Cobra format.
 func (j *judgeCommand) isDirectoryOfHistories(path string) bool {
 	if !isDirectory(path) {
 		return false

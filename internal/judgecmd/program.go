@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// exitError ends the program with a code; the result has been printed already.
+// exitError is an error that carries the program's exit code. It is not printed, because the result already has been.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/format"
 )
 
-// errMemoryLimit ends the reading of a history that does not fit --memory.
-var errMemoryLimit = errors.New("the history alone needs more than --memory")
+// errMemoryLimit is returned when a history is too large to load within the --memory limit.
+var errMemoryLimit = errors.New("loading the history needs more than --memory")
 
 // inputOptions holds the flags that control how histories are read.
 type inputOptions struct {
@@ -30,8 +30,8 @@ func (s *inputOptions) addFlags(c *cobra.Command, formatFlag string) {
 	c.Flags().Var(&s.memory, "memory", "memory limit `SIZE`, such as 300MiB; beyond it the result is undecided")
 }
 
-// openHistory is a history that has been opened.
-type openHistory struct {
+// historyReader is a reader of a history, together with the underlying file or stream.
+type historyReader struct {
 	*format.Reader
 	stream *memoryLimitedReader // nil for a directory
 	file   *os.File
@@ -51,7 +51,8 @@ func (s *memoryLimitedReader) Read(p []byte) (int, error) {
 	return s.Reader.Read(p)
 }
 
-// Size lets the reader allocate all operations at once. The reader does not call it for a compressed file.
+// Size returns the size of the input if it is a regular file, and otherwise 0. format.Reader uses it to allocate memory
+// for all operations at once, unless the file is compressed.
 func (s *memoryLimitedReader) Size() int64 {
 	info := statIfFile(s.Reader)
 	if s.sized = info != nil && info.Mode().IsRegular(); !s.sized {
@@ -60,9 +61,10 @@ func (s *memoryLimitedReader) Size() int64 {
 	return info.Size()
 }
 
-// open opens a file, a directory, or with - the standard input. Its errors do not name the path.
-func (s *inputOptions) open(path string, stdin io.Reader) (in *openHistory, err error) {
-	in = &openHistory{}
+// open opens the history at path, which is a file, a directory, or "-" for standard input. Its errors do not include
+// the path.
+func (s *inputOptions) open(path string, stdin io.Reader) (in *historyReader, err error) {
+	in = &historyReader{}
 	if isDirectory(path) {
 		in.Reader, err = format.Open(path, s.format.value)
 	} else {
@@ -85,7 +87,7 @@ func (s *inputOptions) open(path string, stdin io.Reader) (in *openHistory, err 
 	return in, nil
 }
 
-func (in *openHistory) close() {
+func (in *historyReader) close() {
 	if in.Reader != nil {
 		_ = in.Close()
 	}
@@ -119,7 +121,7 @@ func (s *inputOptions) load(path string, stdin io.Reader) (l loadedHistory, err 
 	}
 	switch {
 	case errors.Is(err, errMemoryLimit), errors.Is(err, format.ErrTooMany):
-		return loadedHistory{format: l.format}, fmt.Errorf("%w %s; raise it", errMemoryLimit, s.memory.text)
+		return loadedHistory{format: l.format}, fmt.Errorf("%w %s; raise the memory limit", errMemoryLimit, s.memory.text)
 	case errors.Is(err, format.ErrTruncated) && !s.cut:
 		return loadedHistory{}, fmt.Errorf("%w; use --cut to read the complete records", err)
 	case err != nil:
@@ -148,7 +150,8 @@ func statIfFile(stream any) os.FileInfo {
 	return nil
 }
 
-// withoutPath strips the paths from an OS error. They are already in the message, or are temporary names.
+// withoutPath strips the file paths from an error of package os. The caller's message already names the file, and the
+// path in the error may be that of a temporary file.
 func withoutPath(err error) error {
 	switch cause := err.(type) { //nolint:errorlint // a wrapped error has context that must be kept
 	case *os.PathError:

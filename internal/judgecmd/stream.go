@@ -15,14 +15,16 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// violationPollInterval is the minimum time between calls of Stream.Look for a history that arrives through a pipe.
+// violationPollInterval is the minimum time between two searches for a violation (Stream.Look) while a history is being
+// read from a pipe.
 const violationPollInterval = 500 * time.Millisecond
 
-// sessionBytes is the approximate memory that a reader keeps per session.
+// sessionBytes is the approximate memory that the history reader uses for each client session in the history.
 const sessionBytes = 80
 
-// prepareStream rejects the flags that need the whole history, and sets the default of --memory.
-func (j *judgeCommand) prepareStream() error {
+// validateStreamFlags does nothing without --stream. With it, it rejects the flags that need the whole history in
+// memory, and sets a default for --memory.
+func (j *judgeCommand) validateStreamFlags() error {
 	switch {
 	case !j.stream:
 	case j.source.cut:
@@ -35,20 +37,21 @@ func (j *judgeCommand) prepareStream() error {
 	return nil
 }
 
-// errInterrupted stops reading a stream, which must then give its verdict on the operations so far.
+// errInterrupted is returned when an interrupt signal stops a --stream check. The command then reports a verdict on the
+// operations read so far.
 var errInterrupted = errors.New("interrupted")
 
-// interruptRouter decides who handles the interrupt signal. By default the signal ends the command immediately, but a
-// streaming check can claim it in order to print a verdict first.
-type interruptRouter struct {
+// interruptSignalHandler decides who handles the interrupt signal. By default the signal ends the command immediately,
+// but a streaming check can claim it in order to print a verdict first.
+type interruptSignalHandler struct {
 	offered bool // it may be claimed: there is only one history
 	signal  context.Context
 	detach  func() bool
 }
 
-// commandContext returns a context that is canceled when signal is, unless claimSignal has been called successfully by
-// then.
-func (i *interruptRouter) commandContext(signal context.Context) context.Context {
+// commandContext returns the context that ends the command. It is canceled when the context signal is canceled, unless
+// takeOverInterrupt has taken over the handling of the interrupt before that.
+func (i *interruptSignalHandler) commandContext(signal context.Context) context.Context {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(signal))
 	if i.signal, i.detach = signal, context.AfterFunc(signal, cancel); signal.Err() != nil {
 		cancel()
@@ -56,9 +59,9 @@ func (i *interruptRouter) commandContext(signal context.Context) context.Context
 	return ctx
 }
 
-// claimSignal takes over the interrupt, and returns the context that the caller must now watch. If the interrupt cannot
-// be claimed, that context never ends.
-func (i *interruptRouter) claimSignal() context.Context {
+// takeOverInterrupt makes the caller responsible for handling the interrupt signal, and returns a context that the
+// signal cancels. If the caller cannot take over the signal, the returned context is never canceled.
+func (i *interruptSignalHandler) takeOverInterrupt() context.Context {
 	if i.offered && i.detach() {
 		return i.signal
 	}
@@ -91,7 +94,7 @@ func (j *judgeCommand) checkStream(path string) (*checkResult, error) {
 	r := &f.result
 	switch {
 	case errors.Is(err, errMemoryLimit), errors.Is(err, format.ErrTooMany):
-		r.unread = fmt.Sprintf("reading the history needs more than --memory %s; raise it", j.source.memory.text)
+		r.unread = fmt.Sprintf("reading the history needs more than --memory %s; raise the memory limit", j.source.memory.text)
 		if errors.Is(err, errMemoryLimit) && int64(r.sessions)*sessionBytes > j.source.memory.heapLimit()/8 {
 			r.unread += fmt.Sprintf(", or use fewer sessions: the names of %d sessions stay in memory, "+
 				"since a history does not mark the end of a session", r.sessions)
@@ -123,8 +126,8 @@ func (j *judgeCommand) checkStream(path string) (*checkResult, error) {
 	return r, nil
 }
 
-// finishInterrupted computes the verdict on the operations so far. A read whose write is missing is not yet a
-// violation.
+// finishInterrupted computes the verdict on the operations read before an interrupt. A read of a value with no matching
+// write does not count as a violation, because the write may be in the unread input.
 func (f *streamChecker) finishInterrupted() (err error) {
 	r := &f.result
 	if f.stream == nil {
@@ -142,8 +145,8 @@ func (f *streamChecker) finishInterrupted() (err error) {
 	return err
 }
 
-// hasFinalViolation reports whether there is a violation that cannot be retracted. For any other violation, it prints a
-// warning when it is found and when it is retracted.
+// hasFinalViolation reports whether the checker has found a violation that no later operation can explain. If later
+// operations might explain a violation, it only prints a warning, and prints another one if they do.
 func (f *streamChecker) hasFinalViolation(j *judgeCommand) bool {
 	violated := f.stream.Violated()
 	switch {
@@ -166,7 +169,8 @@ func (f *streamChecker) hasFinalViolation(j *judgeCommand) bool {
 	return false
 }
 
-// lastOperationLocation names the last operation.
+// lastOperationLocation returns the position of the last operation read: "line N", or "operation N" if the input has no
+// line numbers.
 func (f *streamChecker) lastOperationLocation() string {
 	if f.line > 0 {
 		return fmt.Sprintf("line %d", f.line)
@@ -183,16 +187,17 @@ func (f *streamChecker) stoppedEarlyWarning() string {
 	return text + "; the verdict covers only these"
 }
 
-// readAndPoll reads the input and returns the error that ended it, or nil at a violation that cannot be retracted. It
-// does not call Look for a regular file, so that the output for a file does not depend on timing.
-func (f *streamChecker) readAndPoll(j *judgeCommand, in *openHistory) error {
+// readAndPoll reads the input and periodically searches it for violations. It returns the error that ended the input,
+// or nil if it stopped at a violation that no later operation can explain. It skips the periodic search for a regular
+// file, so that the output for a file does not depend on timing.
+func (f *streamChecker) readAndPoll(j *judgeCommand, in *historyReader) error {
 	var looks <-chan time.Time
 	if in.stream != nil {
 		if info := statIfFile(in.stream.Reader); info == nil || !info.Mode().IsRegular() {
 			looks = time.After(violationPollInterval)
 		}
 	}
-	signal := j.interrupt.claimSignal()
+	signal := j.interrupt.takeOverInterrupt()
 	ended := make(chan error, 1)
 	go func() {
 		defer in.close()
@@ -212,7 +217,8 @@ func (f *streamChecker) readAndPoll(j *judgeCommand, in *openHistory) error {
 		begin := time.Now()
 		f.mu.Lock()
 		news := f.result.operations > looked
-		// some reads count only at their second look
+		// Look once more after the input pauses, because Look ignores a read that returned no value the first time it
+		// sees it.
 		f.done = (news || again) && f.stream.Look() && f.hasFinalViolation(j)
 		looked, again = f.result.operations, news
 		over := f.done
@@ -224,8 +230,9 @@ func (f *streamChecker) readAndPoll(j *judgeCommand, in *openHistory) error {
 	}
 }
 
-// readOperations adds operations until the input ends with an error, or there is a violation that cannot be retracted.
-func (f *streamChecker) readOperations(j *judgeCommand, in *openHistory) error {
+// readOperations passes operations from in to the checker until reading returns an error, including io.EOF, or the
+// checker finds a violation that no later operation can explain.
+func (f *streamChecker) readOperations(j *judgeCommand, in *historyReader) error {
 	in.Bound(int(min(j.source.memory.heapLimit()/4/operationBytes, math.MaxInt32)))
 	for {
 		op, err := in.Next()
@@ -244,7 +251,7 @@ func (f *streamChecker) readOperations(j *judgeCommand, in *openHistory) error {
 	}
 }
 
-func (f *streamChecker) addOperation(j *judgeCommand, in *openHistory, op checker.Operation) error {
+func (f *streamChecker) addOperation(j *judgeCommand, in *historyReader, op checker.Operation) error {
 	if f.stream == nil { // the first operation determines the options
 		first := checker.History{Operations: []checker.Operation{op}}
 		options := j.checkerOptions(first, j.levelsFor(first))

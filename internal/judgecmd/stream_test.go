@@ -38,7 +38,7 @@ func TestStreamOfFiles(t *testing.T) {
 		"invented":               {"thin air", "line 201", "exit code 1"},
 		"broken":                 {"line 20001", "exit code 2"},
 		"short":                  {"read your writes", "levels that still hold", "exit code 1"},
-		"good short":             {"1 holding, 1 violated", "exit code 1"},
+		"good short":             {"1 passed, 1 violated", "exit code 1"},
 		"short --cut":            {"remove --stream", "exit code 2"},
 		"short --attempts 2":     {"remove --stream", "exit code 2"},
 	} {

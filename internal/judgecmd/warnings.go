@@ -11,8 +11,8 @@ import (
 
 const appendsNotRepeatedWarning = "--attempts does not repeat appends: a list that contains an element twice is still a violation"
 
-// historyFeatures lists the features of a history. One pass finds them all, so that a warning that cannot apply costs
-// no further pass.
+// historyFeatures records which kinds of operations and fields occur in a history. It is computed in a single pass, and
+// lets the command skip the checks for warnings that cannot apply.
 type historyFeatures struct {
 	acknowledged, appends, lists bool
 	values, tokens               bool // a read has both a value and a version; a request has a token
@@ -30,7 +30,8 @@ func featuresOf(h checker.History) (t historyFeatures) {
 	return t
 }
 
-// warnings returns warnings about likely recording mistakes that no level forbids.
+// warnings returns warnings about oddities in h that violate no consistency level, but suggest that the history was
+// recorded incorrectly.
 func (t historyFeatures) warnings(h checker.History) (remarks []string) {
 	if !t.acknowledged {
 		remarks = append(remarks, nothingAcknowledged)
@@ -44,7 +45,7 @@ func (t historyFeatures) warnings(h checker.History) (remarks []string) {
 	return remarks
 }
 
-// valueMismatchWarnings warns about reads that have the version of a write, but another value.
+// valueMismatchWarnings warns about reads that return the same version as a write, but a different value.
 func valueMismatchWarnings(ops []checker.Operation) []string {
 	writes := make(map[[2]string]*checker.Operation) // nil if the writes of a version differ in their values
 	for i := range ops {
@@ -72,7 +73,7 @@ func valueMismatchWarnings(ops []checker.Operation) []string {
 	})
 }
 
-// unknownTokenWarnings warns about requests with a token that no response contains.
+// unknownTokenWarnings warns about requests that carry a causal token that no response in the history returned.
 func unknownTokenWarnings(ops []checker.Operation) []string {
 	got := make(map[string]bool)
 	for i := range ops {
@@ -87,7 +88,8 @@ func unknownTokenWarnings(ops []checker.Operation) []string {
 		})
 }
 
-// warnAboutFirstMatch returns a warning about the first matching operation, with a count of the others, or nil.
+// warnAboutFirstMatch returns one warning that describes the first operation for which matches is true, and says how
+// many more there are. It returns nil if no operation matches.
 func warnAboutFirstMatch(
 	ops []checker.Operation, matches func(*checker.Operation) bool, describe func(*checker.Operation) string,
 ) []string {
@@ -108,8 +110,8 @@ func warnAboutFirstMatch(
 	return remarks
 }
 
-// initialStateHint returns a warning that explains how to write the initial state, if a read of a version that was
-// never written, such as "null" or "0", appears to mean that state.
+// initialStateHint detects a violation caused by a read of a version such as "null" or "0" that no operation wrote. The
+// user probably meant the key's initial state, so it returns a warning that shows the syntax for that.
 func (r *checkResult) initialStateHint() []string {
 	nothing, known := map[format.Format]string{
 		format.Text: "-", format.JSONLines: "null without quotes", format.JepsenJSON: "null without quotes",

@@ -56,11 +56,11 @@ func runCase(t *testing.T, c Client, url string, variables map[string]string, r 
 	switch {
 	case err != nil:
 	case r.Returns != "" && a.Token() != fill(r.Returns):
-		err = fmt.Errorf("the token is %q, want %q", a.Token(), fill(r.Returns))
+		err = fmt.Errorf("the response's causal token is %q, want %q", a.Token(), fill(r.Returns))
 	case r.Retry && a.Header.Get("Retry-After") == "":
 		err = fmt.Errorf("the Retry-After header is missing")
 	case r.Replayed != (a.Header.Get("Idempotent-Replayed") == "true"):
-		err = fmt.Errorf("the Idempotent-Replayed header is %q", a.Header.Get("Idempotent-Replayed"))
+		err = fmt.Errorf("the Idempotent-Replayed header is %q, want a replayed response: %t", a.Header.Get("Idempotent-Replayed"), r.Replayed)
 	}
 	if err != nil {
 		t.Errorf("%s %s%.100s %.100s %s\ngot  %v\n%v", r.Method, url, fill(r.Path), fill(r.Body), r.Header, a, err)
@@ -80,9 +80,10 @@ func newVariableExpander(variables map[string]string) func(string) string {
 	return strings.NewReplacer(pairs...).Replace
 }
 
-// NodeVariables returns the variables that SequencesForEveryNode needs for node i of a cluster with two shards, where
-// the first half of the addresses forms shard 1. They are {node}, the node's number from 1; {self}, its address;
-// {shard} and {othershard}; {view}; {members1} and {members2}; and {stranger}, the address of a non-member.
+// NodeVariables returns the values of the placeholders in SequencesForEveryNode for node i. The cluster must have two
+// shards, with the first half of the addresses in shard 1. The placeholders are {node}, the node's number counted from
+// 1; {self}, its address; {shard} and {othershard}, the shard IDs; {view}, all members; {members1} and {members2}, the
+// members of each shard; and {stranger}, the address of a non-member.
 func NodeVariables(addresses []string, i int) map[string]string {
 	half := len(addresses) / 2
 	quoted := func(list []string) string { return `"` + strings.Join(list, `","`) + `"` }
@@ -94,8 +95,8 @@ func NodeVariables(addresses []string, i int) map[string]string {
 	}
 }
 
-// InterleaveShards returns an order of nodes for test cases that come in pairs, such as a write and a read: each node
-// is followed by a node of the other shard.
+// InterleaveShards reorders the node URLs so that each node is followed by a node of the other shard. Two consecutive
+// test cases, such as a write and a read, then go to different shards.
 func InterleaveShards(urls []string) []string {
 	var order []string
 	for i, url := range urls {

@@ -2,8 +2,8 @@ package api
 
 import "strings"
 
-// BadInputCases returns test cases with invalid requests, which may run in any order, and a final test case that checks
-// that none of them created the key.
+// BadInputCases returns test cases with invalid requests, which may run in any order. A final test case checks that
+// none of those requests created the key that they refer to.
 func BadInputCases(limits SizeLimits) []Case {
 	const key = KeysPath + "bad"
 	cases := append(badPutCases(key, limits), badTokenCases(key)...)
@@ -41,7 +41,7 @@ func badPutCases(key string, limits SizeLimits) []Case {
 	)
 }
 
-// badTokenCases returns requests with malformed metadata or write concerns.
+// badTokenCases returns test cases whose causal token or write concern (the query parameter w) is malformed.
 func badTokenCases(key string) []Case {
 	var cases []Case
 	for _, method := range []string{"GET", "DELETE"} {

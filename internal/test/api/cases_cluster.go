@@ -35,8 +35,8 @@ func viewAndShardCases() []Case {
 	return cases
 }
 
-// membershipChangeCases returns test cases that add a member that never starts, and delete it again. They leave the
-// shards unchanged.
+// membershipChangeCases returns test cases that add the address of a node that is not running to the cluster, and then
+// remove it. They leave the shards unchanged.
 func membershipChangeCases() []Case {
 	const (
 		self    = `{"socket-address":"{self}"}`
@@ -79,7 +79,7 @@ func membershipChangeCases() []Case {
 	}
 }
 
-// badPeerRequestCases returns invalid requests to the peer endpoint.
+// badPeerRequestCases returns test cases with invalid requests to the endpoint that nodes use to talk to each other.
 func badPeerRequestCases() []Case {
 	const version = "The peer speaks version 99 of the peer protocol, this node version 1; run the same release everywhere"
 	return []Case{
@@ -109,7 +109,7 @@ func BeforeBootstrapCases(errorText string) []Case {
 	)
 }
 
-// RemovedNodeCases returns the test cases for a node that was deleted from the view and is still running.
+// RemovedNodeCases returns the test cases for a node that was removed from the cluster but is still running.
 func RemovedNodeCases() []Case {
 	const key = KeysPath + "x"
 	return []Case{

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// SizeLimits holds a node's configured size limits, in bytes: of a decoded key, and of the JSON text of a value.
+// SizeLimits holds a node's configured limits in bytes: the maximum length of a key after URL decoding, and the maximum
+// size of a value's JSON text.
 type SizeLimits struct{ KeyLength, ValueSize int }
 
 // keyLifecycleCases returns test cases that apply every operation to one key. The key must stay in the shard that the
@@ -55,7 +56,7 @@ func keyLifecycleCases() []Case {
 
 // JSONValueCases returns pairs of test cases that write and read back each kind of JSON value.
 func JSONValueCases(limits SizeLimits) []Case {
-	// encoding/json accepts 10,000 levels, and the response object uses one.
+	// encoding/json accepts 10,000 levels of nesting, and the response object around the value takes one of them.
 	deep := min(9999, limits.ValueSize/2)
 	var cases []Case
 	for i, value := range []string{

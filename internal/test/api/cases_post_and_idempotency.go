@@ -97,7 +97,8 @@ func leaseCases() []Case {
 }
 
 func transactionCases() []Case {
-	// EIGHT, NINE and TEN stand for the ETags of the values 8, 9 and 10.
+	// The test cases below use upper-case placeholders: ADA, BO and NOBODY for keys, and EIGHT, NINE and TEN for the
+	// ETags of the values 8, 9 and 10.
 	names := strings.NewReplacer("ADA", `"key":"ada-{node}"`, "BO", `"key":"bo-{node}"`, "NOBODY", `"key":{"url":"%FFnobody"}`,
 		"EIGHT", `"\"LGJCMs3SIXcSlN-7\""`, "NINE", `"\"GVgeJ9587QD_HOUL\""`, "TEN", `"\"SkTcFTZCBKgP6A6Q\""`)
 	several := func(changes string, status int, members string) Case {

@@ -53,7 +53,7 @@ func (resp Response) String() string { return fmt.Sprintf("%d %.400s", resp.Stat
 // 405 have an Allow header.
 func (resp Response) Check(status int, want string) error {
 	if resp.Status != status {
-		return fmt.Errorf("status is %d, want %d %.400s", resp.Status, status, want)
+		return fmt.Errorf("status is %d, want %d with the body %.400s", resp.Status, status, want)
 	}
 	lists := status == http.StatusMethodNotAllowed || status == http.StatusNoContent
 	if allow := resp.Header.Get("Allow"); lists != strings.Contains(allow, http.MethodOptions) {
@@ -69,7 +69,7 @@ func (resp Response) Check(status int, want string) error {
 		return fmt.Errorf("the Content-Type header is %q, want application/json", got)
 	}
 	if token, ok := resp.Members["causal-metadata"]; ok && token != resp.Token() && !resp.isEventStream() {
-		return fmt.Errorf("the token is %q in the body, %q in the header", token, resp.Token())
+		return fmt.Errorf("the causal token is %q in the body but %q in the header", token, resp.Token())
 	}
 	var wanted, got map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(want), &wanted); err != nil {

@@ -56,8 +56,8 @@ func (w *WriteTracker) writeNextValue(c Client, url string, key int) (acknowledg
 	return true
 }
 
-// checkRead returns an error if the response to a GET has a value that the session's writes and earlier reads do not
-// allow.
+// checkRead checks the response to a GET of key. It returns an error unless the value is the last one that was
+// acknowledged or read, or that of a write whose outcome is unknown.
 func (w *WriteTracker) checkRead(resp Response, key int) error {
 	e := &w.keys[key]
 	text, _ := resp.Members["value"].(string)
@@ -66,7 +66,7 @@ func (w *WriteTracker) checkRead(resp Response, key int) error {
 	case resp.Status == 404 && e.known == 0:
 		return nil
 	case resp.Status != 200 || err != nil || value != e.known && !e.unknown[value]:
-		return fmt.Errorf("%s is %v; last acknowledged or read: %d, last sent: %d, unacknowledged: %v", w.keyPath(key), resp, e.known, e.sent, e.unknown)
+		return fmt.Errorf("GET %s returned the unexpected response %v; last value acknowledged or read: %d, last value sent: %d, unacknowledged values: %v", w.keyPath(key), resp, e.known, e.sent, e.unknown)
 	}
 	delete(e.unknown, value)
 	e.known, w.token = value, resp.Token()
@@ -109,7 +109,7 @@ func (w *WriteTracker) VerifyAllKeys(c Client, urls []string) (err error) {
 				failed = w.checkRead(a, key)
 			}
 			if failed != nil {
-				err = errors.Join(err, fmt.Errorf("final check of %s: %w", url, failed))
+				err = errors.Join(err, fmt.Errorf("verifying all keys at node %s: %w", url, failed))
 			}
 		}
 	}

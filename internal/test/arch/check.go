@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// checkTree applies the policy to the packages below dir, whose import path is path. The findings are sorted by
-// position. An error means that the tree could not be read.
+// checkTree checks the packages below dir, whose import path is path, against the import and determinism rules in
+// policy.go. It returns the violations, sorted by position. An error means that the packages could not be read.
 func checkTree(dir, path string) (*sourceTree, []finding, error) {
 	t, err := loadTree(dir, path)
 	if err != nil {
@@ -19,13 +19,13 @@ func checkTree(dir, path string) (*sourceTree, []finding, error) {
 	r := &findingCollector{root: dir}
 	t.checkImports(r)
 	t.checkTransitiveImports(r)
-	if err := t.checkPurity(r); err != nil {
+	if err := t.checkDeterminism(r); err != nil {
 		return nil, nil, err
 	}
 	return t, r.sorted(), nil
 }
 
-// A finding is one violation of the policy. Line 0 stands for a whole directory.
+// A finding is one violation of an import or determinism rule. If its line is 0, it concerns a whole directory.
 type finding struct {
 	file    string // slash-separated, relative to the root of the tree
 	line    int

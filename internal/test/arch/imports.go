@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// relativeImportPath shortens an import path inside the tree to "./rel". It returns other paths unchanged.
+// relativeImportPath returns the import path of a package in t relative to the root of t, such as "./core". It returns
+// other import paths unchanged.
 func (t *sourceTree) relativeImportPath(path string) string {
 	if path == t.path {
 		return "."
@@ -138,8 +139,8 @@ func (t *sourceTree) shortestImportChain(g importGraph, from, pattern string) []
 	return nil
 }
 
-// importsOf returns the imports of a package in the sorted order of go list, so that the same tree always yields the
-// same chain.
+// importsOf returns the direct imports of a package. They are sorted, so that the import chain reported for a violation
+// is the same in every run.
 func (g importGraph) importsOf(path string) []string {
 	if p := g[path]; p != nil {
 		return p.Imports
@@ -147,7 +148,8 @@ func (g importGraph) importsOf(path string) []string {
 	return nil
 }
 
-// reportImportChain reports a finding at the import declaration that starts the chain.
+// reportImportChain reports that pkg indirectly imports a forbidden package through chain. The finding points to the
+// import declaration that starts the chain.
 func (t *sourceTree) reportImportChain(r *findingCollector, pkg *treePackage, chain []string) {
 	names := make([]string, len(chain))
 	for i, path := range chain {

@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
 )
 
-// A sourceTree is a directory of packages that the policy applies to.
+// A sourceTree is a directory tree of Go packages to check against the import and determinism rules.
 type sourceTree struct {
 	dir  string // absolute path of the root
 	path string // import path of the root
@@ -47,8 +47,8 @@ type importDecl struct {
 	line int
 }
 
-// builds lists the configurations whose import graphs are checked, starting with the host without tags. A package
-// whose files all have a build tag is seen only if a build sets that tag.
+// builds lists the combinations of platform and build tags for which imports are checked. The first is the host
+// platform without tags. A package whose files all require a build tag is checked only if an entry sets that tag.
 var builds = []struct {
 	env  []string
 	tags string

@@ -27,16 +27,19 @@ package arch
 type packagePolicy struct {
 	packages string
 
-	// pure forbids all sources of nondeterminism, and limits the standard library to pureStd and std.
+	// pure marks a package that must be deterministic. It may contain no source of nondeterminism, and may import only
+	// the standard packages listed in pureStd and in the field std.
 	pure bool
 
-	// std extends pureStd in a pure row. Other rows may use the whole standard library.
+	// std lists the standard packages that a deterministic (pure) package may import in addition to pureStd. Packages
+	// that are not pure may import the whole standard library.
 	std []string
 
-	// allow lists all other permitted direct imports. except overrides allow.
+	// allow lists the packages outside the standard library that may be imported directly. except lists packages that
+	// are forbidden even though they match allow.
 	allow, except []string
 
-	// testAllow extends allow in test files, like testLibraries.
+	// testAllow lists the packages that test files may import in addition to those in allow and testLibraries.
 	testAllow []string
 
 	// never lists packages that may not be imported even indirectly.
@@ -74,7 +77,7 @@ var (
 		"go.uber.org/goleak",
 	}
 
-	// portable lists the packages forbidden to code that also runs as WebAssembly.
+	// portable lists the packages that code must not import if it also has to run as WebAssembly.
 	portable = []string{"./httpnode/...", "net/http", metrics, pebble, wazero}
 )
 
@@ -85,19 +88,19 @@ var table = []packagePolicy{
 		never: portable,
 	},
 	{
-		// Wraps the Raft library to make it deterministic; see its package comment.
+		// This package wraps the Raft library to make it deterministic; see its package comment.
 		packages: "./core/consensus", pure: true,
 		allow: []string{"./core/codec", raft, protobuf},
 		never: portable,
 	},
 	{
-		// Addresses are only compared, never resolved.
+		// These packages may import net/netip because they only compare addresses and never resolve them.
 		packages: "./core/...", pure: true, std: []string{"net/netip"},
 		allow: []string{"./core/...", xxhash, siphash}, except: []string{"./core"},
 		never: portable,
 	},
 	{
-		// The API through which a program talks to its simulator.
+		// This package is the API that a simulated program uses to call the simulator.
 		packages: "./netsim/program/sim",
 		never:    portable,
 	},
@@ -112,7 +115,7 @@ var table = []packagePolicy{
 	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile"}},
 	{
-		// Real servers behind simulated machines.
+		// This package connects the simulation to real database servers, so it may import their drivers.
 		packages: "./netsim/program/outside",
 		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/go-sql-driver/mysql"},
 	},
@@ -124,14 +127,15 @@ var table = []packagePolicy{
 		testAllow: []string{"./netsim", "./netsim/lab"},
 	},
 	{
-		// Ordinary programs, which only their tests run under simulation.
+		// These examples are ordinary programs. Only their tests may import the simulator.
 		packages:  "./netsim/program/example/...",
 		allow:     []string{"./netsim/program/sim"},
 		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
 		never:     []string{"./netsim", wazero},
 	},
 	{
-		// The only package that runs WebAssembly, so that only users who simulate programs depend on the runtime.
+		// Only this package may import the WebAssembly runtime, so that users who do not simulate whole programs do not
+		// depend on it.
 		packages:  "./netsim/program",
 		allow:     []string{"./netsim", "./netsim/program/races", "./netsim/program/rewrite", wazero, "golang.org/x/sys/unix"},
 		testAllow: []string{"./netsim/program/compile"},
@@ -147,19 +151,21 @@ var table = []packagePolicy{
 		never:    portable,
 	},
 	{
-		// Communicates with a web page.
+		// This package need not be deterministic, because it runs in a browser tab and communicates with the web page.
 		packages: "./netsim/lab/tab",
 		allow:    []string{"./netsim", "./netsim/lab", "./netsim/picture"},
 		never:    portable,
 	},
 	{
-		// Not pure, because it runs simulations in parallel. Each simulation is deterministic.
+		// This package need not be deterministic, because it runs simulations in parallel. Each single simulation is
+		// deterministic.
 		packages: "./netsim/lab",
 		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", porcupine, xxhash},
 		never:    portable,
 	},
 	{
-		// Holds outputs until the disk has synced, for both simulated and real nodes.
+		// This package holds back a node's outputs until its disk has synced. It must be deterministic because
+		// simulated nodes use it as well as real ones.
 		packages: "./internal/base/outbox", pure: true,
 		never: portable,
 	},
@@ -194,25 +200,26 @@ var table = []packagePolicy{
 		never: portable,
 	},
 	{
-		// Not pure: it embeds its web page, and its output is for display only.
+		// This package need not be deterministic: it embeds a web page, and its output is for display only.
 		packages: "./netsim/picture",
 		allow:    []string{"./netsim"},
 		never:    portable,
 	},
 	{
-		// A panic is reported with its stack trace, which no digest includes.
+		// The simulator may import runtime/debug to report the stack trace of a panic. Stack traces are not
+		// deterministic, but they are not part of the hash that identifies a run.
 		packages: "./netsim/...", pure: true, std: []string{"runtime/debug"},
 		allow:     []string{"./internal/base/outbox", xxhash},
 		testAllow: []string{"./netsim/..."},
 		never:     portable,
 	},
 	{
-		// Reads files, including compressed ones.
+		// This package need not be deterministic, because it reads history files, which may be compressed.
 		packages: "./checker/format",
 		allow:    []string{"./checker", "./internal/base/lines", "./internal/base/words", "github.com/klauspost/compress/zstd"},
 	},
 	{
-		// Reads the clock and is used concurrently.
+		// This package need not be deterministic, because it reads the real clock and is called concurrently.
 		packages: "./checker/record",
 		allow:    []string{"./checker"}, testAllow: []string{"./checker/linear"},
 		never: portable,
@@ -223,14 +230,15 @@ var table = []packagePolicy{
 		never:    portable,
 	},
 	{
-		// Separate from the checker, which depends only on the standard library.
+		// Linearizability checking uses porcupine. It is a separate package so that package checker depends only on the
+		// standard library.
 		packages: "./checker/linear",
 		allow:    []string{"./checker", "./checker/internal/timetext", "./internal/base/bounded", porcupine},
 		never:    portable,
 	},
 	{packages: "./checker/corpus", testAllow: []string{"./checker", "./checker/format", "./checker/linear"}},
 	{
-		// The reference implementation for the checker's tests.
+		// This package is the reference implementation that the checker's tests compare their results with.
 		packages: "./checker/internal/oracle", pure: true,
 		allow: []string{"./checker"},
 		never: portable,
@@ -247,7 +255,7 @@ var table = []packagePolicy{
 		never:     portable,
 	},
 	{
-		// Knows nothing about the protocol, so it may not import the core.
+		// This package checks the store's behavior independently of its implementation, so it may not import core.
 		packages: "./internal/kvsim/oracle",
 		allow:    []string{"./checker", "./internal/base/bounded", porcupine},
 		never:    append([]string{"./core/..."}, portable...),
@@ -264,7 +272,8 @@ var table = []packagePolicy{
 		never:    portable,
 	},
 	{
-		// Linked into a binary of a few megabytes and into a WebAssembly build.
+		// This package may have few dependencies, because it is linked into the judge binary, which is only a few
+		// megabytes, and into a WebAssembly build.
 		packages: "./internal/judgecmd",
 		allow:    []string{"./checker/...", "./internal/base/words", "github.com/spf13/cobra", "github.com/klauspost/compress/zstd"},
 		never:    portable,
@@ -288,7 +297,8 @@ var table = []packagePolicy{
 	{
 		packages: "./httpnode",
 		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/words", router, metrics},
-		// Its tests simulate power failures, and read openapi.yaml and recordings.
+		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
+		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
 	},
 	{
@@ -306,17 +316,20 @@ var table = []packagePolicy{
 		testAllow: []string{"./internal/test/api", "./internal/recording"},
 	},
 	{
-		// Benchmarks binaries, not packages, and checks their responses.
+		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
+		// responses.
 		packages: "./internal/tools/bench",
 		allow:    []string{"./checker", "./core/release", "./internal/tools/checkout", "./internal/base/words", router, "google.golang.org/protobuf/encoding/protowire"},
 	},
 	{
-		// A test compares the requests sent to real nodes with those of simulated clients.
+		// A test in this package imports both the real node and the simulator, to compare the requests that each
+		// receives.
 		packages:  "./internal/test/api",
 		testAllow: []string{"./core/...", "./httpnode", "./internal/test/api", "./internal/kvsim", "./internal/recording"},
 	},
 	{
-		// Runs the real shell in the simulator. Only a test may combine the two.
+		// The tests of this package run the production node, including its IO code, in the simulator. Only tests may
+		// combine the two.
 		packages:  "./internal/test/shell",
 		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
 	},

@@ -14,9 +14,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
 )
 
-// checkPurity checks that the packages which the policy marks as pure contain no source of nondeterminism. Their tests
-// are not checked.
-func (t *sourceTree) checkPurity(r *findingCollector) error {
+// checkDeterminism checks that the packages which the policy marks as pure contain no source of nondeterminism. Their
+// tests are not checked.
+func (t *sourceTree) checkDeterminism(r *findingCollector) error {
 	var pure []*treePackage
 	for _, m := range t.packages {
 		if policy := policyFor(t.relativeImportPath(m.path)); policy != nil && policy.pure {

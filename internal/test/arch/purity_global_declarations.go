@@ -65,8 +65,8 @@ func (c *purityChecker) isBasicTypedConstant(expr ast.Expr) bool {
 	return plain
 }
 
-// refersToSentinelError reports whether expr names a sentinel error variable of this or another package. Those of this
-// package are checked where they are declared.
+// refersToSentinelError reports whether expr names a sentinel error variable of any package. It does not inspect the
+// variable's initializer; for the current package, that is checked at the declaration.
 func (c *purityChecker) refersToSentinelError(expr ast.Expr) bool {
 	v := c.packageVar(expr)
 	if v == nil || !types.Identical(v.Type(), types.Universe.Lookup("error").Type()) {

@@ -14,28 +14,28 @@ func (c *purityChecker) checkGlobalWrites(node ast.Node) {
 	switch n := node.(type) {
 	case *ast.AssignStmt:
 		for _, target := range n.Lhs {
-			c.reportIfGlobal(target)
+			c.reportIfPackageVariable(target)
 		}
 	case *ast.IncDecStmt:
-		c.reportIfGlobal(n.X)
+		c.reportIfPackageVariable(n.X)
 	case *ast.RangeStmt:
-		c.reportIfGlobal(n.Key)
-		c.reportIfGlobal(n.Value)
+		c.reportIfPackageVariable(n.Key)
+		c.reportIfPackageVariable(n.Value)
 	case *ast.UnaryExpr:
 		if n.Op == token.AND {
-			c.reportIfGlobal(n.X)
+			c.reportIfPackageVariable(n.X)
 		}
 	case *ast.SliceExpr:
 		if _, ok := underlyingOrNil(c.Info.TypeOf(n.X)).(*types.Array); ok {
-			c.reportIfGlobal(n.X)
+			c.reportIfPackageVariable(n.X)
 		}
 	case *ast.SelectorExpr:
 		if c.takesReceiverAddress(n) {
-			c.reportIfGlobal(n.X)
+			c.reportIfPackageVariable(n.X)
 		}
 	case *ast.CallExpr:
 		if c.isMutatingBuiltinCall(n) {
-			c.reportIfGlobal(n.Args[0])
+			c.reportIfPackageVariable(n.Args[0])
 		}
 	}
 }
@@ -74,21 +74,21 @@ func (c *purityChecker) isMutatingBuiltinCall(n *ast.CallExpr) bool {
 	return false
 }
 
-// reportIfGlobal reports a finding if target is a package variable of any package, is part of one, or is reached
-// through one.
-func (c *purityChecker) reportIfGlobal(target ast.Expr) {
+// reportIfPackageVariable reports a finding if target is a package variable of any package, is part of one, or is
+// reached through one.
+func (c *purityChecker) reportIfPackageVariable(target ast.Expr) {
 	for expr := target; expr != nil; {
 		if v := c.packageVar(expr); v != nil {
 			c.addFinding(target.Pos(), "global", "package variable %s is shared; it must not change", v.Name())
 			return
 		}
-		expr = baseOperand(expr)
+		expr = selectorOrIndexOperand(expr)
 	}
 }
 
-// baseOperand returns the operand x of an expression such as x.f, x[i] or *x. It returns nil if expr has no such
-// operand.
-func baseOperand(expr ast.Expr) ast.Expr {
+// selectorOrIndexOperand returns the operand x of an expression such as x.f, x[i] or *x. It returns nil if expr has no
+// such operand.
+func selectorOrIndexOperand(expr ast.Expr) ast.Expr {
 	switch e := expr.(type) {
 	case *ast.ParenExpr:
 		return e.X

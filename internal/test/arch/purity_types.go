@@ -4,7 +4,8 @@ package arch
 
 import "go/types"
 
-// ruleViolatedByType returns the rule that a value of type t breaks, "" if none.
+// ruleViolatedByType returns the name of the determinism rule that forbids values of type t, and the reason. It returns
+// empty strings if t is allowed.
 func ruleViolatedByType(t types.Type) (rule, why string) {
 	if tuple, ok := t.(*types.Tuple); ok {
 		for v := range tuple.Variables() {

@@ -12,16 +12,16 @@ import (
 type workloadResult struct {
 	workload
 	rates    []float64 // responses per second
-	ceilings []float64 // responses per second of the ceiling server, measured just before
+	ceilings []float64 // responses per second of the trivial HTTP server, measured just before
 	settled  []time.Duration
 
 	count, ceilingCount float64       // sums of the rates
-	cpu, ceilingCPU     time.Duration // CPU time used by the cluster and by the ceiling
+	cpu, ceilingCPU     time.Duration // CPU time used by the cluster and by the trivial HTTP server
 }
 
-// measureAgainstCeiling measures the throughput of each workload at a node, alternating with rounds at the ceiling
-// server, which is the baseline.
-func measureAgainstCeiling(o options, s *cluster) ([]workloadResult, error) {
+// measureThroughputAgainstTrivialServer measures a node's throughput for each workload. Its rounds alternate with
+// rounds against a trivial HTTP server, whose throughput serves as the reference.
+func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadResult, error) {
 	all, err := prepareWorkloads(s, keyCount)
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func measureAgainstCeiling(o options, s *cluster) ([]workloadResult, error) {
 		return nil, err
 	}
 	defer node.close()
-	address, err := s.startCeilingServer()
+	address, err := s.startTrivialHTTPServer()
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func measureAgainstCeiling(o options, s *cluster) ([]workloadResult, error) {
 			before, ceilingBefore := s.cpuTime(), cpuTimeOf(s.ceiling.Process.Pid)
 			top, err := ceiling.measureRate(constant, o.roundTime)
 			if err != nil {
-				return nil, fmt.Errorf("ceiling: %w", err)
+				return nil, fmt.Errorf("cannot measure the trivial reference server: %w", err)
 			}
 			done := s.startCPUProfile(o, r.name, round)
 			rate, err := node.measureRate(r.requests, o.roundTime)

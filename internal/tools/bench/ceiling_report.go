@@ -11,17 +11,17 @@ import (
 // maxConvergenceTime is how long replicas may take to converge after the last write.
 const maxConvergenceTime = time.Second
 
-// reportCeilingComparison prints the results. It returns an error if the replicas converged too slowly or a target was
-// missed.
-func reportCeilingComparison(w io.Writer, o options, results []workloadResult) error {
+// reportThroughputAgainstTrivialServer prints a node's throughput next to that of a trivial HTTP server. It returns an
+// error if the replicas converged too slowly or a throughput target was missed.
+func reportThroughputAgainstTrivialServer(w io.Writer, o options, results []workloadResult) error {
 	where := "in memory"
 	if o.durable {
 		where = "on disk"
 	}
-	fmt.Fprintf(w, "%d processes, %d shards, %s; %d connections to one of them; %d rounds of %v, medians\n\n",
-		ceilingNodes, ceilingShards, where, o.connections, o.rounds, o.roundTime)
+	fmt.Fprintf(w, "%d nodes, %d shards, data %s; %d client connections to one node; results are medians of %d rounds of %v\n\n",
+		throughputNodes, throughputShards, where, o.connections, o.rounds, o.roundTime)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "request\tper second\tceiling\tratio\ttarget\t\tCPU\tceiling's CPU\tconverged after")
+	fmt.Fprintln(table, "workload\trequests/s\ttrivial server's requests/s\tratio\ttarget\t\tCPU/request\ttrivial server's CPU/request\treplicas converged after")
 	var slow, missed bool
 	for _, r := range results {
 		share, settled := medianRatio(r.rates, r.ceilings), "–"
@@ -38,7 +38,7 @@ func reportCeilingComparison(w io.Writer, o options, results []workloadResult) e
 		return err
 	}
 	if slow {
-		return fmt.Errorf("the replicas had not converged %v after the last write", maxConvergenceTime)
+		return fmt.Errorf("the replicas did not converge within %v of the last write", maxConvergenceTime)
 	}
 	return errIfTargetMissed(missed)
 }
@@ -49,10 +49,10 @@ func formatWithTarget(value, target float64) string {
 	if target == 0 {
 		return fmt.Sprintf("%.2f\t–\t", value)
 	}
-	return fmt.Sprintf("%.2f\t%.2f\t%s", value, target, formatVerdict(value < target))
+	return fmt.Sprintf("%.2f\t%.2f\t%s", value, target, formatMetOrMissed(value < target))
 }
 
-func formatVerdict(missed bool) string {
+func formatMetOrMissed(missed bool) string {
 	if missed {
 		return "missed"
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/julienschmidt/httprouter"
 )
 
-// runCeilingServer runs the baseline for throughput, called the ceiling: an HTTP server that responds to every GET
-// under keysPath with a constant body of the same size as a node's.
-func runCeilingServer(address string) error {
+// runTrivialHTTPServer runs a trivial HTTP server whose throughput is the reference for a node's throughput. It
+// responds to every GET under keysPath with a constant body of the same size as a node's response.
+func runTrivialHTTPServer(address string) error {
 	body := []byte(`{"message":"Retrieved successfully","doesExist":true,"value":"0123456789","shard-id":"1",` +
 		`"causal-metadata":"AaHy8VMGHuNlAYDwn8XgmGUCAQECBZDVfZh2l0Z_AgAAAQ"}`)
 	router := httprouter.New()

@@ -23,8 +23,8 @@ const (
 	keyClients   = 32 // clients that withPopulatedCluster creates
 )
 
-// cluster is a set of node processes. It may also have a ceiling process, the trivial HTTP server that is the baseline
-// for throughput.
+// cluster is a set of running kvnode processes. It may also include a trivial HTTP server, whose throughput is the
+// reference for the nodes' throughput.
 type cluster struct {
 	ctx       context.Context // canceling it kills the processes
 	kvnode    string
@@ -119,8 +119,9 @@ func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	return startServerProcess(s.ctx, s.kvnode, args...)
 }
 
-// startCeilingServer starts the trivial HTTP server that is the baseline for throughput, and returns its address.
-func (s *cluster) startCeilingServer() (address string, err error) {
+// startTrivialHTTPServer starts the trivial HTTP server whose throughput is the reference for the nodes' throughput,
+// and returns its address.
+func (s *cluster) startTrivialHTTPServer() (address string, err error) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		return "", err

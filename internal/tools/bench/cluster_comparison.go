@@ -18,10 +18,10 @@ type clusterComparison struct {
 	clients     [2]*loadGenerator
 }
 
-// withClusters starts one cluster with the options first and one with second, calls fn, and stops both.
+// withClusters starts two clusters, configured by first and second, calls fn, and then stops both clusters.
 func (p *clusterComparison) withClusters(first, second options, fn func() error) error {
-	return withCluster(first, ceilingNodes, ceilingShards, func(s *cluster) error {
-		return withCluster(second, ceilingNodes, ceilingShards, func(other *cluster) error {
+	return withCluster(first, throughputNodes, throughputShards, func(s *cluster) error {
+		return withCluster(second, throughputNodes, throughputShards, func(other *cluster) error {
 			p.clusters = [2]*cluster{s, other}
 			return fn()
 		})
@@ -50,8 +50,8 @@ func (p *clusterComparison) compareWorkloads(o options, w io.Writer) (missed boo
 		}
 		defer p.clients[i].close()
 	}
-	fmt.Fprintf(w, "two clusters of %d processes, one of which %s; %d connections to one node of each; %d rounds of %v, medians\n\n",
-		ceilingNodes, p.description, o.connections, o.rounds, o.roundTime)
+	fmt.Fprintf(w, "comparing two clusters of %d nodes, one of which %s; %d client connections to one node of each; results are medians of %d rounds of %v\n\n",
+		throughputNodes, p.description, o.connections, o.rounds, o.roundTime)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "request\t%s\t%s\tratio\ttarget\t\tCPU, %s\t%s\n", p.names[0], p.names[1], p.names[0], p.names[1])
 	for k := range workloadsOf[0] {
@@ -80,7 +80,7 @@ func (p *clusterComparison) measureWorkload(o options, table io.Writer, requests
 			turn[i], err = p.clients[i].measureRate(requests[i].requests, o.roundTime)
 			done()
 			if err != nil {
-				return false, fmt.Errorf("%s in round %d at the %s cluster: %w", requests[i].name, round, p.names[i], err)
+				return false, fmt.Errorf("workload %s failed in round %d on the %s cluster: %w", requests[i].name, round, p.names[i], err)
 			}
 			counts[i], used[i] = counts[i]+turn[i]*o.roundTime.Seconds(), used[i]+s.cpuTime()-before
 		}

@@ -26,10 +26,11 @@ type counterClient interface {
 	increment() (bool, error)
 }
 
-// Errors that do not abort a round. Such requests do not count towards throughput.
+// Errors of a write that do not abort the benchmark round. Writes that fail in these ways do not count towards
+// throughput.
 var (
-	errUnavailable    = errors.New("the write was not applied")
-	errOutcomeUnknown = errors.New("the write may have been applied")
+	errUnavailable    = errors.New("the store is unavailable and did not apply the write")
+	errOutcomeUnknown = errors.New("the outcome of the write is unknown; it may have been applied")
 )
 
 func (c compareAndSwapBench) setup(sys *systemUnderTest) (roundFunc, error) {
@@ -42,7 +43,7 @@ func (c compareAndSwapBench) setup(sys *systemUnderTest) (roundFunc, error) {
 		for i := range c.clients {
 			counters = append(counters, &etcdCounter{member: members[i%replicas], key: c.keyForClient(i)})
 		}
-		return c.newRound(counters, func() error { return nil })
+		return c.newRoundFunc(counters, func() error { return nil })
 	}
 	return c.setupSequitur(sys, func(conn *rawClient, path string) counterClient {
 		return &sequiturCASCounter{rawClient: conn, path: path}
@@ -68,16 +69,16 @@ func (c compareAndSwapBench) setupSequitur(sys *systemUnderTest, counterAt func(
 		}
 		counters = append(counters, counterAt(conn, keysPath+c.keyForClient(i)))
 	}
-	return c.newRound(counters, func() error {
+	return c.newRoundFunc(counters, func() error {
 		_, err := s.waitForConvergence()
 		return err
 	})
 }
 
-// newRound creates the keys and returns the function that runs a round. Client i uses key i modulo the number of keys.
-// A round has two results: the successful increments per second, and the fairness, which is the number of successes of
-// the least successful client divided by the mean.
-func (c compareAndSwapBench) newRound(counters []counterClient, settle func() error) (roundFunc, error) {
+// newRoundFunc creates the keys and returns the function that runs a round. Client i uses key i modulo the number of
+// keys. A round has two results: the successful increments per second, and the fairness, which is the number of
+// successes of the least successful client divided by the mean.
+func (c compareAndSwapBench) newRoundFunc(counters []counterClient, settle func() error) (roundFunc, error) {
 	if err := runConcurrently(c.keys, func(key int) error { return counters[key].create() }); err != nil {
 		return nil, err
 	}
@@ -89,7 +90,7 @@ func (c compareAndSwapBench) newRound(counters []counterClient, settle func() er
 		return runConcurrently(c.clients, func(i int) error {
 			n, err := counters[i].read(true)
 			if key := i % c.keys; err == nil && (n < least[key] || n > most[key]) {
-				err = fmt.Errorf("a counter is %d after %d successes, and %d writes of unknown outcome", n, least[key], most[key]-least[key])
+				err = fmt.Errorf("a counter is %d, which does not match %d acknowledged increments and %d with an unknown outcome", n, least[key], most[key]-least[key])
 			}
 			return err
 		})
@@ -167,7 +168,7 @@ func (c *sequiturCASCounter) parseValueFromResponse() (err error) {
 	_, rest, _ := bytes.Cut(c.body, []byte(`"value":`))
 	digits := rest[:max(0, bytes.IndexAny(rest, ",}"))]
 	if c.known, err = strconv.Atoi(string(digits)); err != nil {
-		return fmt.Errorf("no number in the response %s", c.body)
+		return fmt.Errorf("the response does not contain an integer counter value: %s", c.body)
 	}
 	return nil
 }

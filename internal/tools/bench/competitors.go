@@ -7,19 +7,20 @@ import (
 	"regexp"
 )
 
-// competitor is a third-party store that the table compares with.
+// competitor is a third-party store, etcd or Redis, that the benchmarks compare with Sequitur.
 type competitor struct {
 	program string
 	debian  string // Debian package that contains the program
 }
 
-// competitorOf returns the competitor of a column, or the zero value if it has none.
-func competitorOf(col systemColumn) competitor {
+// competitorForColumn returns the third-party store that a column of the results table shows. It returns the zero value
+// for the other columns.
+func competitorForColumn(col systemColumn) competitor {
 	return [numColumns]competitor{colEtcd: {"etcd", "etcd-server"}, colRedis: {"redis-server", "redis-server"}}[col]
 }
 
 func isInstalled(col systemColumn) bool {
-	program := competitorOf(col).program
+	program := competitorForColumn(col).program
 	if program == "" {
 		return true
 	}

@@ -49,7 +49,8 @@ func (s *cluster) waitForConvergence() (time.Duration, error) {
 	return pollUntil(10*maxConvergenceTime, "the replicas have not converged", s.hasConverged)
 }
 
-// pollUntil calls done until it returns true or an error, or limit has passed. It returns the elapsed time.
+// pollUntil calls done repeatedly until it returns true or an error, or timeout has passed. It returns the elapsed
+// time.
 func pollUntil(timeout time.Duration, timeoutMessage string, done func() (bool, error)) (time.Duration, error) {
 	begin := time.Now()
 	for {

@@ -35,7 +35,7 @@ func (a counterAddBench) setup(sys *systemUnderTest) (roundFunc, error) {
 			}
 			conn.readResponse, counters[i] = readRedisReply, redisCounter{conn}
 		}
-		return c.newRound(counters, func() error { return nil })
+		return c.newRoundFunc(counters, func() error { return nil })
 	default:
 		return c.setupSequitur(sys, a.newCounter)
 	}
@@ -86,7 +86,8 @@ func newIdempotentWriter(conn *rawClient) *idempotentWriter {
 	return &idempotentWriter{rawClient: conn, name: rand.Text()}
 }
 
-// post retries a write until its outcome is known, so it never returns errOutcomeUnknown.
+// post sends a POST with an idempotency key, and retries it until its outcome is known. It therefore never returns
+// errOutcomeUnknown.
 func (p *idempotentWriter) post(path, body string) error {
 	p.writes++
 	p.request = fmt.Appendf(p.request[:0], "POST %s HTTP/1.1\r\nHost: n\r\nIdempotency-Key: %s%d\r\nContent-Length: %d\r\n\r\n%s",

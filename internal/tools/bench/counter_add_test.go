@@ -42,7 +42,7 @@ func TestAdditionsAreExact(t *testing.T) {
 				}
 				counters = append(counters, counterAddBench{useIdempotencyKeys: true}.newCounter(conn, "/n"))
 			}
-			next, err := compareAndSwapBench{clients: 4, keys: 1}.newRound(counters, func() error { return nil })
+			next, err := compareAndSwapBench{clients: 4, keys: 1}.newRoundFunc(counters, func() error { return nil })
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -53,7 +53,7 @@ func TestAdditionsAreExact(t *testing.T) {
 }
 
 func TestTransfersMustBeMade(t *testing.T) {
-	for made, want := range map[int]string{2: "", 1: "the acknowledged transfers leave", 0: "the acknowledged transfers leave"} {
+	for made, want := range map[int]string{2: "", 1: "the acknowledged transfers should leave", 0: "the acknowledged transfers should leave"} {
 		balances := map[string]int{"a": openingBalance, "b": openingBalance}
 		var mu sync.Mutex
 		e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {

@@ -7,7 +7,8 @@
 // Systems that are compared run in alternating rounds, so that they see the same background load. This process
 // generates the load and shares the CPUs with them. With -strict, a missed target is an error.
 //
-// The "ceiling" is the baseline for throughput: a net/http handler that returns a constant.
+// Throughput is compared with that of a trivial HTTP server, a net/http handler that returns a constant. Its throughput
+// is called the ceiling.
 //
 // # Reading order
 //
@@ -24,7 +25,7 @@
 //
 //	table_rows.go            the rows and their goals
 //	table.go                 running the rounds of a row; table_markdown.go prints the results
-//	throughput.go            GET and PUT compared with the ceiling
+//	throughput.go            GET and PUT compared with the trivial HTTP server
 //	compare_and_swap.go      conditional writes
 //	counter_add.go           additions to one counter
 //	transactions.go          transactions that transfer an amount between two keys
@@ -36,9 +37,9 @@
 //
 // The other benchmarks:
 //
-//	ceiling_comparison.go    one of six nodes against the ceiling, for each request in workload.go
+//	ceiling_comparison.go    one of six nodes against the trivial HTTP server, for each request in workload.go
 //	ceiling_report.go        the output of that comparison
-//	ceiling_server.go        the ceiling server
+//	ceiling_server.go        the trivial HTTP server
 //	durable.go               sync latency and durable writes (fdatasync_linux.go, fdatasync_other.go)
 //	read_latency.go          read latency during writes, on disk and in memory
 //	restart_and_backup.go    restart, backup and restore of a node with a million keys

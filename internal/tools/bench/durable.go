@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// maxDurableReadSlowdown is the target for GET latency during durable writes. It is the highest acceptable ratio of the
-// 99th percentile to the 99th percentile during in-memory writes at the same rate.
+// maxDurableReadSlowdown limits how much durable writes may slow down reads. It is the highest acceptable ratio of p99
+// GET latency during durable writes to p99 GET latency during in-memory writes at the same rate.
 const maxDurableReadSlowdown = 2.0
 
 const (

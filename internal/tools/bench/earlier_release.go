@@ -7,10 +7,12 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
 )
 
-// minVersusEarlier is the target throughput of this tree, as a fraction of an earlier release's.
-const minVersusEarlier = 0.98
+// minThroughputVsEarlierRelease is the lowest acceptable throughput of the current source code, as a fraction of the
+// throughput of an earlier release.
+const minThroughputVsEarlierRelease = 0.98
 
-// benchAgainstEarlierCommit compares a cluster built from this tree with one built from an earlier commit.
+// benchAgainstEarlierCommit compares the throughput of a cluster built from the current source code with that of a
+// cluster built from an earlier commit.
 func benchAgainstEarlierCommit(o options, w io.Writer) error {
 	before := o
 	before.kvnode = filepath.Join(o.scratch, "earlier-kvnode")
@@ -20,6 +22,6 @@ func benchAgainstEarlierCommit(o options, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	p := clusterComparison{description: "runs this tree while the other runs " + o.base, names: [2]string{"earlier", "current"}, targets: [2]float64{minVersusEarlier, minVersusEarlier}}
+	p := clusterComparison{description: "runs this tree while the other runs " + o.base, names: [2]string{"earlier", "current"}, targets: [2]float64{minThroughputVsEarlierRelease, minThroughputVsEarlierRelease}}
 	return p.run(o, w, before, o)
 }

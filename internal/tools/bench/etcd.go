@@ -26,7 +26,7 @@ func (sys *systemUnderTest) startEtcd() (members []etcdClient, err error) {
 	}
 	for i := range replicas {
 		client, peer := "http://"+clients[i], "http://"+peers[i]
-		if err := sys.startProcess(competitorOf(colEtcd).program, "--name", fmt.Sprintf("n%d", i), "--initial-cluster", strings.Join(cluster, ","),
+		if err := sys.startProcess(competitorForColumn(colEtcd).program, "--name", fmt.Sprintf("n%d", i), "--initial-cluster", strings.Join(cluster, ","),
 			"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 			"--logger", "zap", "--log-level", "error"); err != nil {
 			return nil, err

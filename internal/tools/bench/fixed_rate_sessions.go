@@ -31,8 +31,8 @@ type fixedRateSessions struct {
 // writeOneRequestInFive makes each request a write with a probability of one in five.
 func writeOneRequestInFive(_ int, random *rand.Rand) bool { return random.IntN(5) == 0 }
 
-// writeInOddSessions makes the odd-numbered sessions send only writes, and the even-numbered ones only reads.
-func writeInOddSessions(session int, _ *rand.Rand) bool { return session%2 == 1 }
+// onlyOddSessionsWrite makes the odd-numbered sessions send only writes, and the even-numbered ones only reads.
+func onlyOddSessionsWrite(session int, _ *rand.Rand) bool { return session%2 == 1 }
 
 // startSessions starts one session per client, with a total of rate requests per second.
 func startSessions(keys *keyspace, clients []*rawClient, rate int, writes func(int, *rand.Rand) bool, failureLog io.Writer) *fixedRateSessions {
@@ -73,7 +73,7 @@ func (s *fixedRateSessions) runSession(i int) {
 			continue
 		}
 		if s.failed.Add(1) <= maxPrintedFailures {
-			fmt.Fprintf(s.log, "%v after the load began: %v\n", s.elapsed().Round(time.Millisecond), err)
+			fmt.Fprintf(s.log, "a request failed %v after the load started: %v\n", s.elapsed().Round(time.Millisecond), err)
 		}
 		if !errors.As(err, new(statusError)) {
 			return // the connection is lost
@@ -81,8 +81,8 @@ func (s *fixedRateSessions) runSession(i int) {
 	}
 }
 
-// readOrWriteKey sends one request for session i. A read uses the given key. Each key has only one session that writes
-// it, so a write uses a nearby key that belongs to session i.
+// readOrWriteKey sends one GET or PUT for session i. A read uses the given key. Each key is written by only one
+// session, so a write uses a nearby key that belongs to session i instead.
 func (s *fixedRateSessions) readOrWriteKey(i, key int, write bool) error {
 	c := s.clients[i]
 	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {

@@ -36,7 +36,7 @@ type grpcStream struct {
 	partial  []byte
 }
 
-// Types and flags of frames (RFC 9113).
+// HTTP/2 frame types and flags (RFC 9113).
 const (
 	frameData     = 0
 	frameHeaders  = 1

@@ -29,7 +29,7 @@ func measureJoinAndRecovery(s *cluster, keys int, w io.Writer) error {
 		return err
 	}
 	s.nodes = append(s.nodes, node)
-	joined, err := s.waitUntilInView(s.addresses[0], address)
+	joined, err := s.waitUntilClusterMember(s.addresses[0], address)
 	if err != nil {
 		return err
 	}
@@ -52,21 +52,21 @@ func measureJoinAndRecovery(s *cluster, keys int, w io.Writer) error {
 		return err
 	}
 	target := recoveryTimeTarget(keys)
-	fmt.Fprintf(w, "\nadding a node, %d keys in its shard: joined the view in %.2f s; joined the shard in %.2f s; recovered from data loss in %.2f s (target %.1f s)\n",
+	fmt.Fprintf(w, "\na new node, with %d keys in its shard, joined the cluster in %.2f s, joined the shard in %.2f s, and recovered from data loss in %.2f s (target %.1f s)\n",
 		keys, joined.Seconds(), added.Seconds(), recovered.Seconds(), target.Seconds())
-	fmt.Fprintf(w, "memory of a node: %v\n", s.memoryUsage())
+	fmt.Fprintf(w, "memory use per node: %v\n", s.memoryUsage())
 	return errIfTargetMissed(recovered > target)
 }
 
-// recoveryTimeTarget returns the target for recovery from data loss. Beyond recoveryKeys, it grows with the shard's
-// size.
+// recoveryTimeTarget returns how long a node may take to recover a shard with the given number of keys after it has
+// lost its data. For more than recoveryKeys keys, the time grows with the number of keys.
 func recoveryTimeTarget(keys int) time.Duration {
 	return maxRecovery / recoveryKeys * time.Duration(max(keys, recoveryKeys))
 }
 
-// waitUntilInView waits until the node at observer lists address among the cluster's members, and returns how long that
-// took.
-func (s *cluster) waitUntilInView(observer, address string) (time.Duration, error) {
+// waitUntilClusterMember waits until the node at observer lists address among the cluster's members, and returns how
+// long that took.
+func (s *cluster) waitUntilClusterMember(observer, address string) (time.Duration, error) {
 	return pollUntil(memberTimeout, "the new node is not in the view", func() (bool, error) {
 		_, text, err := s.sendRequest(http.MethodGet, observer, "/key-value-store-view", "")
 		return bytes.Contains(text, []byte(address)), err

@@ -22,7 +22,8 @@ func newKeyspace(keys int) *keyspace {
 
 func keyPath(key int) string { return fmt.Sprintf("%skey-%d", keysPath, key) }
 
-// valueForWrite returns the JSON value for the given write of a key. The value identifies both the key and the write.
+// valueForWrite returns the JSON value to store in a key, given the sequence number of the write. The value contains
+// both numbers, so a read shows which write it returned.
 func valueForWrite(key int, write uint32) string { return fmt.Sprintf(`"%d-%d"`, key, write) }
 
 func (k *keyspace) putRequest(key int, write uint32, token []byte) []byte {
@@ -45,7 +46,7 @@ func (k *keyspace) hasLatestValue(key int, body []byte) bool {
 	return bytes.Contains(body, []byte(`"value":`+valueForWrite(key, k.writes[key])))
 }
 
-// recordShard records which shard served a key.
+// recordShard records which shard holds key, according to the shard-id field of a response body.
 func (k *keyspace) recordShard(key int, body []byte) {
 	if _, rest, ok := bytes.Cut(body, []byte(`"shard-id":"`)); ok {
 		id, _, _ := bytes.Cut(rest, []byte(`"`))
@@ -71,7 +72,8 @@ func (k *keyspace) requestEveryKey(clients []*rawClient, request func(key int) [
 	})
 }
 
-// sendPipelinedBatch pipelines the requests for every step-th key in [first, last).
+// sendPipelinedBatch sends the requests for the keys first, first+step, and so on below last, without waiting for
+// responses in between. It then passes each response to handle.
 func (k *keyspace) sendPipelinedBatch(c *rawClient, first, last, step int, request func(key int) []byte, handle func(key int, c *rawClient, err error) error) error {
 	var requests []byte
 	for key := first; key < last; key += step {
@@ -99,8 +101,8 @@ func (k *keyspace) writeAllKeys(clients []*rawClient) error {
 	return k.requestEveryKey(clients, put, func(_ int, _ *rawClient, err error) error { return err })
 }
 
-// countLostKeys reads every key with the token of its last writer, and counts the keys whose value is wrong. It prints
-// the first few.
+// countLostKeys reads every key and returns the number of keys that do not have the value last written. Each read
+// carries the causal token of the key's last writer. The first few lost keys are printed to w.
 func (k *keyspace) countLostKeys(clients []*rawClient, tokens [][]byte, w io.Writer) (int, error) {
 	var count atomic.Int64
 	get := func(key int) []byte { return k.getRequest(key, tokens[key%len(tokens)]) }

@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// The cluster of the listing benchmark.
+// The cluster size and the request path for the benchmark that lists all keys.
 const (
 	listingNodes  = 6
 	listingShards = 2
 	listingPath   = "/key-value-store-keys"
 )
 
-// maxListingReadSlowdown is the target for read latency while keys are being listed. It is the highest acceptable ratio
-// of the 99th percentile to the 99th percentile without a listing.
+// maxListingReadSlowdown limits how much listing all keys may slow down reads. It is the highest acceptable ratio of
+// p99 read latency during a listing to p99 read latency without one.
 const maxListingReadSlowdown = 2.0
 
 // listingPhase is a period in which keys are being listed, or a pause between two such periods. Its times are measured
@@ -31,11 +31,11 @@ type listingPhase struct {
 
 func benchListing(o options, w io.Writer) error {
 	return withPopulatedCluster(o, listingNodes, listingShards, func(s *cluster, keys *keyspace, clients []*rawClient) error {
-		return measureListings(o, s, keys, clients, w)
+		return measureReadLatencyDuringListing(o, s, keys, clients, w)
 	})
 }
 
-func measureListings(o options, s *cluster, keys *keyspace, clients []*rawClient, w io.Writer) (err error) {
+func measureReadLatencyDuringListing(o options, s *cluster, keys *keyspace, clients []*rawClient, w io.Writer) (err error) {
 	before := s.memoryUsage()
 	load := startSessions(keys, clients, o.rate, writeOneRequestInFive, w)
 	time.Sleep(warmUp)
@@ -56,12 +56,12 @@ func measureListings(o options, s *cluster, keys *keyspace, clients []*rawClient
 	}
 	fmt.Fprintf(w, "%d processes on %d CPUs, %d keys, %d requests/s from %d sessions, 20 %% writes; all keys are listed %d times, alternating with pauses of %v\n",
 		listingNodes, runtime.NumCPU(), o.keys, o.rate, keyClients, o.rounds, o.roundTime)
-	fmt.Fprintf(w, "memory of a node: after loading %v; after listing %v\n\n", before, s.memoryUsage())
-	return reportListings(w, samples, spans)
+	fmt.Fprintf(w, "memory use per node: after loading the keys %v; after listing them %v\n\n", before, s.memoryUsage())
+	return reportReadLatencyDuringListing(w, samples, spans)
 }
 
-// listWithPauses lists all keys, alternating with pauses of equal length so that both phases see the same background
-// load.
+// listWithPauses lists all keys, and pauses at regular intervals. Listing and pausing alternate in periods of equal
+// length, so that read latency is measured under the same background load in both.
 func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Writer) (spans []listingPhase, err error) {
 	began, used := now(), s.cpuTime()
 	begin, first := began, true
@@ -71,7 +71,7 @@ func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Write
 	}
 	err = s.listAllKeys(o.keys, func(last bool) {
 		if first {
-			fmt.Fprintf(w, "the first page arrived after %v\n", now()-begin)
+			fmt.Fprintf(w, "the first page of the key listing arrived after %v\n", now()-begin)
 			first = false
 		}
 		if last || now()-began >= o.roundTime {
@@ -83,9 +83,9 @@ func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Write
 	return spans, err
 }
 
-func reportListings(w io.Writer, samples []latencySample, spans []listingPhase) error {
+func reportReadLatencyDuringListing(w io.Writer, samples []latencySample, spans []listingPhase) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\ttime\tCPUs used by nodes\tGET\tmedian\tp99\tp99.9\tmax\tp99, median of rounds")
+	fmt.Fprintln(table, "\ttime\tCPUs used by nodes\tGET requests\tmedian latency\tp99\tp99.9\tmax\tmedian of per-round p99")
 	var slow [2]float64 // median of the per-round p99, so that one stall of the machine has no effect
 	for i, name := range []string{"without listing", "during listing"} {
 		var took, cpu time.Duration
@@ -106,7 +106,7 @@ func reportListings(w io.Writer, samples []latencySample, spans []listingPhase) 
 		return err
 	}
 	slower := slow[1] / max(slow[0], 1)
-	fmt.Fprintf(w, "\n99th percentile of GET during a listing: %.2f times that without a listing (target %.1f)\n", slower, maxListingReadSlowdown)
+	fmt.Fprintf(w, "\np99 GET latency while keys are listed is %.2f times the p99 without a listing (target: at most %.1f)\n", slower, maxListingReadSlowdown)
 	return errIfTargetMissed(slower > maxListingReadSlowdown)
 }
 

@@ -24,7 +24,7 @@ type rawClient struct {
 	readResponse func(*rawClient) error // reads a response; nil means HTTP
 }
 
-// connect dials address, with TLS if trust is not nil.
+// connect dials address. It uses TLS if tlsConfig is not nil.
 func connect(address string, tlsConfig *tls.Config) (*rawClient, error) {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
@@ -152,7 +152,8 @@ func (l *loadGenerator) countResponses(requests [][]byte, duration time.Duration
 		}
 	}
 	return repeatForDuration(len(l.clients), duration, func(i, n int) (bool, error) {
-		// Connections start far apart in the list, so that they rarely use the same key at once.
+		// Each connection starts at a different offset in requests, so that two connections rarely use the same key at
+		// the same time.
 		c, next := l.clients[i], i*len(requests)/len(l.clients)+n
 		err := c.roundTrip(requests[next%len(requests)])
 		if err == nil && !bytes.Contains(c.body, l.want) {

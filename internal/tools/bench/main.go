@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// options configures a run.
+// options holds the command-line flags and other settings of a benchmark run.
 type options struct {
 	ctx     context.Context // canceled when the run is interrupted
 	kvnode  string          // binary to measure; if empty, it is built
@@ -32,11 +32,11 @@ type options struct {
 	roundTime   time.Duration // length of each round
 	only        string
 
-	// For the comparison table that "make bench" prints.
+	// Options for the comparison table that "make bench" prints.
 	rows   []string // empty means all
 	rivals bool     // also measure etcd and Redis
 
-	// For benchmarks with a fixed request rate, such as resharding.
+	// Options for benchmarks with a fixed request rate, such as resharding.
 	keys   int
 	rate   int           // requests per second
 	period time.Duration // length of each measured phase
@@ -49,12 +49,12 @@ type options struct {
 }
 
 const (
-	ceilingCommand = "ceiling" // subcommand that runs the ceiling server
+	ceilingCommand = "ceiling" // subcommand that runs the trivial HTTP server
 	tableCommand   = "table"
 )
 
-// errTargetMissed is returned by a benchmark that missed a target.
-var errTargetMissed = errors.New("a target was missed")
+// errTargetMissed is returned by a benchmark whose result does not meet its performance target.
+var errTargetMissed = errors.New("a benchmark result did not meet its performance target")
 
 func errIfTargetMissed(missed bool) error {
 	if missed {
@@ -78,7 +78,7 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 		o.addLoadFlags(flags)
 		flags.BoolVar(&o.durable, "durable", false, "store the nodes' data on disk, in a temporary directory")
 		flags.StringVar(&o.only, "only", "", "measure only the workload with this name")
-		return benchAgainstCeiling
+		return benchThroughputAgainstTrivialServer
 	case "durable":
 		o.durable = true
 		o.addRoundFlags(flags, 7)
@@ -103,10 +103,10 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 	case "deletions":
 		o.heap = true
 		keys()
-		return benchDeletions
+		return benchTombstoneCollection
 	case "recording":
 		o.addLoadFlags(flags)
-		return benchRecording
+		return benchRecordingOverhead
 	case "closed":
 		o.addLoadFlags(flags)
 		return benchSecuredCluster
@@ -157,7 +157,7 @@ func main() {
 		name, args = args[0], args[1:]
 	}
 	if name == ceilingCommand && len(args) == 1 {
-		exit(runCeilingServer(args[0]))
+		exit(runTrivialHTTPServer(args[0]))
 	}
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
@@ -166,7 +166,7 @@ func main() {
 	flags.StringVar(&o.profile, "profile", "", "write CPU profiles of the first node to this directory")
 	measured := o.selectBenchmark(name, flags)
 	if measured == nil {
-		exit(fmt.Errorf("unknown benchmark %q; make bench WHAT=help lists them", name))
+		exit(fmt.Errorf("unknown benchmark %q; run 'make bench WHAT=help' to list the benchmarks", name))
 	}
 	for _ = flags.Parse(args); flags.NArg() > 0; _ = flags.Parse(flags.Args()[1:]) { // Parse exits on error
 		o.rows = append(o.rows, flags.Arg(0))
@@ -223,21 +223,21 @@ func runBenchmark(o options, benchmark func(options, io.Writer) error, w io.Writ
 	return err
 }
 
-// interruptTimeout is how long an interrupted benchmark may take to notice that its processes are gone.
+// interruptTimeout is how long to wait for a benchmark to return after an interrupt has killed its child processes.
 const interruptTimeout = 5 * time.Second
 
-// The cluster that is compared with the ceiling.
+// The size of the cluster in the throughput and read latency benchmarks.
 const (
-	ceilingNodes  = 6
-	ceilingShards = 2
+	throughputNodes  = 6
+	throughputShards = 2
 )
 
-func benchAgainstCeiling(o options, w io.Writer) error {
-	return withCluster(o, ceilingNodes, ceilingShards, func(s *cluster) error {
-		results, err := measureAgainstCeiling(o, s)
+func benchThroughputAgainstTrivialServer(o options, w io.Writer) error {
+	return withCluster(o, throughputNodes, throughputShards, func(s *cluster) error {
+		results, err := measureThroughputAgainstTrivialServer(o, s)
 		if err != nil {
 			return err
 		}
-		return reportCeilingComparison(w, o, results)
+		return reportThroughputAgainstTrivialServer(w, o, results)
 	})
 }

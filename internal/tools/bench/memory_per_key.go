@@ -52,7 +52,7 @@ func measureSequiturHeapGrowth(sys *systemUnderTest) (float64, error) {
 		return 0, err
 	}
 	if lost, err := keys.countLostKeys(clients[:1], [][]byte{nil}, os.Stderr); err != nil || lost > 0 {
-		return 0, cmp.Or(err, fmt.Errorf("%d keys are lost", lost))
+		return 0, cmp.Or(err, fmt.Errorf("%d keys do not have the value that was written", lost))
 	}
 	after, err := s.liveHeapBytes()
 	return after - before, err

@@ -20,7 +20,7 @@ type readLatencyBench struct {
 // measureRound runs one round in which half of the sessions write and the others read.
 func (r *readLatencyBench) measureRound(o options, w io.Writer) error {
 	used := r.cluster.cpuTime()
-	load := startSessions(r.keys, r.clients, o.rate, writeInOddSessions, w)
+	load := startSessions(r.keys, r.clients, o.rate, onlyOddSessionsWrite, w)
 	time.Sleep(o.period)
 	used = r.cluster.cpuTime() - used
 	samples := load.stopAndCollectSamples()
@@ -33,20 +33,22 @@ func (r *readLatencyBench) measureRound(o options, w io.Writer) error {
 	return nil
 }
 
-// measureReadLatency compares read latency during durable writes with that during the same rate of in-memory writes.
+// measureReadLatency compares the read latency of a durable cluster with that of an in-memory cluster, while both
+// receive writes at the same rate.
 func measureReadLatency(o options, w io.Writer) error {
 	o.keys = durableKeys
 	volatile, durable := o, o
 	volatile.data, durable.data = "", filepath.Join(o.data, "reads")
-	return withPopulatedCluster(volatile, ceilingNodes, ceilingShards, func(s *cluster, keys *keyspace, clients []*rawClient) error {
+	return withPopulatedCluster(volatile, throughputNodes, throughputShards, func(s *cluster, keys *keyspace, clients []*rawClient) error {
 		inMemory := &readLatencyBench{cluster: s, keys: keys, clients: clients}
-		return withPopulatedCluster(durable, ceilingNodes, ceilingShards, func(s *cluster, keys *keyspace, clients []*rawClient) error {
+		return withPopulatedCluster(durable, throughputNodes, throughputShards, func(s *cluster, keys *keyspace, clients []*rawClient) error {
 			return compareReadLatency(o, w, inMemory, &readLatencyBench{cluster: s, keys: keys, clients: clients})
 		})
 	})
 }
 
-// compareReadLatency measures the two clusters in alternating rounds.
+// compareReadLatency measures the read latency of an in-memory and a durable cluster in alternating rounds, and prints
+// the ratio.
 func compareReadLatency(o options, w io.Writer, sides ...*readLatencyBench) error {
 	for range o.rounds {
 		for _, side := range sides {
@@ -58,7 +60,7 @@ func compareReadLatency(o options, w io.Writer, sides ...*readLatencyBench) erro
 	memory, disk := sides[0].slow, sides[1].slow
 	slower := medianRatio(disk, memory)
 	fmt.Fprintf(w, "\nGET latency during %d PUTs/s, %d rounds of %v: p99 %.2f ms in memory, %.2f ms on disk, ratio %.2f (target %.1f: %s)\n",
-		o.rate/2, o.rounds, o.period, median(memory), median(disk), slower, maxDurableReadSlowdown, formatVerdict(slower > maxDurableReadSlowdown))
-	fmt.Fprintf(w, "CPUs used by the nodes: %.2f in memory, %.2f on disk, of %d\n", median(sides[0].busy), median(sides[1].busy), runtime.NumCPU())
+		o.rate/2, o.rounds, o.period, median(memory), median(disk), slower, maxDurableReadSlowdown, formatMetOrMissed(slower > maxDurableReadSlowdown))
+	fmt.Fprintf(w, "CPUs used by the nodes: %.2f with data in memory, %.2f with data on disk (%d CPUs available)\n", median(sides[0].busy), median(sides[1].busy), runtime.NumCPU())
 	return errIfTargetMissed(slower > maxDurableReadSlowdown)
 }

@@ -11,14 +11,15 @@ import (
 	"syscall"
 )
 
-// Targets for a cluster with recording enabled.
+// Performance targets for a cluster whose nodes record their inputs for replay (kvnode --record).
 const (
 	minRecordingThroughput = 0.85 // relative throughput
 	minReplaySpeed         = 10   // relative to real time
 )
 
-// benchRecording compares clusters with and without recording, then replays the recording of one node.
-func benchRecording(o options, w io.Writer) error {
+// benchRecordingOverhead measures how much throughput a cluster loses when its nodes record their inputs (kvnode
+// --record). It then measures how fast one node's recording can be replayed.
+func benchRecordingOverhead(o options, w io.Writer) error {
 	recorded := o
 	recorded.record = filepath.Join(o.scratch, "recordings")
 	p := clusterComparison{description: "records its inputs", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecordingThroughput, minRecordingThroughput}}
@@ -54,7 +55,7 @@ func measureReplaySpeed(ctx context.Context, dir string, w io.Writer) (tooSlow b
 		return false, err
 	}
 	speed := summary.Recorded / summary.Replayed
-	fmt.Fprintf(w, "\n%d inputs recorded in %.0f s, %.0f bytes each on disk, were replayed in %.1f s: %.0f times as fast (target %d); %s\n",
+	fmt.Fprintf(w, "\na node recorded %d inputs in %.0f s (%.0f bytes each on disk); replaying them took %.1f s, %.0f times as fast as real time (target: at least %d); end of recording: %s\n",
 		summary.Inputs, summary.Recorded, float64(info.Size())/float64(summary.Inputs), summary.Replayed, speed, minReplaySpeed, summary.End)
 	return speed < minReplaySpeed, nil
 }

@@ -28,7 +28,7 @@ func (sys *systemUnderTest) startRedis(durable bool, args ...string) (c *rawClie
 	if durable {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
 	}
-	if err := sys.startProcess(competitorOf(colRedis).program, args...); err != nil {
+	if err := sys.startProcess(competitorForColumn(colRedis).program, args...); err != nil {
 		return nil, "", err
 	}
 	_, err = pollUntil(startTimeout, "Redis is not responding", func() (bool, error) {

@@ -20,7 +20,7 @@ func runConcurrently(clients int, fn func(client int) error) error {
 	return cmp.Or(errs...)
 }
 
-// successCounts counts the successes of clients in a round.
+// successCounts holds the number of successful requests of each client in one benchmark round.
 type successCounts struct {
 	successes []int         // per client
 	took      time.Duration // length of the round

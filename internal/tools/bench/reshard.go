@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// The cluster of the resharding benchmark.
+// The cluster size, timing and request path for the resharding benchmark.
 const (
 	reshardNodes   = 7
 	reshardFrom    = 2
@@ -85,8 +85,8 @@ func measureReshard(o options, s *cluster, keys *keyspace, clients []*rawClient,
 	return r, s.checkKeyCount(o.keys)
 }
 
-// reshard changes the number of shards. It returns the times, according to now, when the response arrived and when
-// all remaining work was done.
+// reshard changes the number of shards and waits until resharding is complete. It returns two readings of the clock
+// now: when the response arrived, and when the cluster had finished the remaining background work.
 func (s *cluster) reshard(now func() time.Duration) (responded, settled time.Duration, err error) {
 	err = s.requestJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
 	if responded = now(); err != nil {
@@ -115,7 +115,7 @@ func (s *cluster) checkKeyCount(keys int) error {
 			held[st.Shard] = st.Keys
 			total += st.Keys
 		case before != st.Keys:
-			return fmt.Errorf("members of shard %s hold %d and %d keys", st.Shard, before, st.Keys)
+			return fmt.Errorf("two replicas of shard %s hold different numbers of keys: %d and %d", st.Shard, before, st.Keys)
 		}
 	}
 	if total != uint64(keys) {
@@ -128,7 +128,7 @@ func (s *cluster) checkKeyCount(keys int) error {
 func (r *reshardResult) report(o options, w io.Writer) error {
 	fmt.Fprintf(w, "%d processes, %d keys, %d requests/s from %d sessions, 20 %% writes; latencies are measured from the scheduled send time\n",
 		reshardNodes, r.keys, o.rate, keyClients)
-	fmt.Fprintf(w, "resharding from %d to %d shards returned after %.2f s, and finished after %.2f s\n\n",
+	fmt.Fprintf(w, "the request to reshard from %d to %d shards got its response after %.2f s; resharding finished after %.2f s\n\n",
 		reshardFrom, reshardTo, (r.responded - r.began).Seconds(), (r.settled - r.began).Seconds())
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "when\trequest\tcount\tmedian\tp99\tp99.9\tmax")
@@ -151,11 +151,11 @@ func (r *reshardResult) report(o options, w io.Writer) error {
 	slower := float64(during.quantile(0.99)) / float64(max(1, before.quantile(0.99)))
 	least := float64(r.keys) / reshardTo
 	moved := float64(r.moved) / least
-	fmt.Fprintf(w, "\n99th percentile of GET: %.1f times that before the reshard (target %.1f)\n", slower, maxReshardReadSlowdown)
-	fmt.Fprintf(w, "keys moved: %d, %.3f times the minimum (target %.1f)\n", r.moved, moved, maxMovedKeysRatio)
+	fmt.Fprintf(w, "\np99 GET latency during resharding is %.1f times the p99 before it (target: at most %.1f)\n", slower, maxReshardReadSlowdown)
+	fmt.Fprintf(w, "resharding moved %d keys, %.3f times the minimum necessary (target: at most %.1f)\n", r.moved, moved, maxMovedKeysRatio)
 	fmt.Fprintf(w, "failed requests: %d; lost keys: %d (target 0)\n", r.failed, r.lost)
 	fmt.Fprintf(w, "CPUs used by the nodes before the reshard: %.2f of %d\n", r.cpu.Seconds()/o.period.Seconds(), runtime.NumCPU())
-	fmt.Fprintf(w, "memory of a node: after loading %v; after the reshard %v\n", r.before, r.after)
+	fmt.Fprintf(w, "memory use per node: after loading the keys %v; after the reshard %v\n", r.before, r.after)
 	if r.failed > 0 || r.lost > 0 {
 		return fmt.Errorf("%d requests failed, %d keys are lost", r.failed, r.lost)
 	}

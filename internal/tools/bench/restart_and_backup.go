@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// maxRestartTime is how long a node with a million small keys may take to serve again.
+// maxRestartTime is how long a restarted node with a million small keys may take until it serves requests.
 const maxRestartTime = 5 * time.Second
 
 const restartRounds = 3
@@ -85,7 +85,7 @@ func (s *cluster) measureBackupAndRestore(o options, w io.Writer) error {
 	}); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "backup %.1f s, restore %.1f s, a new cluster has all keys %.1f s after it starts (%.1f s of CPU time); memory %v\n",
+	fmt.Fprintf(w, "the backup took %.1f s and the restore %.1f s; the restored cluster was ready %.1f s after it started (%.1f s of CPU time); memory use %v\n",
 		saved.Sub(begin).Seconds(), restored.Sub(saved).Seconds(), time.Since(started).Seconds(), s.cpuTime().Seconds(), s.memoryUsage())
 	return s.checkKeyCount(o.keys)
 }

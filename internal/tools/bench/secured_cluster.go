@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Targets for a secured cluster, as fractions of the throughput of an unsecured one.
+// Throughput targets for a cluster with TLS and authentication, as fractions of the throughput without them.
 const (
 	minSecuredGet = 0.7
 	minSecuredPut = 0.75

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// programPackage contains the Go benchmarks of simulated programs.
+	// programPackage is the directory of the package whose Go benchmarks measure programs running in the simulator.
 	programPackage = "netsim/program"
 
 	// firstStartBenchFile contains BenchmarkFirstStart. It is copied into checkouts of earlier commits that lack it.
 	firstStartBenchFile = "start_test.go"
 
-	// nominalRunTime is the assumed duration of one simulated run. It converts the length of a round to a number of
-	// runs, so that all compared source trees do the same work.
+	// nominalRunTime is the assumed duration of one simulated run of a program. The duration of a benchmark round is
+	// divided by it to get a fixed number of runs, so that all compared versions do the same work.
 	nominalRunTime = 140 * time.Millisecond
 )
 
@@ -32,9 +32,9 @@ func setupSimulatedPrograms(sys *systemUnderTest) (roundFunc, error) {
 	}, sys.buildBenchmarkBinary()
 }
 
-// setupFirstStart sets up the benchmark that measures how long the simulator takes to start a program whose compiled
-// code is not cached.
-func setupFirstStart(sys *systemUnderTest) (roundFunc, error) {
+// setupColdStartBench sets up the benchmark that measures how long the simulator takes to start a program whose
+// compiled code is not cached.
+func setupColdStartBench(sys *systemUnderTest) (roundFunc, error) {
 	file := filepath.Join(sys.tree, programPackage, firstStartBenchFile)
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		root, err := moduleRoot(sys.ctx)

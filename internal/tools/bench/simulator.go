@@ -15,18 +15,18 @@ import (
 // simulatorBinary is the simulate binary built from one source tree.
 type simulatorBinary struct {
 	name string
-	dir  string                   // private working directory
-	took map[string][]sweepSpeeds // by scenario
+	dir  string                       // private working directory
+	took map[string][]simulationSpeed // by scenario
 }
 
-// sweepSpeeds holds the rates that "simulate sweep --json" prints.
-type sweepSpeeds struct {
+// simulationSpeed holds the simulator's speed over a range of seeds, as printed by "simulate sweep --json".
+type simulationSpeed struct {
 	Seeds  float64 `json:"seeds_per_second"`
 	Events float64 `json:"events_per_second"`
 }
 
-// sweepSpec specifies a sweep of the simulator: one run of the scenario for each seed from 1 to seeds.
-type sweepSpec struct {
+// scenarioAndSeedCount specifies a sweep of the simulator: one run of the scenario for each seed from 1 to seeds.
+type scenarioAndSeedCount struct {
 	scenario string
 	seeds    int
 }
@@ -37,42 +37,43 @@ func (s *simulatorBinary) build(ctx context.Context, tree string) error {
 	return runProgram(ctx, "go", "-C", tree, "build", "-o", s.path(), "./cmd/simulate")
 }
 
-// runSweep runs the simulator on one core for a range of seeds. A run that violates an invariant is an error, because
-// it ends early and distorts the rate.
-func (s *simulatorBinary) runSweep(ctx context.Context, spec sweepSpec) (speeds sweepSpeeds, err error) {
+// measureSpeed runs the simulator on one core for a range of seeds. A run that violates an invariant is an error,
+// because it ends early and distorts the rate.
+func (s *simulatorBinary) measureSpeed(ctx context.Context, spec scenarioAndSeedCount) (speeds simulationSpeed, err error) {
 	c := newInterruptibleCommand(ctx, s.path(), "sweep", "--json", "--workers", "1", "--scenario", spec.scenario, "--seeds", fmt.Sprintf("1..%d", spec.seeds))
 	c.Dir, c.Env = s.dir, append(os.Environ(), "GOMAXPROCS=1")
 	text, err := commandOutput(c)
 	if err == nil && (json.Unmarshal(text, &speeds) != nil || speeds.Seeds == 0) {
-		err = fmt.Errorf("the sweep of %s printed no statistics: %.200s", spec.scenario, text)
+		err = fmt.Errorf("'simulate sweep' for the scenario %s printed no statistics: %.200s", spec.scenario, text)
 	}
 	return speeds, err
 }
 
-// nominalSeedTime is the assumed duration of one simulated run. It converts the length of a round to a number of seeds,
-// so that all compared source trees do the same work.
+// nominalSeedTime is the assumed time to simulate one seed. The duration of a benchmark round is divided by it to get a
+// fixed number of seeds, so that all compared versions do the same work.
 const nominalSeedTime = 14 * time.Millisecond
 
-// setupSimulator sets up the simulator's row of the table.
+// setupSimulator builds the simulator, and returns a function that measures how many seeds it runs per second.
 func setupSimulator(sys *systemUnderTest) (roundFunc, error) {
 	s := &simulatorBinary{dir: sys.scratch}
 	return func(length time.Duration) (roundResult, error) {
-		speeds, err := s.runSweep(sys.ctx, sweepSpec{"standard", max(1, int(length/nominalSeedTime))})
+		speeds, err := s.measureSpeed(sys.ctx, scenarioAndSeedCount{"standard", max(1, int(length/nominalSeedTime))})
 		return roundResult{values: []float64{speeds.Seeds}}, err
 	}, s.build(sys.ctx, sys.tree)
 }
 
-// benchSimulator measures two scenarios, alternating with the simulator of o.base, if set, and with a fixed
-// calibration loop. Seeds per billion loop steps can be compared across machines.
+// benchSimulator measures the simulator's speed on two scenarios. If o.base is set, it also measures the simulator of
+// that commit, in alternating rounds. It times a fixed calibration loop as well, so that the speed can be given in
+// seeds per billion loop iterations and compared across machines.
 func benchSimulator(o options, w io.Writer) error {
-	sweeps := []sweepSpec{{"standard", 200}, {"membership", 50}}
-	simulators := []*simulatorBinary{{name: "this tree", dir: o.scratch, took: map[string][]sweepSpeeds{}}}
+	sweeps := []scenarioAndSeedCount{{"standard", 200}, {"membership", 50}}
+	simulators := []*simulatorBinary{{name: "this tree", dir: o.scratch, took: map[string][]simulationSpeed{}}}
 	root, err := moduleRoot(o.ctx)
 	if err == nil {
 		err = simulators[0].build(o.ctx, root)
 	}
 	if err == nil && o.base != "" {
-		base := &simulatorBinary{name: o.base, dir: filepath.Join(o.scratch, "earlier"), took: map[string][]sweepSpeeds{}}
+		base := &simulatorBinary{name: o.base, dir: filepath.Join(o.scratch, "earlier"), took: map[string][]simulationSpeed{}}
 		simulators = append(simulators, base)
 		err = checkout.WithTree(o.ctx, o.base, func(tree string) error { return base.build(o.ctx, tree) })
 	}
@@ -84,7 +85,7 @@ func benchSimulator(o options, w io.Writer) error {
 		steps = append(steps, measureCalibrationLoop())
 		for _, what := range sweeps {
 			for _, s := range simulators {
-				speeds, err := s.runSweep(o.ctx, what)
+				speeds, err := s.measureSpeed(o.ctx, what)
 				if err != nil {
 					return fmt.Errorf("%s: %w", s.name, err)
 				}
@@ -92,7 +93,7 @@ func benchSimulator(o options, w io.Writer) error {
 			}
 		}
 	}
-	reportSweeps(w, simulators, sweeps, median(steps))
+	reportSimulationSpeeds(w, simulators, sweeps, median(steps))
 	return nil
 }
 
@@ -111,8 +112,8 @@ func measureCalibrationLoop() float64 {
 	return 0
 }
 
-func reportSweeps(w io.Writer, simulators []*simulatorBinary, sweeps []sweepSpec, steps float64) {
-	fmt.Fprintf(w, "on one core, which runs %.0f million steps of the calibration loop per second; medians of %d rounds\n\n",
+func reportSimulationSpeeds(w io.Writer, simulators []*simulatorBinary, sweeps []scenarioAndSeedCount, steps float64) {
+	fmt.Fprintf(w, "simulator speed on one core, which runs a fixed calibration loop at %.0f million steps per second; results are medians of %d rounds\n\n",
 		steps/1e6, len(simulators[0].took[sweeps[0].scenario]))
 	fmt.Fprintf(w, "%-12s %-12s %8s %10s %22s\n", "scenario", "", "seeds/s", "events/s", "seeds/billion steps")
 	for _, what := range sweeps {
@@ -125,7 +126,7 @@ func reportSweeps(w io.Writer, simulators []*simulatorBinary, sweeps []sweepSpec
 			fmt.Fprintf(w, "%-12s %-12.12s %8.1f %10.0f %22.1f\n", what.scenario, s.name, median(seeds[i]), median(events), median(seeds[i])/steps*1e9)
 		}
 		if len(simulators) > 1 {
-			fmt.Fprintf(w, "%-12s %-12s %7.2f ×  (median of the ratios of the rounds, not the ratio of the medians)\n", "", "", medianRatio(seeds[0], seeds[1]))
+			fmt.Fprintf(w, "%-12s %-12s %7.2f ×  (speedup over the earlier commit: the median of the per-round ratios)\n", "", "", medianRatio(seeds[0], seeds[1]))
 		}
 	}
 }

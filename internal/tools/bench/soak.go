@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// The cluster of the soak test.
+// The numbers of nodes, shards and client sessions in the soak test.
 const (
 	soakNodes    = 7
 	soakShards   = 2
@@ -45,7 +45,7 @@ func benchSoak(o options, w io.Writer) (err error) {
 	}
 	defer func() { err = cmp.Or(s.stop(), err) }()
 	s.client.Transport = &http.Transport{MaxIdleConnsPerHost: soakSessions}
-	fmt.Fprintf(w, "%d processes, %d sessions, about %d requests/s, for %v; each line is an injected fault or operation\n", soakNodes, soakSessions, o.rate, o.period)
+	fmt.Fprintf(w, "soak test with %d nodes and %d client sessions at about %d requests/s for %v; each line below is an injected fault or an admin operation\n", soakNodes, soakSessions, o.rate, o.period)
 	s.begin = time.Now()
 
 	over := make(chan struct{})
@@ -91,7 +91,7 @@ func (s *soakTest) readSharedKeysAfterConvergence(sessions []*soakSession) error
 	return nil
 }
 
-// reportViolation records a violated guarantee, and prints the first few.
+// reportViolation records that a response violated a guarantee of the store. Only the first few violations are printed.
 func (s *soakTest) reportViolation(format string, args ...any) {
 	text := fmt.Sprintf("%v: ", time.Since(s.begin).Round(time.Millisecond)) + fmt.Sprintf(format, args...)
 	s.mu.Lock()
@@ -101,10 +101,11 @@ func (s *soakTest) reportViolation(format string, args ...any) {
 	}
 }
 
-// reportVerdict prints the verdict. It returns an error if a guarantee was violated or resource use grew.
+// reportVerdict prints the result of the soak test. It returns an error if a consistency guarantee was violated or the
+// nodes' resource use grew over time.
 func (s *soakTest) reportVerdict() error {
-	fmt.Fprintf(s.log, "%d operations on shared keys, %d on private keys; %d failed\n", s.shared, s.owned, s.unavailable)
-	grown := s.reportGrowth()
+	fmt.Fprintf(s.log, "%d operations on keys shared by all sessions, %d on keys private to one session; %d requests failed\n", s.shared, s.owned, s.unavailable)
+	grown := s.reportResourceGrowth()
 	report, history, err := s.stream.Close()
 	switch {
 	case err != nil:
@@ -113,7 +114,7 @@ func (s *soakTest) reportVerdict() error {
 		if err := report.Explain(s.log, history); err != nil {
 			return err
 		}
-		return fmt.Errorf("causal convergence is %v", report.Status())
+		return fmt.Errorf("the history did not pass the check for causal convergence: the verdict is %v", report.Status())
 	case len(s.violations) > 0:
 		return fmt.Errorf("%d responses were incorrect", len(s.violations))
 	}

@@ -34,12 +34,12 @@ type axisTick struct {
 	Text string
 }
 
-// numberWidth is the horizontal space that a chart needs to label a fault with its number. The label is omitted if
-// there is less room.
-const numberWidth = 24.0
+// faultLabelWidth is the horizontal space that a chart needs to label a fault with its sequence number. The label is
+// omitted if there is less room.
+const faultLabelWidth = 24.0
 
-// faultBand is the shaded area that marks the duration of a fault in every chart.
-type faultBand struct {
+// faultChartRegion is the shaded area that marks the duration of a fault in every chart.
+type faultChartRegion struct {
 	X, Width float64
 	Number   int
 	Numbered bool // there is room to show Number
@@ -53,7 +53,7 @@ type faultBand struct {
 func (s *soakTest) writeCharts(path string) error {
 	measured := s.measured[:max(0, len(s.measured)-1)]
 	if len(measured) == 0 {
-		return fmt.Errorf("charts need a run of at least %v", samplingInterval)
+		return fmt.Errorf("cannot draw charts: the soak test must run for at least %v", samplingInterval)
 	}
 	whole := float64(measured[len(measured)-1].at)
 	x := func(at time.Duration) float64 { return float64(at) / whole * chartWidth }
@@ -63,15 +63,15 @@ func (s *soakTest) writeCharts(path string) error {
 	}
 	failures := soakMetric{name: "failed requests", of: func(m *intervalMetrics) []float64 { return []float64{float64(m.failed)} }}
 	charts = append(charts, newChart(&failures, measured, x))
-	var bands []faultBand
+	var bands []faultChartRegion
 	room := 0.0
 	for i, d := range s.faults {
-		b := faultBand{
+		b := faultChartRegion{
 			X: x(d.from), Width: max(1, x(d.to)-x(d.from)), Number: i + 1, Name: d.name, From: d.from.Round(time.Second),
 			Seconds: (d.to - d.from).Seconds(), Problem: d.problem,
 		}
 		if b.Numbered = b.X >= room; b.Numbered {
-			room = b.X + numberWidth
+			room = b.X + faultLabelWidth
 		}
 		bands = append(bands, b)
 	}

@@ -99,7 +99,7 @@ func (s *soakTest) startStoppedNode(i int) error {
 	return s.waitUntilServing(s.addresses[i])
 }
 
-// replaceNode removes a node from the view and starts one with an empty disk in its place.
+// replaceNode removes node i from the cluster's membership, and starts a node with an empty disk in its place.
 func (s *soakTest) replaceNode(i, shards int) error {
 	other, address := s.addresses[(i+1)%soakNodes], s.addresses[i]
 	if err := s.sendAdminRequest(http.MethodDelete, other, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
@@ -114,13 +114,14 @@ func (s *soakTest) replaceNode(i, shards int) error {
 	if err := s.startStoppedNode(i); err != nil {
 		return err
 	}
-	if _, err := s.waitUntilInView(other, address); err != nil {
+	if _, err := s.waitUntilClusterMember(other, address); err != nil {
 		return err
 	}
 	return s.requestReshard(shards) // the new node has no shard yet
 }
 
-// requestReshard reshards the cluster. If the count is unchanged, this rebalances the shards.
+// requestReshard reshards the cluster into the given number of shards. If that is the current number, the shards are
+// only rebalanced.
 func (s *soakTest) requestReshard(shards int) error {
 	return s.sendAdminRequest(http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, shards))
 }

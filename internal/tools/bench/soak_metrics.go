@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// samplingInterval is the sampling interval. Each measurement covers the time since the previous one.
+// samplingInterval is how often the soak test samples its metrics. Each sample covers the time since the previous one.
 const samplingInterval = 5 * time.Second
 
 // minRunForGrowthCheck is the shortest soak test in which resource use is checked for growth. In shorter runs, the
@@ -29,7 +29,8 @@ type intervalMetrics struct {
 	disk          []float64 // in MB
 }
 
-// recordRequest adds a request to the current measurement. The caller holds s.mu.
+// recordRequest adds the latency or failure of a request to the metrics of the current sampling interval. The caller
+// holds s.mu.
 func (s *soakTest) recordRequest(write bool, took time.Duration, outcome checker.Outcome) {
 	if len(s.measured) == 0 {
 		s.measured = append(s.measured, intervalMetrics{})
@@ -46,7 +47,7 @@ func (s *soakTest) recordRequest(write bool, took time.Duration, outcome checker
 	}
 }
 
-// sampleProcessMetrics samples the processes periodically until ended is closed.
+// sampleProcessMetrics periodically records the memory, open files and disk usage of each node, until ended is closed.
 func (s *soakTest) sampleProcessMetrics(ended <-chan struct{}) {
 	ticker := time.NewTicker(samplingInterval)
 	defer ticker.Stop()
@@ -92,7 +93,7 @@ func directorySize(dir string) (bytes int64) {
 	return bytes
 }
 
-// soakMetric is a measured quantity that should not grow.
+// soakMetric is a quantity, such as memory use or latency, that should not grow during a soak test.
 type soakMetric struct {
 	name      string
 	unit      string
@@ -115,9 +116,9 @@ func soakMetrics() []soakMetric {
 	}
 }
 
-// reportGrowth compares the last quarter of the run with the second, and reports whether any metric grew by more than
-// its limit.
-func (s *soakTest) reportGrowth() (grown bool) {
+// reportResourceGrowth prints the median of each metric in the second and in the last quarter of the soak test. It
+// reports whether any metric grew by more than its limit between the two.
+func (s *soakTest) reportResourceGrowth() (grown bool) {
 	measured := s.measured[:max(0, len(s.measured)-1)] // the last one is incomplete
 	quarter := len(measured) / 4
 	if quarter == 0 {
@@ -125,7 +126,7 @@ func (s *soakTest) reportGrowth() (grown bool) {
 	}
 	long := measured[len(measured)-1].at >= minRunForGrowthCheck-2*samplingInterval
 	if !long {
-		fmt.Fprintf(s.log, "\ngrowth is not checked, because a run of less than %.0f minutes is still warming up:", minRunForGrowthCheck.Minutes())
+		fmt.Fprintf(s.log, "\ngrowth in resource use is not checked, because the nodes are still warming up in a run of less than %.0f minutes:", minRunForGrowthCheck.Minutes())
 	}
 	table := tabwriter.NewWriter(s.log, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nmedians\t2nd quarter\tlast quarter\t")

@@ -26,7 +26,8 @@ const (
 	expirySlack = 100 * time.Millisecond
 )
 
-// soakSession is a client that carries its causal token from node to node. It tracks the values of its private keys.
+// soakSession is a client of the soak test. It sends requests to random nodes, each with the causal token of the
+// previous response, and tracks the expected values of the keys that only it writes.
 type soakSession struct {
 	soak   *soakTest
 	number int
@@ -100,7 +101,8 @@ func (c *soakSession) readSharedKey(key int) {
 	c.addToHistory(checker.Read, key, a.value, a)
 }
 
-// addToHistory adds an operation to the history.
+// addToHistory passes a read or write of a shared key to the consistency checker, and prints a violation as soon as the
+// checker finds one.
 func (c *soakSession) addToHistory(kind checker.Kind, key int, value string, resp soakResponse) {
 	s := c.soak
 	s.mu.Lock()
@@ -122,7 +124,7 @@ func (c *soakSession) privateKeyName(k *privateKeyState, i int) string {
 	return fmt.Sprintf("own-%d-%d-%d", c.number, i, k.generation)
 }
 
-// writePrivateKey writes a private key with a time to live of some seconds, or deletes it.
+// writePrivateKey either deletes a key that only this session uses, or writes it with a random TTL of 1 to 30 seconds.
 func (c *soakSession) writePrivateKey(k *privateKeyState, i int) {
 	if k.value != "" && c.random.IntN(3) == 0 {
 		a := c.sendTimedRequest(http.MethodDelete, c.privateKeyName(k, i), "")
@@ -171,7 +173,7 @@ func (c *soakSession) checkPrivateKeyResponse(k *privateKeyState, i int, resp so
 	}
 }
 
-// sendTimedRequest sends a request for a key and saves the token of the response.
+// sendTimedRequest sends a request for a key, records its latency, and saves the causal token of the response.
 func (c *soakSession) sendTimedRequest(method, key, body string) (resp soakResponse) {
 	resp.from = time.Now()
 	resp.status, resp.value, resp.outcome = c.sendRequest(method, key, body)

@@ -16,7 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
 )
 
-// systemColumn identifies a system that the table measures.
+// systemColumn identifies one of the compared systems, such as Sequitur, etcd or Redis. It is also that system's column
+// in the results table.
 type systemColumn int
 
 const (
@@ -35,10 +36,10 @@ type benchmarkRow struct {
 	columns  []systemColumn
 	schedule roundSchedule
 	setup    func(*systemUnderTest) (roundFunc, error) // starts the system of one column
-	lines    []resultLine                              // one for each result of a round
+	lines    []reportedMetric                          // one for each result of a round
 }
 
-// roundSchedule determines the number and length of a row's rounds.
+// roundSchedule selects how many measurement rounds a benchmark runs, and how long each one lasts.
 type roundSchedule int
 
 const (
@@ -47,28 +48,29 @@ const (
 	singleRound                       // one round, without a warm-up
 )
 
-// longRoundFactor is how many times longer than a normal round a round of the longRounds schedule is.
+// longRoundFactor is the duration of a round in the longRounds schedule, as a multiple of the normal duration.
 const longRoundFactor = 4
 
 // roundFunc runs one round: it measures a system for about the given time.
 type roundFunc func(time.Duration) (roundResult, error)
 
-// roundResult is the result of one round.
+// roundResult holds the values measured for one system in one round of a benchmark.
 type roundResult struct {
 	values   []float64
 	done     int // successful operations; 0 if not counted
 	rejected int // rejected operations, which values does not include
 }
 
-// tableCell holds the results of one system in one row.
+// tableCell holds the results of all rounds of one benchmark on one system.
 type tableCell struct {
 	rounds  []roundResult
 	missing bool // the system is not installed
 	err     error
 }
 
-// measuredRow is a row with its results. The cell of a system that does not take part is nil.
-type measuredRow struct {
+// benchmarkRowResults is a benchmark together with its results for each system. The entry in cells is nil for a system
+// that does not run this benchmark.
+type benchmarkRowResults struct {
 	benchmarkRow
 	cells [numColumns]*tableCell
 }
@@ -84,7 +86,7 @@ type systemUnderTest struct {
 	cleanups  []func()
 }
 
-// onCleanup registers a function to run when the row ends. The functions run in reverse order.
+// onCleanup registers a function to run when the benchmark ends. The functions run in reverse order of registration.
 func (sys *systemUnderTest) onCleanup(cleanup func()) { sys.cleanups = append(sys.cleanups, cleanup) }
 
 func (sys *systemUnderTest) cleanup() {
@@ -119,7 +121,7 @@ func (sys *systemUnderTest) startCluster(nodes, shards int, durable bool) (*clus
 	return s, nil
 }
 
-// connect opens a connection that is closed when the row ends.
+// connect opens a connection to address, which is closed when the benchmark ends.
 func (sys *systemUnderTest) connect(address string) (*rawClient, error) {
 	c, err := connect(address, nil)
 	if err == nil {
@@ -136,9 +138,9 @@ type comparisonTable struct {
 	progress io.Writer
 }
 
-// printTable measures the rows that o.rows names, or all, and prints them as Markdown.
+// printTable runs the benchmarks named in o.rows, or all if it is empty, and prints the results as a Markdown table.
 func printTable(o options, w io.Writer) error {
-	rows, err := selectRows(o.rows)
+	rows, err := selectBenchmarkRows(o.rows)
 	if err != nil {
 		return err
 	}
@@ -165,10 +167,11 @@ func moduleRoot(ctx context.Context) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// measureAndPrint measures and prints the rows. It continues after a row fails, and returns all errors.
+// measureAndPrint runs the given benchmarks and prints the results table. It continues after a benchmark fails, and
+// returns all errors.
 func (t *comparisonTable) measureAndPrint(rows []benchmarkRow, w io.Writer) error {
 	begin := time.Now()
-	var all []measuredRow
+	var all []benchmarkRowResults
 	var failed error
 	for _, r := range rows {
 		m := t.measureRow(r)
@@ -191,9 +194,10 @@ func (t *comparisonTable) columnTitle(col systemColumn) string {
 	return [numColumns]string{colCeiling: "ceiling", colTree: "this tree", colBase: cmp.Or(t.base, "release"), colEtcd: "etcd", colRedis: "Redis"}[col]
 }
 
-// measureRow runs the systems of a row in alternating rounds. If one fails, the others continue.
-func (t *comparisonTable) measureRow(r benchmarkRow) measuredRow {
-	m := measuredRow{benchmarkRow: r}
+// measureRow runs one benchmark on each of its systems, in alternating rounds. If one system fails, the others
+// continue.
+func (t *comparisonTable) measureRow(r benchmarkRow) benchmarkRowResults {
+	m := benchmarkRowResults{benchmarkRow: r}
 	var entrants [numColumns]*systemUnderTest
 	var turns [numColumns]roundFunc
 	for _, col := range r.columns {
@@ -240,8 +244,8 @@ func (sys *systemUnderTest) startAndWarmUp(r benchmarkRow) (next roundFunc, err 
 	return next, err
 }
 
-// runRound runs one round and prints it as progress.
-func (t *comparisonTable) runRound(m *measuredRow, sys *systemUnderTest, next roundFunc, round int, length time.Duration) error {
+// runRound runs one round of a benchmark on one system, stores the result in m, and prints a progress line.
+func (t *comparisonTable) runRound(m *benchmarkRowResults, sys *systemUnderTest, next roundFunc, round int, length time.Duration) error {
 	done := func() {}
 	if sys.cluster != nil {
 		done = sys.cluster.startCPUProfile(sys.options, m.name, round)

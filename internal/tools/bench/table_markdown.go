@@ -15,7 +15,7 @@ import (
 )
 
 // printMarkdown prints the table, and reports whether any goal was missed or could not be checked.
-func (t *comparisonTable) printMarkdown(w io.Writer, all []measuredRow) (missed bool) {
+func (t *comparisonTable) printMarkdown(w io.Writer, all []benchmarkRowResults) (missed bool) {
 	fmt.Fprintf(w, "| workload | this tree | %s | etcd | Redis | goal | result |\n|---|---|---|---|---|---|---|\n", t.columnTitle(colBase))
 	for _, m := range all {
 		for i, l := range m.lines {
@@ -31,9 +31,9 @@ func (t *comparisonTable) printMarkdown(w io.Writer, all []measuredRow) (missed 
 	return missed
 }
 
-// valuesPerRound returns one system's value in each round for the given line of the row. It returns nil if that system
-// was not measured.
-func (m measuredRow) valuesPerRound(lineIndex int, col systemColumn) (values []float64) {
+// valuesPerRound returns the values of one metric for one system, one value per round. lineIndex selects the metric
+// from m.lines. It returns nil if that system was not measured.
+func (m benchmarkRowResults) valuesPerRound(lineIndex int, col systemColumn) (values []float64) {
 	if c := m.cells[col]; c != nil && c.err == nil {
 		for _, out := range c.rounds {
 			values = append(values, out.values[lineIndex])
@@ -42,8 +42,8 @@ func (m measuredRow) valuesPerRound(lineIndex int, col systemColumn) (values []f
 	return values
 }
 
-// formatCell returns the text of the table cell for one system and one line of the row.
-func (m measuredRow) formatCell(lineIndex int, col systemColumn) string {
+// formatCell returns the text of the table cell that shows one metric, m.lines[lineIndex], for one system.
+func (m benchmarkRowResults) formatCell(lineIndex int, col systemColumn) string {
 	switch c := m.cells[col]; {
 	case c == nil:
 		return "–"
@@ -56,13 +56,14 @@ func (m measuredRow) formatCell(lineIndex int, col systemColumn) string {
 	text := formatNumber(median(figures)) + l.unit
 	if ceiling := m.valuesPerRound(lineIndex, colCeiling); ceiling != nil {
 		shares := elementwiseRatios(figures, ceiling)
-		return fmt.Sprintf("%.2f%s (%s)", median(shares), formatSpread(shares), text)
+		return fmt.Sprintf("%.2f%s (%s)", median(shares), formatRelativeSpread(shares), text)
 	}
-	return text + formatSpread(figures)
+	return text + formatRelativeSpread(figures)
 }
 
-// formatSpread formats half the range of the values, relative to their median.
-func formatSpread(values []float64) string {
+// formatRelativeSpread formats the variation of values as " ±N %", where N is half their range as a percentage of their
+// median.
+func formatRelativeSpread(values []float64) string {
 	if len(values) < 2 || median(values) == 0 {
 		return ""
 	}
@@ -83,7 +84,7 @@ func formatNumber(value float64) string {
 	return strconv.FormatFloat(value, 'f', 2, 64)
 }
 
-func (t *comparisonTable) formatGoal(l resultLine) string {
+func (t *comparisonTable) formatGoal(l reportedMetric) string {
 	switch g := l.goal; {
 	case g == performanceGoal{}:
 		return "–"
@@ -100,9 +101,9 @@ func (t *comparisonTable) formatGoal(l resultLine) string {
 	}
 }
 
-// checkGoal compares the current source tree's result in line i of a row with the goal of that line and with the base
-// release. It returns the text for the "result" column, and whether the goal was met.
-func (t *comparisonTable) checkGoal(m measuredRow, i int) (result string, met bool) {
+// checkGoal compares the metric m.lines[i], as measured for the current source code, with its performance goal and with
+// the earlier release. It returns the text for the "result" column, and whether the goal was met.
+func (t *comparisonTable) checkGoal(m benchmarkRowResults, i int) (result string, met bool) {
 	g, own := m.lines[i].goal, m.valuesPerRound(i, colTree)
 	if own == nil {
 		return "not measured", false
@@ -126,7 +127,7 @@ func (t *comparisonTable) checkGoal(m measuredRow, i int) (result string, met bo
 	default:
 		met = figure >= g.bound
 	}
-	if result = formatVerdict(!met); g.relativeTo > colCeiling {
+	if result = formatMetOrMissed(!met); g.relativeTo > colCeiling {
 		result += ": " + formatNumber(figure) + " ×"
 	}
 	if base := m.valuesPerRound(i, colBase); base != nil {
@@ -141,13 +142,13 @@ func (t *comparisonTable) checkGoal(m measuredRow, i int) (result string, met bo
 	return result, met
 }
 
-// printFootnotes prints how and where the table was measured.
-func (t *comparisonTable) printFootnotes(w io.Writer, all []measuredRow, took time.Duration) {
+// printFootnotes prints the notes below the results table: the hardware, the versions and the method of measurement.
+func (t *comparisonTable) printFootnotes(w io.Writer, all []benchmarkRowResults, took time.Duration) {
 	fmt.Fprintf(w, "\nMeasured in %.0f s on %d cores of %s (%s/%s), which servers and clients share.\n",
 		took.Seconds(), runtime.NumCPU(), cpuModelName(), runtime.GOOS, runtime.GOARCH)
 	fmt.Fprintf(w, "Versions: %s.\n", strings.Join(t.systemVersions(all), ", "))
-	fmt.Fprintf(w, "Each result is the median of %d rounds of %v, or of %d longer ones; ± is half their range.\n", t.rounds, t.roundTime, (t.rounds+1)/2)
-	if slices.ContainsFunc(all, func(m measuredRow) bool { return m.schedule == singleRound }) {
+	fmt.Fprintf(w, "Each result is the median of %d rounds of %v, or of %d longer rounds; ± is half the range between the lowest and the highest round.\n", t.rounds, t.roundTime, (t.rounds+1)/2)
+	if slices.ContainsFunc(all, func(m benchmarkRowResults) bool { return m.schedule == singleRound }) {
 		fmt.Fprintln(w, "A result without ± comes from a single round.")
 	}
 	var ceilings []string
@@ -157,7 +158,7 @@ func (t *comparisonTable) printFootnotes(w io.Writer, all []measuredRow, took ti
 		}
 	}
 	if ceilings != nil {
-		fmt.Fprintf(w, "The ceiling, a net/http handler that returns a constant, served %s.\n", strings.Join(ceilings, ", "))
+		fmt.Fprintf(w, "Throughput ratios are relative to a net/http handler that returns a constant (the ceiling), which served %s.\n", strings.Join(ceilings, ", "))
 	}
 	for col := colTree; col < numColumns; col++ {
 		missing := false
@@ -165,12 +166,12 @@ func (t *comparisonTable) printFootnotes(w io.Writer, all []measuredRow, took ti
 			if c := m.cells[col]; c != nil {
 				missing = missing || c.missing
 				if n := c.totalRejected(); n > 0 {
-					fmt.Fprintf(w, "Not counted: %d requests that %s rejected (%s).\n", n, t.columnTitle(col), m.name)
+					fmt.Fprintf(w, "The results exclude %d requests that %s rejected in the benchmark %s.\n", n, t.columnTitle(col), m.name)
 				}
 			}
 		}
 		if missing {
-			fmt.Fprintf(w, "%s is not installed; on Debian: `apt-get install %s`.\n", t.columnTitle(col), competitorOf(col).debian)
+			fmt.Fprintf(w, "%s is not installed; on Debian: `apt-get install %s`.\n", t.columnTitle(col), competitorForColumn(col).debian)
 		}
 	}
 }
@@ -183,15 +184,15 @@ func (c *tableCell) totalRejected() (n int) {
 }
 
 // systemVersions returns the versions of Go and of the measured systems.
-func (t *comparisonTable) systemVersions(all []measuredRow) []string {
+func (t *comparisonTable) systemVersions(all []benchmarkRowResults) []string {
 	versions := []string{runtime.Version()}
 	for col := colTree; col < numColumns; col++ {
-		if !slices.ContainsFunc(all, func(m measuredRow) bool { return m.valuesPerRound(0, col) != nil }) {
+		if !slices.ContainsFunc(all, func(m benchmarkRowResults) bool { return m.valuesPerRound(0, col) != nil }) {
 			continue
 		}
 		version := "of an unknown commit"
 		if col >= colEtcd {
-			version = competitorOf(col).version(t.ctx)
+			version = competitorForColumn(col).version(t.ctx)
 		} else if text, err := commandOutput(newInterruptibleCommand(t.ctx, "git", "-C", t.trees[col], "describe", "--always", "--dirty", "--exclude=*")); err == nil {
 			version = "at " + strings.TrimSpace(string(text))
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Throughput goals, as fractions of the throughput of the ceiling server, a trivial net/http handler.
+// Throughput goals, as fractions of the throughput of a trivial net/http handler that returns a constant.
 const (
 	goalGet       = 0.95
 	goalPut       = 0.90
@@ -20,11 +20,12 @@ const (
 	durableClients = 256
 )
 
-// replicas is the size of the etcd cluster, and of the clusters that are compared with it.
+// replicas is the number of nodes in the etcd cluster, and in the Sequitur and Redis clusters that are compared with
+// it.
 const replicas = 3
 
-// resultLine describes one line of the printed table: its label, its unit and its goal.
-type resultLine struct {
+// reportedMetric describes one line of the printed table: its label, its unit and its goal.
+type reportedMetric struct {
 	label string
 	unit  string
 	goal  performanceGoal
@@ -39,10 +40,10 @@ type performanceGoal struct {
 	everyRound bool         // every round must exceed bound, not just the median
 }
 
-// allRows returns the rows in the order of the table.
-func allRows() []benchmarkRow {
-	share := func(work string, bound float64) []resultLine {
-		return []resultLine{{work, "/s", performanceGoal{bound: bound, relativeTo: colCeiling}}}
+// allBenchmarkRows returns all benchmarks of the comparison table, in the order in which they are printed.
+func allBenchmarkRows() []benchmarkRow {
+	share := func(work string, bound float64) []reportedMetric {
+		return []reportedMetric{{work, "/s", performanceGoal{bound: bound, relativeTo: colCeiling}}}
 	}
 	ours := []systemColumn{colTree, colBase}
 	with := func(others ...systemColumn) []systemColumn { return slices.Concat(ours, others) }
@@ -55,51 +56,51 @@ func allRows() []benchmarkRow {
 			share("forwarded GET, 64 connections", goalForwarded)},
 		{"durable", with(colCeiling, colEtcd, colRedis), normalRounds, throughputBench{"PUT", durableClients, true}.setup,
 			share("durable PUT, 256 connections", goalDurable)},
-		{"conditional", with(colEtcd), normalRounds, compareAndSwapBench{defaultClients, defaultClients}.setup, []resultLine{
+		{"conditional", with(colEtcd), normalRounds, compareAndSwapBench{defaultClients, defaultClients}.setup, []reportedMetric{
 			{"conditional write, 64 clients with one key each", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}},
 		}},
-		{"counter", with(colEtcd), longRounds, compareAndSwapBench{defaultClients, 1}.setup, []resultLine{
+		{"counter", with(colEtcd), longRounds, compareAndSwapBench{defaultClients, 1}.setup, []reportedMetric{
 			{"conditional write, 64 clients increment one key", "/s", performanceGoal{}},
 			{"… fairness: successes of the least successful client ÷ mean", "", performanceGoal{everyRound: true}},
 		}},
-		{"add", []systemColumn{colTree, colEtcd, colRedis}, longRounds, counterAddBench{defaultClients, true}.setup, []resultLine{
+		{"add", []systemColumn{colTree, colEtcd, colRedis}, longRounds, counterAddBench{defaultClients, true}.setup, []reportedMetric{
 			{"64 clients increment one counter, with idempotency keys", "/s", performanceGoal{bound: 3000}},
 		}},
-		{"add-no-id", []systemColumn{colTree, colRedis}, longRounds, counterAddBench{defaultClients, false}.setup, []resultLine{
+		{"add-no-id", []systemColumn{colTree, colRedis}, longRounds, counterAddBench{defaultClients, false}.setup, []reportedMetric{
 			{"64 clients increment one counter, without idempotency keys", "/s", performanceGoal{}},
 		}},
-		{"transfer", []systemColumn{colTree}, longRounds, setupTransfers, []resultLine{
+		{"transfer", []systemColumn{colTree}, longRounds, setupTransferBench, []reportedMetric{
 			{"transaction between two shards, 64 clients", "/s", performanceGoal{}},
 		}},
-		{"watch", with(colEtcd, colRedis), longRounds, setupWatchLatency, []resultLine{
+		{"watch", with(colEtcd, colRedis), longRounds, setupWatchLatency, []reportedMetric{
 			{"latency from a write to its watch event, median", " ms", performanceGoal{bound: 1, atMost: true}},
 			{"… 99th percentile", " ms", performanceGoal{bound: 5, atMost: true}},
 		}},
-		{"simulator", ours, longRounds, setupSimulator, []resultLine{
+		{"simulator", ours, longRounds, setupSimulator, []reportedMetric{
 			{"simulator: seeds of `standard`, one core", "/s", performanceGoal{}},
 		}},
-		{"programs", ours, longRounds, setupSimulatedPrograms, []resultLine{
+		{"programs", ours, longRounds, setupSimulatedPrograms, []reportedMetric{
 			{"programs: runs of three HTTP nodes, 300 requests", "/s", performanceGoal{bound: 20}},
 		}},
-		{"start", ours, singleRound, setupFirstStart, []resultLine{
+		{"start", ours, singleRound, setupColdStartBench, []reportedMetric{
 			{"first simulated start of a program after an edit", " s", performanceGoal{bound: 5, atMost: true}},
 		}},
-		{"memory", with(colRedis), singleRound, setupMemoryPerKey, []resultLine{
+		{"memory", with(colRedis), singleRound, setupMemoryPerKey, []reportedMetric{
 			{"memory per key, in addition to the key and its value", " bytes", performanceGoal{bound: 150, atMost: true}},
 		}},
 	}
 }
 
-// selectRows returns the named rows, or all rows if names is empty.
-func selectRows(names []string) ([]benchmarkRow, error) {
-	rows := allRows()
+// selectBenchmarkRows returns the named rows, or all rows if names is empty.
+func selectBenchmarkRows(names []string) ([]benchmarkRow, error) {
+	rows := allBenchmarkRows()
 	var known []string
 	for _, r := range rows {
 		known = append(known, r.name)
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown row %q; the rows are %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("the benchmark table has no row %q; the rows are %s", name, strings.Join(known, ", "))
 		}
 	}
 	return slices.DeleteFunc(rows, func(r benchmarkRow) bool { return len(names) > 0 && !slices.Contains(names, r.name) }), nil

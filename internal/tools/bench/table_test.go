@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == ceilingCommand {
-		exit(runCeilingServer(os.Args[2]))
+		exit(runTrivialHTTPServer(os.Args[2]))
 	}
 	os.Exit(m.Run())
 }
@@ -54,7 +54,7 @@ func checkRows(t *testing.T, o options) {
 	if err := runBenchmark(o, printTable, &out); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
-	rows, _ := selectRows(o.rows)
+	rows, _ := selectBenchmarkRows(o.rows)
 	for _, r := range rows {
 		for _, l := range r.lines {
 			if !regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(l.label) + ` \| -?\d`).MatchString(out.String()) {
@@ -66,8 +66,8 @@ func checkRows(t *testing.T, o options) {
 
 // fixedRow returns a row whose systems report the given values, one per round after the warm-up. A system fails when
 // it runs out of values.
-func fixedRow(l resultLine, figures map[systemColumn][]float64) benchmarkRow {
-	r := benchmarkRow{name: l.label, lines: []resultLine{l}}
+func fixedRow(l reportedMetric, figures map[systemColumn][]float64) benchmarkRow {
+	r := benchmarkRow{name: l.label, lines: []reportedMetric{l}}
 	for col := range figures {
 		r.columns = append(r.columns, col)
 	}
@@ -96,15 +96,15 @@ func TestMarkdown(t *testing.T) {
 	type turns = map[systemColumn][]float64
 	var out strings.Builder
 	err := (&comparisonTable{options: o, progress: io.Discard}).measureAndPrint([]benchmarkRow{
-		fixedRow(resultLine{"share", "/s", performanceGoal{bound: 0.9, relativeTo: colCeiling}},
+		fixedRow(reportedMetric{"share", "/s", performanceGoal{bound: 0.9, relativeTo: colCeiling}},
 			turns{colCeiling: {20000, 10000, 40000}, colTree: {18000, 9900, 32400}, colBase: {10000, 5000, 20000}, colRedis: nil}),
-		fixedRow(resultLine{"times", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}}, turns{colTree: {290, 290, 290}, colBase: {300, 300, 300}, colEtcd: {100, 100, 100}}),
-		fixedRow(resultLine{"delay", " ms", performanceGoal{bound: 1, atMost: true}}, turns{colTree: {0.5, 1, 1.5}, colBase: {6, 6, 6}}),
-		fixedRow(resultLine{"late", " ms", performanceGoal{bound: 1, atMost: true}}, turns{colTree: {7, 7, 7}, colBase: {6, 6, 6}}),
-		fixedRow(resultLine{"starved", "", performanceGoal{everyRound: true}}, turns{colTree: {0.5, 0, 0.5}}),
-		fixedRow(resultLine{"free", "/s", performanceGoal{}}, turns{colTree: {5, 5, 5}}),
-		fixedRow(resultLine{"alone", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}}, turns{colTree: {5, 5, 5}, colEtcd: {1}}),
-		fixedRow(resultLine{"broken", "/s", performanceGoal{bound: 1}}, turns{colTree: {5, 5}, colBase: {5, 5, 5}}),
+		fixedRow(reportedMetric{"times", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}}, turns{colTree: {290, 290, 290}, colBase: {300, 300, 300}, colEtcd: {100, 100, 100}}),
+		fixedRow(reportedMetric{"delay", " ms", performanceGoal{bound: 1, atMost: true}}, turns{colTree: {0.5, 1, 1.5}, colBase: {6, 6, 6}}),
+		fixedRow(reportedMetric{"late", " ms", performanceGoal{bound: 1, atMost: true}}, turns{colTree: {7, 7, 7}, colBase: {6, 6, 6}}),
+		fixedRow(reportedMetric{"starved", "", performanceGoal{everyRound: true}}, turns{colTree: {0.5, 0, 0.5}}),
+		fixedRow(reportedMetric{"free", "/s", performanceGoal{}}, turns{colTree: {5, 5, 5}}),
+		fixedRow(reportedMetric{"alone", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}}, turns{colTree: {5, 5, 5}, colEtcd: {1}}),
+		fixedRow(reportedMetric{"broken", "/s", performanceGoal{bound: 1}}, turns{colTree: {5, 5}, colBase: {5, 5, 5}}),
 	}, &out)
 	const want = `| workload | this tree | 0.1.0 | etcd | Redis | goal | result |
 |---|---|---|---|---|---|---|
@@ -127,10 +127,10 @@ func TestMarkdown(t *testing.T) {
 }
 
 func TestChooseRows(t *testing.T) {
-	if rows, err := selectRows([]string{"watch", "get"}); err != nil || len(rows) != 2 || rows[0].name != "get" || rows[1].name != "watch" {
+	if rows, err := selectBenchmarkRows([]string{"watch", "get"}); err != nil || len(rows) != 2 || rows[0].name != "get" || rows[1].name != "watch" {
 		t.Errorf("%d rows, %v", len(rows), err)
 	}
-	if _, err := selectRows([]string{"get", "gte"}); err == nil || !strings.Contains(err.Error(), `"gte"; the rows are get, put,`) {
+	if _, err := selectBenchmarkRows([]string{"get", "gte"}); err == nil || !strings.Contains(err.Error(), `"gte"; the rows are get, put,`) {
 		t.Errorf("the error is %v", err)
 	}
 }
@@ -173,7 +173,7 @@ func TestInterruptBeforeStart(t *testing.T) {
 	var interrupt context.CancelFunc
 	o.ctx, interrupt = context.WithCancel(o.ctx)
 	interrupt()
-	if err := (&comparisonTable{options: o, progress: io.Discard}).measureAndPrint(allRows(), io.Discard); !errors.Is(err, context.Canceled) {
+	if err := (&comparisonTable{options: o, progress: io.Discard}).measureAndPrint(allBenchmarkRows(), io.Discard); !errors.Is(err, context.Canceled) {
 		t.Errorf("the error is %v", err)
 	}
 }

@@ -21,12 +21,12 @@ func (b throughputBench) setup(sys *systemUnderTest) (roundFunc, error) {
 	case colCeiling:
 		s := &cluster{ctx: sys.ctx}
 		sys.onCleanup(func() { _ = s.stop() }) // fails only if the process has already exited
-		address, err := s.startCeilingServer()
+		address, err := s.startTrivialHTTPServer()
 		if err != nil {
 			return nil, err
 		}
 		sys.processes = append(sys.processes, s.ceiling)
-		return b.newRound(sys, address, [][]byte{rawRequest("GET", keysPath+"key", "", "")}, plainValue, nil)
+		return b.newRoundFunc(sys, address, [][]byte{rawRequest("GET", keysPath+"key", "", "")}, plainValue, nil)
 	case colEtcd:
 		return b.setupEtcd(sys)
 	case colRedis:
@@ -36,8 +36,9 @@ func (b throughputBench) setup(sys *systemUnderTest) (roundFunc, error) {
 	}
 }
 
-// newRound returns a round that sends requests to address. Every response must contain want.
-func (b throughputBench) newRound(sys *systemUnderTest, address string, requests [][]byte, want string, readResponse func(*rawClient) error) (roundFunc, error) {
+// newRoundFunc connects to address, and returns a function that measures the throughput of the given requests for one
+// round. Every response must contain the text want.
+func (b throughputBench) newRoundFunc(sys *systemUnderTest, address string, requests [][]byte, want string, readResponse func(*rawClient) error) (roundFunc, error) {
 	l, err := dialLoadGenerator(address, b.connections, nil)
 	if err != nil {
 		return nil, err
@@ -54,7 +55,7 @@ func (b throughputBench) newRound(sys *systemUnderTest, address string, requests
 }
 
 func (b throughputBench) setupSequitur(sys *systemUnderTest) (roundFunc, error) {
-	s, err := sys.startCluster(ceilingNodes, ceilingShards, b.durable)
+	s, err := sys.startCluster(throughputNodes, throughputShards, b.durable)
 	if err != nil {
 		return nil, err
 	}
@@ -67,14 +68,14 @@ func (b throughputBench) setupSequitur(sys *systemUnderTest) (roundFunc, error) 
 	}
 	requests := all[slices.IndexFunc(all, func(w workload) bool { return w.name == b.workload })].requests
 	if !b.isWriteWorkload() {
-		return b.newRound(sys, s.addresses[0], requests, plainValue, nil)
+		return b.newRoundFunc(sys, s.addresses[0], requests, plainValue, nil)
 	}
-	next, err := b.newRound(sys, s.addresses[0], requests, `"replaced":true`, nil)
+	next, err := b.newRoundFunc(sys, s.addresses[0], requests, `"replaced":true`, nil)
 	return s.withReplicationCheck(next), err
 }
 
-// withReplicationCheck wraps a round so that it fails unless all replicas apply at least as many new writes as were
-// acknowledged.
+// withReplicationCheck wraps next, which runs one benchmark round. The wrapper returns an error unless every replica
+// has applied at least as many writes during the round as were acknowledged to clients.
 func (s *cluster) withReplicationCheck(next roundFunc) roundFunc {
 	return func(length time.Duration) (roundResult, error) {
 		before, err := s.fetchStatus(s.addresses[0])
@@ -124,7 +125,7 @@ func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
 			}
 			pair, err := leader.get(key, true)
 			if err == nil && pair.value != plainValue {
-				err = fmt.Errorf("%s has the value %q", key, pair.value)
+				err = fmt.Errorf("etcd returned %q for key %s, want %q", pair.value, key, plainValue)
 			}
 			return true, err
 		})
@@ -144,12 +145,12 @@ func (b throughputBench) setupRedis(sys *systemUnderTest) (roundFunc, error) {
 		gets, sets = append(gets, encodeRedisCommand("GET", key)), append(sets, encodeRedisCommand("SET", key, plainValue))
 	}
 	if b.isWriteWorkload() {
-		return b.newRound(sys, address, sets, "OK", readRedisReply)
+		return b.newRoundFunc(sys, address, sets, "OK", readRedisReply)
 	}
 	for _, set := range sets {
 		if err := c.roundTrip(set); err != nil {
 			return nil, err
 		}
 	}
-	return b.newRound(sys, address, gets, plainValue, readRedisReply)
+	return b.newRoundFunc(sys, address, gets, plainValue, readRedisReply)
 }

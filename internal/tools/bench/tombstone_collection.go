@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The cluster and targets of the deletion benchmark.
+// The cluster size and the performance targets for the benchmark that deletes keys.
 const (
 	deletionsNodes             = 4
 	deletionsShards            = 2
@@ -20,15 +20,15 @@ const (
 	mebibyte                   = 1 << 20
 )
 
-// benchDeletions writes and deletes as many keys as the cluster already has, and measures how soon their tombstones
-// and memory are freed.
-func benchDeletions(o options, w io.Writer) error {
+// benchTombstoneCollection writes and deletes as many keys as the cluster already has, and measures how soon their
+// tombstones and memory are freed.
+func benchTombstoneCollection(o options, w io.Writer) error {
 	return withPopulatedCluster(o, deletionsNodes, deletionsShards, func(s *cluster, _ *keyspace, clients []*rawClient) error {
-		return measureDeletions(o, s, clients, w)
+		return measureTombstoneCollection(o, s, clients, w)
 	})
 }
 
-func measureDeletions(o options, s *cluster, clients []*rawClient, w io.Writer) error {
+func measureTombstoneCollection(o options, s *cluster, clients []*rawClient, w io.Writer) error {
 	before, err := s.liveHeapBytes()
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func measureDeletions(o options, s *cluster, clients []*rawClient, w io.Writer) 
 	if err = errors.Join(err, heapErr); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%d processes on %d CPUs, %d keys, and as many more that were written and deleted\n", deletionsNodes, runtime.NumCPU(), o.keys)
+	fmt.Fprintf(w, "%d nodes on %d CPUs hold %d keys; the same number of additional keys was written and then deleted\n", deletionsNodes, runtime.NumCPU(), o.keys)
 	fmt.Fprintf(w, "tombstone collection took %.1f s after the last deletion (%d tombstones left; target %v)\n", took.Seconds(), left, maxTombstoneCollectionTime)
 	fmt.Fprintf(w, "live heap of a node: %.0f MiB before, %.0f MiB after the deletions, %.0f MiB after collection, %.2f times the initial size (target %.2f)\n",
 		before/mebibyte, full/mebibyte, after/mebibyte, after/before, maxHeapGrowth)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The accounts of the transfer benchmark.
+// Parameters of the bank accounts in the benchmark that transfers money with transactions.
 const (
 	accountPrefix  = "account-"
 	maxAccounts    = 1000 // fits into one page of a listing
@@ -17,7 +17,8 @@ const (
 	largestAmount  = 10
 )
 
-// account is a key and its expected balance after the acknowledged transfers.
+// account is a bank account in the transfer benchmark: its key, and the balance that it should have after all
+// acknowledged transfers.
 type account struct {
 	key     string
 	balance atomic.Int64
@@ -30,7 +31,7 @@ type transferBench struct {
 	writers []*idempotentWriter
 }
 
-func setupTransfers(sys *systemUnderTest) (roundFunc, error) {
+func setupTransferBench(sys *systemUnderTest) (roundFunc, error) {
 	s, err := sys.startCluster(2*replicas, 2, true)
 	if err != nil {
 		return nil, err
@@ -63,7 +64,7 @@ func setupTransfers(sys *systemUnderTest) (roundFunc, error) {
 	}, nil
 }
 
-// createAccounts creates the given number of accounts, and more if needed to give each shard one.
+// createAccounts creates the given number of accounts, and more if needed so that each shard has at least one.
 func (b *transferBench) createAccounts(s *cluster, accounts int) error {
 	for i := 0; i < accounts || len(b.shards[0]) == 0 || len(b.shards[1]) == 0; i++ {
 		a := &account{key: fmt.Sprint(accountPrefix, i)}
@@ -94,8 +95,8 @@ func (b *transferBench) runRound(length time.Duration) (roundResult, error) {
 	return out, err
 }
 
-// tryRandomTransfer attempts a random transfer and reports whether it was applied. A rejection that wrote nothing is
-// not an error.
+// tryRandomTransfer attempts a transfer between two random accounts and reports whether it was applied. If the store
+// rejects the transfer without writing anything, it returns false and no error.
 func (b *transferBench) tryRandomTransfer(p *idempotentWriter) (made bool, err error) {
 	pick := func(shard int) *account { return b.shards[shard][rand.IntN(len(b.shards[shard]))] }
 	side, amount := rand.IntN(2), 1+rand.Int64N(largestAmount)
@@ -130,7 +131,7 @@ func (b *transferBench) verifyBalances(s *cluster) error {
 		for _, accounts := range b.shards {
 			for _, a := range accounts {
 				if has, want := listed[a.key], a.balance.Load(); has != want || has < 0 {
-					return fmt.Errorf("%s has %d at %s; the acknowledged transfers leave %d", a.key, has, address, want)
+					return fmt.Errorf("account %s has the balance %d at node %s, but the acknowledged transfers should leave %d", a.key, has, address, want)
 				}
 			}
 		}

@@ -58,7 +58,7 @@ func TestThroughputCountsOnlyCorrectResponses(t *testing.T) {
 				w.WriteHeader(test.status)
 				fmt.Fprint(w, test.body)
 			})
-			next, err := throughputBench{connections: 4}.newRound(e, address, [][]byte{rawRequest("GET", "/", "", "")}, plainValue, nil)
+			next, err := throughputBench{connections: 4}.newRoundFunc(e, address, [][]byte{rawRequest("GET", "/", "", "")}, plainValue, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -150,7 +150,7 @@ func TestCounterEqualsSuccesses(t *testing.T) {
 				}
 				counters = append(counters, &sequiturCASCounter{rawClient: c, path: "/n"})
 			}
-			next, err := compareAndSwapBench{clients: 4, keys: 1}.newRound(counters, func() error { return nil })
+			next, err := compareAndSwapBench{clients: 4, keys: 1}.newRoundFunc(counters, func() error { return nil })
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -200,7 +200,7 @@ func TestWatcherMustReceiveEvent(t *testing.T) {
 			if test.key != "" {
 				limit = 50 * time.Millisecond
 			}
-			_, err = w.newRound(e, limit)(e.roundTime)
+			_, err = w.newRoundFunc(e, limit)(e.roundTime)
 			expect(t, err, test.want)
 		})
 	}

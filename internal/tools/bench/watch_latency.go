@@ -14,18 +14,19 @@ import (
 const (
 	watchedPrefix = "watched/"
 
-	// meanPause is the mean time between an event and the next write. Pauses are random, so that writes do not
-	// synchronize with a timer in the server.
+	// meanPause is the mean time between receiving a watch event and sending the next write. Pauses are random, so that
+	// writes do not synchronize with a timer in the server.
 	meanPause = 4 * time.Millisecond
 )
 
-// writerAndWatcher is a writer on one node of a durable cluster and a watcher of watchedPrefix on another.
+// writerAndWatcher is a pair of clients of a durable cluster. One writes keys at one node, and the other watches the
+// keys under watchedPrefix at another node.
 type writerAndWatcher struct {
 	write func(key string) error
 	event func() ([]byte, error) // blocks for the next event, which contains the changed keys
 }
 
-// setupWatchLatency sets up the row that measures the latency from a write to its watch event.
+// setupWatchLatency sets up the benchmark that measures the latency from a write to its watch event.
 func setupWatchLatency(sys *systemUnderTest) (roundFunc, error) {
 	start := startSequiturWatch
 	switch sys.column {
@@ -39,7 +40,7 @@ func setupWatchLatency(sys *systemUnderTest) (roundFunc, error) {
 	if err != nil {
 		return nil, err
 	}
-	return w.newRound(sys, requestTimeout), nil
+	return w.newRoundFunc(sys, requestTimeout), nil
 }
 
 // receivedEvent is a watch event with the time of its arrival, or the error that ended the stream of events.
@@ -49,9 +50,9 @@ type receivedEvent struct {
 	err  error
 }
 
-// newRound returns a round that makes one write at a time. The results are the median and 99th percentile latency in
-// ms.
-func (w writerAndWatcher) newRound(sys *systemUnderTest, timeout time.Duration) roundFunc {
+// newRoundFunc returns a function that runs one benchmark round, sending one write at a time. The round's results are
+// the median and the 99th percentile, in ms, of the time from a write to its watch event.
+func (w writerAndWatcher) newRoundFunc(sys *systemUnderTest, timeout time.Duration) roundFunc {
 	arrivals, over := make(chan receivedEvent, 64), make(chan struct{})
 	sys.onCleanup(func() { close(over) })
 	go func() {

@@ -5,10 +5,11 @@ import (
 	"net/http"
 )
 
-// workload is one kind of request. All requests go to the first node.
+// workload is a list of requests of one kind, such as GET or forwarded PUT, whose throughput is measured. All of them
+// are sent to the cluster's first node.
 type workload struct {
 	name     string
-	target   float64 // minimum throughput as a fraction of the ceiling server's, or 0 for none
+	target   float64 // minimum throughput as a fraction of the trivial HTTP server's, or 0 for none
 	writes   bool
 	requests [][]byte
 }

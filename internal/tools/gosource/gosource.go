@@ -31,8 +31,8 @@ type Package struct {
 	IgnoredGoFiles, CgoFiles, SFiles, CFiles, SysoFiles []string
 }
 
-// goListFields names the fields of Package, which are the only ones requested from go list. It takes several times as
-// long if it must compute all fields.
+// goListFields lists the fields of Package, so that go list computes only those. Computing all fields takes several
+// times as long.
 const goListFields = "ImportPath,Dir,Export,DepOnly,Module,Imports,TestImports,XTestImports," +
 	"GoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,CgoFiles,SFiles,CFiles,SysoFiles"
 
