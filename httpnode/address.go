@@ -9,7 +9,7 @@ import (
 )
 
 // ErrAddress is returned for an address that is not of the form host:port.
-var ErrAddress = errors.New("httpnode: an address is host:port with a port from 1 to 65535")
+var ErrAddress = errors.New("httpnode: an address must be host:port with a port from 1 to 65535")
 
 const maxHostLength = 255 // bytes; the limit of the domain name system
 

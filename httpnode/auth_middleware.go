@@ -17,8 +17,9 @@ import (
 // node is served by Run, not if the caller serves Handler itself.
 type Security = auth.Config
 
-// checkOpenPaths returns an error if one of the paths cannot be exempted from authentication.
-func checkOpenPaths(paths []string) error {
+// checkAuthExemptPaths returns an error if a URL path in paths is not one of the health and metrics endpoints, which
+// alone may be served without authentication.
+func checkAuthExemptPaths(paths []string) error {
 	for _, path := range paths {
 		switch path {
 		case healthPath, readyPath, startupPath, metricsPath:
@@ -66,9 +67,9 @@ func isLocalListener(listener net.Listener) bool {
 	return ok && address.IP.IsLoopback()
 }
 
-// checkPeerAndTLS is middleware that accepts peer messages only from authenticated peers, and rejects plaintext
+// requirePeerAuthAndTLS is middleware that accepts peer messages only from authenticated peers, and rejects plaintext
 // client requests where TLS is required.
-func (n *Node) checkPeerAndTLS(next http.Handler) http.Handler {
+func (n *Node) requirePeerAuthAndTLS(next http.Handler) http.Handler {
 	if n.guard == nil {
 		return next
 	}
@@ -114,7 +115,7 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 		}
 		client, denied := n.guard.Authorize(r, rt.permission, prefix)
 		if denied == nil && rt.permission == auth.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
-			denied = n.requireRead(r, prefix)
+			denied = n.requireReadPermission(r, prefix)
 		}
 		if rt.audited && client != nil {
 			a := &auditWriter{ResponseWriter: w, status: http.StatusOK}
@@ -127,17 +128,17 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 	}
 }
 
-// requireRead returns a denial unless the client has the read permission for key. It is called for writes whose
-// response can reveal the key's value.
-func (n *Node) requireRead(r *http.Request, key string) *auth.Denial {
+// requireReadPermission returns a denial unless the client has the read permission for key. It is called for writes
+// whose response can reveal the key's value.
+func (n *Node) requireReadPermission(r *http.Request, key string) *auth.Denial {
 	if _, denied := n.guard.Authorize(r, auth.Read, key); denied != nil {
 		return &auth.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the key's current value also requires the read permission. Nothing was written"}
 	}
 	return nil
 }
 
-// authorizeChanges reports whether the client has the permissions for all changes. If not, it writes the error
-// response.
+// authorizeChanges reports whether the client has the permissions for every key that a POST or a transaction changes.
+// If not, it writes the error response.
 func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
 	for i := range changes {
 		c, permission := &changes[i], auth.Write
@@ -146,7 +147,7 @@ func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes 
 		}
 		_, denied := n.guard.Authorize(r, permission, c.Key)
 		if denied == nil && (c.NeedsQuorum() || c.Action == wire.Add || c.Action == wire.Amend) {
-			denied = n.requireRead(r, c.Key)
+			denied = n.requireReadPermission(r, c.Key)
 		}
 		if denied != nil {
 			n.writeDenial(w, r, &auth.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})

@@ -15,7 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-// snapshotter is a Log that can be read while it is being written. See disk.Log.Snapshot.
+// snapshotter is a Log that can provide a consistent snapshot of its records, for a backup, while the node keeps
+// writing. See disk.Log.Snapshot.
 type snapshotter interface {
 	Snapshot(ctx context.Context, begin func(core.Position) error, record func(core.Record) error) error
 }
@@ -40,7 +41,7 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		return
 	}
 	if err := b.node.engine.err(); err != nil {
-		rejectStopped(w, r, err)
+		rejectWhileNotRunning(w, r, err)
 		return
 	}
 	select {

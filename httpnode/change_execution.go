@@ -14,9 +14,10 @@ const replayedHeader = "Idempotent-Replayed"
 
 var replayedHeaderValue = []string{"true"}
 
-// submitWrite submits req.Write to the state machine and decodes the outcome. If the write is on a single key, it
-// converts the call's response to the form of a response to a PUT or DELETE. outcome.Effects is empty if the write was
-// rejected. The caller must release the call.
+// submitWrite submits req.Write to the state machine, and returns the call and the decoded outcome. For a write on a
+// single key, it also copies that key's status, value and expiry into c.response, so that the caller can treat it like
+// the response to a PUT or DELETE. outcome.Effects is empty if the write was rejected. The caller must release the
+// call.
 func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *keyRequest) (c *machineCall, outcome wire.Outcome) {
 	begin := time.Now()
 	text := make([]byte, 0, 32+len(req.ID)+len(req.request.Key)+changesSize(req.Changes))
@@ -36,7 +37,7 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 		}
 	}
 	k.stats.recordCompleted(req.request.Op, c, time.Since(begin))
-	traceCall(w, &req.request, c)
+	traceMachineCall(w, &req.request, c)
 	req.session.setResponseCookie(w, r, response.Token)
 	if outcome.Repeated {
 		w.Header()[replayedHeader] = replayedHeaderValue
@@ -44,8 +45,9 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 	return c, outcome
 }
 
-// outcomeMatches reports whether the number of results in o fits changes. It may not, because idempotency keys are
-// compared by hash, so o can be the stored outcome of a different write.
+// outcomeMatches reports whether the write outcome o has the right number of results for changes. A mismatch is
+// possible because idempotency keys are compared by hash: after a collision, o is the stored outcome of a different
+// write.
 func outcomeMatches(o *wire.Outcome, changes []wire.Change) bool {
 	if len(o.Effects) == 1 && o.Effects[0].Failed() {
 		return o.Failed < len(changes)
@@ -53,7 +55,7 @@ func outcomeMatches(o *wire.Outcome, changes []wire.Change) bool {
 	return len(o.Effects) == len(changes)
 }
 
-// executeChange executes a change of one key and writes the response.
+// executeChange executes a POST or an idempotent write on a single key, and writes the HTTP response.
 func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *keyRequest) {
 	if req.oversized != nil {
 		k.rejectOversizedInsert(w, r, req)
@@ -113,7 +115,7 @@ func (k *keyHandler) executeTransaction(w http.ResponseWriter, r *http.Request, 
 		}
 		out = appendChangeResult(out, &req.Changes[i], &outcome.Effects[i])
 	}
-	*buf = append(appendTokenMember(append(out, ']'), response), '}')
+	*buf = append(appendCausalTokenField(append(out, ']'), response), '}')
 	setTokenHeader(w, response)
 	writeJSON(w, status, *buf)
 }
@@ -121,7 +123,7 @@ func (k *keyHandler) executeTransaction(w http.ResponseWriter, r *http.Request, 
 func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect) []byte {
 	buf = appendKey(append(buf, `{"key":`...), []byte(change.Key))
 	buf = strconv.AppendBool(append(buf, `,"existed":`...), effect.Status != wire.StatusCreated && effect.Status != wire.StatusNotFound)
-	buf = appendValueMember(buf, effect.Value)
+	buf = appendValueField(buf, effect.Value)
 	if value := valueAfterChange(change, effect); value != nil {
 		buf = appendJSONString(append(buf, `,"tag":`...), entityTag(value))
 	}
@@ -134,8 +136,9 @@ func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect) []
 // setTooLargeMessage is the text with which the machine rejects a set that grows beyond its limit.
 const setTooLargeMessage = "Cannot change the set: the current value must be an array without a time to live, and the result must not exceed the size limit. Nothing was written"
 
-// rejectOversizedInsert rejects a change that inserts more elements than any set can hold, without sending it to the
-// owner of its key. It only reads the key, because the error response includes the current value.
+// rejectOversizedInsert rejects a request that inserts more elements into a set than any set can hold. The write is
+// never sent to the node that owns the key. The key is only read, because the error response includes its current
+// value.
 func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Request, req *keyRequest) {
 	begin := time.Now()
 	c := k.engine.pool.newCall()
@@ -153,7 +156,7 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 		response.Status = wire.StatusUnmet
 	}
 	k.stats.recordCompleted(req.request.Op, c, time.Since(begin))
-	traceCall(w, &req.request, c)
+	traceMachineCall(w, &req.request, c)
 	req.session.setResponseCookie(w, r, response.Token)
 	if !read {
 		k.writeRejection(w, r, wire.OpGet, c)
@@ -180,7 +183,7 @@ func (k *keyHandler) writeFailedChange(w http.ResponseWriter, r *http.Request, c
 		if response.Expires != 0 {
 			out = appendExpires(out, hybridToWallTime(response.Expires))
 		}
-		out = appendTokenMember(out, response)
+		out = appendCausalTokenField(out, response)
 	} else if out = appendCurrentKeyState(out, response); response.Value != nil {
 		setETag(w, response.Value)
 	}

@@ -12,48 +12,50 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The body of a POST on a key is one change, and the body of a transaction has a list of changes. Unknown members are
-// rejected here, so that a misspelled bound or condition cannot let a write through.
+// This file parses changes, which are operations on one key each. The body of a POST on a key is one change, and the
+// body of a transaction has a list of them. Unknown JSON fields are rejected, because ignoring a misspelled counter
+// limit or condition would apply a write that the client meant to prevent.
 
 const (
 	reservedKeyMessage = "Key begins with a prefix that is reserved for system keys"
 	keyActionsHint     = `use {"add":1} for a counter, {"insert":[…],"remove":[…]} for a set, {"lease":"holder","ttl":10} for a lease, or PUT to write a value`
 )
 
-// leaseOverhead is the size in bytes of a lease value, excluding the holder.
+// leaseOverhead is the size in bytes of the value that represents a lease (a lock with a time to live), excluding the
+// name of its holder.
 var leaseOverhead = len(wire.LeaseValue(wire.MaxCount, nil))
 
-// changeDraft holds one change of a POST or a transaction while it is being parsed and validated.
-type changeDraft struct {
+// parsedChange holds one change of a POST or a transaction while it is being parsed and validated.
+type parsedChange struct {
 	wire.Change
 	opts      *requestOptions // options of the request; also records the first parse error
-	action    string          // name of the member that set Action
-	condition string          // name of the member that set If
+	action    string          // name of the field that set Action
+	condition string          // name of the field that set If
 
 	// These fields point into the request body. They are copied, and split into elements, only after the request has
 	// passed the size checks.
 	value, insert, remove jsonSpan
 }
 
-// parseOperationMember parses a member that describes an operation on a counter, set or lease. It returns false for any
-// other member.
-func (d *changeDraft) parseOperationMember(name string, value jsonSpan) bool {
+// parseOperationField parses a field that describes an operation on a counter, set or lease. It returns false for any
+// other field.
+func (d *parsedChange) parseOperationField(name string, value jsonSpan) bool {
 	switch name {
 	case "add":
 		d.setAction("add", wire.Add)
 		d.Amount = d.parseInteger("add", value, -wire.MaxCount)
 	case "min":
 		if !value.isNull() {
-			d.ensureBounds().Min = d.parseInteger("min", value, -wire.MaxCount)
+			d.ensureCounterBounds().Min = d.parseInteger("min", value, -wire.MaxCount)
 		}
 	case "max":
 		if !value.isNull() {
-			d.ensureBounds().Max = d.parseInteger("max", value, -wire.MaxCount)
+			d.ensureCounterBounds().Max = d.parseInteger("max", value, -wire.MaxCount)
 		}
 	case "insert":
-		d.insert = d.checkElementList("insert", value)
+		d.insert = d.checkSetElementArray("insert", value)
 	case "remove":
-		d.remove = d.checkElementList("remove", value)
+		d.remove = d.checkSetElementArray("remove", value)
 	case "lease":
 		d.setAction("lease", wire.Acquire)
 		d.value = value
@@ -63,9 +65,9 @@ func (d *changeDraft) parseOperationMember(name string, value jsonSpan) bool {
 	return true
 }
 
-// parseTransactionMember parses one JSON member of a change in a transaction. Such a change has its key and conditions
+// parseTransactionField parses one JSON field of a change in a transaction. Such a change has its key and conditions
 // in the body, whereas a POST on one key has them in the path and the headers.
-func (d *changeDraft) parseTransactionMember(name []byte, value jsonSpan) {
+func (d *parsedChange) parseTransactionField(name []byte, value jsonSpan) {
 	if d.opts.problem != "" {
 		return
 	}
@@ -86,22 +88,22 @@ func (d *changeDraft) parseTransactionMember(name []byte, value jsonSpan) {
 			d.opts.setTTL(string(value.text))
 		}
 	case "if-match":
-		d.setCondition("if-match", d.parseTagCondition("if-match", value, false))
+		d.setCondition("if-match", d.parseETagCondition("if-match", value, false))
 	case "if-none-match":
-		d.setCondition("if-none-match", d.parseTagCondition("if-none-match", value, true))
+		d.setCondition("if-none-match", d.parseETagCondition("if-none-match", value, true))
 	case "if-value":
 		d.setCondition("if-value", wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf(value.text)}})
 	case "if-lease":
 		d.Lease = uint64(d.parseInteger("if-lease", value, 1))
 	default:
-		if !d.parseOperationMember(string(name), value) {
+		if !d.parseOperationField(string(name), value) {
 			d.opts.recordError("%.100q is not a field of a change; the fields are key, value, ttl, delete, add, min, max, insert, remove, lease, "+
 				"if-match, if-none-match, if-value and if-lease", name)
 		}
 	}
 }
 
-func (d *changeDraft) setKey(value jsonSpan) {
+func (d *parsedChange) setKey(value jsonSpan) {
 	var e Entry
 	switch err := e.parseKey(value); {
 	case errors.Is(err, errNoKey):
@@ -112,28 +114,28 @@ func (d *changeDraft) setKey(value jsonSpan) {
 	d.Key = e.Key
 }
 
-func (d *changeDraft) setAction(name string, action wire.Action) {
+func (d *parsedChange) setAction(name string, action wire.Action) {
 	if d.Action != 0 && d.Action != action {
 		d.opts.recordError("%s and %s cannot be combined; a change has at most one action", d.action, name)
 	}
 	d.Action, d.action = action, name
 }
 
-func (d *changeDraft) setCondition(name string, c wire.Condition) {
+func (d *parsedChange) setCondition(name string, c wire.Condition) {
 	if d.If.Asked {
 		d.opts.recordError("%s and %s cannot be combined; use one condition", d.condition, name)
 	}
 	d.If, d.condition = c, name
 }
 
-func (d *changeDraft) ensureBounds() *wire.Bounds {
+func (d *parsedChange) ensureCounterBounds() *wire.Bounds {
 	if d.Bounds == nil {
 		d.Bounds = &wire.Bounds{Min: -wire.MaxCount, Max: wire.MaxCount}
 	}
 	return d.Bounds
 }
 
-func (d *changeDraft) parseInteger(name string, value jsonSpan, minValue int64) int64 {
+func (d *parsedChange) parseInteger(name string, value jsonSpan, minValue int64) int64 {
 	n, err := strconv.ParseInt(string(value.text), 10, 64)
 	if err != nil || n < minValue || n > wire.MaxCount {
 		d.opts.recordError("%s is %.100s; it must be an integer from %d to %d, without quotes, decimal point or exponent", name, value.text, minValue, int64(wire.MaxCount))
@@ -141,9 +143,9 @@ func (d *changeDraft) parseInteger(name string, value jsonSpan, minValue int64) 
 	return n
 }
 
-// checkElementList checks that the value of the member "insert" or "remove" is an array, and returns it. It returns an
-// empty span if the value is null or invalid.
-func (d *changeDraft) checkElementList(name string, value jsonSpan) jsonSpan {
+// checkSetElementArray checks that the value of the field "insert" or "remove" is an array, and returns it. It returns
+// an empty span if the value is null or invalid.
+func (d *parsedChange) checkSetElementArray(name string, value jsonSpan) jsonSpan {
 	if value.isNull() {
 		return jsonSpan{}
 	}
@@ -154,9 +156,9 @@ func (d *changeDraft) checkElementList(name string, value jsonSpan) jsonSpan {
 	return value
 }
 
-// parseTagCondition parses the value of "if-match" or "if-none-match": "*", an entity tag or a list of entity tags.
+// parseETagCondition parses the value of "if-match" or "if-none-match": "*", an entity tag or a list of entity tags.
 // They mean the same as in the HTTP headers, but the quotes inside a tag are optional.
-func (d *changeDraft) parseTagCondition(name string, value jsonSpan, negated bool) wire.Condition {
+func (d *parsedChange) parseETagCondition(name string, value jsonSpan, negated bool) wire.Condition {
 	c := wire.Condition{Asked: true, Not: negated}
 	texts := [][]byte{value.text}
 	if value.isArray() {
@@ -186,9 +188,9 @@ func (d *changeDraft) parseTagCondition(name string, value jsonSpan, negated boo
 	return c
 }
 
-// validate sets the change's time to live, where 0 means none, and checks that its members are consistent with each
+// validate sets the change's time to live, where 0 means none, and checks that its fields are consistent with each
 // other. It records any error in d.opts.
-func (d *changeDraft) validate(ttl uint32, maxKeyLength int) {
+func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 	if d.Action == wire.Delete || d.Action == wire.Check { // the key may have been written under a higher limit
 		maxKeyLength = LargestMaxKeyLength
 	}
@@ -216,7 +218,7 @@ func (d *changeDraft) validate(ttl uint32, maxKeyLength int) {
 
 // parseChanges parses the "changes" array of a transaction. If a change is invalid, it records the error in opts,
 // prefixed with the index of the change, and returns nil.
-func parseChanges(opts *requestOptions, list jsonSpan, maxKeyLength int) (drafts []changeDraft) {
+func parseChanges(opts *requestOptions, list jsonSpan, maxKeyLength int) (drafts []parsedChange) {
 	if !list.isArray() {
 		opts.recordError(`changes is missing or not an array; for example, {"changes":[{"key":"a","value":1},{"key":"b","delete":true}]} writes two keys`)
 		return nil
@@ -227,17 +229,17 @@ func parseChanges(opts *requestOptions, list jsonSpan, maxKeyLength int) (drafts
 		opts.recordError("changes has %d elements; it must have 1 to %d", n, wire.MaxChanges)
 		return nil
 	}
-	drafts = make([]changeDraft, 0, n)
+	drafts = make([]parsedChange, 0, n)
 	for i, text := range texts.elements() {
-		d := changeDraft{opts: new(requestOptions)}
-		if !bytes.HasPrefix(text, []byte("{")) || scanJSONObject(text, d.parseTransactionMember) != nil {
+		d := parsedChange{opts: new(requestOptions)}
+		if !bytes.HasPrefix(text, []byte("{")) || scanJSONObject(text, d.parseTransactionField) != nil {
 			d.opts.recordError("an object is expected")
 		}
 		if d.Action == 0 {
 			d.Action = wire.Check
 		}
 		d.validate(d.opts.ttl, maxKeyLength)
-		if first := slices.IndexFunc(drafts, func(other changeDraft) bool { return other.Key == d.Key }); first >= 0 {
+		if first := slices.IndexFunc(drafts, func(other parsedChange) bool { return other.Key == d.Key }); first >= 0 {
 			d.opts.recordError("key %.100q is also in changes[%d]; a transaction may contain each key only once", d.Key, first)
 		}
 		if d.opts.problem != "" {
@@ -249,8 +251,9 @@ func parseChanges(opts *requestOptions, list jsonSpan, maxKeyLength int) (drafts
 	return drafts
 }
 
-// valueSize returns how many bytes of the change count against the value size limit.
-func (d *changeDraft) valueSize() int {
+// valueSize returns the size in bytes of the data in this change, which the caller compares with the maximum value
+// size.
+func (d *parsedChange) valueSize() int {
 	size := d.value.compactSize()
 	if d.Action == wire.Acquire {
 		size += leaseOverhead
@@ -265,7 +268,7 @@ func (d *changeDraft) valueSize() int {
 
 // copyValues copies the change's value and set elements out of the request body. It reports whether the inserted
 // elements fit into a set of maxSetSize bytes.
-func (d *changeDraft) copyValues(maxSetSize int) (fits bool) {
+func (d *parsedChange) copyValues(maxSetSize int) (fits bool) {
 	d.Value = d.value.compactCopy()
 	if d.Insert, fits = copyElements(d.insert, maxSetSize); fits {
 		d.Remove, _ = copyElements(d.remove, math.MaxInt)

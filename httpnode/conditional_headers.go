@@ -36,9 +36,9 @@ func entityTag(value []byte) string {
 // setETag sets the ETag header to the tag of value.
 func setETag(w http.ResponseWriter, value []byte) { w.Header()["Etag"] = []string{entityTag(value)} }
 
-// parseEntityTag parses an entity tag; ok is false if text is malformed. Compressing proxies weaken tags or append a
-// suffix such as "-gzip", so both are ignored. A well-formed tag that Sequitur cannot have produced is returned as
-// foreignTag.
+// parseEntityTag parses an HTTP entity tag (ETag); ok is false if text is malformed. It ignores the weak prefix W/ and
+// a suffix such as "-gzip", because proxies that compress responses add them. For a well-formed tag that Sequitur
+// cannot have produced, it returns foreignTag.
 func parseEntityTag(text string) (tag wire.Tag, ok bool) {
 	text = strings.TrimPrefix(strings.TrimPrefix(text, "W/"), "w/")
 	if len(text) < 2 || text[0] != '"' || text[len(text)-1] != '"' || text == `"*"` {
@@ -55,8 +55,8 @@ func parseEntityTag(text string) (tag wire.Tag, ok bool) {
 	return wire.Tag(decoded), true
 }
 
-// foreignTag stands for any tag that Sequitur did not produce. It is the zero hash, which in practice matches no
-// value.
+// foreignTag represents any ETag in a request that Sequitur did not generate. It is the zero hash, which in practice
+// matches no value.
 var foreignTag wire.Tag
 
 const invalidTagHint = " must be * or a quoted tag from the ETag header of a response"
@@ -132,11 +132,12 @@ func (k *keyHandler) writeFailedReadCondition(w http.ResponseWriter, r *http.Req
 	}
 	buf := getBuffer()
 	defer putBuffer(buf)
-	*buf = append(appendTokenMember(appendError((*buf)[:0], r.Method, codeNotMet, explainFailedHeaderCondition(r, response)), response), '}')
+	*buf = append(appendCausalTokenField(appendError((*buf)[:0], r.Method, codeNotMet, explainFailedHeaderCondition(r, response)), response), '}')
 	writeJSON(w, status, *buf)
 }
 
-// explainFailedHeaderCondition explains why the condition in the request's headers does not hold.
+// explainFailedHeaderCondition returns the error message for a request whose If-Match or If-None-Match header does not
+// hold.
 func explainFailedHeaderCondition(r *http.Request, response *core.Response) string {
 	c, _ := parseWriteCondition(r.Header)
 	return explainFailedCondition(&c, response.Value)
@@ -158,12 +159,12 @@ func explainFailedCondition(c *core.Condition, value []byte) string {
 	}
 }
 
-// appendCurrentKeyState appends JSON members with the key's current state to the response to a failed conditional
+// appendCurrentKeyState appends JSON fields with the key's current state to the response to a failed conditional
 // write, so that the client can retry without reading the key first.
 func appendCurrentKeyState(buf []byte, response *core.Response) []byte {
 	if len(response.Value) == 0 {
-		return appendTokenMember(append(buf, `,"doesExist":false`...), response)
+		return appendCausalTokenField(append(buf, `,"doesExist":false`...), response)
 	}
 	buf = appendValueOrPlaceholder(append(buf, `,"doesExist":true,"value":`...), response.Value)
-	return appendVersionMembers(buf, response)
+	return appendVersionFields(buf, response)
 }

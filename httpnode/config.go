@@ -24,7 +24,8 @@ const (
 	DefaultMaxConnections = 16_384
 
 	defaultRepeatWindow = 5 * time.Minute
-	// The idempotency window must outlast the retries of clients, and nodes need half of it to finish pending writes.
+	// minRepeatWindow is the lower bound for the idempotency window, which is how long idempotency keys are remembered.
+	// The window must be longer than clients keep retrying, and nodes need half of it to finish pending writes.
 	minRepeatWindow = time.Minute
 
 	// maxSetBytes limits the size of a set's JSON text. The limit is low because the stored form is up to five times as
@@ -32,8 +33,8 @@ const (
 	// machine is locked.
 	maxSetBytes = 128 << 10
 
-	// LargestMaxValueSize is the upper bound for Config.MaxValueSize. A value and the rest of its message must fit
-	// into one frame, or it could never be replicated.
+	// LargestMaxValueSize is the upper bound for Config.MaxValueSize. A larger value could never be replicated, because
+	// the message that carries it must fit into one frame of the peer protocol.
 	LargestMaxValueSize = 32 << 20 // bytes
 
 	// LargestMaxKeyLength is the upper bound for Config.MaxKeyLength. A key must fit into a request header.
@@ -95,7 +96,7 @@ func (c Config) Check() error {
 			nodes = append(nodes, address)
 		}
 	}
-	if err := checkOpenPaths(c.Doors.OpenPaths); err != nil {
+	if err := checkAuthExemptPaths(c.Doors.OpenPaths); err != nil {
 		return err
 	}
 	shards := c.Machine.ShardCount
@@ -118,9 +119,9 @@ func (c Config) Check() error {
 // connectionMemory is the approximate memory of one connection, in bytes.
 const connectionMemory = 32 << 10
 
-// capToMemoryShare returns the lesser of bytes and one sixteenth of MaxMemory. If MaxMemory is not set, it returns
-// bytes.
-func (c *Config) capToMemoryShare(bytes int64) int64 {
+// capToFractionOfMaxMemory returns the lesser of bytes and one sixteenth of MaxMemory. If MaxMemory is not set, it
+// returns bytes.
+func (c *Config) capToFractionOfMaxMemory(bytes int64) int64 {
 	if c.MaxMemory == 0 {
 		return bytes
 	}
@@ -150,7 +151,7 @@ func (c *Config) setDefaults() {
 		}
 	}
 	if c.Machine.MaxWaitingBytes == 0 && c.MaxMemory > 0 {
-		c.Machine.MaxWaitingBytes = int(c.capToMemoryShare(64 << 20))
+		c.Machine.MaxWaitingBytes = int(c.capToFractionOfMaxMemory(64 << 20))
 	}
 	if c.Recording.MaxBytes == 0 {
 		c.Recording.MaxBytes = DefaultMaxRecording

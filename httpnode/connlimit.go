@@ -96,21 +96,21 @@ type limitedConn struct {
 	listener      *limitListener
 	closed        atomic.Bool
 	writeDeadline time.Time // the write deadline; zero: none
-	// The bytes returned by the last Read. They point into the buffer of net/http, which does not change while it
-	// rejects a request.
+	// lastRead holds the bytes that the last Read returned, for explaining a malformed request. It points into the read
+	// buffer of net/http, which stays unchanged while net/http writes its error response.
 	lastRead []byte
 }
 
-// Read remembers the bytes that it returns, because the errors of net/http do not explain what is wrong with a
-// request.
+// Read reads from the connection and saves the bytes in c.lastRead. If net/http rejects the request without saying why,
+// those bytes are used to build a more helpful error response.
 func (c *limitedConn) Read(p []byte) (n int, err error) {
 	n, err = c.Conn.Read(p)
 	c.lastRead = p[:n]
 	return n, err
 }
 
-// SetWriteDeadline sets the deadline for Write. The server extends its deadline, which is minutes away, on every
-// request. An extension of less than a second is skipped, because it costs as much as routing the request.
+// SetWriteDeadline sets the deadline for Write, but ignores a call that would extend it by less than a second. net/http
+// extends the deadline, which is minutes away, on every request, and doing so costs as much as routing the request.
 func (c *limitedConn) SetWriteDeadline(t time.Time) error {
 	if later := t.Sub(c.writeDeadline); later >= 0 && later < time.Second {
 		return nil
@@ -148,7 +148,8 @@ func (c *limitedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// Fragments of net/http's responses to malformed requests. TestRefusedByServer detects if they change.
+// These are fragments of the error responses that net/http sends for malformed requests. TestRefusedByServer fails if a
+// new Go version changes them.
 var (
 	status4xxPrefix     = []byte("HTTP/1.1 4")
 	status5xxPrefix     = []byte("HTTP/1.1 5")

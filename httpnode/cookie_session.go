@@ -8,16 +8,17 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
-// To have its causal-metadata stored in cookies, a client sends the query parameter session=cookie once.
+// A client opts in to cookie sessions by sending the query parameter session=cookie once. From then on, the node stores
+// the client's causal consistency tokens (causal-metadata) in cookies.
 const (
 	sessionParameter = "session"
 	sessionAsCookie  = "cookie"
 )
 
-// cookieSession is the causal-metadata that a client keeps in cookies.
+// cookieSession holds the causal consistency tokens (causal-metadata) that a client sends in cookies.
 type cookieSession struct {
-	// The tokens in the request's cookies that belong to this cluster. Others come from an earlier cluster or from one
-	// on another port.
+	// sent holds the causal tokens from the request's cookies that this cluster issued. A browser may also send tokens
+	// of an earlier cluster, or of a cluster on another port; those are left out.
 	sent   []string
 	wanted bool // the request has session=cookie
 	active bool // the client already has session cookies
@@ -31,21 +32,21 @@ func (c *cookieSession) readCookies(e *engine, r *http.Request, inBody bool) {
 	}
 	c.active = true
 	if !inBody {
-		c.sent = e.filterClusterTokens(cookie.RequestTokens(r))
+		c.sent = e.keepTokensOfThisCluster(cookie.RequestTokens(r))
 	}
 }
 
-// tokenListSuffix returns the tokens from the cookies, each preceded by a comma, so that they can be appended to a
+// commaPrefixedTokens returns the tokens from the cookies, each preceded by a comma, so that they can be appended to a
 // comma-separated list of tokens.
-func (c *cookieSession) tokenListSuffix() string {
+func (c *cookieSession) commaPrefixedTokens() string {
 	if len(c.sent) == 0 {
 		return ""
 	}
 	return "," + strings.Join(c.sent, ",")
 }
 
-// setResponseCookie stores the response's token in a cookie, if the client uses cookie sessions. The new cookie
-// replaces those of the request, because its token covers theirs.
+// setResponseCookie stores the response's causal token in a cookie, if the client uses cookie sessions. It deletes the
+// cookies that came with the request, because the new token includes all writes that their tokens include.
 func (c *cookieSession) setResponseCookie(w http.ResponseWriter, r *http.Request, token []byte) {
 	switch {
 	case !c.wanted && !c.active:
@@ -56,8 +57,9 @@ func (c *cookieSession) setResponseCookie(w http.ResponseWriter, r *http.Request
 	}
 }
 
-// filterClusterTokens filters tokens in place, keeping those that belong to this cluster.
-func (e *engine) filterClusterTokens(tokens []string) []string {
+// keepTokensOfThisCluster removes the causal tokens that another cluster issued, and returns the rest. It modifies
+// tokens in place.
+func (e *engine) keepTokensOfThisCluster(tokens []string) []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.configuration == nil {

@@ -73,8 +73,8 @@ func (e *engine) setDiskFull(full bool) {
 	e.stepAndFlush(core.Input{Kind: core.InputWake})
 }
 
-// subtractAppended subtracts the size of appended records from the remaining space.
-func (space *diskSpace) subtractAppended(records []core.Record) {
+// subtractRecordSizes lowers the estimate of the free disk space by the size of records that were appended to the log.
+func (space *diskSpace) subtractRecordSizes(records []core.Record) {
 	if space.log == nil {
 		return
 	}

@@ -56,7 +56,7 @@ func TestDiskSpace(t *testing.T) {
 			expect("after a look", step.full)
 		}
 		for range 3 {
-			e.submitAndCount(t.Context(), core.Request{Op: wire.OpPut}).release()
+			e.submitWithMetrics(t.Context(), core.Request{Op: wire.OpPut}).release()
 		}
 		expect("when 2,000 bytes were left and 3,000 are appended", true)
 		time.Sleep(checkInterval)

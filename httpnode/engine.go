@@ -20,7 +20,8 @@ import (
 )
 
 // engine runs the state machine. It passes inputs to the machine one at a time, supplies the clock readings, and sets
-// the timer. It holds back each response and peer message until the log is durable up to that output's After position.
+// the timer. It delays each response and peer message until the log records that it depends on (up to the position in
+// its After field) are durable.
 type engine struct {
 	log           Log
 	logger        *slog.Logger
@@ -67,8 +68,9 @@ type engine struct {
 	wasReady    bool
 	exitAllowed chan struct{} // closed when a stopping node may exit
 	mayExit     bool
-	// The result of Machine.UnreplicatedWarning at the time when mayExit was set. Later writes need no warning: they
-	// are replicated, although the confirmation may not have arrived yet.
+	// unreplicated is the warning about unreplicated data (Machine.UnreplicatedWarning), saved when the stopping node
+	// was allowed to exit (mayExit). Later writes need no warning: they are replicated, although the confirmation may
+	// not have arrived yet.
 	unreplicated string
 	stopping     bool
 	halted       chan struct{} // closed when fault is set
@@ -122,9 +124,10 @@ func (e *engine) close() {
 	}
 }
 
-// submitAndCount submits a request to the state machine, waits for the response, and counts the request in the metrics.
-// If ctx ends first, the request is canceled and the response has status zero. The caller must release the call.
-func (e *engine) submitAndCount(ctx context.Context, request core.Request) *machineCall {
+// submitWithMetrics submits a request to the state machine, waits for the response, and counts the request in the
+// metrics. If ctx ends first, the request is canceled and the response has status zero. The caller must release the
+// call.
+func (e *engine) submitWithMetrics(ctx context.Context, request core.Request) *machineCall {
 	begin := time.Now()
 	c := e.pool.newCall()
 	e.submit(ctx, c, request)
@@ -146,7 +149,7 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 		return
 	}
 	e.calls[c.id] = c
-	revocable := request.Op.Writes() && !hasDispatchedWrite(&e.output)
+	revocable := request.Op.Writes() && !appliedOrForwardedWrite(&e.output)
 	e.mu.Unlock()
 
 	if revocable { // the write must not happen after its client has disconnected
@@ -161,8 +164,9 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 	}
 }
 
-// hasDispatchedWrite reports whether a step applied a write or forwarded one to its owner.
-func hasDispatchedWrite(out *core.Output) bool {
+// appliedOrForwardedWrite reports whether out shows that the state machine applied a write, or forwarded one to the
+// node that owns its key.
+func appliedOrForwardedWrite(out *core.Output) bool {
 	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.Send) bool {
 		f, ok := s.Message.Body.(*wire.Forward)
 		return ok && f.Op.Writes()
@@ -186,7 +190,8 @@ func (e *engine) abandonCall(c *machineCall) {
 	e.detachCallLocked(c)
 }
 
-// detachCallLocked removes all of the engine's references to c and clears any pending signal.
+// detachCallLocked makes the engine forget the pending request c, and discards any completion signal already sent to c.
+// The caller holds the mutex.
 func (e *engine) detachCallLocked(c *machineCall) {
 	delete(e.calls, c.id)
 	select {
@@ -230,14 +235,14 @@ func (e *engine) errLocked() error {
 	case e.closed:
 		return errClosed
 	case !e.started:
-		return e.startingError()
+		return e.notStartedError()
 	default:
 		return nil
 	}
 }
 
-// startingError returns errNotStarted, with the progress of recovery if the log reports it.
-func (e *engine) startingError() error {
+// notStartedError returns errNotStarted, with the progress of recovery if the log reports it.
+func (e *engine) notStartedError() error {
 	if log, ok := e.log.(interface{ Restored() uint64 }); ok {
 		if n := log.Restored(); n > 0 {
 			return fmt.Errorf("%w: %s records are read back", errNotStarted, words.Grouped(n))
@@ -290,7 +295,7 @@ func (e *engine) stepMachine(input core.Input) {
 
 	if out.Position != e.position {
 		e.position = out.Position
-		e.space.subtractAppended(out.Records)
+		e.space.subtractRecordSizes(out.Records)
 		e.memory.addRecords(out.Records)
 		e.releaseDurableOutputs(e.appendRecords(input.Message, out))
 	}
@@ -317,15 +322,15 @@ func (e *engine) stepMachine(input core.Input) {
 	for _, line := range out.Logs {
 		e.logger.Info(line)
 	}
-	e.signalReadyAndExit()
+	e.signalReadyOrExitAllowed()
 	e.armTimer(input.Mono, out.WakeAt)
 	if e.space.log != nil && e.space.left < 0 {
 		e.setDiskFull(true)
 	}
 }
 
-// updatePeers passes the members of a new configuration to the transport. It must run before the messages of the same
-// step are sent, since they may address new members.
+// updatePeers passes the member addresses of a new cluster configuration to the peer transport. It must run before the
+// messages from the same state machine output are sent, since they may be addressed to new members.
 func (e *engine) updatePeers() {
 	configuration := e.machine.Configuration()
 	if configuration == nil || configuration == e.configuration {

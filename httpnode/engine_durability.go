@@ -8,8 +8,9 @@ import (
 )
 
 // appendRecords appends the records in the state machine's output to the log, and returns the position up to which the
-// log is durable. If cause, the input message, is a replication batch, the log may delay the sync, because no client
-// waits for those records. If a later output does depend on them, requestSync ends the delay.
+// log is durable. cause is the peer message that produced the output, if any. If it is a replication batch, the log may
+// delay the sync, because no client waits for those records. If a later output does depend on them, requestSync ends
+// the delay.
 func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Position {
 	if log, ok := e.log.(Lazy); ok && isReplicationBatch(cause) && !out.Forget {
 		log.Postpone()
@@ -26,8 +27,8 @@ func isReplicationBatch(message *wire.Message) (ok bool) {
 	return ok
 }
 
-// requestSync asks a Lazy log to sync without further delay, because a response or message cannot be sent until the log
-// is durable up to position.
+// requestSync makes a log that postpones syncs (see Lazy) sync now, because a response or message is waiting for the
+// log to be durable up to position.
 func (e *engine) requestSync(position core.Position) {
 	if log, ok := e.log.(Lazy); ok && position > e.syncRequested {
 		e.syncRequested = e.position

@@ -69,7 +69,7 @@ func TestLateLog(t *testing.T) {
 		ask := func(op wire.Op) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // fail instead of hanging
 			defer cancel()
-			c := e.submitAndCount(ctx, core.Request{Op: op})
+			c := e.submitWithMetrics(ctx, core.Request{Op: op})
 			defer c.release()
 			mu.Lock()
 			defer mu.Unlock()
@@ -180,7 +180,7 @@ func TestLateReplyOfCancelled(t *testing.T) {
 			synctest.Wait()
 			cancel()
 		}()
-		c := n.engine.submitAndCount(ctx, core.Request{Op: wire.OpPut})
+		c := n.engine.submitWithMetrics(ctx, core.Request{Op: wire.OpPut})
 		if c.response.Status != 0 || !c.accepted {
 			t.Errorf("a cancelled call has status %v, accepted %v", c.response.Status, c.accepted)
 		}
@@ -206,7 +206,7 @@ func TestResponseOnCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	for range 100 { // calls are reused, so a stale signal would show up
-		c := n.engine.submitAndCount(ctx, core.Request{Op: wire.OpPut})
+		c := n.engine.submitWithMetrics(ctx, core.Request{Op: wire.OpPut})
 		if c.response.Status != wire.StatusUnsatisfied {
 			t.Fatalf("status %v", c.response.Status)
 		}
@@ -237,7 +237,7 @@ func TestTokenIsCopied(t *testing.T) {
 		var clients sync.WaitGroup
 		for range 2 {
 			clients.Go(func() {
-				c := n.engine.submitAndCount(context.Background(), core.Request{Op: wire.OpGet})
+				c := n.engine.submitWithMetrics(context.Background(), core.Request{Op: wire.OpGet})
 				defer c.release()
 				<-ruined
 				if got := string(c.response.Token); got != "right" {

@@ -34,7 +34,8 @@ func AppendEntry(buf []byte, e *Entry) []byte {
 	return append(buf, '}')
 }
 
-// appendOrWriteEntry is like AppendEntry, but writes buf and the value to w if they are large; see appendOrWrite.
+// appendOrWriteEntry appends an entry to buf as JSON, like AppendEntry. To avoid copying a large value, it writes buf
+// and the value directly to w instead; see appendOrWrite.
 func appendOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
 	buf = append(appendKey(append(buf, `{"key":`...), e.Key), `,"value":`...)
 	if buf = appendOrWrite(w, buf, e.Value); e.Expires != 0 {
@@ -43,7 +44,7 @@ func appendOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
 	return append(buf, '}')
 }
 
-// appendExpires appends the "expires" member.
+// appendExpires appends the "expires" field.
 func appendExpires(buf []byte, at time.Time) []byte {
 	buf = at.UTC().AppendFormat(append(buf, `,"expires":"`...), "2006-01-02T15:04:05.000Z")
 	return append(buf, '"')
@@ -69,21 +70,21 @@ var (
 
 const expiryHint = `use "ttl":60 for a time to live in seconds, or "expires":"2026-01-31T12:00:00Z" for an expiry time`
 
-// ReadEntry parses an entry by the rules for a PUT body: unknown members are ignored, and insignificant white space
+// ReadEntry parses an entry by the rules for a PUT body: unknown fields are ignored, and insignificant white space
 // is removed from the value. The expiry may be given in the formats of other stores. An expiry that cannot be parsed
 // is an error, because ignoring it would keep a key such as a session forever.
 func ReadEntry(text []byte) (e Entry, err error) {
 	var key, value jsonSpan
 	var wrong error // the first invalid expiry
-	err = scanJSONObject(text, func(name []byte, member jsonSpan) {
+	err = scanJSONObject(text, func(name []byte, field jsonSpan) {
 		switch string(name) {
 		case "key":
-			key = member
+			key = field
 		case "value":
-			value = member
+			value = field
 		default:
-			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !member.isNull() && !e.parseExpiry(name, member) && wrong == nil {
-				wrong = fmt.Errorf("httpnode: invalid %s %.50s; "+expiryHint, name, member.text)
+			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !field.isNull() && !e.parseExpiry(name, field) && wrong == nil {
+				wrong = fmt.Errorf("httpnode: invalid %s %.50s; "+expiryHint, name, field.text)
 			}
 		}
 	})
@@ -127,13 +128,13 @@ func (e *Entry) parseKey(name jsonSpan) (err error) {
 	return nil
 }
 
-// parseExpiry parses an expiry member: a timestamp, Unix seconds, or seconds or milliseconds from now. It returns
-// false if the member cannot be parsed. -1 means never, as in Redis. 0 is rejected, because it means "expired" to
-// some programs and "never" to others.
-func (e *Entry) parseExpiry(name []byte, member jsonSpan) bool {
-	text := string(member.text)
-	if member.isString() {
-		text = member.stringValue()
+// parseExpiry sets the entry's expiry from a JSON field that holds a timestamp, a Unix time in seconds, or a time to
+// live in seconds or milliseconds. It returns false if the field cannot be parsed. -1 means never, as in Redis. 0 is
+// rejected, because it means "expired" to some programs and "never" to others.
+func (e *Entry) parseExpiry(name []byte, field jsonSpan) bool {
+	text := string(field.text)
+	if field.isString() {
+		text = field.stringValue()
 	}
 	if text == "-1" {
 		return true

@@ -31,12 +31,12 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 		writeDeclinedChange(w, r, response)
 	case wire.StatusNoMajority, wire.StatusRolledBack, wire.StatusUnfinished:
 		if !op.Administers() {
-			writeUnavailableWithNeeds(w, r, "quorum", response.Reason)
+			writeUnmetRequirementError(w, r, "quorum", response.Reason)
 			return
 		}
 		writeIncompleteChange(w, r, op, response)
 	case wire.StatusTooOld:
-		writeUnavailableWithNeeds(w, r, "release", response.Reason)
+		writeUnmetRequirementError(w, r, "release", response.Reason)
 	case wire.StatusReused:
 		writeError(w, r, http.StatusUnprocessableEntity, response.Reason)
 	case wire.StatusInvalid:
@@ -48,14 +48,14 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 		}
 		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcomeMessage)
 	default:
-		a.writeNoResponse(w, r, op, c)
+		a.writeNoResultError(w, r, op, c)
 	}
 }
 
-// writeUnavailableWithNeeds is like writeUnavailable, but adds a "needs" field that names what the write required and
-// the cluster could not provide: a quorum, or a newer release. The client may be able to fall back to a write without
-// that requirement.
-func writeUnavailableWithNeeds(w http.ResponseWriter, r *http.Request, needs, text string) {
+// writeUnmetRequirementError writes a 503 response for a write whose requirement the cluster cannot meet: a quorum, or
+// a newer software release. The JSON field "needs" names that requirement, so that the client can fall back to a write
+// without it.
+func writeUnmetRequirementError(w http.ResponseWriter, r *http.Request, needs, text string) {
 	w.Header()["Retry-After"] = retryAfter
 	body := append(appendError(nil, r.Method, codeUnavailable, text), `,"needs":`...)
 	writeJSON(w, http.StatusServiceUnavailable, append(appendJSONString(body, needs), '}'))
@@ -77,9 +77,9 @@ func noShardMessage(op wire.Op) string {
 	return "Shard ID does not exist"
 }
 
-// writeNoResponse handles a request to which the machine did not respond, because the node is not running or is
-// stopping, or because the client disconnected.
-func (a *clientAPI) writeNoResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
+// writeNoResultError writes the HTTP error response for a request that got no result from the state machine. That
+// happens if the node is not running or is stopping, or if the client disconnected.
+func (a *clientAPI) writeNoResultError(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
 	switch {
 	case c.accepted && op.Writes():
 		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcomeMessage)
@@ -89,7 +89,7 @@ func (a *clientAPI) writeNoResponse(w http.ResponseWriter, r *http.Request, op w
 		return
 	}
 	if err := a.engine.err(); err != nil {
-		rejectStopped(w, r, err)
+		rejectWhileNotRunning(w, r, err)
 		return
 	}
 	writeUnavailable(w, r, "Node gave up the request; try again later")
@@ -106,8 +106,9 @@ func stoppedReason(err error) string {
 	return errorTextForClient(err)
 }
 
-// rejectStopped rejects a request because the node is not running. After a permanent failure it omits Retry-After.
-func rejectStopped(w http.ResponseWriter, r *http.Request, err error) {
+// rejectWhileNotRunning rejects a request because the node is not running. After a permanent failure it omits
+// Retry-After.
+func rejectWhileNotRunning(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errNotStarted) || errors.Is(err, errClosed) {
 		writeUnavailable(w, r, errorTextForClient(err))
 		return

@@ -132,7 +132,7 @@ func TestOnlyStreamsAreLazy(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	e.submitAndCount(gone, core.Request{Op: wire.OpGet}).release()
+	e.submitWithMetrics(gone, core.Request{Op: wire.OpGet}).release()
 	if want := strings.Fields("postpone append append postpone append hurry postpone append hurry"); !slices.Equal(log.asked, want) {
 		t.Errorf("the log is asked %q, want %q", log.asked, want)
 	}

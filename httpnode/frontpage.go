@@ -15,9 +15,9 @@ var pageFiles embed.FS
 // pageScripts lists the page's scripts in execution order.
 const pageScripts = "api.js keys.js follow.js node.js"
 
-// frontPage is the web page served to browsers at the node's root URL. It contains no data: its script fetches that
-// like any other client, with a secret that the user enters. Stored data is rendered only as text, and the
-// Content-Security-Policy allows no other script. Config.NoPage (kvnode --no-page) disables the page; see
+// frontPage is the web page served to browsers at the node's root URL. The HTML contains no stored data; its script
+// fetches the data through the HTTP API, with a secret that the user enters. Stored data is rendered only as text, and
+// the Content-Security-Policy allows no other script. Config.NoPage (kvnode --no-page) disables the page; see
 // serveNotFound.
 type frontPage struct{ text, policy string }
 

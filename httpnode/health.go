@@ -26,8 +26,9 @@ func serveHealth(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	writeJSON(w, http.StatusOK, []byte(`{"message":"OK"}`))
 }
 
-// serveStartup responds with 200 once the node has been ready, even if it no longer is. A rolling restart can use it to
-// decide when to move on to the next node. Because it never fails again, it cannot cause this node to be restarted.
+// serveStartup serves the startup probe, /startupz. It responds with 200 if the node has ever been ready, even if it no
+// longer is. A rolling restart can use it to decide when to move on to the next node. Because the probe never fails
+// after its first success, it cannot cause this node to be restarted.
 func (n *Node) serveStartup(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	select {
 	case <-n.Ready():
@@ -50,8 +51,8 @@ func (n *Node) notReadyReason() (text string) {
 	return cmp.Or(text, n.restoreProgressMessage())
 }
 
-// serveReadiness responds with 200 if the node is ready, and otherwise with 503 and the reason. A node with full memory
-// is still ready, and mentions it in the message.
+// serveReadiness serves the readiness probe, /readyz. It responds with 200 if the node is ready, and otherwise with 503
+// and the reason. A node that has reached its memory limit still counts as ready, but the response mentions the limit.
 func (n *Node) serveReadiness(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	switch unready := n.notReadyReason(); {
 	case unready != "":

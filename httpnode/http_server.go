@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 )
 
-// Limits of the server. The read and write deadlines keep running while a handler works, so they are well above the
-// longest time that the machine lets a request wait.
+// Timeouts and size limits of the HTTP server. The read and write deadlines keep running while a handler works, so they
+// are well above the longest time that a request can wait in the state machine.
 const (
 	readHeaderTimeout = 10 * time.Second
 	readTimeout       = 2 * time.Minute
@@ -64,8 +64,9 @@ func (n *Node) newServer() runningServer {
 // Serve serves the connections of a listener.
 func (s runningServer) Serve(listener net.Listener) error { return s.fast.Serve(listener) }
 
-// shutdownServer rejects new client requests but keeps serving peers, whose responses the requests in flight need. It
-// then cancels the remaining requests and closes the server.
+// shutdownServer shuts the HTTP server down in two phases. First it rejects new client requests but still accepts peer
+// messages, which the requests in flight need in order to complete. Then it cancels the remaining requests and closes
+// the server.
 func (n *Node) shutdownServer(server runningServer) {
 	n.startDraining()
 	n.waitForRequests(server, drainTime)

@@ -8,9 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// unquoteJSON decodes the text between the quotes of a JSON string that the scanner has validated. If there is no
-// escape, the result is raw itself. An unpaired surrogate becomes the three bytes that UTF-8 would give it, so that
-// different names stay different.
+// unquoteJSON decodes the escapes in raw, the already validated text between the quotes of a JSON string. If there are
+// none, it returns raw itself. An unpaired UTF-16 surrogate is encoded as three bytes instead of U+FFFD, so that
+// different strings never decode to the same bytes.
 func unquoteJSON(raw []byte) []byte {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return raw

@@ -9,11 +9,11 @@ import (
 	"unicode/utf8"
 )
 
-// maxNesting bounds how deep arrays and objects may nest inside a member of a body.
+// maxNesting is the maximum nesting depth of JSON arrays and objects within one field of a request body.
 const maxNesting = 10_000
 
-// maxPairwiseNames is the number of members of an object up to which duplicates are found by pairwise comparison. Above
-// it, a hash set is cheaper.
+// maxPairwiseNames is the largest JSON object, in members, whose duplicate names are found by comparing every pair. For
+// larger objects a hash set is cheaper.
 const maxPairwiseNames = 16
 
 var errNesting = fmt.Errorf("nested deeper than %d levels", maxNesting)
@@ -43,7 +43,8 @@ type openContainer struct {
 	many  *offsetSet // all of the object's names, once there are more than maxPairwiseNames
 }
 
-// memberName is the offset of a name's opening quote, and the hash of the decoded name.
+// memberName identifies the name of a JSON object member, for duplicate detection. It holds the offset of the name's
+// opening quote and the hash of the decoded name.
 type memberName struct{ offset, hash uint32 }
 
 var scannerPool = sync.Pool{New: func() any { return new(jsonScanner) }}
@@ -65,8 +66,8 @@ func appendDoubling[T any](list []T, item T) []T {
 	return append(list, item)
 }
 
-// memberFinder returns a callback for scanJSONObject that stores the value of the member with the name wanted in
-// *found.
+// memberFinder returns a callback for scanJSONObject that looks for the object member named wanted and stores its value
+// in *found.
 func memberFinder(wanted string, found *jsonSpan) func(name []byte, value jsonSpan) {
 	return func(name []byte, value jsonSpan) {
 		if string(name) == wanted {
@@ -261,7 +262,7 @@ func (s *jsonScanner) scanMemberName(object *openContainer) (err error) {
 	return nil
 }
 
-// addName records a name of an object and reports whether it is new.
+// addName adds a member name to those seen in a JSON object. It returns false if the name is a duplicate.
 func (s *jsonScanner) addName(object *openContainer, offset uint32, name []byte) bool {
 	hash := hashText(name)
 	same := func(other uint32) bool { return bytes.Equal(s.nameAt(other), name) }

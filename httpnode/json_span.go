@@ -23,8 +23,8 @@ func (s jsonSpan) isArray() bool { return len(s.text) > 0 && s.text[0] == '[' }
 // stringValue returns the decoded content of a JSON string.
 func (s jsonSpan) stringValue() string { return string(unquoteJSON(s.text[1 : len(s.text)-1])) }
 
-// compactPieces yields the pieces of the text that remain when insignificant white space is removed.
-func (s jsonSpan) compactPieces(yield func([]byte) bool) {
+// piecesWithoutWhiteSpace yields the pieces of the text that remain when insignificant white space is removed.
+func (s jsonSpan) piecesWithoutWhiteSpace(yield func([]byte) bool) {
 	start := 0
 	for i := 0; s.spaced && i < len(s.text); i++ {
 		if c := s.text[i]; c == '"' {
@@ -41,7 +41,7 @@ func (s jsonSpan) compactPieces(yield func([]byte) bool) {
 
 // compactSize returns the length of the text without insignificant white space.
 func (s jsonSpan) compactSize() (n int) {
-	for run := range s.compactPieces {
+	for run := range s.piecesWithoutWhiteSpace {
 		n += len(run)
 	}
 	return n
@@ -53,7 +53,7 @@ func (s jsonSpan) compactCopy() []byte {
 		return bytes.Clone(s.text)
 	}
 	out := make([]byte, 0, s.compactSize())
-	for run := range s.compactPieces {
+	for run := range s.piecesWithoutWhiteSpace {
 		out = append(out, run...)
 	}
 	return out
@@ -78,9 +78,9 @@ func closingQuote(text []byte, start int) int {
 	return i
 }
 
-// jsonArray is the text of a valid JSON array without white space. An element can be as short as two bytes of text, but
-// takes 24 bytes as a slice header. Callers therefore count and iterate over the text, and build a slice of the
-// elements only after they have checked their size limits.
+// jsonArray is the text of a valid JSON array without white space. It is kept as text to save memory: an element can be
+// as short as two bytes, but would take 24 bytes as a slice header. Callers count and iterate over the text, and build
+// a slice of the elements only after they have checked their size limits.
 type jsonArray []byte
 
 // elementAt returns the element that begins at an offset.

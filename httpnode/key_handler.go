@@ -27,8 +27,8 @@ type keyHandler struct {
 	maxKeyLength int
 	maxValueSize int
 	maxSetSize   int // in bytes; every node would reject a larger set
-	// authorizeChanges returns false, and writes the error response, if the client lacks a permission for one of the
-	// changes.
+	// authorizeChanges reports whether the client has the permissions for every key that a request changes. If not, it
+	// writes the error response.
 	authorizeChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool
 }
 
@@ -62,9 +62,9 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 		k.executeChange(w, r, &req)
 		return
 	}
-	c := k.engine.submitAndCount(r.Context(), req.request) // may take long; the body buffer is already released
+	c := k.engine.submitWithMetrics(r.Context(), req.request) // may take long; the body buffer is already released
 	defer c.release()
-	traceCall(w, &req.request, c)
+	traceMachineCall(w, &req.request, c)
 	req.session.setResponseCookie(w, r, c.response.Token)
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
 		setETag(w, req.request.Value)
@@ -100,7 +100,7 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if len(r.Header[idempotencyKeyHeader]) > 0 {
 		f.perByte = changeEstimator.perByte
 	}
-	if err := b.readJSONObject(r, k.bodyLimit(), &req.memory, f, opts.parseBodyMember); err != nil {
+	if err := b.readJSONObject(r, k.bodyLimit(), &req.memory, f, opts.parseBodyField); err != nil {
 		writeBodyError(w, r, err)
 		return false
 	}
@@ -116,7 +116,7 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	}
 	req.memory.Shrink(f.estimateRequest(req))
 	switch {
-	case !opts.checkOrWriteError(w, r):
+	case !opts.validateOrSendError(w, r):
 	case request.Op != wire.OpPut:
 		return true
 	case len(request.Key) > k.maxKeyLength:
@@ -131,7 +131,8 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	return false
 }
 
-// hybridToWallTime converts a hybrid time to a time.Time with millisecond precision. Zero maps to the zero time.
+// hybridToWallTime converts a hybrid logical clock timestamp to a time.Time with millisecond precision. Zero maps to
+// the zero time.
 func hybridToWallTime(t hlc.Time) time.Time {
 	if t == 0 {
 		return time.Time{}
@@ -160,21 +161,21 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 		}
 		out = append(out, `{"message":"Retrieved successfully","doesExist":true,"value":`...)
 		out = appendValueOrPlaceholder(out, response.Value)
-		out = appendVersionMembers(out, response)
+		out = appendVersionFields(out, response)
 	case wire.StatusCreated:
 		status = http.StatusCreated
 		out = append(out, `{"message":"Added successfully","replaced":false`...)
-		out = appendVersionMembers(appendValueMember(out, made), response)
+		out = appendVersionFields(appendValueField(out, made), response)
 	case wire.StatusReplaced:
 		out = append(out, `{"message":"Updated successfully","replaced":true`...)
-		out = appendVersionMembers(appendValueMember(out, made), response)
+		out = appendVersionFields(appendValueField(out, made), response)
 	case wire.StatusDeleted:
 		out = append(out, `{"message":"Deleted successfully","doesExist":true`...)
-		out = appendVersionMembers(out, response)
+		out = appendVersionFields(out, response)
 	case wire.StatusNotFound:
 		status = http.StatusNotFound
 		out = append(appendError(out, r.Method, codeNotFound, "Key does not exist"), `,"doesExist":false`...)
-		out = appendTokenMember(out, response)
+		out = appendCausalTokenField(out, response)
 	case wire.StatusUnmet:
 		status = http.StatusPreconditionFailed
 		out = appendCurrentKeyState(appendError(out, r.Method, codeNotMet, explainFailedHeaderCondition(r, response)), response)
@@ -183,7 +184,7 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 		}
 	case wire.StatusUnconfirmed:
 		status = http.StatusServiceUnavailable
-		out = appendVersionMembers(appendValueMember(appendError(out, r.Method, codeTookEffect, response.Reason), made), response)
+		out = appendVersionFields(appendValueField(appendError(out, r.Method, codeTookEffect, response.Reason), made), response)
 	default:
 		k.writeRejection(w, r, op, c)
 		return
@@ -199,24 +200,24 @@ func setTokenHeader(w http.ResponseWriter, response *core.Response) {
 	}
 }
 
-// appendValueMember appends the "value" member, unless value is empty.
-func appendValueMember(buf, value []byte) []byte {
+// appendValueField appends the "value" field, unless value is empty.
+func appendValueField(buf, value []byte) []byte {
 	if len(value) == 0 {
 		return buf
 	}
 	return append(append(buf, `,"value":`...), value...)
 }
 
-func appendVersionMembers(buf []byte, response *core.Response) []byte {
+func appendVersionFields(buf []byte, response *core.Response) []byte {
 	buf = append(buf, `,"shard-id":`...)
 	buf = appendJSONString(buf, response.Shard.String())
 	if response.Expires != 0 {
 		buf = appendExpires(buf, hybridToWallTime(response.Expires))
 	}
-	return appendTokenMember(buf, response)
+	return appendCausalTokenField(buf, response)
 }
 
-func appendTokenMember(buf []byte, response *core.Response) []byte {
+func appendCausalTokenField(buf []byte, response *core.Response) []byte {
 	buf = append(buf, `,"causal-metadata":"`...)
 	buf = append(buf, response.Token...) // base64: nothing to escape
 	return append(buf, '"')

@@ -29,9 +29,10 @@ func appendValueOrPlaceholder(buf, value []byte) []byte {
 	return append(buf, value...)
 }
 
-// writeJSONWithValue is like writeJSON, but replaces the placeholder in body, if there is one, with response.Value. If
-// that value is a private copy (copied is true, or it came from another shard), its size is reserved from the response
-// budget. If the budget is exhausted the client gets a 503, which is safe because such a request has written nothing.
+// writeJSONWithValue is like writeJSON, but sends response.Value in place of the valuePlaceholder byte in body, if
+// there is one. A value that is not shared with the local store (copied is true, or it came from another shard) takes
+// extra memory, which is reserved from the response budget. If the budget is exhausted the client gets a 503, which is
+// safe because such a request has not modified any data.
 func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, status int, body []byte, response *core.Response, copied bool) {
 	value := response.Value
 	at := -1
@@ -45,7 +46,7 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 	a.engine.inspectMachine(func(m stateMachine) { copied = copied || m.Shard() != response.Shard })
 	memory := a.responses.NewReservation()
 	defer memory.Release()
-	if copied && !memory.TryGrow(chargeableBytes(len(value))) {
+	if copied && !memory.TryGrow(bytesToReserve(len(value))) {
 		delete(w.Header(), "Etag")
 		writeBodyError(w, r, errBodyBusy)
 		return
@@ -57,8 +58,9 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 	w.Write(body[at+1:])
 }
 
-// appendOrWrite appends value to buf if the result is small. Otherwise it writes buf to w, and then either writes value
-// too or starts the emptied buffer with it. Write errors are ignored, because the last write of the response fails too.
+// appendOrWrite adds value to a response that is buffered in buf, and returns the buffer. If the buffer would grow too
+// large, it is first flushed to w, and a large value is written directly to w as well. Write errors are ignored here,
+// because the final write of the response will fail too.
 func appendOrWrite(w io.Writer, buf, value []byte) []byte {
 	if len(buf)+len(value) <= maxBufferedBytes {
 		return append(buf, value...)
@@ -85,7 +87,8 @@ func (w *chunkedResponse) Write(text []byte) (int, error) {
 	return w.w.Write(text)
 }
 
-// finish writes the last piece. If that is the only one, the response has a Content-Length.
+// finish writes text as the end of the response. If nothing was written before, the response gets a Content-Length
+// instead of being chunked.
 func (w *chunkedResponse) finish(text []byte) {
 	if w.begun {
 		w.w.Write(text) // an error means that the client is gone

@@ -20,7 +20,7 @@ import (
 
 const listingPath = "/key-value-store-keys"
 
-// Limits of a page of keys.
+// Limits on the size of one page of a key listing.
 const (
 	defaultPageKeys    = 1000
 	maxPageKeys        = 10_000
@@ -196,7 +196,7 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 // readCausalMetadata returns the request's causal-metadata. If that is invalid, it writes the error response and
 // returns false.
 func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request, session *cookieSession) (texts string, ok bool) {
-	member, ok := h.readBodyMember(w, r, bodyOverhead, "causal-metadata")
+	member, ok := h.readBodyField(w, r, bodyOverhead, "causal-metadata")
 	if !ok {
 		return "", false
 	}
@@ -204,7 +204,7 @@ func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request,
 		writeError(w, r, http.StatusBadRequest, wrongMetadataMessage)
 	}
 	session.readCookies(h.engine, r, member.text != nil)
-	texts += session.tokenListSuffix()
+	texts += session.commaPrefixedTokens()
 	return texts, ok
 }
 
@@ -239,6 +239,6 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 		out = append(out, `,"next":`...)
 		out = appendJSONString(out, b.query.nextPageURL(b.lastKey))
 	}
-	*buf = append(appendTokenMember(out, &core.Response{Token: b.token}), '}')
+	*buf = append(appendCausalTokenField(out, &core.Response{Token: b.token}), '}')
 	body.finish(*buf)
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// pageBuilder builds one page of a key listing. It fetches sorted batches of keys, called parts, from an owner of each
-// shard and merges them.
+// pageBuilder builds one page of a key listing. It fetches sorted batches of keys from one replica of each shard, and
+// merges them.
 type pageBuilder struct {
 	engine   *engine
 	query    pageQuery
@@ -38,18 +38,19 @@ type pageBuilder struct {
 	token   []byte
 }
 
-// shardFetch holds the results of the requests to one shard.
+// shardFetch holds the results of the requests that a key listing has sent to one shard.
 type shardFetch struct {
 	tokens     []string // causal tokens of the shard's responses
 	failed     *machineCall
 	requestIDs []core.RequestID
 }
 
-// slotMovedRetryDelay is how long to wait for the nodes to agree on slot ownership before restarting a page.
+// slotMovedRetryDelay is how long a key listing waits before it retries, after it has found that keys have moved to
+// another shard. The delay lets the nodes agree on the new assignment.
 const slotMovedRetryDelay = 25 * time.Millisecond
 
-// build builds the page, and starts over if keys move between shards meanwhile. It reports a failure either in problem,
-// as a message for the client, or in the status of the returned call. The caller must release the call.
+// build builds one page of the listing, and starts over if keys move between shards meanwhile. On failure, either
+// problem is an error message for the client, or the status in c.response is the error. The caller must release c.
 func (b *pageBuilder) build(ctx context.Context) (problem string, c *machineCall) {
 	for {
 		b.resetPage()
@@ -81,12 +82,12 @@ func (b *pageBuilder) resetPage() {
 	b.fetched, b.size = make([]shardFetch, len(b.page.Sources)), 0
 }
 
-// reservePartMemory reserves memory for the keys and values that the call c has fetched, and reports whether there was
-// enough. If not, it marks the call as failed.
-func (b *pageBuilder) reservePartMemory(c *machineCall, f *shardFetch) bool {
+// reserveResponseMemory reserves memory for the keys and values in a shard's response c, and reports whether there was
+// enough. If not, it sets the response's status to overloaded and records c in f as failed.
+func (b *pageBuilder) reserveResponseMemory(c *machineCall, f *shardFetch) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.size += len(c.response.Value); b.busy || !b.memory.TryGrow(chargeableBytes(b.size)) {
+	if b.size += len(c.response.Value); b.busy || !b.memory.TryGrow(bytesToReserve(b.size)) {
 		b.busy, c.response.Status, f.failed = true, wire.StatusOverloaded, c
 	}
 	return !b.busy
@@ -97,8 +98,8 @@ func (b *pageBuilder) shouldEndEarly(now time.Time) bool {
 	return !now.Before(b.deadline) && b.page.MayEndEarly()
 }
 
-// fetchUntilComplete fetches keys from the shards until the page is complete. It returns the call that failed, or else
-// a call with a successful status.
+// fetchUntilComplete fetches keys from the shards until the page is complete. If a request to a shard fails, it returns
+// that request. Otherwise it returns an empty machineCall with a successful status.
 func (b *pageBuilder) fetchUntilComplete(ctx context.Context) *machineCall {
 	for waits := true; waits; waits = b.page.Proceed(b.shouldEndEarly(time.Now())) {
 		if failed := b.fetchRound(ctx); failed != nil {
@@ -161,7 +162,7 @@ func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *sha
 			f.failed = c
 			return
 		}
-		if !b.reservePartMemory(c, f) {
+		if !b.reserveResponseMemory(c, f) {
 			return
 		}
 		if err := s.Take(c.response.Value, c.response.Have, c.response.Clock); err != nil {
@@ -177,18 +178,19 @@ func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *sha
 	}
 }
 
-// dependencyTimeout is how long a page waits for the causal dependencies of its values. They are usually present, or
-// arrive within milliseconds.
+// dependencyTimeout is how long a key listing waits for the writes on which the listed values causally depend. Those
+// writes are usually present, or arrive within milliseconds.
 const dependencyTimeout = 2 * time.Second
 
-// fetchWritesSinceListing requests the writes that a shard has applied since it listed its keys. If the shard does not
-// respond in time, the page is marked as torn: it may lack causal dependencies of its values.
+// fetchWritesSinceListing requests the writes that a shard has applied since it listed its keys, because values from
+// other shards may depend on them. If the shard does not respond in time, the page is marked as possibly missing such
+// causal dependencies (torn).
 func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, s *page.Source, f *shardFetch, request wire.Listing) {
 	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
 	c := b.engine.pool.newCall()
 	b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: b.page.Tokens(), Value: wire.AppendListing(nil, &request)})
-	if f.requestIDs = append(f.requestIDs, c.id); !b.reservePartMemory(c, f) {
+	if f.requestIDs = append(f.requestIDs, c.id); !b.reserveResponseMemory(c, f) {
 		return
 	}
 	defer c.release()
@@ -213,7 +215,8 @@ func pauseAfterFetch(ctx context.Context, took time.Duration) {
 	}
 }
 
-// describeUnresponsiveOwners lists the owners of an unresponsive shard, for an error message.
+// describeUnresponsiveOwners returns the part of an error message that names the nodes of a shard that does not
+// respond.
 func (b *pageBuilder) describeUnresponsiveOwners(id shard.ID) string {
 	if b.configuration == nil || b.configuration.Shard(id) == nil {
 		return "it has no nodes"

@@ -2,15 +2,16 @@ package httpnode
 
 import "github.com/sequitur-kv/sequitur/core"
 
-// Log makes the records of a machine durable. The node calls it from one goroutine at a time.
+// Log is the durable storage for the records that the state machine produces. The node calls it from one goroutine at a
+// time.
 type Log interface {
 	// Restore returns the records that were durable when the previous process ended. It is called once, before any
 	// other method.
 	Restore() ([]core.Record, core.Position, error)
 
-	// Start is called once, after Restore, to register a callback. The log calls advanced whenever the durable position
-	// grows (it never decreases), and when a write fails, which halts the node permanently. The log must not call
-	// advanced from within Append, which returns the position instead.
+	// Start is called once, after Restore, to register the callback advanced. The log calls it whenever the durable
+	// position grows (it never decreases), and when a write fails, which halts the node permanently. Append must not
+	// invoke the callback; it returns the durable position instead.
 	Start(advanced func(core.Position, error))
 
 	// Append queues records to be written atomically at position, and returns the current durable position. If forget
@@ -19,7 +20,8 @@ type Log interface {
 	// retain the keys and values in it.
 	Append(forget bool, records []core.Record, position core.Position) core.Position
 
-	// Close makes all appended records durable and releases the log's resources. advanced is not called afterwards.
+	// Close makes all appended records durable and releases the log's resources. The callback passed to Start is not
+	// called afterwards.
 	Close() error
 }
 
@@ -38,8 +40,9 @@ type Lazy interface {
 // Replaceable is a Log that can discard damaged contents and start empty.
 type Replaceable interface {
 	Log
-	// Replace is called instead of Start if the records from Restore are damaged. If the log is configured to do so,
-	// it moves them aside and the node starts without data. Otherwise it returns an error that explains the options.
+	// Replace is called instead of Start if the records that Restore returned are corrupt. If the log is configured to
+	// replace corrupt data, it moves the records aside and the node starts empty. Otherwise it returns an error that
+	// tells the operator what to do.
 	Replace(damage error) error
 }
 

@@ -7,7 +7,8 @@ import (
 )
 
 // machineCall is a request that was submitted to the state machine, with its response once there is one. The engine's
-// mutex guards its fields until done is signalled, or until the caller has seen the response while holding the mutex.
+// mutex guards its fields. The submitter may use them without the mutex after it has received from done, or has seen
+// the response while holding the mutex.
 type machineCall struct {
 	pool      *callPool
 	id        core.RequestID
@@ -38,7 +39,8 @@ func (c *machineCall) release() {
 	c.pool.pool.Put(c)
 }
 
-// setResponse stores the response and copies its token, which is valid only until the next Step.
+// setResponse stores the state machine's response in c. It copies the response's causal token, because the state
+// machine reuses that buffer for its next input.
 func (c *machineCall) setResponse(response *core.Response) {
 	c.responded = true
 	c.token = append(c.token[:0], response.Token...)

@@ -14,11 +14,11 @@ import (
 // maxAdminBody bounds the bodies of administrative requests, in bytes.
 const maxAdminBody = 64 << 10
 
-// serveQuery submits a read-only query about the cluster to the state machine. On success it responds with message and
-// the JSON members that describe returns, each of which must be preceded by a comma. Otherwise it writes the error
-// response.
-func (a *clientAPI) serveQuery(w http.ResponseWriter, r *http.Request, query core.Request, message string, describe func(*core.Response) []byte) {
-	c := a.engine.submitAndCount(r.Context(), query)
+// serveClusterQuery submits a read-only query about the cluster, such as for its members, to the state machine and
+// writes the HTTP response. On success the response is a JSON object with message and the additional fields that
+// describe returns, each preceded by a comma.
+func (a *clientAPI) serveClusterQuery(w http.ResponseWriter, r *http.Request, query core.Request, message string, describe func(*core.Response) []byte) {
+	c := a.engine.submitWithMetrics(r.Context(), query)
 	defer c.release()
 	if c.response.Status == wire.StatusAnswered {
 		writeSuccess(w, message, describe(&c.response))
@@ -30,10 +30,10 @@ func (a *clientAPI) serveQuery(w http.ResponseWriter, r *http.Request, query cor
 // submitClusterChange submits a membership or shard change and reports whether it completed. If not, it writes the
 // error response.
 func (a *clientAPI) submitClusterChange(w http.ResponseWriter, r *http.Request, request core.Request) (done bool) {
-	c := a.engine.submitAndCount(r.Context(), request)
+	c := a.engine.submitWithMetrics(r.Context(), request)
 	defer c.release()
-	// The call may have lasted as long as a state transfer, so renew the write deadline. A ResponseWriter without a
-	// connection has no deadline; ignore that error.
+	// A membership change may have taken as long as copying a shard's data, so renew the write deadline. The error is
+	// ignored, because it only means that w has no connection and therefore no deadline.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
 	if c.response.Status == wire.StatusAnswered {
 		return true
@@ -61,7 +61,8 @@ func writeDeclinedChange(w http.ResponseWriter, r *http.Request, response *core.
 	}
 }
 
-// writeIncompleteChange writes the response to a membership change that was not decided or not completed.
+// writeIncompleteChange writes the error response for a membership change that the cluster has not agreed on, or has
+// agreed on but not completed.
 func writeIncompleteChange(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
 	switch response.Status {
 	case wire.StatusUnknown:
@@ -109,7 +110,7 @@ func unfinishedMessage(op wire.Op) string {
 // readSocketAddress parses the body {"socket-address":"host:port"}. If that is invalid, it writes the error response
 // and returns false.
 func (a *clientAPI) readSocketAddress(w http.ResponseWriter, r *http.Request) (address string, ok bool) {
-	member, ok := a.readBodyMember(w, r, maxAdminBody, "socket-address")
+	member, ok := a.readBodyField(w, r, maxAdminBody, "socket-address")
 	switch {
 	case !ok:
 	case member.text == nil:
@@ -124,8 +125,8 @@ func (a *clientAPI) readSocketAddress(w http.ResponseWriter, r *http.Request) (a
 	return "", false
 }
 
-// canonicalAddress returns the configuration's spelling of address if it refers to a member, and otherwise address
-// itself. The configuration compares addresses as strings.
+// canonicalAddress returns address as it is spelled in the cluster configuration, if it refers to a member, and
+// otherwise returns it unchanged. This is needed because the configuration compares addresses as strings.
 func (a *clientAPI) canonicalAddress(address string) string {
 	if c := a.engine.currentConfiguration(); c != nil && c.MemberAt(address) < 0 {
 		for _, member := range slices.Backward(c.Members) {

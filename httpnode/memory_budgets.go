@@ -10,16 +10,17 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// memoryBudgets limits the memory that requests use, with one budget for each stage of a request. To rule out
-// deadlocks, a request always waits for the bodies budget before the decoded budget, and waits for a budget only while
-// it holds none of it.
+// memoryBudgets limits the memory that concurrent requests use, with one budget for each stage of a request. Two rules
+// prevent deadlocks: a request reserves memory for its raw body (bodies) before memory for decoding it (decoded), and
+// it waits for a budget only while it holds no memory from that budget.
 type memoryBudgets struct {
 	bodies  budget.Budget // request bodies, from their first bytes until they are decoded
 	decoded budget.Budget // decoded requests, from before the JSON scan until the response is written
-	// Copies of values for responses, and large request headers. That memory is already allocated, so requests never
-	// wait for this budget.
+	// responses limits the memory of values copied into responses, and of large request headers. That memory is already
+	// allocated when it is counted, so requests never wait for this budget.
 	responses budget.Budget
-	// Watch events that are being sent. They have their own budget so that watchers cannot block other requests.
+	// events limits the memory of watch events that are being sent. It is a separate budget so that watchers cannot
+	// block other requests.
 	events budget.Budget
 }
 
@@ -32,14 +33,14 @@ const (
 
 func (b *memoryBudgets) setLimits(c *Config) {
 	least := 8 * int64(c.MaxValueSize)
-	b.bodies.Limit = max(c.capToMemoryShare(maxBodiesBytes), least)
-	b.responses.Limit = max(c.capToMemoryShare(math.MaxInt64), least)
+	b.bodies.Limit = max(c.capToFractionOfMaxMemory(maxBodiesBytes), least)
+	b.responses.Limit = max(c.capToFractionOfMaxMemory(math.MaxInt64), least)
 	b.decoded.Limit, b.events.Limit = b.responses.Limit, b.responses.Limit
 }
 
-// chargeableBytes returns how many bytes a decoded request or a response of the given size must reserve from a budget.
+// bytesToReserve returns how many bytes a decoded request or a response of the given size must reserve from a budget.
 // It returns 0 for small sizes, because the connection limit already bounds their total.
-func chargeableBytes(size int) int64 {
+func bytesToReserve(size int) int64 {
 	if size <= connectionMemory {
 		return 0
 	}
@@ -53,14 +54,14 @@ const (
 	maxFreeHeaderFields = connectionMemory / headerFieldBytes
 )
 
-// chargeLargeHeaders is middleware for requests with very many header fields. It reserves memory for the fields until
-// the request completes, and responds with 503 if the budget is exhausted.
-func (b *memoryBudgets) chargeLargeHeaders(next http.Handler) http.Handler {
+// reserveMemoryForHeaders is middleware for requests with very many header fields. It reserves memory for the fields
+// until the request completes, and responds with 503 if the budget is exhausted.
+func (b *memoryBudgets) reserveMemoryForHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if len(r.Header) > maxFreeHeaderFields {
 			memory := b.responses.NewReservation()
 			defer memory.Release()
-			if !memory.TryGrow(chargeableBytes(headerFieldBytes * len(r.Header))) {
+			if !memory.TryGrow(bytesToReserve(headerFieldBytes * len(r.Header))) {
 				writeBodyError(w, r, errBodyBusy)
 				return
 			}
@@ -76,12 +77,12 @@ type memoryEstimator struct {
 }
 
 var (
-	// A request without a wire.Write holds its value twice: by itself, and in the log record or peer message that
-	// carries it.
+	// A plain request, such as a PUT, holds two copies of its value: the decoded value, and the log record or peer
+	// message that carries it.
 	plainRequestEstimator = memoryEstimator{perByte: 2}
-	// The values of a wire.Write are also encoded for the state machine and for the node that owns the key, and copied
-	// into a transaction intent or a lease. Each set element takes one slice header in this package and another in the
-	// state machine.
+	// A POST, a transaction or an idempotent write needs more copies: its values are also encoded for the state machine
+	// and for the node that owns the key, and copied into a transaction intent or a lease. Each set element takes one
+	// slice header in this package and another in the state machine.
 	changeEstimator = memoryEstimator{perByte: 5, perElement: 64}
 )
 
@@ -96,7 +97,7 @@ func (estimator memoryEstimator) estimateBody(text []byte) int64 {
 	}
 	size := int64(estimator.perByte)*int64(len(text)) + memberNameBytes*int64(bytes.Count(text, []byte(":")))
 	size += int64(estimator.perElement) * int64(bytes.Count(text, []byte(",")))
-	return chargeableBytes(int(min(size, math.MaxInt)))
+	return bytesToReserve(int(min(size, math.MaxInt)))
 }
 
 // estimateRequest returns the number of bytes to reserve for a decoded request.
@@ -105,7 +106,7 @@ func (estimator memoryEstimator) estimateRequest(req *keyRequest) int64 {
 	for i := range req.Changes {
 		size += estimator.perElement * (len(req.Changes[i].Insert) + len(req.Changes[i].Remove))
 	}
-	return chargeableBytes(size)
+	return bytesToReserve(size)
 }
 
 // changesSize returns the total size in bytes of the values and set elements of changes.

@@ -50,8 +50,9 @@ func readLiveHeap() (live, cycle uint64) {
 	return sample[0].Value.Uint64(), sample[1].Value.Uint64()
 }
 
-// addRecords adds the size of newly written log records to the memory estimate. It skips records with one-byte keys,
-// because those only replace earlier versions of themselves. An in-memory node writes no records.
+// addRecords adds the size of newly written log records to the estimate of the live heap. It skips records with
+// one-byte keys, which hold node metadata that is overwritten and does not accumulate. An in-memory node writes no
+// records.
 func (m *memoryMonitor) addRecords(records []core.Record) {
 	if m.softLimit == 0 {
 		return
@@ -64,14 +65,15 @@ func (m *memoryMonitor) addRecords(records []core.Record) {
 			m.fresh += size
 		}
 	}
-	// If the estimate passes the hard limit between two measurements, reject values at once. The next measurement shows
-	// whether the excess was only garbage.
+	// If the estimated heap size passes the hard limit between two measurements, start rejecting new values
+	// immediately. The next measurement shows whether the excess was only garbage.
 	if m.state == core.MemoryFree && m.live+m.added > m.hardLimit {
 		m.state, m.estimated = core.MemoryShort, true
 	}
 }
 
-// recordLiveHeap records the size of the live heap, as measured by the garbage collection with the number cycle.
+// recordLiveHeap records a measurement of the live heap: live is its size in bytes, and cycle is the number of the
+// garbage collection that measured it.
 func (m *memoryMonitor) recordLiveHeap(live, cycle uint64) {
 	if cycle != m.cycle { // this GC may not have seen the records since the last check
 		m.live, m.cycle, m.added = live, cycle, m.fresh
@@ -87,8 +89,9 @@ func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 	return m.estimated || m.live+m.added > m.softLimit && m.added > m.softLimit/10
 }
 
-// nextState returns whether memory is free, short or full at the current size of the live heap. To avoid flapping, the
-// state improves only when the heap is 10% below the limit that it had exceeded.
+// nextState returns the memory state for the current size of the live heap: free, short (above the soft limit) or full
+// (above the hard limit). To avoid flapping, the state improves only when the heap is 10% below the limit that it had
+// exceeded.
 func (m *memoryMonitor) nextState() core.Memory {
 	before := m.state
 	if m.estimated {

@@ -50,7 +50,7 @@ func TestMemory(t *testing.T) {
 		defer e.close()
 		write := func(values int) {
 			for range values {
-				e.submitAndCount(t.Context(), core.Request{Op: wire.OpPut}).release()
+				e.submitWithMetrics(t.Context(), core.Request{Op: wire.OpPut}).release()
 			}
 		}
 		expect := func(when string, want core.Memory, collections uint64) {
@@ -96,7 +96,7 @@ func TestMemory(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		expect("with too many again", core.MemoryFull, 7)
 		process.live.Store(0)
-		e.submitAndCount(t.Context(), core.Request{Op: wire.OpDelete}).release()
+		e.submitWithMetrics(t.Context(), core.Request{Op: wire.OpDelete}).release()
 		time.Sleep(2 * time.Second)
 		expect("when nothing is left, and nothing was added", core.MemoryFree, 8)
 	})

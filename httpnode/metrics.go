@@ -62,7 +62,7 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// operationLabel returns the label for an operation class.
+// operationLabel returns the Prometheus label value for a class of requests; see metricsClassOf.
 func operationLabel(class int) string {
 	switch class {
 	case classOther:
@@ -76,7 +76,8 @@ func operationLabel(class int) string {
 	}
 }
 
-// outcomeLabel returns the label for an outcome, or "" if requests of the class cannot have that outcome.
+// outcomeLabel returns the Prometheus label value for the request outcome o, or "" if requests of the given class
+// cannot have that outcome.
 func outcomeLabel(class int, o requestOutcome) string {
 	status := wire.Status(o)
 	switch {
@@ -111,8 +112,8 @@ func outcomeLabel(class int, o requestOutcome) string {
 	return strings.ReplaceAll(status.String(), " ", "_")
 }
 
-// collectRequestMetrics sends the request metrics. Every possible series exists from the start, because rate() would
-// otherwise miss its first event.
+// collectRequestMetrics sends the request metrics. It includes series whose count is still zero, because Prometheus's
+// rate() would otherwise miss their first increment.
 func (m metricsCollector) collectRequestMetrics(out metricSink) {
 	f := &m.node.engine.requests
 	var indeterminate, refused uint64
@@ -189,7 +190,7 @@ func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot)
 	for _, member := range s.members {
 		up += boolToInt(member.up)
 		states[member.state]++
-		if version := m.node.memberRelease(member.Address); version != "" {
+		if version := m.node.memberSoftwareVersion(member.Address); version != "" {
 			sendGauge(out, "member_release", 1, "1 for each member whose release is known; the release is a version number, or earlier if it precedes 0.4.0.", "member", member.Address, "release", version)
 		}
 		if member.Address == m.node.Address() {

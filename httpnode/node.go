@@ -56,7 +56,7 @@ func New(config Config) (*Node, error) {
 	n.hub = newWatchHub(n.engine, config.MaxConnections)
 	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests}
 	n.clients.setLimits(&config)
-	n.handler = n.checkPeerAndTLS(n.trackRequests(n.clients.chargeLargeHeaders(n.newRouter(n.routes(n.clients)))))
+	n.handler = n.requirePeerAuthAndTLS(n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients)))))
 	n.start = n.bootMachine
 	return n, nil
 }
@@ -67,8 +67,8 @@ func (n *Node) Address() string { return n.config.Machine.Address }
 // Handler returns the handler for clients and peers. Before Start, requests that need the machine get 503.
 func (n *Node) Handler() http.Handler { return n.handler }
 
-// Start boots the machine, for callers that serve Handler themselves. Such callers must also call Close. Run does
-// both.
+// Start loads the stored data and starts the state machine, without listening. It is for callers that serve Handler
+// themselves, who must also call Close. Run calls both Start and Close.
 func (n *Node) Start() error {
 	if n.started.Swap(true) {
 		return errors.New("httpnode: the node has already been started; create a new one")
@@ -128,9 +128,10 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// heapBallastBytes is the size in bytes of an allocation that inflates the heap. The GC runs whenever the heap has
-// doubled. With little data under load, that is dozens of times a second and costs a tenth of the CPU time. The ballast
-// is never touched, so it costs only address space and at most the same amount of extra garbage.
+// heapBallastBytes is the size of an unused allocation that makes garbage collection less frequent. The GC runs
+// whenever the heap has doubled. On a busy node with little data, that is dozens of times a second and costs a tenth of
+// the CPU time. The ballast is never touched, so it costs only address space and at most the same amount of extra
+// garbage.
 const heapBallastBytes = 32 << 20
 
 // Run listens, boots the machine and serves until ctx is done. It then shuts down gracefully (see Stop) and returns
@@ -156,7 +157,8 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		served <- server.Serve(guarded)
 		close(served)
 	}()
-	// Serve before booting: recovery may take a while, and clients should learn that the node is starting.
+	// The HTTP server is started before the state machine, because loading the stored data may take a while, and
+	// meanwhile clients should get a response that says that the node is starting.
 	if err = n.Start(); err == nil {
 		if err = n.waitForStop(ctx, served); err == nil || errors.Is(err, ErrRecordingEnded) {
 			n.stopGracefully()
@@ -195,7 +197,7 @@ func (n *Node) waitForStop(ctx context.Context, served <-chan error) error {
 		case <-n.engine.halted:
 			return n.engine.err()
 		case err := <-served:
-			return fmt.Errorf("httpnode: serving failed: %w", err)
+			return fmt.Errorf("httpnode: the HTTP server failed: %w", err)
 		}
 	}
 }

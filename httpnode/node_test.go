@@ -124,8 +124,8 @@ func TestConfigCheck(t *testing.T) {
 		{"a:1", "b:1", 1, ""},
 		{"a:1", "a:1,b:1,c:1,d:1", 2, ""},
 		{"a:1", "b:1,c:1,d:1", 2, ""},
-		{"a", "", 0, `httpnode: an address is host:port with a port from 1 to 65535; got "a"`},
-		{"a:1", "a:1,b", 0, `httpnode: an address is host:port with a port from 1 to 65535; got "b"`},
+		{"a", "", 0, `httpnode: an address must be host:port with a port from 1 to 65535; got "a"`},
+		{"a:1", "a:1,b", 0, `httpnode: an address must be host:port with a port from 1 to 65535; got "b"`},
 		{"a:1", "", -1, "httpnode: the shard count must be at least 1, got -1"},
 		{"a:1", "a:1,b:1,b:1,c:1", 2, "httpnode: 2 shards need at least 4 nodes, two for each shard; the view (a:1, b:1, c:1) has 3; use fewer shards or more nodes. To join an existing cluster, omit the shard count"},
 	}

@@ -18,7 +18,7 @@ func (n *Node) connectEngineAndTransport() {
 	n.engine.setPeers = n.transport.SetMembers
 	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receiveMessages)
-	n.receiver.Frames.Limit = max(n.config.capToMemoryShare(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
+	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }
 
 // servePeerMessages feeds a peer's messages to the machine, and responds with 204 after the last one.
@@ -26,7 +26,7 @@ func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httpr
 	err := n.receiver.Receive(w, r)
 	switch stopped := n.engine.err(); {
 	case stopped != nil:
-		rejectStopped(w, r, stopped)
+		rejectWhileNotRunning(w, r, stopped)
 	case errors.Is(err, peers.ErrBusy):
 		writeUnavailable(w, r, errorTextForClient(err))
 	case err != nil:
@@ -36,9 +36,9 @@ func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httpr
 	}
 }
 
-// memberRelease returns the release of a member: its number, "earlier" for a release before 0.4.0, or "" if the node
-// has not heard from the member.
-func (n *Node) memberRelease(address string) string {
+// memberSoftwareVersion returns the software version that a cluster member runs: the release number, "earlier" for a
+// release before 0.4.0, or "" if no message from the member has arrived.
+func (n *Node) memberSoftwareVersion(address string) string {
 	version, heard := n.transport.PeerRelease(address)
 	switch {
 	case address == n.Address():

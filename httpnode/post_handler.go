@@ -12,9 +12,9 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// keyRequest is a parsed request on one key, or a parsed transaction. A POST, a transaction or an idempotent write has
-// changes in Write, and is submitted to the state machine in that form. For other requests, the request field is
-// submitted.
+// keyRequest is a parsed HTTP request on one key, or a parsed transaction. For a POST, a transaction or an idempotent
+// write, the state machine is given the changes in the embedded Write. For any other request, it is given the field
+// named request.
 type keyRequest struct {
 	wire.Write
 	request core.Request // Op follows the HTTP method; a transaction has no Key
@@ -53,13 +53,13 @@ func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyR
 	b := k.newBodyBuffer()
 	defer b.release()
 	opts := requestOptions{op: wire.OpChange}
-	d := changeDraft{opts: &opts, Change: wire.Change{Key: req.request.Key}}
+	d := parsedChange{opts: &opts, Change: wire.Change{Key: req.request.Key}}
 	err := b.readJSONObject(r, k.bodyLimit(), &req.memory, changeEstimator, func(name []byte, value jsonSpan) {
 		switch {
 		case opts.problem != "":
-		case d.parseOperationMember(string(name), value):
+		case d.parseOperationField(string(name), value):
 		case optionKindOf(name) != optUnknown:
-			opts.parseBodyMember(name, value)
+			opts.parseBodyField(name, value)
 		default:
 			opts.recordError("%.100q is not a field of a POST: "+keyActionsHint, name)
 		}
@@ -74,7 +74,7 @@ func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyR
 	}
 	d.If = opts.cond
 	d.validate(opts.ttl, k.maxKeyLength)
-	return k.validateAndCopyChanges(w, r, &opts, req, []changeDraft{d})
+	return k.validateAndCopyChanges(w, r, &opts, req, []parsedChange{d})
 }
 
 // parseTransaction parses a transaction. If that is invalid, it writes the error response and returns false.
@@ -93,7 +93,7 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 		case m == optUnknown || m == optCondition:
 			opts.recordError("%.100q is not a field of a transaction; the fields are changes, causal-metadata, w and until", name)
 		default:
-			opts.parseBodyMember(name, value)
+			opts.parseBodyField(name, value)
 		}
 	})
 	if err != nil {
@@ -111,14 +111,14 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 
 // validateAndCopyChanges checks the options and the total size of a POST, and copies the parsed changes out of the body
 // into req. On failure it writes the error response and returns false.
-func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Request, opts *requestOptions, req *keyRequest, drafts []changeDraft) bool {
+func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Request, opts *requestOptions, req *keyRequest, drafts []parsedChange) bool {
 	size := 0
 	req.Changes = make([]wire.Change, len(drafts))
 	for i := range drafts {
 		req.Changes[i] = drafts[i].Change
 		size += drafts[i].valueSize()
 	}
-	if opts.applyToWrite(&req.Write); !opts.checkOrWriteError(w, r) {
+	if opts.applyToWrite(&req.Write); !opts.validateOrSendError(w, r) {
 		return false
 	}
 	switch {

@@ -19,8 +19,9 @@ type Recording struct {
 	// DefaultMaxRecording.
 	MaxBytes   int64
 	HideValues bool // record only the length of values
-	// Again makes Run return ErrRecordingEnded when the recording is full or its file is gone, so that the caller can
-	// start a new node with a new recording. If Again is set, a failure to start the recording is not fatal.
+	// Again enables rotation of recordings. It makes Run return ErrRecordingEnded when the recording is full or its
+	// file was removed, so that the caller can restart the node with a new recording. If Again is set, a failure to
+	// start the recording is not fatal.
 	Again   bool
 	Program string // version of the program, shown on replay
 }
@@ -35,9 +36,9 @@ const (
 )
 
 // canRestartForRecording reports whether the node may restart now to begin a new recording. Under equal load the
-// recordings of all nodes fill up at the same time, so the members take turns: each gets a ten-second window, by its
-// own clock. A node restarts only at the start of its window, and only if all other members are up. When the next
-// window begins, the node is either back or known to be down.
+// recordings of all nodes fill up at the same time, so the restarts must be staggered. Each member is assigned a
+// recurring ten-second window, by its own clock. It restarts only at the start of its window, and only if all other
+// members are up. When the next window begins, the node is either running again or known to be down.
 func (n *Node) canRestartForRecording(now time.Time) (may bool) {
 	const turn, early = 10, 3
 	n.engine.inspectMachine(func(m stateMachine) {
@@ -77,7 +78,8 @@ func (n *Node) startRecording(records []core.Record, position core.Position) err
 	return nil
 }
 
-// recordOutput records the output of a step. If the recording fails, it ends and the node keeps running.
+// recordOutput adds the state machine's latest output to the recording. If the recording fails, it ends and the node
+// keeps running.
 func (e *engine) recordOutput() {
 	e.recording.RecordOutput(&e.output, e.machine.Applied())
 	if err := e.recording.Err(); err != nil {
@@ -88,7 +90,7 @@ func (e *engine) recordOutput() {
 			close(e.recordingEnded)
 		case !errors.Is(err, recording.ErrSizeLimit):
 		case soon:
-			err = fmt.Errorf("%w right after it began; raise the size limit", err)
+			err = fmt.Errorf("%w within seconds of starting; raise the size limit for recordings", err)
 		default:
 			close(e.recordingEnded)
 		}
@@ -97,8 +99,8 @@ func (e *engine) recordOutput() {
 	}
 }
 
-// recordRequestID notes in the recording that the client request whose X-Request-Id is name caused the state machine
-// requests id and more.
+// recordRequestID records which state machine requests belong to one HTTP request, so that a replay can find them. name
+// is the HTTP request's X-Request-Id; id and more are the IDs of the state machine requests.
 func (e *engine) recordRequestID(name string, id core.RequestID, more ...core.RequestID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -20,7 +20,7 @@ var (
 )
 
 // bodyOverhead is the number of bytes that a request body may have in addition to its value, for white space,
-// causal-metadata and unknown JSON members.
+// causal-metadata and unknown JSON fields.
 const bodyOverhead = 64 << 10
 
 // maxDiscardedBytes limits how much of an oversized body is read and discarded. Without draining, a client that is
@@ -80,7 +80,7 @@ func (b *bodyBuffer) readAll(r *http.Request, limit int64) error {
 
 // grow enlarges the buffer, which is full. It returns false if the memory budget does not allow that.
 func (b *bodyBuffer) grow(r *http.Request, limit int64) bool {
-	// One extra byte lets readAll see EOF without another allocation.
+	// Allocate one byte more than the expected size, so that readAll can detect EOF without growing the buffer again.
 	have := int64(len(*b.buf))
 	size := min(max(512, 2*have), limit+1)
 	if r.ContentLength >= have {
@@ -88,8 +88,8 @@ func (b *bodyBuffer) grow(r *http.Request, limit int64) bool {
 			size = min(size, firstReadBytes)
 		}
 	}
-	// The streams of an HTTP/2 connection share a flow-control window. The unread body of a waiting request would fill
-	// it, and stall the requests that hold the memory.
+	// HTTP/2 requests must not wait for memory. The streams of a connection share a flow-control window, so the unread
+	// body of a waiting request would fill the window and stall the requests that hold the memory.
 	timeout := memoryTimeout
 	if r.ProtoMajor > 1 {
 		timeout = 0
@@ -118,9 +118,9 @@ func (b *bodyBuffer) discardRest(r *http.Request, reason error) error {
 	return reason
 }
 
-// readBodyMember reads a body that is a JSON object and returns a copy of the named member. An empty body has no
-// members. If the body is invalid, readBodyMember writes an error response and returns false.
-func (a *clientAPI) readBodyMember(w http.ResponseWriter, r *http.Request, limit int64, name string) (found jsonSpan, ok bool) {
+// readBodyField reads a body that is a JSON object and returns a copy of the named field. An empty body has no
+// fields. If the body is invalid, readBodyField writes an error response and returns false.
+func (a *clientAPI) readBodyField(w http.ResponseWriter, r *http.Request, limit int64, name string) (found jsonSpan, ok bool) {
 	decoded := a.decoded.NewReservation()
 	defer decoded.Release()
 	b := a.newBodyBuffer()
@@ -132,8 +132,8 @@ func (a *clientAPI) readBodyMember(w http.ResponseWriter, r *http.Request, limit
 	return jsonSpan{text: found.compactCopy()}, err == nil
 }
 
-// readJSONObject reads a body that is a JSON object and calls visit for each member. An empty body has no members.
-// Before it scans the body, it grows the reservation decoded to the most memory that decoding this body can need.
+// readJSONObject reads a request body that is a JSON object, and calls visit for each field. An empty body has no
+// fields. Before parsing, it reserves in decoded the most memory that decoding this body can need.
 func (b *bodyBuffer) readJSONObject(r *http.Request, limit int64, decoded *budget.Reservation, estimator memoryEstimator, visit func(name []byte, value jsonSpan)) error {
 	if err := b.readAll(r, limit); err != nil {
 		return err
@@ -178,16 +178,16 @@ func writeBodyError(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// requestTokens returns the causal-metadata of a request. member is the "causal-metadata" member of the JSON body; if
-// it is present, it overrides the header, even if it is empty or null. ok is false if the member is neither a string
-// nor null.
-func requestTokens(r *http.Request, member jsonSpan) (text string, ok bool) {
+// requestTokens returns the causal consistency tokens that a client sent with a request. field is the
+// "causal-metadata" field of the JSON body. If it is present, even as "" or null, it overrides the X-Causal-Metadata
+// header. ok is false if the field is neither a string nor null.
+func requestTokens(r *http.Request, field jsonSpan) (text string, ok bool) {
 	switch {
-	case member.isString():
-		return member.stringValue(), true
-	case member.isNull():
+	case field.isString():
+		return field.stringValue(), true
+	case field.isNull():
 		return "", true
-	case member.text != nil:
+	case field.text != nil:
 		return "", false
 	}
 	return strings.Join(r.Header[tokenHeader], ","), true

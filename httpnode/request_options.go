@@ -14,12 +14,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Silently ignoring a write option is dangerous: a client could rely on a lock that two clients hold, on replicas
-// that do not exist, or on an expiry that never happens. So supported options are recognized in both the body and the
-// query, in any spelling, and known options of other stores are rejected. All other names are ignored, because
-// clients send many unrelated fields.
+// Silently ignoring a write option is dangerous: a client could wrongly believe that it holds a lock, that its write
+// was replicated, or that its key will expire. So supported options are recognized in both the body and the query, in
+// any spelling, and known options of other databases are rejected. All other names are ignored, because clients send
+// many unrelated fields.
 
-// optionKind classifies the name of a body member or query parameter.
+// optionKind classifies the name of a body field or query parameter.
 type optionKind uint8
 
 const (
@@ -33,8 +33,8 @@ const (
 	optForeignTTL                     // another store's name for ttl
 )
 
-// optionKinds maps normalized option names to their kinds. It includes names from other stores only if they are
-// unambiguous.
+// optionKinds maps normalized names of request options to their kinds. It includes the option names of other databases,
+// such as Redis, only if their meaning is unambiguous.
 var optionKinds = map[string]optionKind{
 	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "until": optUntil,
 
@@ -106,9 +106,9 @@ func (opts *requestOptions) recordError(format string, args ...any) {
 	}
 }
 
-// parseBodyMember parses a member of the body. It ignores options that are null, and options of other stores that are
-// false.
-func (opts *requestOptions) parseBodyMember(name []byte, value jsonSpan) {
+// parseBodyField parses one top-level JSON field of a request body. It ignores an option whose value is null, and an
+// option of another database whose value is false.
+func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
 	if string(name) == "value" {
 		opts.value = value
 		return
@@ -182,14 +182,14 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 	session.wanted = opts.cookie
 	session.readCookies(e, r, opts.token.text != nil)
 	if opts.token.text == nil {
-		request.Tokens += string(opts.tokens) + session.tokenListSuffix()
+		request.Tokens += string(opts.tokens) + session.commaPrefixedTokens()
 	}
 	request.Copies = opts.copies
 }
 
-// applyToWrite copies the idempotency key to write. If the client requested w=1 and the write needs no quorum, it also
-// sets write.Alone, so that one replica suffices. For a write that needs a quorum, w=1 is an error if there is an
-// idempotency key. Without such a key, w=1 is treated as a minimum, as for a conditional PUT.
+// applyToWrite copies the idempotency key and the write concern w=1 (one replica suffices) from the options to write.
+// w=1 sets write.Alone, unless the write needs a quorum. In that case w=1 is an error if the request has an idempotency
+// key, and is otherwise treated as a minimum, as for a conditional PUT.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
 	write.ID = opts.id
 	if !opts.hasCopies || opts.copies != core.CopiesOne || opts.problem != "" {
@@ -200,9 +200,9 @@ func (opts *requestOptions) applyToWrite(write *wire.Write) {
 	}
 }
 
-// checkOrWriteError reports whether the options are valid and the request's deadline has not passed. If not, it writes
-// the error response.
-func (opts *requestOptions) checkOrWriteError(w http.ResponseWriter, r *http.Request) bool {
+// validateOrSendError reports whether the options are valid and the request's deadline has not passed. If not, it
+// writes the error response.
+func (opts *requestOptions) validateOrSendError(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case opts.problem != "":
 		writeError(w, r, http.StatusBadRequest, opts.problem)
@@ -268,9 +268,9 @@ func (opts *requestOptions) setWriteConcern(text string) {
 	opts.copies, opts.hasCopies = copies, true
 }
 
-// checkDeadline parses the until option of a write and records whether that time has passed. A request can be delayed
-// for a long time, for example by a broken link, while its client gives up and sends newer writes. Applying the delayed
-// write would overwrite those.
+// checkDeadline parses the "until" option, the deadline of a write, and records whether it has passed. The deadline
+// protects against a request that is delayed for a long time, for example by a network fault, while its client gives up
+// and sends newer writes. Applying the delayed write would overwrite those.
 func (opts *requestOptions) checkDeadline(text string) {
 	until, err := time.Parse(time.RFC3339, text)
 	if err != nil {

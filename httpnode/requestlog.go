@@ -45,7 +45,8 @@ func (n *Node) trackRequests(next http.Handler) http.Handler {
 		if n.leaving.Load() || n.draining.Load() { // do not let the client reuse a connection that will close
 			w.Header().Set("Connection", "close")
 		}
-		// Watch requests pass, because eventStream.reject must reject them in a form that makes browsers retry.
+		// During shutdown, reject all requests except watch requests. The watch handler rejects those itself, in a form
+		// that makes browsers retry; see eventStream.reject.
 		if n.draining.Load() && (r.URL.Path != listingPath || !isWatchRequest(r)) {
 			writeUnavailable(w, r, errorTextForClient(errClosed))
 			return
@@ -72,7 +73,7 @@ type traceWriter struct {
 	begin  time.Time
 	status int
 
-	// Set for requests on a key.
+	// These fields are set only for requests on a single key.
 	op       wire.Op
 	key      string
 	number   core.RequestID
@@ -89,8 +90,9 @@ func (t *traceWriter) WriteHeader(status int) {
 // Unwrap lets http.ResponseController reach the connection.
 func (t *traceWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
 
-// traceCall saves the machine's response, if the request is logged or recorded.
-func traceCall(w http.ResponseWriter, request *core.Request, c *machineCall) {
+// traceMachineCall saves a state machine request and its response in w's traceWriter, for the debug log and the
+// recording. It does nothing if w has no traceWriter.
+func traceMachineCall(w http.ResponseWriter, request *core.Request, c *machineCall) {
 	if a, ok := w.(*auditWriter); ok {
 		w = a.ResponseWriter
 	}
@@ -99,7 +101,8 @@ func traceCall(w http.ResponseWriter, request *core.Request, c *machineCall) {
 	}
 }
 
-// traceListingRequests saves the ids of the machine's requests for a listing.
+// traceListingRequests saves in w's traceWriter the IDs of the state machine requests that a key listing made, for the
+// recording.
 func traceListingRequests(w http.ResponseWriter, b *pageBuilder) {
 	if t, ok := w.(*traceWriter); ok {
 		for i := range b.fetched {
@@ -129,8 +132,8 @@ func truncateForLog(text string) string {
 	return text[:longest] + "…"
 }
 
-// logAcceptedWrite logs the unique id (dot) of a new write, the request that caused it, and the incarnation of the node
-// that received the request.
+// logAcceptedWrite logs a new write at debug level: its unique ID ("dot"), the ID of the request that caused it, and
+// the incarnation ("life") of the node that received the request.
 func logAcceptedWrite(logger *slog.Logger, accepted *core.Accepted) {
 	logger.Debug("write accepted", "dot", accepted.Dot.String(), "life", accepted.Life.String(), "request", uint64(accepted.Request))
 }

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// tokenHeader is the header for causal-metadata, in canonical spelling.
+// tokenHeader is the HTTP header that carries causal consistency tokens, spelled as net/http canonicalizes it.
 const tokenHeader = "X-Causal-Metadata"
 
 // Header values that many responses share; net/http does not modify them.
@@ -33,8 +33,8 @@ func putBuffer(buf *[]byte) {
 	}
 }
 
-// setNoStore forbids caching of a response. A cached response would carry a stale token, and could replace a newer
-// value that the client has seen.
+// setNoStore forbids caching of a response. A cached response would carry a stale causal token, and could show the
+// client an older value than one that it has already seen.
 func setNoStore(header http.Header) { header["Cache-Control"] = noStore }
 
 // writeJSON writes a response with the given status and JSON body.
@@ -84,13 +84,13 @@ func appendError(buf []byte, method string, code errorCode, text string) []byte 
 	return appendJSONString(buf, "Error in "+method)
 }
 
-// writeSuccess writes a 200 response with a JSON object that has message and the given additional members. members must
+// writeSuccess writes a 200 response with a JSON object that has message and the given additional fields. fields must
 // be empty or begin with a comma.
-func writeSuccess(w http.ResponseWriter, message string, members []byte) {
+func writeSuccess(w http.ResponseWriter, message string, fields []byte) {
 	buf := getBuffer()
 	*buf = append((*buf)[:0], `{"message":`...)
 	*buf = appendJSONString(*buf, message)
-	*buf = append(*buf, members...)
+	*buf = append(*buf, fields...)
 	*buf = append(*buf, '}')
 	writeJSON(w, http.StatusOK, *buf)
 	putBuffer(buf)

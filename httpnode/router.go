@@ -61,7 +61,7 @@ func (n *Node) routes(a *clientAPI) []route {
 		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
 		{get, metricsPath, auth.Observe, nil, false, n.newMetricsHandler()},
 		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).serveBackup},
-		{post, peers.Path, auth.Public, nil, false, n.servePeerMessages}, // checkPeerAndTLS authenticates the peer
+		{post, peers.Path, auth.Public, nil, false, n.servePeerMessages}, // requirePeerAuthAndTLS authenticates the peer
 	}
 }
 

@@ -8,11 +8,11 @@ import (
 
 // Stop configures graceful shutdown.
 type Stop struct {
-	// After is how long the node keeps serving after it starts to report not ready. It gives load balancers time to
-	// notice.
+	// After is how long a stopping node keeps serving requests while /readyz already reports that it is not ready. It
+	// gives load balancers time to notice.
 	After time.Duration
-	// Within limits how long the node then takes to finish requests and hand over unreplicated data. If 0, it is
-	// DefaultStopWithin.
+	// Within limits how long the node takes, once After has passed, to finish its requests and send unreplicated data
+	// to its peers. If 0, it is DefaultStopWithin.
 	Within time.Duration
 	// Together declares that all nodes of the cluster stop at the same time. It suppresses the log messages about
 	// unreplicated data.
@@ -22,8 +22,9 @@ type Stop struct {
 // DefaultStopWithin is the default for Stop.Within. It is below the 10 s after which containers are killed.
 const DefaultStopWithin = 8 * time.Second
 
-// minDrainNotice is the minimum time for which responses ask keep-alive clients to close their connections. A client
-// that sends on a connection that the node has just closed cannot know whether its request was executed.
+// minDrainNotice is the minimum time for which a stopping node responds with "Connection: close" before it closes
+// connections itself. Without this warning, a keep-alive client could send a request on a connection that has just been
+// closed, and would not know whether the request was executed.
 const minDrainNotice = 100 * time.Millisecond
 
 // stopGracefully performs a graceful shutdown: peers stop forwarding to the node, and receive its unreplicated data.
@@ -79,8 +80,9 @@ func (e *engine) waitUnlessHalted(done <-chan struct{}, timeout time.Duration) {
 	}
 }
 
-// signalReadyAndExit closes e.ready when the node first becomes ready, and e.exitAllowed when a stopping node may exit.
-func (e *engine) signalReadyAndExit() {
+// signalReadyOrExitAllowed closes the channel e.ready when the node first becomes ready, and the channel e.exitAllowed
+// when a node that is shutting down may exit.
+func (e *engine) signalReadyOrExitAllowed() {
 	if !e.wasReady && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
 		close(e.ready)

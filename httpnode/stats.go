@@ -12,7 +12,8 @@ import (
 // below.
 type requestOutcome uint8
 
-// Outcomes that do not come from the machine. They are greater than every wire.Status.
+// These request outcomes are decided by the HTTP layer, not by the state machine. Their values are greater than every
+// wire.Status.
 const (
 	outcomeInvalid   requestOutcome = iota + 32 // rejected before reaching the machine: 400, 404 or 413
 	outcomeAbandoned                            // no response, because the client disconnected or the node is stopping
@@ -58,8 +59,8 @@ type requestStats struct {
 	duration [classCount]durationHistogram // latencies of the requests that reached the state machine
 }
 
-// opClass returns the class under which op is counted.
-func opClass(op wire.Op) int {
+// metricsClassOf returns the class of requests under which the metrics count the operation op.
+func metricsClassOf(op wire.Op) int {
 	switch {
 	case op.OnKey():
 		return int(op)
@@ -89,13 +90,15 @@ func (stats *requestStats) recordCompleted(op wire.Op, c *machineCall, took time
 	if c.response.Status == wire.StatusInvalid {
 		result = outcomeInvalid
 	}
-	class := opClass(op)
+	class := metricsClassOf(op)
 	stats.ended[class][result].Add(1)
 	stats.duration[class].observe(took)
 }
 
 // recordInvalid counts a request that was rejected before reaching the machine.
-func (stats *requestStats) recordInvalid(op wire.Op) { stats.ended[opClass(op)][outcomeInvalid].Add(1) }
+func (stats *requestStats) recordInvalid(op wire.Op) {
+	stats.ended[metricsClassOf(op)][outcomeInvalid].Add(1)
+}
 
 // engineStats holds the counters that are guarded by the engine's mutex.
 type engineStats struct {
@@ -104,8 +107,8 @@ type engineStats struct {
 	proxied   uint64                // reads waiting for dependencies that were also sent to another replica
 }
 
-// newEngineStats returns stats with a zero counter for every coverage probe (a rare event in the state machine).
-// Otherwise Prometheus's rate() would miss the first occurrence of each.
+// newEngineStats returns stats in which the counter of every rare event in the state machine (coverage probe) already
+// exists with the value zero. Otherwise Prometheus's rate() would miss the first occurrence of each event.
 func newEngineStats() (stats engineStats) {
 	stats.probes = map[core.Probe]uint64{}
 	for _, probe := range core.Probes() {
@@ -114,8 +117,8 @@ func newEngineStats() (stats engineStats) {
 	return stats
 }
 
-// countOutput counts the coverage probes and the forwarded requests in one output of the state machine. Most outputs
-// have no probes.
+// countOutput updates the counters of rare events (coverage probes) and of forwarded requests from one output of the
+// state machine. Most outputs report no rare event.
 func (stats *engineStats) countOutput(out *core.Output) {
 	for _, probe := range out.Probes {
 		stats.probes[probe]++

@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// statsSnapshot holds the state and counters of a node, and its view of the other members, at one instant. The metrics
-// and the status are built from it.
+// statsSnapshot holds the state and counters of a node, and what it knows about the other members, at one instant. The
+// /metrics and /sequitur/status responses are built from it.
 type statsSnapshot struct {
 	notServing string // why the node is not serving; "" if it is
 	life       view.IncarnationID
@@ -35,7 +35,7 @@ type statsSnapshot struct {
 	recorded          bool // a recording is in progress
 }
 
-// memberStats is a node's view of one member.
+// memberStats holds the state of one cluster member, as this node sees it.
 type memberStats struct {
 	view.Member
 	state       memberState
@@ -73,8 +73,9 @@ func (e *engine) snapshotStats() statsSnapshot {
 	return s
 }
 
-// minAppliedVector combines the applied vectors of all slots (the units of key ownership) into one. For each replica
-// id, the result has the lowest sequence number of any slot whose vector includes that id.
+// minAppliedVector returns the element-wise minimum of the version vectors in applied, which has one vector for each
+// slot (partition of the key space). For each replica ID, the result has the lowest sequence number among the vectors
+// that include that ID.
 func minAppliedVector(applied causal.Coverage) (result causal.Vector) {
 	for i := range applied {
 		for _, dot := range applied[i].Vector {

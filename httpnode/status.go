@@ -67,7 +67,7 @@ type ReshardStatus struct {
 	ToMove uint64 `json:"keys-to-move"`
 }
 
-// MemberStatus is a node's view of one member.
+// MemberStatus is the state of one cluster member, as the reporting node sees it.
 type MemberStatus struct {
 	Address     string `json:"address"`
 	State       string `json:"state"` // invited (never seen), unassigned, learning (copies its shard), serving, leaving
@@ -84,7 +84,7 @@ type MemberStatus struct {
 func (n *Node) Status() Status {
 	s := n.engine.snapshotStats()
 	status := Status{
-		Message: "Status retrieved successfully", Address: n.Address(), Release: n.memberRelease(n.Address()), Uptime: time.Since(n.created).Seconds(),
+		Message: "Status retrieved successfully", Address: n.Address(), Release: n.memberSoftwareVersion(n.Address()), Uptime: time.Since(n.created).Seconds(),
 		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(), Volatile: n.config.Machine.Volatile,
 		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
@@ -108,7 +108,7 @@ func (n *Node) Status() Status {
 	}
 	for i, m := range s.members {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
-		status.Members[i].Release = n.memberRelease(m.Address)
+		status.Members[i].Release = n.memberSoftwareVersion(m.Address)
 		if m.Shard != 0 {
 			status.Members[i].Shard = m.Shard.String()
 		}

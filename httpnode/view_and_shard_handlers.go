@@ -12,10 +12,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The handlers of /key-value-store-view and /key-value-store-shard/….
+// This file has the handlers for cluster membership (/key-value-store-view) and for shards (/key-value-store-shard/…).
 
 func (a *clientAPI) serveGetView(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpView}, "View retrieved successfully", func(response *core.Response) []byte {
+	a.serveClusterQuery(w, r, core.Request{Op: wire.OpView}, "View retrieved successfully", func(response *core.Response) []byte {
 		return appendJSONString([]byte(`,"view":`), strings.Join(response.Members, ","))
 	})
 }
@@ -33,33 +33,33 @@ func (a *clientAPI) serveRemoveNode(w http.ResponseWriter, r *http.Request, _ ht
 }
 
 func (a *clientAPI) serveShardIDs(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpShardIDs}, "Shard IDs retrieved successfully", func(response *core.Response) []byte {
+	a.serveClusterQuery(w, r, core.Request{Op: wire.OpShardIDs}, "Shard IDs retrieved successfully", func(response *core.Response) []byte {
 		return appendStringArray([]byte(`,"shard-ids":`), response.Members)
 	})
 }
 
 func (a *clientAPI) serveNodeShardID(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpNodeShard}, "Shard ID of the node retrieved successfully", func(response *core.Response) []byte {
+	a.serveClusterQuery(w, r, core.Request{Op: wire.OpNodeShard}, "Shard ID of the node retrieved successfully", func(response *core.Response) []byte {
 		return appendJSONString([]byte(`,"shard-id":`), response.Shard.String())
 	})
 }
 
 func (a *clientAPI) serveShardMembers(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	a.serveQuery(w, r, shardRequest(wire.OpShardMembers, params), "Members of shard ID retrieved successfully", func(response *core.Response) []byte {
+	a.serveClusterQuery(w, r, shardRequest(wire.OpShardMembers, params), "Members of shard ID retrieved successfully", func(response *core.Response) []byte {
 		return appendStringArray([]byte(`,"shard-id-members":`), response.Members)
 	})
 }
 
 func (a *clientAPI) serveShardKeyCount(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	a.serveQuery(w, r, shardRequest(wire.OpKeyCount, params), "Key count of shard ID retrieved successfully", func(response *core.Response) []byte {
+	a.serveClusterQuery(w, r, shardRequest(wire.OpKeyCount, params), "Key count of shard ID retrieved successfully", func(response *core.Response) []byte {
 		return strconv.AppendUint([]byte(`,"shard-id-key-count":`), response.Count, 10)
 	})
 }
 
 // shardRequest returns a request for the shard whose id is in the path.
 func shardRequest(op wire.Op, params httprouter.Params) core.Request {
-	// An invalid id becomes 0, which the state machine reports as a nonexistent shard. It is not rejected here, so that
-	// a cluster that has not bootstrapped yet reports that error instead.
+	// An invalid shard ID becomes 0, which the state machine reports as a nonexistent shard. It is not rejected here,
+	// because before the cluster has bootstrapped the client should get the error that says so.
 	id, _ := shard.ParseID(keyFromPath(params))
 	return core.Request{Op: op, Shard: id}
 }
@@ -88,7 +88,7 @@ func appendStringArray(buf []byte, items []string) []byte {
 }
 
 func (a *clientAPI) serveReshardProgress(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpProgress}, "Resharding status retrieved successfully", func(response *core.Response) []byte {
+	a.serveClusterQuery(w, r, core.Request{Op: wire.OpProgress}, "Resharding status retrieved successfully", func(response *core.Response) []byte {
 		buf := appendJSONString([]byte(`,"phase":`), response.Progress.Phase.String())
 		buf = strconv.AppendUint(append(buf, `,"keys-moved":`...), response.Progress.Moved, 10)
 		return strconv.AppendUint(append(buf, `,"keys-to-move":`...), response.Progress.ToMove, 10)
@@ -105,7 +105,7 @@ func (a *clientAPI) serveReshard(w http.ResponseWriter, r *http.Request, _ httpr
 // The count is at least 1, and is capped at one more than the maximum number of shards.
 func (a *clientAPI) readShardCount(w http.ResponseWriter, r *http.Request) (count int, ok bool) {
 	const tooMany = shard.MaxShards + 1
-	member, ok := a.readBodyMember(w, r, maxAdminBody, "shard-count")
+	member, ok := a.readBodyField(w, r, maxAdminBody, "shard-count")
 	switch text := string(member.text); {
 	case !ok:
 	case text == "":

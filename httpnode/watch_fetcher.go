@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// watchFetcher fetches the writes that a watch has not seen yet. It requests them from one owner of each shard, and
-// continues until the result is causally complete: it includes the dependencies of every write in it.
+// watchFetcher fetches the writes that a watch has not seen yet. It requests them from one replica of each shard, and
+// continues until the result also includes every write on which the fetched writes causally depend.
 type watchFetcher struct {
 	engine *engine
 	query  page.Query
@@ -46,9 +46,9 @@ func (e *engine) currentConfiguration() (c *view.Configuration) {
 	return c
 }
 
-// fetchWrites fetches the new writes for a client whose causal-metadata is tokens. It works in rounds of one request to
-// each shard. If afterRound is not nil, it is called between rounds and can return false to abort. fetchWrites fails if
-// one shard's writes depend on those of a shard that stays unresponsive.
+// fetchWrites fetches new writes from all shards, in rounds of one request to each shard. tokens holds the client's
+// causal consistency tokens. If afterRound is not nil, it is called between rounds and can return false to abort.
+// fetchWrites fails if the writes of one shard depend on those of a shard that stays unresponsive.
 func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRound func(*page.Page) bool) (*page.Page, fetchResult) {
 	c := f.engine.currentConfiguration()
 	if c == nil {
@@ -61,7 +61,7 @@ func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRoun
 		case fetchDone:
 			answered = time.Now()
 		case fetchSkipped:
-			if _, shardSilence := f.engine.measureSilence(); shardSilence < 3*hubPollInterval {
+			if _, shardSilence := f.engine.timeSincePeerContact(); shardSilence < 3*hubPollInterval {
 				return nil, fetchFailed // no shard is down; its owners are only behind, so retry
 			}
 			f.skipped = true
@@ -77,21 +77,23 @@ func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRoun
 	}
 }
 
-// completeUntil returns the time up to which all writes in the cluster are known after fetchWrites. before is the
-// previous such time. The result is moved back by the time for which other members have been silent, because the owners
-// that responded may be cut off from the rest of the cluster together with this node.
-func (f *watchFetcher) completeUntil(before time.Time) time.Time {
+// allWritesSeenUntil returns a time such that the last fetchWrites, together with earlier fetches, has seen every write
+// in the cluster before that time. before is the result for the previous fetch. If other members have been silent, the
+// result is no later than the last contact with them, because this node and the replicas that responded may be
+// partitioned from the rest of the cluster.
+func (f *watchFetcher) allWritesSeenUntil(before time.Time) time.Time {
 	if !f.skipped {
 		before = f.began
 	}
-	majoritySilence, shardSilence := f.engine.measureSilence()
+	majoritySilence, shardSilence := f.engine.timeSincePeerContact()
 	now := time.Now()
 	return now.Add(-max(now.Sub(before), majoritySilence, shardSilence))
 }
 
-// measureSilence returns two durations: the time since the node last heard from a majority of the members (counting
-// itself), and the longest time for which it has heard from no owner of some shard.
-func (e *engine) measureSilence() (majoritySilence, shardSilence time.Duration) {
+// timeSincePeerContact returns how long this node has been out of contact with the cluster. majoritySilence is the time
+// since it last heard from a majority of the members, counting itself. shardSilence is the time since it last heard
+// from any replica of a shard, for the shard where that is longest.
+func (e *engine) timeSincePeerContact() (majoritySilence, shardSilence time.Duration) {
 	e.inspectMachine(func(m stateMachine) {
 		c := m.Configuration()
 		if c == nil || m.NotServingReason() != "" {
@@ -120,7 +122,7 @@ func (f *watchFetcher) fetchRound(ctx context.Context, p *page.Page) fetchResult
 	var fetching sync.WaitGroup
 	outcomes, tokens := make([]fetchResult, len(p.Sources)), make([]string, len(p.Sources))
 	for i := range p.Sources {
-		switch run := func() { outcomes[i], tokens[i] = f.fetchPart(ctx, p, &p.Sources[i]) }; {
+		switch run := func() { outcomes[i], tokens[i] = f.fetchShardEntries(ctx, p, &p.Sources[i]) }; {
 		case !p.Sources[i].Lacks():
 		case i == len(p.Sources)-1: // run the last request here, which saves two goroutine wake-ups
 			run()
@@ -137,8 +139,8 @@ func (f *watchFetcher) fetchRound(ctx context.Context, p *page.Page) fetchResult
 	return worst
 }
 
-// fetchPart fetches the next batch of entries from one shard. It also returns the causal token of the response.
-func (f *watchFetcher) fetchPart(ctx context.Context, p *page.Page, s *page.Source) (fetchResult, string) {
+// fetchShardEntries fetches the next batch of entries from one shard. It also returns the causal token of the response.
+func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *page.Source) (fetchResult, string) {
 	request := p.Question(s)
 	began := time.Now()
 	callCtx, cancel := context.WithTimeout(ctx, hubShardTimeout)

@@ -12,8 +12,9 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// watchHub fetches the writes of the whole cluster once for all watchers at this node, and buffers the most recent
-// ones. A watcher that starts later, or falls behind the buffer, fetches the missed writes from the shards itself.
+// watchHub is the source of events that all watch streams of a node share. It fetches each write in the cluster once,
+// and buffers the most recent ones. A watcher that needs writes older than the buffer fetches them from the shards
+// itself.
 type watchHub struct {
 	engine      *engine
 	maxWatchers int             // needed because the connection limit does not bound HTTP/2 streams
@@ -34,8 +35,8 @@ type watchHub struct {
 	size     int // bytes in updates
 }
 
-// watchUpdate is a batch of writes that the hub publishes to watchers. It leads from one causally complete state of the
-// store to the next.
+// watchUpdate is a batch of new writes that the watchHub publishes to watchers. Every write on which they causally
+// depend is in this batch or an earlier one.
 type watchUpdate struct {
 	entries []wire.Entry  // sorted with compareEntriesByTime
 	known   page.Known    // identifies all writes up to and including this update
@@ -44,14 +45,15 @@ type watchUpdate struct {
 	topics  []*watchTopic // the watched prefixes that match at least one entry
 	size    int
 
-	// These fields track the memory of large updates only; see watchHub.pinUpdate. The hub's mutex guards them.
+	// These fields track the memory of a large update while watchers are sending it; see watchHub.pinUpdate.
+	// watchHub.mu guards them.
 	senders int                // watchers that are sending the update
 	dropped bool               // the update has left the hub's buffer
 	memory  budget.Reservation // held after the update is dropped, until the last sender is done
 	revoked chan struct{}      // closed if the update was dropped and there was no memory for it
 }
 
-// watcherBacklog holds the updates in the hub's buffer that a watcher has not processed yet.
+// watcherBacklog holds the buffered batches of writes (watchUpdate) that one watcher has not sent to its client yet.
 type watcherBacklog struct {
 	updates []*watchUpdate // only the updates that affect the watcher's key prefix
 	now     watchUpdate    // the latest update, without entries; valid only if updates is empty
@@ -67,10 +69,11 @@ const (
 	hubMinDelay    = time.Millisecond / 4   // shorter delays are skipped, since a timer takes a millisecond
 	hubIdleTimeout = 30 * time.Second       // the hub stops after this long without watchers
 	hubRetryDelay  = 250 * time.Millisecond // before retrying a shard that rejected a request
-	// Fetch at least this often, because a node that holds a long poll may hang.
+	// hubPollInterval is the longest time between two fetches of new writes. Long polls alone are not enough, because
+	// the node that serves one may hang.
 	hubPollInterval = 500 * time.Millisecond
-	// Stop after this long without progress, because a write that the hub has seen may exist only on a node that has
-	// died.
+	// hubStallTimeout is how long the watchHub keeps running without a successful fetch. It must give up eventually,
+	// because a write that it has seen may exist only on a node that has failed.
 	hubStallTimeout = 5 * time.Second
 	hubShardTimeout = 2 * time.Second // the hub skips a shard that does not respond in this time
 )
@@ -81,16 +84,17 @@ func newWatchHub(e *engine, maxWatchers int) *watchHub {
 	return h
 }
 
-// start starts the hub from the given state, unless it is already running.
+// start starts the goroutine that fetches and publishes the writes made after the update from. It does nothing if that
+// goroutine is already running.
 func (h *watchHub) start(from watchUpdate) {
-	if h.tryBeginRun(from) {
+	if h.tryMarkRunning(from) {
 		go h.run()
 	}
 }
 
-// tryBeginRun marks the hub as running from the given state and clears its buffer. It returns false if the hub is
-// already running.
-func (h *watchHub) tryBeginRun(from watchUpdate) bool {
+// tryMarkRunning marks the watchHub as running, clears its buffer, and makes from its latest update. It returns false,
+// and changes nothing, if the watchHub is already running.
+func (h *watchHub) tryMarkRunning(from watchUpdate) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.running {
@@ -108,17 +112,17 @@ func (h *watchHub) tryBeginRun(from watchUpdate) bool {
 	return true
 }
 
-// currentState returns the sequence number that the next update will get, and the latest update without its entries. ok
-// is false if the hub is not running.
+// currentState returns the watchHub's position in the stream of writes: the sequence number that the next update will
+// get, and the latest update without its entries. ok is false if the watchHub is not running.
 func (h *watchHub) currentState() (next int, now watchUpdate, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.first + len(h.updates), h.now, h.running
 }
 
-// updatesSince returns the buffered updates for a topic, starting at the given sequence number. missed is true if some
-// of them are no longer buffered. The result has either several small updates or a single large one, because the caller
-// keeps them in memory for as long as its client takes to read them.
+// updatesSince returns the buffered updates that match the key prefix of t, starting at the given sequence number.
+// missed is true if some of them are no longer buffered. It returns either several small updates or a single large one,
+// because the caller keeps them in memory for as long as its client takes to read them.
 func (h *watchHub) updatesSince(t *watchTopic, number int) (p watcherBacklog, missed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -130,7 +134,7 @@ func (h *watchHub) updatesSince(t *watchTopic, number int) (p watcherBacklog, mi
 	size := 0
 	for _, number := range t.updates[from:] {
 		m := h.updates[number-h.first]
-		if size += m.size; chargeableBytes(size) > 0 && len(p.updates) > 0 {
+		if size += m.size; bytesToReserve(size) > 0 && len(p.updates) > 0 {
 			p.next = number
 			break
 		}
@@ -162,8 +166,9 @@ func (h *watchHub) unsubscribe(t *watchTopic) {
 	}
 }
 
-// batchDelay returns the pause before the next update. It keeps watchers, however many there are, from monopolizing
-// the CPU. There is no pause after a single write with few watchers.
+// batchDelay returns how long to wait before fetching the next batch of writes. The delay grows with the size of the
+// last batch and the number of watchers that it woke, so that watches cannot monopolize the CPU. It is zero after a
+// single write with few watchers.
 func (h *watchHub) batchDelay() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -175,16 +180,16 @@ func (h *watchHub) batchDelay() time.Duration {
 }
 
 // isPartitioned reports whether the node has lost contact with a majority of the members, and has seen no write since
-// then. It returns false after such a write, because no node on the other side of the partition could resume a stream
-// that has delivered the write.
+// then. If it has seen a write, the result is false so that watch streams stay on this node: they have delivered a
+// write that the other side of the partition lacks, so they could not be resumed there.
 func (h *watchHub) isPartitioned() bool {
-	majoritySilence, _ := h.engine.measureSilence()
+	majoritySilence, _ := h.engine.timeSincePeerContact()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return majoritySilence >= partitionGrace && time.Since(h.changed) > majoritySilence-2*hubPollInterval
 }
 
-// publish adds an update and wakes the watchers that it affects.
+// publish appends a batch of writes to the buffer, and wakes the watchers whose key prefixes it matches.
 func (h *watchHub) publish(update *watchUpdate) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -212,7 +217,7 @@ func (h *watchHub) publish(update *watchUpdate) {
 	}
 }
 
-// markStopped marks the hub as stopped and wakes all watchers.
+// markStopped records that the watchHub no longer fetches writes, and wakes all watchers so that they notice.
 func (h *watchHub) markStopped() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -222,12 +227,13 @@ func (h *watchHub) markStopped() {
 	}
 }
 
-// run is the hub's main loop. It fetches and publishes one update per iteration.
+// run is the main loop of the watchHub. Each iteration fetches the new writes from all shards and publishes them to the
+// watchers.
 func (h *watchHub) run() {
 	defer h.markStopped() // each watcher then fetches for itself, and either restarts the hub or fails
 	ctx, cancel := context.WithCancel(h.streamsCtx)
 	defer cancel()
-	signals := make(chan shardSignal)
+	signals := make(chan newWritesSignal)
 	ticker := time.NewTicker(hubPollInterval)
 	defer ticker.Stop()
 	var stopLongPolls context.CancelFunc
@@ -241,7 +247,7 @@ func (h *watchHub) run() {
 			}
 			stopLongPolls = h.startLongPolls(ctx, c, signals)
 		}
-		var served []shardSignal
+		var served []newWritesSignal
 		select {
 		case <-ctx.Done():
 			return
@@ -285,7 +291,7 @@ func (h *watchHub) fetchAndPublish(ctx context.Context) fetchResult {
 	if outcome != fetchDone {
 		return outcome
 	}
-	m := &watchUpdate{entries: p.Drain(), known: p.Known(), asOf: f.completeUntil(now.asOf)}
+	m := &watchUpdate{entries: p.Drain(), known: p.Known(), asOf: f.allWritesSeenUntil(now.asOf)}
 	slices.SortFunc(m.entries, compareEntriesByTime)
 	for i := range m.entries {
 		m.size += len(m.entries[i].Key) + len(m.entries[i].Value) + entryOverhead

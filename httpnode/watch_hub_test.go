@@ -16,7 +16,7 @@ import (
 func TestTopics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newWatchHub(nil, 0)
-		h.tryBeginRun(watchUpdate{})
+		h.tryMarkRunning(watchUpdate{})
 		type reader struct {
 			topic *watchTopic
 			next  int
@@ -69,7 +69,7 @@ func TestTopics(t *testing.T) {
 			},
 			"begin anew": func(*rapid.T) {
 				h.markStopped()
-				h.tryBeginRun(watchUpdate{})
+				h.tryMarkRunning(watchUpdate{})
 				for _, r := range readers {
 					r.due = append(r.due, "missed")
 				}

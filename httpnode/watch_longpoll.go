@@ -10,13 +10,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// shardSignal is sent to the hub when a shard may have new writes. The hub closes the channel once it has fetched the
-// writes and finished its batching delay, which lets the shard's long poll start again.
-type shardSignal chan struct{}
+// newWritesSignal is the notification from a long poll to the watchHub that a shard may have new writes. The watchHub
+// closes the channel after it has fetched the writes and waited for batchDelay. The long poll then starts again.
+type newWritesSignal chan struct{}
 
-// startLongPolls starts one long poll per shard, so that the hub learns of writes immediately without busy polling.
-// The returned function stops them.
-func (h *watchHub) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- shardSignal) context.CancelFunc {
+// startLongPolls starts one long poll per shard, so that new writes are detected immediately without busy polling. The
+// returned function stops the polls.
+func (h *watchHub) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- newWritesSignal) context.CancelFunc {
 	ctx, cancel := context.WithCancel(ctx)
 	if c == nil {
 		return cancel
@@ -27,8 +27,9 @@ func (h *watchHub) startLongPolls(ctx context.Context, c *view.Configuration, to
 	return cancel
 }
 
-// longPoll signals the hub whenever a shard may have new writes, and polls again once the hub has fetched them.
-func (h *watchHub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- shardSignal) {
+// longPoll repeatedly waits for new writes on one shard. Each time it sends a signal on the channel to, and waits until
+// the receiver has fetched the writes.
+func (h *watchHub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- newWritesSignal) {
 	for _, now, _ := h.currentState(); ctx.Err() == nil; {
 		known := now.known
 		request := wire.Listing{Epoch: c.Epoch, Since: &wire.Since{
@@ -38,7 +39,7 @@ func (h *watchHub) longPoll(ctx context.Context, c *view.Configuration, id shard
 		h.engine.submit(ctx, call, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &request)})
 		answered := call.response.Status == wire.StatusAnswered
 		call.release()
-		signal := make(shardSignal)
+		signal := make(newWritesSignal)
 		select {
 		case to <- signal:
 		case <-ctx.Done():
@@ -59,8 +60,9 @@ func (h *watchHub) longPoll(ctx context.Context, c *view.Configuration, id shard
 	}
 }
 
-// drainSignals appends the signals that are already pending, so that one fetch serves them all.
-func drainSignals(all []shardSignal, from <-chan shardSignal) []shardSignal {
+// drainSignals receives, without blocking, all signals that are waiting on from and appends them to all. One fetch of
+// new writes then handles them together.
+func drainSignals(all []newWritesSignal, from <-chan newWritesSignal) []newWritesSignal {
 	for {
 		select {
 		case n := <-from:

@@ -9,15 +9,16 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// A watch event stays in memory until the client has read it. The entries that a watcher fetches to catch up are its
-// own copies, so they count against the event budget. The hub's updates are shared by all watchers, and count only if
-// they are still being sent after the hub has removed them from its buffer.
+// A watch event stays in memory until the client has read it. The entries that a watcher fetches to catch up are
+// private copies, so they count against the memory budget for events. The updates that the watchHub buffers are shared
+// by all watchers, and count only if they are still being sent after they were evicted from that buffer.
 
 const (
 	// entryOverhead is the approximate memory of an entry apart from its key and value, in bytes.
 	entryOverhead = 100
-	// batchMemory is the minimum reservation for a catch-up that needs several requests to the shards. It has room for
-	// a full page of entries, plus the response that overflows the page.
+	// batchMemory is the minimum memory, in bytes, that a watcher reserves when fetching its missed writes takes
+	// several requests to the shards. It has room for a full page of entries, plus the response that overflows the
+	// page.
 	batchMemory = 2 * maxPageBytes
 	// stallTimeout is how long a client may stop reading a large event while other watchers wait for memory.
 	stallTimeout = 2 * time.Second
@@ -37,12 +38,14 @@ func (w *watcher) releaseMemory() {
 	w.reserved = 0
 }
 
-// reservePageMemory reserves memory for the entries of p, and reports whether there was enough. Small pages need no
-// reservation; others reserve at least minSize bytes. If there is not enough memory, a watcher that already holds
-// batchMemory should send the entries immediately, so that a long catch-up never starts over. For any other watcher
-// this method sets w.lacking, and the caller must discard p and call awaitMemory.
+// reservePageMemory reserves memory for the fetched entries in p, and reports whether there was enough. A small page
+// needs no reservation; for any other it reserves at least minSize bytes.
+//
+// If there was not enough memory, the caller checks w.lacking. If it is zero, the watcher already holds batchMemory
+// bytes and should send the entries immediately, so that a long catch-up never starts over. Otherwise the caller must
+// discard p and call awaitMemory.
 func (w *watcher) reservePageMemory(p *page.Page, minSize int64) bool {
-	size := chargeableBytes(p.Size() + entryOverhead*len(p.Entries()))
+	size := bytesToReserve(p.Size() + entryOverhead*len(p.Entries()))
 	if size == 0 {
 		return true
 	}
@@ -54,8 +57,8 @@ func (w *watcher) reservePageMemory(p *page.Page, minSize int64) bool {
 	return fits
 }
 
-// awaitMemory waits until the memory that the last catch-up failed to reserve, if any, is available. It returns false
-// on a timeout or if the client has disconnected.
+// awaitMemory blocks until it has reserved the w.lacking bytes that an earlier attempt could not reserve. It returns
+// false on a timeout or if the client has disconnected.
 func (w *watcher) awaitMemory(ctx context.Context) bool {
 	if w.lacking == 0 {
 		return true
@@ -68,20 +71,21 @@ func (w *watcher) awaitMemory(ctx context.Context) bool {
 	return true
 }
 
-// retainUpdate accounts for the memory of an update that the watcher is about to process. If it returns true, the
-// caller must call unpinUpdate afterwards. If it returns false, the watcher must catch up from the shards instead.
+// retainUpdate charges the memory budget for a batch of writes that the watcher is about to send. If it returns true,
+// the caller must call unpinUpdate afterwards. If it returns false, the watcher cannot use the batch, and must fetch
+// the writes from the shards instead.
 func (w *watcher) retainUpdate(update *watchUpdate) bool {
 	if !w.ahead.IsZero() { // the entries will be added to w.held
-		if w.heldSize += update.size; !w.tryReserveMemory(chargeableBytes(w.heldSize)) {
+		if w.heldSize += update.size; !w.tryReserveMemory(bytesToReserve(w.heldSize)) {
 			return false
 		}
 	}
 	return w.handler.hub.pinUpdate(update, &w.handler.events)
 }
 
-// sendOrAbortIfStalled calls send and reports whether it succeeded. While a large event is being sent, it aborts the
-// stream if the client stops reading and other watchers are waiting for memory, or if revoked is closed. revoked is nil
-// unless the event comes from a large update of the hub.
+// sendOrAbortIfStalled calls send to send a watch event, and reports whether it succeeded. To free the memory of a
+// large event, it aborts the stream if the client stops reading while other watchers wait for memory, or if the channel
+// revoked is closed. revoked is the field of a large watchUpdate, and nil for other events.
 func (w *watcher) sendOrAbortIfStalled(revoked <-chan struct{}, send func() bool) bool {
 	if w.reserved == 0 && revoked == nil {
 		return send()
@@ -89,7 +93,7 @@ func (w *watcher) sendOrAbortIfStalled(revoked <-chan struct{}, send func() bool
 	var guard sync.WaitGroup
 	done := make(chan struct{})
 	guard.Go(func() {
-		if w.waitUntilMustAbort(revoked, done) {
+		if w.waitForStallOrRevocation(revoked, done) {
 			w.abort()
 		}
 	})
@@ -99,9 +103,9 @@ func (w *watcher) sendOrAbortIfStalled(revoked <-chan struct{}, send func() bool
 	return sent && !w.aborted
 }
 
-// waitUntilMustAbort blocks while an event is being sent. It returns true as soon as the stream must be aborted to free
-// its memory, or false when done is closed.
-func (w *watcher) waitUntilMustAbort(revoked, done <-chan struct{}) bool {
+// waitForStallOrRevocation blocks while an event is being sent. It returns true as soon as the stream must be aborted
+// to free its memory, or false when done is closed.
+func (w *watcher) waitForStallOrRevocation(revoked, done <-chan struct{}) bool {
 	timer := time.NewTimer(stallTimeout)
 	defer timer.Stop()
 	for {
@@ -119,11 +123,11 @@ func (w *watcher) waitUntilMustAbort(revoked, done <-chan struct{}) bool {
 	}
 }
 
-// pinUpdate records that a watcher is sending update. If the hub drops update from its buffer before unpinUpdate is
-// called, its memory is reserved from b. pinUpdate returns false if the hub has already dropped it. Small updates
-// are not tracked.
+// pinUpdate records that a watcher is sending update, which keeps it in memory. If update is evicted from the
+// watchHub's buffer before unpinUpdate is called, its memory is charged to the budget b. pinUpdate returns false if
+// update has already been evicted. Small updates are not tracked.
 func (h *watchHub) pinUpdate(update *watchUpdate, b *budget.Budget) bool {
-	if chargeableBytes(update.size) == 0 {
+	if bytesToReserve(update.size) == 0 {
 		return true
 	}
 	h.mu.Lock()
@@ -140,7 +144,7 @@ func (h *watchHub) pinUpdate(update *watchUpdate, b *budget.Budget) bool {
 
 // unpinUpdate records that a watcher has finished sending an update that it had pinned.
 func (h *watchHub) unpinUpdate(update *watchUpdate) {
-	if chargeableBytes(update.size) == 0 {
+	if bytesToReserve(update.size) == 0 {
 		return
 	}
 	h.mu.Lock()
@@ -150,7 +154,8 @@ func (h *watchHub) unpinUpdate(update *watchUpdate) {
 	}
 }
 
-// markDropped records that the update has left the hub's buffer. The caller holds the hub's mutex.
+// markDropped records that the update was evicted from the watchHub's buffer. If watchers are still sending it, it
+// reserves memory for the update, or aborts them if there is none. The caller holds watchHub.mu.
 func (update *watchUpdate) markDropped() {
 	if update.dropped = true; update.senders > 0 && !update.memory.TryGrow(int64(update.size)) {
 		close(update.revoked)

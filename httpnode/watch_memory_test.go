@@ -177,7 +177,7 @@ func TestStalledUpdates(t *testing.T) {
 // TestBacklogIsSmall checks that a watcher takes large updates from the hub one at a time, and misses none.
 func TestBacklogIsSmall(t *testing.T) {
 	h := newWatchHub(nil, 1)
-	h.tryBeginRun(watchUpdate{})
+	h.tryMarkRunning(watchUpdate{})
 	topic, _ := h.subscribe("")
 	next, _, _ := h.currentState()
 	for _, size := range []int{1, 1, sceneValue, sceneValue, 1} {

@@ -106,8 +106,9 @@ func newEventStream(allowed context.Context, w http.ResponseWriter, q watchQuery
 	return s
 }
 
-// reject writes an error response, unless the stream has already begun. Any status but 200 closes an EventSource
-// permanently, so a browser instead gets a stream that ends at once, which makes it retry.
+// reject refuses a watch request, unless the stream has already begun. Most clients get an error response. A browser
+// instead gets a 200 response that ends immediately, because its EventSource retries after that but gives up
+// permanently on any other status.
 func (s *eventStream) reject(r *http.Request, reason string) {
 	switch {
 	case !s.wrote.IsZero():
@@ -129,8 +130,8 @@ func (s *eventStream) sendEventOrKeepAlive(entries []wire.Entry, token string) b
 	return s.writeAndFlush(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), token))
 }
 
-// sendEvent sends entries as one server-sent event. If more is true, further entries follow, and the event has no id or
-// token, because the client's state is not causally complete until they arrive.
+// sendEvent sends entries as one server-sent event. more means that further entries follow, on which these may causally
+// depend. Such an event has no ID or causal token, because the client must not resume from it.
 func (s *eventStream) sendEvent(entries []wire.Entry, token string, more bool) bool {
 	out := s.buffer[:0]
 	if s.more = more; !more {
@@ -219,8 +220,8 @@ func (s *eventStream) abort() {
 	_ = s.controller.SetWriteDeadline(time.Unix(1, 0))
 }
 
-// writeAndFlush sends out and flushes it. It returns false if the client has disconnected, stopped reading or lost its
-// permission.
+// writeAndFlush writes the bytes in out to the client and flushes them. It returns false if the client has
+// disconnected, stopped reading or lost its permission.
 func (s *eventStream) writeAndFlush(out []byte) bool {
 	_, err := s.Write(out)
 	if s.buffer = out[:0]; cap(out) > maxPooledBytes {

@@ -1,6 +1,7 @@
 package httpnode
 
-// watchTopic groups the watchers of one key prefix. An update wakes only the topics whose keys it affects.
+// watchTopic groups the watchers of one key prefix, so that a write wakes only the watchers whose prefix matches its
+// key.
 type watchTopic struct {
 	prefix   string
 	watchers int           // number of watchers of the prefix
@@ -14,7 +15,7 @@ func (t *watchTopic) wakeWatchers() {
 	t.more = make(chan struct{})
 }
 
-// affectedTopics returns the topics that an update affects.
+// affectedTopics returns the groups of watchers whose prefix matches at least one key in update.
 func (h *watchHub) affectedTopics(update *watchUpdate) (topics []*watchTopic) {
 	seen := make(map[*watchTopic]bool)
 	for i := range update.entries {

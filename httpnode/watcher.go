@@ -26,8 +26,8 @@ const (
 	partitionGrace        = 3 * time.Second // how long a stream continues on a partitioned node
 )
 
-// watcher sends one client the watch events for a key prefix. After each event with an id, the client's state is
-// causally complete.
+// watcher streams the writes under a key prefix to one client. After each event that has an ID, the client has also
+// received all watched writes on which the earlier events causally depend.
 type watcher struct {
 	*eventStream
 	handler *listHandler
@@ -43,12 +43,14 @@ type watcher struct {
 
 	topic *watchTopic
 	next  int // sequence number of the next update to read from the hub
-	// newest holds, by key, the timestamps of entries that the client received before the hub fetched them, so that
-	// older entries from the hub are skipped. It is nil once the hub has caught up.
+	// newest holds, by key, the timestamps of entries that this watcher fetched and sent before the shared watchHub had
+	// them. It is used to skip older entries that the watchHub publishes later, and is nil once the watchHub has caught
+	// up.
 	newest map[string]wire.Entry
 
-	// Timestamps cannot show which version of a counter, a set or a transaction's key is newer. If the cluster has any
-	// such data, a client that has seen more writes than the hub gets no events until the hub has caught up.
+	// These fields are used while the client has seen more writes than the shared watchHub. If the cluster has
+	// counters, sets or transactions, timestamps cannot show which version of a key is newer. The client then gets no
+	// events until the watchHub has caught up.
 	ahead    time.Time    // when the client got ahead of the hub; zero if it is not ahead
 	held     []wire.Entry // entries from the hub, held back while the client is ahead
 	heldSize int          // total bytes of the updates that those entries come from
@@ -82,7 +84,7 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
 		watch.writeHeader()
 	default:
 		watch.resumeFromClientState(tokens)
-		for watch.catchUp(ctx) && watch.forwardHubUpdates(ctx) {
+		for watch.catchUp(ctx) && watch.streamPublishedUpdates(ctx) {
 		}
 		reason := "Not all shards can list their keys at the moment; try again later"
 		if watch.lacking > 0 {
@@ -105,7 +107,7 @@ func (h *listHandler) notServingReason() string {
 // error.
 func (w *watcher) resumeFromClientState(tokens string) {
 	list := strings.Fields(strings.ReplaceAll(tokens+","+w.seen, ",", " "))
-	w.tokens = strings.Join(w.handler.engine.filterClusterTokens(list), ",")
+	w.tokens = strings.Join(w.handler.engine.keepTokensOfThisCluster(list), ",")
 	if c := w.handler.engine.currentConfiguration(); c != nil && w.lastEventID != "" {
 		if known, err := page.Resume(c, w.lastEventID); err == nil {
 			w.known, w.token, w.all = *known, w.lastEventID, false
@@ -122,8 +124,9 @@ func (w *watcher) resetToFullSnapshot() {
 	w.known, w.token, w.all = page.Known{}, "", true
 }
 
-// catchUp sends the client the events that it has missed, and attaches it to the hub. It returns false if the client
-// is gone or the events cannot be fetched.
+// catchUp fetches the writes that the client has missed from the shards and sends them, until the watcher can continue
+// from the buffer of the shared watchHub. It returns false if the client has disconnected or the writes cannot be
+// fetched.
 func (w *watcher) catchUp(ctx context.Context) bool {
 	defer w.releaseCatchUpSlot()
 	w.held, w.heldSize = nil, 0
@@ -170,7 +173,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		entries := w.takeEntries(p, hub.known.Vector, running)
 		slices.SortFunc(entries, compareEntriesByTime)
 		_, _, token := p.End()
-		w.known, w.token, w.asOf = p.Known(), string(token), f.completeUntil(w.asOf)
+		w.known, w.token, w.asOf = p.Known(), string(token), f.allWritesSeenUntil(w.asOf)
 		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.token) })
 		w.releaseMemory()
 		switch {
@@ -179,7 +182,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		case !running:
 			w.handler.hub.start(watchUpdate{known: w.known, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
-			if w.next, w.ahead = next, (time.Time{}); p.Traces() != 0 && !w.isCoveredBy(&hub) {
+			if w.next, w.ahead = next, (time.Time{}); p.Traces() != 0 && !w.sentWritesIncludedIn(&hub) {
 				w.ahead, w.newest = time.Now(), nil
 			}
 			return true
@@ -188,13 +191,13 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 	return false
 }
 
-// takeEntries removes and returns the entries of a page. If the hub is running, it records in w.newest the entries that
-// the hub has not fetched yet.
+// takeEntries removes and returns the entries of p. hub is the version vector of the writes that the shared watchHub
+// has fetched. If the watchHub is running, entries that it has not fetched yet are recorded in w.newest.
 func (w *watcher) takeEntries(p *page.Page, hub causal.Vector, running bool) []wire.Entry {
 	entries := p.Drain()
 	for _, e := range entries {
 		if running && !hub.Covers(e.Dot) {
-			// Omit Key, which would keep the shard's whole response in memory.
+			// Store only the timestamp and the write ID. Storing e.Key would keep the shard's whole response in memory.
 			w.newest[string(e.Key)] = wire.Entry{Clock: e.Clock, Dot: e.Dot}
 		}
 	}
@@ -229,9 +232,9 @@ func sleepUnlessDone(ctx context.Context, d time.Duration) {
 	}
 }
 
-// forwardHubUpdates sends the client each of the hub's updates for its key prefix. It returns true if the client has
-// fallen behind and must catch up, and false if the stream must end.
-func (w *watcher) forwardHubUpdates(ctx context.Context) bool {
+// streamPublishedUpdates streams to the client the new writes under its key prefix, as the shared watchHub publishes
+// them. It returns true if the client has fallen behind and must catch up, and false if the stream must end.
+func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 	heartbeat := time.NewTimer(rand.N(w.heartbeat)) // jitter, since thousands of watchers may start together
 	defer heartbeat.Stop()
 	for quiet := false; ; {
@@ -243,7 +246,7 @@ func (w *watcher) forwardHubUpdates(ctx context.Context) bool {
 			if !w.retainUpdate(m) {
 				return true
 			}
-			sent := w.sendHubEntries(w.applyUpdate(m), m.revoked)
+			sent := w.sendPublishedEntries(w.applyUpdate(m), m.revoked)
 			if w.handler.hub.unpinUpdate(m); !sent {
 				return false
 			}
@@ -253,7 +256,7 @@ func (w *watcher) forwardHubUpdates(ctx context.Context) bool {
 		}
 		var poll <-chan time.Time // poll, since updates of other topics do not wake the watcher
 		if !w.ahead.IsZero() {
-			if !w.sendHubEntries(w.bufferUntilHubCatchesUp(&backlog.now), nil) {
+			if !w.sendPublishedEntries(w.bufferWhileClientIsAhead(&backlog.now), nil) {
 				return false
 			}
 			if !w.ahead.IsZero() && time.Since(w.ahead) > hubStallTimeout {
@@ -280,8 +283,9 @@ func (w *watcher) forwardHubUpdates(ctx context.Context) bool {
 	}
 }
 
-// sendHubEntries sends entries from the hub, if there are any. It returns false if the stream must end.
-func (w *watcher) sendHubEntries(entries []wire.Entry, revoked <-chan struct{}) bool {
+// sendPublishedEntries sends the client one event with entries that the watchHub has published, unless there are none.
+// It returns false if the stream must end.
+func (w *watcher) sendPublishedEntries(entries []wire.Entry, revoked <-chan struct{}) bool {
 	sent := len(entries) == 0 || w.sendOrAbortIfStalled(revoked, func() bool { return w.sendEvent(entries, w.token, false) })
 	if w.ahead.IsZero() {
 		w.heldSize = 0
@@ -290,19 +294,20 @@ func (w *watcher) sendHubEntries(entries []wire.Entry, revoked <-chan struct{}) 
 	return sent
 }
 
-// isCoveredBy reports whether the hub, as of update, has fetched all writes that the client has been sent.
-func (w *watcher) isCoveredBy(update *watchUpdate) bool {
+// sentWritesIncludedIn reports whether update and the updates before it include every write that the client has been
+// sent.
+func (w *watcher) sentWritesIncludedIn(update *watchUpdate) bool {
 	c := w.handler.engine.currentConfiguration()
 	known := causal.Context{Epoch: w.known.Epoch, Vector: w.known.Vector}
 	return c != nil && hidden.Includes(c, &update.known.Context, &known)
 }
 
-// bufferUntilHubCatchesUp replaces applyUpdate while the client has seen more writes than the hub. It buffers the
-// entries of each update and returns nil until the hub has caught up. It then returns the latest buffered entry of each
-// key.
-func (w *watcher) bufferUntilHubCatchesUp(update *watchUpdate) (entries []wire.Entry) {
+// bufferWhileClientIsAhead handles an update while the client has seen more writes than the shared watchHub has
+// fetched. It buffers the update's entries and returns nil, until an update includes all writes that the client has
+// seen. It then returns the latest buffered entry of each key.
+func (w *watcher) bufferWhileClientIsAhead(update *watchUpdate) (entries []wire.Entry) {
 	w.held = append(w.held, update.entries...)
-	if !w.isCoveredBy(update) {
+	if !w.sentWritesIncludedIn(update) {
 		return nil
 	}
 	seen := make(map[string]bool)
@@ -326,7 +331,7 @@ func (w *watcher) shouldReconnectElsewhere() bool {
 // client.
 func (w *watcher) applyUpdate(update *watchUpdate) (entries []wire.Entry) {
 	if !w.ahead.IsZero() {
-		return w.bufferUntilHubCatchesUp(update)
+		return w.bufferWhileClientIsAhead(update)
 	}
 	w.asOf = update.asOf
 	for _, e := range update.entries {

@@ -49,7 +49,7 @@ func testCheckedBackup(t *testing.T, path string) {
 	if err := os.WriteFile(path+partSuffix, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, say := command(t, exitFailed, "restore", path, path+partSuffix, "--check"); !strings.Contains(say, path+partSuffix+": corrupt or truncated") || out != "" {
+	if out, say := command(t, exitFailed, "restore", path, path+partSuffix, "--check"); !strings.Contains(say, path+partSuffix+": the file is corrupt or truncated") || out != "" {
 		t.Error(out, say)
 	}
 	if err := os.Remove(path + partSuffix); err != nil {

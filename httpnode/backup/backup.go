@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// Format is the newest file format. A file declares the lowest format that can represent its contents.
+// Format is the newest version of the backup file format. Each file is written with the oldest version that can
+// represent its contents.
 const (
 	Format      = 2 // adds expiring keys
 	firstFormat = 1
@@ -29,7 +30,7 @@ const (
 	summaryBlock = 't' // JSON
 )
 
-// Block sizes in bytes. An entry is never split across blocks.
+// Sizes, in bytes, of the checksummed blocks of a backup file. An entry is never split across blocks.
 const (
 	blockSize    = 256 << 10 // target size
 	maxBlockSize = 64 << 20  // enough for the largest key and value
@@ -38,8 +39,8 @@ const (
 // Errors returned by a Reader. They are wrapped with details.
 var (
 	ErrForeign = errors.New("backup: not a Sequitur backup file")
-	ErrNewer   = errors.New("backup: written by a newer release")
-	ErrDamaged = errors.New("backup: corrupt or truncated")
+	ErrNewer   = errors.New("backup: the file was written by a newer release")
+	ErrDamaged = errors.New("backup: the file is corrupt or truncated")
 )
 
 // Header describes the origin of a backup.

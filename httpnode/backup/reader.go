@@ -52,7 +52,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 	}
 	kind, payload, err := r.readBlock()
 	if err == nil && (kind != headerBlock || json.Unmarshal(payload, &r.Header) != nil) {
-		err = damagedErrorf("the header is missing")
+		err = damagedErrorf("the header block is missing or is not valid JSON")
 	}
 	r.Header.Expiring = format > firstFormat
 	return r, err
@@ -71,12 +71,12 @@ func (r *Reader) Next() (core.Saved, error) {
 		case kind == summaryBlock:
 			return core.Saved{}, r.checkSummary(payload)
 		default:
-			return core.Saved{}, damagedErrorf("unexpected block of kind %q", kind)
+			return core.Saved{}, damagedErrorf("expected a block of entries or the summary, got a block of kind %q", kind)
 		}
 	}
 	s := core.ReadSaved(&r.rest)
 	if r.rest.Err() != nil {
-		return core.Saved{}, damagedErrorf("an entry cannot be decoded")
+		return core.Saved{}, damagedErrorf("a key-value entry cannot be decoded")
 	}
 	if s.Deleted {
 		r.Summary.Deletions++
@@ -91,7 +91,7 @@ func (r *Reader) Next() (core.Saved, error) {
 func (r *Reader) checkSummary(payload []byte) error {
 	var want Summary
 	if json.Unmarshal(payload, &want) != nil || want != r.Summary {
-		return damagedErrorf("the summary is %s, but the contents are %+v", payload, r.Summary)
+		return damagedErrorf("the summary block records the counts %s, but the entries read add up to %+v", payload, r.Summary)
 	}
 	_, err := r.from.ReadByte()
 	if err == nil {
@@ -124,7 +124,7 @@ func (r *Reader) readBlock() (kind byte, payload []byte, err error) {
 	return text[0], text[1:size], nil
 }
 
-// readError converts an unexpected end of file to ErrDamaged.
+// readError returns an ErrDamaged error if err is an unexpected end of file, and otherwise returns err.
 func (r *Reader) readError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return damagedErrorf("the file ends after %d entries", r.Summary.Keys+r.Summary.Deletions)

@@ -27,18 +27,21 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	return l.durable
 }
 
-// maxPostpone is the longest delay for records on which no response or message depends. They are delayed because a sync
-// costs as much as writing many records, and holds up the syncs that clients are waiting for.
+// maxPostpone is the longest time for which the log delays syncing records that no response or message is waiting for.
+// Delaying them helps because a sync costs as much as writing many records, and holds up the syncs that clients are
+// waiting for.
 const maxPostpone = 10 * time.Millisecond
 
-// Postpone lets the records of the next Append wait until another Append or Hurry, for at most maxPostpone.
+// Postpone allows the log to delay syncing the records of the next Append, for at most maxPostpone. A later Append
+// without Postpone, or a call to Hurry, ends the delay.
 func (l *Log) Postpone() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.postponed = true
 }
 
-// Hurry makes the writer commit all appended records as soon as possible.
+// Hurry ends any delay that Postpone allowed, so that all appended records are committed and synced as soon as
+// possible.
 func (l *Log) Hurry() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -51,7 +54,7 @@ func (l *Log) wakeWriterLocked() {
 	l.work.Signal()
 }
 
-// busyGroupRecords is the number of records in a group at which the log is considered to be under load.
+// busyGroupRecords is the number of records in one group commit at which the log is considered to be under load.
 const busyGroupRecords = 16
 
 // runCommitLoop is the group commit loop. The records appended during one commit form the next group.
@@ -59,7 +62,7 @@ func (l *Log) runCommitLoop() {
 	defer close(l.written)
 	batch := l.store.db.NewBatch()
 	for g, busy := new(commitGroup), false; ; {
-		position, more := l.takePendingGroup(g, busy)
+		position, more := l.takePendingRecords(g, busy)
 		if !more {
 			return
 		}
@@ -90,17 +93,17 @@ func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position) error {
 	return l.watermark.setPosition(position)
 }
 
-// takePendingGroup waits until there are records to write, and swaps them into the empty group g. more is false once
-// the log is closing and everything is written.
-func (l *Log) takePendingGroup(g *commitGroup, busy bool) (position core.Position, more bool) {
+// takePendingRecords waits until there are appended records to commit, and moves them into g, which must be empty. more
+// is false once the log is closing and all records are written.
+func (l *Log) takePendingRecords(g *commitGroup, busy bool) (position core.Position, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for (l.end == l.durable || !l.wanted) && !l.closing {
 		l.wanted = false
 		l.work.Wait()
 	}
-	// Yield to goroutines that are about to append, so that groups grow with the load. Without load, yielding would
-	// only wake another thread.
+	// Under load, yield to goroutines that are about to append, so that one commit covers more records. Without load,
+	// yielding would only wake another thread.
 	if busy {
 		l.mu.Unlock()
 		runtime.Gosched()

@@ -48,7 +48,8 @@ func (l *Log) Snapshot(ctx context.Context, begin func(core.Position) error, rec
 	return l.forEachRecord(ctx, snapshot, record)
 }
 
-// registerSnapshot registers a snapshot. It returns false if the log is not open.
+// registerSnapshot counts a snapshot as in progress, so that closing the log waits for it. It returns false if the log
+// is not open.
 func (l *Log) registerSnapshot() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

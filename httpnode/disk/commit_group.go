@@ -23,7 +23,7 @@ func (g *commitGroup) add(forget bool, records []core.Record) {
 	g.records = append(g.records, records...)
 }
 
-// maxSpareRecords is the largest capacity, in records, that an empty group retains.
+// maxSpareRecords is the largest capacity, in records, of a slice that a commitGroup keeps for reuse after a commit.
 const maxSpareRecords = 1 << 12
 
 func (g *commitGroup) reset() {
@@ -34,8 +34,8 @@ func (g *commitGroup) reset() {
 	g.forget = false
 }
 
-// addToBatch adds the group's records and its end position to an empty Pebble batch. Nearly every Append overwrites the
-// same few records, those with one-byte keys, so only the last version of each of those is added.
+// addToBatch adds the group's records, and the log position after them, to an empty Pebble batch. Records with one-byte
+// keys hold node metadata that nearly every Append overwrites, so only the last version of each is added.
 func (g *commitGroup) addToBatch(batch *pebble.Batch, position core.Position) (err error) {
 	if g.forget {
 		err = batch.DeleteRange(firstRecord, recordsEnd, nil)

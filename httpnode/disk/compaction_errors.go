@@ -18,8 +18,8 @@ const (
 	slowDiskThreshold = 5 * time.Second  // slower writes and syncs are logged
 )
 
-// backgroundStatus tracks failures of Pebble's flushes and compactions.
-type backgroundStatus struct {
+// compactionErrorState tracks failures of Pebble's flushes and compactions.
+type compactionErrorState struct {
 	noSpaceIsFatal bool // do not wait for space to become free
 
 	mu       sync.Mutex
@@ -46,8 +46,8 @@ func (s *logLimiter) allow() bool {
 	return true
 }
 
-// onBackgroundError handles a failed flush or compaction. While the store is being opened the first failure is fatal,
-// because opening waits for the flush.
+// onBackgroundError handles a failed flush or compaction in Pebble. While the database is being opened the first
+// failure is fatal, because opening waits for a flush and would otherwise hang.
 func (s *pebbleStore) onBackgroundError(err error) {
 	c := &s.background
 	c.mu.Lock()
@@ -66,7 +66,8 @@ func (s *pebbleStore) onBackgroundError(err error) {
 	}
 }
 
-// onBackgroundDone clears the error after a successful flush or compaction. Failures also go to onBackgroundError.
+// onBackgroundDone is called when a flush or compaction ends, and clears the recorded error if it succeeded. Pebble
+// reports failures to onBackgroundError as well.
 func (s *pebbleStore) onBackgroundDone(err error) {
 	if err != nil {
 		return
@@ -90,8 +91,8 @@ func (s *pebbleStore) isOutOfSpace() bool {
 	return isNoSpace(s.background.err)
 }
 
-// throttleRetry waits until retryInterval has passed since the last failure. It must be called where Pebble holds no
-// lock.
+// throttleRetry slows down Pebble's retries of a failed flush or compaction, by sleeping until retryInterval has passed
+// since the last failure. It must be called where Pebble holds no lock.
 func (s *pebbleStore) throttleRetry() {
 	c := &s.background
 	c.mu.Lock()

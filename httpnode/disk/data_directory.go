@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Names within a data directory.
+// Names of the files and subdirectories in a data directory.
 const (
 	markerName    = "SEQUITUR"   // identifies a data directory and its format
 	lockName      = "LOCK"       // locked by the process that uses the directory
@@ -28,7 +28,7 @@ const (
 // directoryFormat is the version of the directory layout. Records are versioned separately.
 const directoryFormat = 1
 
-// Contents of the marker file of a complete directory.
+// Contents of the marker file, which identifies a usable data directory and its format version.
 const (
 	markerText     = "Data directory of a Sequitur node, format "
 	completeMarker = markerText + "1\n"
@@ -37,8 +37,8 @@ const (
 // Errors for a directory that cannot be used. They are wrapped with the directory's name and a remedy.
 var (
 	ErrForeign  = errors.New("disk: not the data directory of a node")
-	ErrNewer    = errors.New("disk: written by a newer release")
-	ErrInUse    = errors.New("disk: in use by another process")
+	ErrNewer    = errors.New("disk: the data directory was written by a newer release")
+	ErrInUse    = errors.New("disk: the data directory is in use by another process")
 	ErrPartial  = errors.New("disk: incomplete restore")
 	ErrOccupied = errors.New("disk: directory not empty")
 	ErrCorrupt  = errors.New("disk: corrupt data")
@@ -59,13 +59,13 @@ func (l *Log) lockDirectory() (err error) {
 			return err
 		}
 	} else if !begun {
-		if other := firstForeignFile(names); other != "" {
+		if other := firstUnexpectedFile(names); other != "" {
 			return fmt.Errorf("%w: %s contains %s; specify a new or empty directory", ErrForeign, l.dir, other)
 		}
 	}
 	if l.lock, err = l.fs.Lock(l.path(lockName)); err != nil {
-		// A held lock fails with EAGAIN, or with a non-system error if this process holds it. Anything else is an IO
-		// error.
+		// If the lock is already taken, the error is EAGAIN, or is not a syscall.Errno if this process holds the lock.
+		// Any other error is an IO failure.
 		if reason := syscall.Errno(0); errors.As(err, &reason) && reason != syscall.EAGAIN {
 			return l.dirError("cannot be written", err)
 		}
@@ -78,11 +78,11 @@ func (l *Log) lockDirectory() (err error) {
 	case err != nil:
 		err = l.dirError("cannot be written", err)
 	case l.filling:
-		err = l.prepareFill()
+		err = l.prepareDirectoryForRestore()
 	case !begun:
-		err = l.writeMarker(completeMarker)
+		err = l.writeMarkerFile(completeMarker)
 	default:
-		err = l.checkMarker()
+		err = l.checkMarkerFile()
 	}
 	if err != nil {
 		return errors.Join(err, l.lock.Close())
@@ -125,9 +125,9 @@ func (l *Log) dirError(problem string, err error) error {
 	return fmt.Errorf("disk: the data directory %s %s: %w", l.dir, problem, err)
 }
 
-// firstForeignFile returns the quoted name of a file that does not belong in a new data directory, or "". An
+// firstUnexpectedFile returns the quoted name of a file that does not belong in a new data directory, or "". An
 // interrupted start may leave the lock and a temporary marker, and some file systems have a lost+found.
-func firstForeignFile(names []string) string {
+func firstUnexpectedFile(names []string) string {
 	for _, name := range names {
 		if name != lockName && name != markerName+tmpSuffix && name != "lost+found" {
 			return strconv.Quote(name)
@@ -136,8 +136,9 @@ func firstForeignFile(names []string) string {
 	return ""
 }
 
-// writeMarker writes the marker file. A marker is always written before any data.
-func (l *Log) writeMarker(text string) error {
+// writeMarkerFile writes the marker file, which identifies the directory as a node's data directory. It is always
+// written before any data.
+func (l *Log) writeMarkerFile(text string) error {
 	if err := writeFileAtomically(l.fs, l.path(markerName), []byte(text)); err != nil {
 		return l.dirError("cannot be written", err)
 	}
@@ -163,7 +164,7 @@ func writeFileAtomically(fs vfs.FS, path string, text []byte) error {
 	return syncDirectory(fs, fs.PathDir(path))
 }
 
-func (l *Log) checkMarker() error {
+func (l *Log) checkMarkerFile() error {
 	text, err := readFile(l.fs, l.path(markerName))
 	if err != nil {
 		return l.dirError("cannot be read", err)
@@ -193,7 +194,8 @@ func readFile(fs vfs.FS, path string) ([]byte, error) {
 
 func truncateForError(text []byte) []byte { return text[:min(len(text), 64)] }
 
-// moveStoreAside renames the store, which keeps it for inspection and makes room for an empty one.
+// moveStoreAside renames the directory of the Pebble database and returns its new path. The old data stays available
+// for inspection, and an empty database can be created in its place.
 func (l *Log) moveStoreAside() (path string, err error) {
 	path = l.path(asidePrefix + time.Now().UTC().Format("20060102T150405.000"))
 	if err := l.fs.Rename(l.path(storeName), path); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -11,11 +11,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// partialMarker is the content of the marker while a directory is being filled. It names no format, so older releases
-// reject the directory too.
+// partialMarker is the content of the marker file while a backup is being restored into the directory. It has no format
+// number, so that older releases also refuse to open the directory.
 const partialMarker = "Data directory of a Sequitur node, not whole: a restore is under way or was interrupted\n"
 
-// fillBatchBytes is the minimum number of bytes of records that a Filling writes with one sync.
+// fillBatchBytes is how many bytes of records a restore (see Filling) collects before it writes and syncs them.
 const fillBatchBytes = 1 << 20
 
 // Filling is a data directory that is being filled with records, for example by a restore. Until Complete succeeds,
@@ -30,9 +30,9 @@ type Filling struct {
 	reached   chan error // receives nil for each durable position, or one final error
 }
 
-// Vacant returns nil if Fill can use dir: it does not exist, is empty, or holds only the remains of an incomplete
-// Filling. Otherwise it returns ErrOccupied or an operating system error. If fs is nil, the operating system's file
-// system is used.
+// Vacant checks that a backup can be restored into dir with Fill. It returns nil if dir does not exist, is empty, or
+// holds only the files of an interrupted restore. Otherwise it returns ErrOccupied or an operating system error. If fs
+// is nil, the operating system's file system is used.
 func Vacant(fs vfs.FS, dir string) error {
 	if fs == nil {
 		fs = vfs.Default
@@ -49,20 +49,21 @@ func Vacant(fs vfs.FS, dir string) error {
 			return name == markerName || name == storeName || name == watermarkName
 		})
 	}
-	if other := firstForeignFile(names); other != "" {
+	if other := firstUnexpectedFile(names); other != "" {
 		return fmt.Errorf("%w: %s contains %s; restore into a new or empty directory", ErrOccupied, dir, other)
 	}
 	return nil
 }
 
-// isPartialRestore reports whether dir is marked as incomplete.
+// isPartialRestore reports whether the marker file in dir shows that a restore has started but not completed.
 func isPartialRestore(fs vfs.FS, dir string) bool {
 	text, err := readFile(fs, fs.PathJoin(dir, markerName))
 	return err == nil && string(text) == partialMarker
 }
 
-// Fill starts to fill dir, creating it if necessary. It returns the errors of Vacant, or ErrInUse. The caller must
-// close the result.
+// Fill prepares dir as a new data directory, creating it if necessary, and returns a Filling to which the caller adds
+// records, for example from a backup. It returns the same errors as Vacant, or ErrInUse. The caller must close the
+// Filling.
 func Fill(dir string, options Options) (*Filling, error) {
 	l := newLog(dir, options)
 	l.filling = true
@@ -77,14 +78,14 @@ func Fill(dir string, options Options) (*Filling, error) {
 	return f, nil
 }
 
-// prepareFill marks the directory as incomplete before any data is written, and removes the remains of an earlier
-// Filling. It repeats Vacant under the lock, because another process may have used the directory since the first
-// check.
-func (l *Log) prepareFill() error {
+// prepareDirectoryForRestore marks the directory as incomplete before any data is written, and removes the files of an
+// interrupted restore. It checks again, now under the directory lock, that the directory is unused (Vacant), because
+// another process may have used it since the first check.
+func (l *Log) prepareDirectoryForRestore() error {
 	if err := Vacant(l.fs, l.dir); err != nil {
 		return err
 	}
-	err := l.writeMarker(partialMarker)
+	err := l.writeMarkerFile(partialMarker)
 	if err == nil {
 		err = l.fs.RemoveAll(l.path(storeName))
 	}
@@ -121,7 +122,7 @@ func (f *Filling) Complete() error {
 	if err := errors.Join(f.log.closeStore(), f.log.store.err()); err != nil {
 		return f.log.explainError(err)
 	}
-	return f.log.writeMarker(completeMarker)
+	return f.log.writeMarkerFile(completeMarker)
 }
 
 // Close releases the directory and all other resources.

@@ -51,7 +51,7 @@ func fill(fs vfs.FS, records []core.Record) error {
 // hasContent reports whether the directory has files that a new one would not have.
 func hasContent(fs vfs.FS) bool {
 	names, err := fs.List(dir)
-	return err == nil && firstForeignFile(names) != ""
+	return err == nil && firstUnexpectedFile(names) != ""
 }
 
 // TestFillInterrupted crashes a restore at each write, keeping none, some or all unsynced data. The directory must be

@@ -19,7 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
-// Keys in Pebble. The keys of records begin with a nonzero byte.
+// Pebble keys that the log uses for its own purposes. They cannot collide with the keys of records, which begin with a
+// nonzero byte.
 var (
 	positionKey = []byte{0} // holds the position of the last batch: 8 bytes, big-endian
 	firstRecord = []byte{1}
@@ -28,8 +29,8 @@ var (
 
 // Options configures Open and Fill. The zero value is ready to use.
 type Options struct {
-	// SetAside moves corrupt data into a subdirectory, where it is kept, instead of failing. The node then starts
-	// without data.
+	// SetAside selects what happens if the stored data is corrupt. If it is true, the data is moved into a subdirectory
+	// and the node starts empty. Otherwise loading the data fails.
 	SetAside bool
 
 	// MinFree is the free space, in bytes, below which the node starts no new writes. If 0, it is DefaultMinFree or a
@@ -55,7 +56,7 @@ type Log struct {
 	lock      io.Closer // the lock on the data directory
 
 	watermark   *watermarkFile
-	known       durableMark // contents of the watermark file when the log was opened
+	known       syncWatermark // contents of the watermark file when the log was opened
 	store       *pebbleStore
 	storeClosed bool // set by closeStore
 	advanced    func(core.Position, error)
@@ -134,8 +135,8 @@ func (l *Log) openStore(readOnly bool) (*pebbleStore, error) {
 	return s, l.explainError(err)
 }
 
-// readRecords opens the database read-only and returns all records and their position. It returns ErrCorrupt if data
-// that the watermark records as synced is missing.
+// readRecords opens the database read-only, and returns all records and the log position after them. It returns
+// ErrCorrupt if data is missing that was synced according to the watermarkFile.
 func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	switch info, err := l.fs.Stat(l.path(storeName)); {
 	case errors.Is(err, os.ErrNotExist) && l.known.position == 0:
@@ -151,21 +152,21 @@ func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	s, err := l.openStore(forReading)
 	switch {
 	case errors.Is(err, pebble.ErrDBDoesNotExist) && l.known.position == 0:
-		return nil, 0, l.checkUninitialized()
+		return nil, 0, l.checkNoDataWithoutManifest()
 	case err != nil:
 		return nil, 0, err
 	}
-	records, position, err := s.readAllRecords(l.countRestored)
+	records, position, err := s.readAllRecords(l.countRestoredRecord)
 	if err == nil && position < l.known.position {
-		err = fmt.Errorf("the data ends at position %d, but was synced up to %d", position, l.known.position)
+		err = fmt.Errorf("synced data is missing: the log ends at position %d, but was synced up to position %d", position, l.known.position)
 	}
 	return records, position, l.explainError(errors.Join(err, s.close()))
 }
 
-// checkUninitialized is called if Pebble's directory has no manifest and the watermark records no synced data. That is
-// legitimate only if the first start crashed before Pebble had created the database. It therefore returns ErrCorrupt if
-// any sstable or write-ahead log file has contents.
-func (l *Log) checkUninitialized() error {
+// checkNoDataWithoutManifest is called if Pebble's directory has no manifest and the watermark records no synced data.
+// That is legitimate only if the first start crashed before Pebble had created the database. It therefore returns
+// ErrCorrupt if any sstable or write-ahead log file has contents.
+func (l *Log) checkNoDataWithoutManifest() error {
 	names, err := l.fs.List(l.path(storeName))
 	if err != nil {
 		return l.explainError(err)
@@ -179,14 +180,14 @@ func (l *Log) checkUninitialized() error {
 			return l.explainError(err)
 		}
 		if info.Size() > 0 { // Pebble creates its first log before the manifest is valid, but writes to it only afterwards
-			return l.explainError(fmt.Errorf("the database has the file %s but no manifest", name))
+			return l.explainError(fmt.Errorf("the Pebble database has the data file %s but no manifest file", name))
 		}
 	}
 	return nil
 }
 
-// countRestored counts a restored record and periodically logs the progress.
-func (l *Log) countRestored() {
+// countRestoredRecord counts a restored record and periodically logs the progress.
+func (l *Log) countRestoredRecord() {
 	const often, interval = 1 << 12, 2 * time.Second
 	n := l.restored.Add(1)
 	if n%often != 0 {
@@ -204,7 +205,7 @@ func (l *Log) countRestored() {
 // Restored returns the number of records that Restore has read so far. It may be called concurrently with Restore.
 func (l *Log) Restored() uint64 { return l.restored.Load() }
 
-// discardDamagedStore sets the damaged store aside, so that an empty one takes its place.
+// discardDamagedStore moves the corrupt database into a subdirectory, so that an empty one takes its place.
 func (l *Log) discardDamagedStore(damage error) error {
 	aside, err := l.moveStoreAside()
 	if err != nil {
@@ -249,7 +250,7 @@ const DefaultMinFree = 256 << 20 // bytes
 func (l *Log) Space() (free, minFree uint64, err error) {
 	usage, err := l.fs.GetDiskUsage(l.dir)
 	if err != nil {
-		return 0, 0, fmt.Errorf("disk: the file system of %s: %w", l.dir, err)
+		return 0, 0, fmt.Errorf("disk: cannot get the disk usage of %s: %w", l.dir, err)
 	}
 	if usage.TotalBytes == 0 { // for example ramfs and some network file systems
 		return 0, 0, fmt.Errorf("disk: the file system of %s does not report its size", l.dir)
@@ -263,8 +264,8 @@ func (l *Log) Space() (free, minFree uint64, err error) {
 	return free, minFree, nil
 }
 
-// reportFailure passes a failure of the store to advanced. It runs in its own goroutine, because Pebble may hold its
-// locks when it detects the failure.
+// reportFailure reports a fatal database error to the callback that was passed to Start. It runs in its own goroutine,
+// because Pebble may hold its locks when it detects the error.
 func (l *Log) reportFailure() {
 	select {
 	case <-l.store.failed:
@@ -291,7 +292,7 @@ func (l *Log) closeStore() error {
 		return nil
 	}
 	l.storeClosed = true
-	_ = l.store.runUnlessFailed(func() error { // reportFailure reports the error
+	_ = l.store.runUntilFatalError(func() error { // reportFailure reports the error
 		if l.written != nil {
 			<-l.written
 		}

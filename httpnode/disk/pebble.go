@@ -18,7 +18,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Pebble's sizes, in bytes. The cache is small because a node serves reads from memory.
+// Sizes of Pebble's in-memory structures, in bytes. The block cache is small because a node serves reads from its own
+// memory.
 const (
 	memTableSize = 16 << 20
 	cacheSize    = 1 << 20
@@ -39,11 +40,11 @@ type pebbleStore struct {
 	open  atomic.Bool // pebble.Open has returned
 	ready atomic.Bool // openStore has succeeded
 
-	background backgroundStatus
+	background compactionErrorState
 	slow       logLimiter // for slow-disk warnings
 }
 
-// Modes of openStore. Opening for reading does not modify the directory.
+// Values for the readOnly argument of openStore. Opening for reading does not modify the directory.
 const (
 	forReading = true
 	forWriting = false
@@ -56,7 +57,7 @@ func openPebbleStore(l *Log, readOnly bool) (*pebbleStore, error) {
 	// Pebble adds slow-disk checks only to its default file system.
 	var fs vfs.FS
 	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowDiskThreshold, nil, s.onDiskSlow)
-	err := s.runUnlessFailed(func() (err error) {
+	err := s.runUntilFatalError(func() (err error) {
 		if s.db, err = pebble.Open(l.path(storeName), s.pebbleOptions(fs, readOnly, l.maxMemory)); err != nil {
 			return err // Pebble has cleaned up
 		}
@@ -64,8 +65,8 @@ func openPebbleStore(l *Log, readOnly bool) (*pebbleStore, error) {
 		if readOnly || l.end > 0 {
 			return nil
 		}
-		// Pebble writes the first log of a new store in its oldest format, in which corruption can be mistaken for
-		// the end of the log. Flushing starts a new log before anything is written.
+		// Flush to make Pebble start a new write-ahead log file before any data is written. It writes the first such
+		// file of a new database in its oldest format, in which corruption can be mistaken for the end of the file.
 		if err = s.db.Flush(); err != nil {
 			err = errors.Join(err, s.db.Close())
 		}
@@ -78,9 +79,10 @@ func openPebbleStore(l *Log, readOnly bool) (*pebbleStore, error) {
 	return s, nil
 }
 
-// runUnlessFailed runs f in a new goroutine and returns its result. If Pebble hits a fatal error meanwhile, f may block
-// forever. In that case runUnlessFailed returns the fatal error after a second, and abandons both f and the database.
-func (s *pebbleStore) runUnlessFailed(f func() error) error {
+// runUntilFatalError runs f in a new goroutine and returns its result. If Pebble hits a fatal error meanwhile, f may
+// block forever. In that case runUntilFatalError returns the fatal error after a second, and abandons both f and the
+// database.
+func (s *pebbleStore) runUntilFatalError(f func() error) error {
 	result := make(chan error, 1)
 	go func() { result <- f() }()
 	select {
@@ -97,13 +99,14 @@ func (s *pebbleStore) runUnlessFailed(f func() error) error {
 	}
 }
 
-// slabSize is the unit in which memory for records is allocated. An allocation per record would take longer than
-// reading it.
+// slabSize is the size in bytes of the buffers into which records are copied when they are loaded. Allocating each
+// record separately would take longer than reading it.
 const slabSize = 256 << 10
 
-// readAllRecords returns all records and their position. It calls found once per record.
+// readAllRecords returns all records in the database and the log position after them. It calls onRecord once per
+// record.
 func (s *pebbleStore) readAllRecords(onRecord func()) (records []core.Record, position core.Position, err error) {
-	err = s.runUnlessFailed(func() error {
+	err = s.runUntilFatalError(func() error {
 		var slab []byte
 		iterator, err := s.db.NewIter(nil)
 		if err != nil {
@@ -126,7 +129,7 @@ func (s *pebbleStore) readAllRecords(onRecord func()) (records []core.Record, po
 			case len(key) == 1 && len(value) == 8:
 				position = core.Position(binary.BigEndian.Uint64(value))
 			default:
-				err = fmt.Errorf("record has the invalid key %x", key)
+				err = fmt.Errorf("a stored record has the invalid key %x", key)
 			}
 		}
 		return errors.Join(err, iterator.Close())
@@ -176,13 +179,13 @@ func (s *pebbleStore) err() error {
 	}
 }
 
-// close closes the database, if it can be closed.
+// close closes the Pebble database, unless a fatal error has made that impossible.
 func (s *pebbleStore) close() error {
 	close(s.ending)
 	if s.stuck.Load() {
 		return s.health.Close()
 	}
-	return errors.Join(s.runUnlessFailed(s.db.Close), s.health.Close())
+	return errors.Join(s.runUntilFatalError(s.db.Close), s.health.Close())
 }
 
 // Infof, Errorf and Fatalf implement pebble.Logger.
@@ -194,8 +197,8 @@ func (s *pebbleStore) Errorf(format string, args ...any) {
 	s.logger.Warn("pebble: " + fmt.Sprintf(format, args...))
 }
 
-// Fatalf records a fatal error and never returns, as Pebble requires. Goroutines that wait for the caller learn of the
-// error through s.failed.
+// Fatalf records a fatal error and never returns, as Pebble requires. Goroutines that are waiting for the blocked
+// Pebble call learn of the error through the channel s.failed.
 func (s *pebbleStore) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
 	for _, arg := range args { // keep the original error for errors.Is

@@ -70,8 +70,8 @@ func (fs monitoredFS) wrapWAL(name string, f vfs.File, err error) (vfs.File, err
 }
 
 // blockOnWALError handles the result of an operation on Pebble's write-ahead log. If err is not nil and the database is
-// open, it records a fatal error and blocks forever. Otherwise it returns err. If Pebble saw such an error while it
-// rotates the log, it would panic in a way that ends the process despite any recover.
+// open, it records a fatal error and blocks forever. Otherwise it returns err. The error must be hidden from Pebble
+// because, during a log rotation, it would cause a panic that cannot be recovered.
 func (s *pebbleStore) blockOnWALError(err error) error {
 	if err != nil && s.open.Load() {
 		s.abandonGoroutine(err)
@@ -117,8 +117,8 @@ func (d monitoredDir) Sync() error {
 	return nil
 }
 
-// manifestFile is the file in which Pebble lists its tables. Each sync records its size and checksum in the watermark.
-// Pebble uses it from one goroutine at a time.
+// manifestFile wraps Pebble's manifest, the file that lists its tables. Each Sync records the manifest's size and
+// checksum in the watermarkFile, so that later truncation is detected. Pebble uses it from one goroutine at a time.
 type manifestFile struct {
 	vfs.File
 	watermark *watermarkFile
@@ -137,5 +137,5 @@ func (m *manifestFile) Sync() error {
 	if err := m.File.Sync(); err != nil {
 		return err
 	}
-	return m.watermark.update(func(to *durableMark) { to.manifest, to.size, to.sum = m.name, m.size, m.sum.Sum64() })
+	return m.watermark.update(func(to *syncWatermark) { to.manifest, to.size, to.sum = m.name, m.size, m.sum.Sum64() })
 }

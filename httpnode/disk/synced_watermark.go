@@ -12,44 +12,45 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// durableMark describes the data known to be durable: all records up to a position, and a prefix of Pebble's manifest
+// syncWatermark describes the data known to be durable: all records up to a position, and a prefix of Pebble's manifest
 // with the given size and checksum.
-type durableMark struct {
+type syncWatermark struct {
 	position core.Position
 	manifest string // file name of the manifest; "" if none is recorded
 	size     int
 	sum      uint64 // xxhash
 }
 
-// watermarkFile stores a durableMark in a file outside Pebble's directory. If the database or its manifest ends before
-// the mark, synced data has been lost. Pebble alone would not notice, since it treats corruption at the end of a file
-// as a torn write and continues without that data.
+// watermarkFile records how much data has been synced (a syncWatermark), in a file outside Pebble's directory. If the
+// database or its manifest is later found to be shorter, synced data has been lost. Pebble alone would not notice,
+// since it treats corruption at the end of a file as a torn write and continues without that data.
 //
 // The file is written after each sync but is not synced itself, so it costs almost nothing. It survives a process
-// crash, and after a power failure it can only be too low.
+// crash, and after a power failure it can only understate the synced data.
 type watermarkFile struct {
 	file vfs.File
 
 	mu   sync.Mutex
-	mark durableMark
+	mark syncWatermark
 }
 
-// openWatermark opens the watermark and also returns the stored mark, which is zero if it is missing or unreadable.
-func openWatermark(fs vfs.FS, path string) (*watermarkFile, durableMark, error) {
+// openWatermark opens the file that records how much data has been synced. It also returns the recorded watermark,
+// which is zero if the file is missing or unreadable.
+func openWatermark(fs vfs.FS, path string) (*watermarkFile, syncWatermark, error) {
 	text, err := readFile(fs, path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, durableMark{}, err
+		return nil, syncWatermark{}, err
 	}
 	file, err := fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return nil, durableMark{}, err
+		return nil, syncWatermark{}, err
 	}
-	found := decodeMark(text)
+	found := decodeWatermark(text)
 	return &watermarkFile{file: file, mark: found}, found, nil
 }
 
-// update calls change to modify the mark, and writes the result to the file without syncing it.
-func (w *watermarkFile) update(change func(*durableMark)) error {
+// update calls change to modify the watermark, and writes the result to the file without syncing it.
+func (w *watermarkFile) update(change func(*syncWatermark)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change(&w.mark)
@@ -58,21 +59,21 @@ func (w *watermarkFile) update(change func(*durableMark)) error {
 }
 
 func (w *watermarkFile) setPosition(position core.Position) error {
-	return w.update(func(m *durableMark) { m.position = position })
+	return w.update(func(m *syncWatermark) { m.position = position })
 }
 
-// clear resets the mark for an empty store. It syncs, because the old mark could otherwise reappear after a power
-// failure and make the new store look corrupt.
+// clear resets the watermark to that of an empty database. It syncs the file, because the old watermark could otherwise
+// reappear after a power failure and make the new database look corrupt.
 func (w *watermarkFile) clear() error {
-	if err := w.update(func(m *durableMark) { *m = durableMark{} }); err != nil {
+	if err := w.update(func(m *syncWatermark) { *m = syncWatermark{} }); err != nil {
 		return err
 	}
 	return w.file.Sync()
 }
 
-// forgetManifest removes the named manifest from the mark before Pebble creates a new file with the same name. That
-// happens if a process crashed between creating a manifest and activating it. The change is synced, because after a
-// power failure the new file could otherwise be checked against the old checksum.
+// forgetManifest removes the size and checksum of the named Pebble manifest from the watermark, before Pebble creates a
+// new file with the same name. Pebble reuses a name if a process crashed between creating a manifest and activating it.
+// The change is synced, because after a power failure the new file could otherwise be checked against the old checksum.
 func (w *watermarkFile) forgetManifest(manifest string) error {
 	w.mu.Lock()
 	named := w.mark.manifest == manifest
@@ -80,7 +81,7 @@ func (w *watermarkFile) forgetManifest(manifest string) error {
 	if !named {
 		return nil
 	}
-	if err := w.update(func(m *durableMark) { m.manifest, m.size, m.sum = "", 0, 0 }); err != nil {
+	if err := w.update(func(m *syncWatermark) { m.manifest, m.size, m.sum = "", 0, 0 }); err != nil {
 		return err
 	}
 	return w.file.Sync()
@@ -88,11 +89,11 @@ func (w *watermarkFile) forgetManifest(manifest string) error {
 
 func (w *watermarkFile) close() error { return w.file.Close() }
 
-// markSize is the size of an encoded mark in bytes: checksum, position, size, sum and a zero-padded name. It fits
-// into one sector, so a write cannot be torn.
+// markSize is the size in bytes of an encoded syncWatermark: its own checksum, the log position, and the manifest's
+// size, checksum and zero-padded name. It fits into one disk sector, so a write cannot be torn.
 const markSize = 4*8 + 32
 
-func (m *durableMark) encode() []byte {
+func (m *syncWatermark) encode() []byte {
 	text := make([]byte, markSize)
 	binary.BigEndian.PutUint64(text[8:], uint64(m.position))
 	binary.BigEndian.PutUint64(text[16:], uint64(m.size))
@@ -102,23 +103,23 @@ func (m *durableMark) encode() []byte {
 	return text
 }
 
-func decodeMark(text []byte) (m durableMark) {
+func decodeWatermark(text []byte) (m syncWatermark) {
 	if len(text) != markSize || binary.BigEndian.Uint64(text) != xxhash.Sum64(text[8:]) {
-		return durableMark{}
+		return syncWatermark{}
 	}
 	name := text[32:]
 	for len(name) > 0 && name[len(name)-1] == 0 {
 		name = name[:len(name)-1]
 	}
-	return durableMark{
+	return syncWatermark{
 		position: core.Position(binary.BigEndian.Uint64(text[8:])), size: int(binary.BigEndian.Uint64(text[16:])),
 		sum: binary.BigEndian.Uint64(text[24:]), manifest: string(name),
 	}
 }
 
-// isManifestIntact reports whether Pebble's manifest file still begins with the bytes whose size and checksum the mark
+// isManifestIntact reports whether Pebble's manifest file still begins with the synced bytes whose size and checksum m
 // records. It also returns true if that file no longer exists.
-func (m *durableMark) isManifestIntact(fs vfs.FS, store string) (bool, error) {
+func (m *syncWatermark) isManifestIntact(fs vfs.FS, store string) (bool, error) {
 	if m.manifest == "" {
 		return true, nil
 	}

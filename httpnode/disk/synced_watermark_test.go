@@ -39,7 +39,7 @@ func TestMarkFollows(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		m := decodeMark(text)
+		m := decodeWatermark(text)
 		if before := durable.Load(); strings.HasSuffix(base, ".log") && uint64(m.position) > before {
 			t.Errorf("before %s is synced the mark is at %d, and durable is %d", base, m.position, before)
 		}

@@ -80,8 +80,8 @@ func (ca *CA) Issue(hosts ...string) (certificate, key []byte, err error) {
 	return certificate, key, err
 }
 
-// Renew issues a replacement for the certificate old, with the same key. It covers the old certificate's hosts and
-// those in more, and returns that list.
+// Renew issues a replacement for the certificate old, with the same key. The new certificate is valid for the hosts of
+// the old one and for extraHosts. Renew also returns that combined list.
 func (ca *CA) Renew(old, key []byte, extraHosts ...string) (certificate []byte, hosts []string, err error) {
 	pair, err := parseKeyPair(old, key)
 	if err != nil {

@@ -12,7 +12,8 @@ const day = 24 * time.Hour
 const (
 	// ExpiryWarningPeriod is how long before expiry the warnings start.
 	ExpiryWarningPeriod = 30 * day
-	// expiryErrorThreshold is when the warnings become errors.
+	// expiryErrorThreshold is how long before a certificate expires the log messages about it change from warnings to
+	// errors.
 	expiryErrorThreshold = 7 * day
 )
 

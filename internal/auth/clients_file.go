@@ -14,7 +14,7 @@ import (
 // Permission is a kind of request that the clients file can allow a client to make.
 type Permission uint8
 
-// The permissions. Public marks requests that need none.
+// These are the permissions that a request can require. Public marks requests that need none.
 const (
 	Public     Permission = iota
 	Read                  // read and list keys; without a prefix, also take backups
@@ -29,8 +29,8 @@ var permissionNames = [permissionCount]string{"", "read", "write", "administer",
 
 func (p Permission) String() string { return permissionNames[p] }
 
-// Anonymous is written in place of the secret's hash, in a line of the clients file that grants permissions to clients
-// without a secret.
+// Anonymous is the value of the secret hash field in a line of the clients file that applies to unauthenticated
+// clients.
 const Anonymous = "-"
 
 // Clients is a parsed clients file: the known clients and their permissions.
@@ -40,8 +40,8 @@ type Clients struct {
 	anonymous *Client // for clients without a secret; nil if no line allows them
 }
 
-// hashIndexLen is the length of the hash prefix that indexes clients. An attacker cannot choose the prefix, and
-// matching one reveals nothing about the secret.
+// hashIndexLen is the number of leading bytes of a secret's hash by which clients are looked up. The lookup need not
+// take constant time: an attacker cannot choose these bytes, and matching them reveals nothing about the secret.
 const hashIndexLen = 8
 
 // Client is a named client with its permissions.
@@ -78,7 +78,7 @@ func ReadClients(text []byte) (*Clients, error) {
 
 func (c *Clients) addLine(fields []string) error {
 	if len(fields) < 3 {
-		return errors.New("expected a name, a secret hash and permissions; generate the line with kvnode client")
+		return errors.New("expected a name, a secret hash and permissions; run \"kvnode client\" to generate a line for the clients file")
 	}
 	client, err := c.findOrAddClient(fields[0], fields[1])
 	if err != nil {
@@ -100,7 +100,7 @@ func (c *Clients) addLine(fields []string) error {
 		g.prefixes = append(g.prefixes, key)
 	}
 	if len(g.prefixes) > 0 && (g.permissions[Administer] || g.permissions[Observe]) {
-		return errors.New("only read and write can be limited to prefixes; grant other permissions on a separate line")
+		return errors.New("only read and write permissions can be limited to key prefixes; grant other permissions on a separate line")
 	}
 	client.grants = append(client.grants, g)
 	return nil
@@ -116,7 +116,7 @@ func (c *Clients) findOrAddClient(name, hash string) (*Client, error) {
 	}
 	sum, err := base64.RawURLEncoding.DecodeString(hash)
 	if err != nil || len(sum) != sha256.Size {
-		return nil, errors.New("the second field is not a secret hash; generate the line with kvnode client")
+		return nil, errors.New("the second field is not a secret hash; run \"kvnode client\" to generate a line for the clients file")
 	}
 	index := [hashIndexLen]byte(sum)
 	client := c.byHash[index]
@@ -125,7 +125,7 @@ func (c *Clients) findOrAddClient(name, hash string) (*Client, error) {
 		c.byHash[index] = client
 	}
 	if client.Name != name || client.hash != [sha256.Size]byte(sum) {
-		return nil, fmt.Errorf("%.100q and %.100q have the same secret", client.Name, name)
+		return nil, fmt.Errorf("the clients %.100q and %.100q have the same secret; each needs its own", client.Name, name)
 	}
 	return client, nil
 }

@@ -24,7 +24,7 @@ func TestReadClients(t *testing.T) {
 		"a " + hash + "A read":                      "not a secret hash",
 		"a " + hash + " read %":                     "not correctly URL-encoded",
 		"a " + hash + " read,observe b/":            "only read and write",
-		"a " + hash + " read\nb " + hash + " write": "line 2: \"a\" and \"b\" have the same secret",
+		"a " + hash + " read\nb " + hash + " write": "line 2: the clients \"a\" and \"b\" have the same secret",
 	} {
 		_, err := ReadClients([]byte(text))
 		if got := ""; err != nil && (problem == "" || !strings.Contains(err.Error(), problem)) || err == nil && problem != got {

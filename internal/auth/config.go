@@ -58,7 +58,7 @@ func (c *Config) validate() error {
 	case c.AuditFile != "" && c.ClientsFile == "":
 		return errors.New("an audit log requires a clients file, which identifies the clients")
 	case c.PlainToo && c.CertFile == "":
-		return errors.New("optional TLS requires a certificate")
+		return errors.New("TLS is configured as optional, but no TLS certificate is set")
 	}
 	return nil
 }

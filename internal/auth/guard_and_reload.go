@@ -165,7 +165,7 @@ func (g *Guard) LogConfig(logger *slog.Logger, local bool) {
 	g.current.Load().log(&g.config, logger, "security configuration", local)
 }
 
-// log logs how peers and clients are authenticated.
+// log writes a log line that describes how peers and clients are authenticated under this configuration.
 func (s *loadedConfig) log(config *Config, logger *slog.Logger, message string, local bool) {
 	if s.clients != nil && s.peers.open && config.Secret == "" && config.SecretFile == "" {
 		logger.Error("clients are authenticated but peers are not, so anyone can read and write all keys through the peer protocol; give the nodes a cluster-secret")

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// peerProtocol is the prefix of the ALPN protocol names that peers use. The suffix identifies a credential, so that
-// two nodes can negotiate one that both have.
+// peerProtocol is the prefix of the ALPN protocol names that peers offer in the TLS handshake. The rest of each name
+// identifies a credential, so that two nodes can negotiate a credential that both have.
 const peerProtocol = "sequitur-peer/"
 
 // A peerCredential is one way for nodes to prove to each other that they belong to the cluster: a shared secret, or a
@@ -161,7 +161,8 @@ func (p *peerAuth) clientConfig() *tls.Config {
 		}
 		return agreed.check(c.PeerCertificates, time.Now())
 	}
-	// This runs after VerifyConnection, so an unauthenticated server never sees our certificate.
+	// crypto/tls calls GetClientCertificate after VerifyConnection, so an unauthenticated server never sees this node's
+	// certificate.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if agreed == nil {
 			return nil, errors.New("the peer is not authenticated")

@@ -15,14 +15,14 @@ type serverTLS struct {
 	config      *tls.Config
 }
 
-// newServerTLS returns nil if no certificate is configured.
+// newServerTLS returns the TLS configuration for client connections, or nil if no certificate is configured.
 func newServerTLS(config *Config, files *fileContents) (*serverTLS, error) {
 	if config.CertFile == "" {
 		return nil, nil
 	}
 	certificate, err := tls.X509KeyPair(files.cert, files.key)
 	if err != nil {
-		return nil, fmt.Errorf("%s and %s are not a certificate and its key: %w", config.CertFile, config.KeyFile, err)
+		return nil, fmt.Errorf("cannot load the TLS certificate %s with the key %s: %w", config.CertFile, config.KeyFile, err)
 	}
 	return &serverTLS{certificate, &tls.Config{
 		MinVersion:   tls.VersionTLS12,

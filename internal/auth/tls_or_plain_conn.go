@@ -92,9 +92,10 @@ func (c *Conn) TLS() *tls.ConnectionState {
 	return c.tlsState.Load()
 }
 
-// AcceptsPeerMessages reports whether the other end of the connection may send peer messages. If a reload has removed
-// its credential, it still may for gracePeriod, so that a peer that has not yet seen the change loses no messages. The
-// credential is first checked during the TLS handshake, because the configuration may change before the first request.
+// AcceptsPeerMessages reports whether the other end of the connection is allowed to send peer messages. If a
+// configuration reload has removed its credential, it remains allowed for gracePeriod, so that a peer that has not
+// reloaded yet loses no messages. The credential is first checked during the TLS handshake, because the configuration
+// may change before the first request.
 func (c *Conn) AcceptsPeerMessages() bool {
 	if s := c.guard.current.Load(); s != c.checkedConfig {
 		c.checkedConfig, c.valid = s, s.peers.acceptsConnection(c.TLS(), c.handshakeAt)

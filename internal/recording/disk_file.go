@@ -37,9 +37,9 @@ type File struct {
 	err      atomic.Pointer[error] // why writing has stopped
 }
 
-// Create starts a recording in dir. This node's recordings may take maxBytes in total: half for the new one, and half
-// for the newest earlier ones; older ones are deleted. If the disk does not respond, Create returns a recording that
-// has already ended (see Err).
+// Create starts a recording in dir. It limits the total size of this node's recordings to maxBytes: the new one may use
+// half, and the oldest existing ones are deleted until the rest fit into the other half. If the disk does not respond,
+// Create returns a recording that has already ended (see Err).
 func Create(dir string, maxBytes int64, header Header, records []core.Record) (*File, error) {
 	node := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(header.Machine.Address) + "_"
 	node = strings.TrimLeft(node, "-") // a leading dash would look like a flag
@@ -74,9 +74,9 @@ func (f *File) startWriting(header Header, records []core.Record, create func() 
 	case <-time.After(startTimeout):
 		f.stopWithError(errDiskTooSlow)
 	}
-	f.Writer, err = NewWriter(header, records, f.sendBlocking)
+	f.Writer, err = NewWriter(header, records, f.queueBlockOrWait)
 	if err == nil {
-		f.emit = f.sendNonBlocking
+		f.emit = f.queueBlockOrStop
 	}
 	return err
 }
@@ -153,8 +153,8 @@ func (f *File) newBlock() []byte {
 	}
 }
 
-// sendBlocking queues a block for the disk, waiting up to startTimeout for room. It is used at startup.
-func (f *File) sendBlocking(block []byte) []byte {
+// queueBlockOrWait queues a block for the disk, waiting up to startTimeout for room. It is used at startup.
+func (f *File) queueBlockOrWait(block []byte) []byte {
 	if f.Err() != nil {
 		return block
 	}
@@ -167,8 +167,8 @@ func (f *File) sendBlocking(block []byte) []byte {
 	}
 }
 
-// sendNonBlocking queues a block for the disk, or ends the recording if the queue is full.
-func (f *File) sendNonBlocking(block []byte) []byte {
+// queueBlockOrStop queues a block for the disk, or ends the recording if the queue is full.
+func (f *File) queueBlockOrStop(block []byte) []byte {
 	if f.Err() != nil {
 		return block
 	}
@@ -241,8 +241,9 @@ func (f *File) writeQueuedBlocks(w *s2.Writer, check func() error) error {
 	return nil
 }
 
-// Close writes the remaining data, waiting at most closeTimeout for the disk, and returns Err. If the recording has
-// already ended, Close does not read the state of the node's state machine, so it may be called while that is running.
+// Close writes the remaining data, waiting at most closeTimeout for the disk, and returns the result of f.Err. If the
+// recording has already ended, Close does not access the node's state machine, so it is then safe to call while the
+// state machine is running.
 func (f *File) Close() error {
 	if f.Err() == nil {
 		f.writeDigest()

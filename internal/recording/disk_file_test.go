@@ -18,7 +18,7 @@ func TestDiskThatHangs(t *testing.T) {
 			f := &File{path: t.TempDir() + "/file", maxBytes: 1 << 20, blocks: make(chan []byte, 1), free: make(chan []byte), done: make(chan struct{})}
 			if opens { // the file opens, but writes hang
 				f.blocks <- nil
-				f.Writer = &Writer{emit: f.sendBlocking, block: []byte("first")}
+				f.Writer = &Writer{emit: f.queueBlockOrWait, block: []byte("first")}
 				f.Flush()
 			} else if err := f.startWriting(Header{}, make([]core.Record, 1000), func() (*os.File, error) {
 				<-answer

@@ -42,8 +42,8 @@ const (
 
 // Errors from reading a recording. They may be wrapped with details.
 var (
-	ErrNotRecording = errors.New("recording: not a recording of a node")
-	ErrDamaged      = errors.New("recording: damaged")
+	ErrNotRecording = errors.New("recording: the file is not a recording of a node")
+	ErrDamaged      = errors.New("recording: the file is damaged")
 	// ErrDiverged means that the replayed machine behaves differently from the recorded one.
 	ErrDiverged = errors.New("recording: the replay diverges from the recording")
 )
@@ -95,8 +95,9 @@ func (d *outputDigest) addOutput(out *core.Output) {
 	}
 }
 
-// withApplied returns the digest combined with the machine's applied vector.
-func (d outputDigest) withApplied(applied causal.Coverage) uint64 {
+// withAppliedVector returns a hash of the output digest d and of applied, the version vectors of the writes that the
+// state machine has applied.
+func (d outputDigest) withAppliedVector(applied causal.Coverage) uint64 {
 	for i := range applied {
 		for _, dot := range applied[i].Vector {
 			d.add(uint64(dot.Replica)<<40 ^ dot.Seq)

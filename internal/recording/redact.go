@@ -59,7 +59,8 @@ func redactVersions(versions []store.Version) []store.Version {
 	return masked
 }
 
-// redactListingPart redacts the values in an encoded wire.Part, which is a response to a query for keys.
+// redactListingPart redacts the stored values in one shard's response to a key listing. value is that response, an
+// encoded wire.Part.
 func redactListingPart(value []byte) []byte {
 	part, err := wire.ReadPart(value)
 	if err != nil {

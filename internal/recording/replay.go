@@ -37,7 +37,7 @@ type Player struct {
 	End string
 
 	items  itemReader
-	last   deltaBase
+	last   previousInputFields
 	digest outputDigest
 }
 
@@ -53,12 +53,12 @@ func NewPlayer(r io.Reader) (*Player, error) {
 	for range header.Records {
 		kind, payload, err := p.items.next()
 		if err != nil || kind != recordItem {
-			return nil, fmt.Errorf("%w: it ends before the first input", ErrDamaged)
+			return nil, fmt.Errorf("%w: the recording ends before its first input", ErrDamaged)
 		}
 		r := codec.NewReader(bytes.Clone(payload))
 		record := core.Record{Key: r.Bytes(), Value: r.Bytes()}
 		if r.Close() != nil {
-			return nil, fmt.Errorf("%w: disk record %d is malformed", ErrDamaged, len(records)+1)
+			return nil, fmt.Errorf("%w: record %d of the node's initial state is malformed", ErrDamaged, len(records)+1)
 		}
 		records = append(records, record)
 	}
@@ -76,11 +76,11 @@ func readHeader(r io.Reader) (itemReader, Header, error) {
 		return itemReader{}, Header{}, ErrNotRecording
 	}
 	var header Header
-	source := &tailTrackingReader{Reader: r}
+	source := &truncationDetectingReader{Reader: r}
 	items := itemReader{reader: bufio.NewReaderSize(s2.NewReader(source), 64<<10), source: source}
 	kind, payload, err := items.next()
 	if err != nil || kind != headerItem || json.Unmarshal(payload, &header) != nil {
-		return items, header, fmt.Errorf("%w: the header is missing", ErrDamaged)
+		return items, header, fmt.Errorf("%w: the recording's header is missing", ErrDamaged)
 	}
 	return items, header, nil
 }
@@ -114,13 +114,13 @@ func (p *Player) Next() (err error) {
 			return io.EOF
 		case digestItem:
 			r := codec.NewReader(payload)
-			if r.Fixed64() != p.digest.withApplied(p.Machine.Applied()) {
-				return fmt.Errorf("%w: before input %d. It was recorded by %s; replay it with the same version", ErrDiverged, p.Number+1, p.Header.Program)
+			if r.Fixed64() != p.digest.withAppliedVector(p.Machine.Applied()) {
+				return fmt.Errorf("%w: the outputs differ before input %d; the file was recorded by %s, so replay it with that version", ErrDiverged, p.Number+1, p.Header.Program)
 			}
 			p.Digests++
 		case inputItem:
 			if err := p.decodeInput(payload); err != nil {
-				return fmt.Errorf("%w: input %d is malformed", ErrDamaged, p.Number+1)
+				return fmt.Errorf("%w: recorded input %d is malformed", ErrDamaged, p.Number+1)
 			}
 			p.Number++
 			return nil
@@ -128,7 +128,8 @@ func (p *Player) Next() (err error) {
 	}
 }
 
-// Step feeds p.Input to the machine. Any error is a *Panic.
+// Step passes p.Input to the state machine. If the state machine panics, Step returns a *PanicError; it returns no
+// other errors.
 func (p *Player) Step() (err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -183,7 +184,8 @@ func readRequest(r *codec.Reader) core.Request {
 	return request
 }
 
-// FindRequestsByName returns the IDs of the recorded requests that have the given name (see Writer.RecordRequestName).
+// FindRequestsByName returns the IDs of the recorded state machine requests that belong to the client request with the
+// given name, its X-Request-Id; see Writer.RecordRequestName.
 func FindRequestsByName(r io.Reader, name string) (ids []core.RequestID, err error) {
 	items, _, err := readHeader(r)
 	for err == nil {
@@ -206,20 +208,20 @@ func FindRequestsByName(r io.Reader, name string) (ids []core.RequestID, err err
 // itemReader reads the items of a recording one at a time.
 type itemReader struct {
 	reader *bufio.Reader
-	source *tailTrackingReader
+	source *truncationDetectingReader
 	buf    []byte
 }
 
-// tailTrackingReader reads a recording file and tracks how it ends. That distinguishes a file that is truncated, or
-// ends in zeros after a power loss, from a corrupt one.
-type tailTrackingReader struct {
+// truncationDetectingReader reads a recording file and tracks whether it has reached the end and how many zero bytes it
+// has last read. This tells a corrupt file from one that is merely truncated, or ends in zeros after a power loss.
+type truncationDetectingReader struct {
 	io.Reader
 	ended      bool
 	read       int64
 	nonZeroEnd int64 // offset after the last nonzero byte
 }
 
-func (s *tailTrackingReader) Read(b []byte) (int, error) {
+func (s *truncationDetectingReader) Read(b []byte) (int, error) {
 	n, err := s.Reader.Read(b)
 	if text := bytes.TrimRight(b[:n], "\x00"); len(text) > 0 {
 		s.nonZeroEnd = s.read + int64(len(text))
@@ -231,7 +233,7 @@ func (s *tailTrackingReader) Read(b []byte) (int, error) {
 
 // endsInZeros reports whether the file has only zeros from the point where reading failed. A few trailing zeros occur
 // by chance and do not count.
-func (s *tailTrackingReader) endsInZeros() bool {
+func (s *truncationDetectingReader) endsInZeros() bool {
 	const few = 8
 	failed := s.read
 	rest := *s
@@ -239,7 +241,8 @@ func (s *tailTrackingReader) endsInZeros() bool {
 	return err == nil && rest.nonZeroEnd <= failed && rest.read-rest.nonZeroEnd >= few
 }
 
-// next returns an item, which is valid until the next call.
+// next reads the next item of the recording, and returns its kind and payload. The payload is valid until the next
+// call.
 func (i *itemReader) next() (kind byte, payload []byte, err error) {
 	size, err := binary.ReadUvarint(i.reader)
 	if err != nil {

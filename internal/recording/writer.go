@@ -24,14 +24,15 @@ type Writer struct {
 	redact    bool
 	block     []byte
 	item      []byte
-	last      deltaBase // from the previous input
+	last      previousInputFields // from the previous input
 	lastFlush time.Duration
 	digest    outputDigest
 	applied   causal.Coverage // applied vector after the last step
 }
 
-// deltaBase holds the input fields that are encoded as differences from the previous input.
-type deltaBase struct {
+// previousInputFields holds fields of the previously recorded input. The same fields of the next input are encoded as
+// differences from them.
+type previousInputFields struct {
 	wall    int64
 	mono    time.Duration
 	durable core.Position
@@ -75,7 +76,8 @@ func (w *Writer) Flush() {
 	}
 }
 
-// Layout of the first byte of an input, which holds its kind and the disk and memory flags.
+// Bit layout of the first byte of an encoded input. It holds the kind of the input, and flags for a full disk and for
+// low memory.
 const (
 	inputDiskFull = 1 << 7
 	memoryShift   = 5
@@ -93,7 +95,7 @@ func (w *Writer) RecordInput(in *core.Input) {
 	b = codec.AppendUint(b, uint64(in.Mono-w.last.mono))
 	b = codec.AppendUint(b, zigzag(in.Wall-w.last.wall))
 	b = codec.AppendUint(b, zigzag(int64(in.Durable-w.last.durable)))
-	w.last = deltaBase{wall: in.Wall, mono: in.Mono, durable: in.Durable}
+	w.last = previousInputFields{wall: in.Wall, mono: in.Mono, durable: in.Durable}
 	switch in.Kind {
 	case core.InputWake, core.InputStop:
 	case core.InputCancel:
@@ -135,8 +137,8 @@ func appendRequest(b []byte, r *core.Request) []byte {
 	return b
 }
 
-// conditionalFlag is set in the Copies byte of an encoded request if a condition follows the request. Releases without
-// conditional writes reject it.
+// conditionalFlag is a bit in the byte that encodes a request's Copies field. It is set if the request is followed by
+// its write condition. Releases without conditional writes reject a recording that has it.
 const conditionalFlag = 0x80
 
 // zigzag maps integers near zero, of either sign, to small unsigned ones.
@@ -145,7 +147,8 @@ func zigzag(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }
 // unzigzag is the inverse of zigzag.
 func unzigzag(n uint64) int64 { return int64(n>>1) ^ -int64(n&1) }
 
-// RecordOutput records the result of a step, and the machine's applied vector after it.
+// RecordOutput records the state machine's output for one input. applied holds the version vectors of the writes that
+// it has applied so far.
 func (w *Writer) RecordOutput(out *core.Output, applied causal.Coverage) {
 	w.digest.addOutput(out)
 	w.applied = applied
@@ -161,11 +164,11 @@ func (w *Writer) writeDigest() {
 	if w.last.mono == 0 {
 		return // no input yet
 	}
-	w.appendItem(digestItem, codec.AppendFixed64(w.item[:0], w.digest.withApplied(w.applied)))
+	w.appendItem(digestItem, codec.AppendFixed64(w.item[:0], w.digest.withAppliedVector(w.applied)))
 }
 
-// RecordRequestName records the name by which a client knows the request id, so that FindRequestsByName can find the
-// request.
+// RecordRequestName records that the state machine request with the given id belongs to the client request called name
+// (its X-Request-Id), so that FindRequestsByName can find it.
 func (w *Writer) RecordRequestName(id core.RequestID, name string) {
 	w.appendItem(nameItem, codec.AppendString(codec.AppendUint(w.item[:0], uint64(id)), name))
 }

@@ -26,8 +26,9 @@ type waiter struct {
 // maxExemptBytes is the size up to which a request does not count against a budget.
 const maxExemptBytes = 4 << 10
 
-// TryAcquire takes enough bytes from the budget to raise *held, the caller's share, to at least size. It returns false,
-// and changes nothing, if the budget does not have that many bytes left.
+// TryAcquire reserves memory without waiting. *held is the number of bytes that the caller has already reserved, and
+// TryAcquire raises it to at least size. It returns false, and changes nothing, if the budget does not have enough
+// bytes left.
 func (b *Budget) TryAcquire(held *int64, size int64) bool {
 	if size <= maxExemptBytes || size <= *held {
 		return true

@@ -22,8 +22,8 @@ const (
 	// maxInspectedBytes is how much of a request the fast path examines to decide whether it can serve it. It equals
 	// the read size of net/http.
 	maxInspectedBytes = 4 << 10
-	// minRequestStart is how many bytes of a new request must arrive before a connection no longer counts as idle.
-	// net/http uses the same number.
+	// minRequestStart is the number of bytes of a new request that must arrive before the connection counts as active
+	// instead of idle. net/http uses the same number.
 	minRequestStart = 4
 )
 
@@ -63,19 +63,19 @@ func (c *conn) onConnState(state http.ConnState) {
 	}
 }
 
-// Read returns the bytes of those requests that net/http must handle. While it waits for one, it serves simple requests
-// itself; see parseRequest.
+// Read implements net.Conn for net/http. When net/http calls it to wait for the next request, Read serves simple
+// requests (see parseRequest) itself, and returns only with the bytes of a request that net/http must handle.
 func (c *conn) Read(p []byte) (n int, err error) {
 	if state := c.state.Load(); state == stateFresh || state == stateIdle {
-		if err = c.serveUntilDelegation(p, state == stateIdle); err != nil {
+		if err = c.serveUntilNetHTTPNeeded(p, state == stateIdle); err != nil {
 			return 0, err
 		}
 	}
 	switch {
 	case c.state.Load() == stateHandedOff:
-		return c.readForServer(p)
+		return c.readForNetHTTP(p)
 	case c.remaining > 0:
-		n, err = c.readForServer(p[:min(int64(len(p)), c.remaining)])
+		n, err = c.readForNetHTTP(p[:min(int64(len(p)), c.remaining)])
 		c.remaining -= int64(n)
 		return n, err
 	case len(c.ahead) == 0: // the server's background read, which only detects a disconnect
@@ -85,9 +85,9 @@ func (c *conn) Read(p []byte) (n int, err error) {
 	return 0, err
 }
 
-// readForServer reads on behalf of net/http. It first returns any bytes that the fast path has already read from the
+// readForNetHTTP reads on behalf of net/http. It first returns any bytes that the fast path has already read from the
 // connection.
-func (c *conn) readForServer(p []byte) (int, error) {
+func (c *conn) readForNetHTTP(p []byte) (int, error) {
 	if len(c.ahead) == 0 {
 		return c.Conn.Read(p)
 	}
@@ -98,10 +98,10 @@ func (c *conn) readForServer(p []byte) (int, error) {
 	return n, nil
 }
 
-// serveUntilDelegation reads requests until one arrives that net/http must handle, and then sets the connection's state
-// to stateDelegated or stateHandedOff. If mayServe is set, it serves simple requests itself until then. buf is the read
-// buffer of net/http.
-func (c *conn) serveUntilDelegation(buf []byte, mayServe bool) error {
+// serveUntilNetHTTPNeeded reads requests until one arrives that net/http must handle, and then sets the connection's
+// state to stateDelegated or stateHandedOff. If mayServe is set, it serves simple requests itself until then. buf is
+// the read buffer of net/http.
+func (c *conn) serveUntilNetHTTPNeeded(buf []byte, mayServe bool) error {
 	if len(buf) < maxInspectedBytes {
 		buf = make([]byte, maxInspectedBytes)
 	}
@@ -124,7 +124,7 @@ func (c *conn) serveUntilDelegation(buf []byte, mayServe bool) error {
 		}
 		length, simple := parseRequest(buf[:n], c.fast.prefix, r)
 		if length < int64(n) { // unknown length, or the client is pipelining
-			c.handOff(buf[:n])
+			c.handOffToNetHTTP(buf[:n])
 			return nil
 		}
 		if c.posted = bytes.HasPrefix(buf[:n], []byte("POST ")); !simple {
@@ -138,10 +138,11 @@ func (c *conn) serveUntilDelegation(buf []byte, mayServe bool) error {
 	}
 }
 
-// handOff leaves the connection to net/http permanently; text holds the bytes that were already read. net/http skips up
-// to four CR or LF bytes after a POST, but it does not know about requests that the fast path has served. handOff
-// therefore removes or adds such bytes, so that the result is the same as without the fast path.
-func (c *conn) handOff(text []byte) {
+// handOffToNetHTTP permanently turns the fast path off for this connection; text holds the bytes already read, which
+// net/http gets next. After a POST, net/http skips up to four CR or LF bytes, but it does not know whether the fast
+// path has served a POST since its own last request. handOffToNetHTTP therefore removes or adds such bytes, so that
+// net/http parses the input as it would without the fast path.
+func (c *conn) handOffToNetHTTP(text []byte) {
 	const skipped = "\r\n\r\n" // at most
 	if c.posted {
 		head := text[:min(len(text), len(skipped))]
@@ -161,8 +162,8 @@ func (c *conn) serveRequest() bool {
 	c.fast.busy.Add(1)
 	defer c.fast.busy.Add(-1)
 	c.callHandler()
-	// Renewing the deadlines costs as much as parsing a request, so do it about once a second. They are minutes away,
-	// and may expire a second early.
+	// Renewing the connection's deadlines costs as much as parsing a request, so do it only about once a second. The
+	// timeouts are minutes long, so it does not matter if they expire a second early.
 	now := time.Now()
 	if now.Sub(e.renewed) >= min(time.Second, server.IdleTimeout/16) {
 		e.renewed = now

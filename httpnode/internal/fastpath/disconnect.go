@@ -34,8 +34,8 @@ func (d *disconnectContext) init(ctx context.Context, conn net.Conn) {
 	d.conn = conn
 }
 
-// Done implements context.Context. It also starts the timer for disconnect detection, since only a handler that is
-// about to wait calls it.
+// Done implements context.Context. It also starts the timer that triggers a check for a client disconnect, because a
+// call to Done shows that the handler is about to block.
 func (d *disconnectContext) Done() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -45,8 +45,8 @@ func (d *disconnectContext) Done() <-chan struct{} {
 	return d.Context.Done()
 }
 
-// DetectDisconnectNow starts disconnect detection for a request's context immediately instead of after a delay. It is
-// for a handler that is about to wait, and must not act once its client is gone.
+// DetectDisconnectNow starts watching for a client disconnect, which cancels ctx, immediately instead of after the
+// usual delay. Call it in a handler that is about to block, and must not continue if its client disconnects meanwhile.
 func DetectDisconnectNow(ctx context.Context) {
 	if h, ok := ctx.(*disconnectContext); ok {
 		h.mu.Lock()
@@ -73,9 +73,9 @@ func (d *disconnectContext) handlerStarted() {
 	d.running, d.startedAfterArm = true, true
 }
 
-// handlerReturned records that the handler has returned, and stops disconnect detection. detecting is true if detection
-// had started. In that case the read deadline has changed, and ahead holds any bytes of the next request that were
-// read.
+// handlerReturned records that the HTTP handler has returned, and stops the background read that detects a client
+// disconnect. detecting is true if that read had started. In that case the connection's read deadline has changed, and
+// ahead holds any bytes of the next request that it consumed.
 func (d *disconnectContext) handlerReturned() (ahead []byte, detecting bool) {
 	d.mu.Lock()
 	reading := d.reading

@@ -73,7 +73,7 @@ func parseRequest(text []byte, prefix string, r *reusableRequest) (length int64,
 			simple = simple && strings.EqualFold(value, "keep-alive")
 		case "Host":
 			if hosts++; simple {
-				r.Host, simple = value, allInClass(value, inHost)
+				r.Host, simple = value, allBytesInClass(value, inHost)
 			}
 			continue
 		}
@@ -117,19 +117,19 @@ func parseRequestLine(line string) (method, target string, ok bool) {
 	case http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete, http.MethodHead:
 		target, ok = strings.CutSuffix(line, " HTTP/1.1")
 	}
-	return method, target, ok && strings.HasPrefix(target, "/") && allInClass(target, inTarget)
+	return method, target, ok && strings.HasPrefix(target, "/") && allBytesInClass(target, inTarget)
 }
 
 // parseHeaderLine parses a header line and canonicalizes its name.
 func parseHeaderLine(line string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(line, ":")
-	if !ok || name == "" || !allInClass(name, inName) || !allInClass(value, inValue) {
+	if !ok || name == "" || !allBytesInClass(name, inName) || !allBytesInClass(value, inValue) {
 		return "", "", false
 	}
 	return textproto.CanonicalMIMEHeaderKey(name), textproto.TrimString(value), true
 }
 
-// Byte classes: the parts of a request in which a byte is allowed.
+// These bit flags classify a byte by the parts of an HTTP request in which it is allowed.
 const (
 	inHost = 1 << iota
 	inName
@@ -137,7 +137,8 @@ const (
 	inValue
 )
 
-// byteClasses maps each byte to its classes. For names and hosts it allows only the common characters.
+// byteClasses maps each byte to the parts of an HTTP request in which it is allowed. For header names and host names it
+// allows only the common characters.
 var byteClasses = func() (p [256]uint8) {
 	for c := range p {
 		switch {
@@ -154,8 +155,8 @@ var byteClasses = func() (p [256]uint8) {
 	return p
 }()
 
-// allInClass reports whether all bytes of text belong to the class.
-func allInClass(text string, class uint8) bool {
+// allBytesInClass reports whether every byte of text has the flag class in byteClasses.
+func allBytesInClass(text string, class uint8) bool {
 	for i := range len(text) {
 		if byteClasses[text[i]]&class == 0 {
 			return false

@@ -79,7 +79,7 @@ func (w *responseWriter) WriteHeader(status int) {
 			w.closes = len(values) > 0 && values[0] == "close"
 		}
 		for _, value := range values {
-			if !allInClass(value, inValue) {
+			if !allBytesInClass(value, inValue) {
 				value = newlineReplacer.Replace(value)
 			}
 			head = append(append(head, name...), ": "...)

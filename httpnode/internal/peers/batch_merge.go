@@ -5,8 +5,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Limits of a merged batch. A receiver buffers at most core.Config.MaxBuffered writes per stream, so one batch must
-// be a small fraction of that.
+// Limits on the size of a message that merges several replication batches. A receiver buffers at most
+// core.Config.MaxBuffered writes per replication stream, so one message must hold only a small fraction of that.
 const (
 	maxMergedWrites = 64       // writes
 	maxMergedBytes  = 64 << 10 // estimated size
@@ -30,7 +30,7 @@ func (m *batchMerger) merge(messages []queuedMessage) (_ *wire.Message, n int) {
 	}
 	writes, weight := len(last.Writes), messages[0].size
 	for n = 1; n < len(messages); n++ {
-		next, ok := asContinuation(first, last, messages[n].message)
+		next, ok := asMergeableBatch(first, last, messages[n].message)
 		if !ok {
 			break
 		}
@@ -56,10 +56,10 @@ func (m *batchMerger) merge(messages []queuedMessage) (_ *wire.Message, n int) {
 // releaseBuffers drops the references to the merged writes.
 func (m *batchMerger) releaseBuffers() { clear(m.writes[:cap(m.writes)]) }
 
-// asContinuation returns the replication batch in message, and reports whether it can be merged with the batches before
-// it. It can if message has the same header as first, and its batch starts where last ends in the same replication
-// stream.
-func asContinuation(first *wire.Message, last *wire.Batch, message *wire.Message) (*wire.Batch, bool) {
+// asMergeableBatch returns the replication batch in message, and reports whether it can be merged with the preceding
+// batches. That requires that message has the same header as first, the first of the merged messages, and that its
+// writes directly follow those of the batch last in the same replication stream.
+func asMergeableBatch(first *wire.Message, last *wire.Batch, message *wire.Message) (*wire.Batch, bool) {
 	next, ok := message.Body.(*wire.Batch)
 	if !ok || next.Replica != last.Replica || next.From != last.To || next.Slots != last.Slots {
 		return nil, false

@@ -8,10 +8,10 @@ import (
 
 // Sending one body (an HTTP chunk of messages) has a fixed cost on both nodes that equals the cost of many replicated
 // writes. So a busy sender waits for more messages before it sends the next body. Replicas therefore lag by up to
-// gatherInterval while a node is busy, and only by the network latency otherwise.
+// batchWaitInterval while a node is busy, and only by the network latency otherwise.
 const (
-	gatherInterval = 3 * time.Millisecond // time between two sends of a busy sender
-	busyBatch      = 16                   // a sender is busy if its last send had this many messages
+	batchWaitInterval = 3 * time.Millisecond // time between two sends of a busy sender
+	busyBatch         = 16                   // a sender is busy if its last send had this many messages
 )
 
 // canDelay reports whether sending the message may be delayed. Only replication batches may, because a write is
@@ -21,11 +21,12 @@ func canDelay(message *wire.Message) bool {
 	return ok
 }
 
-// gatherMessages waits for more messages to be queued if the last send had many, so that they share one body. It
-// returns after gatherInterval, when an urgent message is queued or the queue is full, or when the transport closes.
-func (p *peer) gatherMessages(closing <-chan struct{}) {
-	pause := gatherInterval - time.Since(p.takenAt)
-	if len(p.batch) < busyBatch || pause <= 0 || !p.startGather() {
+// waitToFillBatch delays the next send of a busy sender, so that more messages are sent in one HTTP chunk. It does
+// nothing if the previous send had few messages. It returns after batchWaitInterval, when an urgent message is queued
+// or the queue is full, or when the transport closes.
+func (p *peer) waitToFillBatch(closing <-chan struct{}) {
+	pause := batchWaitInterval - time.Since(p.takenAt)
+	if len(p.batch) < busyBatch || pause <= 0 || !p.beginBatchWait() {
 		return
 	}
 	timer := time.NewTimer(pause)
@@ -38,14 +39,15 @@ func (p *peer) gatherMessages(closing <-chan struct{}) {
 	p.clearSenderWaiting()
 }
 
-// lingerTime is how long an idle request stays open for more messages.
-const lingerTime = 100 * time.Millisecond
+// idleWaitTime is how long an HTTP request to a peer stays open when there are no more messages to send.
+const idleWaitTime = 100 * time.Millisecond
 
-// lingerForMessages keeps the current request open, and waits for a message to send or for a response. It also stops
-// waiting when the timer expires or the transport closes. It reports whether the sender has more to do. While it waits,
-// it unlocks linkMu so that other goroutines can write to the connection directly.
-func (p *peer) lingerForMessages(closing <-chan struct{}) (more bool) {
-	if !p.startLinger() {
+// waitWhileIdle blocks the sender goroutine while it has nothing to send, and keeps its HTTP request open. It
+// returns when a message is queued, a response arrives, the idle timer expires or the transport closes, and reports
+// whether the sender has more to do. While it waits, it unlocks linkMu so that other goroutines can write to the
+// connection directly.
+func (p *peer) waitWhileIdle(closing <-chan struct{}) (more bool) {
+	if !p.beginIdleWait() {
 		return true
 	}
 	defer p.timer.Stop()
@@ -70,28 +72,29 @@ func (p *peer) lingerForMessages(closing <-chan struct{}) (more bool) {
 	return more || answered || !p.takenAt.Equal(taken) || p.link.unsent != nil
 }
 
-// startLinger records that the sender is idle and waiting for messages, and starts the timer for that wait. It returns
-// false instead if queued messages must be sent now.
-func (p *peer) startLinger() bool {
+// beginIdleWait records that the sender is idle and waiting for messages, and starts the timer for that wait. It
+// returns false instead if queued messages must be sent now.
+func (p *peer) beginIdleWait() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	wait := lingerTime
+	wait := idleWaitTime
 	if p.isHoldingReadsLocked() {
 		wait = readHoldTime
 	} else if len(p.queue) > 0 {
 		return false
 	}
-	p.lingering = true
+	p.waitingIdle = true
 	p.timer.Reset(wait)
 	return true
 }
 
-// readHoldTime is the longest time for which forwarded reads are held back. While one forwarded read is in flight,
-// further reads for that peer are queued. They are sent together when the peer's next message arrives, or after
-// readHoldTime. So reads are batched under load, but a single read is sent immediately.
+// readHoldTime is the longest time for which a client read that is forwarded to a peer is delayed for batching. While
+// one forwarded read is in flight, further reads for that peer are queued. They are sent together when the peer's next
+// message arrives, or after readHoldTime. So reads are batched under load, but a single read is sent immediately.
 const readHoldTime = time.Millisecond
 
-// isForwardedRead reports whether a message is a forwarded read, which the key's owner responds to promptly.
+// isForwardedRead reports whether message forwards a client's GET to the node that owns the key. That node responds
+// promptly.
 func isForwardedRead(message *wire.Message) bool {
 	f, ok := message.Body.(*wire.Forward)
 	return ok && f.Op == wire.OpGet
@@ -110,7 +113,8 @@ func (p *peer) isHoldingReads() bool {
 	return p.isHoldingReadsLocked()
 }
 
-// stopHoldingReads stops holding reads back and reports whether anything is queued.
+// stopHoldingReads ends the batching delay of forwarded reads (see readHoldTime), and reports whether any message is
+// queued.
 func (p *peer) stopHoldingReads() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -118,43 +122,44 @@ func (p *peer) stopHoldingReads() bool {
 	return len(p.queue) > 0
 }
 
-// onMessageReceived stops holding back reads, because the peer has sent a message. It reports whether the caller must
-// call wakeOrClaimSender.
+// onMessageReceived is called when a message from the peer arrives, which ends the batching delay of forwarded reads
+// (see readHoldTime). It reports whether the caller must call wakeSenderOrMarkRunning to get them sent.
 func (p *peer) onMessageReceived() (mustWake bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	held := p.isHoldingReadsLocked()
 	p.readInFlight = false
-	return held && p.scheduleWake()
+	return held && p.scheduleSenderWakeup()
 }
 
-// startGather records that the sender is waiting to batch more messages, and returns true. It returns false instead if
-// the queue is empty or must be sent now.
-func (p *peer) startGather() bool {
+// beginBatchWait records that the sender is waiting to batch more messages, and returns true. It returns false instead
+// if the queue is empty or must be sent now.
+func (p *peer) beginBatchWait() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.gathering = len(p.queue) > 0 && !p.mustSendNow()
-	return p.gathering
+	p.waitingForBatch = len(p.queue) > 0 && !p.mustSendNow()
+	return p.waitingForBatch
 }
 
 func (p *peer) clearSenderWaiting() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.gathering, p.lingering = false, false
+	p.waitingForBatch, p.waitingIdle = false, false
 	select {
 	case <-p.wakeup: // discard a late wake-up
 	default:
 	}
 }
 
-// mustSendNow reports whether the queue holds a message that cannot be delayed, or enough bytes for a full body. The
-// caller holds p.mu.
+// mustSendNow reports whether the queue holds a message that cannot be delayed, or enough bytes to fill an HTTP chunk.
+// The caller holds p.mu.
 func (p *peer) mustSendNow() bool { return p.urgent > 0 || p.bytes > maxBodyBytes }
 
-// interruptGather wakes a sender that waits in gatherMessages, if the queue must be sent now. The caller holds p.mu.
-func (p *peer) interruptGather() {
-	if p.gathering && p.mustSendNow() {
-		p.gathering = false
+// interruptBatchWait wakes a sender that waits in waitToFillBatch, if the queue must be sent now. The caller holds
+// p.mu.
+func (p *peer) interruptBatchWait() {
+	if p.waitingForBatch && p.mustSendNow() {
+		p.waitingForBatch = false
 		p.wakeup <- struct{}{}
 	}
 }

@@ -40,13 +40,13 @@ func TestGather(t *testing.T) {
 		want time.Duration
 	}{
 		{"few writes", busyBatch - 1, 0, batch(100, 10), nil, 0},
-		{"many writes", busyBatch, 0, batch(100, 10), nil, gatherInterval},
-		{"many writes, a while ago", busyBatch, gatherInterval - early, batch(100, 10), nil, early},
-		{"many writes, long ago", busyBatch, gatherInterval, batch(100, 10), nil, 0},
+		{"many writes", busyBatch, 0, batch(100, 10), nil, batchWaitInterval},
+		{"many writes, a while ago", busyBatch, batchWaitInterval - early, batch(100, 10), nil, early},
+		{"many writes, long ago", busyBatch, batchWaitInterval, batch(100, 10), nil, 0},
 		{"nothing is queued", busyBatch, 0, nil, nil, 0},
 		{"somebody waits", busyBatch, 0, heartbeat(1), nil, 0},
 		{"somebody begins to wait", busyBatch, 0, batch(100, 10), heartbeat(1), early},
-		{"more writes", busyBatch, 0, batch(100, 10), batch(101, 10), gatherInterval},
+		{"more writes", busyBatch, 0, batch(100, 10), batch(101, 10), batchWaitInterval},
 		{"a body is full", busyBatch, 0, batch(100, maxBodyBytes), nil, 0},
 		{"a body becomes full", busyBatch, 0, batch(100, 10), batch(101, maxBodyBytes), early},
 	} {
@@ -61,7 +61,7 @@ func TestGather(t *testing.T) {
 					time.AfterFunc(early, func() { p.enqueue(test.late) })
 				}
 				begin := time.Now()
-				p.gatherMessages(nil)
+				p.waitToFillBatch(nil)
 				if took := time.Since(begin); took != test.want {
 					t.Errorf("waited %v, want %v", took, test.want)
 				}
@@ -79,21 +79,21 @@ func TestGatherEnds(t *testing.T) {
 			t.Helper()
 			p.enqueue(batch(100, 10))
 			begin := time.Now()
-			if p.gatherMessages(closing); time.Since(begin) != want {
+			if p.waitToFillBatch(closing); time.Since(begin) != want {
 				t.Errorf("waited %v, want %v", time.Since(begin), want)
 			}
 			p.takeQueue()
 			p.takeBatches(busyBatch)
 		}
 		p.enqueue(batch(100, 10))
-		if !p.startGather() {
+		if !p.beginBatchWait() {
 			t.Fatal("no pause")
 		}
 		p.enqueue(heartbeat(1))
 		p.clearSenderWaiting() // as if the timer had just expired
 		p.takeQueue()
 		p.takeBatches(busyBatch)
-		wantPause(gatherInterval)
+		wantPause(batchWaitInterval)
 		time.AfterFunc(time.Millisecond, func() { close(closing) })
 		wantPause(time.Millisecond)
 	})

@@ -54,8 +54,8 @@ func newPeerLink(ctx context.Context, dialer Dialer, readers *sync.WaitGroup, se
 	return l
 }
 
-// prepareToSend blocks until a body may be sent. While too many requests are pending, it waits up to timeout for each
-// response. It is not an error if the peer has closed an idle connection.
+// prepareToSend blocks until the link is ready to send another chunk of messages. While too many requests are pending,
+// it waits up to timeout for each response. It is not an error if the peer has closed an idle connection.
 //
 // It returns a *rejectionError if the peer rejects a request, and another error if the peer does not respond. In both
 // cases the connection is closed and all pending requests count as lost.
@@ -72,7 +72,7 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 		err = l.endRequest(timeout)
 	}
 	if err == nil && !l.open {
-		err = l.awaitOrDetach(maxPendingRequests-1, timeout)
+		err = l.awaitResponsesOrDetachConn(maxPendingRequests-1, timeout)
 	}
 	switch {
 	case err == nil:
@@ -89,9 +89,9 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 	}
 }
 
-// sendBody sends one body that holds the given number of messages. prepareToSend must be called first. sendBody never
-// replaces an existing connection, so the caller can encode the body for the release that the peer has reported on that
-// connection. It returns the same errors as prepareToSend.
+// sendBody sends body, which holds the given number of encoded messages, as one HTTP chunk. prepareToSend must be
+// called first. sendBody never replaces an existing connection, so the caller can encode the messages for the software
+// version that the peer has reported on that connection. It returns the same errors as prepareToSend.
 func (l *peerLink) sendBody(body []byte, messages int, timeout time.Duration) error {
 	err := l.ensureConnected()
 	if err != nil {
@@ -107,15 +107,16 @@ func (l *peerLink) sendBody(body []byte, messages int, timeout time.Duration) er
 	return err
 }
 
-// encodeChunk records a body as pending and returns its chunked encoding, preceded by the request header if no request
-// is open. It returns a single slice because with TLS each write becomes a separate record and packet.
+// encodeChunk returns body encoded as an HTTP chunk, preceded by the request header if no request is open, and counts
+// its messages as awaiting a response. It returns a single slice because with TLS each write becomes a separate record
+// and packet.
 func (l *peerLink) encodeChunk(body []byte, messages int) []byte {
 	l.buf = l.buf[:0]
 	if !l.open {
 		l.buf = append(l.buf, l.header...)
 		l.open, l.begun, l.size = true, time.Now(), 0
 		if len(l.pending) == 0 {
-			l.overdue = l.peerReachable.nextReachable()
+			l.overdue = l.peerReachable.whenReachableAgain()
 		}
 		l.pending = append(l.pending, trafficCount{})
 	}
@@ -133,7 +134,7 @@ func (l *peerLink) finishRequests(timeout time.Duration) (err error) {
 		err = l.endRequest(timeout)
 	}
 	if err == nil {
-		err = l.awaitOrDetach(0, timeout)
+		err = l.awaitResponsesOrDetachConn(0, timeout)
 	}
 	if err != nil {
 		l.close()
@@ -141,9 +142,10 @@ func (l *peerLink) finishRequests(timeout time.Duration) (err error) {
 	return err
 }
 
-// awaitOrDetach waits until at most maxPending requests await a response. If a silent peer is heard from again before
-// that, it stops waiting and calls detachConn, so that the next send uses a new connection.
-func (l *peerLink) awaitOrDetach(maxPending int, timeout time.Duration) error {
+// awaitResponsesOrDetachConn waits until at most maxPending requests await a response. If the peer becomes reachable
+// again after an outage, it stops waiting and calls detachConn, because a new connection is faster than TCP
+// retransmission.
+func (l *peerLink) awaitResponsesOrDetachConn(maxPending int, timeout time.Duration) error {
 	begin := time.Now()
 	err := l.awaitResponses(maxPending, timeout, true)
 	if errors.Is(err, errOverdue) {
@@ -168,8 +170,8 @@ func (l *peerLink) detachConn(timeout time.Duration) {
 	})
 }
 
-// takeCounts returns the traffic that was delivered and lost since the last call.
-func (l *peerLink) takeCounts() (arrived, lost trafficCount) {
+// takeDeliveryCounts returns the traffic that was delivered and lost since the last call.
+func (l *peerLink) takeDeliveryCounts() (arrived, lost trafficCount) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.add(l.detachedCounts)
@@ -190,13 +192,13 @@ func (l *peerLink) renewConn(timeout time.Duration) {
 	l.useConn(conn)
 }
 
-// ensureConnected dials the peer unless there is a connection. If a silent peer is heard from during the attempt, it
-// aborts the attempt and dials once more.
+// ensureConnected dials the peer unless there is a connection. If the peer becomes reachable again after an outage
+// while the dial is pending, it aborts that dial and tries once more.
 func (l *peerLink) ensureConnected() error {
 	if l.conn != nil {
 		return nil
 	}
-	reachable := l.reachable.nextReachable()
+	reachable := l.reachable.whenReachableAgain()
 	conn, err := l.dialAndAuthenticate(reachable)
 	if err != nil && isClosed(reachable) {
 		conn, err = l.dialAndAuthenticate(nil)

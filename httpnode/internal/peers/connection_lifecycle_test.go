@@ -48,7 +48,7 @@ func startServer(t *testing.T, handler http.HandlerFunc) (address string) {
 
 func wantCounts(t *testing.T, l *peerLink, arrived, lost trafficCount) {
 	t.Helper()
-	if a, b := l.takeCounts(); a != arrived || b != lost {
+	if a, b := l.takeDeliveryCounts(); a != arrived || b != lost {
 		t.Errorf("%+v arrived, %+v lost; want %+v, %+v", a, b, arrived, lost)
 	}
 }
@@ -175,7 +175,7 @@ func TestLinkRefused(t *testing.T) {
 	if !errors.As(err, &refused) || refused.reason != "it is wrong" || refused.temporary {
 		t.Errorf("%v", err)
 	}
-	if arrived, lost := l.takeCounts(); arrived.bodies != 0 || lost.bodies == 0 || lost.bodies != lost.messages {
+	if arrived, lost := l.takeDeliveryCounts(); arrived.bodies != 0 || lost.bodies == 0 || lost.bodies != lost.messages {
 		t.Errorf("%+v arrived, %+v lost", arrived, lost)
 	}
 	refusing <- "it is wrong again"
@@ -350,7 +350,7 @@ func TestTransportKeepsUntried(t *testing.T) {
 	lingers := func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return p.lingering
+		return p.waitingIdle
 	}
 	for !lingers() {
 		runtime.Gosched()
@@ -428,7 +428,7 @@ func TestTransportLingers(t *testing.T) {
 		if got := <-received; got != i {
 			t.Errorf("received %d, want %d", got, i)
 		}
-		if time.Since(last) > lingerTime/2 { // a slow machine
+		if time.Since(last) > idleWaitTime/2 { // a slow machine
 			late++
 		}
 		last = time.Now()

@@ -18,7 +18,7 @@ const maxDirectBytes = 64 << 10
 
 // FlushDirectly is like Flush, but writes small queues from the calling goroutine if it can do so without blocking.
 func (t *Transport) FlushDirectly() {
-	for p := t.claimIdleLink(); p != nil; p = t.claimIdleLink() {
+	for p := t.claimPeerForDirectWrite(); p != nil; p = t.claimPeerForDirectWrite() {
 		n := t.encodeBody(p, p.batch) // encodes the whole batch, which is far below maxBodyBytes
 		whole := p.link.sendWithoutBlocking(p.body, n)
 		p.releaseBuffers()
@@ -30,9 +30,10 @@ func (t *Transport) FlushDirectly() {
 	t.Flush()
 }
 
-// claimIdleLink finds a peer whose queued messages the calling goroutine can write itself, and moves them to the peer's
-// batch. It returns that peer with linkMu locked, or nil if there is no such peer.
-func (t *Transport) claimIdleLink() *peer {
+// claimPeerForDirectWrite finds a peer whose sender goroutine is idle and whose queued messages the caller can write
+// directly, and moves those messages to the peer's batch field. It returns that peer with linkMu locked, or nil if
+// there is no such peer.
+func (t *Transport) claimPeerForDirectWrite() *peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, p := range t.waiting {
@@ -53,7 +54,7 @@ func (t *Transport) claimIdleLink() *peer {
 func (p *peer) tryTakeQueueForDirectWrite() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.lingering || len(p.queue) == 0 || p.urgent == 0 && len(p.batch) >= busyBatch || p.bytes > maxDirectBytes || !p.link.canWriteNow() {
+	if !p.waitingIdle || len(p.queue) == 0 || p.urgent == 0 && len(p.batch) >= busyBatch || p.bytes > maxDirectBytes || !p.link.canWriteNow() {
 		return false
 	}
 	p.wakeScheduled = false
@@ -61,8 +62,8 @@ func (p *peer) tryTakeQueueForDirectWrite() bool {
 	return true
 }
 
-// canWriteNow reports whether a body can be written without blocking: a request is open, and prepareToSend would have
-// nothing to do.
+// canWriteNow reports whether a chunk of messages can be written without blocking: an HTTP request is open, and
+// prepareToSend would have nothing to do.
 func (l *peerLink) canWriteNow() bool {
 	_, nonBlocking := l.conn.(socket.NonBlockingWriter)
 	return nonBlocking && l.open && l.unsent == nil && l.deferredErr == nil && len(l.responses) == 0 && !isClosed(l.overdue) &&

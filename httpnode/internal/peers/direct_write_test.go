@@ -46,7 +46,7 @@ func (c *recordingConn) TryWrite(p []byte) int {
 
 func (c *recordingConn) DialContext(context.Context, string, string) (net.Conn, error) { return c, nil }
 
-// newRecordedTransport returns a transport whose sender has sent message 1 and is lingering.
+// newRecordedTransport returns a transport whose sender has sent message 1 and is idle.
 func newRecordedTransport(t *testing.T, room int) (*Transport, *recordingConn) {
 	near, _ := net.Pipe()
 	c := &recordingConn{Conn: near, room: room}
@@ -95,7 +95,7 @@ func TestDirect(t *testing.T) {
 			transport, c := newRecordedTransport(t, room)
 			transport.replyDirectly(heartbeat(2), heartbeat(3))
 			synctest.Wait()
-			time.Sleep(lingerTime - time.Millisecond)
+			time.Sleep(idleWaitTime - time.Millisecond)
 			transport.replyDirectly(heartbeat(4))
 			c.want(t, 4, writes, 2)
 			time.Sleep(2 * time.Millisecond) // the request stays open: direct writes count as activity

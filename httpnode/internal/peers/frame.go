@@ -30,8 +30,8 @@ var (
 	ErrBusy = errors.New("peers: too many large frames are under way; try again later")
 )
 
-// AppendFrame appends message to buf as one frame, encoded for a node that runs release to. If the message is too
-// large to send, it returns buf unchanged and false.
+// AppendFrame appends message to buf as one length-prefixed frame. to is the software release of the receiving node,
+// which determines the encoding. If the message is too large to send, it returns buf unchanged and false.
 func AppendFrame(buf []byte, message *wire.Message, to release.Number) (_ []byte, ok bool) {
 	start := len(buf)
 	buf = wire.AppendFor(append(buf, 0, 0, 0, 0), message, to)

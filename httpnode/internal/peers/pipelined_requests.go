@@ -28,8 +28,8 @@ type peerConn struct {
 	responded     bool           // a response has arrived on conn
 	deferredErr   error          // error from recordResponse, returned by drainResponses
 	pending       []trafficCount // requests awaiting a response
-	// overdue is closed if the peer has become reachable again since the last response, or since the oldest pending
-	// request began.
+	// overdue is closed when the peer becomes reachable after an outage while requests on this connection still await a
+	// response. Only an event after the last response, or after the start of the oldest pending request, counts.
 	overdue       <-chan struct{}
 	open          bool      // the body of the last request is still open for more chunks
 	begun         time.Time // when the last request began
@@ -38,7 +38,7 @@ type peerConn struct {
 	dialled       time.Time // when conn was dialed
 	unsent        []byte    // bytes left over from a non-blocking write; prepareToSend writes them
 
-	deliveryCounts // counted since the last call of takeCounts
+	deliveryCounts // counted since the last call of takeDeliveryCounts
 }
 
 // trafficCount counts peer messages, and the bodies (HTTP chunks) that carry them.
@@ -73,8 +73,9 @@ var (
 
 const endOfRequest = "0\r\n\r\n"
 
-// remoteRelease returns the peer's release, or zero if it has not responded yet or is older than 0.4.0. The result
-// holds for this connection only: the next one may reach a node that was downgraded.
+// remoteRelease returns the software version that the peer reported on this connection, or zero if it has not responded
+// yet or is older than 0.4.0. The result holds for this connection only: the next one may reach a node that was
+// downgraded.
 func (c *peerConn) remoteRelease() release.Number {
 	if c.peerRelease == nil {
 		return 0
@@ -114,8 +115,8 @@ func (c *peerConn) write(timeout time.Duration, part []byte) error {
 	if err == nil {
 		return nil
 	}
-	// A peer that rejects a request closes the connection during the write. Prefer its response, which has the
-	// reason.
+	// A peer that rejects a request closes the connection, which makes the write fail. Return the peer's error
+	// response, if there is one, instead of the write error, because it gives the reason.
 	if rejected := c.awaitResponses(0, rejectionWait, false); rejected != nil && !errors.Is(rejected, errNoResponse) {
 		return rejected
 	}
@@ -146,8 +147,8 @@ func (c *peerConn) drainResponses() error {
 }
 
 // awaitResponses waits until at most maxPending requests await a response. If stopIfReachable is set, it returns
-// errOverdue as soon as a silent peer is heard from again, because a new connection is then faster than waiting for TCP
-// to retransmit.
+// errOverdue as soon as the peer becomes reachable again after an outage, because a new connection is then faster than
+// waiting for TCP to retransmit.
 func (c *peerConn) awaitResponses(maxPending int, timeout time.Duration, stopIfReachable bool) error {
 	if len(c.pending) <= maxPending {
 		return nil
@@ -188,7 +189,7 @@ func (c *peerConn) handleResponse(err error) error {
 	c.responded = true
 	c.arrived.add(c.pending[0])
 	c.pending = append(c.pending[:0], c.pending[1:]...)
-	c.overdue = c.peerReachable.nextReachable()
+	c.overdue = c.peerReachable.whenReachableAgain()
 	return nil
 }
 
@@ -266,7 +267,7 @@ func readResponse(conn net.Conn, reader *bufio.Reader, peerRelease *atomic.Uint3
 		peerRelease.Store(uint32(release.Parse(response.Header.Get(ReleaseHeader))))
 		return response.Close, response.Body.Close()
 	}
-	// Do not close the body: that would read all of it.
+	// The response body is not closed, because Close would read all of it, however long it is.
 	if err := conn.SetReadDeadline(time.Now().Add(rejectionBodyTimeout)); err != nil {
 		return true, err
 	}

@@ -5,12 +5,14 @@ import (
 	"time"
 )
 
-// silenceThreshold is longer than a reachable peer ever stays silent: it sends a heartbeat every 500 ms.
+// silenceThreshold is how long no message may arrive from a peer before it counts as unreachable. A reachable peer
+// sends a heartbeat every 500 ms.
 const silenceThreshold = 600 * time.Millisecond
 
-// reachableSignal fires when a peer becomes reachable: when a message from it arrives after a silence, or for the first
-// time. The fault that blocked its messages may have blocked ours too, and is now over. Without this signal the sender
-// would not notice soon, because both TCP and the sender back off after each failed attempt.
+// reachableSignal notifies the sender goroutine that a peer has become reachable: a message from the peer has arrived
+// for the first time, or after a gap longer than silenceThreshold. The network fault that blocked its messages may have
+// blocked ours too, and is now over. Without this signal the sender would be slow to notice, because both TCP and the
+// sender back off after each failed attempt.
 type reachableSignal struct {
 	mu        sync.Mutex
 	lastHeard time.Time     // when the last message arrived
@@ -19,7 +21,8 @@ type reachableSignal struct {
 
 func newReachableSignal() *reachableSignal { return &reachableSignal{next: make(chan struct{})} }
 
-// recordMessage records the arrival of a message and reports whether it ended a silence.
+// recordMessage records the arrival of a message from the peer. It reports whether this is the first message, or the
+// first after a gap longer than silenceThreshold.
 func (r *reachableSignal) recordMessage() (reachable bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -37,8 +40,8 @@ func (r *reachableSignal) broadcast() {
 	r.next = make(chan struct{})
 }
 
-// nextReachable returns a channel that is closed the next time that the peer becomes reachable after a silence.
-func (r *reachableSignal) nextReachable() <-chan struct{} {
+// whenReachableAgain returns a channel that is closed the next time that the peer becomes reachable after a silence.
+func (r *reachableSignal) whenReachableAgain() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.next

@@ -113,8 +113,8 @@ func TestLinkOverdue(t *testing.T) {
 	wantCounts(t, l, trafficCount{5, 2}, trafficCount{})
 }
 
-// TestLinkRedialsOnReturn checks that a hanging dial is restarted when the peer returns, instead of running for its full
-// second.
+// TestLinkRedialsOnReturn checks that a hanging dial is restarted when the peer returns, instead of running for its
+// full second.
 func TestLinkRedialsOnReturn(t *testing.T) {
 	var readers sync.WaitGroup
 	dialling := make(chan struct{}, 10)
@@ -146,7 +146,7 @@ func TestBackoffEndsOnReturn(t *testing.T) {
 		tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 		r, begin := newReachableSignal(), time.Now()
 		time.AfterFunc(maxBackoff/2, r.broadcast)
-		tr.sleepBeforeRetry(maxBackoff, r.nextReachable())
+		tr.sleepBeforeRetry(maxBackoff, r.whenReachableAgain())
 		if took := time.Since(begin); took != maxBackoff/2 {
 			t.Errorf("the pause took %v", took)
 		}

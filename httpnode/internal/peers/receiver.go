@@ -43,10 +43,12 @@ func NewReceiver(transport *Transport, feed func([]*wire.Message) error) *Receiv
 	return &Receiver{Frames: budget.Budget{Limit: MaxFrames}, feed: feed, transport: transport, timeout: peerTimeout}
 }
 
-// maxFeedBatch bounds the messages per call of feed, because clients wait during the call.
+// maxFeedBatch is the maximum number of peer messages passed to the state machine in one call. It is limited because
+// client requests are blocked during the call.
 const maxFeedBatch = 64
 
-// maxWarned bounds the number of senders remembered for version warnings.
+// maxWarned limits how many peer addresses the Receiver remembers in order to warn only once per peer about a protocol
+// version mismatch.
 const maxWarned = 1024
 
 // Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
@@ -77,8 +79,8 @@ func (rc *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// readMessages feeds the messages of a body as they arrive, up to the first malformed one. It skips messages of
-// unknown kinds.
+// readMessages decodes the messages in a request body and passes them to the state machine as they arrive. It stops at
+// the first malformed message, and skips messages of unknown kinds.
 func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion release.Number) error {
 	var messages []*wire.Message
 	for size := 0; ; {
@@ -86,7 +88,7 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 			if len(messages) > 0 {
 				rc.transport.RecordMessageFrom(from, peerVersion) // before feeding, because the machine may respond
 			}
-			if err := rc.feedAndFlush(messages); err != nil {
+			if err := rc.deliverAndFlush(messages); err != nil {
 				return err
 			}
 			messages, size = messages[:0], 0
@@ -105,15 +107,15 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 			continue
 		}
 		if err != nil {
-			return cmp.Or(rc.feedAndFlush(messages), err)
+			return cmp.Or(rc.deliverAndFlush(messages), err)
 		}
 		messages = append(messages, message)
 		size += len(frame)
 	}
 }
 
-// feedAndFlush feeds messages to the machine and sends its responses.
-func (rc *Receiver) feedAndFlush(messages []*wire.Message) error {
+// deliverAndFlush passes messages to the state machine, and then sends the messages that it has queued in response.
+func (rc *Receiver) deliverAndFlush(messages []*wire.Message) error {
 	defer rc.transport.FlushDirectly()
 	return rc.feed(messages)
 }

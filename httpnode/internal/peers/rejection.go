@@ -15,14 +15,15 @@ import (
 // transport can. The difference matters, because a rejecting peer is running and accepts writes that never reach this
 // node.
 
-// recordRejection records the reason if err is a rejection, and logs it at most once per warningInterval.
+// recordRejection checks whether err means that the peer rejects this node's messages or credentials. If so, it saves
+// the reason, and logs it at most once per warningInterval.
 func (t *Transport) recordRejection(p *peer, err error) {
 	message, reason := "peer authentication failed", auth.RejectionReason(err)
 	if refused := (*rejectionError)(nil); errors.As(err, &refused) && !refused.temporary {
 		message, reason = "a peer rejects this node's messages", refused.reason
 	}
-	// Only a rejection or a failed dial replaces the reason. Other errors keep it, because a connection reset may hide
-	// a rejection.
+	// Update the saved rejection reason only on a new rejection, or clear it on a failed dial. Other errors leave it
+	// unchanged, because a rejection may show up as a connection reset.
 	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" {
 		p.setRejectReason(reason)
 	}
@@ -38,7 +39,7 @@ func (p *peer) setRejectReason(reason string) {
 	p.rejectReason = reason
 }
 
-// lastRejectReason returns "" if p is nil or has not rejected this node.
+// lastRejectReason returns the reason why the peer last rejected this node, or "" if it has not or p is nil.
 func (p *peer) lastRejectReason() string {
 	if p == nil {
 		return ""
@@ -48,9 +49,10 @@ func (p *peer) lastRejectReason() string {
 	return p.rejectReason
 }
 
-// RejectedByPeersReason returns an explanation if the members that reject this node outnumber the other members that
-// are up, and "" otherwise. In a tie, the node counts as rejected only if it has never received a message from a
-// rejecting member, which means that its side started later.
+// RejectedByPeersReason returns a message that explains that this node is rejected by the cluster, or "" if it is not.
+// The node counts as rejected if the members that reject its messages outnumber the other members that are up. In a
+// tie, it counts as rejected only if it has never received a message from a rejecting member, which shows that this
+// node's group of members started later.
 func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member int) bool) string {
 	if c == nil {
 		return ""

@@ -32,28 +32,28 @@ type peer struct {
 	contacted bool           // a message from the peer has arrived
 	release   release.Number // the peer's release, as of its last message
 
-	mu            sync.Mutex
-	queue         []queuedMessage
-	bytes         int  // estimated size of the queue
-	urgent        int  // queued messages that cannot wait
-	reads         int  // urgent messages that are reads
-	readInFlight  bool // a read was sent since the peer's last message
-	sending       bool
-	wakeScheduled bool   // the sender is about to be started or woken
-	gathering     bool   // the sender is waiting in gatherMessages
-	lingering     bool   // the sender is waiting in lingerForMessages
-	nonMember     bool   // not a cluster member, so the idle timeout is short
-	dropped       uint64 // total messages dropped
-	droppedLogged uint64 // dropped messages already logged
-	sent          uint64 // messages delivered
-	bodies        uint64 // bodies delivered
-	rejectReason  string // why the peer or this node rejected the last attempt to connect or send
-	idleTimer     *time.Timer
+	mu              sync.Mutex
+	queue           []queuedMessage
+	bytes           int  // estimated size of the queue
+	urgent          int  // queued messages that cannot wait
+	reads           int  // urgent messages that are reads
+	readInFlight    bool // a read was sent since the peer's last message
+	sending         bool
+	wakeScheduled   bool   // the sender is about to be started or woken
+	waitingForBatch bool   // the sender is waiting in waitToFillBatch
+	waitingIdle     bool   // the sender is waiting in waitWhileIdle
+	nonMember       bool   // not a cluster member, so the idle timeout is short
+	dropped         uint64 // total messages dropped
+	droppedLogged   uint64 // dropped messages already logged
+	sent            uint64 // messages delivered
+	bodies          uint64 // bodies delivered
+	rejectReason    string // why the peer or this node rejected the last attempt to connect or send
+	idleTimer       *time.Timer
 
 	wakeup chan struct{} // wakes a waiting sender; capacity 1
-	timer  *time.Timer   // ends the wait in lingerForMessages
+	timer  *time.Timer   // ends the wait in waitWhileIdle
 
-	// The sender goroutine owns the following fields, and holds linkMu except while it waits in lingerForMessages.
+	// The sender goroutine owns the following fields, and holds linkMu except while it waits in waitWhileIdle.
 	// While there is no sender, mu guards them.
 	linkMu            sync.Mutex
 	link              *peerLink
@@ -73,12 +73,12 @@ type queuedMessage struct {
 }
 
 func newPeer(address string, link *peerLink) *peer {
-	return &peer{address: address, link: link, wakeup: make(chan struct{}, 1), timer: time.NewTimer(lingerTime)}
+	return &peer{address: address, link: link, wakeup: make(chan struct{}, 1), timer: time.NewTimer(idleWaitTime)}
 }
 
 // enqueue queues a message and drops the oldest ones if the queue exceeds its limits. Recent messages are worth more
 // than old ones, and the state machine recovers from every loss. It reports whether the caller must call
-// wakeOrClaimSender.
+// wakeSenderOrMarkRunning.
 func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	q := queuedMessage{message, estimateSize(message)}
 	p.mu.Lock()
@@ -91,7 +91,7 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	if isForwardedRead(message) {
 		p.reads++
 	}
-	p.interruptGather()
+	p.interruptBatchWait()
 	drop := 0
 	for len(p.queue)-drop > 1 && (len(p.queue)-drop > maxQueued || p.bytes > maxQueuedBytes) {
 		p.bytes -= p.queue[drop].size
@@ -102,26 +102,26 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 		clear(p.queue[:drop])
 		p.queue = p.queue[drop:]
 	}
-	if p.lingering && p.isHoldingReadsLocked() {
+	if p.waitingIdle && p.isHoldingReadsLocked() {
 		if p.reads == 1 && isForwardedRead(message) {
 			p.timer.Reset(readHoldTime)
 		}
 		return false
 	}
-	return p.scheduleWake()
+	return p.scheduleSenderWakeup()
 }
 
-// scheduleWake reports whether the sender goroutine must be started or woken. If so, it records that the caller will do
-// that with wakeOrClaimSender. The caller holds p.mu.
-func (p *peer) scheduleWake() bool {
-	mustWake := !p.wakeScheduled && (!p.sending || p.lingering)
+// scheduleSenderWakeup reports whether the sender goroutine must be started or woken. If so, it records that the caller
+// will do that with wakeSenderOrMarkRunning. The caller holds p.mu.
+func (p *peer) scheduleSenderWakeup() bool {
+	mustWake := !p.wakeScheduled && (!p.sending || p.waitingIdle)
 	p.wakeScheduled = p.wakeScheduled || mustWake
 	return mustWake
 }
 
-// wakeOrClaimSender wakes the peer's sender goroutine if it is idle. If there is no sender, it marks one as running and
-// returns true, and the caller must start it.
-func (p *peer) wakeOrClaimSender() (mustStart bool) {
+// wakeSenderOrMarkRunning wakes the peer's sender goroutine if it is idle. If no sender goroutine exists, it marks one
+// as running and returns true; the caller must then start it.
+func (p *peer) wakeSenderOrMarkRunning() (mustStart bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	mustStart = !p.sending
@@ -130,7 +130,7 @@ func (p *peer) wakeOrClaimSender() (mustStart bool) {
 	return mustStart
 }
 
-// wakeSender wakes the sender goroutine if it is waiting in lingerForMessages.
+// wakeSender wakes the sender goroutine if it is waiting in waitWhileIdle.
 func (p *peer) wakeSender() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,14 +139,15 @@ func (p *peer) wakeSender() {
 
 // wakeSenderLocked is wakeSender for callers that hold p.mu.
 func (p *peer) wakeSenderLocked() {
-	if p.lingering {
-		p.lingering = false
+	if p.waitingIdle {
+		p.waitingIdle = false
 		p.wakeup <- struct{}{}
 	}
 }
 
-// stopIfEmpty reports whether the queue is empty. If so, it marks the sender as stopped, and the sender must return.
-func (p *peer) stopIfEmpty() bool {
+// stopSenderIfQueueEmpty reports whether the queue is empty. If so, it marks the sender as stopped, and the sender must
+// return.
+func (p *peer) stopSenderIfQueueEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.queue) > 0 {
@@ -176,9 +177,10 @@ func (p *peer) takeQueueLocked() {
 	p.bytes, p.urgent, p.reads = 0, 0, 0
 }
 
-// releaseBuffers drops the references to the taken messages, and any oversized body buffer.
+// releaseBuffers lets the garbage collector free the messages in p.batch, and the encoding buffer if it has grown too
+// large to reuse.
 func (p *peer) releaseBuffers() {
-	clear(p.batch) // keep the length, which gatherMessages uses to detect load
+	clear(p.batch) // keep the length, which waitToFillBatch uses to detect load
 	p.merger.releaseBuffers()
 	if cap(p.body) > maxPooled {
 		p.body = nil
@@ -245,7 +247,7 @@ func (p *peer) releaseIfIdle() bool {
 // updateStats adds the link's delivery counts to the peer's statistics. unsent is the number of additional messages
 // that were dropped without being written. It reports whether anything was delivered.
 func (p *peer) updateStats(unsent int) (delivered bool) {
-	arrived, lost := p.link.takeCounts()
+	arrived, lost := p.link.takeDeliveryCounts()
 	if arrived == (trafficCount{}) && lost.messages+unsent == 0 { // the common case: responses are infrequent
 		return false
 	}
@@ -272,8 +274,8 @@ func (p *peer) wasEverReached() bool {
 	return p.bodies > 0
 }
 
-// takeDropped returns how many messages were dropped since the last call.
-func (p *peer) takeDropped() uint64 {
+// takeDroppedCount returns how many messages were dropped since the last call.
+func (p *peer) takeDroppedCount() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := p.dropped - p.droppedLogged

@@ -112,9 +112,9 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 	}
 }
 
-// RecordMessageFrom records that a message has arrived from a peer that runs the given release. If the peer was silent
-// before, delivery to it is retried immediately. If all peers were silent, this node was cut off, and all of them are
-// retried.
+// RecordMessageFrom records that a message has arrived from the peer at address, which runs the software version
+// peerVersion. If the peer was unreachable before, sending to it is retried immediately. If all peers were unreachable,
+// this node was probably partitioned, so sending to all of them is retried.
 func (t *Transport) RecordMessageFrom(address string, peerVersion release.Number) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -168,7 +168,7 @@ func (t *Transport) Flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, p := range t.waiting {
-		if p.wakeOrClaimSender() {
+		if p.wakeSenderOrMarkRunning() {
 			t.senders.Go(func() { t.runSender(p) })
 		}
 		t.waiting[i] = nil
@@ -176,8 +176,8 @@ func (t *Transport) Flush() {
 	t.waiting = t.waiting[:0]
 }
 
-// evictIdlePeersIfFull evicts idle peers when the table is full. The limit is needed because addresses also come from
-// incoming messages.
+// evictIdlePeersIfFull removes idle peers if t.peers has reached its size limit. The limit is needed because incoming
+// messages can add arbitrary addresses.
 func (t *Transport) evictIdlePeersIfFull() {
 	if len(t.peers) < maxPeers {
 		return
@@ -213,23 +213,24 @@ func (t *Transport) runSender(p *peer) {
 	p.linkMu.Lock()
 	defer p.linkMu.Unlock()
 	for delay := minBackoff; ; {
-		// Yield to goroutines that are about to queue messages, so that bodies grow with the load.
+		// Yield to goroutines that are about to queue messages, so that under load more messages are sent in one HTTP
+		// chunk.
 		runtime.Gosched()
-		p.gatherMessages(t.closing)
+		p.waitToFillBatch(t.closing)
 		unsent := 0
 		err := p.link.prepareToSend(deliverTimeout) // on error, the messages stay queued
 		switch {
 		case err != nil:
-		case p.link.open && p.isHoldingReads() && p.lingerForMessages(t.closing):
+		case p.link.open && p.isHoldingReads() && p.waitWhileIdle(t.closing):
 			continue
 		case p.takeQueue():
 			unsent, err = t.sendBatch(p)
 			p.releaseBuffers()
-		case p.link.open && p.lingerForMessages(t.closing):
+		case p.link.open && p.waitWhileIdle(t.closing):
 			continue
 		case len(p.link.pending) > 0:
 			err = p.link.finishRequests(deliverTimeout)
-		case p.stopIfEmpty():
+		case p.stopSenderIfQueueEmpty():
 			return
 		}
 		if p.updateStats(unsent) {
@@ -238,7 +239,7 @@ func (t *Transport) runSender(p *peer) {
 		t.logLosses(p)
 		if err != nil {
 			t.logFailure(p, err)
-			t.sleepBeforeRetry(delay, p.link.reachable.nextReachable())
+			t.sleepBeforeRetry(delay, p.link.reachable.whenReachableAgain())
 			delay = min(2*delay, maxBackoff)
 		}
 	}
@@ -311,14 +312,14 @@ func (t *Transport) sleepBeforeRetry(pause time.Duration, reachable <-chan struc
 	}
 }
 
-// logLosses logs dropped messages at most once per warningInterval. It skips a peer that was never reached: that peer
-// has not started yet, which the machine reports more clearly.
+// logLosses logs how many messages to a peer were dropped, at most once per warningInterval. It logs nothing for a peer
+// that was never reached: that peer has not started yet, which the state machine reports more clearly.
 func (t *Transport) logLosses(p *peer) {
 	if !p.wasEverReached() {
 		return
 	}
 	if now := time.Now(); now.Sub(p.lossLoggedAt) >= warningInterval {
-		if n := p.takeDropped(); n > 0 {
+		if n := p.takeDroppedCount(); n > 0 {
 			p.lossLoggedAt = now
 			t.logger.Warn("messages to a peer were lost", "peer", p.address, "messages", n)
 		}

@@ -233,11 +233,11 @@ func TestPeerQueueBytes(t *testing.T) {
 	p := &peer{}
 	big := &wire.Message{From: 1, To: 2, Body: &wire.Batch{Writes: []store.Version{{Value: make([]byte, maxQueuedBytes/4)}}}}
 	for i := range 10 {
-		if call := p.enqueue(big); call != (i == 0) || call && !p.wakeOrClaimSender() {
+		if call := p.enqueue(big); call != (i == 0) || call && !p.wakeSenderOrMarkRunning() {
 			t.Errorf("push %d wants a sender: %v", i, call)
 		}
 	}
-	if len(p.queue) != 3 || p.bytes > maxQueuedBytes || p.takeDropped() != 7 {
+	if len(p.queue) != 3 || p.bytes > maxQueuedBytes || p.takeDroppedCount() != 7 {
 		t.Errorf("%d queued, %d bytes, dropped %d", len(p.queue), p.bytes, p.dropped)
 	}
 	huge := &wire.Message{From: 1, To: 2, Body: &wire.Forward{Value: make([]byte, 2*maxQueuedBytes)}}
@@ -245,7 +245,7 @@ func TestPeerQueueBytes(t *testing.T) {
 	if !p.takeQueue() || len(p.batch) != 1 || p.batch[0].message != huge {
 		t.Error("a message above the bound is not kept alone")
 	}
-	if p.takeQueue() || !p.stopIfEmpty() || !p.releaseIfIdle() || p.bytes != 0 {
+	if p.takeQueue() || !p.stopSenderIfQueueEmpty() || !p.releaseIfIdle() || p.bytes != 0 {
 		t.Error("an empty queue keeps its sender")
 	}
 }

@@ -18,8 +18,8 @@ import (
 // raw call.
 const maxSyscallBytes = 256 << 10
 
-// maxConsecutiveRawReads is how many consecutive reads may bypass the runtime. The next read is an ordinary one and
-// wakes the monitor thread, which is the only thing that preempts a goroutine that never blocks.
+// maxConsecutiveRawReads limits how many consecutive reads use raw system calls. The next read goes through the Go
+// runtime and wakes its monitor thread (sysmon), without which a goroutine that never blocks would never be preempted.
 const maxConsecutiveRawReads = 16
 
 type rawSyscallConn struct {
@@ -28,7 +28,7 @@ type rawSyscallConn struct {
 	in, out transferState
 }
 
-// transferState holds the state for either the reads or the writes of a connection.
+// transferState holds the state of the raw system calls for one direction of a connection, reading or writing.
 type transferState struct {
 	mu       sync.Mutex
 	trap     uintptr

@@ -1,16 +1,17 @@
-// Package bounded runs porcupine within a budget of steps and of memory. It counts work, not time,
-// so that a search ends at the same step on every machine.
+// Package bounded runs the linearizability checker porcupine with limits on its steps and its memory. It counts steps
+// instead of time, so that a search ends at the same point on every machine.
 package bounded
 
 import "github.com/anishathalye/porcupine"
 
-// Estimated allocations of porcupine, in bytes.
+// Estimates of the memory that the linearizability checker porcupine allocates, in bytes.
 const (
 	bytesPerOperation = 640 // two entries in a slice that grows, two nodes of a list, a map, a stack
 	bytesPerState     = 160 // an entry of its cache, without the set of operations
 )
 
-// Budget is the remaining steps and memory for searches. A model may charge its own work to it.
+// Budget holds the number of steps and the bytes of memory that linearizability searches may still use. A porcupine
+// model may subtract the cost of its own work from it.
 type Budget struct {
 	Steps, Bytes int64
 }
@@ -18,12 +19,12 @@ type Budget struct {
 // Spent reports whether the budget has been exceeded.
 func (b *Budget) Spent() bool { return b.Steps < 0 || b.Bytes < 0 }
 
-// Search reports whether the model accepts some order of the history. The result is meaningless if the budget is
-// spent afterwards. The model must have no Partition, since porcupine would search all parts concurrently.
+// Search reports whether history is linearizable under model. The result is meaningless if b.Spent() is true
+// afterwards. The model must have no Partition, since porcupine would search all parts concurrently.
 //
-// Each call of Model.Step costs a step. For each one that succeeds, porcupine may keep a set with a bit for every
-// operation of the history. That memory is returned to the budget when the search ends, unless the memory limit was
-// exceeded.
+// Each call of Model.Step costs one step of the budget. Each successful call also costs memory, because porcupine may
+// keep a bit set with one bit per operation. That memory is returned to the budget when the search ends, unless the
+// memory limit was exceeded.
 func (b *Budget) Search(model porcupine.Model, history []porcupine.Operation) bool {
 	held := int64(len(history)) * bytesPerOperation
 	if b.Bytes -= held; b.Spent() {

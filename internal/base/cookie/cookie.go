@@ -1,9 +1,10 @@
-// Package cookie stores a session's tokens in cookies, for HTTP clients that support cookies but not causal-metadata.
+// Package cookie stores a session's causal consistency tokens in cookies, for HTTP clients that support cookies but do
+// not pass causal-metadata themselves.
 //
 // A cookie is never overwritten, because its name is derived from its token. A response adds a cookie for its own
-// token and deletes the cookies that came with the request, which that token covers. Responses may therefore arrive
-// in any order. Concurrent responses cannot overwrite each other's tokens, and the next request sends the cookies of
-// both.
+// token, and deletes the cookies that came with the request, which the new token supersedes. Responses may therefore
+// arrive in any order. Concurrent responses cannot overwrite each other's tokens, and the next request sends the
+// cookies of both.
 package cookie
 
 import (
@@ -18,8 +19,8 @@ const (
 	// nameSuffixLen is the number of characters from the end of a token that go into its cookie's name. They encode the
 	// token's MAC, so they differ between tokens.
 	nameSuffixLen = 11
-	// MaxTokenLength is the longest token that fits: browsers keep up to 4,096 bytes of a cookie, its attributes
-	// included.
+	// MaxTokenLength is the length in bytes of the longest token that fits into a cookie. Browsers keep up to 4,096
+	// bytes of a cookie, including its attributes.
 	MaxTokenLength = 4000
 	// maxDeleted limits how many cookies one response deletes; each takes 54 bytes of header. By default nginx fails
 	// with 502 if the headers of a response exceed 4 KiB, and the client would then never get rid of its cookies.
@@ -64,9 +65,9 @@ func cookieAttributes(r *http.Request) string {
 	return always
 }
 
-// ReplaceTokens adds response headers that store tokens in cookies and delete the cookies for sent, the tokens that
-// came with the request. The new tokens must cover the sent ones. If a token is too long for a cookie, ReplaceTokens
-// leaves all cookies unchanged.
+// ReplaceTokens adds Set-Cookie headers that store each of tokens in a cookie, and that delete the cookies of sent, the
+// tokens that came with the request. The new tokens must include all causal dependencies of the sent ones. If a token
+// is too long for a cookie, ReplaceTokens leaves all cookies unchanged.
 func ReplaceTokens(header http.Header, r *http.Request, tokens, sent []string) {
 	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) > MaxTokenLength }) {
 		return
@@ -78,7 +79,8 @@ func ReplaceTokens(header http.Header, r *http.Request, tokens, sent []string) {
 	}
 	covered := slices.DeleteFunc(slices.Clone(sent), func(old string) bool { return slices.Contains(tokens, old) })
 	if len(covered) > maxDeleted {
-		// The choice depends on the new tokens, so that concurrent responses delete different cookies.
+		// Only maxDeleted cookies can be deleted. Choose them by a hash of the new tokens, so that concurrent responses
+		// delete different ones.
 		first := int(crc32.ChecksumIEEE([]byte(strings.Join(tokens, ",")))>>1) % len(covered)
 		covered = slices.Concat(covered[first:], covered[:first])[:maxDeleted]
 	}

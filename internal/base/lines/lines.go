@@ -45,7 +45,8 @@ func Decode(in *bufio.Reader) (io.Reader, error) {
 	return in, nil
 }
 
-// detectCompression returns the name of the compression format whose magic number start begins with, or "".
+// detectCompression returns the name of the compression format of a file that begins with the bytes in start, or "" if
+// it recognizes no magic number.
 func detectCompression(start []byte) string {
 	for magic, name := range map[string]string{"\x1f\x8b": "gzip", "\x28\xb5\x2f\xfd": "zstd", "BZh": "bzip2", "\xfd7zXZ": "xz", "PK\x03\x04": "zip"} {
 		if bytes.HasPrefix(start, []byte(magic)) {
@@ -121,7 +122,8 @@ var tooLongPlaceholder = []byte("too long")
 // IsTooLong reports whether line is the placeholder for a discarded line longer than MaxLength.
 func IsTooLong(line []byte) bool { return len(line) > 0 && &line[0] == &tooLongPlaceholder[0] }
 
-// lineSplitter splits a text into lines, and drops those that are too long piece by piece.
+// lineSplitter splits a text into lines for a bufio.Scanner. It discards a line longer than MaxLength as it is read,
+// without buffering all of it.
 type lineSplitter struct{ dropping bool }
 
 func (s *lineSplitter) split(data []byte, atEOF bool) (advance int, line []byte, err error) {

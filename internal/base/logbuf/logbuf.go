@@ -48,7 +48,8 @@ func queueOf(logger *slog.Logger) *lineQueue {
 	return h.queue
 }
 
-// queueingHandler queues records for the wrapped handler, which carries the logger's attributes.
+// queueingHandler is a slog.Handler that queues log records instead of writing them. A background goroutine passes them
+// to the wrapped handler, which holds the logger's attributes.
 type queueingHandler struct {
 	slog.Handler
 	queue *lineQueue
@@ -70,7 +71,7 @@ func (h queueingHandler) WithGroup(name string) slog.Handler {
 	return queueingHandler{Handler: h.Handler.WithGroup(name), queue: h.queue}
 }
 
-// queuedLine is a queued record, or a placeholder for dropped ones.
+// queuedLine is a log record that is waiting to be written, or a placeholder for records that were dropped.
 type queuedLine struct {
 	ctx     context.Context //nolint:containedctx // the handler may want its values
 	handler slog.Handler

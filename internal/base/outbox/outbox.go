@@ -15,9 +15,10 @@ type Item[P ~uint64, T any] struct {
 // Add queues value until the log is durable up to the position after.
 func (q *Queue[P, T]) Add(after P, value T) { *q = append(*q, Item[P, T]{after, value}) }
 
-// Release removes the items whose positions are at most durable, and calls deliver for each. Positions need not ascend,
-// so an item may overtake an earlier one; that is safe because it depends only on data that is already durable. If
-// deliver returns false, all later items stay queued, and Release returns false if there are any.
+// Release removes the items whose log position After is at most durable, and calls deliver for each. The positions in
+// the queue need not be sorted, so an item may be released before one that was added earlier. That is safe, because it
+// depends only on data that is already durable. If deliver returns false, all later items stay queued, and Release
+// returns false if there are any.
 func (q *Queue[P, T]) Release(durable P, deliver func(*T) bool) bool {
 	all, kept := *q, (*q)[:0]
 	whole := true

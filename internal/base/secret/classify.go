@@ -30,13 +30,14 @@ var (
 		`SECOND|MINUTE|HOUR|DAY|LENGTH|SIZE|COUNT|COST|LIMIT|BOUNDARY|SUM|HASH|DIGEST|ETAG)S?$`)
 )
 
-// isHarmlessName reports whether the last word of a name marks its value as public, as in TOKEN_TTL.
+// isHarmlessName reports whether the last word of a variable or field name shows that its value is not a secret, as TTL
+// does in TOKEN_TTL.
 func isHarmlessName(name string) bool {
 	words := strings.Join(splitName(name), "_")
 	return harmlessWord.MatchString(words) && !strings.HasSuffix(words, "SESSION_ID")
 }
 
-// isSecretName reports whether a name marks its value as a secret.
+// isSecretName reports whether a variable or field name, such as DB_PASSWORD, suggests that its value is a secret.
 func isSecretName(name string) bool {
 	return secretWord.MatchString(strings.Join(splitName(name), "_")) && !isHarmlessName(name)
 }
@@ -46,13 +47,14 @@ var harmlessHeader = regexp.MustCompile(`(?i)^(?:accept.*|content-.*|if-.*|sec-(
 	`x-(?:request|correlation)-id|x-requested-with|user-agent|host|origin|referer|range|cache-control|pragma|priority|prefer|connection|date|` +
 	`etag|location|traceparent)$`)
 
-// commonWords are default passwords, and words that occur in reports for other reasons.
+// commonWords lists default passwords and words that often occur in reports. A secret that equals one of them is masked
+// only in the context in which it was found.
 var commonWords = strings.Fields(`password secret postgres postgresql mariadb mongodb rabbitmq minioadmin example changeme default
 	localhost development production staging testing release enabled disabled disable require public server service database docker
 	request requests answer answers faults failed holds violated undecided verdict seconds sequitur`)
 
-// isDistinctive reports whether a secret is unusual enough to be masked wherever it occurs.
-func isDistinctive(value string) bool {
+// isSafeToMaskEverywhere reports whether a secret is unusual enough to be masked wherever it occurs.
+func isSafeToMaskEverywhere(value string) bool {
 	if len(value) < 6 {
 		return len(value) >= minPatternLength && strings.ContainsAny(value, "0123456789") && !plainValue.MatchString(value)
 	}
@@ -81,21 +83,22 @@ var (
 	generatedValue = regexp.MustCompile(`\bv\d{5}\b|^\d{5}$|5e900000-0000-4000-8000-`)
 )
 
-// isReadable reports whether a value consists of words and numbers, unlike a random string.
-func isReadable(value string) bool {
+// isWordsAndNumbers reports whether a value consists of words and numbers, unlike a random string.
+func isWordsAndNumbers(value string) bool {
 	return !slices.ContainsFunc(alphanumeric.FindAllString(value, -1), func(run string) bool { return !wordOrNumber.MatchString(run) })
 }
 
-// isOrdinaryValue reports whether a value is harmless under a name that does not suggest a secret.
+// isOrdinaryValue reports whether value looks like ordinary configuration, such as a number, a path or a URL. Such a
+// value is not treated as a secret unless its name suggests one.
 func isOrdinaryValue(value string) bool {
-	return len(value) < 6 || !isDistinctive(value) || connectionString.MatchString(value) ||
-		isReadable(value) && (plainValue.MatchString(value) || pathOrHost.MatchString(value))
+	return len(value) < 6 || !isSafeToMaskEverywhere(value) || connectionString.MatchString(value) ||
+		isWordsAndNumbers(value) && (plainValue.MatchString(value) || pathOrHost.MatchString(value))
 }
 
 // looksRandom reports whether a value has at least minLength bytes and looks like a generated key, rather than an ID or
 // a date.
 func looksRandom(value string, minLength int) bool {
-	return len(value) >= minLength && tokenText.MatchString(value) && !connectionString.MatchString(value) && !isReadable(value) && !idOrDate.MatchString(value)
+	return len(value) >= minLength && tokenText.MatchString(value) && !connectionString.MatchString(value) && !isWordsAndNumbers(value) && !idOrDate.MatchString(value)
 }
 
 // The minimum lengths at which a random-looking value counts as a secret. The first applies where the context suggests

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// sourceKind classifies the input that secrets are collected from. It decides which values count as secret even though
-// their names do not suggest it.
+// sourceKind is the kind of input in which secrets are searched for, such as user settings or program output. It
+// determines how suspicious a value must look to count as a secret when its name does not suggest one.
 type sourceKind int
 
 const (
@@ -37,16 +37,17 @@ func (s *Set) Add(origin, name, value string) {
 	s.addSecret(secretSource{kind: userSettings, origin: origin}, name, candidate{before: name + "=", value: value}, true)
 }
 
-// AddSetting collects secrets from an environment variable that the user set. The value is a secret unless it is known
-// to be harmless. The secret gets name as its Variable, unless an earlier setting has the same name or the same value.
+// AddSetting collects secrets from an environment variable that the user set. The value is treated as a secret unless
+// it is known to be harmless. Its Secret.Variable is set to name, unless an earlier call had the same name or the same
+// value.
 func (s *Set) AddSetting(origin, name, value string) {
 	from := secretSource{kind: userSettings, origin: origin}
 	s.collectSetting(from, name, value)
-	defer s.keepVariableName(origin, name, value)
+	defer s.setUserVariableName(origin, name, value)
 	// Regardless of the setting's name and format, mask every part of the value that could be a key.
 	rest := s.Mask(value)
 	for _, part := range keyText.FindAllString(rest, -1) {
-		if len(part) >= minSuppliedKeyLength && !isReadable(part) && strings.Contains(value, part) {
+		if len(part) >= minSuppliedKeyLength && !isWordsAndNumbers(part) && strings.Contains(value, part) {
 			s.addSecret(from.nestedIn(name), "key", candidate{value: part}, true)
 		}
 	}
@@ -70,7 +71,7 @@ func (s *Set) AddConfigEntry(origin, name, value string) {
 // variables that have a secret-looking name or contain a URL.
 func (s *Set) AddEnvironment(variables []string) {
 	for _, v := range variables {
-		if name, value, _ := strings.Cut(v, "="); isSecretName(name) && isDistinctive(value) || strings.Contains(value, "://") {
+		if name, value, _ := strings.Cut(v, "="); isSecretName(name) && isSafeToMaskEverywhere(value) || strings.Contains(value, "://") {
 			s.AddConfigEntry("the environment", name, value)
 		}
 	}
@@ -159,16 +160,16 @@ func (s *Set) collectHeader(from secretSource, name, value string) {
 	case strings.EqualFold(strings.TrimSpace(scheme), "basic") && s.collectBasicAuth(from, value[len(scheme):]):
 	case scheme != "":
 		s.collectCredential(from, strings.TrimSpace(scheme)+"_token", candidate{before: scheme, value: value[len(scheme):]})
-	case from.isUserSupplied() || !isReadable(value) || isSecretName(name):
+	case from.isUserSupplied() || !isWordsAndNumbers(value) || isSecretName(name):
 		s.collectCredential(from, name, candidate{before: name + ": ", value: value})
 	}
 }
 
-// collectCredential adds the value of a header or a cookie as a secret, unless both the name and the value look
-// harmless.
+// collectCredential adds the value of an HTTP header or cookie to the set as a secret, unless neither the name nor the
+// value looks like a credential.
 func (s *Set) collectCredential(from secretSource, name string, c candidate) {
 	if !requestPlaceholder.MatchString(c.value) && (isSecretName(name) || !isOrdinaryValue(c.value)) {
-		s.addDecoded(from, name, c, isSecretName(name) || !singleWord.MatchString(c.value))
+		s.addWithDecodedForms(from, name, c, isSecretName(name) || !singleWord.MatchString(c.value))
 	}
 }
 
@@ -179,7 +180,7 @@ func (s *Set) collectBasicAuth(from secretSource, encoded string) bool {
 		return false
 	}
 	s.collectUserPassword(from, string(decoded))
-	if !isDistinctive(string(decoded)) { // collectUserPassword did not add its base64 form
+	if !isSafeToMaskEverywhere(string(decoded)) { // collectUserPassword did not add its base64 form
 		s.addSecret(from, "basic_auth_base64", candidate{before: "Basic ", value: encoded}, false)
 	}
 	return true
@@ -202,8 +203,8 @@ func (s *Set) collectField(from secretSource, name string, c candidate) {
 	switch {
 	case nullOrReference.MatchString(c.value), from.kind != userSettings && requestPlaceholder.MatchString(c.value):
 	case isSecretName(name):
-		secret = from.kind != printedOutput || len(c.value) >= minSuppliedKeyLength && !isReadable(c.value) || s.isSupplied(c.value)
-		everywhere = from.isUserSupplied() || !isReadable(c.value) // "bad token: missing header" names no token
+		secret = from.kind != printedOutput || len(c.value) >= minSuppliedKeyLength && !isWordsAndNumbers(c.value) || s.isUserSuppliedValue(c.value)
+		everywhere = from.isUserSupplied() || !isWordsAndNumbers(c.value) // "bad token: missing header" names no token
 	case from.kind == printedOutput:
 	case isHarmlessName(name):
 		secret = from.kind == userSettings && looksRandom(c.value, minKeyLength)
@@ -215,12 +216,12 @@ func (s *Set) collectField(from secretSource, name string, c candidate) {
 		secret = looksRandom(c.value, minKeyLength)
 	}
 	if secret {
-		s.addDecoded(from, name, c, everywhere)
+		s.addWithDecodedForms(from, name, c, everywhere)
 	}
 }
 
-// addDecoded adds a secret as it is written and, if it contains URL or JSON escapes, also in its decoded form.
-func (s *Set) addDecoded(from secretSource, name string, c candidate, everywhere bool) {
+// addWithDecodedForms adds a secret as it is written and, if it contains URL or JSON escapes, also in its decoded form.
+func (s *Set) addWithDecodedForms(from secretSource, name string, c candidate, everywhere bool) {
 	s.addSecret(from, name, c, everywhere)
 	for _, decode := range []func(string) (string, error){url.QueryUnescape, url.PathUnescape, unescapeJSON} {
 		if decoded, err := decode(c.value); err == nil && decoded != c.value {
@@ -229,14 +230,14 @@ func (s *Set) addDecoded(from secretSource, name string, c candidate, everywhere
 	}
 }
 
-func (s *Set) isKnown(c candidate) bool {
+func (s *Set) isAlreadyAdded(c candidate) bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	_, known := s.added[c]
 	return known
 }
 
-func (s *Set) isSupplied(value string) bool {
+func (s *Set) isUserSuppliedValue(value string) bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	return s.supplied[value] != nil

@@ -17,7 +17,8 @@ func (s *Set) Mask(text string) string {
 		b.WriteString(text[at:m.start])
 		b.WriteString(Placeholder)
 		at = m.end
-		// A match of a multi-line secret can end in a line break, which must stay to separate the lines of the text.
+		// If the match of a multi-line secret ends in a line break, keep that line break in the output, so that the
+		// following line is not joined to the placeholder.
 		if end := m.start + len(strings.TrimRight(text[m.start:m.end], " \t\r\n")); strings.Contains(text[end:m.end], "\n") {
 			at = end
 		}
@@ -60,8 +61,8 @@ type secretMatch struct {
 	secret     *Secret
 }
 
-// findMatches returns the places in text where a pattern accepted by wanted occurs, in order. Overlapping matches are
-// merged.
+// findMatches returns the positions of secrets in text, in order. It searches only for the patterns for which wanted
+// returns true. Overlapping matches are merged.
 func (s *Set) findMatches(text string, wanted func(*pattern) bool) (matches []secretMatch) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -83,7 +84,8 @@ func (s *Set) findMatches(text string, wanted func(*pattern) bool) (matches []se
 			if p.start > 0 && m.end < len(text) && isAlphanumeric(text[m.end]) {
 				continue // the text has a longer value here, which only starts like the secret
 			}
-			// The secret itself may begin or end with quoting characters.
+			// Matching skips quotes and backslashes. If the secret itself begins or ends with such characters, extend
+			// the match to include them.
 			if start := m.start - len(p.encoded) + len(strings.TrimLeft(p.encoded, quotingChars)); start >= 0 && strings.HasPrefix(text[start:], p.encoded) {
 				m.start, m.end = start, start+len(p.encoded)
 			}
@@ -93,8 +95,9 @@ func (s *Set) findMatches(text string, wanted func(*pattern) bool) (matches []se
 	return matches
 }
 
-// matchEnd returns the offset in text at which the secret ends if text starts with the pattern, and 0 otherwise. It
-// also matches a truncated secret, if an ellipsis follows it or if the matching prefix is too long to be a coincidence.
+// matchEnd checks whether text starts with the pattern. If so, it returns the offset in text at which the secret ends,
+// and otherwise 0. A truncated secret also matches, if an ellipsis follows it or if the matching prefix is too long to
+// be a coincidence.
 func (p *pattern) matchEnd(text string) int {
 	const unmistakable = 12
 	n := 0
@@ -106,7 +109,7 @@ func (p *pattern) matchEnd(text string) int {
 		return p.end
 	case n <= p.start:
 		return 0
-	case strings.HasPrefix(text[n:], "…"), strings.HasPrefix(text[n:], "..."), n-p.start >= unmistakable && !isReadable(p.text[p.start:n]):
+	case strings.HasPrefix(text[n:], "…"), strings.HasPrefix(text[n:], "..."), n-p.start >= unmistakable && !isWordsAndNumbers(p.text[p.start:n]):
 		return min(n, p.end)
 	}
 	return 0

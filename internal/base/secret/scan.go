@@ -49,7 +49,7 @@ func (s *Set) scanText(from secretSource, text string) {
 		s.addSecret(from, "token", candidate{value: token}, true)
 	}
 	for _, m := range privateKey.FindAllStringSubmatch(text, -1) {
-		s.addDecoded(from, "private_key", candidate{value: m[1]}, true)
+		s.addWithDecodedForms(from, "private_key", candidate{value: m[1]}, true)
 	}
 	for _, m := range headerLine.FindAllStringSubmatch(text, -1) {
 		if value := strings.TrimRight(m[2], `\^ `); from.isUserSupplied() {
@@ -66,15 +66,15 @@ func (s *Set) scanText(from secretSource, text string) {
 
 // collectURLPassword adds the password of a URL.
 func (s *Set) collectURLPassword(from secretSource, user, password string) {
-	if realUser, rest, found := strings.Cut(password, ":"); found && !from.isUserSupplied() && s.isKnown(candidate{realUser + ":", rest, "@"}) {
+	if realUser, rest, found := strings.Cut(password, ":"); found && !from.isUserSupplied() && s.isAlreadyAdded(candidate{realUser + ":", rest, "@"}) {
 		return // user is only a label, as in DSN:USER:PASSWORD@
 	}
 	if !falsePassword.MatchString(password) && !nullOrReference.MatchString(password) {
-		s.addDecoded(from, "password", candidate{user + ":", password, "@"}, from.isUserSupplied() || !isReadable(password))
+		s.addWithDecodedForms(from, "password", candidate{user + ":", password, "@"}, from.isUserSupplied() || !isWordsAndNumbers(password))
 	}
 }
 
-// firstField returns the text up to the first separator.
+// firstField returns text up to the first space, semicolon, comma or closing parenthesis.
 func firstField(text string) string { return text[:strings.IndexAny(text+" ", " ;,)")] }
 
 // scanCommand collects secrets from URLs and from curl options in text. It also works on a command that cannot be
@@ -111,7 +111,8 @@ func (s *Set) scanFields(from secretSource, text string) {
 		if after, found := strings.CutPrefix(name, "u0026"); found && strings.HasSuffix(text[:at[0]], `\`) {
 			name, before, inQuery = after, strings.TrimPrefix(before, "u0026"), true
 		}
-		// Without a space or a quote, a colon is more often part of an address or a position than a separator.
+		// A colon with no space or quote next to it usually belongs to host:port or file:line, not to a name and its
+		// value.
 		if before == name+":" && (!isSecretName(name) || strings.HasSuffix(name, ".go")) || before == "PASS: " {
 			continue
 		}

@@ -26,7 +26,7 @@ import (
 	"sync"
 )
 
-// A Secret is a value that the user supplied.
+// A Secret is a password, key or token that the user supplied, with the place where it came from.
 type Secret struct {
 	Value    string
 	Variable string // a name for an environment variable that holds Value, unique within its Set
@@ -45,10 +45,10 @@ type Set struct {
 	publicText string
 }
 
-// A candidate is a secret value with the text that surrounded it.
+// A candidate is a possible secret, together with the text that came before and after it where it was found.
 type candidate struct{ before, value, after string }
 
-// A pattern is one way in which a secret can appear in a text.
+// A pattern is a string to search for when masking: one encoding of a secret, optionally with its surrounding text.
 type pattern struct {
 	text       string  // the secret and its context, without quoting characters
 	start, end int     // the position of the secret in text
@@ -60,9 +60,9 @@ type pattern struct {
 // minPatternLength is the length of the shortest pattern. Patterns are indexed by a prefix of this length.
 const minPatternLength = 4
 
-// MarkPublic declares that text is not secret, as the routes of a service are not. A password that also occurs as a
-// word in such text is masked only in its original context, because masking the word in a route would reveal the
-// password.
+// MarkPublic declares that text, such as the URL routes of a service, is not secret. A password that also occurs as a
+// word in such text is masked only in the context in which it was found, because masking that word in a known route
+// would reveal the password.
 func (s *Set) MarkPublic(text string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -93,15 +93,15 @@ func (s *Set) addSecret(from secretSource, name string, c candidate, everywhere 
 			s.supplied[c.value] = secret
 		}
 	}
-	everywhere = everywhere && isDistinctive(c.value) && c.value != name
-	if !everywhere || isReadable(c.value) {
+	everywhere = everywhere && isSafeToMaskEverywhere(c.value) && c.value != name
+	if !everywhere || isWordsAndNumbers(c.value) {
 		for _, encoded := range escapedForms(c.value) {
 			s.addPattern(candidate{c.before, encoded, c.after}, secret, false)
 		}
 	}
 	if everywhere {
 		for _, text := range slices.Concat(escapedForms(c.value), distinctiveLines(c.value)) {
-			s.addPattern(candidate{value: text}, secret, isReadable(c.value))
+			s.addPattern(candidate{value: text}, secret, isWordsAndNumbers(c.value))
 		}
 		for _, text := range binaryEncodings(c.value) {
 			s.addPattern(candidate{value: text}, secret, false)
@@ -121,9 +121,10 @@ func (s *Set) addPattern(c candidate, secret *Secret, word bool) {
 	}
 }
 
-// keepVariableName sets the Variable of the secret with the given value to name, which the user chose. If another
-// secret already got that name from elsewhere, such as from a flag, the other secret is renamed.
-func (s *Set) keepVariableName(origin, name, value string) {
+// setUserVariableName makes name, which the user chose, the environment variable name (Secret.Variable) of the secret
+// with the given value. If that name was already generated for another secret, for example from a flag, the other
+// secret is renamed.
+func (s *Set) setUserVariableName(origin, name, value string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	secret, other := s.supplied[value], s.variables[name]
@@ -153,8 +154,8 @@ func (s *Set) assignVariable(secret *Secret, name string) {
 	secret.Variable, s.variables[unique] = unique, secret
 }
 
-// escapedForms returns a value as it is, and as URLs, JSON, Go and HTML escape it. Escapes that only add quotes and
-// backslashes need no entry, because matching skips those characters.
+// escapedForms returns value itself and its URL-, JSON-, Go- and HTML-escaped forms. Forms that only add quotes and
+// backslashes are not needed, because matching skips those characters.
 func escapedForms(value string) []string {
 	inner := func(quoted string) string { return quoted[1 : len(quoted)-1] }
 	inJSON, _ := json.Marshal(value) // a string always encodes
@@ -166,11 +167,11 @@ func escapedForms(value string) []string {
 	}
 }
 
-// distinctiveLines returns the distinctive lines of a multi-line secret, such as a private key. Each needs its own
-// pattern, because output is masked line by line.
+// distinctiveLines returns those lines of a multi-line secret, such as a private key, that are unusual enough to be
+// masked wherever they occur. Each needs its own search pattern, because output is masked line by line.
 func distinctiveLines(value string) (lines []string) {
 	for line := range strings.Lines(value) {
-		if line = strings.TrimSpace(line); line != value && isDistinctive(line) {
+		if line = strings.TrimSpace(line); line != value && isSafeToMaskEverywhere(line) {
 			lines = append(lines, line)
 		}
 	}

@@ -167,7 +167,7 @@ func TestWrongSettings(t *testing.T) {
 	for _, test := range []struct{ variable, want string }{
 		{"SHARD_COUNT=2", "2 shards need at least 4 nodes"},
 		{"VIEW=10.10.0.2:8085,10.10.0.3:8085", "VIEW is given without SOCKET_ADDRESS"},
-		{"SOCKET_ADDRESS=10.10.0.2", "an address is host:port"},
+		{"SOCKET_ADDRESS=10.10.0.2", "an address must be host:port"},
 	} {
 		_, err := command(rig.ctx, "docker", "run", "--rm", "-e", test.variable, rig.image)
 		if err == nil || !strings.Contains(err.Error(), "exit status 2\n") || !strings.Contains(err.Error(), "kvnode: "+test.want) {

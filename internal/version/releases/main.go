@@ -1,5 +1,5 @@
-// Command releases prints the number, commit and date of each earlier release. With -tag it creates
-// the git tags that the clone lacks instead.
+// Command releases prints the version number, commit and date of each earlier release. With -tag, it instead creates
+// the release tags that are missing from the git clone:
 //
 //	go run ./internal/version/releases -tag
 package main
