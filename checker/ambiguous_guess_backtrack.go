@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// writeOrderConstraints holds the constraints on the order of writes that follow from the reads that the guesser has
-// replayed. A place is an index into the guesser's trail.
+// writeOrderConstraints holds the constraints on the order of writes that follow from the reads replayed so far. In its
+// fields, a place is an index into the list of replayed transactions.
 type writeOrderConstraints struct {
 	rank            []int32 // by place: at least the rank of each of its predecessors
 	constraints     []orderConstraint
@@ -15,17 +15,18 @@ type writeOrderConstraints struct {
 
 	met      []int32 // by place: the last search that visited it
 	searches int32
-	queue    []predecessorEntry
+	queue    []cycleSearchEntry
 }
 
-// orderConstraint requires the replayed transaction at index from to precede the one at index to, which link reads
-// from. next is the previous constraint with the same to.
+// orderConstraint requires the replayed transaction at index from to precede the one at index to. link is the
+// dependency link of the read that requires this order, and next is the index of the previous constraint with the same
+// to.
 type orderConstraint struct{ from, to, link, next int32 }
 
-// predecessorEntry is a queue entry in the cycle search of addOrderConstraint: a replayed transaction that must precede
-// its parent in the queue. The reason is a link, the order constraint of a link if demanded is set, or else session
-// order.
-type predecessorEntry struct {
+// cycleSearchEntry is a queue entry in the breadth-first cycle search of addOrderConstraint: a replayed transaction
+// that must precede the queue entry with index parent. If link is None, the reason is session order. Otherwise it is
+// that dependency link or, if demanded is set, the order constraint that the link caused.
+type cycleSearchEntry struct {
 	place, parent, link int32
 	demanded            bool
 }
@@ -36,7 +37,8 @@ func newWriteOrderConstraints(n int) writeOrderConstraints {
 	}
 }
 
-// dropConstraintsFrom removes the constraints that were added for the transactions from index n of the trail on.
+// dropConstraintsFrom removes the order constraints that were added for the n-th replayed transaction and for all later
+// ones.
 func (a *writeOrderConstraints) dropConstraintsFrom(n int32) {
 	for _, d := range slices.Backward(a.constraints[a.firstConstraint[n]:]) {
 		a.latest[d.to] = d.next
@@ -44,30 +46,34 @@ func (a *writeOrderConstraints) dropConstraintsFrom(n int32) {
 	a.constraints = a.constraints[:a.firstConstraint[n]]
 }
 
-// hasGivenUpOn reports whether the guesser has stopped looking for valid writes for the reads of transaction t.
-func (g *assignmentGuesser) hasGivenUpOn(t int32) bool { return g.stuckRound[t] == maxRecoveryRounds }
+// hasGivenUpOnTransaction reports whether the guesser has stopped looking for valid writes for the reads of transaction
+// t.
+func (g *readSourceGuesser) hasGivenUpOnTransaction(t int32) bool {
+	return g.stuckRound[t] == maxRecoveryRounds
+}
 
-// verifyReads checks the reads of a transaction. If one is stale, it returns the responsible picks.
-func (g *assignmentGuesser) verifyReads(t, n int32) (blamed []writePick, ok bool) {
-	for l := g.firstLink[t]; l < g.firstLink[t+1] && !g.hasGivenUpOn(t); l++ {
+// verifyReads checks that no read of transaction t is stale with the writes guessed so far. If one is, it returns the
+// pairings of reads with writes that caused this.
+func (g *readSourceGuesser) verifyReads(t, n int32) (blamed []readWritePairing, ok bool) {
+	for l := g.firstLink[t]; l < g.firstLink[t+1] && !g.hasGivenUpOnTransaction(t); l++ {
 		link := &g.links[l]
 		if link.kind > linkUnresolved {
 			return nil, false
 		}
-		if link.kind != linkReadsFrom && link.kind != linkUnresolved || g.hasTrait(link.operation, traitList) {
+		if link.kind != linkReadsFrom && link.kind != linkUnresolved || g.hasFlag(link.operation, flagList) {
 			continue
 		}
-		if g.choiceOf[l] == None || len(g.linksOf(t)) > 1 { // otherwise g.visible is already up to date
+		if g.choiceOf[l] == None || len(g.dependenciesOf(t)) > 1 { // otherwise g.visible is already up to date
 			g.findVisibleWrites(n, link.key, None)
 		}
-		source := g.sourcePlace(l)
+		source := g.replayIndexOfDependency(l)
 		for _, w := range g.visible {
 			switch {
 			case source >= 0 && g.precedes(w.place, source):
 				continue
 			case source < 0:
 			case g.precedes(source, w.place):
-				blamed = g.appendPicksOnPath(blamed, source, w.place)
+				blamed = g.appendPairingsOnCausalPath(blamed, source, w.place)
 			case !g.ordered:
 				continue
 			default:
@@ -75,22 +81,24 @@ func (g *assignmentGuesser) verifyReads(t, n int32) (blamed []writePick, ok bool
 					continue
 				}
 			}
-			return g.appendPicksOnPath(g.appendPickOfLink(blamed, l), w.place, n), false
+			return g.appendPairingsOnCausalPath(g.appendPairingForRead(blamed, l), w.place, n), false
 		}
 	}
 	return nil, true
 }
 
-// appendPickOfLink appends to blamed the write that was picked for link l, if l is an ambiguous read.
-func (g *assignmentGuesser) appendPickOfLink(blamed []writePick, l int32) []writePick {
+// appendPairingForRead appends to blamed the pairing of the read of link l with its guessed write, if that read is
+// ambiguous.
+func (g *readSourceGuesser) appendPairingForRead(blamed []readWritePairing, l int32) []readWritePairing {
 	if l != None && g.choiceOf[l] != None {
-		return append(blamed, writePick{g.choiceOf[l], g.picked[g.choiceOf[l]]})
+		return append(blamed, readWritePairing{g.choiceOf[l], g.picked[g.choiceOf[l]]})
 	}
 	return blamed
 }
 
-// appendPicksOnPath appends to blamed the picks along a causal path between two indices of the trail.
-func (g *assignmentGuesser) appendPicksOnPath(blamed []writePick, from, to int32) []writePick {
+// appendPairingsOnCausalPath appends to blamed the guessed pairings of reads with writes that lie on a causal path
+// between the replayed transactions at the indices from and to.
+func (g *readSourceGuesser) appendPairingsOnCausalPath(blamed []readWritePairing, from, to int32) []readWritePairing {
 	for floor := max(from, int32(len(g.trail))-maxBacktrack); to > floor; {
 		g.budget.chargeSteps(2)
 		t := g.trail[to].transaction
@@ -100,7 +108,7 @@ func (g *assignmentGuesser) appendPicksOnPath(blamed []writePick, from, to int32
 		}
 		by := int32(None)
 		for l := g.firstLink[t]; l < g.firstLink[t+1]; l++ {
-			if source := g.sourcePlace(l); source >= 0 && g.precedes(from, source) &&
+			if source := g.replayIndexOfDependency(l); source >= 0 && g.precedes(from, source) &&
 				(by == None || g.choiceOf[l] == None) {
 				by = l
 			}
@@ -108,40 +116,41 @@ func (g *assignmentGuesser) appendPicksOnPath(blamed []writePick, from, to int32
 		if by == None { // sessions that share a clock slot only appear causally related
 			break
 		}
-		blamed, to = g.appendPickOfLink(blamed, by), g.sourcePlace(by)
+		blamed, to = g.appendPairingForRead(blamed, by), g.replayIndexOfDependency(by)
 	}
 	return blamed
 }
 
-// addOrderConstraint requires the replayed transaction at index from to precede the one at index to, which link l reads
-// from. If that would close a cycle, it returns the picks on the cycle instead.
-func (g *assignmentGuesser) addOrderConstraint(from, to, l int32) (blamed []writePick, ok bool) {
+// addOrderConstraint requires the replayed transaction at index from to precede the one at index to, whose write the
+// read l returned. If that would close a cycle, it instead returns the guessed pairings of reads with writes on that
+// cycle.
+func (g *readSourceGuesser) addOrderConstraint(from, to, l int32) (blamed []readWritePairing, ok bool) {
 	g.searches++
 	g.queue = g.queue[:0]
-	reach := func(r predecessorEntry) {
+	reach := func(r cycleSearchEntry) {
 		if r.place >= 0 && g.rank[r.place] >= g.rank[to] && g.met[r.place] != g.searches {
 			g.met[r.place], g.queue = g.searches, append(g.queue, r)
 		}
 	}
-	reach(predecessorEntry{from, None, None, false})
+	reach(cycleSearchEntry{from, None, None, false})
 	for at := int32(0); int(at) < len(g.queue); at++ {
 		n := g.queue[at].place
 		if g.budget.chargeSteps(2); n == to {
-			return g.picksOnCycle(at), false
+			return g.pairingsOnCycle(at), false
 		}
 		t, before := g.trail[n].transaction, int32(None)
 		if p := g.previous[t]; p != None {
 			before = g.place[p]
 		}
-		reach(predecessorEntry{before, at, None, false})
+		reach(cycleSearchEntry{before, at, None, false})
 		for l := g.firstLink[t]; l < g.firstLink[t+1]; l++ {
-			if source := g.sourcePlace(l); source >= 0 && !g.precedes(source, before) {
-				reach(predecessorEntry{source, at, l, false})
+			if source := g.replayIndexOfDependency(l); source >= 0 && !g.precedes(source, before) {
+				reach(cycleSearchEntry{source, at, l, false})
 			}
 		}
 		for d := g.latest[n]; d != None; d = g.constraints[d].next {
 			g.budget.chargeSteps(1)
-			reach(predecessorEntry{g.constraints[d].from, at, g.constraints[d].link, true})
+			reach(cycleSearchEntry{g.constraints[d].from, at, g.constraints[d].link, true})
 		}
 	}
 	for _, r := range g.queue {
@@ -155,20 +164,22 @@ func (g *assignmentGuesser) addOrderConstraint(from, to, l int32) (blamed []writ
 	return nil, true
 }
 
-// picksOnCycle returns the picks on the path from an entry of the queue to its start.
-func (g *assignmentGuesser) picksOnCycle(at int32) (blamed []writePick) {
+// pairingsOnCycle returns the guessed pairings of reads with writes on the cycle that addOrderConstraint has found. The
+// cycle leads from the entry of g.queue with index at back to the first entry.
+func (g *readSourceGuesser) pairingsOnCycle(at int32) (blamed []readWritePairing) {
 	for ; at != None; at = g.queue[at].parent {
 		r := g.queue[at]
-		if blamed = g.appendPickOfLink(blamed, r.link); r.demanded {
-			blamed = g.appendPicksOnPath(blamed, r.place, g.place[g.transaction[g.links[r.link].operation]])
+		if blamed = g.appendPairingForRead(blamed, r.link); r.demanded {
+			blamed = g.appendPairingsOnCausalPath(blamed, r.place, g.place[g.transaction[g.links[r.link].operation]])
 		}
 	}
 	return blamed
 }
 
-// recoveryState is the state of an attempt to get past a stuck transaction. It proceeds in rounds. Each round discards
-// all nogoods, has twice the steps of the previous one, and speculates on writes twice as far away.
-type recoveryState struct {
+// backtrackingState is the state of the backtracking for a transaction whose reads cannot be paired with valid writes.
+// The backtracking proceeds in rounds. Each round forgets the forbidden combinations learned so far, may take twice as
+// many steps as the previous one, and considers writes that are twice as far away.
+type backtrackingState struct {
 	stuck  int32 // the transaction, or None
 	beyond int32 // recovery ends when the cursor passes this position
 	round  uint8
@@ -180,56 +191,59 @@ const (
 	roundSteps        = 20_000 // steps of the first round
 )
 
-// recoverFromDeadEnd backtracks after no valid writes were found for the reads of transaction t, which is at index n of
-// the trail. blamed lists the picks that caused this.
-func (g *assignmentGuesser) recoverFromDeadEnd(t, n int32, blamed []writePick) {
-	blamed = slices.DeleteFunc(blamed, func(p writePick) bool { // these picks can no longer change
-		return g.placeOf(p) < max(0, n-maxBacktrack) || g.hasGivenUpOn(g.trail[g.placeOf(p)].transaction)
+// backtrackAfterFailedRead backtracks after no valid writes were found for the reads of t, the n-th replayed
+// transaction. blamed lists the guessed pairings of reads with writes that caused this.
+func (g *readSourceGuesser) backtrackAfterFailedRead(t, n int32, blamed []readWritePairing) {
+	blamed = slices.DeleteFunc(blamed, func(p readWritePairing) bool { // these pairings can no longer change
+		return g.replayIndexOfRead(p) < max(0, n-maxBacktrack) ||
+			g.hasGivenUpOnTransaction(g.trail[g.replayIndexOfRead(p)].transaction)
 	})
-	if slices.ContainsFunc(blamed, func(p writePick) bool { return g.placeOf(p) == n }) {
-		g.learnNogoodAndBacktrack(blamed)
+	if slices.ContainsFunc(blamed, func(p readWritePairing) bool { return g.replayIndexOfRead(p) == n }) {
+		g.forbidCombinationAndBacktrack(blamed)
 		return
 	}
 	hopeless := len(blamed) == 0 || !g.isAcknowledged(t) || g.round%2 == 0
-	if hopeless && g.speculationDepth() > 0 {
-		g.truncateTrail(n)
-		g.cancelSpeculation()
+	if hopeless && g.countSpeculativeTransactions() > 0 {
+		g.undoReplayFrom(n)
+		g.cancelSpeculativeReplay()
 		return
 	}
 	if g.stuck == None {
-		g.recoveryState = recoveryState{t, g.cursor, 0, g.budget.steps - roundSteps}
+		g.backtrackingState = backtrackingState{t, g.cursor, 0, g.budget.steps - roundSteps}
 	}
 	g.stuckRound[t] = max(g.stuckRound[t], g.round)
 	if len(blamed) > 0 && g.budget.steps > g.until {
-		g.learnNogoodAndBacktrack(blamed)
+		g.forbidCombinationAndBacktrack(blamed)
 		return
 	}
-	g.truncateTrail(n)
-	g.dropPendingFrom(0)
+	g.undoReplayFrom(n)
+	g.truncatePendingStack(0)
 	g.budget.releaseBytes(g.learned)
 	g.nogoods, g.learned = nil, 0
 	g.round++
 	g.until = g.budget.steps - roundSteps<<g.round
-	if g.round == maxRecoveryRounds || g.budget.steps < g.stepsToFinishPlan() {
-		g.stuckRound[g.stuck], g.recoveryState = maxRecoveryRounds, recoveryState{stuck: None}
+	if g.round == maxRecoveryRounds || g.budget.steps < g.estimateRemainingSteps() {
+		g.stuckRound[g.stuck], g.backtrackingState = maxRecoveryRounds, backtrackingState{stuck: None}
 	}
 }
 
-// stepsToFinishPlan returns the steps needed for the rest of the plan without backtracking.
-func (g *assignmentGuesser) stepsToFinishPlan() int64 {
+// estimateRemainingSteps estimates the search steps needed to replay the remaining transactions without backtracking.
+func (g *readSourceGuesser) estimateRemainingSteps() int64 {
 	return int64(len(g.order)-int(g.cursor)) * int64(16+g.width/2)
 }
 
-// placeOf returns the index in the trail of the transaction that contains the read of pick p.
-func (g *assignmentGuesser) placeOf(p writePick) int32 {
+// replayIndexOfRead returns the index, in the list of replayed transactions, of the transaction that contains the read
+// of p.
+func (g *readSourceGuesser) replayIndexOfRead(p readWritePairing) int32 {
 	return g.place[g.transaction[g.links[g.choices[p.choice].link].operation]]
 }
 
-// learnNogoodAndBacktrack learns that some picks on the trail are incompatible, and backtracks to the latest of them.
-func (g *assignmentGuesser) learnNogoodAndBacktrack(picks []writePick) {
+// forbidCombinationAndBacktrack records that the given pairings of reads with writes must not all be chosen together,
+// and undoes the replay back to the latest of them.
+func (g *readSourceGuesser) forbidCombinationAndBacktrack(picks []readWritePairing) {
 	const longest, pickBytes = 32, 100
-	slices.SortFunc(picks, func(a, b writePick) int {
-		return cmp.Or(cmp.Compare(g.placeOf(b), g.placeOf(a)), cmp.Compare(b.choice, a.choice))
+	slices.SortFunc(picks, func(a, b readWritePairing) int {
+		return cmp.Or(cmp.Compare(g.replayIndexOfRead(b), g.replayIndexOfRead(a)), cmp.Compare(b.choice, a.choice))
 	})
 	picks = slices.Compact(picks)
 	picks = slices.Clone(picks[:min(len(picks), longest)])
@@ -239,21 +253,22 @@ func (g *assignmentGuesser) learnNogoodAndBacktrack(picks []writePick) {
 	g.budget.chargeBytes(bytes)
 	g.budget.chargeSteps(10 * len(picks))
 
-	n := g.placeOf(picks[0])
+	n := g.replayIndexOfRead(picks[0])
 	if last := len(g.pending) - 1; last >= 0 && g.place[g.pending[last].transaction] == n {
-		g.truncateTrail(n)
+		g.undoReplayFrom(n)
 		g.place[g.pending[last].transaction] = onPath
 		return
 	}
 	g.cursor = g.trail[n].cursor
-	g.truncateTrail(n)
-	g.dropPendingFrom(0)
+	g.undoReplayFrom(n)
+	g.truncatePendingStack(0)
 }
 
-// findBlockingNogood returns a forbidden set of picks that adding p would complete, or nil.
-func (g *assignmentGuesser) findBlockingNogood(p writePick) []writePick {
-	lacking := func(other writePick) bool { return other != p && g.picked[other.choice] != other.write }
-	for _, nogoods := range [...][][]writePick{g.nogoods[p], g.advice.nogoods[p]} {
+// findForbiddenCombination returns a forbidden combination of read-write pairings whose other members have all been
+// chosen, so that p must not be chosen. It returns nil if there is none.
+func (g *readSourceGuesser) findForbiddenCombination(p readWritePairing) []readWritePairing {
+	lacking := func(other readWritePairing) bool { return other != p && g.picked[other.choice] != other.write }
+	for _, nogoods := range [...][][]readWritePairing{g.nogoods[p], g.advice.nogoods[p]} {
 		for _, nogood := range nogoods {
 			if g.budget.chargeSteps(1); !slices.ContainsFunc(nogood, lacking) {
 				return nogood

@@ -19,33 +19,34 @@ const (
 	costOverwritten = 1 << 46
 )
 
-// maxCandidateWrites limits how many writes outside its causal past a read considers.
+// maxCandidateWrites limits the number of candidate writes that are considered for a read from outside that read's
+// causal past.
 const maxCandidateWrites = 12
 
-// findVisibleWrites sets g.visible to the causally latest writes of key in the past of the transaction at index n of
-// the trail. Unless class is None, it also sets g.candidates to the writes of that class (see guessPlan) that the read
-// may have returned.
-func (g *assignmentGuesser) findVisibleWrites(n, key, class int32) {
+// findVisibleWrites sets g.visible to the causally latest writes of key that precede the n-th replayed transaction.
+// Unless class is None, it also sets g.candidates to the writes that a read in that transaction may have returned.
+// class identifies the set of writes that match the read (see replayPlan).
+func (g *readSourceGuesser) findVisibleWrites(n, key, class int32) {
 	g.visible, g.candidates = g.visible[:0], g.candidates[:0]
 	clear(g.cover)
 	past, writes := g.clockAt(n), g.written[key]
-	horizon := g.causalPastBound(n)
+	horizon := g.causalPastEndIndex(n)
 	looked, hidden, stale := 0, 0, false
 	for i := len(writes) - 1; i >= 0 && hidden < 8+g.width; i-- {
 		w, cost := writes[i], int64(0)
 		if w.place >= horizon && (class == None || len(g.candidates) >= maxCandidateWrites) {
-			i, _ = slices.BinarySearchFunc(writes[:i], horizon, func(w trailWrite, place int32) int {
+			i, _ = slices.BinarySearchFunc(writes[:i], horizon, func(w replayedWrite, place int32) int {
 				return int(w.place - place)
 			})
 			continue
 		}
 		looked++
 		switch {
-		case !g.isInPast(past, w.place, w.slot) && (w.slot != None || !g.precedes(w.place, n)):
+		case !g.isInCausalPast(past, w.place, w.slot) && (w.slot != None || !g.precedes(w.place, n)):
 			if len(g.candidates) >= maxCandidateWrites {
 				continue
 			}
-		case g.isInPast(g.cover, w.place, w.slot):
+		case g.isInCausalPast(g.cover, w.place, w.slot):
 			hidden, cost = hidden+1, costOverwritten
 		default:
 			g.visible = append(g.visible, w)
@@ -58,18 +59,19 @@ func (g *assignmentGuesser) findVisibleWrites(n, key, class int32) {
 	g.budget.chargeSteps((looked + len(g.visible)*g.width/4) / 4)
 }
 
-// causalPastBound returns an index of the trail below which the whole causal past of the transaction at index n lies.
-func (g *assignmentGuesser) causalPastBound(n int32) int32 {
+// causalPastEndIndex returns an index such that all transactions that causally precede the n-th replayed transaction
+// were replayed at lower indices.
+func (g *readSourceGuesser) causalPastEndIndex(n int32) int32 {
 	horizon, t := slices.Max(g.clockAt(n)), g.trail[n].transaction
 	for l := g.firstLink[t]; l < g.firstLink[t+1]; l++ {
-		horizon = max(horizon, g.sourcePlace(l)+1)
+		horizon = max(horizon, g.replayIndexOfDependency(l)+1)
 	}
 	return horizon
 }
 
-// pickWritesForReads picks a write for each ambiguous read of transaction t. If a read has no candidate, it either
-// returns the responsible picks or speculates on a write that has not been replayed yet.
-func (g *assignmentGuesser) pickWritesForReads(t, n int32) (blamed []writePick, ok bool) {
+// pickWritesForReads guesses a write for each ambiguous read of transaction t. If a read has no usable candidate, it
+// either returns the earlier guesses that caused this, or schedules the replay of a transaction with a matching write.
+func (g *readSourceGuesser) pickWritesForReads(t, n int32) (blamed []readWritePairing, ok bool) {
 	for l := g.firstLink[t]; l < g.firstLink[t+1]; l++ {
 		choice := g.choiceOf[l]
 		if choice == None {
@@ -79,30 +81,30 @@ func (g *assignmentGuesser) pickWritesForReads(t, n int32) (blamed []writePick, 
 		best := candidateWrite{unpicked, costOverwritten}
 		blamed = blamed[:0]
 		for _, o := range g.candidates {
-			nogood := g.findBlockingNogood(writePick{choice, o.write})
+			nogood := g.findForbiddenCombination(readWritePairing{choice, o.write})
 			if nogood == nil {
 				best = o
 				break
 			}
 			blamed = append(blamed, nogood...)
 		}
-		if best.cost >= costBackward && g.speculateOnUnplacedWrite(t, choice) {
+		if best.cost >= costBackward && g.scheduleMatchingWriteForReplay(t, choice) {
 			return nil, false
 		}
-		if best.write == unpicked && !g.hasGivenUpOn(t) {
-			return slices.DeleteFunc(blamed, func(p writePick) bool { return p.choice == choice }), false
+		if best.write == unpicked && !g.hasGivenUpOnTransaction(t) {
+			return slices.DeleteFunc(blamed, func(p readWritePairing) bool { return p.choice == choice }), false
 		}
 		if best.write == unpicked && len(g.candidates) > 0 {
 			best = g.candidates[0]
 		}
 		g.picked[choice] = best.write
-		g.mergeSourceClock(n, l)
+		g.mergeDependencyClock(n, l)
 	}
 	return nil, true
 }
 
 // rankCandidateWrites finds the candidate writes of a read and sorts them, best first.
-func (g *assignmentGuesser) rankCandidateWrites(n, l, choice int32) {
+func (g *readSourceGuesser) rankCandidateWrites(n, l, choice int32) {
 	g.findVisibleWrites(n, g.links[l].key, g.classOf[choice])
 	top, past := int32(-afterAllNodes), g.clockAt(n)
 	for _, w := range g.visible {
@@ -138,23 +140,23 @@ func (g *assignmentGuesser) rankCandidateWrites(n, l, choice int32) {
 	slices.SortStableFunc(g.candidates, func(a, b candidateWrite) int { return cmp.Compare(a.cost, b.cost) })
 }
 
-// speculateOnUnplacedWrite looks for a write that matches an ambiguous read of t, is close to t in the planned order,
-// and has not been replayed yet. It schedules that write's transaction, and reports whether there was one. The range
-// grows each time t gets stuck.
-func (g *assignmentGuesser) speculateOnUnplacedWrite(t, choice int32) bool {
+// scheduleMatchingWriteForReplay looks for a write that matches an ambiguous read of transaction t, is close to t in
+// the planned replay order, and has not been replayed yet. It schedules that write's transaction, and reports whether
+// there was one. It searches further from t each time that the replay of t fails.
+func (g *readSourceGuesser) scheduleMatchingWriteForReplay(t, choice int32) bool {
 	w := &g.pending[len(g.pending)-1]
 	skip := w.tried
-	if g.speculationDepth() > 2 || g.hasGivenUpOn(t) {
+	if g.countSpeculativeTransactions() > 2 || g.hasGivenUpOnTransaction(t) {
 		return false
 	}
-	for write := range g.nearbyWrites(t, choice, int(g.stuckRound[t])) {
+	for write := range g.nearbyMatchingWrites(t, choice, int(g.stuckRound[t])) {
 		g.budget.chargeSteps(1)
 		other := g.transaction[write]
-		if g.place[other] != None || g.findBlockingNogood(writePick{choice, write}) != nil {
+		if g.place[other] != None || g.findForbiddenCombination(readWritePairing{choice, write}) != nil {
 			continue
 		}
 		if skip--; skip < 0 {
-			g.pushPending(other, true)
+			g.pushPendingTransaction(other, true)
 			return true
 		}
 	}

@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// guessPlan holds the data shared by all guesses for a history, mainly the likely order of its transactions.
-type guessPlan struct {
+// replayPlan holds the data shared by all attempts to guess which write each ambiguous read returned, mainly the likely
+// order of the transactions.
+type replayPlan struct {
 	*historyIndex
 	order    []int32 // the transactions
 	position []int32 // by transaction: its index in order
@@ -16,21 +17,21 @@ type guessPlan struct {
 	slot  []int32 // by session: its component of a clock
 	width int
 
-	// A class is the set of writes that match some read.
+	// These fields group the ambiguous reads (choices) by class. A class is the set of writes that match a read.
 	choiceOf []int32   // by link, or None
 	classOf  []int32   // by choice
 	class    []int32   // by operation: one that it is in, or None
 	members  [][]int32 // by class, in the planned order
 }
 
-// newGuessPlan returns the plan for an acyclic graph in which all ambiguous reads are unresolved. Vector clocks have at
-// most maxWidth components.
-func newGuessPlan(g *causalGraph, maxWidth int) *guessPlan {
-	p := &guessPlan{
+// newReplayPlan returns the plan for an acyclic graph in which all ambiguous reads are unresolved. Vector clocks have
+// at most maxWidth components.
+func newReplayPlan(g *causalGraph, maxWidth int) *replayPlan {
+	p := &replayPlan{
 		historyIndex: g.historyIndex, choiceOf: filledWithNone(len(g.links)), class: filledWithNone(len(g.key)),
 	}
 	p.orderTransactions(g)
-	p.assignClockSlots(maxWidth)
+	p.assignVectorClockSlots(maxWidth)
 	classes := make(map[*int32]int32)
 	for i, c := range p.choices {
 		class, known := classes[&c.writes[0]]
@@ -48,11 +49,11 @@ func newGuessPlan(g *causalGraph, maxWidth int) *guessPlan {
 	return p
 }
 
-func (p *guessPlan) positionOf(operation int32) int32 { return p.position[p.transaction[operation]] }
+func (p *replayPlan) positionOf(operation int32) int32 { return p.position[p.transaction[operation]] }
 
 // orderTransactions orders the transactions by their times. Without times it keeps the order of the history,
 // unless that lists one session after the other.
-func (p *guessPlan) orderTransactions(g *causalGraph) {
+func (p *replayPlan) orderTransactions(g *causalGraph) {
 	n := len(p.head)
 	moment := make([]int64, n)
 	p.order, p.position, p.timed = make([]int32, n), make([]int32, n), true
@@ -80,9 +81,9 @@ func (p *guessPlan) orderTransactions(g *causalGraph) {
 	}
 }
 
-// estimateTimes estimates when each transaction happened, from path lengths alone. A session ends as late as the first
-// read from it allows, and begins as late as it then can. The transactions in between are put in the middle of their
-// possible range.
+// estimateTimes estimates when each transaction of a history without times happened, from the lengths of the dependency
+// paths. Each session is assumed to end as late as the reads of its writes by other sessions allow, and to begin as
+// late as that end allows. The transactions in between are put in the middle of their possible range.
 func (g *causalGraph) estimateTimes() []int64 {
 	early, late := make([]int64, len(g.head)), slices.Repeat([]int64{afterAllNodes}, len(g.head))
 	forward := func() {
@@ -130,7 +131,7 @@ func (x *historyIndex) predecessors(t int32) iter.Seq[int32] {
 		if p := x.previous[t]; p != None && !yield(p) {
 			return
 		}
-		for _, l := range x.linksOf(t) {
+		for _, l := range x.dependenciesOf(t) {
 			if l.kind.impliesOrder() && l.origin != None && !yield(x.transaction[l.origin]) {
 				return
 			}
@@ -138,10 +139,10 @@ func (x *historyIndex) predecessors(t int32) iter.Seq[int32] {
 	}
 }
 
-// assignClockSlots assigns each session a component (slot) of the vector clocks, reusing the slots of sessions that
-// ended long ago. A clock that includes the new session then appears to include the old one too, which is nearly always
-// true.
-func (p *guessPlan) assignClockSlots(maxWidth int) {
+// assignVectorClockSlots assigns each session a component (slot) of the vector clocks, reusing the slots of sessions
+// that ended long ago. A clock that includes the new session then appears to include the old one too, which is nearly
+// always true.
+func (p *replayPlan) assignVectorClockSlots(maxWidth int) {
 	spare := max(48, 5_000_000/len(p.order))
 	last := make([]int32, p.sessions)
 	for _, t := range p.order {
@@ -167,10 +168,10 @@ func (p *guessPlan) assignClockSlots(maxWidth int) {
 	}
 }
 
-// nearbyWrites yields the candidate writes of a choice that are close to its transaction t: first those planned before
-// t, then later ones that the plan may have misplaced. The range grows with stuckRound, the highest round in which t
-// was stuck.
-func (p *guessPlan) nearbyWrites(t, choice int32, stuckRound int) iter.Seq[int32] {
+// nearbyMatchingWrites yields the writes that match the ambiguous read with index choice and are close to its
+// transaction t in the planned replay order: first those before t, then later ones that the plan may have misplaced.
+// The range grows with stuckRound, the highest backtracking round in which the replay of t failed.
+func (p *replayPlan) nearbyMatchingWrites(t, choice int32, stuckRound int) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		members := p.members[p.classOf[choice]]
 		at, _ := slices.BinarySearchFunc(members, p.position[t], func(w, turn int32) int {

@@ -13,19 +13,20 @@ type ambiguousReadSolver struct {
 	*historyIndex
 	limits Limits
 
-	// Shared by all levels. A guess assigns a write to each choice.
-	plan       *guessPlan
-	certain    []int32                // transactions that happened under any assignment, in causal order
-	guesses    map[guessStyle][]int32 // nil if the guess exceeded the budget
-	unresolved []int                  // some choices that a guesser gave up on
-	good       []int32                // the last guess that satisfied a level
+	// These fields are reused for all consistency levels. A guess lists the assumed write for each ambiguous read.
+	plan       *replayPlan
+	certain    []int32                     // transactions that happened under any assignment, in causal order
+	guesses    map[guessHeuristics][]int32 // nil if the guess exceeded the budget
+	unresolved []int                       // some choices that a guesser gave up on
+	good       []int32                     // the last guess that satisfied a level
 
 	level  Level
-	budget *budget
+	budget *resourceBudget
 	guess  []int32 // the best so far
 }
 
-// decide returns the verdict on a level.
+// decide returns the verdict on a consistency level, which holds if it holds for some assignment of writes to the
+// ambiguous reads.
 func (c *ambiguousReadSolver) decide(level Level) Verdict {
 	c.level, c.budget = level, newBudget(c.historyIndex, c.limits)
 	c.budget.effort = 0
@@ -37,12 +38,13 @@ func (c *ambiguousReadSolver) decide(level Level) Verdict {
 	}
 	g, v := c.checkGuess(nil)
 	if !v.OK() {
-		return c.explainGuess(nil) // violated under any assignment
+		return c.checkGuessWithMinimalWitness(nil) // violated under any assignment
 	}
 	if c.plan == nil {
-		c.plan, c.certain = newGuessPlan(g, max(1, int(min(c.budget.bytes/8/int64(len(c.head)), 1024)))), g.transactionAt
+		c.plan, c.certain = newReplayPlan(g, max(1, int(min(c.budget.bytes/8/int64(len(c.head)), 1024)))),
+			g.transactionAt
 	}
-	for _, s := range c.guessStyles() {
+	for _, s := range c.heuristicsForLevel() {
 		if guess := c.cachedGuess(s); guess != nil {
 			if _, v := c.checkGuess(guess); v.Status != Violated {
 				return v
@@ -51,38 +53,40 @@ func (c *ambiguousReadSolver) decide(level Level) Verdict {
 		}
 	}
 	for _, i := range c.unresolved {
-		if s := c.newAssignmentSearch(); c.budget.chargeSteps(0) && s.allWritesViolate(i) {
+		if s := c.newReadAssignmentSearch(); c.budget.chargeSteps(0) && s.allCandidateWritesViolateLevel(i) {
 			return s.violationVerdict()
 		}
 	}
-	if (!level.Implies(Causal) || level == CausalMemory) && c.repairGuess(c.guessStyles()[1]) {
+	if (!level.Implies(Causal) || level == CausalMemory) && c.retryGuessUntilLevelHolds(c.heuristicsForLevel()[1]) {
 		return holdsVerdict()
 	}
-	return c.newAssignmentSearch().searchAllAssignments()
+	return c.newReadAssignmentSearch().searchAllAssignments()
 }
 
-// explainGuess is like checkGuess, but spends the extra effort to find a clear, minimal witness.
-func (c *ambiguousReadSolver) explainGuess(guess []int32) Verdict {
+// checkGuessWithMinimalWitness is like checkGuess, but spends the extra effort to find a clear, minimal witness.
+func (c *ambiguousReadSolver) checkGuessWithMinimalWitness(guess []int32) Verdict {
 	c.budget = newBudget(c.historyIndex, c.limits)
 	g, v := c.checkGuess(guess)
 	return g.minimizeWitness(c.level, v)
 }
 
-// certainGraph returns the graph of the dependencies that hold under any assignment.
-func (c *ambiguousReadSolver) certainGraph() *causalGraph {
+// graphWithoutAmbiguousReads returns the graph of the dependencies that exist regardless of which writes the ambiguous
+// reads returned.
+func (c *ambiguousReadSolver) graphWithoutAmbiguousReads() *causalGraph {
 	c.applyGuess(nil)
 	return newCausalGraph(c.historyIndex, newBudget(c.historyIndex, c.limits))
 }
 
-// guessStyles returns the guessing styles to try for the level. The last one models the level most closely.
-func (c *ambiguousReadSolver) guessStyles() []guessStyle {
+// heuristicsForLevel returns the heuristics to try for guessing which writes the ambiguous reads returned. The last one
+// models the current consistency level most closely.
+func (c *ambiguousReadSolver) heuristicsForLevel() []guessHeuristics {
 	switch c.level {
 	case CausalConvergence:
-		return []guessStyle{{ordered: true}, {ordered: true, fresh: true}}
+		return []guessHeuristics{{ordered: true}, {ordered: true, fresh: true}}
 	case PRAM, CausalMemory:
-		return []guessStyle{{ordered: true, fresh: true}, {ordered: true}}
+		return []guessHeuristics{{ordered: true, fresh: true}, {ordered: true}}
 	default:
-		return []guessStyle{{ordered: true}, {}}
+		return []guessHeuristics{{ordered: true}, {}}
 	}
 }
 
@@ -96,11 +100,12 @@ func (c *ambiguousReadSolver) guessLatestWrites() []int32 {
 	return guess
 }
 
-// cachedGuess returns the cached guess for a style, computing it if needed. It returns nil if the budget is too small.
-func (c *ambiguousReadSolver) cachedGuess(s guessStyle) []int32 {
+// cachedGuess returns the assignment of writes to ambiguous reads that the heuristics s produce, and computes it on
+// first use. It returns nil if the step or memory limit is too low.
+func (c *ambiguousReadSolver) cachedGuess(s guessHeuristics) []int32 {
 	guess, known := c.guesses[s]
 	if !known {
-		guess = c.runGuesser(s, guessHints{})
+		guess = c.runGuesser(s, previousGuessResults{})
 		c.guesses = setInMap(c.guesses, s, guess)
 	}
 	return guess
@@ -108,7 +113,7 @@ func (c *ambiguousReadSolver) cachedGuess(s guessStyle) []int32 {
 
 // runGuesser runs the heuristic guesser with half of the remaining steps, and returns its assignment of writes to
 // reads. It returns nil if the budget is too small.
-func (c *ambiguousReadSolver) runGuesser(s guessStyle, a guessHints) []int32 {
+func (c *ambiguousReadSolver) runGuesser(s guessHeuristics, a previousGuessResults) []int32 {
 	share := *c.budget
 	share.steps /= 2
 	share.chargeBytes(int64(len(c.head)) * int64(guessBytes+4*c.plan.width))
@@ -117,22 +122,23 @@ func (c *ambiguousReadSolver) runGuesser(s guessStyle, a guessHints) []int32 {
 	}
 	c.applyGuess(nil)
 	c.budget.steps -= share.steps
-	g := newAssignmentGuesser(c.plan, s, a, &share)
+	g := newReadSourceGuesser(c.plan, s, a, &share)
 	done := g.run()
 	for i, choice := range c.choices {
 		reader := c.transaction[c.links[choice.link].operation]
-		if g.hasGivenUpOn(reader) && len(c.unresolved) < 8 && !slices.Contains(c.unresolved, i) {
+		if g.hasGivenUpOnTransaction(reader) && len(c.unresolved) < 8 && !slices.Contains(c.unresolved, i) {
 			c.unresolved = append(c.unresolved, i)
 		}
 	}
 	if c.budget.steps += share.steps; !done {
 		return nil
 	}
-	return overlayPicks(c.guessLatestWrites(), g.picked)
+	return overlayAssignedWrites(c.guessLatestWrites(), g.picked)
 }
 
-// overlayPicks overwrites guess with the assigned entries of picked, and returns it.
-func overlayPicks(guess, picked []int32) []int32 {
+// overlayAssignedWrites copies each write in picked, other than unpicked, to the same index of guess, and returns
+// guess. Both slices hold one write for each ambiguous read.
+func overlayAssignedWrites(guess, picked []int32) []int32 {
 	for i, write := range picked {
 		if write != unpicked {
 			guess[i] = write
@@ -141,11 +147,11 @@ func overlayPicks(guess, picked []int32) []int32 {
 	return guess
 }
 
-// repairGuess searches for an assignment that satisfies a level which the guesser does not model. It forbids the
-// combination of picks that caused the violation and guesses again, until the level holds or half of the steps are
-// spent. It reports whether the level holds.
-func (c *ambiguousReadSolver) repairGuess(s guessStyle) bool {
-	a := guessHints{previous: c.guess}
+// retryGuessUntilLevelHolds searches for an assignment of writes to ambiguous reads that satisfies a level which the
+// heuristics do not model. After each violation it forbids the combination of read-write pairings that caused it and
+// guesses again, until the level holds or half of the steps are spent. It reports whether the level holds.
+func (c *ambiguousReadSolver) retryGuessUntilLevelHolds(s guessHeuristics) bool {
+	a := previousGuessResults{previous: c.guess}
 	for until := c.budget.steps / 2; a.previous != nil && c.budget.steps > until; a.previous = c.runGuesser(s, a) {
 		g, v := c.checkGuess(a.previous)
 		if v.Status != Violated {
@@ -156,11 +162,11 @@ func (c *ambiguousReadSolver) repairGuess(s guessStyle) bool {
 				return false
 			}
 		}
-		var picks []writePick
-		for _, i := range c.involvedChoices(v) {
-			picks = append(picks, writePick{int32(i), a.previous[i]})
+		var picks []readWritePairing
+		for _, i := range c.ambiguousReadsInViolation(v) {
+			picks = append(picks, readWritePairing{int32(i), a.previous[i]})
 		}
-		if !a.addNogood(picks) {
+		if !a.forbidCombination(picks) {
 			return false
 		}
 	}
@@ -185,7 +191,8 @@ func (x *historyIndex) applyGuess(guess []int32) {
 	}
 }
 
-// checkGuess checks the history under the assignment of a guess.
+// checkGuess checks the current consistency level, assuming that each ambiguous read returned the write that guess
+// lists for it.
 func (c *ambiguousReadSolver) checkGuess(guess []int32) (*causalGraph, Verdict) {
 	const stepsPerTry, stepsPerOperation = 500, 8
 	c.budget.chargeSteps(stepsPerTry)

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// assignmentSearch is the exhaustive backtracking search for an assignment of writes to ambiguous reads (choices). It
-// fixes one choice at a time, always one that the current guess's violation depends on. It recurses once per fixed
-// choice, and each level costs a check of the whole history, so the depth stays below the square root of the step
-// limit.
-type assignmentSearch struct {
+// readAssignmentSearch is the exhaustive backtracking search for an assignment of writes to ambiguous reads, which are
+// also called choices. It assigns one read at a time, always one that the violation under the current guess depends on.
+// It recurses once per assigned read, and each recursion costs a check of the whole history, so the depth stays below
+// the square root of the step limit.
+type readAssignmentSearch struct {
 	*ambiguousReadSolver
 	fixed    []int32         // by choice: a write, or unpicked
 	possible map[int][]int32 // by choice: the cached result of possibleWrites
@@ -20,31 +20,33 @@ type assignmentSearch struct {
 	witness []int   // union of the witnesses that ruled out assignments
 }
 
-// newAssignmentSearch starts an exhaustive search. The level must hold while all ambiguous reads are unresolved.
-func (c *ambiguousReadSolver) newAssignmentSearch() *assignmentSearch {
-	return &assignmentSearch{ambiguousReadSolver: c, fixed: slices.Repeat([]int32{unpicked}, len(c.choices))}
+// newReadAssignmentSearch starts an exhaustive search. The level must hold while all ambiguous reads are unresolved.
+func (c *ambiguousReadSolver) newReadAssignmentSearch() *readAssignmentSearch {
+	return &readAssignmentSearch{ambiguousReadSolver: c, fixed: slices.Repeat([]int32{unpicked}, len(c.choices))}
 }
 
 // searchAllAssignments runs the exhaustive search and returns the verdict on the level.
-func (s *assignmentSearch) searchAllAssignments() Verdict {
-	if _, ended := s.branchOnChoice(); ended {
+func (s *readAssignmentSearch) searchAllAssignments() Verdict {
+	if _, ended := s.branchOnAmbiguousRead(); ended {
 		return s.verdict
 	}
 	return s.violationVerdict()
 }
 
-// allWritesViolate reports whether every write for choice i violates the level, regardless of the other choices.
-func (s *assignmentSearch) allWritesViolate(i int) bool {
+// allCandidateWritesViolateLevel reports whether the level is violated whichever write the i-th ambiguous read
+// returned, regardless of the other ambiguous reads.
+func (s *readAssignmentSearch) allCandidateWritesViolateLevel(i int) bool {
 	for _, s.fixed[i] = range s.possibleWrites(i) {
-		if !s.budget.chargeSteps(0) || s.checkFixedChoices().Status != Violated {
+		if !s.budget.chargeSteps(0) || s.checkPartialAssignment().Status != Violated {
 			return false
 		}
 	}
 	return true
 }
 
-// checkFixedChoices checks the history with only the fixed choices assigned, and records any violation.
-func (s *assignmentSearch) checkFixedChoices() Verdict {
+// checkPartialAssignment checks the history with the writes that the search has assigned so far, ignoring the other
+// ambiguous reads. It records any violation.
+func (s *readAssignmentSearch) checkPartialAssignment() Verdict {
 	_, v := s.checkGuess(s.fixed)
 	if future := v.Rule == CyclicCO; v.Status == Violated && (s.first == nil || s.future && !future) {
 		s.first, s.future = slices.Clone(s.fixed), future
@@ -55,47 +57,49 @@ func (s *assignmentSearch) checkFixedChoices() Verdict {
 	return v
 }
 
-// violationVerdict returns the verdict after all assignments have been ruled out.
-func (s *assignmentSearch) violationVerdict() Verdict {
-	v := s.explainGuess(s.first)
+// violationVerdict returns the verdict for a history in which every assignment of writes to ambiguous reads violates
+// the level.
+func (s *readAssignmentSearch) violationVerdict() Verdict {
+	v := s.checkGuessWithMinimalWitness(s.first)
 	if v.Status == Violated {
 		v.Witness, v.Guessed = sortedUniqueOperations(slices.Concat(v.Witness, s.witness)), true
 	}
 	return v
 }
 
-// checkAndBranch looks for an assignment of the free choices. If there is none, it returns the fixed choices that are
-// responsible. If it finds one or reaches a limit, it sets s.verdict and returns ended = true.
-func (s *assignmentSearch) checkAndBranch() (blamed []int, ended bool) {
+// extendPartialAssignment searches for writes for the ambiguous reads that are still unassigned, such that the level
+// holds. If there are none, it returns the already assigned reads that prevent it. If it succeeds or reaches a limit,
+// it sets s.verdict and returns ended = true.
+func (s *readAssignmentSearch) extendPartialAssignment() (blamed []int, ended bool) {
 	if !s.budget.chargeSteps(0) {
 		s.verdict = s.limits.outOfStepsVerdict("the writes that reads of repeated values returned")
 		return nil, true
 	}
-	switch v := s.checkFixedChoices(); v.Status {
+	switch v := s.checkPartialAssignment(); v.Status {
 	case Holds:
-		return s.branchOnChoice()
+		return s.branchOnAmbiguousRead()
 	case Violated:
-		return slices.DeleteFunc(s.involvedChoices(v), s.isUnassigned), false
+		return slices.DeleteFunc(s.ambiguousReadsInViolation(v), s.isUnassigned), false
 	default:
 		s.verdict = v
 		return nil, true
 	}
 }
 
-func (s *assignmentSearch) isUnassigned(choice int) bool { return s.fixed[choice] == unpicked }
+func (s *readAssignmentSearch) isUnassigned(choice int) bool { return s.fixed[choice] == unpicked }
 
-// branchOnChoice picks an unassigned choice and tries each of its writes in turn. It has the results of checkAndBranch,
-// but requires that the fixed choices do not violate the level by themselves.
-func (s *assignmentSearch) branchOnChoice() (blamed []int, ended bool) {
-	_, v := s.checkGuess(overlayPicks(slices.Clone(s.guess), s.fixed))
+// branchOnAmbiguousRead selects an unassigned ambiguous read and tries each of its candidate writes. Its results are as
+// for extendPartialAssignment. The writes assigned so far must not violate the level by themselves.
+func (s *readAssignmentSearch) branchOnAmbiguousRead() (blamed []int, ended bool) {
+	_, v := s.checkGuess(overlayAssignedWrites(slices.Clone(s.guess), s.fixed))
 	if v.Status != Violated {
 		s.verdict = v
 		return nil, true
 	}
-	i := s.mostConstrainedChoice(v)
+	i := s.mostConstrainedRead(v)
 	defer func() { s.fixed[i] = unpicked }()
 	for _, s.fixed[i] = range s.possibleWrites(i) {
-		others, ended := s.checkAndBranch()
+		others, ended := s.extendPartialAssignment()
 		if ended || !slices.Contains(others, i) { // choice i is not to blame, so no other write would help
 			return others, ended
 		}
@@ -106,9 +110,10 @@ func (s *assignmentSearch) branchOnChoice() (blamed []int, ended bool) {
 	return slices.DeleteFunc(blamed, func(other int) bool { return other == i }), false
 }
 
-// mostConstrainedChoice returns a free choice with few candidate writes, among those that violation v depends on.
-func (s *assignmentSearch) mostConstrainedChoice(v Verdict) int {
-	free := slices.DeleteFunc(s.involvedChoices(v), func(i int) bool { return !s.isUnassigned(i) })
+// mostConstrainedRead returns the index of an unassigned ambiguous read that violation v depends on, preferring one
+// with few candidate writes.
+func (s *readAssignmentSearch) mostConstrainedRead(v Verdict) int {
+	free := slices.DeleteFunc(s.ambiguousReadsInViolation(v), func(i int) bool { return !s.isUnassigned(i) })
 	if len(free) == 0 {
 		return slices.Index(s.fixed, unpicked)
 	}
@@ -128,8 +133,8 @@ func (s *assignmentSearch) mostConstrainedChoice(v Verdict) int {
 	})
 }
 
-// involvedChoices returns the indices of the ambiguous reads that violation v may depend on, latest first.
-func (c *ambiguousReadSolver) involvedChoices(v Verdict) (choices []int) {
+// ambiguousReadsInViolation returns the indices of the ambiguous reads that violation v may depend on, latest first.
+func (c *ambiguousReadSolver) ambiguousReadsInViolation(v Verdict) (choices []int) {
 	if v.lacksWitness() {
 		for i := range c.choices {
 			choices = append(choices, len(c.choices)-1-i)
@@ -147,9 +152,9 @@ func (c *ambiguousReadSolver) involvedChoices(v Verdict) (choices []int) {
 	return choices
 }
 
-// possibleWrites returns the writes to try for a choice, the nearest to its read first. In a small
-// history that is all of them, so that the witness shows what rules each one out.
-func (s *assignmentSearch) possibleWrites(i int) []int32 {
+// possibleWrites returns the writes to try for the i-th ambiguous read, nearest first. In a small history it returns
+// all matching writes, even impossible ones, so that the witness shows why each is ruled out.
+func (s *readAssignmentSearch) possibleWrites(i int) []int32 {
 	writes, known := s.possible[i]
 	if known {
 		return writes
@@ -207,7 +212,7 @@ func (c *ambiguousReadSolver) impossibleWriteFilter(read int32) func(write int32
 		if !causal {
 			inSession &^= seen
 		}
-		for _, l := range c.linksOf(t) {
+		for _, l := range c.dependenciesOf(t) {
 			if l.kind.isCausal() && l.origin != None && c.level != PRAM {
 				marks[c.transaction[l.origin]] |= inSession
 			}

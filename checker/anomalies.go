@@ -22,7 +22,7 @@ const (
 )
 
 const (
-	// Measured memory use of the search when most transactions lie on cycles.
+	// The measured memory use of findAnomalies in an unfavorable case, in which most transactions lie on cycles.
 	anomalyBytesPerOperation   = 200
 	anomalyBytesPerTransaction = 700
 	anomalyBytesPerElement     = 300 // per element that was read but never appended
@@ -35,8 +35,9 @@ type anomalyResults struct {
 	found   []Anomaly // the clearest first
 	weakest []Level   // for each anomaly: the weakest level that forbids it
 
-	// Reasons why a level is undecided even if no anomaly violates it. The first applies to all three levels, the
-	// second to snapshot isolation, the third to strict serializability. Empty means no such reason.
+	// These fields explain why a level is undecided even if no anomaly violates it, or are empty. undecidedReason
+	// applies to all isolation levels, snapshotReason to snapshot isolation, and realTimeReason to strict
+	// serializability.
 	undecidedReason, snapshotReason, realTimeReason string
 }
 
@@ -69,7 +70,7 @@ func (a *anomalyResults) add(anomaly Anomaly, weakest Level) {
 // findAnomalies finds the anomalies of a history. If the history has only lists with unique elements, it finds every
 // anomaly that affects a verdict. Otherwise it finds only those that are certain.
 func findAnomalies(h History, limits Limits) anomalyResults {
-	// The graph's arcs, at most a dozen per operation, must be numbered in 31 bits.
+	// The dependency graph has up to 12 edges per operation, and their indices must fit in an int32.
 	n, most := len(h.Operations), min(limits.operationLimit(), 1<<26)
 	if n > most {
 		return anomalyResults{undecidedReason: "the history has " + formatCount(n, "operation") + ", and the limit is " +
@@ -78,14 +79,14 @@ func findAnomalies(h History, limits Limits) anomalyResults {
 	transactions := h.Transactions()
 	need := int64(n)*anomalyBytesPerOperation + int64(len(transactions))*anomalyBytesPerTransaction
 	if need > limits.byteLimit() {
-		return anomaliesOutOfMemory(need)
+		return outOfMemoryAnomalyResults(need)
 	}
 	x := newAnomalyFinder(h, transactions)
 	for _, ops := range x.operationsByKey() {
-		if need := need + x.maxUnappendedElements(ops)*anomalyBytesPerElement; need > limits.byteLimit() {
-			return anomaliesOutOfMemory(need)
+		if need := need + x.maxElementsWithoutAppend(ops)*anomalyBytesPerElement; need > limits.byteLimit() {
+			return outOfMemoryAnomalyResults(need)
 		}
-		x.examineKey(ops)
+		x.findKeyAnomalies(ops)
 	}
 	x.addUnorderedWriteEdges()
 	x.addSessionEdges()
@@ -96,7 +97,7 @@ func findAnomalies(h History, limits Limits) anomalyResults {
 	return x.result
 }
 
-func anomaliesOutOfMemory(need int64) anomalyResults {
+func outOfMemoryAnomalyResults(need int64) anomalyResults {
 	return anomalyResults{undecidedReason: "the search for anomalies may need " + formatInt(need>>20+1) +
 		" MiB, which exceeds the memory limit; raise the limit or check a shorter history"}
 }
@@ -163,9 +164,9 @@ func (x *anomalyFinder) operationsByKey() [][]int {
 	return keys
 }
 
-// maxUnappendedElements returns an upper bound on the number of elements in the list reads among ops that no append
-// accounts for. They need memory in addition to the appended elements.
-func (x *anomalyFinder) maxUnappendedElements(ops []int) (stray int64) {
+// maxElementsWithoutAppend returns an upper bound on the number of elements that the list reads among ops returned
+// although no operation appended them. These need memory in addition to the appended elements.
+func (x *anomalyFinder) maxElementsWithoutAppend(ops []int) (stray int64) {
 	var longest List
 	for _, i := range ops {
 		if list := x.ops[i].List; len(list.encoded) > len(longest.encoded) {
@@ -198,8 +199,8 @@ func (x *anomalyFinder) maxUnappendedElements(ops []int) (stray int64) {
 	return stray
 }
 
-// examineKey derives the anomalies and dependency edges from the operations of one key.
-func (x *anomalyFinder) examineKey(ops []int) {
+// findKeyAnomalies derives the anomalies and dependency edges from the operations of one key.
+func (x *anomalyFinder) findKeyAnomalies(ops []int) {
 	listed := func(i int) bool { return x.ops[i].Kind == Append || x.ops[i].Kind == ReadList }
 	list := slices.ContainsFunc(ops, func(i int) bool { return listed(i) && !x.hasFailed(i) })
 	register := slices.ContainsFunc(ops, func(i int) bool { return !listed(i) && !x.hasFailed(i) })
@@ -207,10 +208,10 @@ func (x *anomalyFinder) examineKey(ops []int) {
 	case list && register:
 		x.markUndecidable(ops[0], "is used as a list and as a register")
 	case list:
-		x.examineList(slices.DeleteFunc(ops, func(i int) bool { return !listed(i) }))
+		x.findListAnomalies(slices.DeleteFunc(ops, func(i int) bool { return !listed(i) }))
 	case register:
 		x.markUndecidable(ops[0], "is a register")
-		x.examineRegister(slices.DeleteFunc(ops, listed))
+		x.findRegisterAnomalies(slices.DeleteFunc(ops, listed))
 	}
 }
 
@@ -244,8 +245,8 @@ func (x *anomalyFinder) tookEffect(i int) bool {
 	return x.ops[i].Outcome == Acknowledged || x.seenBy[x.owner[i]] != None
 }
 
-// markSeen records that read observed write.
-func (x *anomalyFinder) markSeen(write, read int) {
+// markWriteObserved records that read observed write.
+func (x *anomalyFinder) markWriteObserved(write, read int) {
 	if x.seenBy[x.owner[write]] == None {
 		x.seenBy[x.owner[write]] = read
 	}
@@ -326,7 +327,7 @@ func (x *anomalyFinder) addCycleAnomalies(cyclic adya.CyclicSubgraph, limits Lim
 	if cases == nil {
 		return
 	}
-	class := adya.Class{Shape: adya.GSingle}
+	class := adya.CycleClass{Shape: adya.GSingle}
 	for _, cycle := range cases {
 		class.Shape = max(class.Shape, adya.Classify(cycle).Shape)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-func (s *anomalyExplainer) explainGarbageRead(read int, text string) {
+func (s *anomalyExplainer) explainReadOfUnwrittenValue(read int, text string) {
 	s.setSummary("a transaction read a value that was never written", read)
 	s.marked[text] = true
 	s.addLine(s.describeRead(read), ", but no transaction wrote ", quoteIfNeeded(text), " to ", s.formatKey(read))
@@ -63,21 +63,21 @@ func (s *anomalyExplainer) explainMissedOwnWrites(read int, own []int) {
 
 func (s *anomalyExplainer) explainNonRepeatableRead(first, second int) {
 	s.setSummary("a key changed between two reads of one transaction", first, second)
-	s.markDifference(first, second)
+	s.markFirstListDifference(first, second)
 	s.addLine(s.describeRead(first), " and then ", s.formatReadResult(second), ", which its own writes do not explain")
 }
 
 // explainDivergentLists explains two reads of a list of which neither is a prefix of the other.
 func (s *anomalyExplainer) explainDivergentLists(first, second int) {
 	s.setSummary("two reads of a list disagree about the order of its appends", first, second)
-	at, a, b := s.markDifference(first, second)
+	at, a, b := s.markFirstListDifference(first, second)
 	s.addLine("element ", formatInt(int64(at+1)), " of ", s.formatKey(first), " is ", quoteIfNeeded(a), " for ",
 		s.transactionLabel(first), " and ", quoteIfNeeded(b), " for ", s.transactionLabel(second))
 }
 
-// markDifference finds the first index at which two lists differ. It marks the two elements for display and returns
-// them with the index.
-func (s *anomalyExplainer) markDifference(first, second int) (at int, a, b string) {
+// markFirstListDifference finds the first index at which two lists differ. It marks the two elements for display and
+// returns them with the index.
+func (s *anomalyExplainer) markFirstListDifference(first, second int) (at int, a, b string) {
 	one, other := slices.Collect(s.ops[first].List.All()), slices.Collect(s.ops[second].List.All())
 	for at := range min(len(one), len(other)) {
 		if one[at] != other[at] {
@@ -101,7 +101,7 @@ func (s *anomalyExplainer) explainLostUpdate(read, write, otherRead, otherWrite 
 }
 
 // explainCycle explains a dependency cycle between transactions.
-func (s *anomalyExplainer) explainCycle(class adya.Class, cycle []adya.Step) {
+func (s *anomalyExplainer) explainCycle(class adya.CycleClass, cycle []adya.Dependency) {
 	sentence := [...]string{
 		adya.G0:           "the order of the transactions' writes has a cycle",
 		adya.G1c:          "a transaction read from one that comes after it",
@@ -126,12 +126,12 @@ func (s *anomalyExplainer) explainCycle(class adya.Class, cycle []adya.Step) {
 }
 
 // mergeWriteWriteEdges merges consecutive write-write edges along one list into a single edge.
-func (s *anomalyExplainer) mergeWriteWriteEdges(cycle []adya.Step) []adya.Step {
-	joins := func(a, b adya.Step) bool {
+func (s *anomalyExplainer) mergeWriteWriteEdges(cycle []adya.Dependency) []adya.Dependency {
+	joins := func(a, b adya.Dependency) bool {
 		return a.Kind == adya.WW && b.Kind == adya.WW && s.ops[a.To].Key == s.ops[b.From].Key &&
 			s.position[a.To] != 0 && s.position[a.To] <= s.position[b.From] && !s.sameTransaction(a.From, b.To)
 	}
-	short := []adya.Step{cycle[0]}
+	short := []adya.Dependency{cycle[0]}
 	for _, step := range cycle[1:] {
 		if last := &short[len(short)-1]; joins(*last, step) {
 			last.To = step.To
@@ -147,7 +147,7 @@ func (s *anomalyExplainer) mergeWriteWriteEdges(cycle []adya.Step) []adya.Step {
 
 // explainAlternativeCycles explains writes whose order is unknown, where every order closes one of the given cycles.
 // The anomaly has no Edges, because no single cycle is certain.
-func (s *anomalyExplainer) explainAlternativeCycles(cases [][]adya.Step) {
+func (s *anomalyExplainer) explainAlternativeCycles(cases [][]adya.Dependency) {
 	const sentence = "in every order of some writes to a key, a transaction missed a write that precedes it"
 	shown := cases[:min(len(cases), maxShownItems)]
 	for _, step := range slices.Concat(shown...) {

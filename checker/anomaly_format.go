@@ -235,7 +235,7 @@ func (s *anomalyExplainer) describeRead(i int) string {
 }
 
 // writeCycleEdges writes the edges of a cycle, one per line.
-func (s *anomalyExplainer) writeCycleEdges(cycle []adya.Step) {
+func (s *anomalyExplainer) writeCycleEdges(cycle []adya.Dependency) {
 	arrows := make([]explanationEdge, len(cycle))
 	for i, step := range cycle {
 		arrows[i] = explanationEdge{from: s.transactionLabel(step.From), to: s.transactionLabel(step.To),
@@ -249,7 +249,7 @@ func (s *anomalyExplainer) writeCycleEdges(cycle []adya.Step) {
 }
 
 // edgeReason returns the text that explains why one transaction of a cycle must precede the next.
-func (s *anomalyExplainer) edgeReason(step adya.Step) string {
+func (s *anomalyExplainer) edgeReason(step adya.Dependency) string {
 	from, to := step.From, step.To
 	switch step.Kind {
 	case adya.WW:

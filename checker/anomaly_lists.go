@@ -12,7 +12,8 @@ type listElement struct {
 	appends int // number of its appends that did not fail
 	op      int // an append that did not fail, else one that failed, else None
 
-	// Within the transaction that appended it: the previous element, and the next append or None.
+	// previous is the element that the same transaction appended before this one, and followed is that transaction's
+	// next append, or None.
 	previous *listElement
 	followed int
 
@@ -22,9 +23,9 @@ type listElement struct {
 // isUnique reports whether the element has exactly one append, so that reads can be attributed to it.
 func (e *listElement) isUnique() bool { return e.appends == 1 }
 
-// resolvedList is a list that was read, with each element resolved to its append. It is reused for all prefixes of
+// listWithAppends is a list that was read, with each element resolved to its append. It is reused for all prefixes of
 // the list.
-type resolvedList struct {
+type listWithAppends struct {
 	elements []*listElement
 	appends  []int // by element; None if ambiguous or a repetition
 	twice    int   // first index at which an element occurs too often, or the length
@@ -35,14 +36,14 @@ type listAnomalyFinder struct {
 	*anomalyFinder
 	elements   map[string]*listElement
 	longest    int // the read of the longest list, or None
-	order      resolvedList
+	order      listWithAppends
 	following  []int // by prefix length: the first append after that prefix, or None
 	unobserved unorderedWrites
 	disordered bool
 	updates    map[List][]int // by list: read, append, … of the first two transactions that extended it
 }
 
-func (x *anomalyFinder) examineList(ops []int) {
+func (x *anomalyFinder) findListAnomalies(ops []int) {
 	l := listAnomalyFinder{
 		anomalyFinder: x, elements: make(map[string]*listElement), longest: None,
 		unobserved: unorderedWrites{last: None, searchOrder: true}, updates: make(map[List][]int),
@@ -56,9 +57,9 @@ func (x *anomalyFinder) examineList(ops []int) {
 	}
 	if l.longest != None {
 		x.longest[x.ops[l.longest].Key] = l.longest
-		l.order = l.resolveElements(l.longest)
-		l.addOrderEdges()
-		x.eachTransaction(ops, l.examineTransaction)
+		l.order = l.matchElementsToAppends(l.longest)
+		l.addAppendOrderEdges()
+		x.eachTransaction(ops, l.checkTransactionReads)
 	}
 	for _, i := range ops {
 		if x.ops[i].Kind != Append {
@@ -104,9 +105,9 @@ func (l *listAnomalyFinder) collectAppends(txOps []int) {
 	}
 }
 
-// resolveElements finds the append of each element that a read returned.
-func (l *listAnomalyFinder) resolveElements(read int) resolvedList {
-	s := resolvedList{twice: None}
+// matchElementsToAppends finds the append of each element that a read returned.
+func (l *listAnomalyFinder) matchElementsToAppends(read int) listWithAppends {
+	s := listWithAppends{twice: None}
 	for text := range l.ops[read].List.All() {
 		e, op := l.elementFor(text), None
 		if e.lastRead != read {
@@ -117,9 +118,9 @@ func (l *listAnomalyFinder) resolveElements(read int) resolvedList {
 		}
 		if e.isUnique() && e.times == 1 {
 			op = e.op
-			l.markSeen(op, read)
+			l.markWriteObserved(op, read)
 			if before := e.previous; before != nil && before.isUnique() && before.lastRead != read {
-				l.countIncompatibleOrder(func(explainer *anomalyExplainer) {
+				l.reportIncompatibleListOrder(func(explainer *anomalyExplainer) {
 					explainer.explainReorderedAppends(read, before.op, op)
 				})
 			}
@@ -132,16 +133,17 @@ func (l *listAnomalyFinder) resolveElements(read int) resolvedList {
 	return s
 }
 
-// countIncompatibleOrder counts an incompatible-order anomaly, at most once per key.
-func (l *listAnomalyFinder) countIncompatibleOrder(explain func(*anomalyExplainer)) {
+// reportIncompatibleListOrder counts an incompatible-order anomaly, at most once per key.
+func (l *listAnomalyFinder) reportIncompatibleListOrder(explain func(*anomalyExplainer)) {
 	if !l.disordered {
 		l.disordered = true
 		l.countAnomaly(anomalyIncompatible, explain)
 	}
 }
 
-// addOrderEdges adds an edge from each append of the longest list to the next.
-func (l *listAnomalyFinder) addOrderEdges() {
+// addAppendOrderEdges adds a write-write dependency between each two consecutive appends of the longest list that was
+// read.
+func (l *listAnomalyFinder) addAppendOrderEdges() {
 	aborted := None
 	for at, op := range l.order.appends {
 		if e := l.order.elements[at]; e.appends == 0 && aborted == None {
@@ -169,8 +171,8 @@ func (l *listAnomalyFinder) addOrderEdges() {
 	}
 }
 
-// examineTransaction examines the reads of one transaction.
-func (l *listAnomalyFinder) examineTransaction(txOps []int) {
+// checkTransactionReads finds the anomalies and dependency edges of one transaction's reads of the list.
+func (l *listAnomalyFinder) checkTransactionReads(txOps []int) {
 	var own []int                   // its appends so far
 	earlier, earlierSeen := None, 0 // its last read, and the number of foreign elements in it
 	for _, i := range txOps {
@@ -178,7 +180,7 @@ func (l *listAnomalyFinder) examineTransaction(txOps []int) {
 			own = append(own, i)
 			continue
 		}
-		seen, sound := l.examineRead(i, own)
+		seen, sound := l.checkRead(i, own)
 		if !sound {
 			continue
 		}
@@ -202,16 +204,16 @@ func (l *listAnomalyFinder) examineTransaction(txOps []int) {
 	}
 }
 
-// examineRead finds the anomalies and edges of a read. own lists the earlier appends of the same transaction. It
+// checkRead finds the anomalies and edges of a read. own lists the earlier appends of the same transaction. It
 // returns the number of elements before those appends, and whether the read is consistent with its own transaction.
-func (l *listAnomalyFinder) examineRead(read int, own []int) (seen int, sound bool) {
+func (l *listAnomalyFinder) checkRead(read int, own []int) (seen int, sound bool) {
 	list, s := l.ops[read].List, l.order
 	fits := l.ops[l.longest].List.HasPrefix(list)
 	if !fits {
-		l.countIncompatibleOrder(func(explainer *anomalyExplainer) {
+		l.reportIncompatibleListOrder(func(explainer *anomalyExplainer) {
 			explainer.explainDivergentLists(min(read, l.longest), max(read, l.longest))
 		})
-		s = l.resolveElements(read)
+		s = l.matchElementsToAppends(read)
 	}
 	length := 0
 	for range list.All() {
@@ -222,7 +224,7 @@ func (l *listAnomalyFinder) examineRead(read int, own []int) (seen int, sound bo
 			explainer.explainDuplicateElement(read, s.elements[s.twice])
 		})
 	}
-	future := l.examineElements(read, s.elements[:length])
+	future := l.checkListElements(read, s.elements[:length])
 	seen = length - len(own)
 	appended := func(e *listElement, op int) bool { return e.text == l.ops[op].Version }
 	switch {
@@ -256,16 +258,16 @@ func (l *listAnomalyFinder) examineRead(read int, own []int) (seen int, sound bo
 	return seen, true
 }
 
-// examineElements counts one anomaly for each kind of impossible element in a read. It reports whether the read
+// checkListElements counts one anomaly for each kind of impossible element in a read. It reports whether the read
 // contains an element that its own transaction appends later.
-func (l *listAnomalyFinder) examineElements(read int, elements []*listElement) (future bool) {
+func (l *listAnomalyFinder) checkListElements(read int, elements []*listElement) (future bool) {
 	garbage, aborted := false, false
 	for _, e := range elements {
 		switch {
 		case e.op == None && !garbage:
 			garbage = true
 			l.countAnomaly(anomalyGarbage, func(explainer *anomalyExplainer) {
-				explainer.explainGarbageRead(read, e.text)
+				explainer.explainReadOfUnwrittenValue(read, e.text)
 			})
 		case e.op != None && e.appends == 0 && !aborted:
 			aborted = true

@@ -8,7 +8,7 @@ import (
 
 // addSessionEdges orders each transaction after the earlier acknowledged transactions of its session.
 func (x *anomalyFinder) addSessionEdges() {
-	var sessions [][]adya.Span
+	var sessions [][]adya.TransactionInterval
 	numbers := make(map[int]int)
 	for t, ops := range x.transactions {
 		if !x.tookEffect(ops[0]) {
@@ -27,7 +27,8 @@ func (x *anomalyFinder) addSessionEdges() {
 	}
 }
 
-// addTokenEdges orders each operation that carried a token after the token's origin.
+// addTokenEdges orders each operation that was sent with a causal token after the operation that first received that
+// token.
 func (x *anomalyFinder) addTokenEdges() {
 	got := x.history.tokenOrigins()
 	for i := range x.ops {
@@ -39,7 +40,7 @@ func (x *anomalyFinder) addTokenEdges() {
 
 // addRealTimeEdges orders each transaction after those that were acknowledged before it was sent.
 func (x *anomalyFinder) addRealTimeEdges() {
-	spans := make([]adya.Span, 0, len(x.transactions))
+	spans := make([]adya.TransactionInterval, 0, len(x.transactions))
 	untimed := 0
 	for _, ops := range x.transactions {
 		if !x.tookEffect(ops[0]) {
@@ -76,9 +77,9 @@ func (x *anomalyFinder) transactionTimes(ops []int) (sent, returnedAt int64) {
 }
 
 // transactionSpan returns the interval of a transaction. The interval of an unacknowledged one never ends.
-func (x *anomalyFinder) transactionSpan(ops []int, begin, end int64) adya.Span {
+func (x *anomalyFinder) transactionSpan(ops []int, begin, end int64) adya.TransactionInterval {
 	if x.ops[ops[0]].Outcome != Acknowledged {
 		end = math.MaxInt64
 	}
-	return adya.Span{First: ops[0], Last: ops[len(ops)-1], Begin: begin, End: end}
+	return adya.TransactionInterval{First: ops[0], Last: ops[len(ops)-1], Begin: begin, End: end}
 }

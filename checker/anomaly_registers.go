@@ -24,10 +24,10 @@ type registerAnomalyFinder struct {
 	hasUnversioned bool  // a read may have returned a write without a version
 }
 
-func (x *anomalyFinder) examineRegister(ops []int) {
+func (x *anomalyFinder) findRegisterAnomalies(ops []int) {
 	r := registerAnomalyFinder{anomalyFinder: x, versions: make(map[string]*registerVersion)}
 	x.eachTransaction(ops, r.collectWrites)
-	x.eachTransaction(ops, r.examineTransaction)
+	x.eachTransaction(ops, r.checkTransactionReads)
 	for _, v := range r.written {
 		if len(v.updates) > 0 {
 			x.unordered = append(x.unordered, unorderedWrites{last: None, reads: v.reads, writes: v.updates,
@@ -65,8 +65,9 @@ func (r *registerAnomalyFinder) collectWrites(txOps []int) {
 	}
 }
 
-// examineTransaction examines the reads of one transaction. A Swap is a read followed by a write.
-func (r *registerAnomalyFinder) examineTransaction(txOps []int) {
+// checkTransactionReads finds the anomalies and dependency edges of one transaction's reads of the register. A Swap
+// counts as a read followed by a write.
+func (r *registerAnomalyFinder) checkTransactionReads(txOps []int) {
 	var source *registerVersion // the version that it read from another transaction
 	earlier, own := None, None  // that read, and its last write
 	for _, i := range txOps {
@@ -76,9 +77,9 @@ func (r *registerAnomalyFinder) examineTransaction(txOps []int) {
 		}
 		reads := op.Kind == Read || op.Kind == Swap
 		if reads && own != None {
-			r.examineReadOfOwnWrite(i, own)
+			r.checkReadOfOwnWrite(i, own)
 		} else if reads {
-			if v := r.examineRead(i); v != nil {
+			if v := r.checkRead(i); v != nil {
 				if source != nil && v != source {
 					r.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) {
 						explainer.explainNonRepeatableRead(earlier, i)
@@ -104,8 +105,9 @@ func observedVersion(op *Operation) string {
 	return op.Version
 }
 
-// examineReadOfOwnWrite examines a read that follows a write of its own transaction.
-func (r *registerAnomalyFinder) examineReadOfOwnWrite(read, write int) {
+// checkReadOfOwnWrite counts an anomaly if read did not return write, an earlier write of the same key in the same
+// transaction.
+func (r *registerAnomalyFinder) checkReadOfOwnWrite(read, write int) {
 	found, own := observedVersion(&r.ops[read]), &r.ops[write]
 	if found != own.Version && own.Version != "" && (found != "" || own.Kind != Delete) {
 		r.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) {
@@ -114,9 +116,9 @@ func (r *registerAnomalyFinder) examineReadOfOwnWrite(read, write int) {
 	}
 }
 
-// examineRead returns the version that a read observed from another transaction, or nil if that is ambiguous or
+// checkRead returns the version that a read observed from another transaction, or nil if that is ambiguous or
 // anomalous.
-func (r *registerAnomalyFinder) examineRead(read int) *registerVersion {
+func (r *registerAnomalyFinder) checkRead(read int) *registerVersion {
 	found := observedVersion(&r.ops[read])
 	v := r.versions[found]
 	switch {
@@ -125,18 +127,20 @@ func (r *registerAnomalyFinder) examineRead(read int) *registerVersion {
 		return &r.initial
 	case found == "", v != nil && v.writes > 1, (v == nil || v.writes == 0) && r.hasUnversioned:
 	case v == nil:
-		r.countAnomaly(anomalyGarbage, func(explainer *anomalyExplainer) { explainer.explainGarbageRead(read, found) })
+		r.countAnomaly(anomalyGarbage, func(explainer *anomalyExplainer) {
+			explainer.explainReadOfUnwrittenValue(read, found)
+		})
 	case v.writes == 0:
 		r.countAnomaly(anomalyAborted, func(explainer *anomalyExplainer) { explainer.explainAbortedRead(read, v.op) })
 	case r.sameTransaction(v.op, read):
 		r.countAnomaly(anomalyFuture, func(explainer *anomalyExplainer) { explainer.explainFutureRead(read, v.op) })
 	case v.followed != None:
-		r.markSeen(v.op, read)
+		r.markWriteObserved(v.op, read)
 		r.countAnomaly(anomalyIntermediate, func(explainer *anomalyExplainer) {
 			explainer.explainIntermediateRead(read, v.op, v.followed)
 		})
 	default:
-		r.markSeen(v.op, read)
+		r.markWriteObserved(v.op, read)
 		r.graph.Add(adya.WR, v.op, read)
 		v.reads = append(v.reads, read)
 		return v

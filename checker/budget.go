@@ -11,41 +11,42 @@ const (
 	excerptBytes   = 600 // per operation that is copied and checked again
 )
 
-// budget tracks the memory and steps that remain for checking one level.
-type budget struct {
+// resourceBudget tracks the memory and steps that remain for checking one level.
+type resourceBudget struct {
 	limits       Limits
 	bytes, steps int64
 	effort       int64 // how many nodes and links a search for a better witness may visit
 }
 
-func newBudget(x *historyIndex, limits Limits) *budget {
-	held := operationBytes*int64(len(x.key)) + linkBytes*int64(max(0, x.allocatedLinks()-x.reads))
-	return &budget{limits: limits, bytes: limits.byteLimit() - held, steps: limits.stepLimit(), effort: witnessEffort}
+func newBudget(x *historyIndex, limits Limits) *resourceBudget {
+	held := operationBytes*int64(len(x.key)) + linkBytes*int64(max(0, x.allocatedDependencyCount()-x.reads))
+	return &resourceBudget{limits: limits, bytes: limits.byteLimit() - held, steps: limits.stepLimit(),
+		effort: witnessEffort}
 }
 
-// allocatedLinks returns the number of dependency links that occupy memory. For a history with lists, all links are
-// allocated up front.
-func (x *historyIndex) allocatedLinks() int {
+// allocatedDependencyCount returns the number of dependency links that occupy memory. For a history with lists, all
+// links are allocated up front.
+func (x *historyIndex) allocatedDependencyCount() int {
 	if x.lists {
 		return cap(x.links)
 	}
 	return len(x.links)
 }
 
-func (b *budget) chargeBytes(bytes int64) { b.bytes -= bytes }
+func (b *resourceBudget) chargeBytes(bytes int64) { b.bytes -= bytes }
 
 // releaseBytes gives bytes back to the budget. An exhausted budget stays exhausted.
-func (b *budget) releaseBytes(bytes int64) {
+func (b *resourceBudget) releaseBytes(bytes int64) {
 	if !b.isOutOfMemory() {
 		b.bytes += bytes
 	}
 }
 
 // isOutOfMemory reports whether the memory limit was exceeded.
-func (b *budget) isOutOfMemory() bool { return b.bytes < 0 }
+func (b *resourceBudget) isOutOfMemory() bool { return b.bytes < 0 }
 
 // chargeSteps charges steps to the budget and reports whether it is still within the step limit.
-func (b *budget) chargeSteps(steps int) bool {
+func (b *resourceBudget) chargeSteps(steps int) bool {
 	b.steps -= int64(steps)
 	return b.steps >= 0
 }

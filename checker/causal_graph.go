@@ -7,7 +7,7 @@ import "slices"
 // index as they are currently assigned, so an index can have only one graph at a time.
 type causalGraph struct {
 	*historyIndex
-	budget *budget
+	budget *resourceBudget
 
 	node   []int32 // by transaction, or None
 	seenBy []int32 // by transaction with an unknown outcome: an operation that read from it
@@ -30,16 +30,16 @@ type causalGraph struct {
 	invalidRead *dependencyLink // the first invalid read, if any
 	cycles      []int32         // nodes at which the order had to break a cycle
 
-	byChain map[int32][]uint64 // see writersByChain
+	byChain map[int32][]uint64 // see writersSortedBySession
 	scratch []int32            // reused by clock passes
 }
 
-// onPath marks a transaction in graph.node while its predecessors are being placed.
+// onPath marks a transaction in causalGraph.node while the depth-first search is still numbering its predecessors.
 const onPath = -2
 
-func newCausalGraph(x *historyIndex, b *budget) *causalGraph {
+func newCausalGraph(x *historyIndex, b *resourceBudget) *causalGraph {
 	g := &causalGraph{historyIndex: x, budget: b}
-	if grouped := x.isGroupedBySession(); grouped || !g.tryHistoryOrder() {
+	if grouped := x.isGroupedBySession(); grouped || !g.tryHistoryAsTopologicalOrder() {
 		g.sortTopologically(grouped)
 	}
 	g.indexWriters()
@@ -57,10 +57,10 @@ func (x *historyIndex) isGroupedBySession() bool {
 	return turns < x.sessions && len(x.session) > 4*x.sessions
 }
 
-// tryHistoryOrder uses the transaction order as the node order if all transactions are acknowledged and follow their
-// sources. It reports whether it did.
-func (g *causalGraph) tryHistoryOrder() bool {
-	if slices.ContainsFunc(g.traits, func(t operationTraits) bool { return t&traitAcknowledged == 0 }) {
+// tryHistoryAsTopologicalOrder uses the order of the history as the topological order, if all transactions are
+// acknowledged and each comes after those that it depends on. It reports whether it did.
+func (g *causalGraph) tryHistoryAsTopologicalOrder() bool {
+	if slices.ContainsFunc(g.flags, func(t operationFlags) bool { return t&flagAcknowledged == 0 }) {
 		return false
 	}
 	for i := range g.links {
@@ -89,7 +89,7 @@ func (g *causalGraph) sortTopologically(grouped bool) {
 	var stack []dfsFrame
 	for t := range int32(n) {
 		if g.node[t] == None && g.isAcknowledged(t) {
-			stack = g.numberAfterDependencies(t, stack)
+			stack = g.numberInDependencyOrder(t, stack)
 		}
 	}
 	if grouped && len(g.cycles) == 0 {
@@ -98,18 +98,18 @@ func (g *causalGraph) sortTopologically(grouped bool) {
 	for i, t := range g.cycles {
 		g.cycles[i] = g.node[t]
 	}
-	g.linkNodes()
+	g.translateEdgesToNodeNumbers()
 }
 
-// dfsFrame is a stack frame of numberAfterDependencies: a transaction whose predecessors are being numbered.
+// dfsFrame is a stack frame of numberInDependencyOrder: a transaction whose predecessors are being numbered.
 type dfsFrame struct {
 	transaction int32
 	link        int32 // the next one to follow, after the one for session order
 }
 
-// numberAfterDependencies numbers root after all of its dependencies, by depth-first search. This also discovers which
+// numberInDependencyOrder numbers root after all of its dependencies, by depth-first search. This also discovers which
 // transactions of unknown outcome happened.
-func (g *causalGraph) numberAfterDependencies(root int32, stack []dfsFrame) []dfsFrame {
+func (g *causalGraph) numberInDependencyOrder(root int32, stack []dfsFrame) []dfsFrame {
 	g.node[root] = onPath
 	stack = append(stack, dfsFrame{root, g.firstLink[root] - 1})
 	for len(stack) > 0 {
@@ -151,7 +151,7 @@ func (g *causalGraph) sortByDepth() {
 		if p := g.previous[t]; p != None {
 			depth[t] = depth[p] + 1
 		}
-		for _, l := range g.linksOf(t) {
+		for _, l := range g.dependenciesOf(t) {
 			if l.kind.impliesOrder() && l.origin != None {
 				depth[t] = max(depth[t], depth[g.transaction[l.origin]]+1)
 			}
@@ -169,9 +169,9 @@ func (g *causalGraph) sortByDepth() {
 	}
 }
 
-// linkNodes translates session order and dependency links from transactions to node numbers, and assigns each node to
-// its session chain.
-func (g *causalGraph) linkNodes() {
+// translateEdgesToNodeNumbers translates session order and dependency links from transaction indices to graph node
+// numbers, and records the session chain (see chainSession) of each node.
+func (g *causalGraph) translateEdgesToNodeNumbers() {
 	g.chainSession = identityPermutation(g.sessions)
 	for _, t := range g.transactionAt {
 		before, chain := int32(None), g.session[t]
@@ -182,7 +182,7 @@ func (g *causalGraph) linkNodes() {
 			chain, g.chainSession = int32(len(g.chainSession)), append(g.chainSession, chain)
 		}
 		g.before, g.chain = append(g.before, before), append(g.chain, chain)
-		links := g.linksOf(t)
+		links := g.dependenciesOf(t)
 		for i := range links {
 			l := &links[i]
 			l.from = None
@@ -196,8 +196,8 @@ func (g *causalGraph) linkNodes() {
 	}
 }
 
-// indexWriters builds the per-key lists of writers. It sets mayBeStale for each read whose key is written between its
-// source and itself in the node order.
+// indexWriters lists for each key the transactions that write it. It sets mayBeStale for each read if, in topological
+// order, another write of the key lies between the read and the write that it returned.
 func (g *causalGraph) indexWriters() {
 	first := make([]int32, len(g.keys)+2)
 	g.wrote, g.mayHaveStaleRead = make([]uint8, len(g.transactionAt)), make([]bool, len(g.transactionAt))
@@ -218,7 +218,7 @@ func (g *causalGraph) indexWriters() {
 	}
 	latest := filledWithNone(len(g.keys))
 	for n, t := range g.transactionAt {
-		links := g.linksOf(t)
+		links := g.dependenciesOf(t)
 		for i := range links {
 			l := &links[i]
 			if l.mayBeStale = l.kind == linkReadsFrom && l.from < latest[l.key]; l.mayBeStale {
@@ -241,16 +241,19 @@ func (g *causalGraph) indexWriters() {
 // nodeCount returns the number of nodes.
 func (g *causalGraph) nodeCount() int32 { return int32(len(g.transactionAt)) }
 
-// linksInto returns the dependency links that lead from other nodes into node n.
-func (g *causalGraph) linksInto(n int32) []dependencyLink { return g.linksOf(g.transactionAt[n]) }
+// incomingDependencies returns the dependency links that lead from other nodes into node n.
+func (g *causalGraph) incomingDependencies(n int32) []dependencyLink {
+	return g.dependenciesOf(g.transactionAt[n])
+}
 
-// nodeOf returns the node of an operation, or None.
+// nodeOf returns the graph node of the transaction that contains operation, or None if that transaction did not take
+// effect.
 func (g *causalGraph) nodeOf(operation int32) int32 { return g.node[g.transaction[operation]] }
 
 // sessionOf returns the session of a node.
 func (g *causalGraph) sessionOf(n int32) int32 { return g.chainSession[g.chain[n]] }
 
-// isAcked reports whether a node was acknowledged.
+// isAcked reports whether the client received an acknowledgement for the transaction of graph node n.
 func (g *causalGraph) isAcked(n int32) bool { return int(g.chain[n]) < g.sessions }
 
 // writersOf returns the nodes that write a key, ascending.
@@ -264,7 +267,7 @@ func (g *causalGraph) writesKey(n, key int32) bool {
 	return found
 }
 
-// writeOf returns the last write of a key in a node that writes it.
+// writeOf returns the last operation that writes key in the transaction of graph node n. There must be one.
 func (g *causalGraph) writeOf(n, key int32) int32 {
 	if g.written == nil {
 		return g.head[g.transactionAt[n]]
@@ -273,17 +276,17 @@ func (g *causalGraph) writeOf(n, key int32) int32 {
 	return g.written[int(g.firstWriter[key])+at]
 }
 
-// nextWriterAfterSource returns the first node that writes the key of read l after the write that l returned.
+// firstWriterAfterVersionRead returns the first node that writes the key of read l after the write that l returned.
 // l.mayBeStale must be set.
-func (g *causalGraph) nextWriterAfterSource(l *dependencyLink) int32 {
+func (g *causalGraph) firstWriterAfterVersionRead(l *dependencyLink) int32 {
 	writers := g.writersOf(l.key)
 	i, _ := slices.BinarySearch(writers, l.from+1)
 	return writers[i]
 }
 
-// writersByChain returns the writers of a key sorted by session chain and then by node, each encoded as chain<<32 |
-// node.
-func (g *causalGraph) writersByChain(key int32) []uint64 {
+// writersSortedBySession returns the writers of a key sorted by session chain and then by node, each encoded as
+// chain<<32 | node.
+func (g *causalGraph) writersSortedBySession(key int32) []uint64 {
 	sorted, known := g.byChain[key]
 	if !known {
 		sorted = make([]uint64, 0, len(g.writersOf(key)))

@@ -43,7 +43,7 @@ func newHistoryCheck(history History, limits Limits) (*historyCheck, error) {
 		return nil, err
 	}
 	c.index = x
-	switch x.buildLinks(limits); {
+	switch x.buildDependencies(limits); {
 	case x.unsupported != "":
 		c.refusal = undecidedVerdict(x.unsupported)
 	case len(x.choices) == 0:
@@ -66,7 +66,7 @@ func (c *historyCheck) decide(level Level) Verdict {
 		v = c.graph.minimizeWitness(level, c.graph.decide(level))
 	}
 	if v.OK() && len(c.index.unattributed) > 0 {
-		v = undecidedVerdict(c.index.unattributedReason())
+		v = undecidedVerdict(c.index.unknownSourceWriteReason())
 	}
 	v.Level = level
 	return v
@@ -85,7 +85,7 @@ func (g *causalGraph) decide(level Level) Verdict {
 	case level == ReadCommitted || level == ReadAtomic:
 		v = g.checkIsolation(level)
 	case level == PRAM:
-		v = g.checkSessionViews(level)
+		v = g.checkPerSessionOrders(level)
 	case level == CausalMemory:
 		v = g.checkCausalMemory()
 	default:
@@ -97,8 +97,8 @@ func (g *causalGraph) decide(level Level) Verdict {
 // checkCausalMemory decides CausalMemory. If a weaker level is violated too, it returns the witness of that level,
 // which is easier to understand.
 func (g *causalGraph) checkCausalMemory() Verdict {
-	views := g.checkSessionViews(CausalMemory)
-	if views.OK() && !g.uncertain { // checkSessionViews ignores swaps of unknown outcome
+	views := g.checkPerSessionOrders(CausalMemory)
+	if views.OK() && !g.uncertain { // checkPerSessionOrders ignores swaps of unknown outcome
 		return views
 	}
 	for _, weaker := range []Level{Causal, LevelMonotonicReads} {

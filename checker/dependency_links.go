@@ -2,17 +2,17 @@ package checker
 
 import "slices"
 
-// linkKind is the way in which a transaction depends on an operation of another one.
-type linkKind uint8
+// dependencyKind is the way in which a transaction depends on an operation of another one.
+type dependencyKind uint8
 
 const (
-	linkReadsFrom   linkKind = iota // a read returned the write, or the initial state
-	linkListElement                 // a list read contains the element, but not as its last
-	linkToken                       // the request carried the operation's token
-	linkAppendOrder                 // the append follows the other in the list, causally related or not
-	linkUnresolved                  // the read has no write assigned yet, or cannot be determined
+	linkReadsFrom   dependencyKind = iota // a read returned the write, or the initial state
+	linkListElement                       // a list read contains the element, but not as its last
+	linkToken                             // the request carried the operation's token
+	linkAppendOrder                       // the append follows the other in the list, causally related or not
+	linkUnresolved                        // the read has no write assigned yet, or cannot be determined
 
-	// Invalid reads, which no level allows.
+	// The remaining kinds mark invalid reads, which violate every consistency level.
 	linkUnwritten      // no write fits the read
 	linkIntermediate   // the write was replaced within its transaction
 	linkMissedOwnWrite // the read misses a write of its own transaction
@@ -20,10 +20,10 @@ const (
 )
 
 // isCausal reports whether the link is part of the causal order.
-func (k linkKind) isCausal() bool { return k <= linkToken }
+func (k dependencyKind) isCausal() bool { return k <= linkToken }
 
 // impliesOrder reports whether the link puts one transaction before another.
-func (k linkKind) impliesOrder() bool { return k <= linkAppendOrder }
+func (k dependencyKind) impliesOrder() bool { return k <= linkAppendOrder }
 
 // dependencyLink records that an operation depends on an earlier one, its origin. For example, a read depends on the
 // write that it returned.
@@ -32,7 +32,7 @@ type dependencyLink struct {
 	origin     int32 // an operation, or None
 	from       int32 // the node of origin in the latest graph, or None
 	key        int32
-	kind       linkKind
+	kind       dependencyKind
 	mayBeStale bool // a read whose key is written between from and itself, in the latest graph
 }
 
@@ -42,18 +42,18 @@ type ambiguousRead struct {
 	writes []int32 // ascending; None is the initial state
 }
 
-// linkBuilder builds the dependency links of a historyIndex.
-type linkBuilder struct {
+// dependencyBuilder builds the dependency links of a historyIndex.
+type dependencyBuilder struct {
 	*historyIndex
 	latest []int32            // by key: the latest write among the transactions so far, or None
 	usable map[*int32][]int32 // caches withoutOverwrittenWrites, by the first element of its argument
 	orders *listOrders
 }
 
-// buildLinks finds the dependencies of each transaction. A read that matches several writes gets a link of kind
+// buildDependencies finds the dependencies of each transaction. A read that matches several writes gets a link of kind
 // linkUnresolved.
-func (x *historyIndex) buildLinks(limits Limits) {
-	l := linkBuilder{historyIndex: x}
+func (x *historyIndex) buildDependencies(limits Limits) {
+	l := dependencyBuilder{historyIndex: x}
 	if x.next != nil {
 		l.markOverwrittenWrites()
 	}
@@ -62,7 +62,7 @@ func (x *historyIndex) buildLinks(limits Limits) {
 		if l.orders = newListOrders(x); x.unsupported != "" {
 			return
 		}
-		x.longest, most = l.orders.longest, x.maxLinks()
+		x.longest, most = l.orders.longest, x.maxDependencyCount()
 		if most > afterAllNodes || linkBytes*(most-int64(x.reads)) > newBudget(x, limits).bytes {
 			x.unsupported = limits.outOfMemoryVerdict().Reason
 			return
@@ -72,23 +72,23 @@ func (x *historyIndex) buildLinks(limits Limits) {
 	x.firstLink = make([]int32, len(x.head)+1)
 	for t := range int32(len(x.head)) {
 		for i := range x.operationsOf(t) {
-			l.linkOperation(t, i)
+			l.addOperationDependencies(t, i)
 		}
 		x.firstLink[t+1] = int32(len(x.links))
 	}
 }
 
-// maxLinks returns an upper bound on the number of dependency links in a history with lists. Each list element that was
-// read needs one.
-func (x *historyIndex) maxLinks() (most int64) {
+// maxDependencyCount returns an upper bound on the number of dependency links in a history with lists. Each list
+// element that was read needs one.
+func (x *historyIndex) maxDependencyCount() (most int64) {
 	for i := range int32(len(x.key)) {
-		if x.hasTrait(i, traitHasToken) {
+		if x.hasFlag(i, flagHasToken) {
 			most++
 		}
-		if x.hasTrait(i, traitRead|traitList) {
+		if x.hasFlag(i, flagRead|flagList) {
 			most++
 		}
-		if x.hasTrait(i, traitRead) {
+		if x.hasFlag(i, flagRead) {
 			for range x.history.Operations[i].List.All() {
 				most++
 			}
@@ -97,13 +97,13 @@ func (x *historyIndex) maxLinks() (most int64) {
 	return most
 }
 
-func (l *linkBuilder) markOverwrittenWrites() {
+func (l *dependencyBuilder) markOverwrittenWrites() {
 	l.latest = filledWithNone(len(l.keys))
 	for t := range int32(len(l.head)) {
 		for i := range l.operationsOf(t) {
-			if l.hasTrait(i, traitWrite) {
+			if l.hasFlag(i, flagWrite) {
 				if own := l.latestOwnWrite(t, i); own != None {
-					l.traits[own] |= traitOverwritten
+					l.flags[own] |= flagOverwritten
 				}
 				l.latest[l.key[i]] = i
 			}
@@ -113,7 +113,7 @@ func (l *linkBuilder) markOverwrittenWrites() {
 }
 
 // latestOwnWrite returns the latest write of an operation's key in its transaction so far, or None.
-func (l *linkBuilder) latestOwnWrite(t, i int32) int32 {
+func (l *dependencyBuilder) latestOwnWrite(t, i int32) int32 {
 	if l.latest == nil {
 		return None
 	}
@@ -123,30 +123,30 @@ func (l *linkBuilder) latestOwnWrite(t, i int32) int32 {
 	return None
 }
 
-func (l *linkBuilder) addLink(kind linkKind, operation, origin int32) {
+func (l *dependencyBuilder) addLink(kind dependencyKind, operation, origin int32) {
 	l.links = append(l.links, dependencyLink{kind: kind, operation: operation, origin: origin, key: l.key[operation]})
 }
 
-func (l *linkBuilder) linkOperation(t, i int32) {
-	if l.hasTrait(i, traitHasToken) {
+func (l *dependencyBuilder) addOperationDependencies(t, i int32) {
+	if l.hasFlag(i, flagHasToken) {
 		if giver, known := l.tokens[l.history.Operations[i].After]; known && l.transaction[giver] != t {
 			l.addLink(linkToken, i, giver)
 		}
 	}
 	switch {
-	case l.hasTrait(i, traitList):
-		l.linkList(t, i)
-	case l.hasTrait(i, traitRead):
-		l.linkRead(t, i)
+	case l.hasFlag(i, flagList):
+		l.addListDependencies(t, i)
+	case l.hasFlag(i, flagRead):
+		l.addReadDependency(t, i)
 	}
-	if l.latest != nil && l.hasTrait(i, traitWrite) {
+	if l.latest != nil && l.hasFlag(i, flagWrite) {
 		l.latest[l.key[i]] = i
 	}
 }
 
-func (l *linkBuilder) linkRead(t, i int32) {
+func (l *dependencyBuilder) addReadDependency(t, i int32) {
 	if own := l.latestOwnWrite(t, i); own != None {
-		if w := &l.history.Operations[own]; w.Version == "" && w.Kind != Delete && l.isUnattributed(i) {
+		if w := &l.history.Operations[own]; w.Version == "" && w.Kind != Delete && l.isSourceWriteUnknown(i) {
 			l.unattributed = append(l.unattributed, i)
 		} else if !l.versions.writeMatchesRead(l.historyIndex, own, i) {
 			l.addLink(linkMissedOwnWrite, i, own)
@@ -162,7 +162,7 @@ func (l *linkBuilder) linkRead(t, i int32) {
 		write = fitting[at]
 	}
 	switch {
-	case !found && l.isUnattributed(i):
+	case !found && l.isSourceWriteUnknown(i):
 		l.unattributed = append(l.unattributed, i)
 		l.addLink(linkUnresolved, i, None)
 	case !found:
@@ -170,15 +170,15 @@ func (l *linkBuilder) linkRead(t, i int32) {
 	case len(all) > 1:
 		l.choices = append(l.choices, ambiguousRead{link: int32(len(l.links)), writes: all})
 		l.addLink(linkUnresolved, i, None)
-	case write != None && l.hasTrait(write, traitOverwritten) && l.transaction[write] != t:
+	case write != None && l.hasFlag(write, flagOverwritten) && l.transaction[write] != t:
 		l.addLink(linkIntermediate, i, write)
 	default:
 		l.addLink(linkReadsFrom, i, write)
 	}
 }
 
-// isUnattributed reports whether it is impossible to determine if any write created the version of a read.
-func (l *linkBuilder) isUnattributed(read int32) bool {
+// isSourceWriteUnknown reports whether it is impossible to determine if any write created the version of a read.
+func (l *dependencyBuilder) isSourceWriteUnknown(read int32) bool {
 	if !l.readsUnknownVersion(read) {
 		return false
 	}
@@ -187,21 +187,21 @@ func (l *linkBuilder) isUnattributed(read int32) bool {
 }
 
 // withoutOverwrittenWrites returns writes without those that were overwritten within their own transactions.
-func (l *linkBuilder) withoutOverwrittenWrites(writes []int32) []int32 {
+func (l *dependencyBuilder) withoutOverwrittenWrites(writes []int32) []int32 {
 	if writes == nil || l.next == nil {
 		return writes
 	}
 	usable, known := l.usable[&writes[0]]
 	if !known {
 		usable = slices.DeleteFunc(slices.Clone(writes), func(w int32) bool {
-			return w != None && l.hasTrait(w, traitOverwritten)
+			return w != None && l.hasFlag(w, flagOverwritten)
 		})
 		l.usable = setInMap(l.usable, &writes[0], usable)
 	}
 	return usable
 }
 
-// linksOf returns the links of a transaction, in the order of its operations.
-func (x *historyIndex) linksOf(transaction int32) []dependencyLink {
+// dependenciesOf returns the links of a transaction, in the order of its operations.
+func (x *historyIndex) dependenciesOf(transaction int32) []dependencyLink {
 	return x.links[x.firstLink[transaction]:x.firstLink[transaction+1]]
 }

@@ -90,7 +90,7 @@
 //	ambiguous_guess.go            the heuristic that guesses their writes by replaying the history
 //	ambiguous_guess_plan.go       the order of that replay
 //	ambiguous_guess_pick.go       picking a write for one read
-//	ambiguous_guess_backtrack.go  detecting and undoing wrong picks
+//	ambiguous_guess_backtrack.go  detecting and undoing wrong guesses
 //	witness.go                    the witness of a violation
 //	witness_path.go               finding its shortest path; witness_shrink.go minimizes cycles
 //	invalid_reads.go              reads that no level allows

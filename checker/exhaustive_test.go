@@ -68,7 +68,7 @@ func compareWithOracle(h checker.History) (all checker.Report, found *disagreeme
 			found = &disagreement{"panic", fmt.Sprint(r)}
 		}
 	}()
-	c := comparison{history: h, held: oracle.DecideAll(h), untold: oracle.HasUnattributedRead(h)}
+	c := comparison{history: h, held: oracle.DecideAll(h), untold: oracle.HasReadWithUnknownSource(h)}
 	if all, found = c.check("in one pass", oracle.Levels()); found != nil {
 		return all, found
 	}
@@ -170,7 +170,7 @@ func (c *comparison) confirm(how string, level checker.Level, v checker.Verdict)
 	switch w := v.Witness; {
 	case len(w) == 0 || w[0] < 0 || w[len(w)-1] >= len(c.history.Operations) || !slices.IsSorted(w):
 		problem = "is no ascending list of operations"
-	case oracle.Decide(oracle.Cut(c.history, slices.Concat(w, impliedBy(c.history, v))), level):
+	case oracle.Decide(oracle.Subhistory(c.history, slices.Concat(w, impliedBy(c.history, v))), level):
 		problem = "has the level"
 	default:
 		c.confirmed = append(c.confirmed, v)
@@ -240,7 +240,7 @@ func (c *census) addWitness(h checker.History, v checker.Verdict) {
 	witness := slices.Concat(v.Witness, impliedBy(h, v))
 	enoughWithout := func(node []int) bool {
 		rest := slices.DeleteFunc(slices.Clone(witness), func(i int) bool { return slices.Contains(node, i) })
-		return !oracle.Decide(oracle.CutStrictly(h, rest), v.Level)
+		return !oracle.Decide(oracle.StrictSubhistory(h, rest), v.Level)
 	}
 	needless := func(node []int) bool {
 		listed := func(i int) bool { return slices.Contains(v.Witness, i) }

@@ -37,7 +37,8 @@ func (v Verdict) Explain(w io.Writer, h History) error {
 	return err
 }
 
-// nameInSentence returns the name of the level as the subject of a sentence about h.
+// nameInSentence returns the name of the consistency level as a noun, such as "serializability", for use in a sentence
+// about history h.
 func (l Level) nameInSentence(h History) string {
 	switch {
 	case l == CausalConvergence && slices.ContainsFunc(h.Operations, func(op Operation) bool { return op.Transaction != 0 }):
@@ -111,9 +112,9 @@ func (v Verdict) explainStandaloneOperations(b *strings.Builder, s operationForm
 func (v Verdict) staleReadSummary(s operationFormatter) string {
 	op := s.history.Operations[v.Read]
 	read := s.formatKeyValue(op.Key, v.Stale) + s.fromNodeSuffix(v.Read)
-	replaced := s.writeAsNoun(v.Newer) + " replaced " + s.writeAsNoun(v.Stale)
+	replaced := s.formatWriteAsNoun(v.Newer) + " replaced " + s.formatWriteAsNoun(v.Stale)
 	if v.Stale == None {
-		replaced = s.writeAsNoun(v.Newer) + " had been written before"
+		replaced = s.formatWriteAsNoun(v.Newer) + " had been written before"
 		if s.history.Operations[v.Newer].Kind == Delete {
 			replaced = "it had been written and deleted before"
 		}
@@ -132,13 +133,14 @@ func (v Verdict) staleReadSummary(s operationFormatter) string {
 			", although " + replaced
 	case MonotonicWrites:
 		later := v.Edges[len(v.Edges)-2].From
-		return session + " read " + read + ", although it had seen " + s.writeAsNoun(later) + ", which session " +
-			s.sessionName(later) + " wrote after " + s.writeAsNoun(v.Newer) + ", and " + replaced
+		return session + " read " + read + ", although it had seen " + s.formatWriteAsNoun(later) + ", which session " +
+			s.sessionName(later) + " wrote after " + s.formatWriteAsNoun(v.Newer) + ", and " + replaced
 	default:
 	}
 	later := v.Edges[len(v.Edges)-2].From
-	return session + " read " + read + ", although it had seen " + s.writeAsNoun(later) + ", which causally depends on " +
-		s.writeAsNoun(v.Newer) + ", and " + replaced
+	return session + " read " + read + ", although it had seen " + s.formatWriteAsNoun(later) +
+		", which causally depends on " +
+		s.formatWriteAsNoun(v.Newer) + ", and " + replaced
 }
 
 func explainThinAirRead(b *strings.Builder, s operationFormatter, r int) {
@@ -180,29 +182,31 @@ func (s operationFormatter) explainEdges(edges []Edge, last, indent int) []expla
 		e := edges[i]
 		switch {
 		case e.Kind == Initial:
-			add(s.writeLabel(None), s.writeLabel(e.To), "every key is initially absent; session "+s.sessionName(e.To)+
-				" "+s.describeWrite(e.To)+s.locationSuffix(e.To))
+			add(s.shortLabelOfWrite(None), s.shortLabelOfWrite(e.To),
+				"every key is initially absent; session "+s.sessionName(e.To)+
+					" "+s.describeWrite(e.To)+s.locationSuffix(e.To))
 		case e.Kind == ReadsFrom && i+1 < len(edges) && edges[i+1].To != last:
 			write := edges[i+1].To
-			add(s.writeLabel(e.From), s.writeLabel(write),
-				"session "+s.sessionName(write)+" had read "+s.writeAsNoun(e.From)+s.locationSuffix(e.To)+
+			add(s.shortLabelOfWrite(e.From), s.shortLabelOfWrite(write),
+				"session "+s.sessionName(write)+" had read "+s.formatWriteAsNoun(e.From)+s.locationSuffix(e.To)+
 					" when it "+s.describeWrite(write)+s.locationSuffix(write))
 			i++
 		case e.Kind == ReadsFrom:
-			add(s.writeLabel(e.From), s.sessionName(e.To), s.sessionName(e.To)+" read it"+s.locationPhrase(e.To, "from"))
+			add(s.shortLabelOfWrite(e.From), s.sessionName(e.To), s.sessionName(e.To)+
+				" read it"+s.locationPhrase(e.To, "from"))
 		case e.Kind == Conflict:
-			add(s.writeLabel(e.From), s.writeLabel(e.To),
-				"session "+s.sessionName(e.Read)+" read "+s.writeAsNoun(e.To)+s.locationSuffix(e.Read)+
-					" when it had seen "+s.writeAsNoun(e.From)+":")
+			add(s.shortLabelOfWrite(e.From), s.shortLabelOfWrite(e.To),
+				"session "+s.sessionName(e.Read)+" read "+s.formatWriteAsNoun(e.To)+s.locationSuffix(e.Read)+
+					" when it had seen "+s.formatWriteAsNoun(e.From)+":")
 			arrows = append(arrows, s.explainEdges(e.Past, e.Read, indent+2)...)
 		case e.To == last:
 			if s.history.Operations[e.From].Kind != Read {
-				add(s.writeLabel(e.From), s.sessionName(e.To),
-					s.sessionName(e.To)+" "+s.describeOwnWrite(e.From)+" itself"+s.locationPhrase(e.From, "at"))
+				add(s.shortLabelOfWrite(e.From), s.sessionName(e.To),
+					s.sessionName(e.To)+" "+s.describeWriteWithPronoun(e.From)+" itself"+s.locationPhrase(e.From, "at"))
 			}
 			add(s.sessionName(e.To), s.sessionName(e.To), s.describeResponse(last))
 		default:
-			add(s.writeLabel(e.From), s.writeLabel(e.To),
+			add(s.shortLabelOfWrite(e.From), s.shortLabelOfWrite(e.To),
 				"session "+s.sessionName(e.From)+" "+s.describeWrite(e.From)+s.locationSuffix(e.From)+
 					" before it "+s.describeWrite(e.To)+s.locationSuffix(e.To))
 		}
@@ -236,8 +240,9 @@ func (s operationFormatter) describeResponse(r int) string {
 	return text
 }
 
-// describeOwnWrite returns the verb phrase for a write that the same line has already named, such as "wrote it".
-func (s operationFormatter) describeOwnWrite(i int) string {
+// describeWriteWithPronoun returns the verb phrase for a write that the same line has already named, such as "wrote
+// it".
+func (s operationFormatter) describeWriteWithPronoun(i int) string {
 	if op := s.history.Operations[i]; op.Kind == Delete {
 		return "deleted " + truncateText(op.Key)
 	}

@@ -52,7 +52,7 @@ type operationFormatter struct {
 	exact   bool // values do not distinguish the writes of the witness: labels use versions
 }
 
-// newOperationFormatter returns a describer whose labels distinguish the operations of witness.
+// newOperationFormatter returns a formatter whose labels are detailed enough to distinguish the operations in witness.
 func newOperationFormatter(h History, witness []int) operationFormatter {
 	s := operationFormatter{history: h}
 	for i, a := range witness {
@@ -82,8 +82,8 @@ func (s operationFormatter) writtenContent(i int) string {
 	return truncateText(op.Value)
 }
 
-// writeLabel returns the short name of a write, for arrows and sentences.
-func (s operationFormatter) writeLabel(i int) string {
+// shortLabelOfWrite returns the short name of a write, for arrows and sentences.
+func (s operationFormatter) shortLabelOfWrite(i int) string {
 	switch {
 	case i == None:
 		return "nothing"
@@ -93,8 +93,8 @@ func (s operationFormatter) writeLabel(i int) string {
 	return s.writtenContent(i)
 }
 
-// writeAsNoun describes a write as the object of a sentence.
-func (s operationFormatter) writeAsNoun(i int) string {
+// formatWriteAsNoun describes a write as the object of a sentence.
+func (s operationFormatter) formatWriteAsNoun(i int) string {
 	if i != None && s.history.Operations[i].Kind == Delete {
 		op := s.history.Operations[i]
 		if s.exact && op.Version != "" {
@@ -102,7 +102,7 @@ func (s operationFormatter) writeAsNoun(i int) string {
 		}
 		return "the delete of " + truncateText(op.Key)
 	}
-	return s.writeLabel(i)
+	return s.shortLabelOfWrite(i)
 }
 
 // formatKeyValue formats the data of a write as "key = value". write may be None for the initial state.
@@ -129,13 +129,13 @@ func (s operationFormatter) describeWrite(i int) string {
 	op := s.history.Operations[i]
 	switch {
 	case op.Kind == Delete && op.Outcome == Indeterminate:
-		return "sent " + s.writeAsNoun(i) + " without learning its outcome"
+		return "sent " + s.formatWriteAsNoun(i) + " without learning its outcome"
 	case op.Kind == Delete:
 		return "deleted " + truncateText(op.Key)
 	case op.Outcome == Indeterminate:
-		return "sent " + s.writeLabel(i) + " without learning its outcome"
+		return "sent " + s.shortLabelOfWrite(i) + " without learning its outcome"
 	}
-	return "wrote " + s.writeLabel(i)
+	return "wrote " + s.shortLabelOfWrite(i)
 }
 
 // formatOperationTime returns the time of an operation's response, or of its request if there was no response. It

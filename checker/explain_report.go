@@ -17,7 +17,7 @@ func (r Report) Explain(w io.Writer, h History) error {
 	}
 	var told []Verdict
 	for _, v := range r.Verdicts {
-		if len(r.Verdicts) > 1 && (v.Status != Violated || slices.ContainsFunc(told, v.followsFrom)) {
+		if len(r.Verdicts) > 1 && (v.Status != Violated || slices.ContainsFunc(told, v.isExplainedBy)) {
 			continue
 		}
 		if b.Len() > 0 {
@@ -37,9 +37,9 @@ func (r Report) Explain(w io.Writer, h History) error {
 	return err
 }
 
-// followsFrom reports whether the violation v needs no explanation of its own, because other violates a weaker level or
-// has the same witness.
-func (v Verdict) followsFrom(other Verdict) bool {
+// isExplainedBy reports whether the violation v needs no explanation of its own, because other violates a weaker level
+// or has the same witness.
+func (v Verdict) isExplainedBy(other Verdict) bool {
 	return v.Level.Implies(other.Level) || slices.Equal(v.Witness, other.Witness)
 }
 

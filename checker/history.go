@@ -144,7 +144,8 @@ type History struct {
 	// that is written twice makes the history malformed.
 	Exact bool
 
-	// Omitted is the number of further operations that a Stream checked; only for explanations.
+	// Omitted is the number of operations that a Stream checked but that are not in Operations. It is used only in
+	// explanations.
 	Omitted int64
 
 	_ struct{}

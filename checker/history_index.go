@@ -10,16 +10,16 @@ import (
 // recorded incorrectly.
 var ErrMalformed = errors.New("checker: malformed input")
 
-// operationTraits are flags that cache the properties of an operation, so the check need not load it again.
-type operationTraits uint8
+// operationFlags are flags that cache the properties of an operation, so the check need not load it again.
+type operationFlags uint8
 
 const (
-	traitRead         operationTraits = 1 << iota // it read or expected a version, provided that it took effect
-	traitWrite                                    // it wrote, provided that it took effect
-	traitList                                     // its key is a list
-	traitAcknowledged                             // it was acknowledged
-	traitOverwritten                              // a later write of its transaction has the same key
-	traitHasToken                                 // it was sent with a token
+	flagRead         operationFlags = 1 << iota // it read or expected a version, provided that it took effect
+	flagWrite                                   // it wrote, provided that it took effect
+	flagList                                    // its key is a list
+	flagAcknowledged                            // it was acknowledged
+	flagOverwritten                             // a later write of its transaction has the same key
+	flagHasToken                                // it was sent with a token
 )
 
 // historyIndex is a history in compact, numbered form. Transactions are numbered in the order of their first
@@ -28,7 +28,7 @@ type historyIndex struct {
 	history History
 
 	// By operation.
-	traits      []operationTraits
+	flags       []operationFlags
 	key         []int32 // by first appearance
 	transaction []int32
 	next        []int32 // in its transaction, or None; nil if all operations stand alone
@@ -62,22 +62,22 @@ func newHistoryIndex(history History) (*historyIndex, error) {
 	n := len(history.Operations)
 	numbers := make([]int32, 6*n)
 	x := &historyIndex{
-		history: history, traits: make([]operationTraits, n), keys: make(map[string]int32),
+		history: history, flags: make([]operationFlags, n), keys: make(map[string]int32),
 		key: numbers[:n:n], transaction: numbers[n : 2*n : 2*n], source: numbers[2*n : 3*n : 3*n],
 		head: numbers[3*n : 3*n : 4*n], session: numbers[4*n : 4*n : 5*n], previous: numbers[5*n : 5*n],
 		versions: newVersionTable(n),
 	}
-	var ends []sessionEnd
+	var ends []sessionLatestOperations
 	for i := range history.Operations {
 		if i%keyBatchSize == 0 {
-			x.numberKeys(i, min(i+keyBatchSize, n))
+			x.assignKeyNumbers(i, min(i+keyBatchSize, n))
 		}
 		if err := x.validateOperation(i); err != nil {
 			return nil, err
 		}
 		session := history.Operations[i].Session
 		for len(ends) <= session {
-			ends = append(ends, sessionEnd{operation: None, acknowledged: None})
+			ends = append(ends, sessionLatestOperations{operation: None, acknowledged: None})
 		}
 		if err := x.addToTransaction(int32(i), &ends[session]); err != nil {
 			return nil, err
@@ -122,14 +122,15 @@ func (x *historyIndex) operationLocation(operation int) string {
 	return "operation " + formatInt(int64(operation))
 }
 
-// sessionEnd tracks the end of a session while the index is built.
-type sessionEnd struct {
+// sessionLatestOperations holds the latest operation and the latest acknowledged transaction of a session while the
+// index is built.
+type sessionLatestOperations struct {
 	operation    int32 // its latest, or None
 	acknowledged int32 // its latest acknowledged transaction, or None
 }
 
 // addToTransaction adds operation i to the open transaction of its session, or begins a new transaction with it.
-func (x *historyIndex) addToTransaction(i int32, end *sessionEnd) error {
+func (x *historyIndex) addToTransaction(i int32, end *sessionLatestOperations) error {
 	op, last := &x.history.Operations[i], end.operation
 	end.operation = i
 	if op.Transaction == 0 || last == None || x.history.Operations[last].Transaction != op.Transaction {
@@ -153,11 +154,11 @@ func (x *historyIndex) addToTransaction(i int32, end *sessionEnd) error {
 	return nil
 }
 
-// keyBatchSize is the number of operations that numberKeys processes in one call.
+// keyBatchSize is the number of operations that assignKeyNumbers processes in one call.
 const keyBatchSize = 64
 
-// numberKeys numbers the keys of a range of operations and prefetches their entries in the version table.
-func (x *historyIndex) numberKeys(from, to int) {
+// assignKeyNumbers numbers the keys of a range of operations and prefetches their entries in the version table.
+func (x *historyIndex) assignKeyNumbers(from, to int) {
 	hashes := make([]uint64, 0, keyBatchSize)
 	for i := from; i < to; i++ {
 		op := &x.history.Operations[i]
@@ -174,34 +175,34 @@ func (x *historyIndex) numberKeys(from, to int) {
 	x.versions.prefetch(hashes)
 }
 
-// indexOperation records the traits and version of an operation. It looks up the source of a read immediately, while
-// the table entry is in the CPU cache.
+// indexOperation records the flags and the version of operation i. For a read, it looks up the write of that version
+// immediately, while the entry of the version table is in the CPU cache.
 func (x *historyIndex) indexOperation(i int32) error {
 	op := &x.history.Operations[i]
 	if op.Outcome == Failed || op.Outcome == Unmet {
 		return nil
 	}
-	var t operationTraits
+	var t operationFlags
 	if op.Outcome == Acknowledged {
-		t |= traitAcknowledged
+		t |= flagAcknowledged
 	}
-	if op.After != "" && (t&traitAcknowledged != 0 || op.Kind.Writes()) {
-		t |= traitHasToken
+	if op.After != "" && (t&flagAcknowledged != 0 || op.Kind.Writes()) {
+		t |= flagHasToken
 	}
 	if op.Kind == Append || op.Kind == ReadList {
-		t, x.lists = t|traitList, true
+		t, x.lists = t|flagList, true
 	}
-	if op.Kind == Swap || !op.Kind.Writes() && t&traitAcknowledged != 0 {
-		t |= traitRead
+	if op.Kind == Swap || !op.Kind.Writes() && t&flagAcknowledged != 0 {
+		t |= flagRead
 		x.reads++
 		x.source[i] = x.versions.firstWriteOf(x, x.key[i], op.readVersion())
 	}
-	x.traits[i] = t
+	x.flags[i] = t
 	if !op.Kind.Writes() {
 		return nil
 	}
-	x.traits[i] |= traitWrite
-	x.uncertain = x.uncertain || t&traitAcknowledged == 0
+	x.flags[i] |= flagWrite
+	x.uncertain = x.uncertain || t&flagAcknowledged == 0
 	return x.versions.addWrite(x, i)
 }
 
@@ -230,14 +231,14 @@ func (x *historyIndex) operationsOf(transaction int32) iter.Seq[int32] {
 	}
 }
 
-// hasTrait reports whether an operation has one of the traits.
-func (x *historyIndex) hasTrait(operation int32, t operationTraits) bool {
-	return x.traits[operation]&t != 0
+// hasFlag reports whether an operation has at least one of the flags in t.
+func (x *historyIndex) hasFlag(operation int32, t operationFlags) bool {
+	return x.flags[operation]&t != 0
 }
 
 // isLastWrite reports whether an operation is its transaction's last write of the key.
 func (x *historyIndex) isLastWrite(operation int32) bool {
-	return x.traits[operation]&(traitWrite|traitOverwritten) == traitWrite
+	return x.flags[operation]&(flagWrite|flagOverwritten) == flagWrite
 }
 
 // lastWriteIn returns the last write of a key in a transaction, or None.
@@ -252,7 +253,7 @@ func (x *historyIndex) lastWriteIn(transaction, key int32) int32 {
 
 // isAcknowledged reports whether a transaction was acknowledged.
 func (x *historyIndex) isAcknowledged(transaction int32) bool {
-	return x.hasTrait(x.head[transaction], traitAcknowledged)
+	return x.hasFlag(x.head[transaction], flagAcknowledged)
 }
 
 // filledWithNone returns a slice of n elements, all None.

@@ -34,7 +34,7 @@ func (g *causalGraph) invalidReadVerdict(l *dependencyLink) Verdict {
 		switch {
 		case origin == read:
 			v.Story = description + ", which has an element twice"
-		case g.hasTrait(l.origin, traitWrite):
+		case g.hasFlag(l.origin, flagWrite):
 			v.Story = description + ", which has the appends of one transaction out of order, or only the later ones:\n  session " +
 				s.sessionName(origin) + " " + s.describeOperation(origin) + s.locationSuffix(origin) +
 				" before its next append"
@@ -43,15 +43,15 @@ func (g *causalGraph) invalidReadVerdict(l *dependencyLink) Verdict {
 				s.locationSuffix(origin) + ": neither list is a prefix of the other"
 		}
 	default:
-		g.explainUnwrittenRead(&v, read, description)
+		g.explainReadWithoutWrite(&v, read, description)
 	}
 	v.Read = read
 	return v
 }
 
-// explainUnwrittenRead completes the verdict on a read that matches no write. For a plain read it leaves Story empty,
-// and Explain generates the text.
-func (g *causalGraph) explainUnwrittenRead(v *Verdict, read int, description string) {
+// explainReadWithoutWrite adds the explanation to the verdict on a read that matches no write. For a plain read in a
+// history without transactions it leaves Verdict.Story empty, and Verdict.Explain generates the text.
+func (g *causalGraph) explainReadWithoutWrite(v *Verdict, read int, description string) {
 	op := g.history.Operations[read]
 	version := op.readVersion()
 	for element := range op.List.All() {
@@ -66,7 +66,7 @@ func (g *causalGraph) explainUnwrittenRead(v *Verdict, read int, description str
 		v.Witness = []int{failed}
 	}
 	switch s := newOperationFormatter(g.history, nil); {
-	case failed == None && g.explainTooFewWrites(v, int32(read), description):
+	case failed == None && g.explainMoreVersionsReadThanWritten(v, int32(read), description):
 	case op.Kind == Read && g.next == nil:
 	case failed == None:
 		v.Story = description + ", but no write of the history created " + truncateText(version)
@@ -77,9 +77,9 @@ func (g *causalGraph) explainUnwrittenRead(v *Verdict, read int, description str
 	}
 }
 
-// revertedReadVerdict returns the verdict on three reads in which a session sees one version, another, and the first
-// again.
-func (g *causalGraph) revertedReadVerdict(reads []*dependencyLink) Verdict {
+// nonMonotonicReadVerdict returns the verdict on three reads in which a session sees one version, another, and the
+// first again.
+func (g *causalGraph) nonMonotonicReadVerdict(reads []*dependencyLink) Verdict {
 	v := newViolation(RevertedRead, MonotonicReads)
 	v.Read, v.Stale, v.Newer = int(reads[2].operation), int(reads[2].origin), int(reads[1].origin)
 	s := newOperationFormatter(g.history, nil)

@@ -65,8 +65,9 @@ func (j *levelChecker) applicableLevels() []Level {
 	return append(levels, PRAM, Causal, CausalMemory)
 }
 
-// violatedIsolationLevels returns the isolation levels that a history of read/write transactions violates. The others
-// are not reported, because only lists can prove that they hold.
+// violatedIsolationLevels returns those of snapshot isolation, serializability and strict serializability that a
+// history of transactions without lists violates. The ones that are not violated are left out of the report, because
+// only a history of list operations can prove that they hold.
 func (j *levelChecker) violatedIsolationLevels() []Level {
 	if j.index == nil || j.index.next == nil || j.index.lists {
 		return nil
@@ -123,15 +124,15 @@ func (j *levelChecker) searchAnomalies() *anomalyResults {
 	if j.searched == nil {
 		limits := j.limits
 		if j.index != nil && j.index.lists { // the links of the list elements stay in memory
-			limits.Bytes = max(1, limits.byteLimit()-linkBytes*int64(j.index.allocatedLinks()))
+			limits.Bytes = max(1, limits.byteLimit()-linkBytes*int64(j.index.allocatedDependencyCount()))
 		}
 		j.searched = new(findAnomalies(j.history, limits))
 	}
 	return j.searched
 }
 
-// collectAnomalies returns one anomaly of each name. Register anomalies other than lost updates are included only if a
-// level required the search.
+// collectAnomalies returns one example of each kind of anomaly in the history. For keys that are not lists, anomalies
+// other than lost updates are included only if checking an isolation level has already required the search for them.
 func (j *levelChecker) collectAnomalies() []Anomaly {
 	var found []Anomaly
 	if j.searched != nil || j.index != nil && j.index.lists {
@@ -139,7 +140,7 @@ func (j *levelChecker) collectAnomalies() []Anomaly {
 	}
 	g := j.graph
 	if j.chooser != nil {
-		g = j.chooser.certainGraph()
+		g = j.chooser.graphWithoutAmbiguousReads()
 	}
 	if g == nil {
 		return found

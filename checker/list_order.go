@@ -17,7 +17,7 @@ func newListOrders(x *historyIndex) *listOrders {
 	}
 	first := filledWithNone(keys)
 	for i := range int32(len(x.key)) {
-		if !x.hasTrait(i, traitRead|traitWrite) {
+		if !x.hasFlag(i, flagRead|flagWrite) {
 			continue
 		}
 		op, key := &x.history.Operations[i], x.key[i]
@@ -25,7 +25,7 @@ func newListOrders(x *historyIndex) *listOrders {
 			first[key] = i
 		}
 		switch other := first[key]; {
-		case x.hasTrait(i, traitList) != x.hasTrait(other, traitList):
+		case x.hasFlag(i, flagList) != x.hasFlag(other, flagList):
 			x.unsupported = x.operationLocation(int(other)) + " and " + x.operationLocation(int(i)) + " use " +
 				truncateText(op.Key) +
 				" as a list and as a single value; only linearizability is decided for such a key"
@@ -45,7 +45,8 @@ func newListOrders(x *historyIndex) *listOrders {
 	return o
 }
 
-// resolveAppendOrder resolves each element to its append and fills in before.
+// resolveAppendOrder finds the append of each element in the longest read of each list, and records in o.before which
+// append precedes which.
 func (o *listOrders) resolveAppendOrder(x *historyIndex) {
 	seen := make([]bool, len(x.key))
 	last := filledWithNone(len(o.longest))
@@ -66,17 +67,17 @@ func (o *listOrders) resolveAppendOrder(x *historyIndex) {
 		}
 	}
 	for i := range int32(len(x.key)) {
-		if x.hasTrait(i, traitList) && x.hasTrait(i, traitWrite) && !seen[i] {
+		if x.hasFlag(i, flagList) && x.hasFlag(i, flagWrite) && !seen[i] {
 			o.before[i] = last[x.key[i]]
 		}
 	}
 }
 
-// linkList adds the dependency links of operation i, an append or a list read in transaction t.
-func (l *linkBuilder) linkList(t, i int32) {
+// addListDependencies adds the dependency links of operation i, an append or a list read in transaction t.
+func (l *dependencyBuilder) addListDependencies(t, i int32) {
 	switch before := l.orders.before[i]; {
-	case l.hasTrait(i, traitRead):
-		l.linkElements(t, i)
+	case l.hasFlag(i, flagRead):
+		l.addListElementDependencies(t, i)
 	case before == None:
 	case l.transaction[before] != t:
 		l.addLink(linkAppendOrder, i, before)
@@ -85,7 +86,7 @@ func (l *linkBuilder) linkList(t, i int32) {
 	}
 }
 
-func (l *linkBuilder) linkElements(t, read int32) {
+func (l *dependencyBuilder) addListElementDependencies(t, read int32) {
 	key, list := l.key[read], l.history.Operations[read].List
 	if longest := l.orders.longest[key]; !l.history.Operations[longest].List.HasPrefix(list) {
 		l.addLink(linkIncompatible, read, longest)
@@ -115,7 +116,7 @@ func (l *linkBuilder) linkElements(t, read int32) {
 	case own != None && last != own:
 		l.addLink(linkMissedOwnWrite, read, own)
 	case own != None:
-	case last != None && l.hasTrait(last, traitOverwritten) && l.transaction[last] != t:
+	case last != None && l.hasFlag(last, flagOverwritten) && l.transaction[last] != t:
 		l.addLink(linkIntermediate, read, last)
 	default:
 		l.addLink(linkReadsFrom, read, last)

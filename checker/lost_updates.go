@@ -11,11 +11,11 @@ func (g *causalGraph) findLostUpdates() []Anomaly {
 	lost := Anomaly{Name: "lost-update"}
 	for n := range g.nodeCount() {
 		reader := n
-		if g.next == nil && len(g.linksInto(n)) == 0 && g.before[n] != None && g.wrote[g.before[n]] == 0 {
+		if g.next == nil && len(g.incomingDependencies(n)) == 0 && g.before[n] != None && g.wrote[g.before[n]] == 0 {
 			reader = g.before[n]
 		}
-		for _, l := range g.linksInto(reader) {
-			if g.wrote[n] == 0 || l.kind != linkReadsFrom || g.hasTrait(l.operation, traitList) ||
+		for _, l := range g.incomingDependencies(reader) {
+			if g.wrote[n] == 0 || l.kind != linkReadsFrom || g.hasFlag(l.operation, flagList) ||
 				!g.writesKey(n, l.key) {
 				continue
 			}

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Final is the final version of a key on all replicas of its shard. An absent key is omitted, or has the version of
-// its tombstone.
+// Final is the version that a key has on all replicas of its shard at the end of a run. An absent key is omitted, or
+// has the version of its tombstone.
 type Final struct {
 	Key, Version string
 	Stamp        Stamp // zero = unknown
@@ -18,7 +18,7 @@ type Final struct {
 // Cause is the reason why a final state is wrong. The zero value is invalid.
 type Cause uint8
 
-// The causes of a loss.
+// The reasons why the final state of a key can contradict the writes in the history.
 const (
 	HoldsNothing   Cause = iota + 1 // a write happened, but the key is absent
 	UnknownVersion                  // no write that may have happened created the final version
@@ -97,7 +97,7 @@ func CheckNothingLost(history History, final []Final) (Losses, error) {
 	}
 	c.graph.budget = newBudget(c.index, c.limits)
 	v := newLostWriteCheck(c.graph)
-	if !v.findOverwrittenCandidates(final) {
+	if !v.findOverwrittenFinalWrites(final) {
 		return Losses{Reason: c.limits.outOfMemoryVerdict().Reason}, nil
 	}
 	result := Losses{Status: Holds, Losses: v.collectLosses(final)}
@@ -142,7 +142,7 @@ func newLostWriteCheck(g *causalGraph) *lostWriteCheck {
 func (v *lostWriteCheck) indexWritesByKey() {
 	for i := range int32(len(v.key)) {
 		op, key := &v.history.Operations[i], v.key[i]
-		if v.hasTrait(i, traitOverwritten) && v.nodeOf(i) != None {
+		if v.hasFlag(i, flagOverwritten) && v.nodeOf(i) != None {
 			v.replacedBy[i] = v.writeOf(v.nodeOf(i), key)
 		}
 		if !v.isLastWrite(i) {
@@ -173,9 +173,9 @@ func (v *lostWriteCheck) indexWritesByKey() {
 	}
 }
 
-// findOverwrittenCandidates finds the writes that may have produced the final state but causally precede another write
+// findOverwrittenFinalWrites finds the writes that may have produced the final state but causally precede another write
 // of their key. It returns false if it runs out of memory.
-func (v *lostWriteCheck) findOverwrittenCandidates(final []Final) bool {
+func (v *lostWriteCheck) findOverwrittenFinalWrites(final []Final) bool {
 	candidates := slices.Clone(v.deletes)
 	for _, f := range final {
 		if key, known := v.keys[f.Key]; known && f.Version != "" {
@@ -213,7 +213,7 @@ func (v *lostWriteCheck) findCausalSuccessors(unknown [][]int32) bool {
 		for i := range v.operationsOf(v.transactionAt[n]) {
 			if key := v.key[i]; needs(n, i) {
 				unknown[key] = slices.DeleteFunc(unknown[key], func(t int32) bool {
-					known := t < n && s.isInPast(past, t)
+					known := t < n && s.isInCausalPast(past, t)
 					if known {
 						v.replacedBy[v.writeOf(t, key)] = i
 					}
@@ -251,7 +251,7 @@ func (v *lostWriteCheck) collectLosses(final []Final) []Loss {
 		}
 		if lost {
 			loss.Key, loss.Observer = name[key], None
-			if loss.Lost != None && !v.hasTrait(int32(loss.Lost), traitAcknowledged) {
+			if loss.Lost != None && !v.hasFlag(int32(loss.Lost), flagAcknowledged) {
 				loss.Observer = int(v.seenBy[v.transaction[loss.Lost]])
 			}
 			found = append(found, loss)
@@ -293,8 +293,8 @@ func (v *lostWriteCheck) checkPresentKey(key int, final Final) (Loss, bool) {
 	return loss, beaten
 }
 
-// findWinningWrite looks for a write that took effect and should have won over the write kept, and reports whether
-// there is one. kept may be None if only its stamp is known.
+// findWinningWrite looks for a write that took effect and that should be the final version of key instead of the write
+// kept, and reports whether there is one. kept may be None if only its stamp is known.
 func (v *lostWriteCheck) findWinningWrite(key int, kept int32, stamp Stamp) (Loss, bool) {
 	if kept != None && v.replacedBy[kept] != None {
 		return Loss{Cause: CausallyOlder, Kept: int(kept), Lost: int(v.replacedBy[kept])}, true

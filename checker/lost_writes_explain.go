@@ -46,7 +46,7 @@ func (l Loss) explain(b *strings.Builder, h History) {
 		left = "version " + truncateText(l.Final.Version)
 	}
 	if l.Kept != None {
-		left = s.writeAsNoun(l.Kept) + " of session " + s.sessionName(l.Kept) + s.locationSuffix(l.Kept)
+		left = s.formatWriteAsNoun(l.Kept) + " of session " + s.sessionName(l.Kept) + s.locationSuffix(l.Kept)
 	}
 	b.WriteString("  key " + truncateText(l.Key) + " ended with " + left)
 	switch l.Cause {

@@ -2,13 +2,13 @@ package checker
 
 import "slices"
 
-// sessionViewBuilder decides PRAM and CausalMemory. Each session needs a view: an order of the nodes in which each of
-// the session's reads returns the last write before it.
+// sessionOrderSearch decides PRAM and CausalMemory. Both require a view for each session: an order of all transactions
+// in which each of the session's reads returns the last write before it.
 //
 // It builds the view backwards. Once a read is taken, no other write of its key may be taken until the read's source
 // is. Taking a node of another session can only lift such a block, so the builder greedily takes all that it can before
 // the session's next node. If that gets stuck, no view exists.
-type sessionViewBuilder struct {
+type sessionOrderSearch struct {
 	*causalGraph
 	level  Level
 	viewed int32 // the session
@@ -20,16 +20,17 @@ type sessionViewBuilder struct {
 	ready      []int32
 }
 
-// viewSpan is the range of nodes in which the node order is not a valid view for a session.
-type viewSpan struct {
+// reorderRange is the range of transactions that may have to be reordered because, in topological order, some read of a
+// session does not return the last write before it.
+type reorderRange struct {
 	first int32 // the earliest source of a read that this order does not explain, or afterAllNodes
 	last  int32 // the session's last node
 }
 
-// checkSessionViews decides PRAM or CausalMemory by building, for each session, an order of the nodes that explains its
-// reads.
-func (g *causalGraph) checkSessionViews(level Level) Verdict {
-	spans := make([]viewSpan, g.sessions)
+// checkPerSessionOrders decides PRAM or CausalMemory. For each session, it builds an order of the transactions in which
+// each of the session's reads returns the last write before it.
+func (g *causalGraph) checkPerSessionOrders(level Level) Verdict {
+	spans := make([]reorderRange, g.sessions)
 	for session := range spans {
 		spans[session].first = afterAllNodes
 	}
@@ -37,7 +38,7 @@ func (g *causalGraph) checkSessionViews(level Level) Verdict {
 		if !g.isAcked(n) {
 			continue
 		}
-		span, links := &spans[g.chain[n]], g.linksInto(n)
+		span, links := &spans[g.chain[n]], g.incomingDependencies(n)
 		span.last = n
 		for i := range links {
 			if l := &links[i]; l.mayBeStale {
@@ -45,7 +46,7 @@ func (g *causalGraph) checkSessionViews(level Level) Verdict {
 			}
 		}
 	}
-	v := sessionViewBuilder{
+	v := sessionOrderSearch{
 		causalGraph: g, level: level, successors: make([]int32, len(g.transactionAt)),
 		awaited: make([]*dependencyLink, len(g.keys)), blocked: make([][]int32, len(g.keys)),
 	}
@@ -53,12 +54,12 @@ func (g *causalGraph) checkSessionViews(level Level) Verdict {
 		if v.viewed = int32(session); span.first == afterAllNodes {
 			continue
 		}
-		stuck := v.buildView(span.first, span.last)
+		stuck := v.findOrderForSession(span.first, span.last)
 		if stuck != None && span.first > 0 {
-			stuck = v.buildView(0, span.last)
+			stuck = v.findOrderForSession(0, span.last)
 		}
 		if stuck != None {
-			return g.noViewVerdict(level, v.viewed, stuck)
+			return g.noValidOrderVerdict(level, v.viewed, stuck)
 		}
 		if !g.budget.chargeSteps(0) {
 			return g.budget.limits.outOfStepsVerdict("the order that each session saw")
@@ -67,27 +68,29 @@ func (g *causalGraph) checkSessionViews(level Level) Verdict {
 	return holdsVerdict()
 }
 
-// linkConstrainsView reports whether the order that session observes must respect link l of node n.
-func (g *causalGraph) linkConstrainsView(level Level, session, n int32, l *dependencyLink) bool {
+// sessionMustRespectDependency reports whether the order of transactions that session observes must respect dependency
+// l of transaction n.
+func (g *causalGraph) sessionMustRespectDependency(level Level, session, n int32, l *dependencyLink) bool {
 	return level == CausalMemory || l.kind == linkAppendOrder || g.chain[n] == session
 }
 
 // eachPredecessor calls visit for each node from v.first on that must come before n in the session's order.
-func (v *sessionViewBuilder) eachPredecessor(n int32, visit func(p int32)) {
+func (v *sessionOrderSearch) eachPredecessor(n int32, visit func(p int32)) {
 	if p := v.before[n]; p >= v.first {
 		visit(p)
 	}
-	links := v.linksInto(n)
+	links := v.incomingDependencies(n)
 	for i := range links {
-		if l := &links[i]; l.from >= v.first && v.linkConstrainsView(v.level, v.viewed, n, l) {
+		if l := &links[i]; l.from >= v.first && v.sessionMustRespectDependency(v.level, v.viewed, n, l) {
 			visit(l.from)
 		}
 	}
 }
 
-// buildView tries to order the nodes from first to last, the session's last node, so that the order explains the
-// session's reads. It returns None on success, or else the last node of the session that it could add.
-func (v *sessionViewBuilder) buildView(first, last int32) (stuck int32) {
+// findOrderForSession tries to order the transactions from first to last, the session's last one, so that each of the
+// session's reads returns the last write before it. It builds the order backwards, and returns None on success, or else
+// the last of the session's transactions that it could add.
+func (v *sessionOrderSearch) findOrderForSession(first, last int32) (stuck int32) {
 	v.first, v.ready = first, v.ready[:0]
 	defer v.clearBlockedKeys(last)
 	clear(v.successors[first : last+1])
@@ -96,7 +99,7 @@ func (v *sessionViewBuilder) buildView(first, last int32) (stuck int32) {
 			v.ready = append(v.ready, n)
 		}
 		v.eachPredecessor(n, func(p int32) { v.successors[p]++ })
-		v.budget.chargeSteps(len(v.linksInto(n)) / 4) // a long list, or a large transaction
+		v.budget.chargeSteps(len(v.incomingDependencies(n)) / 4) // a long list, or a large transaction
 	}
 	left := last - first + 1
 	v.budget.chargeSteps(int(left))
@@ -104,14 +107,14 @@ func (v *sessionViewBuilder) buildView(first, last int32) (stuck int32) {
 	for own := last; ; own = v.before[own] {
 		for len(v.ready) > 0 {
 			n := v.ready[len(v.ready)-1]
-			if v.ready = v.ready[:len(v.ready)-1]; v.tryTakeNode(n) {
+			if v.ready = v.ready[:len(v.ready)-1]; v.tryPrependTransaction(n) {
 				left--
 			}
 		}
 		if left == 0 {
 			return None
 		}
-		if own < first || v.successors[own] > 0 || !v.tryTakeNode(own) || !v.blockKeysUntilSources(own) {
+		if own < first || v.successors[own] > 0 || !v.tryPrependTransaction(own) || !v.blockOtherWritesOfReadKeys(own) {
 			return stuck
 		}
 		stuck = own
@@ -119,18 +122,19 @@ func (v *sessionViewBuilder) buildView(first, last int32) (stuck int32) {
 	}
 }
 
-// clearBlockedKeys unblocks the keys that the reads of the current session have blocked.
-func (v *sessionViewBuilder) clearBlockedKeys(last int32) {
+// clearBlockedKeys resets the per-key state that blockOtherWritesOfReadKeys has set for the reads of the current
+// session.
+func (v *sessionOrderSearch) clearBlockedKeys(last int32) {
 	for own := last; own >= v.first; own = v.before[own] {
-		for _, l := range v.linksInto(own) {
+		for _, l := range v.incomingDependencies(own) {
 			v.awaited[l.key], v.blocked[l.key] = nil, v.blocked[l.key][:0]
 		}
 	}
 }
 
-// tryTakeNode adds node n, whose successors have all been added, to the front of the session's order. It returns false
-// if n writes a key for which a later read is waiting for a different write.
-func (v *sessionViewBuilder) tryTakeNode(n int32) bool {
+// tryPrependTransaction adds node n, whose successors have all been added, to the front of the session's order. It
+// returns false if n writes a key for which a later read is waiting for a different write.
+func (v *sessionOrderSearch) tryPrependTransaction(n int32) bool {
 	for i := range v.operationsOf(v.transactionAt[n]) {
 		if key := v.key[i]; v.isLastWrite(i) && v.awaited[key] != nil && v.awaited[key].from != n {
 			v.blocked[key] = append(v.blocked[key], n)
@@ -152,10 +156,10 @@ func (v *sessionViewBuilder) tryTakeNode(n int32) bool {
 	return true
 }
 
-// blockKeysUntilSources blocks other writes of each key that node n reads, until the write that the read returned has
-// been added. It returns false if a later read of one of these keys is still waiting for a different write.
-func (v *sessionViewBuilder) blockKeysUntilSources(n int32) bool {
-	links := v.linksInto(n)
+// blockOtherWritesOfReadKeys blocks other writes of each key that node n reads, until the write that the read returned
+// has been added. It returns false if a later read of one of these keys is still waiting for a different write.
+func (v *sessionOrderSearch) blockOtherWritesOfReadKeys(n int32) bool {
+	links := v.incomingDependencies(n)
 	for i := range links {
 		if l := &links[i]; l.kind == linkReadsFrom {
 			if later := v.awaited[l.key]; later != nil && later.from != l.from {
@@ -171,12 +175,12 @@ func (v *sessionViewBuilder) blockKeysUntilSources(n int32) bool {
 // memory is explained in full.
 const maxSmallGraphNodes = 150
 
-// noViewVerdict returns the verdict on a session whose reads no order of the writes explains. For a large graph, or if
-// the budget is too small, the verdict names only the node at which buildView got stuck, and witnessShrinker later
-// looks for a witness around that node.
-func (g *causalGraph) noViewVerdict(level Level, session, stuck int32) Verdict {
+// noValidOrderVerdict returns the verdict for a session whose reads are inconsistent with every order of the writes.
+// For a large history, or if the limits are too low, the verdict names only the transaction at which
+// findOrderForSession failed, and witnessShrinker later looks for a witness around it.
+func (g *causalGraph) noValidOrderVerdict(level Level, session, stuck int32) Verdict {
 	if g.nodeCount() <= maxSmallGraphNodes {
-		if v := g.explainMissingView(level, session); v.Status == Violated {
+		if v := g.explainWhyNoOrderExists(level, session); v.Status == Violated {
 			return v
 		}
 	}
@@ -187,15 +191,15 @@ func (g *causalGraph) noViewVerdict(level Level, session, stuck int32) Verdict {
 	return v
 }
 
-// explainMissingView returns a verdict with the edges that rule out a view for session, or an undecided verdict if it
-// finds none.
-func (g *causalGraph) explainMissingView(level Level, session int32) Verdict {
+// explainWhyNoOrderExists returns a verdict whose edges show that no order of the writes explains the reads of session.
+// It returns an undecided verdict if it finds no such edges.
+func (g *causalGraph) explainWhyNoOrderExists(level Level, session int32) Verdict {
 	o := newConflictGraph(g)
 	f := newPathFinder(o)
-	follow := func(n int32, l *dependencyLink) bool { return g.linkConstrainsView(level, session, n, l) }
+	follow := func(n int32, l *dependencyLink) bool { return g.sessionMustRespectDependency(level, session, n, l) }
 	pasts := make(map[[2]int][]Edge)
 	for n := g.nodeCount() - 1; n >= 0; n-- {
-		links := g.linksInto(n)
+		links := g.incomingDependencies(n)
 		for i := range links {
 			l := &links[i]
 			if g.chain[n] != session || l.kind != linkReadsFrom {
@@ -223,7 +227,7 @@ func (g *causalGraph) explainMissingView(level Level, session int32) Verdict {
 				o.addConflict(t, l)
 				back := f.shortestPath(pathQuery{start: t, target: l.from, follow: follow, conflicts: true})
 				if back != nil {
-					closing := conflictArc{from: t, to: l.from, read: l.operation}
+					closing := writeConflictEdge{from: t, to: l.from, read: l.operation}
 					v := newViolation(CyclicHB, NoView)
 					v.Edges = withConflictPaths(append(g.pathToEdges(back, l.origin, write), g.conflictEdge(closing)),
 						pasts)
@@ -235,7 +239,8 @@ func (g *causalGraph) explainMissingView(level Level, session int32) Verdict {
 	return Verdict{}
 }
 
-// withConflictPaths fills in Past for the conflict edges. pasts is indexed by write and read.
+// withConflictPaths sets Edge.Past in each Conflict edge to the path by which the write became visible to the read, and
+// returns edges. pasts holds these paths, indexed by write and read.
 func withConflictPaths(edges []Edge, pasts map[[2]int][]Edge) []Edge {
 	for i, e := range edges {
 		if e.Kind == Conflict {

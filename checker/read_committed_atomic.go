@@ -33,11 +33,12 @@ func (g *causalGraph) checkIsolation(level Level) Verdict {
 type isolationChecker struct {
 	*conflictGraph
 	level Level
-	spans cycleRegions
+	spans possibleCycleRanges
 
 	met []int32 // by node: the last node that had a link to it
 
-	// The reads of the current node, as indices into its links.
+	// These fields form a linked list of the current transaction's reads for each key. A read is an index into the
+	// transaction's dependency links.
 	firstRead []int32 // by key, or None
 	nextRead  []int32 // by link index: another read of the same key, or None
 
@@ -45,14 +46,14 @@ type isolationChecker struct {
 	missedWriter int32
 }
 
-// makesOriginVisible reports whether the writes of the link's origin are visible to the reader at the given isolation
-// level.
-func (l *dependencyLink) makesOriginVisible(level Level) bool {
+// makesWritesVisible reports whether, at the given isolation level, the transaction that has dependency l must see all
+// writes of the transaction that it depends on.
+func (l *dependencyLink) makesWritesVisible(level Level) bool {
 	return l.from != None && l.kind.isCausal() && (l.kind != linkToken || level == ReadAtomic)
 }
 
 func (i *isolationChecker) checkNode(n int32) {
-	links := i.linksInto(n)
+	links := i.incomingDependencies(n)
 	i.nextRead = slices.Grow(i.nextRead[:0], len(links))[:len(links)]
 	for place := range links {
 		if l := &links[place]; l.kind == linkReadsFrom {
@@ -63,7 +64,7 @@ func (i *isolationChecker) checkNode(n int32) {
 		}
 	}
 	for place := range links {
-		if l := &links[place]; l.makesOriginVisible(i.level) && i.met[l.from] != n && !i.budget.isOutOfMemory() {
+		if l := &links[place]; l.makesWritesVisible(i.level) && i.met[l.from] != n && !i.budget.isOutOfMemory() {
 			i.met[l.from] = n
 			i.markSourceWritesVisible(links, l)
 		}
@@ -73,19 +74,20 @@ func (i *isolationChecker) checkNode(n int32) {
 	}
 }
 
-// markSessionWriteVisible makes the session's last write of the key visible to read l of node n.
+// markSessionWriteVisible records that read l of transaction n must see the last earlier write of its key in the same
+// session.
 func (i *isolationChecker) markSessionWriteVisible(n int32, l *dependencyLink) {
 	if i.before[n] == None {
 		return
 	}
-	chain, sorted := uint64(i.sessionOf(n)), i.writersByChain(l.key)
+	chain, sorted := uint64(i.sessionOf(n)), i.writersSortedBySession(l.key)
 	if at, _ := slices.BinarySearch(sorted, chain<<32|uint64(i.before[n]+1)); at > 0 && sorted[at-1]>>32 == chain {
 		i.markWriterVisible(int32(uint32(sorted[at-1])), l)
 	}
 }
 
-// markSourceWritesVisible makes the writes of source's origin visible to the reads in links. It iterates over the
-// writes or over the reads, depending on which is cheaper.
+// markSourceWritesVisible records that the reads in links must see the writes of the transaction that the link source
+// depends on. It iterates over the writes or over the reads, depending on which is cheaper.
 func (i *isolationChecker) markSourceWritesVisible(links []dependencyLink, source *dependencyLink) {
 	t := source.from
 	see := func(l *dependencyLink) {
@@ -113,29 +115,30 @@ func (i *isolationChecker) markSourceWritesVisible(links []dependencyLink, sourc
 func (i *isolationChecker) markWriterVisible(t int32, l *dependencyLink) {
 	switch {
 	case t == l.from:
-	case l.from == None || t > l.from && i.hasTrait(l.operation, traitList):
+	case l.from == None || t > l.from && i.hasFlag(l.operation, flagList):
 		if i.missed == nil {
 			i.missed, i.missedWriter = l, t
 		}
 	default:
 		if i.addConflict(t, l); t > l.from {
-			i.spans.addBackwardConflict(i.causalGraph, l.from, t)
+			i.spans.addBackwardEdge(i.causalGraph, l.from, t)
 		}
 	}
 }
 
 // directVisibilityPath returns the single edge that makes a write visible to a read at the given isolation level.
 func (g *causalGraph) directVisibilityPath(level Level, write, read int32) []Edge {
-	links := g.linksOf(g.transaction[read])
+	links := g.dependenciesOf(g.transaction[read])
 	for i := range links {
-		if l := &links[i]; l.makesOriginVisible(level) && l.from == g.nodeOf(write) {
+		if l := &links[i]; l.makesWritesVisible(level) && l.from == g.nodeOf(write) {
 			return []Edge{l.toEdge()}
 		}
 	}
 	return []Edge{{From: int(write), To: int(read), Kind: SessionOrder, Read: None}}
 }
 
-// missedWriteVerdict returns the verdict on an empty read, or a list read, that missed the write of t.
+// missedWriteVerdict returns the verdict on a read that had to see the write of transaction t, but returned nothing or
+// a list without that element.
 func (i *isolationChecker) missedWriteVerdict(level Level, l *dependencyLink, t int32) Verdict {
 	newer := i.writeOf(t, l.key)
 	return i.staleReadVerdict(l, newer, nil, i.directVisibilityPath(level, newer, l.operation))

@@ -17,7 +17,7 @@ type Entry struct {
 	_ struct{}
 }
 
-// Replica is the content of one replica after quiescence.
+// Replica is the content of one replica at the end of a run, when no messages are in flight.
 type Replica struct {
 	Name    string  // of the node, for explanations
 	Shard   string  // replicas of the same shard must agree
@@ -33,8 +33,8 @@ type Holding struct {
 	Replicas []string // names, in the order given
 }
 
-// Difference is a key for which replicas of one shard differ. Holdings are two or more, in the order of
-// their first replica.
+// Difference is a key for which the replicas of one shard have different states. Holdings groups the replicas by their
+// state; it has two or more groups, in the order of their first replica.
 type Difference struct {
 	Shard, Key string
 	Holdings   []Holding

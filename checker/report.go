@@ -22,7 +22,7 @@ type Report struct {
 	_ struct{}
 }
 
-// Anomaly is something that could not happen if transactions ran one after the other.
+// Anomaly is a pattern in a history, such as a lost update, that could not occur if the transactions ran serially.
 type Anomaly struct {
 	Name    string // as Adya and Elle call it: G1a, G-single, G2-item-realtime, lost-update, …
 	Count   int    // how many of the kind were found

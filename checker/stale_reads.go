@@ -9,7 +9,7 @@ import (
 const maxStaleReadCandidates = 32
 
 // staleReadCandidate is a read and a write of its key that was visible to it. The read is stale if that write is newer
-// than its source.
+// than the one that it returned.
 type staleReadCandidate struct {
 	read   *dependencyLink
 	writer int32
@@ -27,7 +27,7 @@ func (s *staleReadCandidates) add(l *dependencyLink, t int32) {
 	if s.budget.isOutOfMemory() {
 		return
 	}
-	if len(s.all) >= maxStaleReadCandidates*maxStaleReadCandidates && !s.hasTrait(l.operation, traitList) {
+	if len(s.all) >= maxStaleReadCandidates*maxStaleReadCandidates && !s.hasFlag(l.operation, flagList) {
 		if s.source == nil {
 			s.source = make([]int32, len(s.transactionAt))
 		}
@@ -54,9 +54,9 @@ func (s *staleReadCandidates) confirmStaleReads() (found []staleReadCandidate) {
 	if len(found) > 0 || len(queries) == 0 {
 		return found
 	}
-	newer, _ := s.evaluatePastQueries(queries)
+	newer, _ := s.evaluateCausalPastQueries(queries)
 	for i, c := range s.all {
-		if (newer[i] || s.hasTrait(c.read.operation, traitList)) && len(found) < maxStaleReadCandidates {
+		if (newer[i] || s.hasFlag(c.read.operation, flagList)) && len(found) < maxStaleReadCandidates {
 			found = append(found, c)
 		}
 	}
@@ -73,34 +73,35 @@ func (g *causalGraph) checkStaleReads(level Level) Verdict {
 	case LevelMonotonicReads:
 		reverted = s.checkMonotonicReads()
 	case Causal:
-		sw := newVectorClockPass(g, 1, g.firstOverwriter)
+		sw := newVectorClockPass(g, 1, g.earliestOverwritingTransaction)
 		sw.run(func(n int32, past vectorClock) { sw.eachNewerVisibleWrite(n, past, s.add) })
 	default:
-		sw := newVectorClockPass(g, 2, g.firstOverwriter)
+		sw := newVectorClockPass(g, 2, g.earliestOverwritingTransaction)
 		sw.run(func(n int32, past vectorClock) {
-			sw.eachNewerVisibleWrite(n, sw.updateGuaranteeClock(level, n, past), s.add)
+			sw.eachNewerVisibleWrite(n, sw.updateSessionGuaranteeClock(level, n, past), s.add)
 		})
 	}
 	switch found := s.confirmStaleReads(); {
 	case len(found) > 0:
 		return g.clearestStaleReadVerdict(level, found)
 	case reverted != nil:
-		return g.revertedReadVerdict(reverted)
+		return g.nonMonotonicReadVerdict(reverted)
 	case g.budget.isOutOfMemory():
 		return g.budget.limits.outOfMemoryVerdict()
 	}
 	return holdsVerdict()
 }
 
-// updateGuaranteeClock updates and returns the auxiliary clock of the current node, which covers the writes that the
-// session guarantee makes visible to it.
-func (s *vectorClockPass) updateGuaranteeClock(level Level, n int32, past vectorClock) vectorClock {
+// updateSessionGuaranteeClock updates and returns the second vector clock of transaction n. That clock includes the
+// writes that n must see under the session guarantee level.
+func (s *vectorClockPass) updateSessionGuaranteeClock(level Level, n int32, past vectorClock) vectorClock {
 	visible := s.auxiliaryClock(n)
 	if own := s.sessionOf(n); level == LevelReadYourWrites && s.slot[own] != None && s.owner[s.slot[own]] == own {
-		// an unacknowledged n may have later nodes in its past
+		// If transaction n is unacknowledged, its causal past may contain later transactions of its own session.
+		// Exclude them.
 		visible[s.slot[own]] = min(past[s.slot[own]], s.before[n]+1)
 	}
-	links := s.linksInto(n)
+	links := s.incomingDependencies(n)
 	for i := range links {
 		l := &links[i]
 		if !l.kind.isCausal() || l.from == None {
@@ -111,7 +112,7 @@ func (s *vectorClockPass) updateGuaranteeClock(level Level, n int32, past vector
 			end = l.from // missing the write itself violates monotonic reads instead
 		}
 		for slot, component := range s.clockOf(l.from) {
-			if chain := s.owner[slot]; chain != None && s.propagatesWrites(level, l, s.chainSession[chain]) {
+			if chain := s.owner[slot]; chain != None && s.makesSessionWritesVisible(level, l, s.chainSession[chain]) {
 				visible[slot] = max(visible[slot], min(component, end))
 			}
 		}
@@ -119,9 +120,9 @@ func (s *vectorClockPass) updateGuaranteeClock(level Level, n int32, past vector
 	return visible
 }
 
-// propagatesWrites reports whether link l makes the writes of session that are in the causal past of its origin visible
-// to the reader, under the given session guarantee.
-func (g *causalGraph) propagatesWrites(level Level, l *dependencyLink, session int32) bool {
+// makesSessionWritesVisible reports whether, under the session guarantee level, the transaction that has dependency l
+// must see the writes of session that causally precede the operation that it depends on.
+func (g *causalGraph) makesSessionWritesVisible(level Level, l *dependencyLink, session int32) bool {
 	if g.sessionOf(l.from) != session {
 		return level == LevelWritesFollowReads
 	}
@@ -136,7 +137,7 @@ func (g *causalGraph) propagatesWrites(level Level, l *dependencyLink, session i
 func (s *staleReadCandidates) checkMonotonicReads() (reverted []*dependencyLink) {
 	var reads []*dependencyLink
 	for n := range s.nodeCount() {
-		links := s.linksInto(n)
+		links := s.incomingDependencies(n)
 		for i := range links {
 			if links[i].kind <= linkListElement {
 				reads = append(reads, &links[i])
@@ -223,7 +224,7 @@ func (r *sessionKeyReads) checkNextRead(s *staleReadCandidates, l *dependencyLin
 		s.add(l, r.newest[at])
 	}
 	first := r.first[l.from+1]
-	if first == nil || s.hasTrait(l.operation, traitList) {
+	if first == nil || s.hasFlag(l.operation, flagList) {
 		return nil
 	}
 	between := r.last

@@ -19,8 +19,8 @@ var ErrClosed = errors.New("checker: the stream is closed")
 // operations, and decides only CausalConvergence and the levels that it implies:
 //
 //   - A level holds only if it holds for the whole history. The proof requires that the store lags by less than the
-//     stream's reach: one operation for each 8 KiB of the limit, or fewer if values are large or sessions are very
-//     numerous.
+//     stream's maximum lag: one operation for each 8 KiB of the limit, or fewer if values are large or sessions are
+//     very numerous.
 //   - A level is violated if the retained operations violate it, regardless of the evicted ones.
 //   - Otherwise the level is undecided, and the reason names the operation and the limit.
 //
@@ -38,13 +38,13 @@ type Stream struct {
 	evictions  evictionLog
 	hasEvicted bool // the window is no longer the whole history
 
-	// The proof that the history holds: see stream_proof.go.
-	reach         int64
-	settled       []settledNode
-	arcs          []orderArc
+	// The state of the incremental proof that the history is consistent; see stream_proof.go.
+	maxLag        int64
+	verified      []verifiedTransaction
+	arcs          []orderingEdge
 	places        int64             // the next one
 	assumedAbsent map[uint64]bool   // dependency hashes that the proof assumes will never arrive
-	claims        map[uint64]uint64 // see proofRound.claimVersion
+	claims        map[uint64]uint64 // see consistencyProofRound.bindUnknownVersionToWrite
 	proofFailure  string            // why the proof was abandoned, if it was
 
 	looked  int64            // the total at the last Look
@@ -62,7 +62,7 @@ func NewStream(options Options) *Stream {
 	bytes := s.memoryLimit()
 	s.operationWindow = newOperationWindow(bytes-bytes/4, options.Limits.operationLimit())
 	s.evictions = newEvictionLog(bytes / 4)
-	s.reach = min(bytes>>13, int64(options.Limits.operationLimit()/8))
+	s.maxLag = min(bytes>>13, int64(options.Limits.operationLimit()/8))
 	_, s.err = Judge(History{}, Options{Levels: options.Levels})
 	return s
 }
@@ -92,10 +92,10 @@ func (s *Stream) add(op *Operation) error {
 			return err
 		}
 	}
-	s.retractFindings(op)
+	s.retractResultsInvalidatedBy(op)
 	if c := s.sessions[op.Session]; c.isInLatestTransaction(op) && c.sealed {
 		s.seen, s.found, s.orphan, s.proofFailure = nil, nil, nil, ""
-		s.stopChecking(s.tooOldReason("the transaction of " + streamLocation(op, s.total) + " began"))
+		s.stopChecking(s.alreadyEvictedReason("the transaction of " + streamLocation(op, s.total) + " began"))
 	}
 	if !s.stopped {
 		s.appendOperation(op, s.total)
@@ -148,8 +148,8 @@ func (s *Stream) Violated() bool { return s.found != nil || s.seen != nil }
 
 // Look searches for a violation now and returns Violated. It takes as long as Judge does for the retained operations,
 // so for a live store call it every few seconds. It skips reads whose write may still arrive. Unless Exact is set, an
-// empty read counts only from its second Look, and in a history with deletions only after half the reach. Look does
-// not affect the report of Close.
+// empty read counts only from its second Look, and in a history with deletions only after half the maximum lag. Look
+// does not affect the report of Close.
 func (s *Stream) Look() bool {
 	if s.err == nil && !s.Violated() && !s.stopped {
 		s.seen, s.err = s.findViolation(findOnLook)
@@ -200,7 +200,7 @@ func (s *Stream) finishCheck() (err error) {
 		return nil
 	}
 	if s.proofFailure == "" {
-		p, err := s.provePrefix(len(s.operations), 0)
+		p, err := s.provePrefixConsistent(len(s.operations), 0)
 		if err != nil {
 			return err
 		}
@@ -217,15 +217,15 @@ func (s *Stream) finishCheck() (err error) {
 // makeRoom evicts operations so that op fits in the window. It prefers those that the consistency proof no longer
 // needs.
 func (s *Stream) makeRoom(op *Operation) (err error) {
-	if !s.hasEvicted && s.isMostlyText() { // so few operations fit that the default reach would evict none
-		s.reach = min(s.reach, int64(len(s.operations)/8))
+	if !s.hasEvicted && s.isHalfFilledByStrings() { // so few operations fit that the default maxLag would evict none
+		s.maxLag = min(s.maxLag, int64(len(s.operations)/8))
 	}
 	s.hasEvicted = true
 	s.clearEchoedTokens()
 	roomy := func() bool { return s.hasHeadroom() && s.hasRoomFor(op) }
 	reason := ""
 	if s.found == nil && s.proofFailure == "" {
-		if reason, err = s.advanceProof(); err != nil || roomy() {
+		if reason, err = s.extendConsistencyProof(); err != nil || roomy() {
 			return err
 		}
 	}
@@ -267,16 +267,16 @@ func (s *Stream) stopChecking(reason string) {
 	}
 	s.hasEvicted, s.stopped = true, true
 	s.operationWindow, s.evictions = operationWindow{transactions: s.transactions}, evictionLog{}
-	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
+	s.verified, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 }
 
-// retractFindings discards the violations, and abandons the consistency proof, if they assumed that an operation like
-// op would never arrive.
-func (s *Stream) retractFindings(op *Operation) {
+// retractResultsInvalidatedBy discards each violation found so far that op, a newly arrived operation, may explain. It
+// also abandons the consistency proof if that assumed that no such operation would arrive.
+func (s *Stream) retractResultsInvalidatedBy(op *Operation) {
 	if !s.Violated() && s.orphan == nil && len(s.assumedAbsent) == 0 {
 		return
 	}
-	for name := range s.providedHashes(op) {
+	for name := range s.versionAndTokenHashes(op) {
 		if s.found != nil && s.found.reads[name] {
 			s.found = nil
 		}
@@ -287,7 +287,8 @@ func (s *Stream) retractFindings(op *Operation) {
 			s.orphan = nil
 		}
 		if s.assumedAbsent[name] && s.proofFailure == "" {
-			s.proofFailure = s.tooOldReason("an operation that depends on " + streamLocation(op, s.total) + " arrived")
+			s.proofFailure = s.alreadyEvictedReason("an operation that depends on " + streamLocation(op, s.total) +
+				" arrived")
 		}
 	}
 }
@@ -300,13 +301,13 @@ func (s *Stream) raiseLimitHint() string {
 	return "raise Limits.Bytes"
 }
 
-func (s *Stream) tooOldReason(what string) string {
+func (s *Stream) alreadyEvictedReason(what string) string {
 	return what + " longer ago than the stream remembers; " + s.raiseLimitHint()
 }
 
 func (s *Stream) outOfMemoryReason(op *Operation) string {
 	what := "the keys and the sessions"
-	if s.isMostlyText() || int64(op.textBytes()) > s.room/8 {
+	if s.isHalfFilledByStrings() || int64(op.textBytes()) > s.room/8 {
 		what = "the large values"
 	}
 	return "at " + streamLocation(op, s.total) + " " + what + " exceed the stream's memory; " + s.raiseLimitHint()

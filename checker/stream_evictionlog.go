@@ -28,8 +28,9 @@ func dependencyHash(kind uint64, key, text string) uint64 {
 	return h ^ h>>29
 }
 
-// providedHashes yields the dependency hashes of the version, value and token that op provides to other operations.
-func (s *Stream) providedHashes(op *Operation) iter.Seq[uint64] {
+// versionAndTokenHashes yields a hash for each thing in op that other operations may depend on: its version, its value
+// and its token.
+func (s *Stream) versionAndTokenHashes(op *Operation) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		writes := op.Kind.Writes() && op.Outcome <= Indeterminate
 		if writes && op.Version != "" && !yield(dependencyHash(hashOfVersion, op.Key, op.Version)) {
@@ -80,13 +81,13 @@ func newEvictionLog(bytes int64) evictionLog {
 	return evictionLog{size: int(max(1, bytes*3/4/evictionBytes)), words: int(max(1, bytes/4/8))}
 }
 
-// filterBits returns the Bloom filter bits of a hash. They are in one word, so a lookup is one memory access.
-func (g *evictionLog) filterBits(name uint64) (word *uint64, mask uint64) {
+// bloomFilterBits returns the Bloom filter bits of a hash. They are in one word, so a lookup is one memory access.
+func (g *evictionLog) bloomFilterBits(name uint64) (word *uint64, mask uint64) {
 	return &g.filter[(name>>32)*uint64(g.words)>>32], 1<<(name&63) | 1<<(name>>6&63)
 }
 
 func (s *Stream) logEviction(op *Operation, session int, ordinal int64) {
-	for name := range s.providedHashes(op) {
+	for name := range s.versionAndTokenHashes(op) {
 		s.evictions.add(evictionRecord{
 			name: name, ordinal: ordinal, line: int32(max(0, min(op.Line, afterAllNodes))), session: int32(session),
 			kind: op.Kind, outcome: op.Outcome,
@@ -105,32 +106,33 @@ func (g *evictionLog) add(dead evictionRecord) {
 	if g.filter == nil {
 		g.filter = make([]uint64, g.words)
 	}
-	word, mask := g.filterBits(g.ring[g.next].name)
+	word, mask := g.bloomFilterBits(g.ring[g.next].name)
 	*word |= mask
 	g.ring[g.next], g.next = dead, (g.next+1)%g.size
 }
 
-// mayHaveDropped reports whether an operation with the dependency hash name may have been evicted so long ago that only
-// the Bloom filter remembers it.
-func (g *evictionLog) mayHaveDropped(name uint64) bool {
+// bloomFilterMayContain reports whether an operation with the given hash may have been evicted so long ago that it has
+// left the ring buffer and only the Bloom filter remembers it.
+func (g *evictionLog) bloomFilterMayContain(name uint64) bool {
 	if g.filter == nil {
 		return false
 	}
-	word, mask := g.filterBits(name)
+	word, mask := g.bloomFilterBits(name)
 	return *word&mask == mask
 }
 
-// evictionMatch is the number of eviction log entries for a dependency hash, and the index of one of them.
-type evictionMatch struct{ count, at int32 }
+// evictionLookupResult is the number of eviction log entries for a dependency hash, and the index of one of them.
+type evictionLookupResult struct{ count, at int32 }
 
-// findMatches looks up each dependency hash in the map in the ring buffer, and stores the result in the map.
-func (g *evictionLog) findMatches(names map[uint64]evictionMatch) {
+// findMatches searches the ring buffer of evicted operations for each hash that is a key of names, and stores the
+// result under that key.
+func (g *evictionLog) findMatches(names map[uint64]evictionLookupResult) {
 	if len(names) == 0 {
 		return
 	}
 	for at := range g.ring {
 		if r, asked := names[g.ring[at].name]; asked {
-			names[g.ring[at].name] = evictionMatch{r.count + 1, int32(at)}
+			names[g.ring[at].name] = evictionLookupResult{r.count + 1, int32(at)}
 		}
 	}
 }

@@ -2,7 +2,7 @@ package checker
 
 // Shrink sets the reach of a new stream and the size of its eviction log.
 func (s *Stream) Shrink(reach, evictions int) {
-	s.reach, s.evictions.size, s.evictions.words = int64(reach), evictions, 64
+	s.maxLag, s.evictions.size, s.evictions.words = int64(reach), evictions, 64
 }
 
 // Forgot reports whether a stream has had to make room.

@@ -2,19 +2,19 @@ package checker
 
 import "slices"
 
-// limitLinksToReach returns, for each node, the earliest node that is at most Stream.reach operations before it. It
-// also removes the links from more distant nodes from the causal order: such a read gets the kind linkAppendOrder,
-// which only orders the two nodes.
-func (p *proofRound) limitLinksToReach(end int32) []int32 {
+// limitDependenciesToMaxLag returns, for each transaction, the earliest transaction that is at most Stream.maxLag
+// operations before it. It also removes the dependencies on more distant transactions from the causal order. Such a
+// read gets the kind linkAppendOrder, which only orders the two transactions.
+func (p *consistencyProofRound) limitDependenciesToMaxLag(end int32) []int32 {
 	near := make([]int32, end)
 	for n, first := int32(0), int32(0); n < end; n++ {
-		for p.nodes[first].place < p.nodes[n].place-p.stream.reach {
+		for p.nodes[first].place < p.nodes[n].place-p.stream.maxLag {
 			first++
 		}
 		near[n] = first
-		links := p.linksInto(n)
+		links := p.incomingDependencies(n)
 		for i := range links {
-			switch l := &links[i]; { // the pass need not keep a clock that is out of reach
+			switch l := &links[i]; { // the pass need not keep a clock that is more than maxLag back
 			case l.from == None || l.from >= first:
 			case l.kind == linkReadsFrom:
 				l.kind = linkAppendOrder
@@ -26,19 +26,19 @@ func (p *proofRound) limitLinksToReach(end int32) []int32 {
 	return near
 }
 
-// addConflictArcs adds, for each new read, arcs from the writes visible to it to the write that it returned.
-func (p *proofRound) addConflictArcs() {
+// addWriteConflictEdges adds, for each new read, arcs from the writes visible to it to the write that it returned.
+func (p *consistencyProofRound) addWriteConflictEdges() {
 	end := int32(len(p.nodes))
-	near := p.limitLinksToReach(end)
+	near := p.limitDependenciesToMaxLag(end)
 	target := filledWithNone(int(end)) // by node: where the latest conflict from it leads
 	add := func(t int32, l *dependencyLink) {
 		switch {
-		case l.from == None || p.nodes[t].place > p.nodes[l.from].place+p.stream.reach:
+		case l.from == None || p.nodes[t].place > p.nodes[l.from].place+p.stream.maxLag:
 			if !p.failed {
 				p.failAtOperation(l.operation)
 			}
 		case t != l.from && target[t] != l.from:
-			target[t], p.arcs = l.from, append(p.arcs, orderArc{t, l.from})
+			target[t], p.arcs = l.from, append(p.arcs, orderingEdge{t, l.from})
 		}
 	}
 	type progress struct{ source, writers int32 } // how many writers already have an arc to source
@@ -53,7 +53,7 @@ func (p *proofRound) addConflictArcs() {
 		if n < p.first {
 			return
 		}
-		links := p.linksInto(n)
+		links := p.incomingDependencies(n)
 		for _, l := range links {
 			if l.from != None && p.nodes[l.from].dormant {
 				p.nodes[l.from].dormant = false
@@ -96,17 +96,19 @@ func (p *proofRound) addConflictArcs() {
 	}
 }
 
-// topologicalOrder holds the arcs of a proof indexed by target, and a topological order of the nodes.
+// topologicalOrder holds the ordering edges of a stream's consistency proof, indexed by target, and a topological order
+// of its transactions.
 type topologicalOrder struct {
 	start, sources []int32 // the arcs into node n come from sources[start[n]:start[n+1]]
 	order          []int32
 	ranked         []int32 // by node: the length of the prefix of order that covers it and all earlier nodes
 }
 
-func (s *topologicalOrder) arcsInto(n int32) []int32 { return s.sources[s.start[n]:s.start[n+1]] }
+func (s *topologicalOrder) predecessorsOf(n int32) []int32 { return s.sources[s.start[n]:s.start[n+1]] }
 
-// sortNodes computes a topological order of the nodes, or fails the proof.
-func (p *proofRound) sortNodes() {
+// sortTransactionsTopologically sorts the transactions topologically by their ordering edges. The consistency proof
+// fails if there is a cycle, or a path that leads back by more than Stream.maxLag operations.
+func (p *consistencyProofRound) sortTransactionsTopologically() {
 	count := len(p.nodes)
 	p.start, p.sources = make([]int32, count+2), make([]int32, len(p.arcs))
 	for _, a := range p.arcs {
@@ -128,7 +130,7 @@ func (p *proofRound) sortNodes() {
 		}
 		for len(stack) > 0 {
 			n := stack[len(stack)-1]
-			node, sources := &p.nodes[n], p.arcsInto(n)
+			node, sources := &p.nodes[n], p.predecessorsOf(n)
 			if int(followed[n]) < len(sources) {
 				switch from := sources[followed[n]]; followed[from] {
 				case None:
@@ -142,7 +144,7 @@ func (p *proofRound) sortNodes() {
 				}
 				continue
 			}
-			if node.latest > node.earliest+p.stream.reach {
+			if node.latest > node.earliest+p.stream.maxLag {
 				p.failAtOperation(node.head)
 				return
 			}
@@ -151,7 +153,7 @@ func (p *proofRound) sortNodes() {
 		p.ranked[root] = int32(len(p.order))
 	}
 	for _, n := range slices.Backward(p.order) {
-		for _, from := range p.arcsInto(n) {
+		for _, from := range p.predecessorsOf(n) {
 			p.nodes[from].earliest = min(p.nodes[from].earliest, p.nodes[n].earliest)
 		}
 	}

@@ -29,10 +29,12 @@ func (s *Stream) checkWholeHistory() (Report, History, error) {
 	return report, history, err
 }
 
-// minRecheckOperations is the smallest window that is worth a replay.
+// minRecheckOperations is the smallest limit on retained operations with which a check that ran out of memory is
+// retried.
 const minRecheckOperations = 1000
 
-// recheckWithSmallerWindow checks the window with a new stream that retains at most the given number of operations.
+// recheckWithSmallerWindow checks the retained operations again, with a new stream that retains at most the given
+// number of them.
 func (s *Stream) recheckWithSmallerWindow(most int) (Report, History, error) {
 	options := s.options
 	options.Limits.Bytes, options.Limits.Operations = s.freeBytes(), most
@@ -51,13 +53,14 @@ func (s *Stream) recheckWithSmallerWindow(most int) (Report, History, error) {
 	return smaller.Close()
 }
 
-// freeBytes returns the part of the memory limit that the window leaves for a check.
+// freeBytes returns how much of the memory limit is available for a check, given the operations that the stream
+// retains.
 func (s *Stream) freeBytes() int64 {
 	return max(s.memoryLimit()-s.used+tableBytes*int64(len(s.operations)), 1<<20)
 }
 
-// isMostlyText reports whether the strings of the operations fill more than half of the window.
-func (w *operationWindow) isMostlyText() bool {
+// isHalfFilledByStrings reports whether the strings of the operations fill more than half of the window.
+func (w *operationWindow) isHalfFilledByStrings() bool {
 	texts := int64(0)
 	for i := range w.operations {
 		texts += int64(w.operations[i].textBytes())

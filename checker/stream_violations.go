@@ -29,19 +29,20 @@ const (
 	findOnClose                            // the history is complete
 )
 
-// violationFinder derives from the window a history whose constraints are a subset of the whole history's, so that
-// any violation in it is real. It drops each read and token that an evicted operation might explain. If that is a
-// single write that is still in the eviction log, it restores the write to its position in its session instead.
+// violationFinder looks for violations among the operations that a stream retains. It derives a history whose
+// constraints are a subset of the whole history's, so that any violation in it is real. It drops each read and token
+// that an evicted operation might explain. If that operation is a single write that is still in the eviction log, it
+// restores the write to its position in its session instead.
 type violationFinder struct {
 	*Stream
 	mode             violationSearchMode
-	provided         map[uint64]int32         // by hash: how many operations in the window provide it
-	evicted          map[uint64]evictionMatch // by each hash that the window depends on
-	repeats          bool                     // some version is written twice
-	restored         map[int64]Operation      // restored writes, by ordinal
-	restoredOrdinals []int64                  // the keys of restored
-	extraNumbers     map[int]int              // numbers for their sessions that are not in the window
-	extraSessions    []int                    // those sessions, in the order of their numbers
+	provided         map[uint64]int32                // by hash: how many operations in the window provide it
+	evicted          map[uint64]evictionLookupResult // by each hash that the window depends on
+	repeats          bool                            // some version is written twice
+	restored         map[int64]Operation             // restored writes, by ordinal
+	restoredOrdinals []int64                         // the keys of restored
+	extraNumbers     map[int]int                     // numbers for their sessions that are not in the window
+	extraSessions    []int                           // those sessions, in the order of their numbers
 }
 
 // findViolation looks for a violation that is independent of the evicted operations. It returns nil if it finds none.
@@ -66,7 +67,7 @@ func (s *Stream) findViolation(q violationSearchMode) (*streamViolation, error) 
 		history = h.checkableHistory()
 	}
 	limits := s.options.Limits
-	limits.Operations, limits.Bytes = 0, s.checkMemoryLimit()
+	limits.Operations, limits.Bytes = 0, s.memoryAvailableForCheck()
 	report, err := Judge(history, Options{Levels: levels, Limits: limits})
 	if err != nil || report.Status() != Violated {
 		return nil, err
@@ -74,8 +75,9 @@ func (s *Stream) findViolation(q violationSearchMode) (*streamViolation, error) 
 	return &streamViolation{report: report, history: history, reads: witnessDependencies(report, history)}, nil
 }
 
-// requiredWriteHashes returns the dependency hashes of the writes that may match a read or swap.
-func (op *Operation) requiredWriteHashes() (version, value uint64, reads bool) {
+// matchingWriteHashes returns the hashes under which the writes that match a read or swap are recorded: one for writes
+// with its version, and one for writes without a version that have its value. reads is false if op reads nothing.
+func (op *Operation) matchingWriteHashes() (version, value uint64, reads bool) {
 	if reads = op.Kind == Swap && op.Outcome <= Indeterminate || op.Kind == Read && op.Outcome == Acknowledged; reads {
 		version = dependencyHash(hashOfVersion, op.Key, op.readVersion())
 		if value = version; op.readVersion() != "" {
@@ -85,39 +87,43 @@ func (op *Operation) requiredWriteHashes() (version, value uint64, reads bool) {
 	return version, value, reads
 }
 
-// blankWriteHash returns the dependency hash of the writes of op's key that have neither a version nor a value.
-func (op *Operation) blankWriteHash() uint64 { return dependencyHash(hashOfBlankWrite, op.Key, "") }
+// valuelessWriteHash returns the dependency hash of the writes of op's key that have neither a version
+// nor a value.
+func (op *Operation) valuelessWriteHash() uint64 {
+	return dependencyHash(hashOfBlankWrite, op.Key, "")
+}
 
 func (h *violationFinder) collectHashes() {
-	h.provided, h.evicted = make(map[uint64]int32), make(map[uint64]evictionMatch)
+	h.provided, h.evicted = make(map[uint64]int32), make(map[uint64]evictionLookupResult)
 	for i := range h.operations {
 		op := &h.operations[i]
-		for name := range h.providedHashes(op) {
+		for name := range h.versionAndTokenHashes(op) {
 			h.provided[name]++
 		}
 		if op.Kind.Writes() && op.Version != "" && h.provided[dependencyHash(hashOfVersion, op.Key, op.Version)] > 1 {
 			h.repeats = true
 		}
-		if version, value, reads := op.requiredWriteHashes(); reads {
-			h.evicted[version], h.evicted[value], h.evicted[op.blankWriteHash()] = evictionMatch{}, evictionMatch{},
-				evictionMatch{}
+		if version, value, reads := op.matchingWriteHashes(); reads {
+			h.evicted[version], h.evicted[value], h.evicted[op.valuelessWriteHash()] =
+				evictionLookupResult{}, evictionLookupResult{},
+				evictionLookupResult{}
 		}
 		if op.After != "" {
-			h.evicted[dependencyHash(hashOfToken, "", op.After)] = evictionMatch{}
+			h.evicted[dependencyHash(hashOfToken, "", op.After)] = evictionLookupResult{}
 		}
 	}
 	h.evictions.findMatches(h.evicted)
 }
 
 func (h *violationFinder) mayBeEvicted(name uint64) bool {
-	return h.evicted[name].count > 0 || h.evictions.mayHaveDropped(name)
+	return h.evicted[name].count > 0 || h.evictions.bloomFilterMayContain(name)
 }
 
 // canCheckOperation reports whether all writes that may match operation i are in the window or can be restored.
 func (h *violationFinder) canCheckOperation(i int) bool {
 	op := &h.operations[i]
-	version, value, reads := op.requiredWriteHashes()
-	young := h.mode <= findOnLook && int64(len(h.operations)-i) <= h.unsettledTailLength()
+	version, value, reads := op.matchingWriteHashes()
+	young := h.mode <= findOnLook && int64(len(h.operations)-i) <= h.deferredOperationCount()
 	switch r := h.evicted[version]; {
 	case op.Kind == ReadList:
 		return h.canCheckListRead(op)
@@ -130,7 +136,7 @@ func (h *violationFinder) canCheckOperation(i int) bool {
 		return false // a deletion may still arrive
 	case !h.Exact && young && op.readVersion() != "" && (h.repeats || h.provided[version] == 0):
 		return false // a matching write may still arrive
-	case r.count > 1 || h.evictions.mayHaveDropped(version) && (!h.Exact || r.count == 0):
+	case r.count > 1 || h.evictions.bloomFilterMayContain(version) && (!h.Exact || r.count == 0):
 		return false
 	case op.readVersion() == "":
 		return r.count == 0
@@ -145,7 +151,8 @@ func (h *violationFinder) canCheckOperation(i int) bool {
 // canCheckUnknownVersion reports whether the window suffices to check a read of a version that no write has: no write
 // that may have created it was evicted, and all values needed to match it are known.
 func (h *violationFinder) canCheckUnknownVersion(read *Operation, value uint64) bool {
-	return !h.mayBeEvicted(value) && !h.mayBeEvicted(read.blankWriteHash()) && h.provided[read.blankWriteHash()] == 0 &&
+	return !h.mayBeEvicted(value) && !h.mayBeEvicted(read.valuelessWriteHash()) &&
+		h.provided[read.valuelessWriteHash()] == 0 &&
 		(read.readValue() != "" || h.provided[value] == 0)
 }
 
@@ -228,7 +235,7 @@ func (h *violationFinder) checkableHistory() History {
 // firstUnmatchedRead returns a history that consists of the first read that matches no write so far, if any.
 func (h *violationFinder) firstUnmatchedRead() History {
 	for _, op := range h.operations {
-		version, value, reads := op.requiredWriteHashes()
+		version, value, reads := op.matchingWriteHashes()
 		if reads && op.Outcome == Acknowledged && op.readVersion() != "" && h.provided[version]+h.provided[value] == 0 &&
 			!h.mayBeEvicted(version) && h.canCheckUnknownVersion(&op, value) {
 			return h.historyOf([]Operation{op})
@@ -237,7 +244,8 @@ func (h *violationFinder) firstUnmatchedRead() History {
 	return History{}
 }
 
-// witnessDependencies returns the dependency hashes that the transactions in a report's witnesses depend on.
+// witnessDependencies returns the hashes (see dependencyHash) of the writes that the witnesses in report may have read.
+// If such a write arrives later, the violation must be retracted.
 func witnessDependencies(report Report, history History) map[uint64]bool {
 	witnessed, everything := make(map[int]bool), false
 	for _, v := range report.Verdicts {
@@ -258,10 +266,10 @@ func witnessDependencies(report Report, history History) map[uint64]bool {
 		}
 		for _, i := range transaction {
 			op := &history.Operations[i]
-			if version, value, reads := op.requiredWriteHashes(); reads {
+			if version, value, reads := op.matchingWriteHashes(); reads {
 				names[version], names[value] = true, true
 				if op.readVersion() != "" && !written[version] {
-					names[op.blankWriteHash()] = true
+					names[op.valuelessWriteHash()] = true
 				}
 			}
 			for element := range op.List.All() {

@@ -32,14 +32,15 @@ type operationWindow struct {
 	maxOperations int   // limit on len(operations)
 }
 
-// operationMetadata is the window's metadata for an operation.
+// operationMetadata holds the arrival number and the known dependencies of an operation that a stream retains.
 type operationMetadata struct {
 	ordinal int64 // how many operations came before it
 
-	// Once its transaction is settled: the write that it read, and the operation whose token it used. Both are indices
-	// or evictedOperation; the source may be None.
+	// source is the write that the operation read, and tokenOrigin is the operation whose token it used. They are valid
+	// once the consistency proof has verified its transaction. Each is an index or evictedOperation; source may also be
+	// None.
 	source, tokenOrigin int32
-	settled             bool
+	verified            bool
 }
 
 // evictedOperation replaces the index of an operation that was evicted or never existed.
@@ -52,7 +53,8 @@ type streamSession struct {
 	name    string
 	ended   bool
 
-	// Its latest transaction, by the caller's number (or 0) and by that of the window.
+	// transaction is the caller's number for the session's latest transaction, or 0. renumbered is the unique number
+	// that the stream gave it.
 	transaction, renumbered int
 	outcome                 Outcome
 	sealed                  bool // the stream has treated it as complete
@@ -84,8 +86,8 @@ func (w *operationWindow) hasRoomFor(op *Operation) bool {
 	return len(w.operations) < w.maxOperations && w.used+op.retainedBytes() <= w.room
 }
 
-// hasHeadroom reports whether at least an eighth of the window is free, which makes the cost of the next round
-// worthwhile.
+// hasHeadroom reports whether at least an eighth of the space for retained operations is free. With less, the stream
+// would have to evict again too soon.
 func (w *operationWindow) hasHeadroom() bool {
 	return len(w.operations) <= w.maxOperations-w.maxOperations/8 && w.used <= w.room-w.room/8
 }
@@ -164,7 +166,7 @@ func (w *operationWindow) clearEchoedTokens() {
 	}
 }
 
-// operationLocation names an operation of the window.
+// operationLocation returns the line number or arrival number of retained operation i, for messages.
 func (w *operationWindow) operationLocation(i int32) string {
 	return streamLocation(&w.operations[i], w.metadata[i].ordinal)
 }
@@ -178,7 +180,7 @@ func (s *Stream) historyOf(operations []Operation) History {
 	return h
 }
 
-// sessionName names a session by the caller's number.
+// sessionName returns the display name of the session with the number that the caller passed to Stream.Add.
 func (w *operationWindow) sessionName(session int) string {
 	if c := w.sessions[session]; c != nil && c.name != "" {
 		return c.name
@@ -186,9 +188,9 @@ func (w *operationWindow) sessionName(session int) string {
 	return History{}.SessionName(session)
 }
 
-// evictUnkept evicts the operations that keep does not select. It returns the new index of each operation, or
+// evictAllExcept evicts the operations that keep does not select. It returns the new index of each operation, or
 // evictedOperation.
-func (s *Stream) evictUnkept(keep []bool) (moved []int32) {
+func (s *Stream) evictAllExcept(keep []bool) (moved []int32) {
 	moved = make([]int32, len(keep))
 	numbered, n := slices.Clone(s.numbered), int32(0)
 	for _, c := range numbered {
@@ -198,7 +200,7 @@ func (s *Stream) evictUnkept(keep []bool) (moved []int32) {
 	for i := range s.operations {
 		op := &s.operations[i]
 		c := numbered[op.Session]
-		if op.Transaction == c.renumbered && (!keep[i] || s.metadata[i].settled) {
+		if op.Transaction == c.renumbered && (!keep[i] || s.metadata[i].verified) {
 			c.sealed = true
 		}
 		if !keep[i] {
@@ -234,7 +236,7 @@ func (op *Operation) convertSwapToWrite() {
 // dropOldest evicts operations after the consistency proof has been abandoned. It keeps the newer half of the window
 // and, space permitting, the last earlier write of each key, which is the write that a stale read would contradict.
 func (s *Stream) dropOldest() {
-	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
+	s.verified, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 	half, spare := len(s.operations), s.room/2
 	for ; half > 0 && len(s.operations)-half < s.maxOperations/2 &&
 		spare >= s.operations[half-1].retainedBytes(); half-- {
@@ -248,9 +250,9 @@ func (s *Stream) dropOldest() {
 	spare = s.room / 4
 	for i := len(keep) - 1; i >= 0; i-- {
 		op := &s.operations[i]
-		s.metadata[i].settled = i < half || op.Transaction != 0 && old[op.Transaction]
+		s.metadata[i].verified = i < half || op.Transaction != 0 && old[op.Transaction]
 		switch {
-		case !s.metadata[i].settled:
+		case !s.metadata[i].verified:
 			keep[i] = true
 		case op.Kind.Writes() && op.Outcome == Acknowledged && !written[op.Key] && len(written) < s.maxOperations/4:
 			if spare -= op.retainedBytes(); spare >= 0 {
@@ -259,5 +261,5 @@ func (s *Stream) dropOldest() {
 			}
 		}
 	}
-	s.evictUnkept(keep)
+	s.evictAllExcept(keep)
 }

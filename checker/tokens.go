@@ -2,8 +2,8 @@ package checker
 
 import "slices"
 
-// tokenOrigins maps each token to its origin: the first acknowledged operation that received it other than as an echo.
-// It returns nil if no operation was sent with a token.
+// tokenOrigins maps each causal token to the first acknowledged operation that received it, not counting responses that
+// only echo a token sent by the same transaction. It returns nil if no operation was sent with a token.
 func (h History) tokenOrigins() map[string]int32 {
 	var origins map[string]int32
 	for i, echo := range h.echoedTokens() {

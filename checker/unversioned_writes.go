@@ -5,20 +5,20 @@ import (
 	"strings"
 )
 
-// unversionedWrites matches the versions that no write has with the writes whose version the client never learned.
-// See Operation.Version for the rule. It is empty if the history is Exact.
+// unversionedWrites tracks the writes whose version the client never learned, so that a read of an otherwise unknown
+// version can be matched with them. See Operation.Version for the rule. It is empty if the history is Exact.
 type unversionedWrites struct {
-	writes map[keyedText][]int32 // by key and value; "" has all
-	blank  map[int32]int32       // by key: the first such write without a value
+	writes map[keyVersionOrValue][]int32 // by key and value; "" has all
+	blank  map[int32]int32               // by key: the first such write without a value
 
-	values map[keyedText][]string // by version: the values that acknowledged reads had with it, at most two
-	reads  map[keyedText][]int32  // by key and value: an acknowledged read or swap for each version; "" has all
+	values map[keyVersionOrValue][]string // by version: the values that acknowledged reads had with it, at most two
+	reads  map[keyVersionOrValue][]int32  // by key and value: an acknowledged read or swap for each version; "" has all
 }
 
 // add records a write without a version.
 func (u *unversionedWrites) add(write, key int32, value string) {
 	for _, text := range slices.Compact([]string{"", value}) {
-		id := keyedText{key, text}
+		id := keyVersionOrValue{key, text}
 		u.writes = setInMap(u.writes, id, append(u.writes[id], write))
 	}
 	if _, known := u.blank[key]; !known && value == "" {
@@ -32,21 +32,21 @@ func (u *unversionedWrites) collectReads(x *historyIndex) {
 		return
 	}
 	type sighting struct {
-		version keyedText
+		version keyVersionOrValue
 		value   string
 	}
 	seen := make(map[sighting]bool)
 	for i := range int32(len(x.key)) {
-		if !x.hasTrait(i, traitAcknowledged) || !x.readsUnknownVersion(i) {
+		if !x.hasFlag(i, flagAcknowledged) || !x.readsUnknownVersion(i) {
 			continue
 		}
 		op := &x.history.Operations[i]
-		version := keyedText{x.key[i], op.readVersion()}
+		version := keyVersionOrValue{x.key[i], op.readVersion()}
 		for _, value := range []string{"", op.readValue()} {
 			if seen[sighting{version, value}] {
 				continue
 			}
-			id := keyedText{version.key, value}
+			id := keyVersionOrValue{version.key, value}
 			seen[sighting{version, value}], u.reads = true, setInMap(u.reads, id, append(u.reads[id], i))
 			if value != "" && len(u.values[version]) < 2 {
 				u.values = setInMap(u.values, version, append(u.values[version], value))
@@ -58,19 +58,19 @@ func (u *unversionedWrites) collectReads(x *historyIndex) {
 // readsUnknownVersion reports whether operation i read a version that no write has, of a key that has unversioned
 // writes.
 func (x *historyIndex) readsUnknownVersion(i int32) bool {
-	if !x.hasTrait(i, traitRead) || x.source[i] != None || x.unversioned.writes[keyedText{key: x.key[i]}] == nil {
+	if !x.hasFlag(i, flagRead) || x.source[i] != None || x.unversioned.writes[keyVersionOrValue{key: x.key[i]}] == nil {
 		return false
 	}
 	version := x.history.Operations[i].readVersion()
 	return version != "" && x.versions.firstWriteOf(x, x.key[i], version) == None
 }
 
-// valueOfRead returns the key of a read and the value that it found: its own, or else the one that other
-// reads had with its version. The value is "" if they had none, or several.
-func (u *unversionedWrites) valueOfRead(x *historyIndex, read int32) keyedText {
+// valueOfRead returns the key of a read and the value that it returned. If the read recorded no value, the value is
+// taken from other reads of the same version, and is "" if those recorded none or disagree.
+func (u *unversionedWrites) valueOfRead(x *historyIndex, read int32) keyVersionOrValue {
 	op := &x.history.Operations[read]
-	found := keyedText{x.key[read], op.readValue()}
-	if values := u.values[keyedText{found.key, op.readVersion()}]; found.text == "" && len(values) == 1 {
+	found := keyVersionOrValue{x.key[read], op.readValue()}
+	if values := u.values[keyVersionOrValue{found.key, op.readVersion()}]; found.text == "" && len(values) == 1 {
 		found.text = values[0]
 	}
 	return found
@@ -80,12 +80,12 @@ func (u *unversionedWrites) valueOfRead(x *historyIndex, read int32) keyedText {
 // cannot be refuted either, suspect is a write that may have created the version; otherwise it is None.
 func (u *unversionedWrites) matchingWrites(x *historyIndex, read int32) (writes []int32, suspect int32) {
 	found := u.valueOfRead(x, read)
-	all := keyedText{key: found.key}
+	all := keyVersionOrValue{key: found.key}
 	blank, someBlank := u.blank[found.key]
 	switch {
-	case found.text != "" && u.writes[found] != nil && !u.hasTooFewWrites(found):
+	case found.text != "" && u.writes[found] != nil && !u.hasMoreVersionsReadThanWritten(found):
 		return u.writes[found], None
-	case u.writes[all] == nil || u.hasTooFewWrites(all):
+	case u.writes[all] == nil || u.hasMoreVersionsReadThanWritten(all):
 	case someBlank:
 		return nil, blank
 	case found.text == "":
@@ -94,13 +94,15 @@ func (u *unversionedWrites) matchingWrites(x *historyIndex, read int32) (writes 
 	return nil, None
 }
 
-// hasTooFewWrites reports whether more versions were read than the writes can have created.
-func (u *unversionedWrites) hasTooFewWrites(id keyedText) bool {
+// hasMoreVersionsReadThanWritten reports whether more unknown versions were read with the key and value id than there
+// are writes without a version that could have created them.
+func (u *unversionedWrites) hasMoreVersionsReadThanWritten(id keyVersionOrValue) bool {
 	return len(u.reads[id]) > len(u.writes[id])
 }
 
-// unattributedReason returns why a level is undecided although it holds without the unattributed reads.
-func (x *historyIndex) unattributedReason() string {
+// unknownSourceWriteReason returns the reason for an undecided verdict in the case that the level holds only after
+// ignoring the reads whose write cannot be determined.
+func (x *historyIndex) unknownSourceWriteReason() string {
 	read := x.unattributed[0]
 	_, write := x.unversioned.matchingWrites(x, read)
 	op := &x.history.Operations[read]
@@ -110,9 +112,9 @@ func (x *historyIndex) unattributedReason() string {
 		"); record the value of writes and reads"
 }
 
-// explainTooFewWrites completes the verdict on a read that is refuted because more versions were read than written, and
-// reports whether that is the case.
-func (x *historyIndex) explainTooFewWrites(v *Verdict, read int32, description string) bool {
+// explainMoreVersionsReadThanWritten reports whether read is invalid because more unknown versions of its key were read
+// than the writes without a version can have created. If so, it adds that explanation to v.
+func (x *historyIndex) explainMoreVersionsReadThanWritten(v *Verdict, read int32, description string) bool {
 	if !x.readsUnknownVersion(read) {
 		return false
 	}
@@ -122,7 +124,7 @@ func (x *historyIndex) explainTooFewWrites(v *Verdict, read int32, description s
 		id.text = ""
 	}
 	writes := u.writes[id]
-	if writes == nil || !u.hasTooFewWrites(id) {
+	if writes == nil || !u.hasMoreVersionsReadThanWritten(id) {
 		return false
 	}
 	list := func(operations []int32) string {

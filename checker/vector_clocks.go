@@ -8,8 +8,9 @@ import (
 // afterAllNodes is a node number that is greater than that of every real node.
 const afterAllNodes = math.MaxInt32
 
-// vectorClock has one component, or slot, for each active session chain (see causalGraph). Node t is in the clock's
-// past if the component for t's chain is greater than t.
+// vectorClock represents a causal past. It has one component, or slot, for each active session (more exactly, each
+// session chain; see causalGraph). It includes transaction t if the component for t's session is greater than t's node
+// number.
 type vectorClock []int32
 
 // vectorClockPass visits the nodes in order and computes their vector clocks. It keeps only live state:
@@ -25,8 +26,8 @@ type vectorClockPass struct {
 	owner []int32 // by slot: the chain that has it at the node being visited
 	width int     // number of slots
 
-	// A row is the clock of a node. With layers = 2 it also holds a second clock for the visitor's own use, which is
-	// inherited only along session order.
+	// Each visited transaction has a row that holds its vector clock. If layers is 2, the row also holds a second clock
+	// for use by the visit function, which is inherited only from the previous transaction of the session.
 	layers int
 	rows   [][]int32
 	free   []int32
@@ -39,8 +40,9 @@ type vectorClockPass struct {
 	calls  int32
 }
 
-// newVectorClockPass prepares a pass. needs returns the earliest node that the visitor will query at node n, or
-// afterAllNodes.
+// newVectorClockPass prepares a pass that computes the vector clocks of g's transactions in topological order. needs(n)
+// returns the earliest transaction that the visit function will look for in the clock of transaction n, or
+// afterAllNodes if there is none.
 func newVectorClockPass(g *causalGraph, layers int, needs func(n int32) int32) *vectorClockPass {
 	n := len(g.transactionAt)
 	if g.scratch == nil {
@@ -57,15 +59,15 @@ func newVectorClockPass(g *causalGraph, layers int, needs func(n int32) int32) *
 	return s
 }
 
-// run calls visit for each node up to the last one that has queries. past is the node's causal past, without the node
-// itself. run returns false if it exceeds the budget.
+// run calls visit for each transaction in topological order, up to the last one whose vector clock is needed. past is
+// the transaction's causal past, without the transaction itself. run returns false if it exceeds the memory limit.
 func (s *vectorClockPass) run(visit func(n int32, past vectorClock)) bool {
 	end, _ := slices.BinarySearch(s.horizon, afterAllNodes)
 	if end == 0 {
 		return true
 	}
 	s.assignSlots(int32(end))
-	s.countClockUsers(int32(end))
+	s.countClockReferences(int32(end))
 	s.passed = make([]int32, len(s.keys))
 	defer func() { s.budget.releaseBytes(s.spent) }()
 	for n := range int32(end) {
@@ -73,9 +75,9 @@ func (s *vectorClockPass) run(visit func(n int32, past vectorClock)) bool {
 		if s.budget.isOutOfMemory() {
 			return false
 		}
-		links := s.linksInto(n)
+		links := s.incomingDependencies(n)
 		for i := range links {
-			if l := &links[i]; l.kind.isCausal() && l.from != None && !s.isDefinitelyInPast(past, l.from) {
+			if l := &links[i]; l.kind.isCausal() && l.from != None && !s.isDefinitelyInCausalPast(past, l.from) {
 				past.join(s.clockOf(l.from))
 			}
 		}
@@ -121,13 +123,13 @@ func (s *vectorClockPass) assignSlots(end int32) {
 	s.owner, s.taken = filledWithNone(s.width), make([]int32, s.width)
 }
 
-func (s *vectorClockPass) countClockUsers(end int32) {
+func (s *vectorClockPass) countClockReferences(end int32) {
 	for n := range end {
 		s.users[n] = 1 // itself
 		if before := s.before[n]; before != None {
 			s.users[before]++
 		}
-		for _, l := range s.linksInto(n) {
+		for _, l := range s.incomingDependencies(n) {
 			if l.kind.isCausal() && l.from != None {
 				s.users[l.from]++
 			}
@@ -141,19 +143,19 @@ func (s *vectorClockPass) inheritClock(n int32) vectorClock {
 	before := s.before[n]
 	switch {
 	case before == None:
-		s.row[n] = s.allocateClockRow()
+		s.row[n] = s.allocateClock()
 		clear(s.rows[s.row[n]])
 	case s.users[before] == 1:
 		s.row[n] = s.row[before]
 	default:
-		s.row[n] = s.allocateClockRow()
+		s.row[n] = s.allocateClock()
 		copy(s.rows[s.row[n]], s.rows[s.row[before]])
 		s.users[before]--
 	}
 	return s.clockOf(n)
 }
 
-func (s *vectorClockPass) allocateClockRow() int32 {
+func (s *vectorClockPass) allocateClock() int32 {
 	if len(s.free) == 0 {
 		size, count := s.layers*s.width, min(8+len(s.rows)/4, 256)
 		block := make([]int32, size*count)
@@ -176,7 +178,8 @@ func (s *vectorClockPass) releaseClock(n int32) {
 	}
 }
 
-// clockOf returns the clock of the node being visited, or of one that it has a causal link to.
+// clockOf returns the vector clock of transaction n, which must be the one being visited or a direct causal dependency
+// of it.
 func (s *vectorClockPass) clockOf(n int32) vectorClock { return s.rows[s.row[n]][:s.width] }
 
 // auxiliaryClock returns the second clock of the node being visited, which is reserved for the visit function.
@@ -189,19 +192,22 @@ func (c vectorClock) join(other vectorClock) {
 	}
 }
 
-// isInPast reports whether node t is in the causal past of clock c. t must contain a write, and must not be earlier
-// than the nodes that were announced to newVectorClockPass.
-func (s *vectorClockPass) isInPast(c vectorClock, t int32) bool { return c[s.slot[s.chain[t]]] > t }
+// isInCausalPast reports whether vector clock c includes transaction t. t must contain a write, and must not be earlier
+// than the transactions returned by the needs function of newVectorClockPass.
+func (s *vectorClockPass) isInCausalPast(c vectorClock, t int32) bool {
+	return c[s.slot[s.chain[t]]] > t
+}
 
-// isDefinitelyInPast is like isInPast, but accepts any node. It may return false for a node that is in the past but is
-// too early to be tracked.
-func (s *vectorClockPass) isDefinitelyInPast(c vectorClock, t int32) bool {
+// isDefinitelyInCausalPast is like isInCausalPast, but accepts any node. It may return false for a node that is in the
+// past but is too early to be tracked.
+func (s *vectorClockPass) isDefinitelyInCausalPast(c vectorClock, t int32) bool {
 	slot := s.slot[s.chain[t]]
 	return slot != None && s.owner[slot] == s.chain[t] && c[slot] > t
 }
 
-// eachLastWriter calls found with each session chain's last writer of key in the past of c. It skips writers before the
-// node from and, if except is not nil, those in the past of except. n is the current node.
+// eachLastWriter calls found, for each session, with its last transaction that writes key and is included in vector
+// clock c. It skips transactions numbered below from and, if except is not nil, those that the clock except includes. n
+// is the transaction being visited.
 func (s *vectorClockPass) eachLastWriter(n, key, from int32, c, except vectorClock, found func(t int32)) {
 	writers := s.writersOf(key)
 	passed := int(s.passed[key])
@@ -212,7 +218,7 @@ func (s *vectorClockPass) eachLastWriter(n, key, from int32, c, except vectorClo
 	longerThan := func(count int) bool { return passed > count && writers[passed-1-count] >= from }
 	slots := s.width
 	if except != nil && longerThan(s.width/4) {
-		slots, from = c.slotsAheadOf(except, from)
+		slots, from = c.countComponentsAheadOf(except, from)
 	}
 	if longerThan(8 * slots) {
 		s.binarySearchLastWriters(key, from, c, except, found)
@@ -228,9 +234,9 @@ func (s *vectorClockPass) eachLastWriter(n, key, from int32, c, except vectorClo
 	}
 }
 
-// slotsAheadOf returns the number of slots in which c is ahead of other, and the earliest node that may be in c's past
-// but not in other's, or from if that is later.
-func (c vectorClock) slotsAheadOf(other vectorClock, from int32) (slots int, earliest int32) {
+// countComponentsAheadOf returns the number of components in which c is greater than other. It also returns the
+// earliest transaction that c may include and other does not, or from if that is later.
+func (c vectorClock) countComponentsAheadOf(other vectorClock, from int32) (slots int, earliest int32) {
 	earliest = afterAllNodes
 	for i, component := range other {
 		if c[i] > component {
@@ -242,7 +248,7 @@ func (c vectorClock) slotsAheadOf(other vectorClock, from int32) (slots int, ear
 
 // binarySearchLastWriters implements eachLastWriter by binary search, for a key with too many writers to scan.
 func (s *vectorClockPass) binarySearchLastWriters(key, from int32, c, except vectorClock, found func(t int32)) {
-	sorted := s.writersByChain(key)
+	sorted := s.writersSortedBySession(key)
 	for slot, chain := range s.owner {
 		least := from
 		if except != nil {
@@ -262,8 +268,8 @@ func (s *vectorClockPass) binarySearchLastWriters(key, from int32, c, except vec
 // later.
 type causalPastQuery struct{ earlier, later int32 }
 
-// evaluatePastQueries evaluates all queries in one clock pass. ok is false if it exceeds the budget.
-func (g *causalGraph) evaluatePastQueries(queries []causalPastQuery) (yes []bool, ok bool) {
+// evaluateCausalPastQueries evaluates all queries in one clock pass. ok is false if it exceeds the budget.
+func (g *causalGraph) evaluateCausalPastQueries(queries []causalPastQuery) (yes []bool, ok bool) {
 	yes = make([]bool, len(queries))
 	first, next := filledWithNone(len(g.transactionAt)), make([]int32, len(queries))
 	for i, q := range queries {
@@ -282,7 +288,7 @@ func (g *causalGraph) evaluatePastQueries(queries []causalPastQuery) (yes []bool
 	})
 	return yes, s.run(func(n int32, past vectorClock) {
 		for i := first[n]; i != None; i = next[i] {
-			yes[i] = s.isInPast(past, queries[i].earlier)
+			yes[i] = s.isInCausalPast(past, queries[i].earlier)
 		}
 	})
 }

@@ -22,7 +22,8 @@ func (s Status) String() string {
 	return "undecided"
 }
 
-// Rule is the pattern of Bouajjani et al. that a history contains. The zero value means none.
+// Rule identifies the kind of violation found in a history, using the names of the bad patterns of Bouajjani et al.
+// (POPL 2017) where they exist. The zero value means none.
 type Rule uint8
 
 // The five patterns that causal convergence excludes, in the order in which they are reported when a
@@ -35,7 +36,7 @@ const (
 	CyclicCF                        // no order of the writes satisfies all reads
 )
 
-// The patterns of other levels, of transactions and of lists.
+// The kinds of violations that are specific to levels other than causal convergence, to transactions, or to lists.
 const (
 	IntermediateRead  Rule = iota + CyclicCF + 1 // a read of a version that its own transaction replaced
 	InternalRead                                 // a transaction misses its own last write
@@ -84,7 +85,8 @@ func (r Rule) String() string {
 // none.
 type Guarantee uint8
 
-// The guarantees. The first four are distinguished by the path from the overwriting write to the read.
+// The guarantees that a violation can break. The first four are the session guarantees; which of them a stale read
+// breaks depends on how the newer write became visible to the read.
 const (
 	ReadYourWrites    Guarantee = iota + 1 // the session itself had written the newer version
 	MonotonicReads                         // the session itself had read the newer version
@@ -176,9 +178,9 @@ type Edge struct {
 	From, To int // indices into History.Operations; From may be None, the initial state
 	Kind     EdgeKind
 
-	// For a Conflict: the read that forces the edge (it returned To while it had From in its causal
-	// past), the key of all three, and the path from From to Read. For ListOrder, Read is
-	// the read that shows the order. Otherwise None and empty.
+	// Read, Key and Past give the evidence for an edge. For a Conflict edge, Read is the read that returned To although
+	// From was in its causal past, Key is the key of all three operations, and Past is the path from From to Read. For
+	// a ListOrder edge, Read is the read that shows the order. Otherwise Read is None, and Key and Past are empty.
 	Read int
 	Key  string
 	Past []Edge
@@ -198,9 +200,9 @@ type Verdict struct {
 	// Newer to Read; for CyclicCO and CyclicCF a cycle that ends where it starts; for ThinAirRead empty.
 	Edges []Edge
 
-	// Read returned Stale although Newer, a write of the same key, was in its causal past. Indices into
-	// History.Operations. Stale is None when it is the initial state. ThinAirRead has only Read, the
-	// cycles have none of them (None).
+	// Read, Stale and Newer describe a stale read, as indices into History.Operations: Read returned the write Stale
+	// although Newer, a write of the same key, was in its causal past. Stale is None for the initial state. For
+	// ThinAirRead only Read is set, and for a cycle all three are None.
 	Read, Stale, Newer int
 
 	// Witness lists the operations that show the violation, in ascending order, for every rule.

@@ -10,8 +10,8 @@ type versionTable struct {
 	deletions  map[int32][]int32 // by key: None for the initial state, and then all deletions
 }
 
-// keyedText is a version or a value of a key.
-type keyedText struct {
+// keyVersionOrValue is a version or a value of a key.
+type keyVersionOrValue struct {
 	key  int32
 	text string
 }

@@ -40,10 +40,10 @@ func (g *causalGraph) clearestStaleReadVerdict(level Level, found []staleReadCan
 // explainStaleRead returns the shortest witness that a read is stale.
 func (f *pathFinder) explainStaleRead(l *dependencyLink) Verdict {
 	q := pathQuery{start: f.nodeOf(l.operation), target: l.from, floor: max(l.from, 0), stale: l}
-	if f.hasTrait(l.operation, traitList) {
+	if f.hasFlag(l.operation, flagList) {
 		q.target = None
 	}
-	older, seen := f.shortestPath(q).splitAtTurn()
+	older, seen := f.shortestPath(q).splitAtWaypoint()
 	newer := f.writeOf(seen[0].from, l.key)
 	return f.staleReadVerdict(l, newer, f.pathToEdges(older, l.origin, newer), f.pathToEdges(seen, newer, l.operation))
 }
@@ -53,14 +53,14 @@ func (f *pathFinder) explainBrokenGuarantee(level Level, s staleReadCandidate) V
 	l, t := s.read, s.writer
 	n, newer := f.nodeOf(l.operation), f.writeOf(t, l.key)
 	var older witnessPath
-	if l.from != None && !f.hasTrait(l.operation, traitList) {
+	if l.from != None && !f.hasFlag(l.operation, flagList) {
 		older = f.shortestPath(pathQuery{start: t, target: l.from, floor: l.from})
 	}
 	q := pathQuery{start: n, target: t, floor: t, leave: func(by *dependencyLink) bool {
 		if level == LevelMonotonicReads {
 			return by.from == t && by.key == l.key && by.kind != linkToken && f.nodeOf(by.operation) != n
 		}
-		return f.propagatesWrites(level, by, f.sessionOf(t)) &&
+		return f.makesSessionWritesVisible(level, by, f.sessionOf(t)) &&
 			(by.from != t || level != LevelMonotonicWrites || f.wrote[t] > 1)
 	}}
 	seen := witnessPath{{from: t, to: n}}
@@ -72,8 +72,9 @@ func (f *pathFinder) explainBrokenGuarantee(level Level, s staleReadCandidate) V
 	return v
 }
 
-// staleReadVerdict returns the verdict on a stale read. older is the path from its source to the write newer, and is
-// empty for the initial state and for lists. seen is the path from newer to the read.
+// staleReadVerdict returns the verdict on the stale read l, which missed the write newer. older is the path from the
+// write that l returned to newer, and is empty for the initial state and for lists. seen is the path from newer to the
+// read.
 func (g *causalGraph) staleReadVerdict(l *dependencyLink, newer int32, older, seen []Edge) Verdict {
 	v := newViolation(WriteCORead, g.violatedGuarantee(seen, l.key))
 	v.Read, v.Stale, v.Newer = int(l.operation), int(l.origin), int(newer)
@@ -87,7 +88,8 @@ func (g *causalGraph) staleReadVerdict(l *dependencyLink, newer int32, older, se
 	return v
 }
 
-// violatedGuarantee determines the violated guarantee from the shape of the path from a write to a read of its key.
+// violatedGuarantee returns the guarantee that a stale read of key breaks, such as read your writes. It derives this
+// from the kinds of edges in seen, the path from the missed write to the read.
 func (g *causalGraph) violatedGuarantee(seen []Edge, key int32) Guarantee {
 	rest := seen
 	inSession := func(e Edge) bool { return e.Kind == SessionOrder }
@@ -138,7 +140,7 @@ func (g *causalGraph) causalCycleVerdict() Verdict {
 }
 
 // conflictCycleVerdict returns a violation with the smallest cycle that one of the given conflicts closes.
-func (o *conflictGraph) conflictCycleVerdict(level Level, component []int32, cyclic []conflictArc) Verdict {
+func (o *conflictGraph) conflictCycleVerdict(level Level, component []int32, cyclic []writeConflictEdge) Verdict {
 	best, size := newViolation(CyclicCF, Cycle), 0
 	f := newPathFinder(o)
 	for _, c := range cyclic {
@@ -168,15 +170,15 @@ func (o *conflictGraph) conflictCycleVerdict(level Level, component []int32, cyc
 // visibilityPath returns the edges that make a write visible to a read at the given level.
 func (f *pathFinder) visibilityPath(level Level, write, read int32) []Edge {
 	if level != CausalConvergence {
-		f.visits += int64(len(f.linksOf(f.transaction[read])))
+		f.visits += int64(len(f.dependenciesOf(f.transaction[read])))
 		return f.directVisibilityPath(level, write, read)
 	}
 	t := f.nodeOf(write)
 	return f.pathToEdges(f.shortestPath(pathQuery{start: f.nodeOf(read), target: t, floor: t}), write, read)
 }
 
-// classifyCycle returns a more specific guarantee than Cycle if all conflicts in edges come from the reads of one
-// transaction.
+// classifyCycle returns FracturedRead or NonRepeatableRead if all Conflict edges of the cycle come from such reads in
+// one transaction. Otherwise it returns Cycle.
 func (g *causalGraph) classifyCycle(edges []Edge) Guarantee {
 	name, reader := Cycle, int32(None)
 	for _, e := range edges {
@@ -223,8 +225,8 @@ func (g *causalGraph) withWitness(v Verdict) Verdict {
 	}
 	shown := make(map[int32]bool)
 	for _, i := range v.Witness {
-		if t := g.transaction[i]; g.isAcknowledged(t) && g.hasTrait(int32(i), traitRead) {
-			for _, l := range g.linksOf(t) {
+		if t := g.transaction[i]; g.isAcknowledged(t) && g.hasFlag(int32(i), flagRead) {
+			for _, l := range g.dependenciesOf(t) {
 				if l.operation == int32(i) && l.origin != None && l.kind <= linkListElement {
 					shown[g.transaction[l.origin]] = true
 				}

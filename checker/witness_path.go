@@ -2,9 +2,10 @@ package checker
 
 import "slices"
 
-// pathFinder finds shortest paths backwards along session order, links and conflicts. It measures length as a reader of
-// the witness would: consecutive session order edges count as one. A node is reached in up to four states: by session
-// order or not, and before or after the path has passed its turning point (see pathQuery).
+// pathFinder finds the shortest dependency paths for the witness of a violation. It searches backwards along session
+// order, dependency links and conflict edges, and counts consecutive session order edges as one, because the
+// explanation shows them as one. A transaction is reached in up to four states: by session order or not, and before or
+// after the path has passed its waypoint (see pathQuery).
 type pathFinder struct {
 	*conflictGraph
 	hops        []pathSearchEntry
@@ -14,31 +15,32 @@ type pathFinder struct {
 	visits      int64   // entries and links visited in all searches so far
 }
 
-// pathSearchEntry is a node that was reached, with the edge that leads from it to its parent: a link, a conflict,
-// or else session order.
+// pathSearchEntry is a transaction that the breadth-first search has reached, with the edge that leads from it to its
+// parent entry: a dependency link, a conflict edge, or session order if neither is set.
 type pathSearchEntry struct {
-	node, parent int32 // parent indexes pathFinder.hops, or None for the start
-	link         *dependencyLink
-	conflict     int32 // or None
-	turned       bool
+	node, parent   int32 // parent indexes pathFinder.hops, or None for the start
+	link           *dependencyLink
+	conflict       int32 // or None
+	passedWaypoint bool
 }
 
 func (h pathSearchEntry) isSessionOrderEdge() bool {
 	return h.link == nil && h.conflict == None && h.parent != None
 }
 
-// pathQuery specifies the path that pathFinder.shortestPath must find. Some queries require the path to pass a certain
-// write or link, which is called its turning point.
+// pathQuery specifies the path that pathFinder.shortestPath must find. Some queries require the path to pass through a
+// certain write or dependency link, which is called its waypoint.
 type pathQuery struct {
 	start, target int32
 	floor         int32 // the path has no node before this one
 
-	// stale, if not nil, is a read of start. The path must then pass through a write that overwrites the read's source,
-	// which is its turning point. If target is None, the path ends at that write.
+	// stale, if not nil, is a stale read in the transaction start. The path must then pass through a write that
+	// overwrites the version that was read, and this write is its waypoint. If target is None, the path ends at that
+	// write.
 	stale *dependencyLink
 
-	// leave, if not nil, selects the links by which the path may leave the session of start. The path must then take
-	// such a link, which is its turning point.
+	// leave, if not nil, selects the dependency links by which the path may leave the session of the transaction start.
+	// The path must then take such a link, and this link is its waypoint.
 	leave func(l *dependencyLink) bool
 
 	follow    func(n int32, l *dependencyLink) bool // the links to follow; nil for the causal ones
@@ -46,16 +48,16 @@ type pathQuery struct {
 	component []int32                               // if not nil, stay in the component of start
 }
 
-// witnessPath lists the steps from the target of a pathQuery to its start. Consecutive steps in session order are
-// merged, except at the turning point.
+// witnessPath is a dependency path from the target of a pathQuery to its start. Consecutive steps in session order are
+// merged, except at the write or link that the query requires the path to pass through.
 type witnessPath []pathStep
 
 // pathStep is an edge between two nodes.
 type pathStep struct {
-	from, to int32
-	link     *dependencyLink
-	conflict *conflictArc
-	turned   bool
+	from, to       int32
+	link           *dependencyLink
+	conflict       *writeConflictEdge
+	passedWaypoint bool
 }
 
 func newPathFinder(o *conflictGraph) *pathFinder {
@@ -78,7 +80,7 @@ func (f *pathFinder) shortestPath(q pathQuery) witnessPath {
 					continue
 				}
 			}
-			f.visits += 1 + int64(len(f.linksInto(f.hops[at].node)))
+			f.visits += 1 + int64(len(f.incomingDependencies(f.hops[at].node)))
 			f.budget.chargeSteps(2)
 			f.queuePredecessors(&q, at)
 		}
@@ -89,14 +91,14 @@ func (f *pathFinder) shortestPath(q pathQuery) witnessPath {
 
 func (f *pathFinder) hasReachedTarget(q *pathQuery, h pathSearchEntry) bool {
 	if q.target == None {
-		return f.mayOverwriteSource(q, h.node)
+		return f.mayOverwriteVersionRead(q, h.node)
 	}
-	return h.node == q.target && (h.turned || q.stale == nil && q.leave == nil)
+	return h.node == q.target && (h.passedWaypoint || q.stale == nil && q.leave == nil)
 }
 
-// mayOverwriteSource reports whether node n writes the key of the query's stale read, and follows the write that the
-// read returned in node order.
-func (f *pathFinder) mayOverwriteSource(q *pathQuery, n int32) bool {
+// mayOverwriteVersionRead reports whether transaction n may have overwritten the version that the stale read q.stale
+// returned: it writes the same key, and comes later in topological order.
+func (f *pathFinder) mayOverwriteVersionRead(q *pathQuery, n int32) bool {
 	return q.stale != nil && n > q.stale.from && n != q.start && f.wrote[n] > 0 && f.writesKey(n, q.stale.key)
 }
 
@@ -110,7 +112,7 @@ func (f *pathFinder) markVisited(h pathSearchEntry) bool {
 
 func (h pathSearchEntry) stateIndex() int {
 	state := 4 * int(h.node)
-	if h.turned {
+	if h.passedWaypoint {
 		state += 2
 	}
 	if h.isSessionOrderEdge() {
@@ -121,21 +123,22 @@ func (h pathSearchEntry) stateIndex() int {
 
 // queuePredecessors queues the predecessors of the search entry with index at.
 func (f *pathFinder) queuePredecessors(q *pathQuery, at int32) {
-	n, turned := f.hops[at].node, f.hops[at].turned
-	f.queueIfAllowed(q, pathSearchEntry{node: f.before[n], parent: at, conflict: None, turned: turned})
-	links := f.linksInto(n)
+	n, passedWaypoint := f.hops[at].node, f.hops[at].passedWaypoint
+	f.queueIfAllowed(q, pathSearchEntry{node: f.before[n], parent: at, conflict: None, passedWaypoint: passedWaypoint})
+	links := f.incomingDependencies(n)
 	for i := range links {
 		l := &links[i]
 		follows := l.from != None && (q.follow == nil && l.kind.isCausal() || q.follow != nil && q.follow(n, l))
-		if follows && (q.leave == nil || turned || q.leave(l)) {
+		if follows && (q.leave == nil || passedWaypoint || q.leave(l)) {
 			f.queueIfAllowed(q, pathSearchEntry{
-				node: l.from, parent: at, link: l, conflict: None, turned: turned || q.leave != nil,
+				node: l.from, parent: at, link: l, conflict: None, passedWaypoint: passedWaypoint || q.leave != nil,
 			})
 		}
 	}
 	if q.conflicts {
 		for c := f.latest[n]; c != None; c = f.conflicts[c].next {
-			f.queueIfAllowed(q, pathSearchEntry{node: f.conflicts[c].from, parent: at, conflict: c, turned: turned})
+			f.queueIfAllowed(q, pathSearchEntry{node: f.conflicts[c].from, parent: at, conflict: c,
+				passedWaypoint: passedWaypoint})
 		}
 	}
 }
@@ -145,8 +148,8 @@ func (f *pathFinder) queueIfAllowed(q *pathQuery, h pathSearchEntry) {
 		return
 	}
 	f.enqueue(h)
-	if !h.turned && f.mayOverwriteSource(q, f.hops[h.parent].node) {
-		h.turned = true
+	if !h.passedWaypoint && f.mayOverwriteVersionRead(q, f.hops[h.parent].node) {
+		h.passedWaypoint = true
 		f.enqueue(h)
 	}
 }
@@ -157,7 +160,7 @@ func (f *pathFinder) enqueue(h pathSearchEntry) {
 	}
 	parent, number := f.hops[h.parent], int32(len(f.hops))
 	f.hops = append(f.hops, h)
-	if h.isSessionOrderEdge() && parent.isSessionOrderEdge() && h.turned == parent.turned {
+	if h.isSessionOrderEdge() && parent.isSessionOrderEdge() && h.passedWaypoint == parent.passedWaypoint {
 		f.layer = append(f.layer, number)
 	} else {
 		f.next = append(f.next, number)
@@ -167,12 +170,12 @@ func (f *pathFinder) enqueue(h pathSearchEntry) {
 func (f *pathFinder) buildPath(at int32) (p witnessPath) {
 	joinable := false
 	for h := f.hops[at]; h.parent != None; h = f.hops[h.parent] {
-		s := pathStep{from: h.node, to: f.hops[h.parent].node, link: h.link, turned: h.turned}
+		s := pathStep{from: h.node, to: f.hops[h.parent].node, link: h.link, passedWaypoint: h.passedWaypoint}
 		if h.conflict != None {
 			c := f.conflicts[h.conflict]
 			s.conflict = &c
 		}
-		if joinable && h.isSessionOrderEdge() && p[len(p)-1].turned == h.turned {
+		if joinable && h.isSessionOrderEdge() && p[len(p)-1].passedWaypoint == h.passedWaypoint {
 			p[len(p)-1].to = s.to
 		} else {
 			p = append(p, s)
@@ -182,9 +185,10 @@ func (f *pathFinder) buildPath(at int32) (p witnessPath) {
 	return p
 }
 
-// splitAtTurn returns the steps before and after the turning point of a path (see pathQuery).
-func (p witnessPath) splitAtTurn() (before, after witnessPath) {
-	turn := slices.IndexFunc(p, func(s pathStep) bool { return !s.turned })
+// splitAtWaypoint splits a path at its waypoint, which is the write or dependency link that its pathQuery required it
+// to pass through.
+func (p witnessPath) splitAtWaypoint() (before, after witnessPath) {
+	turn := slices.IndexFunc(p, func(s pathStep) bool { return !s.passedWaypoint })
 	return p[:turn], p[turn:]
 }
 
@@ -224,7 +228,7 @@ func (l *dependencyLink) toEdge() Edge {
 	return e
 }
 
-func (g *causalGraph) conflictEdge(c conflictArc) Edge {
+func (g *causalGraph) conflictEdge(c writeConflictEdge) Edge {
 	key := g.key[c.read]
 	return Edge{
 		From: int(g.writeOf(c.from, key)), To: int(g.writeOf(c.to, key)), Kind: Conflict,

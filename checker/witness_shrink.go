@@ -2,10 +2,10 @@ package checker
 
 import "slices"
 
-// excerpt returns the given transactions, which must be ascending, as a separate history, along with the original index
-// of each operation. Each version is renamed after its write, which preserves the current assignment of writes to
+// subhistory returns the given transactions, which must be ascending, as a separate history, along with the original
+// index of each operation. Each version is renamed after its write, which preserves the current assignment of writes to
 // reads. Reads and list elements whose writes are not among the transactions are dropped.
-func (x *historyIndex) excerpt(transactions []int32) (h History, originals []int) {
+func (x *historyIndex) subhistory(transactions []int32) (h History, originals []int) {
 	kept := func(operation int32) bool {
 		_, found := slices.BinarySearch(transactions, x.transaction[operation])
 		return found
@@ -14,7 +14,7 @@ func (x *historyIndex) excerpt(transactions []int32) (h History, originals []int
 	sessions := make(map[int]int)
 	h.Operations = make([]Operation, 0, len(transactions))
 	for _, t := range transactions {
-		links := x.linksOf(t)
+		links := x.dependenciesOf(t)
 		for i := range x.operationsOf(t) {
 			op := x.history.Operations[i]
 			if _, known := sessions[op.Session]; !known {
@@ -36,7 +36,7 @@ func (x *historyIndex) excerpt(transactions []int32) (h History, originals []int
 				}
 			}
 			switch {
-			case op.Kind == ReadList && x.hasTrait(i, traitRead):
+			case op.Kind == ReadList && x.hasFlag(i, flagRead):
 				var elements []string
 				for element := range op.List.All() {
 					if w := x.versions.firstWriteOf(x, x.key[i], element); w != None && kept(w) {
@@ -71,8 +71,8 @@ type witnessShrinker struct {
 	left  int // remaining number of operations that it may check
 }
 
-// minimizeWitness returns v with a minimal witness, as far as the effort limit allows. A path to a stale read is
-// already a shortest one.
+// minimizeWitness returns v with a witness from which no transaction can be removed, as far as the effort limit allows.
+// The witness of a stale read is left unchanged, because it is already a shortest path.
 func (g *causalGraph) minimizeWitness(level Level, v Verdict) Verdict {
 	return g.minimizeWitnessWithin(level, v, witnessEffort/2)
 }
@@ -118,14 +118,14 @@ func (s *witnessShrinker) findViolatingRange(n int32) []int32 {
 
 // violatesLevel reports whether the transactions violate the level by themselves, and if so saves the verdict.
 func (s *witnessShrinker) violatesLevel(transactions []int32) bool {
-	h, originals := s.excerpt(transactions)
+	h, originals := s.subhistory(transactions)
 	s.left -= len(originals) + 1
 	s.budget.chargeSteps(30 * len(originals))
 	x, err := newHistoryIndex(h)
 	if err != nil {
 		return false
 	}
-	if x.buildLinks(s.budget.limits); x.unsupported != "" {
+	if x.buildDependencies(s.budget.limits); x.unsupported != "" {
 		return false
 	}
 	g := newCausalGraph(x, newBudget(x, s.budget.limits))
@@ -148,7 +148,8 @@ func (x *historyIndex) transactionsOf(operations []int) (transactions []int32) {
 	return slices.Compact(transactions)
 }
 
-// withOriginalIndices returns the verdict on an excerpt in terms of the original operations.
+// withOriginalIndices translates the operation indices in v, a verdict on a subset of the history, to indices into the
+// whole history.
 func (v Verdict) withOriginalIndices(originals []int) Verdict {
 	original := func(i *int) {
 		if *i != None {

@@ -1,8 +1,8 @@
 package checker
 
-// conflictArc orders two writers of one key: node from must precede node to, because a read returned the write of to
-// although it also saw the write of from.
-type conflictArc struct {
+// writeConflictEdge orders two transactions that write the same key. The transaction from must precede the transaction
+// to, because a read returned the later one's write although it also saw the earlier one's.
+type writeConflictEdge struct {
 	from, to int32
 	read     int32 // an operation
 	next     int32 // the next conflict into the same node, or None
@@ -12,7 +12,7 @@ type conflictArc struct {
 // dependency links, conflicts are stored by target, since the reversed graph has the same cycles.
 type conflictGraph struct {
 	*causalGraph
-	conflicts []conflictArc
+	conflicts []writeConflictEdge
 	latest    []int32 // by node: the latest conflict into it, or None
 	target    []int32 // by node: where the latest conflict from it leads, or None
 }
@@ -27,7 +27,7 @@ func (o *conflictGraph) addConflict(t int32, l *dependencyLink) {
 	if o.target[t] == l.from || o.budget.isOutOfMemory() {
 		return
 	}
-	o.conflicts = append(o.conflicts, conflictArc{from: t, to: l.from, read: l.operation, next: o.latest[l.from]})
+	o.conflicts = append(o.conflicts, writeConflictEdge{from: t, to: l.from, read: l.operation, next: o.latest[l.from]})
 	o.latest[l.from], o.target[t] = int32(len(o.conflicts)-1), l.from
 	o.budget.chargeBytes(conflictBytes)
 }
@@ -36,13 +36,14 @@ func (o *conflictGraph) releaseMemory() {
 	o.budget.releaseBytes(conflictBytes * int64(len(o.conflicts)))
 }
 
-// cycleRegions holds the ranges of nodes that can contain a cycle: those spanned by a conflict that points against the
-// node order. After mergeOverlaps, each element is the start of that node's region, or None. It is nil while there are
-// no regions.
-type cycleRegions []int32
+// possibleCycleRanges holds the ranges of transactions, in topological order, that can contain a cycle: those spanned
+// by a write-order constraint that points backwards. After mergeOverlaps, it maps each transaction to the start of its
+// range, or None. It is nil while there are no ranges.
+type possibleCycleRanges []int32
 
-// addBackwardConflict records the range spanned by a conflict from the node last to the earlier node first.
-func (r *cycleRegions) addBackwardConflict(g *causalGraph, first, last int32) {
+// addBackwardEdge records the range of transactions from first to last, because a write-order constraint points
+// backwards from last to first and may close a cycle there.
+func (r *possibleCycleRanges) addBackwardEdge(g *causalGraph, first, last int32) {
 	if *r == nil {
 		*r = filledWithNone(len(g.transactionAt))
 	}
@@ -50,7 +51,7 @@ func (r *cycleRegions) addBackwardConflict(g *causalGraph, first, last int32) {
 }
 
 // mergeOverlaps joins overlapping ranges.
-func (r cycleRegions) mergeOverlaps() {
+func (r possibleCycleRanges) mergeOverlaps() {
 	start, end := int32(None), int32(None)
 	for n := range int32(len(r)) {
 		if n > end {
@@ -62,9 +63,10 @@ func (r cycleRegions) mergeOverlaps() {
 	}
 }
 
-// findCyclicConflicts returns the strongly connected component of each node in the regions, and the conflicts that lie
-// on a cycle and point against the node order. Every cycle contains such a conflict.
-func (o *conflictGraph) findCyclicConflicts(spans cycleRegions) (component []int32, cyclic []conflictArc) {
+// findCyclicConflicts returns the strongly connected component of each transaction in the ranges spans, and the
+// write-order constraints that lie on a cycle and point backwards in topological order. Every cycle contains such a
+// constraint.
+func (o *conflictGraph) findCyclicConflicts(spans possibleCycleRanges) (component []int32, cyclic []writeConflictEdge) {
 	n := len(o.transactionAt)
 	t := tarjanSearch{conflictGraph: o, spans: spans, component: make([]int32, n), low: make([]int32, n)}
 	for _, c := range o.conflicts {
@@ -85,7 +87,7 @@ func (o *conflictGraph) findCyclicConflicts(spans cycleRegions) (component []int
 // explicit stack instead of recursion.
 type tarjanSearch struct {
 	*conflictGraph
-	spans     cycleRegions
+	spans     possibleCycleRanges
 	component []int32 // by node: its component, from 1; 0 = none yet
 	low       []int32 // by node: the earliest visit that it reaches, from 1; 0 = not visited
 	visits    int32
@@ -107,9 +109,10 @@ func (t *tarjanSearch) pushNode(n int32) {
 	t.frames = append(t.frames, tarjanFrame{node: n, visit: t.visits, link: -1, conflict: t.latest[n]})
 }
 
-// nextPredecessor returns the next predecessor of a frame's node in its region, or None after the last.
+// nextPredecessor returns the next unvisited predecessor of the transaction f.node that lies in the same range of
+// t.spans, or None after the last.
 func (t *tarjanSearch) nextPredecessor(f *tarjanFrame) int32 {
-	links, start := t.linksInto(f.node), t.spans[f.node]
+	links, start := t.incomingDependencies(f.node), t.spans[f.node]
 	for {
 		var next int32
 		switch {

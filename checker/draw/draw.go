@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNoWitness is returned for a verdict or an anomaly that names no operations.
-var ErrNoWitness = errors.New("draw: there is no witness")
+var ErrNoWitness = errors.New("draw: nothing to draw, because the verdict or anomaly names no violating operations")
 
 // Verdict writes an HTML page that shows a violated verdict. h must be the history that was checked. The error is
 // ErrNoWitness, checker.ErrForeign or the writer's error.
@@ -69,7 +69,8 @@ type witness struct {
 	operations      []int
 }
 
-// arrows returns the edges and their Past edges, each once. The ends of the arrows are indices into the history.
+// arrows returns one arrow for each distinct edge of the witness, including the nested edges in Edge.Past. The ends of
+// the arrows are indices into the history.
 func (w witness) arrows() []picture.Arrow {
 	var arrows []picture.Arrow
 	known := make(map[[2]int]bool)
@@ -169,7 +170,8 @@ func buildDiagram(h checker.History, wit witness) (*picture.Diagram, error) {
 	return d, nil
 }
 
-// readsFromArrows returns an arrow to each read from its write, unless the witness has it.
+// readsFromArrows returns an arrow from each write to the shown reads that returned it, except for the arrows that are
+// already in witness.
 func (s *operationSelection) readsFromArrows(witness []picture.Arrow) []picture.Arrow {
 	var arrows []picture.Arrow
 	for _, read := range s.shown {

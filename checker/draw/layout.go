@@ -23,10 +23,10 @@ func layOutPoints(d *picture.Diagram, h checker.History, shown []int) bool {
 		return i != checker.None && h.Operations[i].Invoked == 0 && h.Operations[i].Returned == 0
 	}
 	if slices.ContainsFunc(shown, untimed) {
-		placeByArrows(d)
+		positionByDependencies(d)
 		return false
 	}
-	placeByTimes(d, h, shown)
+	positionByTimes(d, h, shown)
 	return true
 }
 
@@ -47,8 +47,8 @@ func displayTime(op *checker.Operation) int64 {
 	return max(op.Invoked, op.Returned)
 }
 
-// placeByTimes positions the points so that all requests and responses are in time order.
-func placeByTimes(d *picture.Diagram, h checker.History, shown []int) {
+// positionByTimes positions the points so that all requests and responses are in time order.
+func positionByTimes(d *picture.Diagram, h checker.History, shown []int) {
 	const request, point, response = 0, 1, 2
 	type mark struct {
 		time        int64
@@ -98,9 +98,10 @@ func placeByTimes(d *picture.Diagram, h checker.History, shown []int) {
 	}
 }
 
-// placeByArrows puts each point after the one before it on its line, and after the beginnings of
-// the solid arrows that lead to it. Where these form a cycle, the history's order decides.
-func placeByArrows(d *picture.Diagram) {
+// positionByDependencies positions the points of a history without times. Each point comes after the previous point of
+// its session, and after the start of each solid arrow that leads to it. If these constraints form a cycle, the order
+// of the history decides.
+func positionByDependencies(d *picture.Diagram) {
 	type bound struct {
 		point    int
 		distance float64

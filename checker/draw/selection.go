@@ -37,7 +37,7 @@ func selectOperations(h checker.History, steps []int) *operationSelection {
 	s.addNeighbours()
 	s.addSourceWrites()
 	s.shown = s.sortedIndices()
-	s.findGroupsAndGaps()
+	s.findTransactionsAndOmittedOperations()
 	return s
 }
 
@@ -132,8 +132,9 @@ func (s *operationSelection) addSourceWrites() {
 	}
 }
 
-// findGroupsAndGaps finds the transactions of the chosen operations, and the number of omitted operations between them.
-func (s *operationSelection) findGroupsAndGaps() {
+// findTransactionsAndOmittedOperations finds the transactions of the chosen operations, and the number of omitted
+// operations between them.
+func (s *operationSelection) findTransactionsAndOmittedOperations() {
 	type line struct{ skipped, transaction, group int }
 	sessions, lines := s.sessions(), make(map[int]line)
 	for i := range s.history.Operations {

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// capabilities describes the features that a format can represent.
-type capabilities struct {
+// formatCapabilities describes the features that a format can represent.
+type formatCapabilities struct {
 	details  bool // tokens, separate values, stamps, nodes, notes and per-operation times
 	kinds    bool // all kinds and outcomes of operations, and times
 	failures bool
@@ -17,27 +17,27 @@ type capabilities struct {
 	key, version func(name string) bool  // which names are possible; nil for all
 }
 
-func capabilitiesOf(f Format) capabilities {
+func capabilitiesOf(f Format) formatCapabilities {
 	byPlace := func(number int) string { return strconv.Itoa(number + 1) }
 	switch f {
 	case Text:
-		return capabilities{details: true, kinds: true, failures: true, version: isTextVersion}
+		return formatCapabilities{details: true, kinds: true, failures: true, version: isTextVersion}
 	case EDN, JepsenJSON, JepsenLog:
-		return capabilities{kinds: true, failures: true}
+		return formatCapabilities{kinds: true, failures: true}
 	case Plume:
-		return capabilities{failures: true, key: isCanonicalNumber, version: isPositiveNumber}
+		return formatCapabilities{failures: true, key: isCanonicalNumber, version: isPositiveNumber}
 	case AWDIT:
-		return capabilities{session: byPlace, key: isCanonicalNumber, version: isPositiveNumber}
+		return formatCapabilities{session: byPlace, key: isCanonicalNumber, version: isPositiveNumber}
 	case DBCop, DBCopJSON:
-		return capabilities{failures: true, session: byPlace, key: isCanonicalNumber, version: isPositiveNumber}
+		return formatCapabilities{failures: true, session: byPlace, key: isCanonicalNumber, version: isPositiveNumber}
 	case DBCopText:
-		return capabilities{failures: true, session: byPlace, key: isIdentifier, version: isPositiveNumber}
+		return formatCapabilities{failures: true, session: byPlace, key: isIdentifier, version: isPositiveNumber}
 	case Cobra:
 		file := func(number int) string { return "T" + byPlace(number) }
-		return capabilities{session: file, key: isCanonicalNumber, version: isCobraVersion}
+		return formatCapabilities{session: file, key: isCanonicalNumber, version: isCobraVersion}
 	case JSONLines, Viper, Auto:
 	}
-	return capabilities{details: true, kinds: true, failures: true}
+	return formatCapabilities{details: true, kinds: true, failures: true}
 }
 
 // isCanonicalNumber reports whether name is a non-negative decimal integer without leading zeros that fits in a Java
@@ -62,7 +62,7 @@ func Adapt(f Format, h checker.History) (adapted checker.History, remarks []stri
 	f, _ = Parse(string(f)) // Write rejects an unknown format
 	h.Operations, h.Sessions = slices.Clone(h.Operations), slices.Clone(h.Sessions)
 	a := newHistoryAdapter(f, h, true)
-	a.fitAll()
+	a.adaptToFormat()
 	return a.h, a.warnings
 }
 
@@ -70,7 +70,7 @@ func Adapt(f Format, h checker.History) (adapted checker.History, remarks []stri
 // change is needed.
 type historyAdapter struct {
 	format Format
-	capabilities
+	formatCapabilities
 	h        checker.History
 	change   bool
 	lost     string // the first thing that does not fit
@@ -78,22 +78,24 @@ type historyAdapter struct {
 }
 
 func newHistoryAdapter(f Format, h checker.History, change bool) *historyAdapter {
-	return &historyAdapter{format: f, capabilities: capabilitiesOf(f), h: h, change: change}
+	return &historyAdapter{format: f, formatCapabilities: capabilitiesOf(f), h: h, change: change}
 }
 
-// fitAll adapts every aspect of the history to the format, and reports whether the format cannot represent something.
-func (a *historyAdapter) fitAll() bool {
-	a.fitFailures()
-	a.fitDetails()
-	a.fitTimes()
-	a.fitSessions()
-	a.fitKeys()
-	a.fitVersions()
+// adaptToFormat adapts every aspect of the history to the format, and reports whether the format cannot represent
+// something.
+func (a *historyAdapter) adaptToFormat() bool {
+	a.adaptFailedOperations()
+	a.adaptOptionalFields()
+	a.adaptTimes()
+	a.adaptSessionNames()
+	a.adaptKeys()
+	a.adaptVersions()
 	return a.lost != ""
 }
 
-// recordLoss records that the format cannot represent something, and reports whether to change the history.
-func (a *historyAdapter) recordLoss(what, remedy string) bool {
+// recordUnsupportedFeature records that the format cannot represent something, and reports whether to change the
+// history.
+func (a *historyAdapter) recordUnsupportedFeature(what, remedy string) bool {
 	if a.lost == "" {
 		a.lost = what
 	}
@@ -127,15 +129,15 @@ func (a *historyAdapter) renumberTransactions() {
 	}
 }
 
-func (a *historyAdapter) fitFailures() {
+func (a *historyAdapter) adaptFailedOperations() {
 	failed := func(op *checker.Operation) bool { return op.Outcome == checker.Failed }
-	if !a.failures && a.anyOperation(failed) && a.recordLoss("failed operations", "they are dropped") {
+	if !a.failures && a.anyOperation(failed) && a.recordUnsupportedFeature("failed operations", "they are dropped") {
 		a.renumberTransactions()
 		a.h.Operations = slices.DeleteFunc(a.h.Operations, func(op checker.Operation) bool { return failed(&op) })
 	}
 	joined := func(op *checker.Operation) bool { return failed(op) && op.Transaction != 0 }
 	if a.format == Plume && a.anyOperation(joined) &&
-		a.recordLoss("failed transactions", "their operations are written separately") {
+		a.recordUnsupportedFeature("failed transactions", "their operations are written separately") {
 		a.eachOperation(func(op *checker.Operation) {
 			if failed(op) {
 				op.Transaction = 0
@@ -144,10 +146,10 @@ func (a *historyAdapter) fitFailures() {
 	}
 }
 
-func (a *historyAdapter) fitDetails() {
+func (a *historyAdapter) adaptOptionalFields() {
 	deletes := func(op *checker.Operation) bool { return op.Kind == checker.Delete }
 	if a.format != JSONLines && a.h.Exact && a.anyOperation(deletes) &&
-		a.recordLoss("that an empty read saw the initial state", "it may now match any deletion") {
+		a.recordUnsupportedFeature("that an empty read saw the initial state", "it may now match any deletion") {
 		a.h.Exact = false
 	}
 	if a.details {
@@ -162,22 +164,22 @@ func (a *historyAdapter) fitDetails() {
 		{"notes", func(op *checker.Operation) *string { return &op.Note }},
 	} {
 		if a.anyOperation(func(op *checker.Operation) bool { return *detail.field(op) != "" }) &&
-			a.recordLoss(detail.name, "they are dropped") {
+			a.recordUnsupportedFeature(detail.name, "they are dropped") {
 			a.eachOperation(func(op *checker.Operation) { *detail.field(op) = "" })
 		}
 	}
 	if a.anyOperation(func(op *checker.Operation) bool { return !op.Stamp.IsZero() }) &&
-		a.recordLoss("stamps", "they are dropped") {
+		a.recordUnsupportedFeature("stamps", "they are dropped") {
 		a.eachOperation(func(op *checker.Operation) { op.Stamp = checker.Stamp{} })
 	}
 }
 
-func (a *historyAdapter) fitTimes() {
+func (a *historyAdapter) adaptTimes() {
 	if a.details || !a.anyOperation(hasTimes) {
 		return
 	}
 	if !a.kinds {
-		if a.recordLoss("times", "they are dropped") {
+		if a.recordUnsupportedFeature("times", "they are dropped") {
 			a.eachOperation(func(op *checker.Operation) { op.Invoked, op.Returned = 0, 0 })
 		}
 		return
@@ -193,8 +195,8 @@ func (a *historyAdapter) fitTimes() {
 		return
 	}
 	events := orderedEvents(a.h, transactions, false)
-	if ordersSimultaneousEvents(a.h, events) {
-		a.recordLoss("several sessions that each get a response and send a request at the same time",
+	if imposesOrderOnSimultaneousEvents(a.h, events) {
+		a.recordUnsupportedFeature("several sessions that each get a response and send a request at the same time",
 			"they are put in an order, so a real-time level that held may now be violated")
 	}
 	var n int64
@@ -222,7 +224,8 @@ func (a *historyAdapter) transactionSpan(transaction []int) (span [2]int64) {
 	return span
 }
 
-// setTimes gives each operation the span of its transaction.
+// setTimes sets the start and end time of each operation to those of its transaction in spans. If that changes a time,
+// it records a warning made of what and remedy.
 func (a *historyAdapter) setTimes(transactions [][]int, spans [][2]int64, what, remedy string) {
 	told := false
 	for _, transaction := range transactions {
@@ -231,7 +234,7 @@ func (a *historyAdapter) setTimes(transactions [][]int, spans [][2]int64, what, 
 			if span == [2]int64{op.Invoked, op.Returned} {
 				continue
 			}
-			if !told && !a.recordLoss(what, remedy) {
+			if !told && !a.recordUnsupportedFeature(what, remedy) {
 				return
 			}
 			op.Invoked, op.Returned, told = span[0], span[1], true
@@ -239,7 +242,7 @@ func (a *historyAdapter) setTimes(transactions [][]int, spans [][2]int64, what, 
 	}
 }
 
-func (a *historyAdapter) fitSessions() {
+func (a *historyAdapter) adaptSessionNames() {
 	seen := make(map[string]bool)
 	for s := range sessionCount(a.h) {
 		name, fits := a.h.SessionName(s), true
@@ -251,7 +254,8 @@ func (a *historyAdapter) fitSessions() {
 			fits = isCanonicalNumber(name)
 		}
 		if !fits || a.session == nil && seen[name] {
-			if a.recordLoss("the session name "+strconv.Quote(name), "the sessions are named by their order") {
+			if a.recordUnsupportedFeature("the session name "+strconv.Quote(name),
+				"the sessions are named by their order") {
 				a.h.Sessions = nil
 			}
 			return
@@ -260,10 +264,11 @@ func (a *historyAdapter) fitSessions() {
 	}
 }
 
-func (a *historyAdapter) fitKeys() {
+func (a *historyAdapter) adaptKeys() {
 	var odd string
 	if a.key == nil || !a.anyOperation(func(op *checker.Operation) bool { odd = op.Key; return !a.key(odd) }) ||
-		!a.recordLoss("the key "+strconv.Quote(odd), "the keys are numbered in the order of their first use") {
+		!a.recordUnsupportedFeature("the key "+strconv.Quote(odd),
+			"the keys are numbered in the order of their first use") {
 		return
 	}
 	numbers := nameNumbering{}
@@ -274,15 +279,17 @@ func (a *historyAdapter) fitKeys() {
 	})
 }
 
-func (a *historyAdapter) fitVersions() {
+func (a *historyAdapter) adaptVersions() {
 	var odd string
 	isOdd := func(version string) bool { odd = version; return version != "" && !a.version(version) }
 	hasOdd := func(op *checker.Operation) bool {
-		// In Text, an outcome or a detail may follow the key of a deletion at once.
-		return isOdd(op.Expected) || isOdd(op.Version) || op.Kind == checker.Delete && isDetail(op.Version)
+		// In the text format, the version of a deletion is optional, so a version that looks like an outcome or a
+		// NAME=TEXT attribute would be misread.
+		return isOdd(op.Expected) || isOdd(op.Version) || op.Kind == checker.Delete && isOutcomeOrAttribute(op.Version)
 	}
 	if a.version == nil || !a.anyOperation(hasOdd) ||
-		!a.recordLoss("the version "+strconv.Quote(odd), "the versions are numbered in the order of their first use") {
+		!a.recordUnsupportedFeature("the version "+strconv.Quote(odd),
+			"the versions are numbered in the order of their first use") {
 		return
 	}
 	numbers := nameNumbering{}

@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// awditParser reads lines such as "r KEY VALUE". Lines of - separate transactions, and lines of =
-// sessions.
+// awditParser reads the text format of the AWDIT isolation tester, which has lines such as "r KEY VALUE". A line of
+// dashes separates transactions, and a line of equals signs separates sessions.
 type awditParser struct {
 	in *inputBuffer
 	numericHistoryBuilder
@@ -48,7 +48,8 @@ func (p *awditParser) parseOperation(line []byte) error {
 	value, rest := cutNumber(rest)
 	verb := line[0] | ' ' // in lower case
 	if verb != 'r' && verb != 'w' || key == nil || value == nil || len(rest) > 0 {
-		return fmt.Errorf("%.100q is not r KEY VALUE or w KEY VALUE in whole numbers, nor a line of - or of =", line)
+		return fmt.Errorf("invalid line %.100q: expected 'r KEY VALUE' or 'w KEY VALUE' with integers, "+
+			"or a separator line of dashes or equals signs", line)
 	}
 	if p.in.unterminated && !p.out.allowTruncated {
 		p.out.warnUnterminated(p.in.line)

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Write ids with a special meaning.
+// The write ids that have a special meaning in the logs of the Cobra serializability checker.
 const (
 	cobraInitial = 0xbebeebee // the key has its initial value
 	cobraNull    = 0xdeadbeef // the key does not exist
@@ -48,13 +48,15 @@ func (p *cobraParser) parseNext() error {
 	switch {
 	case letter == 'S':
 	case !p.open:
-		return &Error{Offset: start, Err: fmt.Errorf("expected S, which starts a transaction, found %q", p.in.rest[:1])}
+		return &Error{Offset: start, Err: fmt.Errorf("invalid record type %q: expected S (start of a transaction)",
+			p.in.rest[:1])}
 	case letter == 'R':
 		count = 4
 	case letter == 'W':
 		count = 3
 	case letter != 'C' && letter != 'A':
-		return &Error{Offset: start, Err: fmt.Errorf("expected R, W, C or A, found %q", p.in.rest[:1])}
+		return &Error{Offset: start, Err: fmt.Errorf("invalid record type %q: "+
+			"expected R (read), W (write), C (commit) or A (abort)", p.in.rest[:1])}
 	}
 	record, err := p.in.takeBytes(1+8*count, "a transaction")
 	if err != nil {
@@ -76,7 +78,7 @@ func (p *cobraParser) parseNext() error {
 		}
 		p.open, p.id = true, n[0]
 	case n[0] != p.id:
-		err := fmt.Errorf("expected the end of transaction %d, found the end of %d", p.id, n[0])
+		err := fmt.Errorf("expected a commit or abort of transaction %d, found one of transaction %d", p.id, n[0])
 		return &Error{Offset: start, Err: err}
 	case letter == 'C':
 		p.endTransaction(checker.Acknowledged)

@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// bincodeParser reads dbcop's history.bincode. Numbers have 8 bytes, the least significant one
-// first. Five numbers and three strings come before the sessions. Sessions, transactions, events and
-// strings follow their count. An event is a flag for a write, the key, the value and a flag for
-// success. Another such flag ends a transaction.
+// bincodeParser reads history.bincode, the binary format of the dbcop checker. Numbers are 8 bytes, little-endian. A
+// header of five numbers and three strings precedes the sessions. Each list of sessions, transactions or events, and
+// each string, is prefixed with its length. An event consists of an is-write flag, the key, the value and a success
+// flag. A transaction ends with its own success flag.
 //
 // The parser never allocates memory based on a count, so a corrupt count only causes an error.
 type bincodeParser struct {
@@ -38,7 +38,7 @@ func (p *bincodeParser) parseNext() (err error) {
 		p.transactions, err = p.readCount("transactions")
 		return err
 	case p.in.ensureBytes(1):
-		return &Error{Offset: p.in.offset(), Err: errors.New("the file should end here, after the last session")}
+		return &Error{Offset: p.in.offset(), Err: errors.New("unexpected data after the last session of the history")}
 	case !p.in.reachedEOF():
 		return &Error{Offset: p.in.offset(), Err: p.in.err}
 	}
@@ -70,7 +70,9 @@ func (p *bincodeParser) readCount(things string) (uint64, error) {
 	}
 	n := binary.LittleEndian.Uint64(b)
 	if n >= 1<<32 {
-		return 0, &Error{Offset: p.in.offset() - 8, Err: fmt.Errorf("expected the number of %s, found %d", things, n)}
+		return 0, &Error{Offset: p.in.offset() - 8,
+			Err: fmt.Errorf("the number of %s is %d, but must be less than 2^32",
+				things, n)}
 	}
 	return n, nil
 }
@@ -79,7 +81,8 @@ func (p *bincodeParser) readCount(things string) (uint64, error) {
 func (p *bincodeParser) readFlag(meaning string) (bool, error) {
 	b, err := p.in.takeBytes(1, "a transaction")
 	if err == nil && b[0] > 1 {
-		err = &Error{Offset: p.in.offset() - 1, Err: fmt.Errorf("expected 0 or 1 for %s, found %d", meaning, b[0])}
+		err = &Error{Offset: p.in.offset() - 1, Err: fmt.Errorf("the flag byte for %s must be 0 or 1, found %d",
+			meaning, b[0])}
 	}
 	return err == nil && b[0] == 1, err
 }
@@ -142,9 +145,9 @@ func addDBCopTransaction(out *parserOutput, ops []checker.Operation, committed b
 // dbcopEpoch is the placeholder for the times that dbcop's header requires.
 const dbcopEpoch = "1970-01-01T00:00:00+00:00"
 
-// dbcopParameters returns the numbers of dbcop's header: an id, and the numbers of sessions, of keys,
+// dbcopHeaderNumbers returns the numbers of dbcop's header: an id, and the numbers of sessions, of keys,
 // of transactions in a session and of events in a transaction.
-func dbcopParameters(h checker.History, sessions [][][]int) [5]int {
+func dbcopHeaderNumbers(h checker.History, sessions [][][]int) [5]int {
 	keys, transactions, events := make(map[string]bool), 0, 0
 	for i := range h.Operations {
 		keys[h.Operations[i].Key] = true
@@ -168,7 +171,7 @@ func writeBincode(w bufferedPrinter, h checker.History, txns [][]int) {
 		}
 	}
 	sessions := transactionsBySession(h, txns)
-	for _, n := range dbcopParameters(h, sessions) {
+	for _, n := range dbcopHeaderNumbers(h, sessions) {
 		number(uint64(n))
 	}
 	for _, text := range []string{"converted", dbcopEpoch, dbcopEpoch} {

@@ -22,7 +22,7 @@ func (p *dbcopJSONParser) parseNext() error {
 	if p.depth == 0 {
 		return p.skipToFirstSession()
 	}
-	c, err := p.peekWithin("the sessions")
+	c, err := p.peekOrTruncationError("the sessions")
 	switch {
 	case err != nil:
 		return err
@@ -78,7 +78,7 @@ func (p *dbcopJSONParser) readTrailer() error {
 // past the end of the object.
 func (p *dbcopJSONParser) findField(name string) (found bool, err error) {
 	for {
-		c, err := p.peekWithin("an object")
+		c, err := p.peekOrTruncationError("an object")
 		if err != nil {
 			return false, err
 		}
@@ -142,7 +142,7 @@ func (p *dbcopJSONParser) parseEvent(event *parsedValue) (op checker.Operation, 
 
 func writeDBCopJSON(w bufferedPrinter, h checker.History, transactions [][]int) {
 	sessions := transactionsBySession(h, transactions)
-	n := dbcopParameters(h, sessions)
+	n := dbcopHeaderNumbers(h, sessions)
 	w.printf(`{"params":{"id":%d,"n_node":%d,"n_variable":%d,"n_transaction":%d,"n_event":%d},`,
 		n[0], n[1], n[2], n[3], n[4])
 	w.printf(`"info":"converted","start":%[1]q,"end":%[1]q,"data":[`, dbcopEpoch)

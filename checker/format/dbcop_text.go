@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// dbcopTextParser reads transactions such as [x:=1 y==2 z==?], with ! after an aborted one. Lines of - separate
-// sessions.
+// dbcopTextParser reads the text format of the dbcop checker, which has transactions such as [x:=1 y==2 z==?]. An
+// exclamation mark follows an aborted transaction, and a line of dashes separates sessions.
 type dbcopTextParser struct {
 	in *inputBuffer
 	numericHistoryBuilder
@@ -38,7 +38,8 @@ func (p *dbcopTextParser) parseNext() error {
 func (p *dbcopTextParser) parseTransaction(text []byte) ([]byte, error) {
 	events, rest, closed := bytes.Cut(text[1:], []byte("]"))
 	if text[0] != '[' || !closed {
-		return nil, fmt.Errorf("%.100q is neither a transaction in brackets, such as [x:=1 y==2], nor a line of -", text)
+		return nil, fmt.Errorf("invalid text %.100q: expected a transaction such as [x:=1 y==2], "+
+			"or a line of dashes between sessions", text)
 	}
 	p.ops = p.ops[:0]
 	for event := range bytes.FieldsSeq(events) {
@@ -47,7 +48,8 @@ func (p *dbcopTextParser) parseTransaction(text []byte) ([]byte, error) {
 			key, value, _ = bytes.Cut(event, []byte("=="))
 		}
 		if !isIdentifier(string(key)) || !isDigits(value) && (write || string(value) != "?") {
-			return nil, fmt.Errorf("%.100q is not KEY:=NUMBER, KEY==NUMBER or KEY==?", event)
+			return nil, fmt.Errorf("invalid operation %.100q: expected a write (KEY:=NUMBER) "+
+				"or a read (KEY==NUMBER or KEY==?)", event)
 		}
 		value, _ = cutNumber(value)
 		p.ops = append(p.ops, p.newOperation(write, key, value, p.in.line))

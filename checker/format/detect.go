@@ -42,7 +42,7 @@ func openInput(source io.Reader, f Format) (*inputBuffer, Format, error) {
 
 // detectBinary returns the binary format that the content has, or Auto.
 func detectBinary(content *bufio.Reader) Format {
-	// A read error recurs when the content is read.
+	// The error of Peek can be ignored here, because the parser gets it again when it reads the content.
 	start, _ := content.Peek(8)
 	switch {
 	case len(start) < 8:
@@ -77,7 +77,7 @@ func detectText(in *inputBuffer) Format {
 		case isTaggedEDNRecord(text):
 			return EDN
 		case isTextComment(text), text[0] == ';', strings.HasPrefix(text, "//"), strings.Trim(text, "-=") == "":
-		case hasOperationWord(row):
+		case secondWordIsOperation(row):
 			return Text
 		case strings.ContainsRune("[({", rune(text[0])):
 			return detectBracketedFormat(in, start)

@@ -165,7 +165,7 @@ func (p *sessionLogsParser) openNextLog() (err error) {
 
 func (p *sessionLogsParser) finish(ops []checker.Operation) {
 	if p.format == Viper {
-		finishViper(p.out, ops)
+		inferViperInitialValues(p.out, ops)
 	}
 }
 

@@ -35,9 +35,6 @@ func (e *Error) Error() string {
 	if e.File != "" {
 		place = quoteWordIfNeeded(e.File) + ", " + place
 	}
-	if errors.Is(e.Err, errTooLong) {
-		return place + " " + e.Err.Error()
-	}
 	return place + ": " + e.Err.Error()
 }
 

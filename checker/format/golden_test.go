@@ -204,7 +204,7 @@ func TestGolden(t *testing.T) {
 			t.Errorf("%s: the remarks lack %q:\n%s", test.name, test.remark, remarks)
 		}
 		h, err = readEach(iotest.OneByteReader(strings.NewReader(test.content)))
-		if test.whole && (err == nil || !strings.Contains(err.Error(), "must be read whole")) ||
+		if test.whole && (err == nil || !strings.Contains(err.Error(), "instead of streaming it")) ||
 			!test.whole && (err != nil || brief(h) != test.want) {
 			t.Errorf("%s, as it arrives: %v\n got %s\nwant %s", test.name, err, brief(h), test.want)
 		}

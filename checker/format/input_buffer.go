@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
-var errTooLong = fmt.Errorf("is longer than %d MiB", lines.MaxLength>>20)
+var errTooLong = fmt.Errorf("the line or value exceeds the size limit of %d MiB", lines.MaxLength>>20)
 
 const byteOrderMark = "\ufeff"
 

@@ -36,15 +36,17 @@ type jepsenConverter struct {
 	byOrder bool  // the events have no times, so their numbers are their times
 	latest  int64 // the greatest time so far
 
-	// Whether a read of nil is a list read depends on the other operations.
+	// These fields record the kinds of writes seen so far, which determine whether a read of nil returned an empty list
+	// or an absent value.
 	appends, writes bool
 	written         map[string]bool // keys that are registers
-	joined          concatenatedKeys
+	joined          concatenatedPartsByKey
 }
 
 func newJepsenConverter(out *parserOutput) *jepsenConverter {
 	return &jepsenConverter{
-		out: out, pending: make(map[int]*jepsenInvocation), written: make(map[string]bool), joined: concatenatedKeys{},
+		out: out, pending: make(map[int]*jepsenInvocation), written: make(map[string]bool),
+		joined: concatenatedPartsByKey{},
 	}
 }
 
@@ -74,7 +76,7 @@ func (j *jepsenConverter) addEvent(e *jepsenEvent) error {
 		return j.completeInvocation(e, session, outcome, now, timed)
 	}
 	if j.pending[session] != nil {
-		j.abandonInvocation(session)
+		j.emitInvocationWithoutCompletion(session)
 	}
 	ops, err := j.eventOperations(e, false)
 	j.pending[session] = &jepsenInvocation{line: e.line, f: string(e.f.canonicalText()), time: now, timed: timed,
@@ -111,8 +113,8 @@ func (j *jepsenConverter) completeInvocation(
 ) (err error) {
 	r := j.pending[session]
 	if r != nil && !strings.EqualFold(r.f, string(e.f.canonicalText())) {
-		return fmt.Errorf("process %s completes %s, but its pending invocation in line %d is %.100s", e.process, e.f,
-			r.line, quoteWordIfNeeded(r.f))
+		return fmt.Errorf("process %s completes a %s operation, but the operation that it invoked in line %d is %.100s",
+			e.process, e.f, r.line, quoteWordIfNeeded(r.f))
 	}
 	var ops []checker.Operation
 	if r != nil && (outcome != checker.Acknowledged || e.value.isNil() && hasOnlyWrites(r.ops)) {
@@ -125,7 +127,7 @@ func (j *jepsenConverter) completeInvocation(
 	}
 	if r != nil && r.timed && timed {
 		if now < r.time {
-			return fmt.Errorf("the completion has an earlier time than its invocation in line %d", r.line)
+			return fmt.Errorf("the operation's completion time is earlier than its invocation time in line %d", r.line)
 		}
 		j.setTimes(ops, r.time, now)
 	}
@@ -159,9 +161,9 @@ func (j *jepsenConverter) setTimes(ops []checker.Operation, invoked, returned in
 	}
 }
 
-// abandonInvocation emits the pending invocation of a session with an unknown outcome, because its completion is
-// missing.
-func (j *jepsenConverter) abandonInvocation(session int) {
+// emitInvocationWithoutCompletion emits the pending invocation of a session with an unknown outcome, because its
+// completion is missing.
+func (j *jepsenConverter) emitInvocationWithoutCompletion(session int) {
 	r := j.pending[session]
 	delete(j.pending, session)
 	if r.timed {
@@ -171,7 +173,8 @@ func (j *jepsenConverter) abandonInvocation(session int) {
 	j.emitTransaction(r.ops, session, checker.Indeterminate)
 }
 
-// maxHeldNilReads limits how many initial reads of nil are held back until the first write or append.
+// maxHeldNilReads limits how many reads of nil at the start of a history are buffered until the first write or append
+// shows whether the keys are lists.
 const maxHeldNilReads = 10_000
 
 // emitTransaction adds a transaction to the output.
@@ -182,13 +185,13 @@ func (j *jepsenConverter) emitTransaction(ops []checker.Operation, session int, 
 		return
 	}
 	if out.held += len(ops); j.appends || j.writes || out.held > maxHeldNilReads {
-		j.releaseHeldReads()
+		j.flushBufferedReads()
 	}
 }
 
-// releaseHeldReads emits the reads that were held back, after deciding from the operations so far which of them are
+// flushBufferedReads emits the reads that were held back, after deciding from the operations so far which of them are
 // list reads.
-func (j *jepsenConverter) releaseHeldReads() {
+func (j *jepsenConverter) flushBufferedReads() {
 	for i := len(j.out.ops) - j.out.held; i < len(j.out.ops); i++ {
 		j.convertToListRead(&j.out.ops[i])
 	}
@@ -217,10 +220,10 @@ func (j *jepsenConverter) endInput(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, ErrTruncated) && j.out.allowTruncated {
 		for session := range j.out.sessions {
 			if j.pending[session] != nil {
-				j.abandonInvocation(session)
+				j.emitInvocationWithoutCompletion(session)
 			}
 		}
-		j.releaseHeldReads()
+		j.flushBufferedReads()
 	}
 	return err
 }

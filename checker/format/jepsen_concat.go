@@ -6,8 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// concatenatedKeys tracks the keys of a store whose get returns the last put and all later appends, concatenated.
-type concatenatedKeys map[string]*concatenatedParts
+// concatenatedPartsByKey tracks the strings written to each key in Jepsen workloads in which a get returns the value of
+// the last put concatenated with all later appends.
+type concatenatedPartsByKey map[string]*concatenatedParts
 
 // concatenatedParts holds the strings that were put or appended to one key.
 type concatenatedParts struct {
@@ -17,7 +18,7 @@ type concatenatedParts struct {
 }
 
 // recordWrite records the string that an operation put or appended.
-func (j concatenatedKeys) recordWrite(op *checker.Operation) {
+func (j concatenatedPartsByKey) recordWrite(op *checker.Operation) {
 	if op.Kind == checker.Read || op.Version == "" {
 		return
 	}

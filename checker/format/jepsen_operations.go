@@ -39,14 +39,16 @@ func isMicroOperationName(v *parsedValue) bool {
 // parseMicroOperations reads [[:r key value] [:w key value] [:append key element] …].
 func (j *jepsenConverter) parseMicroOperations(v *parsedValue) ([]checker.Operation, error) {
 	if !v.isSequence() {
-		return nil, fmt.Errorf("the value of a transaction is %s; it must be like [[:r 1 nil] [:w 2 3]]", v)
+		return nil, fmt.Errorf("the :value of a transaction is %s; it must be a vector of operations, "+
+			"such as [[:r 1 nil] [:w 2 3]]", v)
 	}
 	ops := make([]checker.Operation, len(v.items))
 	for i := range ops {
 		op, step := &ops[i], &v.items[i]
 		verb, content := step.item(0), step.item(2)
 		if content == nil || len(step.items) > 3 {
-			return nil, fmt.Errorf("%s is not [:r KEY VALUE], [:w KEY VALUE] or [:append KEY ELEMENT]", step)
+			return nil, fmt.Errorf("invalid operation %s in a transaction: "+
+				"expected [:r KEY VALUE], [:w KEY VALUE] or [:append KEY ELEMENT]", step)
 		}
 		op.Key = j.out.internKey(step.item(1).canonicalText())
 		switch read := verb.isWord("r") || verb.isWord("read"); {
@@ -58,13 +60,15 @@ func (j *jepsenConverter) parseMicroOperations(v *parsedValue) ([]checker.Operat
 			op.Kind, op.Version = checker.Read, j.out.versionFromValue(content)
 		case verb.isWord("w") || verb.isWord("write"):
 			if content.isSequence() {
-				return nil, fmt.Errorf("%s writes a vector, whose reads would be mistaken for list reads", step)
+				return nil, fmt.Errorf("operation %s writes a vector as a value, which is not supported "+
+					"because reading it would look like reading a list", step)
 			}
 			setWriteOrDelete(op, j.out.versionFromValue(content))
 		case verb.isWord("append") && !content.isNil():
 			op.Kind, op.Version = checker.Append, j.out.versionFromValue(content)
 		default:
-			return nil, fmt.Errorf("%s is not [:r KEY VALUE], [:w KEY VALUE] or [:append KEY ELEMENT]", step)
+			return nil, fmt.Errorf("invalid operation %s in a transaction: "+
+				"expected [:r KEY VALUE], [:w KEY VALUE] or [:append KEY ELEMENT]", step)
 		}
 	}
 	return ops, nil
@@ -90,7 +94,7 @@ func (j *jepsenConverter) parseSingleOperation(op *checker.Operation, e *jepsenE
 	default:
 		return unsupportedWorkloadError("an event has the function "+e.f.String(), workloadOf(f))
 	}
-	key, content := keyAndContent(e, op.Kind)
+	key, content := eventKeyAndValue(e, op.Kind)
 	if op.Key = defaultRegisterKey; key != nil {
 		op.Key = j.out.internKey(key.canonicalText())
 	}
@@ -99,7 +103,8 @@ func (j *jepsenConverter) parseSingleOperation(op *checker.Operation, e *jepsenE
 		return nil
 	case op.Kind == checker.Swap:
 		if !content.isPair() || !content.item(1).isScalar() || !content.item(0).isScalar() && !content.item(0).isNil() {
-			return fmt.Errorf("the value of a cas is %s; it must be [EXPECTED NEW] or [KEY [EXPECTED NEW]]", e.value)
+			return fmt.Errorf("the :value of a compare-and-set is %s; "+
+				"it must be [EXPECTED NEW] or [KEY [EXPECTED NEW]]", e.value)
 		}
 		op.Expected, op.Version = j.out.versionFromValue(content.item(0)), j.out.versionFromValue(content.item(1))
 		return nil
@@ -123,14 +128,14 @@ func (j *jepsenConverter) parseSingleOperation(op *checker.Operation, e *jepsenE
 		setWriteOrDelete(op, op.Version)
 	}
 	if op.Kind == checker.Append && op.Version == "" {
-		return errors.New("an append needs an element")
+		return errors.New("the append operation has no element to append")
 	}
 	return nil
 }
 
-// keyAndContent returns the key and the value of an event. Jepsen's workloads with independent keys write them as [key
-// value].
-func keyAndContent(e *jepsenEvent, kind checker.Kind) (key, content *parsedValue) {
+// eventKeyAndValue returns the key and the value of an event. Jepsen's workloads with independent keys write them as
+// [key value].
+func eventKeyAndValue(e *jepsenEvent, kind checker.Kind) (key, content *parsedValue) {
 	v := e.value
 	switch {
 	case e.key != nil:

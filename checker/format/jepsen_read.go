@@ -50,7 +50,8 @@ func (p *jepsenEventParser) readEvent() error {
 	case err != nil, v.isNil(): // #_ has discarded it
 		return err
 	case v.shape != mapping:
-		return withLineNumber(v.line, fmt.Errorf("%s is not an event such as {:type :ok, :f :read, :value 1, :process 0}", v))
+		return withLineNumber(v.line, fmt.Errorf("invalid Jepsen event %s: "+
+			"expected a map such as {:type :ok, :f :read, :value 1, :process 0}", v))
 	}
 	e := jepsenEvent{
 		line: v.line, kind: v.field("type"), f: v.field("f"), value: v.field("value"), key: v.field("key"),
@@ -141,7 +142,8 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 		p.out.countWarning("line", "of the log without an event ignored")
 		return nil
 	case !ok, len(l.rest) == 0:
-		return fmt.Errorf("%.100q is not PROCESS :TYPE :FUNCTION VALUE, as in 0 :ok :read 3", line)
+		return fmt.Errorf("invalid Jepsen log line %.100q: expected 'PROCESS :TYPE :FUNCTION VALUE', "+
+			"such as '0 :ok :read 3'", line)
 	case p.in.unterminated:
 		p.out.warnUnterminated(p.in.line)
 	}
@@ -153,14 +155,15 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 	if e.process.isWord("nemesis") { // its value may be anything
 		return p.addEvent(&e)
 	}
-	// The space ends an atom.
+	// The added space terminates a final number or keyword, which the scanner would otherwise treat as truncated.
 	p.rest = inputBuffer{buffer: append(append(p.rest.buffer[:0], l.rest...), ' '), err: io.EOF}
 	p.rest.rest, p.scanner.source, p.scanner.line = p.rest.buffer, &p.rest, p.in.line
 	var err error
 	if e.value, err = p.scanner.readRecord(); err != nil {
 		return fmt.Errorf("%.100q is not a valid EDN value", l.rest)
 	}
-	// A cas that fails for another reason has an error, after its value or in place of it.
+	// A failed compare-and-set found an unexpected value only if its line has no error. If it failed for another
+	// reason, an error follows or replaces its value.
 	e.unmet = e.kind.isWord("fail") && e.f.isWord("cas") && e.value.isSequence() && len(skipSpace(p.rest.rest)) == 0
 	if e.unmet {
 		p.out.countWarning("failed cas operation", "without an error, taken to have found another value")

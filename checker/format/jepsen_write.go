@@ -14,7 +14,8 @@ type transactionEvent struct {
 	transaction []int
 	completion  bool
 
-	// Its sort key: the time, but no earlier than the previous events of its session.
+	// time is the key by which events are sorted: the time of the event, but no earlier than the previous events of its
+	// session.
 	time int64
 	rank int
 }
@@ -27,8 +28,8 @@ const (
 	rankCompletion           // the other completions
 )
 
-// orderedEvents returns the events of a history in order. A transaction without times gets an invocation only if all is
-// true.
+// orderedEvents returns the invocations and completions of the transactions in time order. A transaction without times
+// gets an invocation only if all is true.
 func orderedEvents(h checker.History, transactions [][]int, all bool) []transactionEvent {
 	var events []transactionEvent
 	last := make(map[int]transactionEvent) // by session
@@ -68,9 +69,9 @@ func compareEvents(a, b transactionEvent) int {
 	return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.rank, b.rank))
 }
 
-// ordersSimultaneousEvents reports whether events order a response before a request that another session sent at the
-// same time. This is unavoidable if two sessions each get a response and send a request at one time.
-func ordersSimultaneousEvents(h checker.History, events []transactionEvent) bool {
+// imposesOrderOnSimultaneousEvents reports whether events order a response before a request that another session sent
+// at the same time. This is unavoidable if two sessions each get a response and send a request at one time.
+func imposesOrderOnSimultaneousEvents(h checker.History, events []transactionEvent) bool {
 	var first *checker.Operation // the first to return at the latest time so far
 	several := false             // other sessions returned then, too
 	for _, m := range events {

@@ -73,7 +73,7 @@ func (p *jsonLinesParser) parseRecord(record *parsedValue) error {
 	shared := checker.Operation{Session: p.out.sessionNumber(name.text), Outcome: checker.Acknowledged, Line: record.line}
 	if outcome := record.field("outcome"); !outcome.isNil() && !outcome.isWord("ok") {
 		if shared.Outcome = outcomeNamed(string(outcome.text)); shared.Outcome == 0 {
-			return fmt.Errorf("the outcome %s is not ok, unknown, failed or unmet", outcome)
+			return fmt.Errorf("invalid outcome %s: expected 'ok', 'unknown', 'failed' or 'unmet'", outcome)
 		}
 	}
 	if ops == nil {
@@ -108,8 +108,8 @@ func (p *jsonLinesParser) parseRecord(record *parsedValue) error {
 	return nil
 }
 
-// assignTransactionNumber assigns a transaction its number: the one in the line, or else one that differs from the
-// session's previous one.
+// assignTransactionNumber sets op.Transaction to txn, the number given in the input line. If the line has none, it uses
+// a number that differs from that of the session's previous transaction.
 func (p *jsonLinesParser) assignTransactionNumber(op *checker.Operation, txn *parsedValue) error {
 	if txn == nil {
 		if p.out.transactions++; p.out.transactions == p.last[op.Session] {
@@ -183,8 +183,8 @@ func (p *jsonLinesParser) parseOptionalFields(op *checker.Operation, record *par
 		if name.isWord("stamp") && v.shape == atom { // as a number, 7.10 would be 7.1
 			return errors.New(`"stamp" must be a string, such as "7.1"`)
 		}
-		if at := slices.IndexFunc(detailNames, name.isWord); at >= 0 {
-			err = setDetail(op, detailNames[at]+"="+string(v.canonicalText()))
+		if at := slices.IndexFunc(attributeNames, name.isWord); at >= 0 {
+			err = setOutcomeOrAttribute(op, attributeNames[at]+"="+string(v.canonicalText()))
 		} else if field := name.String(); len(p.unknownFields) < maxUnknownFields && !slices.Contains(p.unknownFields, field) {
 			p.unknownFields = append(p.unknownFields, field)
 			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " is not recognized here and is ignored")

@@ -54,7 +54,7 @@ func writeJSONFields(w bufferedPrinter, op *checker.Operation) {
 	if op.Kind != checker.ReadList || op.Value != "" {
 		w.print(`,"version":` + orNull(op.Version))
 	}
-	for name, text := range operationDetails(op) {
+	for name, text := range operationAttributes(op) {
 		if name != "start" && name != "end" {
 			text = quoteJSON(text)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// numericHistoryBuilder builds operations for the formats in which every key is initially 0. A read of 0 found nothing,
-// unless the history writes 0 to its key.
+// numericHistoryBuilder builds operations for the file formats in which keys and values are numbers and every key is
+// initially 0. A read of 0 is treated as a read of an absent key, unless the history writes 0 to that key.
 type numericHistoryBuilder struct {
 	out   *parserOutput
 	small []string // keys, by their numbers
@@ -52,13 +52,15 @@ func (n *numericHistoryBuilder) newOperation(write bool, key, value []byte, line
 	return op
 }
 
-// resolveZeroVersion interprets an operation with version 0 immediately, for incremental reading.
+// resolveZeroVersion decides whether version 0 in op is a written value or the initial state, using only the operations
+// so far. It is used when the history is streamed.
 func (n *numericHistoryBuilder) resolveZeroVersion(op *checker.Operation) error {
 	switch {
 	case op.Outcome == checker.Failed:
 	case op.Kind == checker.Write && n.readZero[op.Key]:
-		return errors.New("0 is written after a read of 0 was treated as the initial state; " +
-			"this history must be read whole, not streamed")
+		return errors.New("the value 0 is written to a key, but an earlier read of 0 from that key " +
+			"was already treated as a read of the initial state; " +
+			"load the whole history instead of streaming it")
 	case op.Kind == checker.Write:
 		n.wroteZero[op.Key] = true
 	default:
@@ -70,7 +72,8 @@ func (n *numericHistoryBuilder) resolveZeroVersion(op *checker.Operation) error 
 	return nil
 }
 
-// finish interprets the reads of 0 once the whole history is known.
+// finish decides for each read of 0 whether it returned a written value or the initial state. It runs after the whole
+// history has been read.
 func (n *numericHistoryBuilder) finish(ops []checker.Operation) {
 	var reads []int
 	for i := range ops {

@@ -63,7 +63,7 @@ func (o *parserOutput) internKey(name []byte) string {
 	return key
 }
 
-// copyString returns bytes as a string. Short ones share an allocation.
+// copyString copies b into a string. Short strings are packed into a shared buffer to save allocations.
 func (o *parserOutput) copyString(b []byte) string {
 	const shared = 512
 	if len(b) > shared/8 {

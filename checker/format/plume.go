@@ -19,7 +19,7 @@ type plumeParser struct {
 	current  *plumeSession // of the last line
 }
 
-// plumeSession is a session with its latest transaction.
+// plumeSession is the parser's state for one session of a history in the Plume format, mainly its latest transaction.
 type plumeSession struct {
 	name   string
 	number int
@@ -30,7 +30,8 @@ type plumeSession struct {
 
 	aborted []checker.Operation // held until it ends, since they would split it
 
-	// The transactions before it, if the history is read whole: a slice while their ids ascend.
+	// The ids of the session's earlier transactions, kept only if the history is not streamed. They are in the slice
+	// ascending as long as they arrive in ascending order, and in the map earlier after that.
 	ascending []string
 	earlier   map[string]bool
 }
@@ -51,7 +52,7 @@ func (p *plumeParser) parseNext() error {
 	return withLineNumber(p.in.line, p.addOperation(kind, &fields))
 }
 
-// splitPlume returns the parts of a line.
+// splitPlume splits a line such as w(1,2,0,0) into its kind and its four fields: key, value, session and transaction.
 func splitPlume(line []byte) (kind checker.Kind, fields [4][]byte, ok bool) {
 	switch line[0] {
 	case 'r', 'R':
@@ -86,8 +87,8 @@ func (p *plumeParser) addOperation(kind checker.Kind, fields *[4][]byte) error {
 			return err
 		}
 	case s != p.current && !out.whole:
-		return fmt.Errorf("transaction %.100s continues after lines of another one; "+
-			"this history must be read whole, not streamed", id)
+		return fmt.Errorf("the lines of transaction %.100s are interleaved with those of another transaction; "+
+			"load the whole history instead of streaming it", id)
 	default:
 		transaction = p.extendTransaction(s)
 	}
@@ -173,8 +174,8 @@ func (p *plumeParser) beginTransaction(s *plumeSession, id []byte) error {
 		}
 	}
 	if s.earlier[last] = true; s.earlier[s.id] {
-		return fmt.Errorf("transaction %.100s continues after another one of its session; "+
-			"the lines of a transaction must precede the session's next one", id)
+		return fmt.Errorf("transaction %.100s continues after its session has started another transaction; "+
+			"all lines of a transaction must precede the session's next transaction", id)
 	}
 	return nil
 }

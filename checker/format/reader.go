@@ -243,8 +243,8 @@ func (r *Reader) ReadAll() (checker.History, error) {
 // Sessions returns the names of the sessions so far, by their numbers. The caller must not change them.
 func (r *Reader) Sessions() []string { return r.out.sessions }
 
-// Exact reports whether the input makes the promise of checker.History.Exact. The result is valid after the first
-// Next.
+// Exact reports whether the input declares that every write has a unique version; see checker.History.Exact. The result
+// is valid after the first Next.
 func (r *Reader) Exact() bool { return r.out.exact }
 
 // Warnings returns warnings about the input so far, one sentence each. They describe data that was dropped and

@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // textParser reads the format Text.
@@ -22,7 +21,9 @@ type textParser struct {
 	open  map[int]*openTransaction // by session
 	spare []checker.Operation      // memory for the next transaction
 
-	// The lines that append to a key, and that read a version in brackets from it.
+	// appended and bracketed hold, by key, the number of the last line that appended to the key, and of the last line
+	// that read a value in brackets from it. A key in both indicates a list that was read with "read" instead of
+	// "list".
 	appended, bracketed map[string]int
 }
 
@@ -86,7 +87,7 @@ func (p *textParser) parseLine(line string) (err error) {
 	if p.row, err = splitWords(p.row, line); err != nil {
 		return err
 	}
-	if !hasOperationWord(p.row) {
+	if !secondWordIsOperation(p.row) {
 		return fmt.Errorf("the second word of %.100q is not read, write or delete; "+
 			"if this is a header or a comment, start the line with #", line)
 	}
@@ -99,7 +100,7 @@ func (p *textParser) parseLine(line string) (err error) {
 		return err
 	}
 	op.Key = p.out.internKey([]byte(op.Key))
-	if err := p.rejectListReadAsRead(&op); err != nil {
+	if err := p.rejectPlainReadOfList(&op); err != nil {
 		return err
 	}
 	t := p.open[session]
@@ -107,16 +108,17 @@ func (p *textParser) parseLine(line string) (err error) {
 	case t == nil:
 		p.out.ops = append(p.out.ops, op)
 	case op.Outcome != checker.Acknowledged:
-		return fmt.Errorf("a transaction has one outcome; end the transaction of line %d with abort or commit unknown", t.line)
+		return fmt.Errorf("an operation inside a transaction cannot have its own outcome; "+
+			"end the transaction that begins in line %d with 'abort' or 'commit unknown' instead", t.line)
 	default:
 		t.ops = append(t.ops, op)
 	}
 	return nil
 }
 
-// rejectListReadAsRead returns an error for "read x [1]" where "list x [1]" was meant, which would otherwise be
+// rejectPlainReadOfList returns an error for "read x [1]" where "list x [1]" was meant, which would otherwise be
 // reported as a read of a value that was never written.
-func (p *textParser) rejectListReadAsRead(op *checker.Operation) error {
+func (p *textParser) rejectPlainReadOfList(op *checker.Operation) error {
 	switch {
 	case op.Kind == checker.Append:
 		p.appended[op.Key] = op.Line
@@ -128,7 +130,7 @@ func (p *textParser) rejectListReadAsRead(op *checker.Operation) error {
 	if p.appended[op.Key] == 0 || p.bracketed[op.Key] == 0 {
 		return nil
 	}
-	const advice = "line %d appends to %.100q, so it is a list; write list instead of read"
+	const advice = "line %d appends to %.100q, so it is a list; use the operation 'list' instead of 'read'"
 	return withLineNumber(p.bracketed[op.Key], fmt.Errorf(advice, p.appended[op.Key], op.Key))
 }
 
@@ -139,18 +141,20 @@ func (p *textParser) parseTransactionBoundary(session int, line string) error {
 	case verb == "commit" && len(p.row) == 3 && outcomeNamed(p.row[2]) != 0:
 		outcome = outcomeNamed(p.row[2])
 	case len(p.row) > 2:
-		return fmt.Errorf("%.100q is not SESSION and begin, commit, commit unknown or abort", line)
+		return fmt.Errorf("invalid line %.100q: expected a session name followed only by "+
+			"'begin', 'commit', 'commit unknown' or 'abort'", line)
 	case verb == "abort":
 		outcome = checker.Failed
 	}
 	switch {
 	case verb == "begin" && t != nil:
-		return fmt.Errorf("%.100q has not ended its transaction of line %d; commit or abort must come first",
+		return fmt.Errorf("session %.100q begins a transaction while its transaction from line %d is still open; "+
+			"commit or abort that one first",
 			p.row[0], t.line)
 	case verb == "begin":
 		p.open[session], p.spare = &openTransaction{line: p.in.line, ops: p.spare}, nil
 	case t == nil:
-		return fmt.Errorf("%.100q has no transaction to %s; begin must come first", p.row[0], verb)
+		return fmt.Errorf("session %.100q has no open transaction to %s; start one with 'begin'", p.row[0], verb)
 	default:
 		p.out.addTransaction(t.ops, session, outcome)
 		delete(p.open, session)
@@ -165,37 +169,43 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 	switch {
 	case op.Kind == checker.Swap:
 		needed = 5
-	case op.Kind == checker.Delete && (len(row) == 3 || len(row) > 3 && isDetail(row[3])):
+	case op.Kind == checker.Delete && (len(row) == 3 || len(row) > 3 && isOutcomeOrAttribute(row[3])):
 		needed = 3
 	}
 	switch {
 	case len(row) < needed && op.Kind == checker.Swap:
-		return fmt.Errorf("%.100q is not SESSION swap KEY EXPECTED VERSION; EXPECTED is - for nothing", line)
+		return fmt.Errorf("incomplete swap %.100q: the syntax is 'SESSION swap KEY EXPECTED VERSION', "+
+			"with '-' as EXPECTED for an absent key", line)
 	case len(row) < needed && op.Kind == checker.ReadList:
-		return fmt.Errorf("%.100q has no key or no list; write [] for an empty list", line)
+		return fmt.Errorf("the list read %.100q is missing the key or the list; write [] for an empty list", line)
 	case len(row) < needed:
-		return fmt.Errorf("%.100q is missing the key or the version; use - as the version if a read found nothing", line)
+		return fmt.Errorf("the operation %.100q is missing the key or the version; "+
+			"use '-' as the version if a read found nothing", line)
 	}
 	for _, detail := range row[needed:] {
 		switch {
-		case isDetail(detail):
-			if err := setDetail(op, detail); err != nil {
+		case isOutcomeOrAttribute(detail):
+			if err := setOutcomeOrAttribute(op, detail); err != nil {
 				return err
 			}
 		case op.Kind == checker.Read && strings.HasPrefix(row[3], "["):
-			return fmt.Errorf("%.100q seems to read a list; write list instead of read", line)
+			return fmt.Errorf("the read %.100q appears to return a list; use the operation 'list' instead of 'read'",
+				line)
 		case strings.Contains(detail, "="):
-			return fmt.Errorf("%.100q does not start with one of %s=", detail, strings.Join(detailNames, "=, "))
+			return fmt.Errorf("unknown attribute %.100q; the valid attributes are %s=",
+				detail, strings.Join(attributeNames, "=, "))
 		case len(row) > needed+1:
-			return fmt.Errorf("%.100q has %s; write SESSION KIND KEY VERSION, and quote words that contain spaces",
-				line, words.Counted(len(row), "word"))
+			return fmt.Errorf("the line %.100q has too many words (%d); "+
+				"the syntax is 'SESSION KIND KEY VERSION', with quotes around words that contain spaces",
+				line, len(row))
 		default:
 			return fmt.Errorf("unexpected word %.100q after the version; quote words that contain spaces", detail)
 		}
 	}
 	op.Key = row[2]
 	if needed > 3 && strings.EqualFold(row[needed-1], "unknown") {
-		return fmt.Errorf("%.100q has \"unknown\" in place of the version; put it after the version", line)
+		return fmt.Errorf("the operation %.100q has the outcome \"unknown\" where its version should be; "+
+			"put the outcome after the version", line)
 	}
 	if err := setVersions(op, row[3:needed]); err != nil {
 		return err
@@ -208,13 +218,13 @@ func setVersions(op *checker.Operation, versions []string) error {
 	if op.Kind == checker.ReadList {
 		elements, rest, err := cutList(versions[0])
 		if op.List = checker.NewList(elements...); err == nil && rest != "" {
-			err = fmt.Errorf("%.100q follows the list", rest)
+			err = fmt.Errorf("unexpected text %.100q after the closing bracket of the list", rest)
 		}
 		return err
 	}
 	for _, version := range versions {
 		if version == "" {
-			return errors.New("the version is empty; use - if a read found nothing")
+			return errors.New("the version is an empty string; use '-' as the version if a read found nothing")
 		}
 		if version == "-" {
 			version = ""
@@ -228,25 +238,27 @@ func setVersions(op *checker.Operation, versions []string) error {
 func checkOperation(op *checker.Operation) error {
 	switch {
 	case op.Version == "" && op.Kind == checker.Append:
-		return errors.New("an append needs an element")
+		return errors.New("the append operation has no element to append")
 	case op.Version == "" && op.Outcome == checker.Acknowledged &&
 		(op.Kind == checker.Write || op.Kind == checker.Swap):
-		return fmt.Errorf("a %v needs a version: any name that no other write of the key has", op.Kind)
+		return fmt.Errorf("the %v operation has no version; "+
+			"give it an identifier that is unique among the writes of its key", op.Kind)
 	case op.Outcome == checker.Unmet && op.Kind != checker.Swap:
-		return fmt.Errorf("only a swap can be unmet; a %v that did not happen has failed", op.Kind)
+		return fmt.Errorf("the outcome 'unmet' is valid only for a swap (compare-and-set); "+
+			"use 'failed' for a %v that did not take effect", op.Kind)
 	case op.Returned != 0 && op.Returned < op.Invoked:
-		return errors.New("the operation ends before it starts")
+		return errors.New("the operation's end time is earlier than its start time")
 	}
 	return nil
 }
 
-// detailNames lists the NAME=TEXT attributes that may follow the version.
-var detailNames = []string{"value", "token", "after", "start", "end", "stamp", "node", "note"}
+// attributeNames lists the NAME=TEXT attributes that may follow the version.
+var attributeNames = []string{"value", "token", "after", "start", "end", "stamp", "node", "note"}
 
-// isDetail reports whether a word is an outcome or NAME=TEXT.
-func isDetail(word string) bool {
+// isOutcomeOrAttribute reports whether a word is an outcome or NAME=TEXT.
+func isOutcomeOrAttribute(word string) bool {
 	if name, _, found := strings.Cut(word, "="); found {
-		for _, known := range detailNames {
+		for _, known := range attributeNames {
 			if strings.EqualFold(name, known) {
 				return true
 			}
@@ -255,7 +267,7 @@ func isDetail(word string) bool {
 	return outcomeNamed(word) != 0
 }
 
-func setDetail(op *checker.Operation, word string) (err error) {
+func setOutcomeOrAttribute(op *checker.Operation, word string) (err error) {
 	name, text, _ := strings.Cut(word, "=")
 	switch strings.ToLower(name) {
 	case "value":
@@ -276,7 +288,7 @@ func setDetail(op *checker.Operation, word string) (err error) {
 		op.Stamp, err = parseStamp(text)
 	default:
 		if op.Outcome != checker.Acknowledged {
-			return fmt.Errorf("%.100q is a second outcome; an operation has one", word)
+			return fmt.Errorf("unexpected outcome %.100q: the operation already has an outcome", word)
 		}
 		op.Outcome = outcomeNamed(word)
 	}
@@ -297,7 +309,7 @@ func parseTime(text string) (int64, error) {
 	return 0, fmt.Errorf("%.100q is not a valid time; write whole nanoseconds, or a time such as 1.5ms or 2026-01-31T12:00:00.5Z", text)
 }
 
-// parseStamp reads CLOCK or CLOCK.TIE.
+// parseStamp parses a last-writer-wins timestamp, which is written as CLOCK or as CLOCK.TIE with a tie-breaker.
 func parseStamp(text string) (checker.Stamp, error) {
 	first, second, found := strings.Cut(text, ".")
 	if !found {
@@ -306,7 +318,8 @@ func parseStamp(text string) (checker.Stamp, error) {
 	clock, err := strconv.ParseUint(first, 10, 64)
 	tie, tieErr := strconv.ParseUint(second, 10, 64)
 	if err != nil || tieErr != nil {
-		return checker.Stamp{}, fmt.Errorf("%.100q is not a valid stamp; write CLOCK or CLOCK.TIE in whole numbers", text)
+		return checker.Stamp{}, fmt.Errorf("invalid version timestamp %.100q: expected an integer clock value, "+
+			"optionally followed by a dot and an integer tie-breaker", text)
 	}
 	return checker.Stamp{Clock: clock, Tie: tie}, nil
 }

@@ -61,19 +61,19 @@ func outcomeName(outcome checker.Outcome) string {
 	return outcome.String()
 }
 
-// hasOperationWord reports whether the second word of a row is an operation kind, begin, commit or abort.
-func hasOperationWord(row []string) bool {
+// secondWordIsOperation reports whether the second word of a row is an operation kind, begin, commit or abort.
+func secondWordIsOperation(row []string) bool {
 	return len(row) >= 2 &&
 		(kindNamed(row[1]) != 0 || slices.Contains([]string{"begin", "commit", "abort"}, strings.ToLower(row[1])))
 }
 
-// hasBasicOperationWord reports whether the second word of a row is read, write or delete.
-func hasBasicOperationWord(row []string) bool {
+// secondWordIsReadWriteOrDelete reports whether the second word of a row is read, write or delete.
+func secondWordIsReadWriteOrDelete(row []string) bool {
 	return len(row) >= 2 && kindNamed(row[1]) != 0 && kindNamed(row[1]) <= checker.Delete
 }
 
-// splitWords splits a line into words: at the tabs, semicolons or commas around its verb, or else at
-// white space. It may use the memory of row.
+// splitWords splits a line into words. If tabs, semicolons or commas surround the operation's name, the line is split
+// at that separator, and otherwise at white space. The result may reuse the memory of row.
 func splitWords(row []string, line string) ([]string, error) {
 	spaced, spacedErr := splitAtSpace(row[:0], line)
 	for _, comma := range "\t;," {
@@ -82,8 +82,8 @@ func splitWords(row []string, line string) ([]string, error) {
 		}
 		// In "a write k 1,list" the comma is part of the version.
 		row, err := splitCSVLine(line, comma)
-		if hasBasicOperationWord(row) ||
-			hasOperationWord(row) && (!hasOperationWord(spaced) || strings.EqualFold(row[1], spaced[1])) {
+		if secondWordIsReadWriteOrDelete(row) ||
+			secondWordIsOperation(row) && (!secondWordIsOperation(spaced) || strings.EqualFold(row[1], spaced[1])) {
 			return row, err
 		}
 	}
@@ -115,7 +115,7 @@ func splitAtSpace(row []string, line string) ([]string, error) {
 			word = line[:len(line)-len(rest)]
 		} else if line[0] == '"' {
 			if word, rest, err = cutQuoted(line); err == nil && rest != "" && strings.TrimSpace(rest) == rest {
-				err = fmt.Errorf("%.100q is not a valid quoted word followed by a space", line)
+				err = fmt.Errorf("missing space after the closing quote in %.100q", line)
 			}
 		} else if end := strings.IndexFunc(line, unicode.IsSpace); end >= 0 {
 			word, rest = line[:end], line[end:]
@@ -171,7 +171,8 @@ func quoteWordIfNeeded(text string) string {
 	if text != "" && !strings.ContainsFunc(text, odd) {
 		return text
 	}
-	// A verb after a comma would make the line parse as CSV.
+	// If the word contains a comma followed by an operation name, the line would be parsed as CSV unless the comma is
+	// escaped.
 	quoted := strconv.Quote(text)
 	for i, r := range quoted {
 		if r != ',' && r != ';' {

@@ -54,7 +54,7 @@ func writeTextLine(w bufferedPrinter, session string, op *checker.Operation, out
 		w.print(orDash(op.Version))
 	}
 	w.print(outcome)
-	for name, text := range operationDetails(op) {
+	for name, text := range operationAttributes(op) {
 		w.print(" " + quoteWordIfNeeded(name+"="+text))
 	}
 	w.print("\n")
@@ -65,8 +65,9 @@ func isTextVersion(version string) bool {
 	return version != "-" && !strings.EqualFold(version, "unknown")
 }
 
-// operationDetails yields the name and text of each optional field that is set in op, in the order of detailNames.
-func operationDetails(op *checker.Operation) iter.Seq2[string, string] {
+// operationAttributes yields the name and text of each optional field that is set in op, in the order of
+// attributeNames.
+func operationAttributes(op *checker.Operation) iter.Seq2[string, string] {
 	var start, end, stamp string
 	if op.Invoked != 0 || op.Returned != 0 {
 		start, end = strconv.FormatInt(op.Invoked, 10), strconv.FormatInt(op.Returned, 10)
@@ -76,7 +77,7 @@ func operationDetails(op *checker.Operation) iter.Seq2[string, string] {
 	}
 	return func(yield func(string, string) bool) {
 		for i, text := range []string{op.Value, op.Token, op.After, start, end, stamp, op.Node, op.Note} {
-			if text != "" && !yield(detailNames[i], text) {
+			if text != "" && !yield(attributeNames[i], text) {
 				return
 			}
 		}

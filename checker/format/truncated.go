@@ -10,8 +10,9 @@ import (
 
 // These errors are returned only with AllowTruncated, since a complete file may end in the same way.
 var (
-	errUnterminated              = fmt.Errorf("%w, or its last line has no newline", ErrTruncated)
-	errMaybeTruncatedTransaction = fmt.Errorf("%w, or the last transaction ends here", ErrTruncated)
+	errUnterminated              = fmt.Errorf("%w, apparently: its last line has no newline", ErrTruncated)
+	errMaybeTruncatedTransaction = fmt.Errorf("%w, apparently: nothing marks the end of its last transaction",
+		ErrTruncated)
 )
 
 // tolerateTruncation turns a truncation error into a warning if AllowTruncated was called, and reports whether it did.
@@ -27,7 +28,8 @@ func (o *parserOutput) tolerateTruncation(err error) bool {
 	return true
 }
 
-// warnUnterminated warns about a last line that has no newline and would also parse if it were truncated.
+// warnUnterminated warns that the last line has no newline and may have been truncated, even though it parsed
+// successfully.
 func (o *parserOutput) warnUnterminated(line int) {
 	o.warn(fmt.Sprintf("line %d has no newline; if the file was truncated, that line may be incomplete", line))
 }

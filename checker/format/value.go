@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// valueKind is the type of a value.
+// valueKind is the type of a parsed EDN or JSON value, such as a keyword, a sequence or a mapping.
 type valueKind uint8
 
 const (
@@ -49,7 +49,7 @@ func (v *parsedValue) item(i int) *parsedValue {
 	return &v.items[i]
 }
 
-// field returns the value with a name in a mapping, or nil.
+// field returns the value stored under the key name if v is an EDN map or a JSON object, or else nil.
 func (v *parsedValue) field(name string) *parsedValue {
 	if v == nil || v.shape != mapping {
 		return nil

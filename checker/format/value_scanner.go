@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
-// The bounds of a record.
+// Limits on the nesting depth and the number of values in one top-level EDN or JSON value.
 const (
 	maxDepth = 200
 	maxItems = 4 << 20
@@ -22,7 +22,8 @@ type valueScanner struct {
 	line    int
 	afterCR bool
 
-	// The memory of the current record.
+	// These buffers hold the text and the nested values of the current top-level value, and are reused for the next
+	// one.
 	texts []byte
 	items []parsedValue // of the collections that are closed
 	stack []parsedValue // of those that are open
@@ -58,8 +59,8 @@ func (s *valueScanner) peek() (byte, error) {
 	return 0, withLineNumber(s.line, in.err)
 }
 
-// peekWithin is like peek, but treats the end of input as truncation within the named element.
-func (s *valueScanner) peekWithin(what string) (byte, error) {
+// peekOrTruncationError is like peek, but treats the end of input as truncation within the named element.
+func (s *valueScanner) peekOrTruncationError(what string) (byte, error) {
 	c, err := s.peek()
 	if err != nil && errors.Is(err, io.EOF) {
 		err = withLineNumber(s.line, truncationError(what))
@@ -72,7 +73,7 @@ func (s *valueScanner) skipByte() { s.source.rest = s.source.rest[1:] }
 
 // expectByte consumes the next byte, which must be c. within names the enclosing element, for errors.
 func (s *valueScanner) expectByte(c byte, within string) error {
-	found, err := s.peekWithin(within)
+	found, err := s.peekOrTruncationError(within)
 	if err != nil {
 		return err
 	}
@@ -106,14 +107,14 @@ func (s *valueScanner) readRecord() (*parsedValue, error) {
 	return &s.stack[0], nil
 }
 
-// readValue reads a value onto the stack.
+// readValue parses the next EDN or JSON value and pushes it onto s.stack.
 func (s *valueScanner) readValue(depth int) error {
-	c, err := s.peekWithin("a record")
+	c, err := s.peekOrTruncationError("a record")
 	switch {
 	case err != nil:
 		return err
 	case depth > maxDepth:
-		return withLineNumber(s.line, fmt.Errorf("the record is nested more than %d deep", maxDepth))
+		return withLineNumber(s.line, fmt.Errorf("the record is nested more than %d levels deep", maxDepth))
 	case len(s.items)+len(s.stack) > maxItems:
 		return withLineNumber(s.line, fmt.Errorf("the record has more than %d values; a bracket may be missing",
 			maxItems))
@@ -126,13 +127,13 @@ func (s *valueScanner) readValue(depth int) error {
 	case c == '(' && !s.json:
 		return s.readCollection(sequence, ')', depth)
 	case c == '#' && !s.json:
-		return s.readDispatchForm(depth)
+		return s.readEDNDispatchForm(depth)
 	}
 	return s.readAtom()
 }
 
-// readDispatchForm reads an EDN form that begins with #. Tags are ignored.
-func (s *valueScanner) readDispatchForm(depth int) error {
+// readEDNDispatchForm reads an EDN form that begins with #. Tags are ignored.
+func (s *valueScanner) readEDNDispatchForm(depth int) error {
 	if !s.source.ensureBytes(2) {
 		return withLineNumber(s.line, s.source.unexpectedEndError("a record"))
 	}
@@ -178,7 +179,7 @@ func (s *valueScanner) readCollection(shape valueKind, closer byte, depth int) e
 	line, start := s.line, len(s.stack)
 	s.skipByte()
 	for {
-		c, err := s.peekWithin("a record")
+		c, err := s.peekOrTruncationError("a record")
 		if err != nil {
 			return err
 		}
@@ -209,7 +210,7 @@ func (s *valueScanner) readCollection(shape valueKind, closer byte, depth int) e
 	return nil
 }
 
-// endsAtom reports whether c terminates an atom.
+// endsAtom reports whether c terminates an unquoted token, such as a number or a keyword.
 func (s *valueScanner) endsAtom(c byte) bool {
 	switch c {
 	case ',', '[', ']', '{', '}', '(', ')', '"', ';':

@@ -16,7 +16,7 @@ import (
 // from \udc80 to \udcff, as in Python.
 const rawByte = 0xdc00
 
-// readString reads a string onto the stack.
+// readString parses a quoted string and pushes it onto s.stack.
 func (s *valueScanner) readString() error {
 	in, start, line := s.source, len(s.texts), s.line
 	s.skipByte()
@@ -36,7 +36,8 @@ func (s *valueScanner) readString() error {
 				return err
 			}
 		case s.json && (c == '\n' || c == '\r'):
-			return withLineNumber(s.line, fmt.Errorf("the quotes before %.30q are not closed", s.texts[start:]))
+			return withLineNumber(s.line, fmt.Errorf("the string that begins with %.30q has no closing quote",
+				s.texts[start:]))
 		default:
 			if c == '\r' || c == '\n' && !bytes.HasSuffix(s.texts[start:], []byte("\r")) {
 				s.line++

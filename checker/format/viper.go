@@ -48,9 +48,9 @@ func (p *viperParser) parseNext() error {
 	return nil
 }
 
-// finishViper infers the initial values, which the logs omit. A key's initial value is the first one that is read but
-// never written.
-func finishViper(out *parserOutput, ops []checker.Operation) {
+// inferViperInitialValues infers the initial values, which the logs omit. A key's initial value is the first one that
+// is read but never written.
+func inferViperInitialValues(out *parserOutput, ops []checker.Operation) {
 	written := make(map[[2]string]bool)
 	for i := range ops {
 		if ops[i].Kind == checker.Write {

@@ -65,7 +65,8 @@ func WriteDir(path string, f Format, h checker.History) error {
 	if entries, err := os.ReadDir(path); err != nil {
 		return withoutPath(err)
 	} else if len(entries) > 0 {
-		return errors.New("the directory is not empty; its logs would become part of the history")
+		return errors.New("the output directory must be empty, " +
+			"because existing log files in it would be read as part of the history")
 	}
 	writers, writes := cobraWriters(h, transactions), 0
 	for i := range h.Operations {
@@ -106,7 +107,7 @@ func validateForWriting(f Format, h checker.History) (Format, [][]int, error) {
 	case err != nil:
 		return f, nil, err
 	case f == Auto, f == Viper:
-		return f, nil, fmt.Errorf("the format %s is only for reading", f)
+		return f, nil, fmt.Errorf("the format %s can be read, but not written", f)
 	case len(h.Operations) == 0:
 		return f, nil, ErrEmpty
 	}
@@ -123,11 +124,11 @@ func validateForWriting(f Format, h checker.History) (Format, [][]int, error) {
 			}
 		}
 	}
-	if i := findMovedTokenOrigin(h, transactions); i >= 0 {
+	if i := findReorderedTokenRecipient(h, transactions); i >= 0 {
 		const what = "which of two overlapping transactions got a token first"
 		return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnrepresentable, what, operationLocation(h, i))
 	}
-	if a := newHistoryAdapter(f, h, false); a.fitAll() {
+	if a := newHistoryAdapter(f, h, false); a.adaptToFormat() {
 		return f, nil, fmt.Errorf("the format %s %w %s", f, ErrUnrepresentable, a.lost)
 	}
 	return f, transactions, nil
@@ -146,20 +147,21 @@ func operationLocation(h checker.History, i int) string {
 func validateWrittenOperation(h checker.History, op, first *checker.Operation) error {
 	switch {
 	case op.Kind < checker.Read || op.Kind > checker.ReadList:
-		return errors.New("the operation has no kind")
+		return errors.New("the operation's Kind field is unset or invalid")
 	case op.Outcome < checker.Acknowledged || op.Outcome > checker.Unmet:
-		return errors.New("the operation has no outcome")
+		return errors.New("the operation's Outcome field is unset or invalid")
 	case op.Outcome != first.Outcome:
 		return errors.New("the operation has a different outcome than its transaction")
 	case !isValidSessionNumber(h, op.Session):
 		return fmt.Errorf("invalid session number %d; number the sessions from 0 without large gaps", op.Session)
 	case op.Kind != checker.Swap && op.Expected != "", op.Kind != checker.ReadList && op.List != checker.List{},
 		op.Kind == checker.ReadList && op.Version != "":
-		return fmt.Errorf("the operation has a field that is not valid for the kind %v", op.Kind)
+		return fmt.Errorf("a %v operation sets a field that does not apply to it: "+
+			"Expected is only for swaps, List is only for list reads, and list reads have no Version", op.Kind)
 	}
 	for element := range op.List.All() {
 		if element == "" {
-			return errors.New("the list has an empty element, which no append can have")
+			return errors.New("the list that was read contains an empty string, which is not a valid element")
 		}
 	}
 	return checkOperation(op)
@@ -199,9 +201,10 @@ func unsupportedFeature(f Format, op *checker.Operation, inTransaction bool) str
 	return ""
 }
 
-// findMovedTokenOrigin returns an operation that would wrongly become the first to receive its token if the
-// transactions were written one after the other, or -1 if there is none.
-func findMovedTokenOrigin(h checker.History, transactions [][]int) int {
+// findReorderedTokenRecipient checks whether writing the transactions one after the other would change which operation
+// is the first to receive a causal token. It returns the operation that would wrongly become the first, or -1 if there
+// is none.
+func findReorderedTokenRecipient(h checker.History, transactions [][]int) int {
 	first := make(map[string]int) // by token: the operation that is written first
 	for _, transaction := range transactions {
 		for _, i := range transaction {

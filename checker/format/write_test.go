@@ -175,7 +175,7 @@ func TestUnsayable(t *testing.T) {
 		{JepsenJSON, "0 begin\n0 swap x 1 2\n0 read y -\n0 commit\n",
 			"the format jepsen-json cannot represent a swap in a transaction, as in line 2"},
 		{Cobra, "T1 write 1 1\n", "a history in the format cobra is a directory; give the path of a directory"},
-		{Viper, "1 write 1 1\n", "the format viper is only for reading"},
+		{Viper, "1 write 1 1\n", "the format viper can be read, but not written"},
 	} {
 		h, _, _ := readAll(test.content, false)
 		if err := Write(&strings.Builder{}, test.format, h); err == nil || err.Error() != test.want {

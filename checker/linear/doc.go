@@ -23,7 +23,7 @@
 // # Algorithm
 //
 // Porcupine searches for the order. For each state that it visits it keeps a set as large as its input, so it is
-// never given a long history. The history is partitioned by key, and each part is cut into windows of a few dozen
+// never given a long history. The history is partitioned by key, and each partition is cut into windows of a few dozen
 // operations. Porcupine enumerates the orders of one window, and all configurations that are possible at its end are
 // carried into the next. The model rejects each step for which another one is provably as good.
 //
@@ -33,7 +33,7 @@
 //
 // # Reading order
 //
-//	judge.go           Judge and Check; the limits, and how parts share them
+//	judge.go           Judge and Check; the limits, and how partitions share them
 //	timeline.go        transactions, their times, and the order that times do not show
 //	unversioned.go     matching reads to writes without a version
 //	partition.go       which keys must be searched together
@@ -42,7 +42,7 @@
 //	search.go          the search from window to window
 //	window.go          one window, as a model for porcupine; task_set.go has its sets
 //	window_moves.go    which steps are worth trying
-//	relaxation.go      weaker forms of a part, used to diagnose a violation
+//	relaxation.go      relaxed versions of a partition, used to diagnose a violation
 //	witness.go         the culprit, and the operations needed to show the violation
 //	explain_values.go  the values that the culprit could have read
 //	explain.go         the explanation; explain_format.go has the helpers

@@ -11,33 +11,33 @@ import (
 
 // Limits on the length of an explanation.
 const (
-	maxShownTasks      = 16 // tasks
-	maxShownOperations = 8  // operations of a transaction
-	maxShownElements   = 8  // of a list
+	maxShownTransactions = 16 // of the witness
+	maxShownOperations   = 8  // operations of a transaction
+	maxShownElements     = 8  // of a list
 )
 
 // explainViolation returns the text that explains a violation: the first response that no order explains, the
 // operations that show this, and the values that the key could have held.
 func (in *violationDiagnoser) explainViolation(f violationDiagnosis) string {
-	culprit := in.responseAt(f.last)
+	culprit := in.transactionAtResponseIndex(f.last)
 	blamed := culprit.effects[max(f.demand, 0)]
 	lines := []string{fmt.Sprintf("no real-time order explains that session %s %s (%s):",
 		in.sessionName(blamed.operation), describeOperation(in.operationOf(blamed)),
 		in.operationLocation(blamed.operation))}
 	shown := f.shown
-	if len(shown) > maxShownTasks {
-		lines = append(lines, fmt.Sprintf("… %d earlier requests", len(shown)-maxShownTasks))
-		shown = shown[len(shown)-maxShownTasks:]
+	if len(shown) > maxShownTransactions {
+		lines = append(lines, fmt.Sprintf("… %d earlier requests", len(shown)-maxShownTransactions))
+		shown = shown[len(shown)-maxShownTransactions:]
 	}
 	var times []int64
 	for _, id := range shown {
-		if times = append(times, in.tasks[id].call); in.tasks[id].mode != unknown {
-			times = append(times, in.tasks[id].ret)
+		if times = append(times, in.txns[id].call); in.txns[id].mode != unknown {
+			times = append(times, in.txns[id].ret)
 		}
 	}
 	scale := in.timeScale(times...)
 	for _, id := range shown {
-		line := in.describeTask(&in.tasks[id], scale)
+		line := in.describeTransaction(&in.txns[id], scale)
 		if id == culprit.id {
 			line += "  <- this response"
 		}
@@ -49,8 +49,8 @@ func (in *violationDiagnoser) explainViolation(f violationDiagnosis) string {
 	return strings.Join(lines, "\n")
 }
 
-// describeTask describes a task, with its source location and times.
-func (in *violationDiagnoser) describeTask(t *searchTask, scale timetext.Scale) string {
+// describeTransaction describes a transaction, with its source location and times.
+func (in *violationDiagnoser) describeTransaction(t *searchTransaction, scale timetext.Scale) string {
 	var descriptions []string
 	for i, e := range t.effects {
 		if i == 0 || e.operation != t.effects[i-1].operation {
@@ -142,7 +142,7 @@ func (in *violationDiagnoser) describePossibleValues(f violationDiagnosis) strin
 	if f.demand < 0 {
 		return "session order and tokens require this operation to precede itself"
 	}
-	culprit := in.responseAt(f.last)
+	culprit := in.transactionAtResponseIndex(f.last)
 	demand := culprit.effects[f.demand]
 	op := in.operationOf(demand)
 	key := quoteIfNeeded(op.Key)
@@ -152,8 +152,8 @@ func (in *violationDiagnoser) describePossibleValues(f violationDiagnosis) strin
 		}
 		return "at that time " + key + " could only have held " + formatValue(&checker.Operation{Version: op.Expected})
 	}
-	writers := make(map[keyContent]*checker.Operation) // by element
-	contents, complete := in.readableContents(f)
+	writers := make(map[keyState]*checker.Operation) // by element
+	contents, complete := in.validReadResults(f)
 	for _, c := range append(contents, demand.content) {
 		for c = c.version(); !in.isInitial(c); c = in.front[c] {
 			writers[in.last[c]] = nil
@@ -169,7 +169,7 @@ func (in *violationDiagnoser) describePossibleValues(f violationDiagnosis) strin
 		sentences = append(sentences, "no write that can have taken effect created that version")
 	}
 	for _, c := range contents {
-		names = append(names, in.formatContent(c, writers, op.Kind == checker.ReadList))
+		names = append(names, in.formatKeyState(c, writers, op.Kind == checker.ReadList))
 	}
 	switch held := strings.Join(names, " or "); {
 	case len(names) == 0:
@@ -181,8 +181,8 @@ func (in *violationDiagnoser) describePossibleValues(f violationDiagnosis) strin
 	return strings.Join(sentences, "; ")
 }
 
-// formatContent formats the content of a key for an explanation.
-func (in *violationDiagnoser) formatContent(c keyContent, writers map[keyContent]*checker.Operation, asList bool) string {
+// formatKeyState formats the value or list c that a key holds, for the explanation of a violation.
+func (in *violationDiagnoser) formatKeyState(c keyState, writers map[keyState]*checker.Operation, asList bool) string {
 	switch {
 	case c < 0:
 		return "nothing (deleted, version " + quoteTruncated(writers[^c].Version) + ")"

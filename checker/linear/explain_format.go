@@ -54,8 +54,8 @@ func (t *timeline) sessionName(operation int32) string {
 	return quoteIfNeeded(t.history.SessionName(t.history.Operations[operation].Session))
 }
 
-// describePart names the keys of a part of the history, for messages.
-func (t *timeline) describePart(p historyPart) string {
+// describePartition names the keys of a partition of the history, for messages.
+func (t *timeline) describePartition(p historyPartition) string {
 	key := t.firstOperation(t.nodes[p.nodes[0]]).Key
 	for _, i := range p.nodes {
 		for _, op := range t.operations(t.nodes[i]) {

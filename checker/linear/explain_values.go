@@ -7,20 +7,20 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// maxCandidateContents is the maximum number of alternative results that are tried for the failing read.
-const maxCandidateContents = 12
+// maxCandidateReadResults is the maximum number of alternative results that are tried for the failing read.
+const maxCandidateReadResults = 12
 
-// readableContents returns the contents that the failing read could legally have returned, and whether that list is
-// complete. The initial content represents every content that a read returns as nothing.
-func (in *violationDiagnoser) readableContents(f violationDiagnosis) (contents []keyContent, complete bool) {
+// validReadResults returns the values that the failing read could have returned without violating linearizability, and
+// whether that list is complete. The key's initial state stands for every state in which the key is absent.
+func (in *violationDiagnoser) validReadResults(f violationDiagnosis) (contents []keyState, complete bool) {
 	demand := f.effects[f.demand]
-	guesses, complete := in.candidateContents(f, demand.key)
-	q := relaxation{last: f.last, kept: keepAllTasks, effects: slices.Clone(f.effects)}
+	guesses, complete := in.candidateReadResults(f, demand.key)
+	q := relaxedHistory{last: f.last, kept: keepAllTransactions, effects: slices.Clone(f.effects)}
 	for i, c := range guesses {
-		if i == maxCandidateContents {
+		if i == maxCandidateReadResults {
 			return contents, false
 		}
-		if c.version() == unobservedContent { // a write without a version
+		if c.version() == unobservedKeyState { // a write without a version
 			complete = false
 			continue
 		}
@@ -33,7 +33,7 @@ func (in *violationDiagnoser) readableContents(f violationDiagnosis) (contents [
 			demand.kind = findExactly
 		}
 		q.effects[f.demand] = demand
-		switch in.checkRelaxation(q) {
+		switch in.checkRelaxedHistory(q) {
 		case checker.Holds:
 			contents = append(contents, c)
 		case checker.Undecided:
@@ -44,17 +44,19 @@ func (in *violationDiagnoser) readableContents(f violationDiagnosis) (contents [
 	return contents, complete
 }
 
-// candidateContents returns contents that key may have held at the time of the failing read, most recent first, and
+// candidateReadResults returns values that key may have held at the time of the failing read, most recent first, and
 // whether the list is complete.
-func (in *violationDiagnoser) candidateContents(f violationDiagnosis, key int32) (guesses []keyContent, complete bool) {
-	culprit, known := in.responseAt(f.last), in.tasksCalledBy(f.last)
+func (in *violationDiagnoser) candidateReadResults(
+	f violationDiagnosis, key int32,
+) (guesses []keyState, complete bool) {
+	culprit, known := in.transactionAtResponseIndex(f.last), in.transactionsSentBeforeResponse(f.last)
 	replaced := beforeAllTimes // writes that returned before this time were overwritten
-	list := initialContent(key)
-	var appends []*searchTask
-	guessed := make(map[keyContent]bool)
-	guess := func(c keyContent) {
+	list := initialKeyState(key)
+	var appends []*searchTransaction
+	guessed := make(map[keyState]bool)
+	guess := func(c keyState) {
 		if c < 0 && !in.exact {
-			c = initialContent(key)
+			c = initialKeyState(key)
 		}
 		if !guessed[c] {
 			guessed[c], guesses = true, append(guesses, c)
@@ -77,7 +79,7 @@ func (in *violationDiagnoser) candidateContents(f violationDiagnosis, key int32)
 		}
 	}
 	if replaced == beforeAllTimes {
-		guess(initialContent(key))
+		guess(initialKeyState(key))
 	}
 	if len(appends) == 0 {
 		return guesses, true
@@ -85,23 +87,26 @@ func (in *violationDiagnoser) candidateContents(f violationDiagnosis, key int32)
 	if in.isInitial(list) && len(guesses) > 0 && guesses[0] > 0 {
 		list = guesses[0]
 	}
-	return []keyContent{in.withCompletedAppends(list, key, appends, culprit)}, false
+	return []keyState{in.withCompletedAppends(list, key, appends, culprit)}, false
 }
 
-// withCompletedAppends returns list extended by the missing appends that returned before the culprit was sent.
+// withCompletedAppends returns list extended by the appends that it does not contain yet and that completed before
+// culprit, the transaction with the failing read, was sent.
 func (in *violationDiagnoser) withCompletedAppends(
-	list keyContent, key int32, appends []*searchTask, culprit *searchTask,
-) keyContent {
-	has := make(map[keyContent]bool)
+	list keyState, key int32, appends []*searchTransaction, culprit *searchTransaction,
+) keyState {
+	has := make(map[keyState]bool)
 	for c := list; !in.isInitial(c); c = in.front[c] {
 		has[in.last[c]] = true
 	}
-	slices.SortFunc(appends, func(a, b *searchTask) int { return cmp.Or(cmp.Compare(a.ret, b.ret), int(a.id-b.id)) })
+	slices.SortFunc(appends, func(a, b *searchTransaction) int {
+		return cmp.Or(cmp.Compare(a.ret, b.ret), int(a.id-b.id))
+	})
 	for _, t := range slices.Compact(appends) {
 		for _, e := range t.effects {
 			if e.key == key && e.kind == add && !has[e.content] &&
 				(t.ret < culprit.call || slices.Contains(culprit.after, t.id)) {
-				list = in.internAppended(list, e.content)
+				list = in.internListAfterAppend(list, e.content)
 			}
 		}
 	}

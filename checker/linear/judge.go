@@ -20,18 +20,19 @@ const (
 // Estimated memory use outside the search, in bytes.
 const (
 	bytesInTimeline  = 128 // for each operation of the history
-	bytesInModel     = 288 // for each operation of the current part
-	bytesInDiagnoser = 192 // for each node of a part that is explained
-	bytesOfContent   = 160
+	bytesInModel     = 288 // for each operation of the current partition
+	bytesInDiagnoser = 192 // for each transaction of a partition that is explained
+	bytesPerKeyState = 160
 )
 
-// tasksPerWindow is the number of new tasks that porcupine gets at a time, so that its sets fit in one word.
-const tasksPerWindow = 32
+// transactionsPerWindow is the number of new transactions that are passed to the porcupine linearizability checker at a
+// time. It is small enough for porcupine's bit sets to fit in one machine word.
+const transactionsPerWindow = 32
 
 // Judge decides whether a history is linearizable. It can be used as checker.Options.Linearizer. A history that is
 // malformed, has no times or exceeds the limits is Undecided, and Reason gives the remedy.
 func Judge(h checker.History, limits checker.Limits) checker.Verdict {
-	return checkHistory(h, limits, tasksPerWindow)
+	return checkHistory(h, limits, transactionsPerWindow)
 }
 
 // Check fails a test, with an explanation, unless a history is linearizable. A history that is
@@ -52,12 +53,12 @@ func Check(t checker.T, h checker.History) bool {
 	return false
 }
 
-// checkRun holds the limits and the remaining budget for checking one history.
-type checkRun struct {
+// linearizabilityCheck holds the limits and the remaining budget for checking one history.
+type linearizabilityCheck struct {
 	limits checker.Limits // with defaults filled in
 	stride int
 	steps  int64 // remaining steps
-	room   int64 // the bytes that a part may use
+	room   int64 // the bytes that a partition may use
 }
 
 func checkHistory(h checker.History, limits checker.Limits, stride int) checker.Verdict {
@@ -67,7 +68,8 @@ func checkHistory(h checker.History, limits checker.Limits, stride int) checker.
 	}
 	limits.Bytes = cmp.Or(max(limits.Bytes, 0), defaultBytes)
 	limits.Steps = cmp.Or(max(limits.Steps, 0), defaultSteps+defaultStepsPerOp*n)
-	j := checkRun{limits: limits, stride: stride, steps: limits.Steps, room: limits.Bytes - bytesInTimeline*n}
+	j := linearizabilityCheck{limits: limits, stride: stride, steps: limits.Steps,
+		room: limits.Bytes - bytesInTimeline*n}
 	switch {
 	case len(h.Operations) > limits.Operations:
 		return undecidedVerdict(fmt.Sprintf("the history has %d operations, and the limit is %d; raise it, or "+
@@ -79,33 +81,35 @@ func checkHistory(h checker.History, limits checker.Limits, stride int) checker.
 	if err != nil {
 		return undecidedVerdict(err.Error())
 	}
-	return t.adjustForUnattributedReads(j.checkTimeline(t))
+	return t.adjustForReadsWithUnknownSource(j.checkTimeline(t))
 }
 
 // checkTimeline decides whether the whole history is linearizable. It checks independent keys separately.
-func (j *checkRun) checkTimeline(t *timeline) checker.Verdict {
+func (j *linearizabilityCheck) checkTimeline(t *timeline) checker.Verdict {
 	s := t.groupByKeys()
-	parts := t.splitIntoParts(s)
-	if v := j.checkParts(t, parts); !v.OK() || !t.mergeGroupsByTies(s) {
+	parts := t.splitIntoPartitions(s)
+	if v := j.checkPartitions(t, parts); !v.OK() || !t.mergeGroupsLinkedByEqualTimes(s) {
 		return v
 	}
-	// Each key has a valid order, but orderings between operations with equal times may make these orders incompatible.
-	// They are compatible if no operation needs to take effect exactly at its response time. Keys are searched together
-	// only if that fails.
-	if early := t.withEarlyReturns(); early != nil && !slices.ContainsFunc(parts, func(p historyPart) bool {
-		return j.checkPart(early, p, j.steps/2).status != checker.Holds
-	}) {
+	// Each key has a valid order, but session order or tokens between operations with equal times may make the orders
+	// of different keys incompatible. They are compatible if no operation needs to take effect exactly at its response
+	// time, so check that first. The keys are searched together only if that check fails.
+	if early := t.withEarlierResponseTimes(); early != nil &&
+		!slices.ContainsFunc(parts, func(p historyPartition) bool {
+			return j.checkPartition(early, p, j.steps/2).status != checker.Holds
+		}) {
 		return newVerdict(checker.Holds)
 	}
-	return j.checkParts(t, t.splitIntoParts(s))
+	return j.checkPartitions(t, t.splitIntoPartitions(s))
 }
 
-// checkParts checks independent parts of the history. Each part first gets its share of the steps, so that a hard part
-// does not hide a violation in another. The hard parts then get the remaining steps.
-func (j *checkRun) checkParts(t *timeline, parts []historyPart) checker.Verdict {
+// checkPartitions checks the independent partitions of the history. Each first gets a proportional share of the step
+// limit, so that a hard partition does not hide a violation in another. The undecided ones then get the remaining
+// steps.
+func (j *linearizabilityCheck) checkPartitions(t *timeline, parts []historyPartition) checker.Verdict {
 	type retry struct {
-		historyPart
-		partResult
+		historyPartition
+		partitionResult
 	}
 	var hard []retry
 	nodes := len(t.nodes)
@@ -115,7 +119,7 @@ func (j *checkRun) checkParts(t *timeline, parts []historyPart) checker.Verdict 
 			share = j.steps / int64(nodes) * int64(len(p.nodes))
 		}
 		nodes -= len(p.nodes)
-		switch a := j.checkPart(t, p, share); a.status {
+		switch a := j.checkPartition(t, p, share); a.status {
 		case checker.Violated:
 			return j.violationVerdict(t, p, a.reached)
 		case checker.Undecided:
@@ -126,55 +130,56 @@ func (j *checkRun) checkParts(t *timeline, parts []historyPart) checker.Verdict 
 	v := newVerdict(checker.Holds)
 	for _, r := range hard {
 		if !r.full && j.steps > r.steps {
-			r.partResult = j.checkPart(t, r.historyPart, j.steps)
+			r.partitionResult = j.checkPartition(t, r.historyPartition, j.steps)
 		}
 		if r.status == checker.Violated {
-			return j.violationVerdict(t, r.historyPart, r.reached)
+			return j.violationVerdict(t, r.historyPartition, r.reached)
 		}
 		if r.status == checker.Undecided && v.OK() {
-			v = undecidedVerdict(j.undecidedReason(t, r.historyPart, r.partResult))
+			v = undecidedVerdict(j.undecidedReason(t, r.historyPartition, r.partitionResult))
 		}
 	}
 	return v
 }
 
-// partResult is the result of searching one part.
-type partResult struct {
+// partitionResult is the result of the linearizability search for one independent partition of the history.
+type partitionResult struct {
 	status  checker.Status
 	reached int64 // the responses up to this time have an order
 	steps   int64 // the budget that it was given
 	full    bool  // it ran out of memory
 }
 
-func (j *checkRun) checkPart(t *timeline, p historyPart, steps int64) partResult {
+func (j *linearizabilityCheck) checkPartition(t *timeline, p historyPartition, steps int64) partitionResult {
 	m, room := j.buildModel(t, p)
 	if room < 0 {
-		return partResult{reached: beforeAllTimes, full: true}
+		return partitionResult{reached: beforeAllTimes, full: true}
 	}
 	budget := bounded.Budget{Steps: steps, Bytes: room}
-	status, reached := m.searchForOrder(m.tasks, j.stride, &budget)
+	status, reached := m.searchForOrder(m.txns, j.stride, &budget)
 	j.steps -= steps - max(budget.Steps, 0)
-	return partResult{status: status, reached: reached, steps: steps, full: budget.Bytes < 0}
+	return partitionResult{status: status, reached: reached, steps: steps, full: budget.Bytes < 0}
 }
 
-// buildModel returns the model of a part and the memory that remains, which is negative if the model does not fit.
-func (j *checkRun) buildModel(t *timeline, p historyPart) (*partModel, int64) {
+// buildModel encodes one partition of the history for the search. It also returns the remaining memory in bytes, which
+// is negative if the model does not fit.
+func (j *linearizabilityCheck) buildModel(t *timeline, p historyPartition) (*partitionModel, int64) {
 	room := j.room
 	for _, i := range p.nodes {
 		for range t.operations(t.nodes[i]) {
 			room -= bytesInModel
 		}
 	}
-	m := newPartModel(t, p, room/bytesOfContent)
+	m := newPartitionModel(t, p, room/bytesPerKeyState)
 	if m == nil {
 		return nil, -1
 	}
-	return m, room - bytesOfContent*int64(len(m.last))
+	return m, room - bytesPerKeyState*int64(len(m.last))
 }
 
-// undecidedReason returns why a part is undecided.
-func (j *checkRun) undecidedReason(t *timeline, p historyPart, a partResult) string {
-	what := "the search for an order of " + t.describePart(p)
+// undecidedReason returns a message that names the step or memory limit at which the search of partition p stopped.
+func (j *linearizabilityCheck) undecidedReason(t *timeline, p historyPartition, a partitionResult) string {
+	what := "the search for an order of " + t.describePartition(p)
 	if a.reached != beforeAllTimes {
 		what += " beyond " + t.timeScale(a.reached).Format(a.reached)
 	}
@@ -187,7 +192,7 @@ func (j *checkRun) undecidedReason(t *timeline, p historyPart, a partResult) str
 
 const easierHistoryHint = "record a history with fewer clients on a key, fewer timeouts, or a unique value for each write"
 
-func (j *checkRun) outOfMemoryReason(what string) string {
+func (j *linearizabilityCheck) outOfMemoryReason(what string) string {
 	return fmt.Sprintf("%s needs more than %s; raise the limit on memory, or %s", what, formatBytes(j.limits.Bytes),
 		easierHistoryHint)
 }

@@ -128,7 +128,7 @@ func TestVerdicts(t *testing.T) {
 		{"a session overlaps", "A 1 3 write x 1\nA 2 4 read y -", checker.Undecided, "line 2 was sent before line 1"},
 		{
 			"a token comes too early", "A 3 4 write x 1 token=t\nB 1 2 read x - after=t",
-			checker.Undecided, `line 2 was sent with "t" before line 1 got it`,
+			checker.Undecided, `line 2 was sent with the causal token "t" before line 1 received that token`,
 		},
 		{"no kind", "A 1 2 jump x 1", checker.Undecided, "malformed: line 1 has no valid kind"},
 		{"no version", "A 1 2 write x", checker.Undecided, "malformed: line 1 is an acknowledged write without"},
@@ -253,7 +253,7 @@ func TestThinning(t *testing.T) {
 	} {
 		s := windowedSearch{budget: &bounded.Budget{Steps: 100}, width: c.width, optimistic: c.generous}
 		var got [][]int32
-		for _, st := range s.pruneBoundaryStates([]*boundaryState{{used: []int32{1, 2, 4}}, {used: []int32{1, 2}}, {used: []int32{2, 3}}}) {
+		for _, st := range s.pruneBoundaryStates([]*windowBoundaryState{{used: []int32{1, 2, 4}}, {used: []int32{1, 2}}, {used: []int32{2, 3}}}) {
 			got = append(got, st.used)
 		}
 		if fmt.Sprint(got) != c.want || s.lossy != c.blurred {

@@ -7,43 +7,44 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// keyContent is the state of a key. Every content is a list: a version is the list of that one element, and each key
-// starts with its own empty list. A deletion is the complement (^) of its version.
-type keyContent int32
+// keyState is a number that encodes the value of a key. Every value is modeled as a list: a written version is a list
+// of one element, and each key starts with its own empty list. A deletion is encoded as the bitwise complement (^) of
+// its version.
+type keyState int32
 
-// unobservedContent represents every content that no read or swap observes.
-const unobservedContent keyContent = 0
+// unobservedKeyState stands for every value that no read or swap observes. The search need not distinguish such values.
+const unobservedKeyState keyState = 0
 
-// initialContent returns the initial content of a key.
-func initialContent(key int32) keyContent { return keyContent(key + 1) }
+// initialKeyState returns the initial value of a key.
+func initialKeyState(key int32) keyState { return keyState(key + 1) }
 
 // version returns c itself, or for a deletion the version that the deletion created.
-func (c keyContent) version() keyContent { return max(c, ^c) }
+func (c keyState) version() keyState { return max(c, ^c) }
 
 type effectKind uint8
 
 const (
-	put         effectKind = iota // the key becomes the content
-	add                           // the content, one element, is appended
-	findVersion                   // the key has to be the content, or a deletion with that version
-	findExactly                   // the key has to be the content
+	put         effectKind = iota // the key becomes the value
+	add                           // the value, one element, is appended
+	findVersion                   // the key has to be the value, or a deletion with that version
+	findExactly                   // the key has to be the value
 	findNothing                   // the key has to be initial or deleted
 	findNever                     // never matches: the key cannot be shown to be as expected
 )
 
-// keyEffect is either a write of a key or a demand: a condition that a read places on the key's content. A swap has one
-// of each.
+// keyEffect is either a write of a key, or a read, which requires the key to hold a certain value. A swap has one
+// effect of each kind.
 type keyEffect struct {
 	kind      effectKind
 	key       int32
-	content   keyContent
+	content   keyState
 	operation int32
 }
 
 func (e keyEffect) isWrite() bool { return e.kind <= add }
 
 // isSatisfiedBy reports whether a key that holds c satisfies the read condition e.
-func (e keyEffect) isSatisfiedBy(c keyContent) bool {
+func (e keyEffect) isSatisfiedBy(c keyState) bool {
 	switch e.kind {
 	case findVersion:
 		return c.version() == e.content
@@ -56,44 +57,45 @@ func (e keyEffect) isSatisfiedBy(c keyContent) bool {
 	return false
 }
 
-// taskMode specifies whether and when a task must take effect.
-type taskMode uint8
+// transactionMode specifies whether and when a transaction must take effect.
+type transactionMode uint8
 
 const (
-	certain  taskMode = iota // it takes effect between call and ret
-	unmet                    // between call and ret one of its demands fails; it changes nothing
-	possible                 // it takes effect between call and ret, or not at all
-	unknown                  // it takes effect after call, or not at all; it is unobservable after ret
-	expiry                   // marks the time after which the task with the same id cannot take effect
+	certain  transactionMode = iota // it takes effect between call and ret
+	unmet                           // between call and ret one of its demands fails; it changes nothing
+	possible                        // it takes effect between call and ret, or not at all
+	unknown                         // it takes effect after call, or not at all; it is unobservable after ret
+	expiry                          // marks the time after which the transaction with the same id cannot take effect
 )
 
-// searchTask is a transaction or standalone operation in the form that the linearizability search uses.
-type searchTask struct {
+// searchTransaction is a transaction or standalone operation in the form that the linearizability search uses.
+type searchTransaction struct {
 	call, ret int64
 	effects   []keyEffect
-	after     []int32 // tasks that must precede it, regardless of times
-	id        int32   // its index in model.tasks
-	mode      taskMode
+	after     []int32 // transactions that must precede it, regardless of times
+	id        int32   // its index in partitionModel.txns
+	mode      transactionMode
 }
 
-func (t *searchTask) isOptional() bool { return t.mode == possible || t.mode == unknown }
+func (t *searchTransaction) isOptional() bool { return t.mode == possible || t.mode == unknown }
 
-func (t *searchTask) hasWrite() bool {
+func (t *searchTransaction) hasWrite() bool {
 	return t.mode != unmet && slices.ContainsFunc(t.effects, keyEffect.isWrite)
 }
 
-// partModel is an independently checked part of the history, with its keys and their contents encoded as numbers.
-type partModel struct {
-	tasks        []searchTask // in the order of their calls
+// partitionModel is an independently checked partition of the history, with its keys and their values encoded as
+// numbers.
+type partitionModel struct {
+	txns         []searchTransaction // in the order of their calls
 	keys         int32
-	front        []keyContent                 // by content: the list without its last element
-	last         []keyContent                 // by content: its last element; an initial content is its own
-	longer       map[[2]keyContent]keyContent // by a list and an element
-	exact        bool                         // as in checker.History
-	elementIndex                              // only while the tasks are made
+	front        []keyState               // by value: the list without its last element
+	last         []keyState               // by value: its last element; an initial value is its own
+	longer       map[[2]keyState]keyState // by a list and an element
+	exact        bool                     // as in checker.History
+	elementIndex                          // only while the transactions are made
 }
 
-// elementName identifies an element as it appears in the history.
+// elementName identifies a written version or list element by its key and its text in the history.
 type elementName struct {
 	key     int32
 	byValue bool // the write had no version, and the text is its value
@@ -102,13 +104,14 @@ type elementName struct {
 
 // elementIndex maps the versions in reads to the writes that they may refer to.
 type elementIndex struct {
-	elements    map[elementName]keyContent
+	elements    map[elementName]keyState
 	writers     []int32 // by element: how many writes have its name
 	unversioned *unversionedWrites
 }
 
-// newPartModel returns the model of a part of the history, or nil if it would have more than most distinct contents.
-func newPartModel(t *timeline, p historyPart, most int64) *partModel {
+// newPartitionModel encodes one partition of the history for the search. It returns nil if the number of distinct
+// values and lists would exceed most.
+func newPartitionModel(t *timeline, p historyPartition, most int64) *partitionModel {
 	if most < 0 {
 		return nil
 	}
@@ -116,7 +119,7 @@ func newPartModel(t *timeline, p historyPart, most int64) *partModel {
 	effects := 0
 	for _, i := range p.nodes {
 		for _, op := range t.operations(t.nodes[i]) {
-			if _, known := keys[op.Key]; !known && isRelevant(op) {
+			if _, known := keys[op.Key]; !known && observesOrChangesData(op) {
 				keys[op.Key] = int32(len(keys))
 			}
 			if effects++; op.Kind == checker.Swap {
@@ -124,102 +127,107 @@ func newPartModel(t *timeline, p historyPart, most int64) *partModel {
 			}
 		}
 	}
-	m := &partModel{keys: int32(len(keys)), longer: make(map[[2]keyContent]keyContent), exact: t.history.Exact}
+	m := &partitionModel{keys: int32(len(keys)), longer: make(map[[2]keyState]keyState), exact: t.history.Exact}
 	for range m.keys + 1 {
-		m.newContent(unobservedContent, keyContent(len(m.last)))
+		m.newKeyState(unobservedKeyState, keyState(len(m.last)))
 	}
 	m.indexWrites(t, p, keys)
 
-	m.tasks = make([]searchTask, len(p.nodes))
+	m.txns = make([]searchTransaction, len(p.nodes))
 	all := make([]keyEffect, 0, effects)
 	for at, i := range p.nodes {
 		n, from := t.nodes[i], len(all)
 		for index, op := range t.operations(n) {
-			if isRelevant(op) {
+			if observesOrChangesData(op) {
 				all = m.appendEffects(all, op, keyEffect{key: keys[op.Key], operation: index})
 			}
 		}
 		if int64(len(m.last)) > most {
 			return nil
 		}
-		m.tasks[at] = searchTask{call: n.call, ret: n.ret, effects: slices.Clip(all[from:]), id: int32(at)}
+		m.txns[at] = searchTransaction{call: n.call, ret: n.ret, effects: slices.Clip(all[from:]), id: int32(at)}
 		if outcome := t.firstOperation(n).Outcome; outcome == checker.Unmet {
-			m.tasks[at].mode = unmet
+			m.txns[at].mode = unmet
 		} else if outcome == checker.Indeterminate {
-			m.tasks[at].mode = unknown
+			m.txns[at].mode = unknown
 		}
 	}
 	m.elementIndex = elementIndex{}
-	m.sortTasksByCall(p)
+	m.sortTransactionsByCallTime(p)
 	return m
 }
 
-// sortTasksByCall sorts the tasks by call time, and fills in their ids and the tasks that each must follow.
-func (m *partModel) sortTasksByCall(p historyPart) {
-	slices.SortFunc(m.tasks, func(a, b searchTask) int { return cmp.Or(cmp.Compare(a.call, b.call), int(a.id-b.id)) })
-	ids := make([]int32, len(m.tasks))
-	for i := range m.tasks {
-		ids[m.tasks[i].id], m.tasks[i].id = int32(i), int32(i)
+// sortTransactionsByCallTime sorts the transactions by call time, and fills in their ids and the transactions that each
+// must follow.
+func (m *partitionModel) sortTransactionsByCallTime(p historyPartition) {
+	slices.SortFunc(m.txns, func(a, b searchTransaction) int {
+		return cmp.Or(cmp.Compare(a.call, b.call), int(a.id-b.id))
+	})
+	ids := make([]int32, len(m.txns))
+	for i := range m.txns {
+		ids[m.txns[i].id], m.txns[i].id = int32(i), int32(i)
 	}
 	for _, e := range p.ties {
 		from, _ := slices.BinarySearch(p.nodes, e.from)
 		to, _ := slices.BinarySearch(p.nodes, e.to)
-		m.tasks[ids[to]].after = append(m.tasks[ids[to]].after, ids[from])
+		m.txns[ids[to]].after = append(m.txns[ids[to]].after, ids[from])
 	}
 }
 
-func (m *partModel) newContent(front, last keyContent) keyContent {
+func (m *partitionModel) newKeyState(front, last keyState) keyState {
 	m.front, m.last, m.writers = append(m.front, front), append(m.last, last), append(m.writers, 0)
-	return keyContent(len(m.last) - 1)
+	return keyState(len(m.last) - 1)
 }
 
-func (m *partModel) elementFor(n elementName) keyContent {
+func (m *partitionModel) elementFor(n elementName) keyState {
 	c, known := m.elements[n]
 	if !known {
-		c = m.newContent(initialContent(n.key), keyContent(len(m.last)))
+		c = m.newKeyState(initialKeyState(n.key), keyState(len(m.last)))
 		m.elements[n] = c
 	}
 	return c
 }
 
-// isInitial reports whether c is the initial content of a key.
-func (m *partModel) isInitial(c keyContent) bool {
-	return c > unobservedContent && c <= keyContent(m.keys)
+// isInitial reports whether c is the initial value of a key.
+func (m *partitionModel) isInitial(c keyState) bool {
+	return c > unobservedKeyState && c <= keyState(m.keys)
 }
 
-// lookupAppended returns list with element appended, or unseen if no read returned a list with that prefix.
-func (m *partModel) lookupAppended(list, element keyContent) keyContent {
+// lookupListAfterAppend returns the encoding of list with element appended, or unobservedKeyState if no read returned a
+// list with that prefix.
+func (m *partitionModel) lookupListAfterAppend(list, element keyState) keyState {
 	if list < 0 || m.isInitial(list) {
 		return element
 	}
-	return m.longer[[2]keyContent{list, element}]
+	return m.longer[[2]keyState{list, element}]
 }
 
-// internAppended is like lookupAppended, but creates the content if it does not exist. It is used for the lists that
-// reads returned.
-func (m *partModel) internAppended(list, element keyContent) keyContent {
-	c := m.lookupAppended(list, element)
-	if c == unobservedContent {
-		c = m.newContent(list, element)
-		m.longer[[2]keyContent{list, element}] = c
+// internListAfterAppend is like lookupListAfterAppend, but creates the value if it does not exist. It is used for the
+// lists that reads returned.
+func (m *partitionModel) internListAfterAppend(list, element keyState) keyState {
+	c := m.lookupListAfterAppend(list, element)
+	if c == unobservedKeyState {
+		c = m.newKeyState(list, element)
+		m.longer[[2]keyState{list, element}] = c
 	}
 	return c
 }
 
-// writtenElement returns the element that op writes to key, or unobservedContent if no read can identify it.
-func (m *partModel) writtenElement(key int32, op *checker.Operation) keyContent {
+// writtenElement returns the element that op writes to key, or unobservedKeyState if no read can identify it.
+func (m *partitionModel) writtenElement(key int32, op *checker.Operation) keyState {
 	switch {
 	case op.Version != "":
 		return m.elementFor(elementName{key: key, text: op.Version})
 	case op.Value != "" && op.Outcome == checker.Indeterminate && op.Kind != checker.Delete && !m.exact:
 		return m.elementFor(elementName{key: key, byValue: true, text: op.Value})
 	}
-	return unobservedContent
+	return unobservedKeyState
 }
 
-// indexWrites assigns an element to each write of part p, and counts the writes of each element.
-func (m *partModel) indexWrites(t *timeline, p historyPart, keys map[string]int32) {
-	m.elements, m.unversioned = make(map[elementName]keyContent), t.unversioned
+// indexWrites gives each version or list element that is written in partition p a number, and counts how often each is
+// written.
+func (m *partitionModel) indexWrites(t *timeline, p historyPartition, keys map[string]int32) {
+	m.elements, m.unversioned = make(map[elementName]keyState), t.unversioned
 	for _, i := range p.nodes {
 		for _, op := range t.operations(t.nodes[i]) {
 			if op.Kind.Writes() && op.Outcome != checker.Unmet {
@@ -230,11 +238,11 @@ func (m *partModel) indexWrites(t *timeline, p historyPart, keys map[string]int3
 	}
 }
 
-// readEffect completes e as the effect of reading a version. If no write has the version, it refers to the unversioned
-// writes with the given value. ambiguous reports that there are several of those.
-func (m *partModel) readEffect(e keyEffect, version, value string) (_ keyEffect, ambiguous bool) {
+// readEffect fills in e so that it requires its key to hold version. If no write has that version, e refers instead to
+// the writes without a version that have the given value, and ambiguous reports whether there are several of those.
+func (m *partitionModel) readEffect(e keyEffect, version, value string) (_ keyEffect, ambiguous bool) {
 	if version == "" {
-		if e.kind, e.content = findNothing, initialContent(e.key); m.exact {
+		if e.kind, e.content = findNothing, initialKeyState(e.key); m.exact {
 			e.kind = findExactly
 		}
 		return e, false
@@ -248,7 +256,7 @@ func (m *partModel) readEffect(e keyEffect, version, value string) (_ keyEffect,
 }
 
 // appendEffects appends the reads and writes of op to effects. e supplies their key and operation index.
-func (m *partModel) appendEffects(effects []keyEffect, op *checker.Operation, e keyEffect) []keyEffect {
+func (m *partitionModel) appendEffects(effects []keyEffect, op *checker.Operation, e keyEffect) []keyEffect {
 	match := m.unversioned.matchRead(op)
 	switch op.Kind {
 	case checker.Read:
@@ -257,9 +265,9 @@ func (m *partModel) appendEffects(effects []keyEffect, op *checker.Operation, e 
 		}
 		e, _ = m.readEffect(e, op.Version, match.value)
 	case checker.ReadList:
-		e.kind, e.content = findNothing, initialContent(e.key)
+		e.kind, e.content = findNothing, initialKeyState(e.key)
 		for text := range op.List.All() {
-			e.kind, e.content = findExactly, m.internAppended(e.content,
+			e.kind, e.content = findExactly, m.internListAfterAppend(e.content,
 				m.elementFor(elementName{key: e.key, text: text}))
 		}
 	case checker.Swap:

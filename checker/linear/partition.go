@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// historyPart is a set of transactions whose linearizability is checked independently of the rest of the history.
-type historyPart struct {
-	nodes []int32          // ascending
-	ties  []equalTimeOrder // between them
+// historyPartition is a set of transactions whose linearizability is checked independently of the rest of the history.
+type historyPartition struct {
+	nodes []int32             // ascending
+	ties  []equalTimeOrdering // between them
 }
 
 // unionFind is a disjoint-set forest: each element points towards the representative of its set.
@@ -28,14 +28,14 @@ func (s unionFind) join(a, b int32) {
 	s[max(a, b)] = min(a, b)
 }
 
-// groupByKeys puts nodes that share a key into one set.
+// groupByKeys groups the transactions into disjoint sets, so that any two that use the same key are in the same set.
 func (t *timeline) groupByKeys() unionFind {
 	s := make(unionFind, len(t.nodes))
 	user := make(map[string]int32) // by key
 	for i, n := range t.nodes {
 		s[i] = int32(i)
 		for _, op := range t.operations(n) {
-			if !isRelevant(op) {
+			if !observesOrChangesData(op) {
 				continue
 			}
 			if other, known := user[op.Key]; known {
@@ -48,17 +48,18 @@ func (t *timeline) groupByKeys() unionFind {
 	return s
 }
 
-// mergeGroupsByTies joins the sets whose orders might be incompatible, and reports whether there are any.
+// mergeGroupsLinkedByEqualTimes merges the groups of transactions whose separate linearizations might contradict each
+// other, and reports whether it merged any.
 //
-// An order of a set assigns each node a time between its request and response. These times never decrease along a tie
-// (see equalTimeOrder) and always increase along real time. So a cycle through the orders of several sets lies within
-// one instant, and needs two ties at that instant, to leave a set and to come back.
-func (t *timeline) mergeGroupsByTies(s unionFind) bool {
-	across := slices.DeleteFunc(slices.Clone(t.ties), func(e equalTimeOrder) bool {
+// An order of a set assigns each transaction a time between its request and response. These times never decrease along
+// a tie (see equalTimeOrdering) and always increase along real time. So a cycle through the orders of several sets lies
+// within one instant, and needs two ties at that instant, to leave a set and to come back.
+func (t *timeline) mergeGroupsLinkedByEqualTimes(s unionFind) bool {
+	across := slices.DeleteFunc(slices.Clone(t.ties), func(e equalTimeOrdering) bool {
 		return s.find(e.from) == s.find(e.to)
 	})
-	moment := func(e equalTimeOrder) int64 { return t.nodes[e.to].call }
-	slices.SortFunc(across, func(a, b equalTimeOrder) int { return cmp.Compare(moment(a), moment(b)) })
+	moment := func(e equalTimeOrdering) int64 { return t.nodes[e.to].call }
+	slices.SortFunc(across, func(a, b equalTimeOrdering) int { return cmp.Compare(moment(a), moment(b)) })
 	joined := false
 	for i := 1; i < len(across); i++ {
 		if a, b := across[i-1], across[i]; moment(a) == moment(b) {
@@ -70,14 +71,15 @@ func (t *timeline) mergeGroupsByTies(s unionFind) bool {
 	return joined
 }
 
-// splitIntoParts returns a part for each set, in the order of their first nodes.
-func (t *timeline) splitIntoParts(s unionFind) []historyPart {
-	var parts []historyPart
+// splitIntoPartitions returns one partition of the history for each set of transactions in s, ordered by their first
+// transaction.
+func (t *timeline) splitIntoPartitions(s unionFind) []historyPartition {
+	var parts []historyPartition
 	home := make([]int32, len(s))
 	for i := range s {
 		if first := s.find(int32(i)); first == int32(i) {
 			home[i] = int32(len(parts))
-			parts = append(parts, historyPart{})
+			parts = append(parts, historyPartition{})
 		} else {
 			home[i] = home[first]
 		}
@@ -91,9 +93,10 @@ func (t *timeline) splitIntoParts(s unionFind) []historyPart {
 	return parts
 }
 
-// withEarlyReturns returns a copy of the timeline in which the first node of each equalTimeOrder returns a nanosecond
-// earlier. Real time alone then implies all of these orderings, and more. It returns nil if such a node took no time.
-func (t *timeline) withEarlyReturns() *timeline {
+// withEarlierResponseTimes returns a copy of the timeline in which the first transaction of each equalTimeOrdering
+// returns one nanosecond earlier. Real time alone then implies all of these orderings, and possibly more. It returns
+// nil if such a transaction has a duration of zero.
+func (t *timeline) withEarlierResponseTimes() *timeline {
 	h := &timeline{history: t.history, nodes: slices.Clone(t.nodes), next: t.next, unversioned: t.unversioned}
 	for _, e := range t.ties {
 		n := t.nodes[e.from]

@@ -124,7 +124,7 @@ func TestAgainstAllOrders(t *testing.T) {
 			} else if hasUntold(h) {
 				want = checker.Undecided
 			}
-			for _, stride := range []int{1, 3, tasksPerWindow} {
+			for _, stride := range []int{1, 3, transactionsPerWindow} {
 				if v := checkHistory(h, checker.Limits{}, stride); v.Status != want {
 					t.Fatalf("%s, seed %d, stride %d: %v %s, want %v\n%s",
 						c.name, seed, stride, v.Status, v.Reason, want, show(h))

@@ -8,56 +8,59 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// violationDiagnoser explains a violation by checking relaxations, which are weaker forms of the violating part of the
-// history. If a relaxation is not linearizable, neither is the part.
+// violationDiagnoser explains a violation of linearizability by checking relaxed versions of the violating partition,
+// which have fewer constraints. If a relaxed version is not linearizable, neither is the partition.
 type violationDiagnoser struct {
 	*timeline
-	*partModel
+	*partitionModel
 	stride      int
 	steps, room int64
-	responses   []int32 // the tasks that returned, in response order
-	rank        []int32 // by task: its index in responses, or len(responses)
+	responses   []int32 // the transactions that returned, in response order
+	rank        []int32 // by transaction: its index in responses, or len(responses)
 }
 
-// relaxation is a weaker form of a part: the part as it was known after one of its responses. Tasks that were still
-// open then have an unknown outcome. A task that is not kept is reduced to a write that may have taken effect within
-// its interval.
-type relaxation struct {
+// relaxedHistory is a partition of the history with fewer constraints: only the responses up to the one with index last
+// are known, and transactions that were still open then have an unknown outcome. A transaction for which kept returns
+// false is reduced to its writes, which may or may not have taken effect within its interval.
+type relaxedHistory struct {
 	last    int // an index into responses
-	kept    func(*searchTask) bool
-	effects []keyEffect // of the last task, if they are not its own
+	kept    func(*searchTransaction) bool
+	effects []keyEffect // of the last transaction, if they are not its own
 	waived  []int32     // operations whose reads are ignored
 }
 
-func (q relaxation) ignoresRead(e keyEffect) bool { return slices.Contains(q.waived, e.operation) }
+func (q relaxedHistory) ignoresRead(e keyEffect) bool { return slices.Contains(q.waived, e.operation) }
 
-func keepAllTasks(*searchTask) bool { return true }
+func keepAllTransactions(*searchTransaction) bool { return true }
 
-func newViolationDiagnoser(t *timeline, m *partModel, stride int, steps, room int64) *violationDiagnoser {
-	in := &violationDiagnoser{timeline: t, partModel: m, stride: stride, steps: steps, room: room}
-	for i := range m.tasks {
-		if m.tasks[i].mode != unknown {
+func newViolationDiagnoser(t *timeline, m *partitionModel, stride int, steps, room int64) *violationDiagnoser {
+	in := &violationDiagnoser{timeline: t, partitionModel: m, stride: stride, steps: steps, room: room}
+	for i := range m.txns {
+		if m.txns[i].mode != unknown {
 			in.responses = append(in.responses, int32(i))
 		}
 	}
-	slices.SortStableFunc(in.responses, func(a, b int32) int { return cmp.Compare(m.tasks[a].ret, m.tasks[b].ret) })
-	in.rank = slices.Repeat([]int32{int32(len(in.responses))}, len(m.tasks))
+	slices.SortStableFunc(in.responses, func(a, b int32) int { return cmp.Compare(m.txns[a].ret, m.txns[b].ret) })
+	in.rank = slices.Repeat([]int32{int32(len(in.responses))}, len(m.txns))
 	for rank, id := range in.responses {
 		in.rank[id] = int32(rank)
 	}
 	return in
 }
 
-// responseAt returns the task with the given rank among the responses.
-func (in *violationDiagnoser) responseAt(rank int) *searchTask { return &in.tasks[in.responses[rank]] }
-
-// tasksCalledBy returns the tasks that had been called by the time of the response with rank last.
-func (in *violationDiagnoser) tasksCalledBy(last int) []searchTask {
-	return in.tasks[:exponentialSearch(0, len(in.tasks),
-		func(i int) bool { return in.tasks[i].call > in.responseAt(last).ret })]
+// transactionAtResponseIndex returns the transaction whose response has index rank in the time order of all responses.
+func (in *violationDiagnoser) transactionAtResponseIndex(rank int) *searchTransaction {
+	return &in.txns[in.responses[rank]]
 }
 
-func (in *violationDiagnoser) hasReturned(t *searchTask, last int) bool {
+// transactionsSentBeforeResponse returns the transactions that had been sent when the response with index last arrived,
+// counting responses in time order.
+func (in *violationDiagnoser) transactionsSentBeforeResponse(last int) []searchTransaction {
+	return in.txns[:exponentialSearch(0, len(in.txns),
+		func(i int) bool { return in.txns[i].call > in.transactionAtResponseIndex(last).ret })]
+}
+
+func (in *violationDiagnoser) hasReturned(t *searchTransaction, last int) bool {
 	return int(in.rank[t.id]) <= last
 }
 
@@ -65,35 +68,35 @@ func (in *violationDiagnoser) operationOf(e keyEffect) *checker.Operation {
 	return &in.history.Operations[e.operation]
 }
 
-// checkRelaxation checks a relaxation. It spends at most half of the remaining steps, so that a hard one leaves some
-// for others.
-func (in *violationDiagnoser) checkRelaxation(q relaxation) checker.Status {
+// checkRelaxedHistory checks whether the relaxed history q is linearizable. It spends at most half of the remaining
+// steps, so that a hard check leaves some for later ones.
+func (in *violationDiagnoser) checkRelaxedHistory(q relaxedHistory) checker.Status {
 	steps := in.steps / 2
-	if steps < int64(len(in.tasks)) {
+	if steps < int64(len(in.txns)) {
 		return checker.Undecided
 	}
-	budget := bounded.Budget{Steps: steps - int64(len(in.tasks)), Bytes: in.room}
-	status, _ := in.searchForOrder(in.tasksFor(q), in.stride, &budget)
+	budget := bounded.Budget{Steps: steps - int64(len(in.txns)), Bytes: in.room}
+	status, _ := in.searchForOrder(in.relaxedTransactions(q), in.stride, &budget)
 	in.steps -= steps - max(budget.Steps, 0)
 	return status
 }
 
-func (in *violationDiagnoser) isViolated(q relaxation) bool {
-	return in.checkRelaxation(q) == checker.Violated
+func (in *violationDiagnoser) isViolated(q relaxedHistory) bool {
+	return in.checkRelaxedHistory(q) == checker.Violated
 }
 
-// tasksFor returns the tasks of a relaxation.
-func (in *violationDiagnoser) tasksFor(q relaxation) []searchTask {
-	known := in.tasksCalledBy(q.last)
+// relaxedTransactions returns the transactions of the relaxed history q, without the constraints that q omits.
+func (in *violationDiagnoser) relaxedTransactions(q relaxedHistory) []searchTransaction {
+	known := in.transactionsSentBeforeResponse(q.last)
 	start := afterAllTimes // the first call that is kept
 	if i := indexOfFirstKept(known, q.kept); i >= 0 {
 		start = known[i].call
 	}
-	register := in.keys == 1 && !slices.ContainsFunc(known, func(t searchTask) bool {
+	register := in.keys == 1 && !slices.ContainsFunc(known, func(t searchTransaction) bool {
 		return slices.ContainsFunc(t.effects, func(e keyEffect) bool { return e.kind == add })
 	})
 	offered := make([]bool, 2*len(in.last))
-	tasks := make([]searchTask, 0, len(known))
+	txns := make([]searchTransaction, 0, len(known))
 	for i := range known {
 		t, kept, answered := known[i], q.kept(&known[i]), in.hasReturned(&known[i], q.last)
 		if (!kept || !answered) && !t.hasWrite() {
@@ -113,35 +116,36 @@ func (in *violationDiagnoser) tasksFor(q relaxation) []searchTask {
 			continue
 		}
 		if t.after = nil; kept {
-			t.after = in.keptPredecessors(&known[i], q)
+			t.after = in.predecessorsInRelaxedHistory(&known[i], q)
 		}
 		if register && t.mode == possible && t.ret < start {
-			// Only the last write before the kept tasks matters, so one per content is enough.
+			// Of the writes that ended before the first kept transaction, only the last to take effect matters, so one
+			// write per value is enough.
 			at := len(in.last) + int(t.effects[len(t.effects)-1].content)
 			if offered[at] {
 				continue
 			}
 			offered[at] = true
 		}
-		tasks = append(tasks, t)
+		txns = append(txns, t)
 	}
-	return tasks
+	return txns
 }
 
-// keptPredecessors returns the tasks that relaxation q keeps and that must precede t, either directly or through
-// omitted tasks of t's session.
-func (in *violationDiagnoser) keptPredecessors(t *searchTask, q relaxation) (before []int32) {
-	session := func(t *searchTask) int { return in.operationOf(t.effects[0]).Session }
-	lost := func(id int32) bool { return !in.hasReturned(&in.tasks[id], q.last) || !q.kept(&in.tasks[id]) }
+// predecessorsInRelaxedHistory returns the transactions that the relaxed history q keeps and that must precede t,
+// either directly or through omitted transactions of t's session.
+func (in *violationDiagnoser) predecessorsInRelaxedHistory(t *searchTransaction, q relaxedHistory) (before []int32) {
+	session := func(t *searchTransaction) int { return in.operationOf(t.effects[0]).Session }
+	lost := func(id int32) bool { return !in.hasReturned(&in.txns[id], q.last) || !q.kept(&in.txns[id]) }
 	before = copyWithout(t.after, lost)
 	for {
 		at := slices.IndexFunc(t.after, func(id int32) bool {
-			return id < t.id && session(&in.tasks[id]) == session(t)
+			return id < t.id && session(&in.txns[id]) == session(t)
 		})
 		if at < 0 {
 			return before
 		}
-		if t = &in.tasks[t.after[at]]; !lost(t.id) {
+		if t = &in.txns[t.after[at]]; !lost(t.id) {
 			if slices.Contains(before, t.id) {
 				return before
 			}
@@ -150,9 +154,9 @@ func (in *violationDiagnoser) keptPredecessors(t *searchTask, q relaxation) (bef
 	}
 }
 
-func indexOfFirstKept(tasks []searchTask, kept func(*searchTask) bool) int {
-	for i := range tasks {
-		if kept(&tasks[i]) {
+func indexOfFirstKept(txns []searchTransaction, kept func(*searchTransaction) bool) int {
+	for i := range txns {
+		if kept(&txns[i]) {
 			return i
 		}
 	}

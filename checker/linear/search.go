@@ -8,14 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// boundaryState is one possible state of the search at a cut, which is the boundary between two search windows.
-type boundaryState struct {
-	held []keyContent // by key
-	done []int32      // the open tasks that have to take effect and did, ascending
-	used []int32      // the open optional tasks that took effect, ascending
+// windowBoundaryState is one possible state of the search at a cut, which is the boundary between two search windows.
+type windowBoundaryState struct {
+	held []keyState // by key
+	done []int32    // the open transactions that have to take effect and did, ascending
+	used []int32    // the open optional transactions that took effect, ascending
 }
 
-func (s *boundaryState) estimatedBytes() int64 {
+func (s *windowBoundaryState) estimatedBytes() int64 {
 	return 160 + 9*int64(len(s.held)+len(s.done)+len(s.used))
 }
 
@@ -24,28 +24,29 @@ func (s *boundaryState) estimatedBytes() int64 {
 type windowedSearch struct {
 	*searchPlan
 	budget *bounded.Budget
-	stride int // how many new tasks a window has
+	stride int // how many new transactions a window has
 
-	// There can be very many boundary states that differ only in the optional tasks that they used. Only width of them
-	// pass a cut. The others are dropped, which may miss orders. An optimistic search instead merges them by marking
-	// tasks as unused again, which may find orders that do not exist.
+	// There can be very many states at a window boundary that differ only in which optional transactions (those that
+	// may or may not have taken effect) they have applied. At most width of them are carried into the next window. The
+	// others are dropped, which may miss a linearization. If optimistic is set, they are merged instead by marking
+	// transactions as not applied, which may find a linearization that does not exist.
 	width      int
 	optimistic bool
 	lossy      bool // boundary states have been dropped
 
-	open           []searchTask // called before the cut, and not finished
-	boundaryStates []*boundaryState
+	open           []searchTransaction // called before the cut, and not finished
+	boundaryStates []*windowBoundaryState
 	reached        int64 // the last cut with a possible state
 
-	taskSlot, keySlot []int32 // the indices of tasks and keys in the window, or -1
+	txnSlot, keySlot []int32 // the indices of transactions and keys in the window, or -1
 }
 
-// searchForOrder determines whether tasks, which it modifies, are linearizable. If they are not, the responses up to
-// the time reached still are.
-func (m *partModel) searchForOrder(
-	tasks []searchTask, stride int, budget *bounded.Budget,
+// searchForOrder determines whether the given transactions are linearizable, and modifies the slice. If they are not,
+// reached is a time up to which their responses are still linearizable.
+func (m *partitionModel) searchForOrder(
+	txns []searchTransaction, stride int, budget *bounded.Budget,
 ) (_ checker.Status, reached int64) {
-	p := newSearchPlan(m, tasks, budget)
+	p := newSearchPlan(m, txns, budget)
 	for width := 1; ; width *= 4 {
 		s := windowedSearch{searchPlan: p, budget: budget, stride: stride, width: width}
 		found := s.findOrder()
@@ -67,17 +68,17 @@ func (m *partModel) searchForOrder(
 
 // findOrder searches all windows in turn, and reports whether it found a linearization.
 func (s *windowedSearch) findOrder() bool {
-	s.taskSlot = slices.Repeat([]int32{-1}, len(s.tasks))
+	s.txnSlot = slices.Repeat([]int32{-1}, len(s.txns))
 	s.keySlot = slices.Repeat([]int32{-1}, int(s.keys))
-	start := &boundaryState{held: make([]keyContent, s.keys)}
+	start := &windowBoundaryState{held: make([]keyState, s.keys)}
 	for key := range s.keys {
-		start.held[key] = initialContent(key)
+		start.held[key] = initialKeyState(key)
 	}
-	s.boundaryStates, s.reached = []*boundaryState{start}, beforeAllTimes
+	s.boundaryStates, s.reached = []*windowBoundaryState{start}, beforeAllTimes
 	room := s.budget.Bytes
 	for rest := s.todo; len(rest) > 0 && len(s.boundaryStates) > 0; {
 		n := s.stride
-		if slices.ContainsFunc(s.open, func(t searchTask) bool { return t.isOptional() }) {
+		if slices.ContainsFunc(s.open, func(t searchTransaction) bool { return t.isOptional() }) {
 			n = max(1, n/8) // boundary states are pruned only at cuts
 		}
 		for n = min(n, len(rest)); n < len(rest) && rest[n].call == rest[n-1].call; {
@@ -98,20 +99,20 @@ func (s *windowedSearch) findOrder() bool {
 		}
 		if len(s.boundaryStates) > 0 {
 			s.reached = cut
-			s.dropFinishedTasks(cut)
+			s.dropFinishedTransactions(cut)
 		}
 	}
 	s.budget.Bytes = room
 	return len(s.boundaryStates) > 0
 }
 
-// dropFinishedTasks removes from s.open the tasks that can no longer take effect after the time cut.
-func (s *windowedSearch) dropFinishedTasks(cut int64) {
-	s.open = slices.DeleteFunc(s.open, func(t searchTask) bool {
+// dropFinishedTransactions removes from s.open the transactions that can no longer take effect after the time cut.
+func (s *windowedSearch) dropFinishedTransactions(cut int64) {
+	s.open = slices.DeleteFunc(s.open, func(t searchTransaction) bool {
 		if t.ret <= cut || !t.isOptional() {
 			return t.ret <= cut
 		}
-		if !s.canNeverTakeEffect(&t, cut) && slices.ContainsFunc(s.boundaryStates, func(st *boundaryState) bool {
+		if !s.canNeverTakeEffect(&t, cut) && slices.ContainsFunc(s.boundaryStates, func(st *windowBoundaryState) bool {
 			_, used := slices.BinarySearch(st.used, t.id)
 			return !used
 		}) {
@@ -125,21 +126,23 @@ func (s *windowedSearch) dropFinishedTasks(cut int64) {
 }
 
 // canNeverTakeEffect reports whether t starts by reading a version that its key can never hold again.
-func (s *windowedSearch) canNeverTakeEffect(t *searchTask, cut int64) bool {
+func (s *windowedSearch) canNeverTakeEffect(t *searchTransaction, cut int64) bool {
 	e := t.effects[0]
 	return e.kind == findVersion && s.facts[e.content].written <= cut &&
-		!slices.ContainsFunc(s.boundaryStates, func(st *boundaryState) bool { return e.isSatisfiedBy(st.held[e.key]) })
+		!slices.ContainsFunc(s.boundaryStates, func(st *windowBoundaryState) bool {
+			return e.isSatisfiedBy(st.held[e.key])
+		})
 }
 
-// pruneBoundaryStates drops each state that equals another except for having used more optional tasks. It keeps at most
-// s.width states that differ only in those tasks.
-func (s *windowedSearch) pruneBoundaryStates(all []*boundaryState) []*boundaryState {
+// pruneBoundaryStates drops each search state that equals another one except that it has applied additional
+// transactions of uncertain outcome. It keeps at most s.width states that differ only in such transactions.
+func (s *windowedSearch) pruneBoundaryStates(all []*windowBoundaryState) []*windowBoundaryState {
 	if len(all) < 2 {
 		return all
 	}
-	slices.SortStableFunc(all, func(a, b *boundaryState) int { return len(a.used) - len(b.used) })
-	var kept []*boundaryState
-	alike := make(map[string][]*boundaryState)
+	slices.SortStableFunc(all, func(a, b *windowBoundaryState) int { return len(a.used) - len(b.used) })
+	var kept []*windowBoundaryState
+	alike := make(map[string][]*windowBoundaryState)
 	var key []byte
 	for _, st := range all {
 		key = appendNumbers(appendNumbers(key[:0], st.held), st.done)
@@ -148,7 +151,7 @@ func (s *windowedSearch) pruneBoundaryStates(all []*boundaryState) []*boundarySt
 			return nil
 		}
 		switch {
-		case slices.ContainsFunc(others, func(o *boundaryState) bool { return isSortedSubset(o.used, st.used) }):
+		case slices.ContainsFunc(others, func(o *windowBoundaryState) bool { return isSortedSubset(o.used, st.used) }):
 		case len(others) < s.width:
 			alike[string(key)], kept = append(others, st), append(kept, st)
 		case s.optimistic:

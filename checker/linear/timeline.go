@@ -14,22 +14,23 @@ const (
 	afterAllTimes  int64 = math.MaxInt64
 )
 
-// node is a transaction or a standalone operation.
-type node struct {
+// timedTransaction is a transaction or a standalone operation.
+type timedTransaction struct {
 	call, ret int64 // ret is afterAllTimes if there was no response
 	first     int32 // its first operation
 }
 
-// equalTimeOrder, or tie, orders two nodes whose times alone do not: the first returned at exactly the time at which
-// the second was sent.
-type equalTimeOrder struct{ from, to int32 }
+// equalTimeOrdering, also called a tie, records that the transaction from precedes the transaction to because of
+// session order or a token. Their times do not show this, because the first returned at exactly the time at which the
+// second was sent.
+type equalTimeOrdering struct{ from, to int32 }
 
 // timeline holds the transactions of a history that observe or may change data, with their times and ordering.
 type timeline struct {
 	history     checker.History
-	nodes       []node
+	nodes       []timedTransaction
 	next        []int32 // by operation: the next one of its transaction, or 0
-	ties        []equalTimeOrder
+	ties        []equalTimeOrdering
 	unversioned *unversionedWrites
 }
 
@@ -37,7 +38,7 @@ type timeline struct {
 // inconsistent.
 func newTimeline(h checker.History) (*timeline, error) {
 	t := &timeline{history: h, next: make([]int32, len(h.Operations)), unversioned: newUnversionedWrites(h)}
-	if err := t.groupIntoNodes(); err != nil {
+	if err := t.groupIntoTransactions(); err != nil {
 		return nil, err
 	}
 	if err := t.assignTimes(); err != nil {
@@ -49,8 +50,8 @@ func newTimeline(h checker.History) (*timeline, error) {
 	return t, t.orderTokens()
 }
 
-// operations returns the operations of a node with their indices.
-func (t *timeline) operations(n node) iter.Seq2[int32, *checker.Operation] {
+// operations returns the operations of a transaction with their indices.
+func (t *timeline) operations(n timedTransaction) iter.Seq2[int32, *checker.Operation] {
 	return func(yield func(int32, *checker.Operation) bool) {
 		for i := n.first; yield(i, &t.history.Operations[i]) && t.next[i] != 0; {
 			i = t.next[i]
@@ -58,17 +59,20 @@ func (t *timeline) operations(n node) iter.Seq2[int32, *checker.Operation] {
 	}
 }
 
-func (t *timeline) firstOperation(n node) *checker.Operation { return &t.history.Operations[n.first] }
+func (t *timeline) firstOperation(n timedTransaction) *checker.Operation {
+	return &t.history.Operations[n.first]
+}
 
-// isRelevant reports whether an operation observes or may change anything.
-func isRelevant(op *checker.Operation) bool {
+// observesOrChangesData reports whether an operation observes or may change anything.
+func observesOrChangesData(op *checker.Operation) bool {
 	return op.Outcome == checker.Acknowledged || op.Outcome != checker.Failed && op.Kind.Writes()
 }
 
-// groupIntoNodes joins operations into nodes.
-func (t *timeline) groupIntoNodes() error {
+// groupIntoTransactions groups the operations into transactions and stores these in t.nodes. It returns an error if an
+// operation is malformed.
+func (t *timeline) groupIntoTransactions() error {
 	all := t.history.Operations
-	t.nodes = make([]node, 0, len(all))
+	t.nodes = make([]timedTransaction, 0, len(all))
 	latest := make(map[int]int) // by session
 	for i := range all {
 		op := &all[i]
@@ -89,7 +93,7 @@ func (t *timeline) groupIntoNodes() error {
 		case joins:
 			t.next[before] = int32(i)
 		default:
-			t.nodes = append(t.nodes, node{first: int32(i)})
+			t.nodes = append(t.nodes, timedTransaction{first: int32(i)})
 		}
 		if fault != "" {
 			return fmt.Errorf("the history is malformed: %s %s", t.operationLocation(int32(i)), fault)
@@ -98,14 +102,14 @@ func (t *timeline) groupIntoNodes() error {
 	return nil
 }
 
-// assignTimes sets the times of the nodes, and drops those that neither observe nor change anything.
+// assignTimes sets the times of the transactions, and drops those that neither observe nor change anything.
 func (t *timeline) assignTimes() error {
 	kept := t.nodes[:0]
 	for _, n := range t.nodes {
 		n.call, n.ret = afterAllTimes, beforeAllTimes
 		matters := false
 		for _, op := range t.operations(n) {
-			matters = matters || isRelevant(op) && (op.Outcome != checker.Unmet || op.Kind == checker.Swap)
+			matters = matters || observesOrChangesData(op) && (op.Outcome != checker.Unmet || op.Kind == checker.Swap)
 			if op.Invoked != 0 || op.Returned != 0 {
 				n.call, n.ret = min(n.call, op.Invoked), max(n.ret, op.Returned)
 			}
@@ -138,20 +142,21 @@ func (t *timeline) assignTimes() error {
 
 const singleClockHint = "take all times from one clock that never goes back"
 
-// addOrdering records that node from precedes node to, and reports whether their times are consistent with that.
+// addOrdering records that transaction from precedes transaction to, and reports whether their times are consistent
+// with that.
 func (t *timeline) addOrdering(from, to int32) bool {
 	if t.nodes[from].ret == t.nodes[to].call {
-		t.ties = append(t.ties, equalTimeOrder{from, to})
+		t.ties = append(t.ties, equalTimeOrdering{from, to})
 	}
 	return t.nodes[from].ret <= t.nodes[to].call
 }
 
 func (t *timeline) orderSessions() error {
-	answered := make(map[int]int32) // by session: its latest node with a response
+	answered := make(map[int]int32) // by session: its latest transaction with a response
 	for i, n := range t.nodes {
 		session := t.firstOperation(n).Session
 		if before, known := answered[session]; known && !t.addOrdering(before, int32(i)) {
-			return fmt.Errorf("the times contradict the order of session %s: %s was sent before %s "+
+			return fmt.Errorf("the recorded times contradict the request order of session %s: %s was sent before %s "+
 				"returned; put overlapping requests in separate sessions, and %s",
 				t.sessionName(n.first), t.operationLocation(n.first), t.operationLocation(t.nodes[before].first),
 				singleClockHint)
@@ -166,7 +171,7 @@ func (t *timeline) orderSessions() error {
 func (t *timeline) orderTokens() error {
 	type giver struct {
 		node, operation int32
-		taker           int32 // the latest node that was sent with the token, plus one
+		taker           int32 // the latest transaction that was sent with the token, plus one
 	}
 	givers := make(map[string]giver) // of the tokens that were used
 	for i := range t.history.Operations {
@@ -192,7 +197,8 @@ func (t *timeline) orderTokens() error {
 		for at, op := range t.operations(n) {
 			g, used := givers[op.After]
 			if used && g.operation != math.MaxInt32 && g.node != int32(i) && !t.addOrdering(g.node, int32(i)) {
-				return fmt.Errorf("the times contradict a token: %s was sent with %s before %s got it; %s",
+				return fmt.Errorf("the recorded times are inconsistent: %s was sent with the causal token %s "+
+					"before %s received that token; %s",
 					t.operationLocation(at), quoteTruncated(op.After), t.operationLocation(g.operation), singleClockHint)
 			}
 		}

@@ -6,17 +6,17 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// keyedText is a version or a value of a key.
-type keyedText struct{ key, text string }
+// keyVersionOrValue is a version or a value of a key.
+type keyVersionOrValue struct{ key, text string }
 
-// unversionedWrites matches the versions that no write has with the writes whose version the client never learned.
-// See checker.Operation.Version for the rule. It is empty if the history is Exact.
+// unversionedWrites tracks the writes whose version the client never learned, so that a read of an otherwise unknown
+// version can be matched with them. See checker.Operation.Version for the rule. It is empty if the history is Exact.
 type unversionedWrites struct {
-	writes   map[keyedText][]int32  // by key and value; "" has all
-	blank    map[string]int32       // by key: the first of them without a value
-	named    map[keyedText]bool     // the versions of the other writes of those keys
-	values   map[keyedText][]string // by version: the values that acknowledged reads had with it, at most two
-	versions map[keyedText]int      // by key and value: how many were definitely read; "" has all
+	writes   map[keyVersionOrValue][]int32  // by key and value; "" has all
+	blank    map[string]int32               // by key: the first of them without a value
+	named    map[keyVersionOrValue]bool     // the versions of the other writes of those keys
+	values   map[keyVersionOrValue][]string // by version: the values that acknowledged reads had with it, at most two
+	versions map[keyVersionOrValue]int      // by key and value: how many were definitely read; "" has all
 }
 
 // versionAndValueRead returns the version that a read or swap found, and its value if known.
@@ -33,8 +33,8 @@ func versionAndValueRead(op *checker.Operation) (version, value string) {
 
 func newUnversionedWrites(h checker.History) *unversionedWrites {
 	u := &unversionedWrites{
-		writes: map[keyedText][]int32{}, blank: map[string]int32{}, named: map[keyedText]bool{},
-		values: map[keyedText][]string{}, versions: map[keyedText]int{},
+		writes: map[keyVersionOrValue][]int32{}, blank: map[string]int32{}, named: map[keyVersionOrValue]bool{},
+		values: map[keyVersionOrValue][]string{}, versions: map[keyVersionOrValue]int{},
 	}
 	for i := range h.Operations {
 		op := &h.Operations[i]
@@ -42,7 +42,7 @@ func newUnversionedWrites(h checker.History) *unversionedWrites {
 			op.Version != "" {
 			continue
 		}
-		all, same := keyedText{key: op.Key}, keyedText{op.Key, op.Value}
+		all, same := keyVersionOrValue{key: op.Key}, keyVersionOrValue{op.Key, op.Value}
 		u.writes[all] = append(u.writes[all], int32(i))
 		if op.Value != "" {
 			u.writes[same] = append(u.writes[same], int32(i))
@@ -60,8 +60,8 @@ func newUnversionedWrites(h checker.History) *unversionedWrites {
 func (u *unversionedWrites) collectReads(all []checker.Operation) {
 	for i := range all {
 		op := &all[i]
-		if op.Kind.Writes() && op.Outcome <= checker.Indeterminate && u.writes[keyedText{key: op.Key}] != nil {
-			u.named[keyedText{op.Key, op.Version}] = true
+		if op.Kind.Writes() && op.Outcome <= checker.Indeterminate && u.writes[keyVersionOrValue{key: op.Key}] != nil {
+			u.named[keyVersionOrValue{op.Key, op.Version}] = true
 		}
 	}
 	seen := make(map[[3]string]bool)
@@ -74,8 +74,8 @@ func (u *unversionedWrites) collectReads(all []checker.Operation) {
 		for _, value := range []string{"", own} {
 			if sighting := [3]string{op.Key, version, value}; !seen[sighting] {
 				seen[sighting] = true
-				u.versions[keyedText{op.Key, value}]++
-				if id := (keyedText{op.Key, version}); value != "" && len(u.values[id]) < 2 {
+				u.versions[keyVersionOrValue{op.Key, value}]++
+				if id := (keyVersionOrValue{op.Key, version}); value != "" && len(u.values[id]) < 2 {
 					u.values[id] = append(u.values[id], value)
 				}
 			}
@@ -87,7 +87,8 @@ func (u *unversionedWrites) collectReads(all []checker.Operation) {
 // without a version.
 func (u *unversionedWrites) readsUnknownVersion(op *checker.Operation) bool {
 	version, _ := versionAndValueRead(op)
-	return version != "" && u.writes[keyedText{key: op.Key}] != nil && !u.named[keyedText{op.Key, version}]
+	return version != "" && u.writes[keyVersionOrValue{key: op.Key}] != nil &&
+		!u.named[keyVersionOrValue{op.Key, version}]
 }
 
 // unversionedMatch is the result of matching a version that was read against the unversioned writes.
@@ -103,10 +104,10 @@ func (u *unversionedWrites) matchRead(op *checker.Operation) unversionedMatch {
 		return unversionedMatch{}
 	}
 	version, value := versionAndValueRead(op)
-	if values := u.values[keyedText{op.Key, version}]; value == "" && len(values) == 1 {
+	if values := u.values[keyVersionOrValue{op.Key, version}]; value == "" && len(values) == 1 {
 		value = values[0]
 	}
-	all, same := keyedText{key: op.Key}, keyedText{op.Key, value}
+	all, same := keyVersionOrValue{key: op.Key}, keyVersionOrValue{op.Key, value}
 	blank, someBlank := u.blank[op.Key]
 	switch {
 	case value != "" && len(u.writes[same]) >= max(1, u.versions[same]):
@@ -121,9 +122,9 @@ func (u *unversionedWrites) matchRead(op *checker.Operation) unversionedMatch {
 	return unversionedMatch{tooFew: u.writes[same] != nil}
 }
 
-// adjustForUnattributedReads adjusts a verdict that was reached while ignoring the reads whose write cannot be
+// adjustForReadsWithUnknownSource adjusts a verdict that was reached while ignoring the reads whose write cannot be
 // determined. If there is such a read, a verdict that holds becomes undecided.
-func (t *timeline) adjustForUnattributedReads(v checker.Verdict) checker.Verdict {
+func (t *timeline) adjustForReadsWithUnknownSource(v checker.Verdict) checker.Verdict {
 	for _, i := range v.Witness {
 		if op := &t.history.Operations[i]; op.Outcome == checker.Acknowledged && t.unversioned.matchRead(op).tooFew {
 			v.Story += "\n  There are too few writes of unknown outcome for the versions of " + quoteTruncated(op.Key) +
@@ -133,7 +134,8 @@ func (t *timeline) adjustForUnattributedReads(v checker.Verdict) checker.Verdict
 	}
 	for i := 0; v.OK() && i < len(t.history.Operations); i++ {
 		op := &t.history.Operations[i]
-		if m := t.unversioned.matchRead(op); m.unattributed && isRelevant(op) && op.Outcome != checker.Unmet {
+		if m := t.unversioned.matchRead(op); m.unattributed && observesOrChangesData(op) &&
+			op.Outcome != checker.Unmet {
 			version, _ := versionAndValueRead(op)
 			return undecidedVerdict(fmt.Sprintf("cannot determine whether version %s of %s (%s) was created by the write of "+
 				"unknown outcome (%s); record the value of writes and reads",

@@ -205,10 +205,10 @@ func TestMisuse(t *testing.T) {
 	s := new(record.Recorder).Session("a")
 	versioned := (&record.Recorder{Versions: true}).Session("a")
 	for want, do := range map[string]func(){
-		"needs Request.Version":                      func() { _, _ = versioned.Read("x").Got("1", nil) },
-		"needs Recorder.Versions":                    func() { s.Write("x", "1").Version("7") },
-		"Done cannot end a successful read; use Got": func() { _ = s.Read("x").Done(nil) },
-		"this request is a write":                    func() { _, _ = s.Write("x", "1").Got("1", nil) },
+		"Request.Version must be called":        func() { _, _ = versioned.Read("x").Got("1", nil) },
+		"Recorder.Versions is not set":          func() { s.Write("x", "1").Version("7") },
+		"Done was called for a successful read": func() { _ = s.Read("x").Done(nil) },
+		"this request is a write":               func() { _, _ = s.Write("x", "1").Got("1", nil) },
 	} {
 		func() {
 			defer func() {

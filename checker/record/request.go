@@ -2,8 +2,8 @@ package record
 
 import "github.com/sequitur-kv/sequitur/checker"
 
-// Request is an operation that awaits its response. Done, Got, GotList or Swapped ends it and returns its own
-// arguments. The other methods add details, and must be called before it ends.
+// Request is a recorded operation that has not received its response yet. One of Done, Got, GotList and Swapped records
+// the response and returns its arguments unchanged. The other methods add details, and must be called before that.
 type Request struct {
 	group *requestGroup
 	op    checker.Operation
@@ -25,43 +25,45 @@ func (q *Request) Attempts(n int) *Request { return q.updateIfOpen(func() { q.gr
 // Version records the store's version of the data written or read. It panics unless [Recorder.Versions] is set.
 func (q *Request) Version(version string) *Request {
 	if !q.group.session.recorder.Versions {
-		panic("record: Request.Version needs Recorder.Versions")
+		panic("record: Request.Version was called, but Recorder.Versions is not set")
 	}
 	return q.updateIfOpen(func() { q.op.Version = version })
 }
 
-// Done ends a write, a deletion or an append, or a swap that reports an unmet expectation as an
-// error. It panics if it ends a read without an error.
+// Done records the response to a write, a deletion or an append, and returns err. It can also be used for a swap whose
+// client reports a mismatch as an error. It panics if the request is a read and err is nil.
 func (q *Request) Done(err error) error {
 	if err == nil && !q.op.Kind.Writes() {
-		panic("record: Done cannot end a successful read; use Got or GotList")
+		panic("record: Request.Done was called for a successful read; call Got or GotList to record its result")
 	}
 	q.recordResponse(err, func() {})
 	return err
 }
 
-// Got ends a read with its result; an empty value means that the key was absent. It panics if the request is of another
-// kind, or if [Recorder.Versions] is set and a value comes without [Request.Version].
+// Got records the response to a read, and returns its arguments. An empty value means that the key was absent. It
+// panics if the request is of another kind, or if [Recorder.Versions] is set and a value comes without
+// [Request.Version].
 func (q *Request) Got(value string, err error) (string, error) {
 	q.mustBeKind(checker.Read, "Got")
 	q.updateIfOpen(func() {
 		if q.group.session.recorder.Versions && err == nil && value != "" && q.op.Version == "" {
-			panic("record: with Recorder.Versions, a read that returns a value needs Request.Version before Got")
+			panic("record: Recorder.Versions is set, so Request.Version must be called before Request.Got " +
+				"for a read that returns a value")
 		}
 	})
 	q.recordResponse(err, func() { q.op.Value = value })
 	return value, err
 }
 
-// GotList ends the read of a list. It panics if the request is of another kind.
+// GotList records the response to a list read, and returns its arguments. It panics if the request is of another kind.
 func (q *Request) GotList(elements []string, err error) ([]string, error) {
 	q.mustBeKind(checker.ReadList, "GotList")
 	q.recordResponse(err, func() { q.op.List = checker.NewList(elements...) })
 	return elements, err
 }
 
-// Swapped ends a swap; swapped is true if it found the expected value. It panics if the request is of
-// another kind.
+// Swapped records the response to a compare-and-set, and returns its arguments. swapped is true if the key had the
+// expected value. It panics if the request is of another kind.
 func (q *Request) Swapped(swapped bool, err error) (bool, error) {
 	q.mustBeKind(checker.Swap, "Swapped")
 	q.recordResponse(err, func() {
@@ -89,7 +91,8 @@ func (q *Request) updateIfOpen(change func()) *Request {
 	return q
 }
 
-// recordResponse records the response. If err is nil, it calls result to record the rest of it.
+// recordResponse completes the request with the outcome that err implies. If err is nil, it calls result to record the
+// returned data.
 func (q *Request) recordResponse(err error, result func()) {
 	s := q.group.session
 	outcome, note := checker.Acknowledged, ""

@@ -146,14 +146,14 @@ func TestJudgeWrongly(t *testing.T) {
 		{first + "bob\x00 read photo p1", `line 2: "bob\x00 read photo p1" has a control character; remove it`},
 		{"Session,Kind,Key,Version\n" + first, `line 1: the second word of "Session,Kind,Key,Version" is not read, write or delete; if this is a header or a comment, start the line with #`},
 		{first + "bob", `line 2: the second word of "bob" is not read, write or delete; if this is a header or a comment, start the line with #`},
-		{first + "bob,read,photo,", `line 2: "bob,read,photo," is missing the key or the version; use - as the version if a read found nothing`},
-		{first + "bob read photo unknown", `line 2: "bob read photo unknown" has "unknown" in place of the version; put it after the version`},
+		{first + "bob,read,photo,", `line 2: the operation "bob,read,photo," is missing the key or the version; use '-' as the version if a read found nothing`},
+		{first + "bob read photo unknown", `line 2: the operation "bob read photo unknown" has the outcome "unknown" where its version should be; put the outcome after the version`},
 		{first + "bob read my photo p1", `line 2: unexpected word "p1" after the version; quote words that contain spaces`},
-		{first + "bob read my new photo p1", `line 2: "bob read my new photo p1" has 6 words; write SESSION KIND KEY VERSION, and quote words that contain spaces`},
+		{first + "bob read my new photo p1", `line 2: the line "bob read my new photo p1" has too many words (6); the syntax is 'SESSION KIND KEY VERSION', with quotes around words that contain spaces`},
 		{first + `bob read "photo p1`, `line 2: the quotes in "\"photo p1" are not closed`},
-		{first + `bob read "my"photo p1`, `line 2: "\"my\"photo p1" is not a valid quoted word followed by a space`},
+		{first + `bob read "my"photo p1`, `line 2: missing space after the closing quote in "\"my\"photo p1"`},
 		{first + `bob,read,"photo,p1`, `line 2: "bob,read,\"photo,p1": extraneous or missing " in quoted-field`},
-		{first + `bob read photo ""`, `line 2: the version is empty; use - if a read found nothing`},
+		{first + `bob read photo ""`, `line 2: the version is an empty string; use '-' as the version if a read found nothing`},
 	} {
 		output, code := judge(t, test.history)
 		if code != command.ExitUsage || !strings.Contains(output, "history.txt: ") || !strings.Contains(output, ": "+test.want+"\n") {

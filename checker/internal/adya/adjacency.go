@@ -17,9 +17,9 @@ func (n adjacencyList) edgesFrom(vertex int32) []adjacencyEntry {
 	return n.links[n.first[vertex]:n.first[vertex+1]]
 }
 
-// stronglyConnectedComponents numbers the strongly connected components (Tarjan, without recursion). No link leads to a
-// higher number. The search starts from the vertex below top and goes down, so that later transactions get lower
-// numbers where the edges allow it.
+// stronglyConnectedComponents returns the number of each vertex's strongly connected component, using Tarjan's
+// algorithm without recursion. No edge leads to a component with a higher number. The search starts at vertex top-1 and
+// goes down, so that later transactions get lower numbers where the edges allow it.
 func (n adjacencyList) stronglyConnectedComponents(top int32) []int32 {
 	type frame struct{ vertex, next, entered int32 }
 	var (

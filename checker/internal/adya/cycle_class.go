@@ -1,45 +1,46 @@
 package adya
 
-// Shape classifies a cycle by its reads and writes.
-type Shape uint8
+// CycleType classifies a dependency cycle by its write-read (WR) and read-write (RW) edges, as in Adya's isolation
+// anomalies.
+type CycleType uint8
 
-// The shapes, from the worst to the mildest. Snapshot isolation allows only the last.
+// The types of dependency cycles, from the most to the least severe. Snapshot isolation allows only G2.
 const (
-	G0           Shape = iota // neither WR nor RW
-	G1c                       // WR, but no RW
-	GSingle                   // one RW
-	GNonadjacent              // several RW, none directly after another
-	G2                        // two RW in a row
+	G0           CycleType = iota // neither WR nor RW
+	G1c                           // WR, but no RW
+	GSingle                       // one RW
+	GNonadjacent                  // several RW, none directly after another
+	G2                            // two RW in a row
 )
 
-// Scope specifies which kinds of edges a cycle needs in addition to reads and writes.
-type Scope uint8
+// EdgeScope specifies which kinds of edges a cycle needs in addition to reads and writes.
+type EdgeScope uint8
 
-// The scopes. Each includes those before it.
+// The sets of edge kinds that a cycle may use. Each set includes the ones before it.
 const (
-	Data    Scope = iota // reads and writes alone
-	Process              // session order or tokens
-	Time                 // real time
+	Data    EdgeScope = iota // reads and writes alone
+	Process                  // session order or tokens
+	Time                     // real time
 )
 
-// Class is a kind of cycle.
-type Class struct {
-	Shape Shape
-	Scope Scope
+// CycleClass identifies a kind of dependency cycle by its type and by the kinds of edges that it needs.
+type CycleClass struct {
+	Shape CycleType
+	Scope EdgeScope
 }
 
-// String returns the name that Elle has for the class.
-func (c Class) String() string {
+// String returns the name that Jepsen's Elle checker uses for this class of cycles, such as G-single-item.
+func (c CycleClass) String() string {
 	return [...]string{"G0", "G1c", "G-single-item", "G-nonadjacent-item", "G2-item"}[c.Shape] +
 		[...]string{"", "-process", "-realtime"}[c.Scope]
 }
 
 // Classify returns the class of a cycle.
-func Classify(cycle []Step) Class {
-	var c Class
+func Classify(cycle []Dependency) CycleClass {
+	var c CycleClass
 	missed := 0
 	for i, step := range cycle {
-		c.Scope = max(c.Scope, step.Kind.requiredScope())
+		c.Scope = max(c.Scope, step.Kind.requiredEdgeScope())
 		switch {
 		case step.Kind == WR:
 			c.Shape = max(c.Shape, G1c)
@@ -55,7 +56,7 @@ func Classify(cycle []Step) Class {
 	return c
 }
 
-func (k Kind) requiredScope() Scope {
+func (k DependencyKind) requiredEdgeScope() EdgeScope {
 	switch k {
 	case Session, Token:
 		return Process
@@ -67,19 +68,21 @@ func (k Kind) requiredScope() Scope {
 }
 
 // hasAntiDependency reports whether the cycles of the class have an anti-dependency.
-func (c Class) hasAntiDependency() bool { return c.Shape >= GSingle }
+func (c CycleClass) hasAntiDependency() bool { return c.Shape >= GSingle }
 
-// subsumes reports whether a cycle of class c makes one of class other redundant: c is at least as severe and has no
-// wider scope. Cycles with and without anti-dependencies have different causes, and do not cover each other.
-func (c Class) subsumes(other Class) bool {
+// subsumes reports whether finding a cycle of class c makes it unnecessary to report one of class other: c is at least
+// as severe and needs no additional kinds of edges. Cycles with and without read-write edges (anti-dependencies) have
+// different causes, so neither subsumes the other.
+func (c CycleClass) subsumes(other CycleClass) bool {
 	return c.hasAntiDependency() == other.hasAntiDependency() && c.Shape <= other.Shape && c.Scope <= other.Scope
 }
 
-// adjacencyForClass returns the graph to search for the cycles of class c. Node n has the vertices 2n and 2n+1. If the
-// class excludes two consecutive RW edges, an RW edge leads to the odd vertex, which has no outgoing RW edge.
-func (t CyclicSubgraph) adjacencyForClass(c Class) adjacencyList {
+// adjacencyForClass returns the graph in which to search for the cycles of class c. Each node n becomes the two
+// vertices 2n and 2n+1. If the class forbids two consecutive read-write (RW) edges, an RW edge leads to the odd vertex,
+// which has no outgoing RW edge.
+func (t CyclicSubgraph) adjacencyForClass(c CycleClass) adjacencyList {
 	apart := c.Shape == GSingle || c.Shape == GNonadjacent
-	return t.withDoubledVertices(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
+	return t.buildWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
 		odd := vertex % 2
 		if odd == 1 && !apart {
 			return links
@@ -87,7 +90,7 @@ func (t CyclicSubgraph) adjacencyForClass(c Class) adjacencyList {
 		for _, l := range t.network.edgesFrom(vertex / 2) {
 			head := 2 * l.head
 			switch kind := t.graph.arcs[l.arc].kind; {
-			case kind.requiredScope() > c.Scope, kind == WR && c.Shape == G0,
+			case kind.requiredEdgeScope() > c.Scope, kind == WR && c.Shape == G0,
 				kind == RW && (!c.hasAntiDependency() || odd == 1):
 				continue
 			case kind == RW && apart:
@@ -101,9 +104,11 @@ func (t CyclicSubgraph) adjacencyForClass(c Class) adjacencyList {
 	})
 }
 
-// withDoubledVertices builds an adjacency list with two vertices for each node. add appends the outgoing edges of one
-// vertex.
-func (t CyclicSubgraph) withDoubledVertices(add func(links []adjacencyEntry, vertex int32) []adjacencyEntry) adjacencyList {
+// buildWithTwoVerticesPerNode builds an adjacency list with two vertices for each node. add appends the outgoing edges
+// of one vertex.
+func (t CyclicSubgraph) buildWithTwoVerticesPerNode(
+	add func(links []adjacencyEntry, vertex int32) []adjacencyEntry,
+) adjacencyList {
 	n := adjacencyList{make([]int32, 2*t.graph.nodes+1), make([]adjacencyEntry, 0, len(t.network.links))}
 	for vertex := range n.vertexCount() {
 		n.links = add(n.links, vertex)

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// The effort spent on finding shorter cycles and on distinguishing GSingle from GNonadjacent, in links followed.
-// Whether a level is violated does not depend on it.
+// These constants limit how many edges the search follows to find shorter cycles, and to distinguish GSingle from
+// GNonadjacent cycles. They do not affect whether an isolation level is violated.
 const (
 	effortPerClass       = 1 << 21
 	effortPerTransaction = 64
@@ -15,15 +15,16 @@ const (
 
 // CycleSummary describes the cycles of one class: how many there are, and the shortest.
 type CycleSummary struct {
-	Class Class
-	Count int    // one for each strongly connected component of the class
-	Cycle []Step // the shortest that was found; it begins with an RW if it has one
+	Class CycleClass
+	Count int          // one for each strongly connected component of the class
+	Cycle []Dependency // the shortest that was found; it begins with an RW if it has one
 }
 
-// Cycles returns a summary for each class of cycles in the graph, ordered by scope and then by shape. It does not
-// search for a class in a component that has a cycle which subsumes that class. Each search is therefore a
-// shortest-path search, and a cycle is the shortest of its class in the other components unless the effort runs out. (A
-// GNonadjacent cycle can also be hidden by a G0 or G1c that touches it.)
+// Cycles returns a summary for each class of dependency cycles in the graph, ordered by CycleClass.Scope and then by
+// CycleClass.Shape. It skips a class in any strongly connected component that already has a cycle which subsumes it,
+// that is, one at least as severe. Each search is therefore a shortest-path search, and a reported cycle is the
+// shortest of its class in the remaining components unless the effort limit is reached. (A GNonadjacent cycle can also
+// be hidden by a G0 or G1c cycle that touches it.)
 //
 // Regardless of the effort, if a scope contains a cycle, the result has a cycle of that scope, and if it contains one
 // that is not G2, so does the result.
@@ -37,12 +38,12 @@ func (t CyclicSubgraph) findCyclesWithin(perClass, perTransaction int64) []Cycle
 	}
 	s := cycleSearch{graph: t.graph, trail: newBFSTree(2 * t.graph.nodes)}
 	for reach := Data; reach <= Time; reach++ {
-		needs := func(l adjacencyEntry) bool { return t.graph.arcs[l.arc].kind.requiredScope() == reach }
+		needs := func(l adjacencyEntry) bool { return t.graph.arcs[l.arc].kind.requiredEdgeScope() == reach }
 		if !slices.ContainsFunc(t.network.links, needs) {
 			continue
 		}
 		for shape := G0; shape <= G2; shape++ {
-			s.class, s.effort = Class{shape, reach}, perClass
+			s.class, s.effort = CycleClass{shape, reach}, perClass
 			if shape != GNonadjacent { // which shares the network of GSingle
 				s.network = t.adjacencyForClass(s.class)
 				s.component = s.network.stronglyConnectedComponents(2 * t.graph.transactions)
@@ -66,7 +67,7 @@ type cycleSearch struct {
 	found [Time + 1][G2 + 1]CycleSummary
 	marks []countedCycle
 
-	class     Class
+	class     CycleClass
 	network   adjacencyList
 	component []int32 // by vertex of the network
 	rank      []int32 // by even vertex: no path without RW leads to a higher rank
@@ -78,7 +79,7 @@ type cycleSearch struct {
 
 // countedCycle records the class and the first vertex of a cycle that has been counted.
 type countedCycle struct {
-	class  Class
+	class  CycleClass
 	vertex int32
 }
 
@@ -120,10 +121,10 @@ func (s *cycleSearch) allowsEdge(l adjacencyEntry, first bool) bool {
 	return s.class.Shape != GSingle || s.graph.arcs[l.arc].kind != RW
 }
 
-// searchComponent finds and counts a cycle in one component. The first source is searched regardless of cost, and
-// always yields a cycle unless the class is GSingle.
+// searchComponent finds and counts a cycle in one strongly connected component, starting from each vertex in sources.
+// The search from the first vertex ignores the effort limit, and always finds a cycle unless the class is GSingle.
 func (s *cycleSearch) searchComponent(sources []int32) {
-	var best []Step
+	var best []Dependency
 	limit := math.MaxInt
 	for _, source := range sources {
 		if cycle := s.toSimpleCycle(s.shortestClosedWalk(source, limit)); cycle != nil {
@@ -148,14 +149,14 @@ func (s *cycleSearch) searchComponent(sources []int32) {
 }
 
 // shortestClosedWalk returns a shortest closed walk through source, if it has fewer than limit steps.
-func (s *cycleSearch) shortestClosedWalk(source int32, limit int) []Step {
+func (s *cycleSearch) shortestClosedWalk(source int32, limit int) []Dependency {
 	s.trail.round++
 	s.level = append(s.level[:0], source)
 	for steps := 1; steps < limit && len(s.level) > 0; steps++ {
 		s.next = s.next[:0]
 		for i := 0; i < len(s.level); i++ {
 			if s.expandVertex(s.level[i], source) {
-				var walk []Step
+				var walk []Dependency
 				for _, a := range s.trail.pathArcs(source, source) {
 					walk = appendArc(walk, s.graph.arcs[a])
 				}
@@ -167,7 +168,8 @@ func (s *cycleSearch) shortestClosedWalk(source int32, limit int) []Step {
 	return nil
 }
 
-// expandVertex follows the links of a vertex, and reports whether one leads to the source.
+// expandVertex queues the successors of vertex in the breadth-first search, and reports whether one of them is source,
+// which closes a cycle.
 func (s *cycleSearch) expandVertex(vertex, source int32) bool {
 	for _, l := range s.network.edgesFrom(vertex) {
 		s.effort--
@@ -186,10 +188,11 @@ func (s *cycleSearch) expandVertex(vertex, source int32) bool {
 	return false
 }
 
-// toSimpleCycle returns a cycle that passes no transaction twice, or nil. A shortest walk repeats a transaction only to
-// keep two RW steps apart: it enters by one, goes round a loop, and leaves by the other. That loop is then the cycle.
-// If it has no RW, it belongs to a class that was already searched.
-func (s *cycleSearch) toSimpleCycle(walk []Step) []Step {
+// toSimpleCycle reduces a closed walk to a cycle that visits no transaction twice, or returns nil. A shortest walk
+// repeats a transaction only to separate two read-write (RW) edges: it enters the transaction by one, follows a loop
+// back to it, and leaves by the other. That loop is the result. A loop without an RW edge belongs to a class that was
+// already searched, and yields nil.
+func (s *cycleSearch) toSimpleCycle(walk []Dependency) []Dependency {
 	if s.class.Shape != GNonadjacent {
 		return walk
 	}
@@ -201,7 +204,7 @@ func (s *cycleSearch) toSimpleCycle(walk []Step) []Step {
 			break
 		}
 	}
-	first := slices.IndexFunc(walk, func(step Step) bool { return step.Kind == RW })
+	first := slices.IndexFunc(walk, func(step Dependency) bool { return step.Kind == RW })
 	if first < 0 {
 		return nil
 	}

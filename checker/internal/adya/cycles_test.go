@@ -11,7 +11,7 @@ import (
 type sample struct {
 	graph *Graph
 	n     int
-	steps []Step
+	steps []Dependency
 }
 
 func newSample(n int) *sample {
@@ -22,13 +22,13 @@ func newSample(n int) *sample {
 	return &sample{graph: New(n, owner), n: n}
 }
 
-func (s *sample) expect(kind Kind, from, to int) {
+func (s *sample) expect(kind DependencyKind, from, to int) {
 	if from != to {
-		s.steps = append(s.steps, Step{from, to, kind})
+		s.steps = append(s.steps, Dependency{from, to, kind})
 	}
 }
 
-func (s *sample) add(kind Kind, from, to int) {
+func (s *sample) add(kind DependencyKind, from, to int) {
 	s.graph.Add(kind, from, to)
 	s.expect(kind, from, to)
 }
@@ -42,11 +42,11 @@ func (s *sample) miss(reads, writes []int) {
 	}
 }
 
-func (s *sample) order(rng *rand.Rand, kind Kind) {
-	var spans []Span
+func (s *sample) order(rng *rand.Rand, kind DependencyKind) {
+	var spans []TransactionInterval
 	for _, t := range rng.Perm(s.n)[:rng.IntN(s.n)] {
 		begin := rng.Int64N(6)
-		spans = append(spans, Span{t, t, begin, begin + rng.Int64N(4)})
+		spans = append(spans, TransactionInterval{t, t, begin, begin + rng.Int64N(4)})
 	}
 	s.graph.AddIntervalOrder(kind, slices.Clone(spans))
 	for _, a := range spans {
@@ -60,7 +60,7 @@ func (s *sample) order(rng *rand.Rand, kind Kind) {
 
 func randomSample(rng *rand.Rand) *sample {
 	s := newSample(3 + rng.IntN(5))
-	kinds := []Kind{WW, WW, WR, WR, RW, RW, RW, Token}
+	kinds := []DependencyKind{WW, WW, WR, WR, RW, RW, RW, Token}
 	for range s.n + rng.IntN(4) {
 		s.add(kinds[rng.IntN(len(kinds))], rng.IntN(s.n), rng.IntN(s.n))
 	}
@@ -71,10 +71,10 @@ func randomSample(rng *rand.Rand) *sample {
 }
 
 // shortest tries every simple cycle, and returns the least length for each class.
-func (s *sample) shortest() map[Class]int {
-	least := make(map[Class]int)
-	var grow func(start, at int, passed uint, path []Step)
-	grow = func(start, at int, passed uint, path []Step) {
+func (s *sample) shortest() map[CycleClass]int {
+	least := make(map[CycleClass]int)
+	var grow func(start, at int, passed uint, path []Dependency)
+	grow = func(start, at int, passed uint, path []Dependency) {
 		for _, step := range s.steps {
 			switch {
 			case step.From != at || step.To < start:
@@ -94,7 +94,7 @@ func (s *sample) shortest() map[Class]int {
 }
 
 // confirm fails unless the steps are known or supposed, and form a simple cycle.
-func (s *sample) confirm(t *testing.T, cycle []Step) {
+func (s *sample) confirm(t *testing.T, cycle []Dependency) {
 	t.Helper()
 	passed := make(map[int]bool)
 	for i, step := range cycle {
@@ -106,11 +106,11 @@ func (s *sample) confirm(t *testing.T, cycle []Step) {
 	}
 }
 
-func classes() []Class {
-	var all []Class
+func classes() []CycleClass {
+	var all []CycleClass
 	for reach := Data; reach <= Time; reach++ {
 		for shape := G0; shape <= G2; shape++ {
-			all = append(all, Class{shape, reach})
+			all = append(all, CycleClass{shape, reach})
 		}
 	}
 	return all
@@ -119,21 +119,21 @@ func classes() []Class {
 func TestClassify(t *testing.T) {
 	for _, c := range []struct {
 		want  string
-		kinds []Kind
+		kinds []DependencyKind
 	}{
-		{"G0", []Kind{WW, WW}},
-		{"G0-process", []Kind{Token, WW}},
-		{"G1c", []Kind{WR, WW}},
-		{"G1c-realtime", []Kind{RealTime, WR, Session}},
-		{"G-single-item", []Kind{RW, WR, WW}},
-		{"G-nonadjacent-item", []Kind{RW, WR, RW, AssumedWW}},
-		{"G-nonadjacent-item-process", []Kind{RW, Session, RW, WR}},
-		{"G2-item", []Kind{RW, RW}},
-		{"G2-item", []Kind{RW, WR, RW, WR, RW}},
+		{"G0", []DependencyKind{WW, WW}},
+		{"G0-process", []DependencyKind{Token, WW}},
+		{"G1c", []DependencyKind{WR, WW}},
+		{"G1c-realtime", []DependencyKind{RealTime, WR, Session}},
+		{"G-single-item", []DependencyKind{RW, WR, WW}},
+		{"G-nonadjacent-item", []DependencyKind{RW, WR, RW, AssumedWW}},
+		{"G-nonadjacent-item-process", []DependencyKind{RW, Session, RW, WR}},
+		{"G2-item", []DependencyKind{RW, RW}},
+		{"G2-item", []DependencyKind{RW, WR, RW, WR, RW}},
 	} {
-		var cycle []Step
+		var cycle []Dependency
 		for _, kind := range c.kinds {
-			cycle = append(cycle, Step{Kind: kind})
+			cycle = append(cycle, Dependency{Kind: kind})
 		}
 		if got := Classify(cycle).String(); got != c.want {
 			t.Errorf("%v is %s, want %s", c.kinds, got, c.want)
@@ -143,10 +143,10 @@ func TestClassify(t *testing.T) {
 
 func TestCyclesAreTheShortest(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
-	compared := make(map[Class]int)
+	compared := make(map[CycleClass]int)
 	for range 20_000 {
 		s := randomSample(rng)
-		least, got := s.shortest(), make(map[Class]int)
+		least, got := s.shortest(), make(map[CycleClass]int)
 		for _, f := range s.graph.CyclicSubgraph().Cycles() {
 			s.confirm(t, f.Cycle)
 			if Classify(f.Cycle) != f.Class {
@@ -155,7 +155,7 @@ func TestCyclesAreTheShortest(t *testing.T) {
 			got[f.Class] = len(f.Cycle)
 		}
 		for _, c := range classes() {
-			hides := func(other Class) bool {
+			hides := func(other CycleClass) bool {
 				behind := c.Shape == GNonadjacent && !other.hasAntiDependency() && other.Scope <= c.Scope
 				return other != c && least[other] > 0 && (other.subsumes(c) || behind)
 			}
@@ -183,8 +183,8 @@ func TestVerdictsNeedNoEffort(t *testing.T) {
 			s.confirm(t, f.Cycle)
 		}
 		for _, bound := range classes() {
-			within := func(c Class) bool { return c.Shape <= bound.Shape && c.Scope <= bound.Scope }
-			want := slices.ContainsFunc(classes(), func(c Class) bool { return within(c) && least[c] > 0 })
+			within := func(c CycleClass) bool { return c.Shape <= bound.Shape && c.Scope <= bound.Scope }
+			want := slices.ContainsFunc(classes(), func(c CycleClass) bool { return within(c) && least[c] > 0 })
 			got := slices.ContainsFunc(found, func(f CycleSummary) bool { return within(f.Class) })
 			if got != want && bound.Shape != GSingle {
 				t.Fatalf("a cycle up to %v: %v, want %v: %v", bound, got, want, s.steps)
@@ -195,7 +195,7 @@ func TestVerdictsNeedNoEffort(t *testing.T) {
 
 func TestCountsComponentsThatNothingCovers(t *testing.T) {
 	s := newSample(9)
-	for _, step := range []Step{
+	for _, step := range []Dependency{
 		{0, 1, RW}, {1, 2, RW}, {2, 0, RW},
 		{3, 4, RW}, {4, 3, RW},
 		{5, 6, RW}, {6, 5, WR}, {6, 7, RW}, {7, 6, RW}, {6, 8, RealTime}, {8, 5, WW},
@@ -215,7 +215,7 @@ func TestLongRing(t *testing.T) {
 	const n = 200_000
 	s := newSample(n)
 	for i := range n {
-		s.graph.Add([]Kind{RW, WR}[i%2], i, (i+1)%n)
+		s.graph.Add([]DependencyKind{RW, WR}[i%2], i, (i+1)%n)
 	}
 	found := s.graph.CyclicSubgraph().Cycles()
 	if len(found) != 1 || found[0].Class.Shape != GNonadjacent || len(found[0].Cycle) != n {
@@ -225,9 +225,9 @@ func TestLongRing(t *testing.T) {
 
 func TestRelationsTakeLinearMemory(t *testing.T) {
 	const n = 1000
-	s, all, spans := newSample(n), make([]int, n), make([]Span, n)
+	s, all, spans := newSample(n), make([]int, n), make([]TransactionInterval, n)
 	for i := range all {
-		all[i], spans[i] = i, Span{i, i, int64(i % 2), int64(i % 2)}
+		all[i], spans[i] = i, TransactionInterval{i, i, int64(i % 2), int64(i % 2)}
 	}
 	spans[0].End = math.MaxInt64
 	s.graph.AddAntiDependencies(all, all)

@@ -5,25 +5,25 @@ import (
 	"slices"
 )
 
-// Kind is the reason why one transaction precedes another.
-type Kind uint8
+// DependencyKind is the reason why one transaction precedes another.
+type DependencyKind uint8
 
-// The kinds of steps.
+// The kinds of dependencies from a first transaction to a second one.
 const (
-	relayArc  Kind = iota // leaves a relay, and continues the step that entered it
-	WW                    // the second wrote a later version
-	WR                    // the second read a write of the first
-	RW                    // an anti-dependency: the first read a version that the second replaced
-	Session               // one session ran both
-	Token                 // the second was sent with a token of the first
-	RealTime              // the first returned before the second was sent
-	AssumedWW             // a WW that FindWriteOrder has assumed
+	relayArc  DependencyKind = iota // leaves a relay, and continues the step that entered it
+	WW                              // the second wrote a later version
+	WR                              // the second read a write of the first
+	RW                              // an anti-dependency: the first read a version that the second replaced
+	Session                         // one session ran both
+	Token                           // the second was sent with a token of the first
+	RealTime                        // the first returned before the second was sent
+	AssumedWW                       // a WW that FindWriteOrder has assumed
 )
 
-// Step leads from an operation of one transaction to an operation of another.
-type Step struct {
+// Dependency is a dependency from an operation of one transaction to an operation of another.
+type Dependency struct {
 	From, To int
-	Kind     Kind
+	Kind     DependencyKind
 }
 
 // none stands for no operation, vertex or arc.
@@ -34,7 +34,7 @@ const none = -1
 type arc struct {
 	tail, head int32
 	from, to   int32
-	kind       Kind
+	kind       DependencyKind
 }
 
 // Graph holds the known dependencies between transactions.
@@ -46,21 +46,21 @@ type Graph struct {
 	unorderedWrites [][]int
 }
 
-// New returns a graph without steps. Owner gives the transaction of each operation. The searches are
-// fastest if transactions are numbered roughly in the order in which they ran.
+// New returns a dependency graph without edges. owner maps each operation to its transaction. The searches are fastest
+// if transactions are numbered roughly in the order in which they ran.
 func New(transactions int, owner []int32) *Graph {
 	return &Graph{owner: owner, transactions: int32(transactions), nodes: int32(transactions)}
 }
 
-// Add adds a step, unless both operations belong to one transaction.
-func (g *Graph) Add(kind Kind, from, to int) {
+// Add adds a dependency from operation from to operation to, unless both belong to the same transaction.
+func (g *Graph) Add(kind DependencyKind, from, to int) {
 	if g.owner[from] != g.owner[to] {
 		g.arcs = append(g.arcs, arc{g.owner[from], g.owner[to], int32(from), int32(to), kind})
 	}
 }
 
-// AddAntiDependencies adds an RW step from each read to each write of another transaction. The writes have to
-// belong to different transactions.
+// AddAntiDependencies adds a read-write (RW) dependency from each read to each write of another transaction. The writes
+// must belong to different transactions.
 func (g *Graph) AddAntiDependencies(reads, writes []int) {
 	if len(reads) == 0 || len(writes) == 0 {
 		return
@@ -69,52 +69,53 @@ func (g *Graph) AddAntiDependencies(reads, writes []int) {
 	for i, write := range writes {
 		place[g.owner[write]] = i
 	}
-	up, down := g.addRelayChain(writes), int32(none)
+	up, down := g.addAuxiliaryNodeChain(writes), int32(none)
 	for _, read := range reads {
 		own, writesToo := place[g.owner[read]]
 		if !writesToo {
-			g.addArcToRelay(RW, read, up)
+			g.addArcToAuxiliaryNode(RW, read, up)
 			continue
 		}
-		// The read must not reach its own transaction: it enters one chain for the later writes and one for the earlier
-		// ones.
+		// The read's own transaction is among the writers, and must not depend on itself. So link the read to one chain
+		// of auxiliary nodes for the writes after its own, and to another for the writes before it.
 		if own+1 < len(writes) {
-			g.addArcToRelay(RW, read, up+int32(own+1))
+			g.addArcToAuxiliaryNode(RW, read, up+int32(own+1))
 		}
 		if own > 0 {
 			if down == none {
 				reversed := slices.Clone(writes)
 				slices.Reverse(reversed)
-				down = g.addRelayChain(reversed)
+				down = g.addAuxiliaryNodeChain(reversed)
 			}
-			g.addArcToRelay(RW, read, down+int32(len(writes)-own))
+			g.addArcToAuxiliaryNode(RW, read, down+int32(len(writes)-own))
 		}
 	}
 }
 
-// Span is the interval of a transaction, in time or in session order. End is not less than Begin.
-type Span struct {
+// TransactionInterval is the interval of a transaction, in time or in session order. End is not less than Begin.
+type TransactionInterval struct {
 	First, Last int // the operations at which steps arrive and leave
 	Begin, End  int64
 }
 
-// AddIntervalOrder adds a step from each span to each one that begins after its end. It sorts the spans.
-func (g *Graph) AddIntervalOrder(kind Kind, spans []Span) {
-	slices.SortStableFunc(spans, func(a, b Span) int { return cmp.Compare(a.Begin, b.Begin) })
+// AddIntervalOrder adds a dependency from each transaction to every transaction whose interval begins after its own has
+// ended. It sorts spans.
+func (g *Graph) AddIntervalOrder(kind DependencyKind, spans []TransactionInterval) {
+	slices.SortStableFunc(spans, func(a, b TransactionInterval) int { return cmp.Compare(a.Begin, b.Begin) })
 	firsts := make([]int, len(spans))
 	for i, span := range spans {
 		firsts[i] = span.First
 	}
-	bottom := g.addRelayChain(firsts)
+	bottom := g.addAuxiliaryNodeChain(firsts)
 	for _, span := range spans {
-		next, _ := slices.BinarySearchFunc(spans, span.End, func(other Span, end int64) int {
+		next, _ := slices.BinarySearchFunc(spans, span.End, func(other TransactionInterval, end int64) int {
 			if other.Begin > end {
 				return 1
 			}
 			return -1
 		})
 		if next < len(spans) {
-			g.addArcToRelay(kind, span.Last, bottom+int32(next))
+			g.addArcToAuxiliaryNode(kind, span.Last, bottom+int32(next))
 		}
 	}
 }
@@ -126,9 +127,9 @@ func (g *Graph) AddUnorderedWrites(writes []int) {
 	}
 }
 
-// addRelayChain adds a chain of auxiliary relay nodes, one for each operation, and returns the first. Each relay leads
-// to its operation and to all later ones, so one arc into the chain stands for many edges.
-func (g *Graph) addRelayChain(operations []int) int32 {
+// addAuxiliaryNodeChain adds a chain of auxiliary relay nodes, one for each operation, and returns the first. Each
+// relay leads to its operation and to all later ones, so one arc into the chain stands for many edges.
+func (g *Graph) addAuxiliaryNodeChain(operations []int) int32 {
 	bottom := g.nodes
 	for i, op := range operations {
 		g.arcs = append(g.arcs, arc{g.nodes, g.owner[op], none, int32(op), relayArc})
@@ -140,8 +141,8 @@ func (g *Graph) addRelayChain(operations []int) int32 {
 	return bottom
 }
 
-// addArcToRelay adds an arc from the transaction of operation from to an auxiliary relay node.
-func (g *Graph) addArcToRelay(kind Kind, from int, relay int32) {
+// addArcToAuxiliaryNode adds an arc from the transaction of operation from to an auxiliary relay node.
+func (g *Graph) addArcToAuxiliaryNode(kind DependencyKind, from int, relay int32) {
 	g.arcs = append(g.arcs, arc{g.owner[from], relay, int32(from), none, kind})
 }
 
@@ -179,11 +180,12 @@ func (g *Graph) buildAdjacencyList(wanted func(arc) bool) adjacencyList {
 	return adjacencyList{first, links}
 }
 
-// appendArc appends arc a to walk. An arc that leaves a relay node extends the last step instead of adding one.
-func appendArc(walk []Step, a arc) []Step {
+// appendArc appends arc a to walk. An arc that leaves an auxiliary node, which is not a transaction, extends the last
+// dependency instead of adding one.
+func appendArc(walk []Dependency, a arc) []Dependency {
 	if a.kind == relayArc {
 		walk[len(walk)-1].To = int(a.to)
 		return walk
 	}
-	return append(walk, Step{int(a.from), int(a.to), a.kind})
+	return append(walk, Dependency{int(a.from), int(a.to), a.kind})
 }

@@ -14,12 +14,13 @@ import (
 // start to a commit, and of two writers of a key one commits before the other starts. The search keeps all starts and
 // commits in one topological order. While two unordered writers overlap in it, the search assumes that one of them
 // comes first. On a cycle it backtracks to the latest assumption involved.
-func (t CyclicSubgraph) FindWriteOrder(steps int64) (cases [][]Step, decided bool) {
+func (t CyclicSubgraph) FindWriteOrder(steps int64) (cases [][]Dependency, decided bool) {
 	if len(t.network.links) == 0 || len(t.graph.unorderedWrites) == 0 {
 		return nil, true
 	}
-	// Components can run one after the other, so only unordered writes within one of them matter.
-	component := t.adjacencyForClass(Class{G2, Data}).stronglyConnectedComponents(2 * t.graph.transactions)
+	// The strongly connected components can be ordered one after the other, so only the order of writes within one
+	// component matters.
+	component := t.adjacencyForClass(CycleClass{G2, Data}).stronglyConnectedComponents(2 * t.graph.transactions)
 	a := writeOrderSearch{graph: t.graph, steps: steps}
 	for _, writes := range t.graph.unorderedWrites {
 		a.groupByComponent(writes, component)
@@ -38,7 +39,7 @@ func (t CyclicSubgraph) FindWriteOrder(steps int64) (cases [][]Step, decided boo
 			continue
 		}
 		calm = 0
-		for failure := a.assumeOrder(assumedOrder{first: first, second: second}); failure.cases != nil; {
+		for failure := a.assumeOrder(assumedWriteOrder{first: first, second: second}); failure.cases != nil; {
 			if len(failure.blamed) == 0 {
 				return failure.cases, true
 			}
@@ -58,22 +59,23 @@ type writeOrderSearch struct {
 	order    []int32 // all vertices, so that every link and every guess leads forward
 	position []int32 // by vertex: its index in order
 
-	guesses []assumedOrder
+	guesses []assumedWriteOrder
 	guessed map[int32][]adjacencyEntry // by commit; their arcs are the numbers of guesses, after those of the graph
 	trail   bfsTree
 	queue   []int32
 }
 
-// assumedOrder is an assumed order of two writes.
-type assumedOrder struct {
+// assumedWriteOrder is an assumed order of two writes.
+type assumedWriteOrder struct {
 	first, second int
-	opposite      refutation // of the other order, if that was tried
+	opposite      orderContradiction // of the other order, if that was tried
 }
 
-// refutation shows that some guesses cannot all be right. A refutation without cases means success.
-type refutation struct {
+// orderContradiction proves that some assumed orders of writes cannot all hold, by listing the cycles that they would
+// close. If cases is nil, there is no contradiction.
+type orderContradiction struct {
 	blamed []int // the guesses, in ascending order
-	cases  [][]Step
+	cases  [][]Dependency
 }
 
 func (a *writeOrderSearch) startVertex(op int) int32  { return 2 * a.graph.owner[op] }
@@ -98,7 +100,7 @@ func (a *writeOrderSearch) groupByComponent(writes []int, component []int32) {
 // buildInitialOrder builds the graph of starts and commits, and a topological order of it in which each component is
 // contiguous.
 func (a *writeOrderSearch) buildInitialOrder(t CyclicSubgraph, component []int32) {
-	a.network = t.withDoubledVertices(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
+	a.network = t.buildWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
 		starts := vertex%2 == 0
 		if starts {
 			links = append(links, adjacencyEntry{vertex + 1, none})
@@ -145,14 +147,14 @@ func (a *writeOrderSearch) findOverlappingWrites(rivals []int) (first, second in
 
 // assumeOrder adds the assumption that g.first commits before g.second starts. It moves everything reachable from the
 // start of the second write to after the commit of the first (Marchetti-Spaccamela, Nanni and Rohnert 1996). If that
-// commit is itself reachable, it returns a refutation.
-func (a *writeOrderSearch) assumeOrder(g assumedOrder) refutation {
+// commit is itself reachable, it returns a contradiction.
+func (a *writeOrderSearch) assumeOrder(g assumedWriteOrder) orderContradiction {
 	commit, start := a.commitVertex(g.first), a.startVertex(g.second)
 	closing := adjacencyEntry{start, int32(len(a.graph.arcs) + len(a.guesses))}
 	a.guesses, a.guessed[commit] = append(a.guesses, g), append(a.guessed[commit], closing)
 	begin, end := a.position[start], a.position[commit]
 	if end < begin {
-		return refutation{}
+		return orderContradiction{}
 	}
 	a.trail.round++
 	a.trail.visit(commit, closing)
@@ -160,7 +162,7 @@ func (a *writeOrderSearch) assumeOrder(g assumedOrder) refutation {
 	for i := 0; i < len(a.queue); i++ {
 		vertex := a.queue[i]
 		if vertex == commit {
-			return a.refutationFromCycle(a.trail.pathArcs(commit, commit))
+			return a.contradictionFromCycle(a.trail.pathArcs(commit, commit))
 		}
 		for _, links := range [...][]adjacencyEntry{a.network.edgesFrom(vertex), a.guessed[vertex]} {
 			a.steps -= int64(1 + len(links))
@@ -184,29 +186,31 @@ func (a *writeOrderSearch) assumeOrder(g assumedOrder) refutation {
 		a.position[a.order[i]] = i
 	}
 	a.steps -= int64(end - begin)
-	return refutation{}
+	return orderContradiction{}
 }
 
-// refutationFromCycle returns a refutation that blames the assumed orders among the arcs of a cycle.
-func (a *writeOrderSearch) refutationFromCycle(arcs []int32) refutation {
+// contradictionFromCycle returns a contradiction that blames the assumed orders among the arcs of a cycle.
+func (a *writeOrderSearch) contradictionFromCycle(arcs []int32) orderContradiction {
 	const costOfKeeping = 64 // steps per arc, so that the step limit also bounds memory
 	a.steps -= costOfKeeping * int64(len(arcs))
-	var cycle []Step
+	var cycle []Dependency
 	var blamed []int
 	for _, number := range arcs {
 		if i := int(number) - len(a.graph.arcs); i >= 0 {
-			cycle, blamed = append(cycle, Step{a.guesses[i].first, a.guesses[i].second, AssumedWW}), append(blamed, i)
+			cycle, blamed = append(cycle, Dependency{a.guesses[i].first, a.guesses[i].second, AssumedWW}),
+				append(blamed, i)
 		} else if number != none {
 			cycle = appendArc(cycle, a.graph.arcs[number])
 		}
 	}
 	slices.Sort(blamed)
-	return refutation{blamed, [][]Step{cycle}}
+	return orderContradiction{blamed, [][]Dependency{cycle}}
 }
 
-// backtrack undoes the latest blamed guess and all later ones. It then assumes the opposite order, or propagates the
-// blame if that order has already failed.
-func (a *writeOrderSearch) backtrack(r refutation) refutation {
+// backtrack undoes the latest assumed write order that r blames, and all later ones. It then assumes the opposite
+// order. If that has already failed too, it returns a contradiction that blames the earlier assumptions behind both
+// failures.
+func (a *writeOrderSearch) backtrack(r orderContradiction) orderContradiction {
 	latest := r.blamed[len(r.blamed)-1]
 	r.blamed = r.blamed[:len(r.blamed)-1]
 	wrong := a.guesses[latest]
@@ -216,10 +220,10 @@ func (a *writeOrderSearch) backtrack(r refutation) refutation {
 	}
 	a.guesses = a.guesses[:latest]
 	if wrong.opposite.cases == nil {
-		return a.assumeOrder(assumedOrder{first: wrong.second, second: wrong.first, opposite: r})
+		return a.assumeOrder(assumedWriteOrder{first: wrong.second, second: wrong.first, opposite: r})
 	}
 	blamed := slices.Concat(wrong.opposite.blamed, r.blamed)
 	slices.Sort(blamed)
 	a.steps -= int64(len(blamed) + len(r.cases))
-	return refutation{slices.Compact(blamed), append(wrong.opposite.cases, r.cases...)}
+	return orderContradiction{slices.Compact(blamed), append(wrong.opposite.cases, r.cases...)}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // eachOrder calls visit with the steps of each way to order the rivals, until it returns true.
-func eachOrder(rivals [][]int, chosen []Step, visit func([]Step) bool) bool {
+func eachOrder(rivals [][]int, chosen []Dependency, visit func([]Dependency) bool) bool {
 	if len(rivals) == 0 {
 		return visit(chosen)
 	}
@@ -17,7 +17,7 @@ func eachOrder(rivals [][]int, chosen []Step, visit func([]Step) bool) bool {
 	for i, first := range rivals[0] {
 		rest, steps := slices.Delete(slices.Clone(rivals[0]), i, i+1), slices.Clone(chosen)
 		for _, later := range rest {
-			steps = append(steps, Step{first, later, AssumedWW})
+			steps = append(steps, Dependency{first, later, AssumedWW})
 		}
 		if eachOrder(append([][]int{rest}, rivals[1:]...), steps, visit) {
 			return true
@@ -28,7 +28,7 @@ func eachOrder(rivals [][]int, chosen []Step, visit func([]Step) bool) bool {
 
 // isolated reports whether no transaction precedes itself, if each step but RW may be followed by
 // one RW (Cerone and Gotsman, PODC 2016).
-func isolated(n int, steps []Step) bool {
+func isolated(n int, steps []Dependency) bool {
 	missed, after := make([]uint, n), make([]uint, n)
 	for _, step := range steps {
 		if step.Kind == RW {
@@ -59,7 +59,7 @@ func TestArrangeAgainstAllOrders(t *testing.T) {
 	for range 20_000 {
 		s := newSample(6 + rng.IntN(5))
 		for range 2 * s.n {
-			s.add([]Kind{RW, RW, RW, RW, RW, RW, WW, WR}[rng.IntN(8)], rng.IntN(s.n), rng.IntN(s.n))
+			s.add([]DependencyKind{RW, RW, RW, RW, RW, RW, WW, WR}[rng.IntN(8)], rng.IntN(s.n), rng.IntN(s.n))
 		}
 		s.miss(rng.Perm(s.n)[:1], rng.Perm(s.n)[:2])
 		if !isolated(s.n, s.steps) {
@@ -70,7 +70,7 @@ func TestArrangeAgainstAllOrders(t *testing.T) {
 			rivals = append(rivals, rng.Perm(s.n)[:2+rng.IntN(4)/3])
 			s.graph.AddUnorderedWrites(rivals[len(rivals)-1])
 		}
-		want := eachOrder(rivals, nil, func(order []Step) bool { return isolated(s.n, slices.Concat(s.steps, order)) })
+		want := eachOrder(rivals, nil, func(order []Dependency) bool { return isolated(s.n, slices.Concat(s.steps, order)) })
 		cases, decided := s.graph.CyclicSubgraph().FindWriteOrder(1 << 30)
 		if !decided || (cases == nil) != want {
 			t.Fatalf("decided %v, cases %v, want an order: %v; %v %v", decided, cases, want, s.steps, rivals)
@@ -90,16 +90,16 @@ func TestArrangeAgainstAllOrders(t *testing.T) {
 }
 
 // confirmCases fails unless each order of the rivals closes one of the cycles, and none is G2.
-func (s *sample) confirmCases(t *testing.T, rivals [][]int, cases [][]Step) {
+func (s *sample) confirmCases(t *testing.T, rivals [][]int, cases [][]Dependency) {
 	t.Helper()
 	for _, cycle := range cases {
 		if s.confirm(t, cycle); Classify(cycle).Shape == G2 {
 			t.Fatalf("%v is allowed", cycle)
 		}
 	}
-	if eachOrder(rivals, nil, func(order []Step) bool {
-		open := func(step Step) bool { return step.Kind == AssumedWW && !slices.Contains(order, step) }
-		return !slices.ContainsFunc(cases, func(cycle []Step) bool { return !slices.ContainsFunc(cycle, open) })
+	if eachOrder(rivals, nil, func(order []Dependency) bool {
+		open := func(step Dependency) bool { return step.Kind == AssumedWW && !slices.Contains(order, step) }
+		return !slices.ContainsFunc(cases, func(cycle []Dependency) bool { return !slices.ContainsFunc(cycle, open) })
 	}) {
 		t.Fatalf("an order of %v closes none of %v", rivals, cases)
 	}

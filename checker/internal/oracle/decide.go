@@ -25,7 +25,7 @@ func (h LevelSet) Has(level checker.Level) bool { return h&(1<<level) != 0 }
 // the history has more than MaxNodes nodes. Its time grows exponentially.
 func Decide(h checker.History, level checker.Level) bool {
 	if !slices.Contains(Levels(), level) {
-		panic("oracle: no definition of " + level.String())
+		panic("oracle: unsupported consistency level: " + level.String())
 	}
 	return decide(newIndexedHistory(h), []checker.Level{level}).Has(level)
 }
@@ -61,12 +61,13 @@ type readAssignment struct {
 	*indexedHistory
 	source   []int // of each read: a node, initialState or unassigned
 	happened nodeSet
-	direct   relation // wr and tk
-	co       relation
+	direct   precedenceRelation // wr and tk
+	co       precedenceRelation
 }
 
-// anyAssignment tries every assignment of writes to the unassigned reads of the nodes in happened, and reports whether
-// enough returns true for one. A node that is read from is added to happened.
+// anyAssignment tries every assignment of writes to the unassigned reads of the transactions in the set happened, and
+// reports whether the callback enough returns true for one of them. A transaction that is read from is added to the
+// set.
 func (w *readAssignment) anyAssignment(happened nodeSet, enough func() bool) bool {
 	if happened&w.faulty != 0 {
 		return false
@@ -87,7 +88,7 @@ func (w *readAssignment) anyAssignment(happened nodeSet, enough func() bool) boo
 	return enough()
 }
 
-// sourcesOfRead returns the nodes that read i reads from.
+// sourcesOfRead returns the transactions whose writes read i returned. For a list, there may be several.
 func (w *readAssignment) sourcesOfRead(i int) nodeSet {
 	return singletonSet(w.source[i]) | w.reads[i].elements
 }
@@ -103,7 +104,7 @@ func (w *readAssignment) computeCausalOrder() bool {
 			w.direct[r.node] |= w.sourcesOfRead(i)
 		}
 	}
-	var steps, withLists relation
+	var steps, withLists precedenceRelation
 	for n := range w.happened.all() {
 		steps[n] = w.nodes[n].earlier | w.direct[n]
 		withLists[n] = steps[n] | w.nodes[n].listed

@@ -10,7 +10,7 @@
 //     Any other list violates every level.
 //
 // An ignored operation neither receives nor uses a token. A read whose write cannot be determined is ignored;
-// HasUnattributedRead reports whether there is one.
+// HasReadWithUnknownSource reports whether there is one.
 //
 // # Reading order
 //
@@ -24,6 +24,6 @@
 //	random_store.go   the simulated stores that produce most of them
 //	random_mutate.go  the templates that the others start from, and mutations of both
 //	features.go       Features: the features of a history, for coverage counts
-//	shrink.go         Cut and Shrink: parts of a history
+//	shrink.go         Subhistory and Shrink: parts of a history
 //	text.go           Format and Parse
 package oracle

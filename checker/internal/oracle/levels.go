@@ -9,13 +9,13 @@ func (w *readAssignment) satisfiesLevel(level checker.Level) bool {
 	case checker.ReadCommitted, checker.ReadAtomic, checker.CausalConvergence:
 		return w.existsGlobalOrder(level)
 	case checker.LevelMonotonicReads:
-		return w.hasNoStaleRead(level, w.happened) && !w.hasRevertedRead(w.happened)
+		return w.hasNoStaleRead(level, w.happened) && !w.hasNonMonotonicRead(w.happened)
 	case checker.PRAM:
 		return w.existsOrderForEachSession(level)
 	case checker.CausalMemory:
 		doubtful := w.happened &^ w.acknowledged
 		return w.hasNoStaleRead(checker.Causal, doubtful) &&
-			w.hasNoStaleRead(checker.LevelMonotonicReads, doubtful) && !w.hasRevertedRead(doubtful) &&
+			w.hasNoStaleRead(checker.LevelMonotonicReads, doubtful) && !w.hasNonMonotonicRead(doubtful) &&
 			w.existsOrderForEachSession(level)
 	default:
 		return w.hasNoStaleRead(level, w.happened)
@@ -123,9 +123,9 @@ func (w *readAssignment) hasNoStaleRead(level checker.Level, nodes nodeSet) bool
 	return true
 }
 
-// hasRevertedRead reports whether one of the given nodes reads a write that its session had already read before reading
-// a different one.
-func (w *readAssignment) hasRevertedRead(nodes nodeSet) bool {
+// hasNonMonotonicRead reports whether one of the given nodes reads a write that its session had already read before
+// reading a different one.
+func (w *readAssignment) hasNonMonotonicRead(nodes nodeSet) bool {
 	follows := func(later, earlier externalRead) bool {
 		return later.key == earlier.key && w.nodes[later.node].earlier.has(earlier.node)
 	}
@@ -144,9 +144,10 @@ func (w *readAssignment) hasRevertedRead(nodes nodeSet) bool {
 	return false
 }
 
-// existsGlobalOrder reports whether some order of all nodes has each visible write before the one returned.
+// existsGlobalOrder reports whether the transactions have a total order in which, for every read, all other writes of
+// its key that are visible at level precede the write that it returned.
 func (w *readAssignment) existsGlobalOrder(level checker.Level) bool {
-	var overwritten relation
+	var overwritten precedenceRelation
 	for i, r := range w.reads {
 		if !w.happened.has(r.node) {
 			continue
@@ -162,7 +163,8 @@ func (w *readAssignment) existsGlobalOrder(level checker.Level) bool {
 	})
 }
 
-// existsOrderForEachSession reports whether each session has an order in which it reads the last writes.
+// existsOrderForEachSession reports whether, for each session, the transactions have an order in which each of that
+// session's reads returns the last write before it.
 func (w *readAssignment) existsOrderForEachSession(level checker.Level) bool {
 	for first := range w.acknowledged.all() {
 		if w.nodes[first].earlier != 0 {
@@ -176,7 +178,7 @@ func (w *readAssignment) existsOrderForEachSession(level checker.Level) bool {
 			} else if readers.has(n) {
 				needs |= w.direct[n]
 			}
-			return needs&^before == 0 && !w.wouldHideReadSource(n, before, readers)
+			return needs&^before == 0 && !w.wouldOverwriteVersionRead(n, before, readers)
 		}
 		if !existsOrder(w.happened, mayFollow) {
 			return false
@@ -185,9 +187,9 @@ func (w *readAssignment) existsOrderForEachSession(level checker.Level) bool {
 	return true
 }
 
-// wouldHideReadSource reports whether node t, if it came next, would write a key between a write and one of the
-// readers that returned that write.
-func (w *readAssignment) wouldHideReadSource(t int, before, readers nodeSet) bool {
+// wouldOverwriteVersionRead reports whether placing transaction t directly after the set before would overwrite a
+// version that one of the remaining transactions in readers has read.
+func (w *readAssignment) wouldOverwriteVersionRead(t int, before, readers nodeSet) bool {
 	for i := range w.reads {
 		r := &w.reads[i]
 		if (readers &^ before).has(r.node) && r.writers.has(t) &&

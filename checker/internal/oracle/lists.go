@@ -17,7 +17,7 @@ func (h *indexedHistory) addListRead(n int, op *checker.Operation, own []*checke
 	r := externalRead{node: n, key: op.Key, writers: h.writers(op.Key, anyWrite) &^ singletonSet(n), list: true}
 	last := initialState
 	for rest := list[:external]; len(rest) > 0; {
-		w, length := h.appenderOf(rest, op.Key, r.writers&^r.elements)
+		w, length := h.findAppendingTransaction(rest, op.Key, r.writers&^r.elements)
 		if length == 0 {
 			h.faulty |= singletonSet(n)
 			return
@@ -40,9 +40,9 @@ func (h *indexedHistory) addListRead(n int, op *checker.Operation, own []*checke
 	}
 }
 
-// appenderOf returns the candidate node whose appends to key are a prefix of list, and the number of those appends. The
-// number is 0 if there is no such node.
-func (h *indexedHistory) appenderOf(list []string, key string, candidates nodeSet) (w, length int) {
+// findAppendingTransaction returns the candidate node whose appends to key are a prefix of list, and the number of
+// those appends. The number is 0 if there is no such node.
+func (h *indexedHistory) findAppendingTransaction(list []string, key string, candidates nodeSet) (w, length int) {
 	for w := range candidates.all() {
 		if appends := writesOf(h.nodes[w].operations, key); beginsWithAppends(list, appends) {
 			return w, len(appends)
@@ -56,7 +56,8 @@ func beginsWithAppends(list []string, appends []*checker.Operation) bool {
 	return len(list) >= len(appends) && slices.EqualFunc(list[:len(appends)], appends, same)
 }
 
-// agreesWithOtherListReads reports whether a ReadList and each other one of its key are prefixes of one list.
+// agreesWithOtherListReads reports whether, for every other read of the same list, one of the two results is a prefix
+// of the other.
 func (h *indexedHistory) agreesWithOtherListReads(op *checker.Operation) bool {
 	for _, n := range h.nodes {
 		for _, other := range n.operations {

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// node is a transaction, or an operation that stands alone.
-type node struct {
+// transactionNode is a transaction or a standalone operation. Elsewhere in this package it is called a node.
+type transactionNode struct {
 	operations []*checker.Operation // those that are not ignored
 	session    nodeSet              // all nodes of its session
 	earlier    nodeSet              // so: the acknowledged nodes before it in its session
@@ -28,7 +28,7 @@ type externalRead struct {
 
 // indexedHistory holds the nodes and reads of a history, which do not depend on the assignment of writes to reads.
 type indexedHistory struct {
-	nodes        []node
+	nodes        []transactionNode
 	reads        []externalRead // by node, and within a node in program order
 	acknowledged nodeSet
 	faulty       nodeSet // the nodes that violate every level if they happened
@@ -43,7 +43,7 @@ func isIgnored(op *checker.Operation) bool {
 func newIndexedHistory(from checker.History) *indexedHistory {
 	h := &indexedHistory{exact: from.Exact}
 	for _, transaction := range from.Transactions() {
-		var n node
+		var n transactionNode
 		for _, i := range transaction {
 			if op := &from.Operations[i]; !isIgnored(op) {
 				n.operations = append(n.operations, op)
@@ -54,7 +54,7 @@ func newIndexedHistory(from checker.History) *indexedHistory {
 		}
 	}
 	if len(h.nodes) > MaxNodes {
-		panic(fmt.Sprintf("oracle: the history has %d nodes, the limit is %d", len(h.nodes), MaxNodes))
+		panic(fmt.Sprintf("oracle: the history has %d transactions, the limit is %d", len(h.nodes), MaxNodes))
 	}
 	h.computeSessionOrder()
 	h.computeTokenOrder(from.Operations)
@@ -103,8 +103,8 @@ func (h *indexedHistory) computeTokenOrder(operations []checker.Operation) {
 	}
 }
 
-// firstWithToken returns the first acknowledged operation that got the token in a transaction that was
-// not sent with it, or checker.None.
+// firstWithToken returns the index of the first acknowledged operation that received token, or checker.None. It ignores
+// transactions that were themselves sent with that token.
 func firstWithToken(operations []checker.Operation, token string) int {
 	for i := 0; token != "" && i < len(operations); i++ {
 		if operations[i].Token == token && operations[i].Outcome == checker.Acknowledged &&

@@ -11,7 +11,7 @@ const MaxNodes = 64
 // initialState stands for the initial state where a node is expected. It is never a member of a nodeSet.
 const initialState = -1
 
-// nodeSet is a set of nodes.
+// nodeSet is a bit set of transactions, each identified by its index in indexedHistory.nodes.
 type nodeSet uint64
 
 func singletonSet(n int) nodeSet {
@@ -33,11 +33,11 @@ func (s nodeSet) all() iter.Seq[int] {
 	}
 }
 
-// relation holds, for each node, the set of nodes that precede it.
-type relation [MaxNodes]nodeSet
+// precedenceRelation holds, for each node, the set of nodes that precede it.
+type precedenceRelation [MaxNodes]nodeSet
 
 // closure returns the transitive closure of the relation among the given nodes.
-func (r relation) closure(nodes nodeSet) relation {
+func (r precedenceRelation) closure(nodes nodeSet) precedenceRelation {
 	for middle := range nodes.all() {
 		for n := range nodes.all() {
 			if r[n].has(middle) {

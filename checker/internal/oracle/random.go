@@ -29,8 +29,9 @@ type historyGenerator struct {
 	exact, deletions, repeats, attempts, swaps, unknown, failures, values, joined, tokens bool
 }
 
-// Random returns a well-formed history of at most 14 operations. Four in five come from a store with random guarantees,
-// some with one wrong result. The others are mutations of a template that chance would rarely produce.
+// Random returns a well-formed random history of at most 14 operations. Four in five are recorded from a simulated
+// store with random guarantees, sometimes with one result corrupted. The others are mutations of a handwritten history
+// that random generation would rarely produce.
 func Random(rng *rand.Rand) checker.History {
 	share := []int{0, 10, 10, 25, 25, 25, 50, 80}[rng.IntN(8)] // of the features
 	d := &historyGenerator{rng: rng, sessions: 2 + rng.IntN(2) + rng.IntN(3)/2*rng.IntN(3), keys: 1 + rng.IntN(3)}
@@ -122,7 +123,8 @@ func (d *historyGenerator) simulateSessions() {
 	}
 }
 
-// randomRequests returns the requests of a transaction. Early ones write more, and late ones read more.
+// randomRequests returns the random requests of one transaction. If early is set, which it is near the start of a
+// history, more of them are writes; otherwise more are reads.
 func (d *historyGenerator) randomRequests(session int, early bool) transaction {
 	length, writing := 1, 25
 	if d.joined {

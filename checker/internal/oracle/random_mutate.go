@@ -12,16 +12,17 @@ func templateHistories() []string {
 		// Two sessions order two writes differently, on one key and across two.
 		"A write x a; B write x b; C read x a; C read x b; D read x b; D read x a",
 		"A write x a; A write y b; B write y c; B write x d; C read x d; C read x a; C read y b; C read y c",
-		// A later read shows that a write preceded an earlier read: of nothing, or of an older version.
+		// A session's later read reveals that a write preceded its earlier read, which returned nothing or an older
+		// version.
 		"A write z a; A write x b; A write y c; B write x d; B read z -; B read y c; B read x d",
 		"A write z e; A write z a; A write x b; A write y c; B write x d; B read z e; B read y c; B read x d",
 		"A write z a; A write x b; C read x b; C write y c; B write x d; B read z -; B read y c; B read x d",
-		// The same, where one such conclusion leads to the next.
+		// As above, but in a chain: each order that a read reveals makes another order necessary.
 		"A write z a; A write x b; A write y c; A write v d; " +
 			"B write x e; B read z -; B write y f; B read x e; B read v d; B read y f",
 		"A write x a; B write x b; C read x a; C read x b; C read x a",
 		"A write x a; B write x b; B read x a; B read x b",
-		// A write is passed on by a third session, or overwritten there.
+		// A write becomes visible to a reader through a third session, which may also overwrite it.
 		"A write x a; B read x a; B write y b; C read y b; C read x -",
 		"A write x a; A write x b; B read x b; B write y c; C read y c; C read x a",
 		"A write x a; B read x a; B write x b; C read x b; C read x a",
@@ -32,10 +33,11 @@ func templateHistories() []string {
 		"A write x a; B write x b; C read x a tx=1; C read x b tx=1; D read x b tx=1; D read x a tx=1",
 		"A write x a tx=1; A write y b tx=1; B write x c tx=1; B write z d tx=1; " +
 			"C read y b tx=1; C read x c tx=1; D read z d tx=1; D read x a tx=1",
-		// Each possible source of a read leads to a different violation.
+		// A read matches several writes, and each of them leads to a different violation.
 		"A write y a; A write x p; B write z b; B write x p; C read x p; C read y -; C read z -",
 		"A write y a; A delete x -; B write x b; B read x -; B read y -",
-		// An indeterminate swap has happened, and found a stale version.
+		// A later read shows that a swap of unknown outcome took effect, although the version that it expected was
+		// stale.
 		"A write x a; B write x b; C read x a; C read x b; C swap x a c indeterminate; D read x c",
 		"A write x a; A write y b; B read y b; B swap x - c indeterminate; C read x c",
 	}
@@ -62,7 +64,7 @@ func (d *historyGenerator) mutateTemplate() {
 		wanted bool
 		apply  func(n int)
 	}{
-		{d.deletions, d.makeDeletion}, {d.repeats || d.attempts, d.repeatWrite}, {d.swaps, d.makeSwap},
+		{d.deletions, d.turnWriteIntoDeletion}, {d.repeats || d.attempts, d.repeatWrite}, {d.swaps, d.turnReadIntoSwap},
 		{d.unknown, d.makeIndeterminate}, {d.joined, d.mergeWithNextTransaction}, {d.tokens, d.moveToOtherSession},
 	} {
 		for again := change.wanted; again; again = d.chance(40) {
@@ -95,8 +97,8 @@ func writesAmong(transactions []transaction) []checker.Operation {
 	return slices.DeleteFunc(slices.Concat(transactions...), reads)
 }
 
-// makeDeletion turns a write into a deletion. Its readers find nothing, unless the history is exact.
-func (d *historyGenerator) makeDeletion(n int) {
+// turnWriteIntoDeletion turns a write into a deletion. Its readers find nothing, unless the history is exact.
+func (d *historyGenerator) turnWriteIntoDeletion(n int) {
 	write := &d.transactions[n][0]
 	if write.Kind != checker.Write {
 		return
@@ -111,7 +113,8 @@ func (d *historyGenerator) makeDeletion(n int) {
 	}
 }
 
-// repeatWrite writes a version once more: anywhere, or as an earlier attempt of the same session.
+// repeatWrite adds a second write of a version that transaction n wrote, either at a random position or as an earlier
+// attempt by the same session.
 func (d *historyGenerator) repeatWrite(n int) {
 	write := d.transactions[n][0]
 	if write.Kind != checker.Write || d.operationCount() >= maxOperations {
@@ -125,8 +128,8 @@ func (d *historyGenerator) repeatWrite(n int) {
 	d.transactions = slices.Insert(d.transactions, n, transaction{write})
 }
 
-// makeSwap turns the first operation of transaction n into a swap, if it is a read.
-func (d *historyGenerator) makeSwap(n int) {
+// turnReadIntoSwap turns the first operation of transaction n into a swap, if it is a read.
+func (d *historyGenerator) turnReadIntoSwap(n int) {
 	if op := &d.transactions[n][0]; op.Kind == checker.Read {
 		op.Kind, op.Expected = checker.Swap, op.Version
 		d.assignVersionAndValue(op)

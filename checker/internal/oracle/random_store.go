@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// deliveryPolicy specifies which commits must arrive before a given one.
+// deliveryPolicy specifies which other committed transactions a replica must receive before it may receive a given one.
 type deliveryPolicy int
 
 const (
@@ -115,7 +115,8 @@ func lastWrite(writes []checker.Operation, key string) (checker.Operation, bool)
 	return checker.Operation{}, false
 }
 
-// readKey returns the write of a key that wins for a session, or the zero value.
+// readKey returns the write that a read of key returns at the session's replica under the conflict policy, or the zero
+// Operation if there is none.
 func (s *simulatedStore) readKey(session int, key string) checker.Operation {
 	var writers []int
 	var overwritten nodeSet
@@ -143,8 +144,8 @@ func (s *simulatedStore) readKey(session int, key string) checker.Operation {
 	return write
 }
 
-// readList returns the elements of a key in the order of their commits: all, or up to the last one that
-// has arrived at the session.
+// readList returns the elements appended to key, in commit order. Unless all is set, the list ends with the last
+// element that the session's replica has received.
 func (s *simulatedStore) readList(session int, key string, all bool) []string {
 	var elements []string
 	length := 0

@@ -6,23 +6,24 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Cut returns the transactions that contain one of the given operations, without references to the others. It drops a
-// read if it matches writes and all of them are gone; a Swap then becomes a Write. An empty read stays, since it
-// matches the initial state. Lists lose the elements that are gone, and requests lose the tokens whose origin is
-// gone. Writes without a version get one, which their reads share.
-func Cut(h checker.History, operations []int) checker.History {
-	return cutHistory(h, operations, false)
+// Subhistory returns a history of only the transactions that contain one of the given operations, and removes their
+// references to the other transactions. It drops a read if all writes that match it were removed; a Swap then becomes a
+// Write. An empty read stays, since it matches the initial state. Lists lose the elements whose appends were removed,
+// and requests lose the tokens that a removed operation received first. Writes without a version get one, which their
+// reads share.
+func Subhistory(h checker.History, operations []int) checker.History {
+	return buildSubhistory(h, operations, false)
 }
 
-// CutStrictly is like Cut, but leaves out a read as soon as one write that fits it is gone. The result satisfies each
-// level that the whole history satisfies.
-func CutStrictly(h checker.History, operations []int) checker.History {
-	return cutHistory(h, operations, true)
+// StrictSubhistory is like Subhistory, but leaves out a read as soon as one write that fits it is gone. The result
+// satisfies each level that the whole history satisfies.
+func StrictSubhistory(h checker.History, operations []int) checker.History {
+	return buildSubhistory(h, operations, true)
 }
 
-func cutHistory(h checker.History, operations []int, strictly bool) checker.History {
+func buildSubhistory(h checker.History, operations []int, strictly bool) checker.History {
 	h = withAllWritesVersioned(h)
-	c := historyCutter{whole: newIndexedHistory(h), strictly: strictly}
+	c := subhistoryBuilder{whole: newIndexedHistory(h), strictly: strictly}
 	transactions := h.Transactions()
 	number := make([]int, len(h.Operations)) // of its transaction, from 1; 0 if that is gone
 	for n, t := range transactions {
@@ -50,9 +51,9 @@ func cutHistory(h checker.History, operations []int, strictly bool) checker.Hist
 		switch {
 		case op.Kind == checker.ReadList:
 			op.List = c.withoutRemovedElements(&op)
-		case op.Kind == checker.Swap && c.isSourceRemoved(&h.Operations[i]):
+		case op.Kind == checker.Swap && c.isSourceWriteRemoved(&h.Operations[i]):
 			op.Kind, op.Expected = checker.Write, ""
-		case op.Kind == checker.Read && c.isSourceRemoved(&h.Operations[i]):
+		case op.Kind == checker.Read && c.isSourceWriteRemoved(&h.Operations[i]):
 			if op.Token == "" && op.After == "" {
 				continue
 			}
@@ -63,7 +64,7 @@ func cutHistory(h checker.History, operations []int, strictly bool) checker.Hist
 	return part
 }
 
-type historyCutter struct {
+type subhistoryBuilder struct {
 	whole    *indexedHistory
 	kept     nodeSet
 	strictly bool
@@ -71,11 +72,12 @@ type historyCutter struct {
 
 // nodeOf returns the set that contains only the node of op, or the empty set if op is ignored.
 func (h *indexedHistory) nodeOf(op *checker.Operation) nodeSet {
-	return singletonSet(slices.IndexFunc(h.nodes, func(n node) bool { return slices.Contains(n.operations, op) }))
+	return singletonSet(slices.IndexFunc(h.nodes,
+		func(n transactionNode) bool { return slices.Contains(n.operations, op) }))
 }
 
-// isSourceRemoved reports whether the write that a Read or a Swap observed has been removed from the history.
-func (c *historyCutter) isSourceRemoved(op *checker.Operation) bool {
+// isSourceWriteRemoved reports whether the write that a Read or a Swap observed has been removed from the history.
+func (c *subhistoryBuilder) isSourceWriteRemoved(op *checker.Operation) bool {
 	if isIgnored(op) {
 		return false
 	}
@@ -90,14 +92,15 @@ func (c *historyCutter) isSourceRemoved(op *checker.Operation) bool {
 	return writers&^c.kept != 0 && (c.strictly || version != "" && writers&c.kept&^c.whole.nodeOf(op) == 0)
 }
 
-func (c *historyCutter) withoutRemovedElements(op *checker.Operation) checker.List {
+func (c *subhistoryBuilder) withoutRemovedElements(op *checker.Operation) checker.List {
 	gone := func(element string) bool {
 		return c.whole.writers(op.Key, func(w *checker.Operation) bool { return w.Version == element })&^c.kept != 0
 	}
 	return checker.NewList(slices.DeleteFunc(slices.Collect(op.List.All()), gone)...)
 }
 
-// Shrink simplifies h as long as bad returns true for it. No single further simplification of the result is bad.
+// Shrink simplifies h for as long as the predicate bad stays true. In the result, every single further simplification
+// makes bad false.
 func Shrink(h checker.History, bad func(checker.History) bool) checker.History {
 	for {
 		candidates := simplerHistories(h)
@@ -120,7 +123,7 @@ func simplerHistories(h checker.History) []checker.History {
 	transactions := h.Transactions()
 	numbered := slices.Clone(h.Operations)
 	for n, t := range transactions {
-		add(Cut(h, slices.Concat(slices.Delete(slices.Clone(transactions), n, n+1)...)).Operations)
+		add(Subhistory(h, slices.Concat(slices.Delete(slices.Clone(transactions), n, n+1)...)).Operations)
 		for _, i := range t {
 			numbered[i].Transaction = min(len(t)-1, 1) * (n + 1)
 		}

@@ -26,10 +26,10 @@ func TestCut(t *testing.T) {
 			"A write x 1 tx=1; A write y 1 tx=1; A read x - tx=3",
 			"A write x 1 tx=1; A write y 1 tx=1; A read x - tx=3"},
 	} {
-		if got := Format(Cut(Parse(c.history), c.keep)); got != Format(Parse(c.want)) {
+		if got := Format(Subhistory(Parse(c.history), c.keep)); got != Format(Parse(c.want)) {
 			t.Errorf("%s cut to %v is\n%s", c.history, c.keep, got)
 		}
-		if got := Format(CutStrictly(Parse(c.history), c.keep)); got != Format(Parse(c.strict)) {
+		if got := Format(StrictSubhistory(Parse(c.history), c.keep)); got != Format(Parse(c.strict)) {
 			t.Errorf("%s cut strictly to %v is\n%s", c.history, c.keep, got)
 		}
 	}
@@ -40,7 +40,7 @@ func TestStrictCutsKeepLevels(t *testing.T) {
 	for range histories {
 		h := Random(rng)
 		keep := slices.DeleteFunc(rng.Perm(len(h.Operations)), func(int) bool { return rng.IntN(4) == 0 })
-		part := CutStrictly(h, keep)
+		part := StrictSubhistory(h, keep)
 		if lost := DecideAll(h) &^ DecideAll(part); lost != 0 {
 			t.Fatalf("%s\nloses %s as\n%s", Format(h), violated(^lost), Format(part))
 		}

@@ -17,8 +17,9 @@ func (h *indexedHistory) readsUnknownVersion(op *checker.Operation) bool {
 		h.writers(op.Key, func(write *checker.Operation) bool { return write.Version == version }) == 0
 }
 
-// matchUnversionedWrites returns the value of the unversioned writes that match a Read or a Swap, or "" if none does.
-// In that case, unattributed reports that it cannot be determined whether one of them created the version.
+// matchUnversionedWrites matches the version that a Read or a Swap observed against the writes that have no version. It
+// returns the value of the matching writes, or "" if none matches. In that case, unattributed is true if one of those
+// writes may still have created the version.
 func (h *indexedHistory) matchUnversionedWrites(op *checker.Operation) (value string, unattributed bool) {
 	if !h.readsUnknownVersion(op) {
 		return "", false
@@ -56,9 +57,9 @@ func (h *indexedHistory) matchUnversionedWrites(op *checker.Operation) (value st
 	return "", len(written) >= max(1, len(read[""])) && (value == "" || slices.Contains(written, ""))
 }
 
-// HasUnattributedRead reports whether a history has a read whose write cannot be determined. Decide ignores such reads,
-// so a level that it accepts is really undecided.
-func HasUnattributedRead(h checker.History) bool { return newIndexedHistory(h).unattributed != 0 }
+// HasReadWithUnknownSource reports whether a history has a read whose write cannot be determined. Decide ignores such
+// reads, so a level that it accepts is really undecided.
+func HasReadWithUnknownSource(h checker.History) bool { return newIndexedHistory(h).unattributed != 0 }
 
 // DecideAllStrictly is like DecideAll, but treats each read whose write cannot be determined as a violation instead of
 // ignoring it.

@@ -14,8 +14,8 @@ type Probability int
 // Percent is a Probability of 1%.
 const Percent Probability = 10_000
 
-// Options describe a history. With Operations alone, it has acknowledged reads and writes of distinct
-// versions.
+// Options describes the history to generate. If only Operations is set, the history has acknowledged reads and writes,
+// and every write has a distinct version.
 type Options struct {
 	Seed       uint64
 	Operations int
@@ -35,7 +35,8 @@ type Options struct {
 	Timeouts    Probability // the share of indeterminate transactions; a new session replaces the client
 	Tokens      Probability // the share of transactions that get a token, and of those that use the latest
 
-	// Lists makes all keys lists. An append needs the one before it, so it fails across a partition.
+	// Lists makes all keys lists. An append requires its replica to have the previous append, so it fails if a network
+	// partition prevents that.
 	Lists      bool
 	ListLength int // a new key replaces a list of so many elements; 0 = 32
 

@@ -23,7 +23,7 @@ type lastAppend struct {
 	count  int64
 }
 
-// token is a snapshot of a replica's applied vector.
+// token is a causal token: a copy of a replica's version vector at the time of a response.
 type token struct {
 	name    string
 	replica int
@@ -40,7 +40,7 @@ type workloadGenerator struct {
 	latest  token
 	started struct{ sessions, transactions, versions int }
 
-	// The transaction that runs, and the key of each of its operations.
+	// operations holds the transaction that is being generated, and keys holds the key of each of its operations.
 	operations []checker.Operation
 	keys       []int
 }

@@ -16,7 +16,7 @@ const (
 
 // Scale formats a group of times that are shown together.
 type Scale struct {
-	// Counts reports that the times are too small to come from a clock, and only number the events.
+	// Counts is true if the times are too small to be clock readings, and are treated as sequence numbers of events.
 	Counts bool
 
 	decimals int
