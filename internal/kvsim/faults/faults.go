@@ -72,7 +72,7 @@ func failovers(draw *netsim.Stream, s Shape, end netsim.Time, rotates bool) (sch
 		}
 		length := min(s.Round*netsim.Time(2+draw.Below(3)), end-s.From-s.Round)
 		end -= length
-		schedule = append(schedule, outage(draw, s, node, end-draw.Between(0, 20*milli), length-draw.Between(0, 100*milli)))
+		schedule = append(schedule, outage(draw, s, node, end-draw.Between(0, 20*milli), length+50*milli-draw.Between(0, 100*milli)))
 	}
 	slices.Reverse(schedule)
 	return schedule

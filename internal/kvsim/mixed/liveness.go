@@ -86,7 +86,7 @@ func (r *run) livenessDefect(call int, began netsim.Time) string {
 func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
 	l := r.layoutAt(to)
 	broken, up = faults.Broken(r.faults, r.Nodes, from, to)
-	if !up || l.Configuration == nil || l.since > from || broken.Has(netsim.NodeID(node)) || l.adopters&^broken == 0 {
+	if !up || l.Configuration == nil || broken.Has(netsim.NodeID(node)) || l.adopters(from)&^broken == 0 {
 		return broken, false
 	}
 	isDestroyed := func(m *view.Member) bool {
@@ -120,7 +120,7 @@ func (r *run) checkLiveness() (known *oracle.Violation) {
 		}
 	}
 	for operation, a := range first {
-		if a == nil || r.plan[operation].Timeout < workload.LongTimeout {
+		if a == nil || r.plan[operation].Timeout < workload.LongTimeout || r.plan[operation].Request.(workload.Request).Once {
 			continue
 		}
 		call := &r.log.Calls[last[operation]]

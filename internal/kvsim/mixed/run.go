@@ -37,8 +37,18 @@ type run struct {
 // timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
 type timedConfiguration struct {
 	*view.Configuration
-	since    netsim.Time
-	adopters netsim.NodeSet // the nodes that have adopted it while it was the newest
+	since     netsim.Time
+	adoptedAt map[int]netsim.Time // by node, if it adopted the configuration while that was the newest
+}
+
+// adopters returns the nodes that had adopted the configuration by a time.
+func (c *timedConfiguration) adopters(by netsim.Time) (nodes netsim.NodeSet) {
+	for node, at := range c.adoptedAt {
+		if at <= by {
+			nodes |= netsim.Nodes(netsim.NodeID(node))
+		}
+	}
+	return nodes
 }
 
 // Replay implements lab.Runner.
@@ -126,10 +136,10 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 func (r *run) afterStep(node int, n *shell.Node) {
 	if c := n.Machine.Configuration(); c != nil {
 		if len(r.layouts) == 0 || c.Index > r.layouts[len(r.layouts)-1].Index {
-			r.layouts = append(r.layouts, timedConfiguration{Configuration: c, since: r.world.Now()})
+			r.layouts = append(r.layouts, timedConfiguration{Configuration: c, since: r.world.Now(), adoptedAt: make(map[int]netsim.Time)})
 		}
-		if newest := &r.layouts[len(r.layouts)-1]; c.Index == newest.Index {
-			newest.adopters |= netsim.Nodes(netsim.NodeID(node))
+		if newest := &r.layouts[len(r.layouts)-1]; c.Index == newest.Index && newest.adoptedAt[node] == 0 {
+			newest.adoptedAt[node] = r.world.Now()
 		}
 	}
 	if slices.Contains(n.Probes(), core.ProbeKeyLocked) {

@@ -12,6 +12,8 @@ package mixed
 
 import (
 	"fmt"
+	"math/bits"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -67,10 +69,14 @@ func (s Scenario) Cast() lab.Cast {
 
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
+	schedule := faults.Generate(netsim.Seed(seed), faults.Shape{Nodes: s.Nodes, Shards: s.Shards, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd})
+	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Failing: -1}
+	if at := slices.IndexFunc(schedule, func(f netsim.Fault) bool { return f.At+f.For == outageEnd }); at >= 0 {
+		shape.Failing = bits.TrailingZeros64(uint64(schedule[at].Nodes))
+	}
 	return lab.Case{
 		Seed: seed, Phases: lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: runEnd},
-		Faults:     faults.Generate(netsim.Seed(seed), faults.Shape{Nodes: s.Nodes, Shards: s.Shards, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd}),
-		Operations: workload.Generate(netsim.Seed(seed), workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes}),
+		Faults: schedule, Operations: workload.Generate(netsim.Seed(seed), shape),
 	}
 }
 

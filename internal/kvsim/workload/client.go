@@ -239,7 +239,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 			return
 		}
 	}
-	if !retry || now+t.backoff >= t.deadline || t.id != "" && now+t.backoff >= t.idExpires {
+	if !retry || t.Once || now+t.backoff >= t.deadline || t.id != "" && now+t.backoff >= t.idExpires {
 		c.task = nil
 		return
 	}

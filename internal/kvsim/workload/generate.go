@@ -26,6 +26,7 @@ type Shape struct {
 	From, To netsim.Time // the period of the random operations
 	Round    netsim.Time // the time between two bursts of them
 	Probe    netsim.Time // when each client sends a few more in fresh sessions, to check liveness
+	Failing  int         // a node that a fault takes out at the start of the last round, or -1
 }
 
 // ClientName returns the name of a client: A, B, …
@@ -50,9 +51,14 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g.reads, g.resets, g.conditions, g.transactions = g.drawPercentage(25, 45), g.drawPercentage(10, 30, 70), g.drawPercentage(0, 20, 50), g.drawPercentage(0, 15, 40)
 	g.ids, g.concerns, g.expiries, g.resends = g.drawPercentage(10, 50, 90), g.drawPercentage(0, 30, 70), g.drawPercentage(0, 0, 20), g.drawPercentage(0, 30)
 	g.reverses = g.Below(4) == 0
+	splits := shape.Failing >= 0 && g.Below(2) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
 	for start := shape.From; start+shape.Round <= shape.To; start += shape.Round {
 		// Later writes hide mistakes, so the last round is the most revealing one.
+		if splits && start+3*shape.Round > shape.To { // skip a round, so that no client is still busy
+			g.addSplitRound(start + shape.Round)
+			break
+		}
 		if last := start+2*shape.Round > shape.To; last || g.Below(4) == 0 {
 			g.addContendedRound(pick(&g, Keys()[1:]...), start)
 			continue
@@ -127,6 +133,26 @@ func (g *generator) addContendedRound(key string, start netsim.Time) {
 			write(AutoID, "")
 		}
 		g.add(o, Request{Kind: Read, Keys: []string{key}})
+	}
+}
+
+// addSplitRound adds a round with clients on both sides of a fault. The first client overwrites keys through the
+// healthy nodes. Each other client sends one command for one of those keys to the failing node, and does not retry.
+func (g *generator) addSplitRound(start netsim.Time) {
+	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
+	command := func(o lab.Operation, key string) {
+		g.resets, g.conditions = g.drawPercentage(0, 100), g.drawPercentage(100)
+		g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(key, g.nextName(o.Client), false)}, Once: true, Fresh: g.Below(2) == 0})
+	}
+	// A command comes first, so that the fault hits an active leader.
+	command(lab.Operation{Client: 1, At: start - 150*netsim.Millisecond, Node: g.Failing, Timeout: LongTimeout / 8}, "l0")
+	healthy := (g.Failing + 1 + int(g.Below(uint64(g.Nodes-1)))) % g.Nodes
+	for client, first := 1, int(g.Below(5)); client < Clients; client++ {
+		key := Keys()[1+(first+client)%5]
+		g.resets, g.conditions = g.drawPercentage(100), g.drawPercentage(0)
+		g.add(lab.Operation{At: start, Node: healthy, Timeout: LongTimeout / 4},
+			Request{Kind: Write, Changes: []oracle.Change{g.drawChange(key, g.nextName(0), false)}, Concern: pick(g, "", "majority", "majority"), Fresh: true})
+		command(lab.Operation{Client: client, At: start + netsim.Time(client)*g.Between(0, 120*netsim.Millisecond), Node: g.Failing, Timeout: LongTimeout * 3 / 4}, key)
 	}
 }
 
