@@ -52,6 +52,9 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 					return !strings.Contains(text, strings.ToLower(word))
 				})
 			})
+			if at := slices.IndexFunc(wanted, kvsim.IsRemovedRule); at >= 0 {
+				return fmt.Errorf("the rule %s has been removed; docs/simulator/oracle.md describes the checks that replace it", wanted[at])
+			}
 			if len(found) == 0 {
 				return fmt.Errorf("no rule matches %q", strings.Join(wanted, " "))
 			}
@@ -84,8 +87,8 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 // listExemptions prints the exemptions, the conditions under which the simulator does not enforce a rule. It prints
 // only those whose text contains all of the wanted words.
 func listExemptions(c *cobra.Command, wanted []string) error {
-	found := slices.DeleteFunc(kvsim.Excuses(), func(e kvsim.Excuse) bool {
-		text := strings.ToLower(e.Name + " " + e.Says + " " + formatExemptionConditions(&e) + " " + strings.Join(e.Faults, " "))
+	found := slices.DeleteFunc(kvsim.Exemptions(), func(e kvsim.Exemption) bool {
+		text := strings.ToLower(e.Name + " " + e.Description + " " + formatExemptionConditions(&e) + " " + strings.Join(e.Faults, " "))
 		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 	})
 	if len(found) == 0 {
@@ -93,22 +96,22 @@ func listExemptions(c *cobra.Command, wanted []string) error {
 	}
 	return printJSONOrText(c, found, func(w io.Writer) {
 		for i := range found {
-			printWithHangingIndent(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
+			printWithHangingIndent(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Description)
 			printWithHangingIndent(w, fmt.Sprintf("%25s", "requires:"), formatExemptionConditions(&found[i]))
 		}
 		fmt.Fprintln(w)
-		printWithHangingIndent(w, "Disruptions:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
+		printWithHangingIndent(w, "Disruptions:", strings.Join(kvsim.Disruptions(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
 	})
 }
 
-func formatExemptionConditions(e *kvsim.Excuse) string {
-	causes := e.Grounds
+func formatExemptionConditions(e *kvsim.Exemption) string {
+	causes := e.Conditions
 	if len(e.Faults) > 0 {
 		when := "a recent"
-		if e.ForGood {
+		if e.Permanent {
 			when = "an earlier"
 		}
-		kinds, disruptions := e.Faults, kvsim.Accidents()
+		kinds, disruptions := e.Faults, kvsim.Disruptions()
 		if rest := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return slices.Contains(disruptions, k) }); len(kinds)-len(rest) == len(disruptions) {
 			kinds = append([]string{"any disruption"}, rest...)
 		}

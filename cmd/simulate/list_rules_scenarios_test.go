@@ -50,7 +50,7 @@ func TestCostOfRules(t *testing.T) {
 func TestExemptions(t *testing.T) {
 	stdout, _, _ := start(t, binary, "rules", "--exemptions")
 	expect(t, stdout, `^lost-for-good +A write`, `^ +requires: an earlier fault in the run \(wipe, kill,`, `\(any disruption, stop`, `^Disruptions: partition,`)
-	if n := strings.Count(stdout, "requires: "); n != len(kvsim.Excuses()) {
+	if n := strings.Count(stdout, "requires: "); n != len(kvsim.Exemptions()) {
 		t.Errorf("%d exemptions list a cause", n)
 	}
 	if _, stderr, code := start(t, binary, "rules", "--exemptions", "nonsense"); code != command.ExitUsage {
@@ -65,7 +65,7 @@ func TestFormerExemptionNames(t *testing.T) {
 		t.Errorf("rules --excuses: exit code %d:\n%s", code, got)
 	}
 	stdout, _, _ := start(t, binary, "sweep", "--seeds", "1", "--show", "excuses")
-	expect(t, stdout, `^  exemptions +\d+ of`, `^ +\d+  looks-down`)
+	expect(t, stdout, `^  exemptions +\d+ of`, `^ +\d+  lost-for-good`)
 	for _, name := range []string{"rules", "sweep"} {
 		if help, _, _ := start(t, binary, name, "--help"); strings.Contains(help, "excuses") {
 			t.Errorf("the help shows the former name:\n%s", help)
@@ -77,7 +77,7 @@ func TestFormerExemptionNames(t *testing.T) {
 func TestReviewOfParts(t *testing.T) {
 	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,exemptions,effort"
 	whole, _, _ := start(t, binary, append(sweep, show)...)
-	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  looks-down: `, ` messages per operation: Batch`)
+	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  lost-for-good: `, ` messages per operation: Batch`)
 	for i := range 2 {
 		part, _, _ := start(t, binary, append(sweep, "--json", fmt.Sprintf("--part=%d/2", i))...)
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), []byte(part), 0o600); err != nil {

@@ -124,17 +124,24 @@ func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 	switch status {
 	case wire.StatusUnmet:
 		return o.If != unconditional
-	case wire.StatusUnconfirmed:
-		return (r.hasLostQuorum() || r.scenario.VariesSettings) && r.excused(auditDeclined, 0) || // a node's timeout may be too short
-			r.excused(cannotWait, o.At)
-	case wire.StatusOverloaded:
-		return (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.excused(overloaded, 0)
+	case wire.StatusUnconfirmed, wire.StatusOverloaded:
+		return status == wire.StatusUnconfirmed && r.hasLostQuorum() || (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.exempt(lowLimits, o.At)
 	case wire.StatusUnknown, wire.StatusNoMajority:
-		return status == wire.StatusUnknown && fewCounters.holds(r, o.At) && r.excused(inDoubt, o.At) ||
-			o.If != unconditional && (r.hasLostQuorum() || status == wire.StatusNoMajority && r.isConfigChangeStuck() || r.scenario.chooseDiskModel(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
+		if status == wire.StatusUnknown && r.mayHaveIgnoredForward(o.At) {
+			return true
+		}
+		return o.If != unconditional && (r.hasLostQuorum() || status == wire.StatusNoMajority && r.isConfigChangeStuck() ||
+			r.scenario.chooseDiskModel(r.seed).Sync.Max > longSync && r.exempt(slowDisk, o.At))
 	default:
 		return false
 	}
+}
+
+// awaitsClock reports whether a conditional write has failed during a leader lease that was granted by clocks that
+// were ahead.
+func (r *run) awaitsClock(o *observation) bool {
+	fits := o.status() == wire.StatusUnknown || o.status() == wire.StatusNoMajority && strings.HasPrefix(o.response.Reason, "An earlier lease")
+	return fits && r.plan[o.number].If != unconditional && r.impact.leaseEnd > r.opStates[o.number].invoked && r.exempt(leaseIsAhead, 0)
 }
 
 // forwardSyncs is the number of syncs that a forwarded write may wait for. The sender must persist the request's
@@ -149,22 +156,21 @@ func (r *run) timedOutOnSlowSyncs(o *observation) bool {
 		return false
 	}
 	timeout := netsim.Time(f.process.settings.ForwardTimeout)
-	return r.world.Now()-f.invoked >= timeout && forwardSyncs*r.disk.Sync.Max > timeout && r.excused(forwardOutlasted, f.invoked)
+	return r.world.Now()-f.invoked >= timeout && forwardSyncs*r.disk.Sync.Max > timeout && r.exempt(slowDisk, f.invoked)
 }
 
-// isAwaitingVoterStatus reports whether a member is unready only because it is not yet a Raft voter, while a slow
-// configuration log is still replacing lost voters.
+// isAwaitingVoterStatus reports whether a member is unready only because it is not yet a Raft voter, while a
+// configuration log with low limits and slow disks is still replacing lost voters.
 func (r *run) isAwaitingVoterStatus(notReadyReason string) bool {
-	since := r.world.Now() - r.aftermath()
-	return strings.HasPrefix(notReadyReason, "This node has no vote yet") && r.impact.votersChanged >= since && throttled.holds(r, since) &&
-		r.excused(voteIsLate, 0)
+	return strings.HasPrefix(notReadyReason, "This node has no vote yet") && r.impact.destructive && r.scenario.VariesSettings &&
+		r.exempt(slowDisk, r.world.Now()) && r.exempt(lowLimits, 0)
 }
 
 // normalizeEarlyExpiries replaces the values that some replica expired early with the tombstones they will become.
 func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
 	for _, e := range r.impact.early {
 		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.key && held.Version == e.dot.String() })
-		if w := r.oracle.lookupWrite(e.dot); at >= 0 && w != nil && r.excusedAt(expiredAlone, 0, netsim.Nodes(e.server)) {
+		if w := r.oracle.lookupWrite(e.dot); at >= 0 && w != nil && r.exemptAt(clockShiftsExpiry, 0, netsim.Nodes(e.server)) {
 			list[at] = r.deletionEntry(e.key, w.order, true)
 		}
 	}

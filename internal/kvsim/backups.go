@@ -90,13 +90,13 @@ func (r *run) planImports(plan []Operation) []Operation {
 func (r *run) isImport(opIndex int32) bool { return opIndex >= r.backups.first }
 
 // resurrectsKey reports whether an import restores a key whose tombstone was collected while the importing node was
-// removed from the cluster (SPEC §27). Sessions that saw the deletion have no guarantees after that.
+// removed from the cluster (SPEC §27). Reads of that key are not checked.
 func (r *run) resurrectsKey(s *server, w *writeRecord) bool {
-	if r.isRewrite(w.operation) || !runState[deleted](r).servers.Has(netsim.NodeID(r.plan[w.operation].Node)) {
+	if r.isRewrite(w.operation) || !r.impact.removed.Has(netsim.NodeID(r.plan[w.operation].Node)) {
 		return false
 	}
 	gone := r.droppedTombstone(s, w.key)
-	return gone != nil && gone.order.clock > w.order.clock && r.excused(backupRevives, 0)
+	return gone != nil && gone.order.clock > w.order.clock && r.exempt(backupRevives, 0)
 }
 
 // importRange returns the range [from, to) of plan indexes of a server's imports.

@@ -128,18 +128,6 @@ func fresh(r *run, o *observation) (causal.Dot, bool) {
 	return causal.Dot{}, false
 }
 
-// settled returns the closed assignments whose final sequence numbers were fixed by the last change.
-func settled(r *run, o *observation, dead bool) (list []*view.Assignment) {
-	for i := range r.oracle.newest.Assignments {
-		a := &r.oracle.newest.Assignments[i]
-		was := o.before.Assignment(a.Replica)
-		if a.Stage == view.Closed && a.Fixed && a.Dead == dead && (was == nil || !was.Fixed) {
-			list = append(list, a)
-		}
-	}
-	return list
-}
-
 // sent returns a message of the current step that has body type B and waits for a position beyond durable, or nil.
 func sent[B wire.Body](r *run, durable int) *core.Send {
 	for i := range r.output.Sends {
@@ -202,4 +190,17 @@ func ofAudit(op core.Op, falsify breach) breach {
 		}
 		return falsify(r, o)
 	}
+}
+
+// breaksWhereJudged adds breaches that are tried at every moment, and count where their rule objects.
+func breaksWhereJudged(name string, tries ...breach) bool {
+	for _, try := range tries {
+		breaks(name, func(r *run, o *observation) func() {
+			if undo := try(r, o); undo != nil {
+				return ifJudged(name, r, o, undo)
+			}
+			return nil
+		})
+	}
+	return true
 }

@@ -168,7 +168,7 @@ func (r *run) afterEvent(w *netsim.World[Packet]) error {
 	if r.isStopped() {
 		return r.findings.failure
 	}
-	if r.isClusterLost() || r.impact.revived || r.impact.forked {
+	if r.isClusterLost() || r.impact.forked {
 		w.Stop()
 	}
 	return nil

@@ -30,7 +30,6 @@ type opState struct {
 	hungUp        bool // the client closed the connection
 	replies       int
 	forwarded     bool   // forwarded to an owner of the key
-	counter       uint64 // sequence number with which the target last forwarded it
 	target        int32  // server to which the request is sent
 	member        string // address that an admin request refers to
 	proxied       bool   // a read that an owner passed to another replica

@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -39,9 +38,7 @@ type txn struct {
 	sessions []int // session of each request
 	answers  []txnResponse
 
-	lease   uint64 // fencing token that it renews, releases or requires
-	expects string // value that it must replace, if conditional
-	undoes  *txn   // the insertion whose element it removes
+	lease uint64 // fencing token that it renews, releases or requires
 }
 
 // txnResponse is a response that reports the outcome of a transaction.
@@ -49,7 +46,6 @@ type txnResponse struct {
 	wire.Outcome
 	number int32
 	status wire.Status
-	clock  hlc.Time
 }
 
 // addend is the amount that a transaction adds to a key.
@@ -102,14 +98,6 @@ func (r *run) txnStartTime(a *txn) netsim.Time { return r.opStates[a.requests[0]
 
 // txnResponseTime returns when the first response to a transaction arrived.
 func (r *run) txnResponseTime(a *txn) netsim.Time { return r.opStates[a.answers[0].number].returned }
-
-// operationKeys returns the keys of an operation.
-func (r *run) operationKeys(opIndex int32) []string {
-	if a := r.clientLog.txnOf[opIndex]; a != nil {
-		return a.plan.changedKeys()
-	}
-	return []string{r.plan[opIndex].Key}
-}
 
 // txnState is the state that a client keeps between transactions.
 type txnState struct {
@@ -179,7 +167,7 @@ func (g *txnState) newTxn(op *Operation) *txn {
 		case txnInsert:
 			change.Action, change.Insert, g.inserted = wire.Amend, [][]byte{[]byte(op.Value)}, a
 		case txnRemove:
-			change.Action, change.Remove, a.undoes, g.inserted = wire.Amend, g.inserted.Changes[0].Insert, g.inserted, nil
+			change.Action, change.Remove, g.inserted = wire.Amend, g.inserted.Changes[0].Insert, nil
 		case txnWrite:
 			change.Action, change.Value = wire.Put, []byte(op.Value)
 		case txnAcquire:
@@ -192,7 +180,7 @@ func (g *txnState) newTxn(op *Operation) *txn {
 		if d.Kind == txnRenew || d.Kind == txnRelease {
 			a.lease, change.If = parseFencingToken(g.lease), conditionForValue(g.lease)
 		} else if d.IfSeen {
-			a.expects, change.If = g.seen[key], conditionForValue(g.seen[key])
+			change.If = conditionForValue(g.seen[key])
 		}
 		a.Changes = append(a.Changes, change)
 	}
@@ -262,7 +250,7 @@ func (c *client) recordTxnResponse(opIndex int32, response *core.Response) {
 		if err != nil {
 			panic(fmt.Errorf("the outcome of a write does not decode: %w", err))
 		}
-		a.answers = append(a.answers, txnResponse{outcome, opIndex, response.Status, response.Clock})
+		a.answers = append(a.answers, txnResponse{outcome, opIndex, response.Status})
 		b.entries = append(b.entries, clientLogEntry{number: opIndex, session: c.session, txn: a})
 		if a.plan.Txn.Kind == txnAcquire && a.succeeded() {
 			c.txnState.lease = string(a.answers[0].Effects[0].Value)

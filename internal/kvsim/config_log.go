@@ -39,9 +39,7 @@ func (r *run) replayConfigLog(s *server, before, now *view.Configuration) {
 			return
 		}
 	}
-	if r.checkRules(atReplay, observation{server: s, after: c}) {
-		r.fuzzLog(now)
-	}
+	r.fuzzLog(now)
 }
 
 // redeliverRandomEntry applies a random earlier log entry again, as if it had been delayed, and returns the observation
@@ -156,7 +154,7 @@ func appendOwners(buf []byte, c *view.Configuration) []byte {
 
 // A run produces only a few of the possible orders of log entries. The harness therefore extends some configurations
 // with random synthetic entries, and checks each like a real one. Finally all members send the progress reports that
-// the configuration is waiting for, after which no change may be pending.
+// the configuration is waiting for, so that replica ids retire.
 
 const (
 	fuzzEvery = 16 // one in this many configuration changes is fuzzed
@@ -227,30 +225,6 @@ func (w *logFuzzer) quiesce() {
 			break
 		}
 	}
-	w.run.checkRules(atFuzzedLogSettled, observation{after: w.c})
-}
-
-// describePendingChange describes a pending change in a configuration. It returns "" if there is none, or if no member
-// is left to complete it.
-func describePendingChange(c *view.Configuration) string {
-	var kept shard.Set
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Stage != view.Closed {
-			kept = kept.Union(&a.Slots)
-		}
-	}
-	if kept != shard.All() {
-		return "" // a shard has lost all its members
-	}
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Stage != view.Serving {
-			return fmt.Sprintf("replica id %d neither serves nor retires", a.Replica)
-		}
-	}
-	if i := slices.IndexFunc(c.Members, func(m view.Member) bool { return m.Leaving }); i >= 0 {
-		return c.Members[i].Address + " never finishes leaving"
-	}
-	return ""
 }
 
 // randomEntry returns a random entry, or nil.

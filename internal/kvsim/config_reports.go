@@ -8,7 +8,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // Members report their applied writes in the configuration log. This file checks that the reports up to a log entry
@@ -196,22 +195,4 @@ func isEndedByEntry(entry view.Entry, incarnation view.IncarnationID, c *view.Co
 		return ok && at >= 0 && remove.Address == c.Members[at].Address && slices.Contains(remove.Down, incarnation)
 	}
 	return false
-}
-
-// checkNoWritesBeyondLastSeq returns an error if an applied vector includes writes of a dead replica id beyond its last
-// sequence numbers.
-func checkNoWritesBeyondLastSeq(applied causal.Coverage, a *view.Assignment) error {
-	for i := range applied {
-		beyond := applied[i].Slots.Intersect(&a.Slots)
-		has := applied[i].Vector.Get(a.Replica)
-		for k := range a.Finals {
-			if has <= a.Finals[k].Seq {
-				beyond = beyond.Minus(&a.Finals[k].Slots)
-			}
-		}
-		if slot, some := beyond.First(); some && has > 0 {
-			return fmt.Errorf("for dead replica %d, the applied vector covers %s in slot %d, but the last sequence number is %d", a.Replica, words.Counted(int(has), "write"), slot, a.Final(slot))
-		}
-	}
-	return nil
 }

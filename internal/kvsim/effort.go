@@ -285,3 +285,15 @@ func formatThreeDigits(x float64) string {
 	}
 	return strconv.FormatFloat(x, 'g', 3, 64)
 }
+
+// promptHops is the number of hops that a plain request needs at most, from its client and back.
+const promptHops = 6
+
+// hop returns the longest time that a sync and a message take without a fault.
+func (r *run) hop() netsim.Time {
+	hop := r.scenario.Network.Latency.Max + r.scenario.Network.Jitter + r.disk.Sync.Max + r.disk.Write.Max
+	if r.scenario.VariesSettings {
+		hop += batchDelay
+	}
+	return hop
+}

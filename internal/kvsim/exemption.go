@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,73 +12,60 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// excuse is something that rules let pass. It rests on a fault of the run, or on another ground
-// that the run shows: a run that has neither has no excuse. exemption_table.go has the table.
-type excuse struct {
-	name    string
-	says    string      // what passes
-	faults  kinds       // one of these has touched something
-	grounds []ground    // or one of these holds
-	slight  bool        // any slowness counts; else only from a fifteenth of SuspectAfter on
-	forGood bool        // the fault counts however long ago it was; else only until the store should have got over it
-	fades   netsim.Time // how long that is; zero: see aftermath
+// exemption is an exception to a rule. The rule decides to which write or response it applies. In addition, the run
+// must have one of the faults, or meet the condition.
+type exemption struct {
+	name        string
+	description string
+
+	faults    kinds
+	permanent bool        // the fault counts however long ago it ended
+	grace     netsim.Time // otherwise, for how long it counts after its end; if zero, see recoveryPeriod
+
+	condition string            // describes holds
+	holds     func(r *run) bool // may be nil
 }
 
-// ground is a property of a run that is no fault: the doing of an operator, or a setting.
-type ground struct {
-	says  string
-	holds func(r *run, since netsim.Time) bool
+// exemptionUse is the first use of an exemption with one kind of cause in a run.
+type exemptionUse struct {
+	exemption *exemption
+	cause     string        // the kind of the fault, or the condition
+	fault     *netsim.Fault // nil for the condition
+	at        netsim.Time
+	rule      *rule // nil if no rule was running
 }
 
-// allExcuses are in the order of their definitions. Nothing changes them after the start.
-var allExcuses []*excuse
-
-func excuses(e excuse) *excuse {
-	allExcuses = append(allExcuses, &e)
-	return &e
+// exempt reports whether the run has had a cause for an exemption since the given time, and records the use.
+func (r *run) exempt(e *exemption, since netsim.Time) bool {
+	return r.exemptAt(e, since, ^netsim.NodeSet(0))
 }
 
-// grant is the first time that a run has used an excuse on one kind of cause.
-type grant struct {
-	excuse *excuse
-	kind   string // of the fault, or the ground
-	fault  *netsim.Fault
-	at     netsim.Time
-	rule   *rule // that was judged; nil: none
-}
-
-// anywhere stands for all nodes, in a question for an excuse.
-const anywhere = ^netsim.NodeSet(0)
-
-// excused tells whether the run has a cause for an excuse, at some moment since a time.
-func (r *run) excused(e *excuse, since netsim.Time) bool { return r.excusedAt(e, since, anywhere) }
-
-// excusedAt is excused by a fault that has hit one of some nodes. The run names the nearest such fault.
-func (r *run) excusedAt(e *excuse, since netsim.Time, nodes netsim.NodeSet) bool {
-	since -= cmp.Or(e.fades, r.aftermath())
-	var nearest *netsim.FaultReport
+// exemptAt is like exempt, but counts only the faults that hit one of the nodes.
+func (r *run) exemptAt(e *exemption, since netsim.Time, nodes netsim.NodeSet) bool {
+	if e.grace == 0 {
+		since -= r.recoveryPeriod()
+	}
+	var latest *netsim.FaultReport
 	for f := range pointersTo(r.faults()) {
 		switch {
-		case !slices.Contains(e.faults, f.Effect.Kind), !r.counted(e, f), !hits(&f.Effect, nodes):
-		case !e.forGood && f.Ended != 0 && f.Ended+lingers(&f.Effect) < since:
-		case nearest == nil || r.faultEndTime(f) > r.faultEndTime(nearest):
-			nearest = f
+		case !slices.Contains(e.faults, f.Effect.Kind), !r.isSignificant(f), f.Effect.Nodes != 0 && f.Effect.Nodes&nodes == 0:
+		case !e.permanent && f.Ended != 0 && f.Ended+messageDelayOf(&f.Effect) < since-e.grace:
+		case latest == nil || r.faultEndTime(f) > r.faultEndTime(latest):
+			latest = f
 		}
 	}
-	if nearest != nil {
-		r.grant(grant{excuse: e, kind: nearest.Effect.Kind.String(), fault: &nearest.Effect})
-		return true
+	switch {
+	case latest != nil:
+		r.recordExemption(exemptionUse{exemption: e, cause: latest.Effect.Kind.String(), fault: &latest.Effect})
+	case e.holds != nil && e.holds(r):
+		r.recordExemption(exemptionUse{exemption: e, cause: e.condition})
+	default:
+		return r.impact.explored // the faults of an exploration are in no schedule
 	}
-	for _, g := range e.grounds {
-		if g.holds(r, since) {
-			r.grant(grant{excuse: e, kind: g.says})
-			return true
-		}
-	}
-	return r.impact.explored
+	return true
 }
 
-// faults are those of the world, as they were when this event first asked for them.
+// faults returns the reports of the run's faults, as of the first call in the current event.
 func (r *run) faults() []netsim.FaultReport {
 	if h := &r.impact; h.reports == nil || h.reported != r.world.Events() {
 		h.reports, h.reported = r.world.UpdateFaults(h.reports), r.world.Events()
@@ -87,15 +73,15 @@ func (r *run) faults() []netsim.FaultReport {
 	return r.impact.reports
 }
 
-// slightSkew is an error of a clock that excuses nothing.
+// slightSkew is the largest clock error that justifies no exemption.
 const slightSkew = 20 * milli
 
-// counted tells whether a fault can excuse anything: it has touched something, and is more than slight slowness.
-func (r *run) counted(e *excuse, f *netsim.FaultReport) bool {
+// isSignificant reports whether a fault had an effect, and is more than a slight slowdown or clock error.
+func (r *run) isSignificant(f *netsim.FaultReport) bool {
 	switch kind := f.Effect.Kind; {
-	case slices.Contains(ofProcesses, kind):
-		return true // it keeps a process down that another fault has ended
-	case slices.Contains(slowing, kind) && !e.slight:
+	case slices.Contains(processFaults, kind):
+		return true // even if the process was already down, the fault keeps it down
+	case slices.Contains(slowdowns, kind):
 		return f.Touched > 0 && f.Effect.Amount > r.scenario.slowdownFaults().Strongest
 	case kind == netsim.Skew || kind == netsim.Jump:
 		return f.Touched > 0 && max(f.Effect.Amount, -f.Effect.Amount) > slightSkew
@@ -104,73 +90,64 @@ func (r *run) counted(e *excuse, f *netsim.FaultReport) bool {
 	}
 }
 
-// hits tells whether a fault is of one of some nodes, or of a link between two of them.
-func hits(f *netsim.Fault, nodes netsim.NodeSet) bool {
-	switch {
-	case !slices.Contains(ofLinks, f.Kind):
-		return f.Nodes&nodes != 0
-	case len(f.Groups) > 0:
-		return len(slices.DeleteFunc(slices.Clone(f.Groups), func(g netsim.NodeSet) bool { return g&nodes == 0 })) > 1
-	default:
-		return (f.Nodes == 0 || f.Nodes&nodes != 0) && (f.Peers == 0 || f.Peers&nodes != 0)
-	}
-}
-
-// lingers is for how long messages of a fault are under way after its end.
-func lingers(f *netsim.Fault) netsim.Time {
-	if f.Kind == netsim.Delay || f.Kind == netsim.Reorder || f.Kind == netsim.Echo {
+// messageDelayOf returns how long after the end of a fault the messages that it delayed may still arrive.
+func messageDelayOf(f *netsim.Fault) netsim.Time {
+	if f.Kind == netsim.Delay || f.Kind == netsim.Reorder {
 		return f.Amount
 	}
 	return 0
 }
 
-// aftermath is how long the store may need to get over a cause: nodes notice each other again, and try once more.
-func (r *run) aftermath() netsim.Time {
+// recoveryPeriod returns how long the cluster may need after a fault, to detect the returned nodes and to retry.
+func (r *run) recoveryPeriod() netsim.Time {
 	c := &r.scenario.Core
 	return max(3*second, netsim.Time(c.SuspectAfter+2*c.RetryInterval))
 }
 
-func (r *run) grant(g grant) {
-	if !slices.ContainsFunc(r.impact.grants, func(had grant) bool { return had.excuse == g.excuse && had.kind == g.kind }) {
-		g.at, g.rule = r.world.Now(), r.ruleSet.rules[r.ruleSet.running]
-		r.impact.grants = append(r.impact.grants, g)
+func (r *run) recordExemption(use exemptionUse) {
+	if !slices.ContainsFunc(r.impact.exemptions, func(u exemptionUse) bool { return u.exemption == use.exemption && u.cause == use.cause }) {
+		use.at, use.rule = r.world.Now(), r.ruleSet.rules[r.ruleSet.running]
+		r.impact.exemptions = append(r.impact.exemptions, use)
 	}
 }
 
-const excusePrefix = "excuse " // of the rows of a tally: the runs with an excuse, and with that excuse on one kind of cause
+// exemptionPrefix is the prefix of the tally rows that count runs: with any exemption, with one exemption, and with
+// one cause of it.
+const exemptionPrefix = "excuse "
 
-// tallyExcuses counts the excuses of a run that is over, and puts the first use of each into words.
-func (r *run) tallyExcuses(result *lab.Result) {
-	for i, g := range r.impact.grants {
-		result.Tally.Count(excusePrefix+g.excuse.name+": "+g.kind, 1)
-		if slices.ContainsFunc(r.impact.grants[:i], func(before grant) bool { return before.excuse == g.excuse }) {
+// tallyExemptions counts the exemptions of a finished run, and describes the first use of each.
+func (r *run) tallyExemptions(result *lab.Result) {
+	uses := r.impact.exemptions
+	for i, use := range uses {
+		result.Tally.Count(exemptionPrefix+use.exemption.name+": "+use.cause, 1)
+		if slices.ContainsFunc(uses[:i], func(earlier exemptionUse) bool { return earlier.exemption == use.exemption }) {
 			continue
 		}
-		result.Tally.Count(excusePrefix+g.excuse.name, 1)
-		cause, where := g.kind, ""
-		if g.fault != nil {
-			cause = `"` + strings.TrimSpace(netsim.Schedule{*g.fault}.Format(r.names)) + `"`
+		result.Tally.Count(exemptionPrefix+use.exemption.name, 1)
+		cause, where := use.cause, ""
+		if use.fault != nil {
+			cause = `"` + strings.TrimSpace(netsim.Schedule{*use.fault}.Format(r.names)) + `"`
 		}
-		if g.rule != nil {
-			where = " in " + g.rule.name
+		if use.rule != nil {
+			where = " in " + use.rule.name
 		}
-		result.Excused = append(result.Excused, fmt.Sprintf("%s, first at %s%s: justified by %s", g.excuse.name, formatSeconds(g.at), where, cause))
+		result.Excused = append(result.Excused, fmt.Sprintf("%s, first at %s%s: justified by %s", use.exemption.name, formatSeconds(use.at), where, cause))
 	}
-	if len(r.impact.grants) > 0 {
-		result.Tally.Count(excusePrefix, 1)
+	if len(uses) > 0 {
+		result.Tally.Count(exemptionPrefix, 1)
 	}
 }
 
-// reviewExcuses says how often each excuse was used, and on which causes.
-func reviewExcuses(seeds uint64, t lab.Tally) lab.ReviewSection {
+// reviewExemptions reports how many runs of a sweep used each exemption, by cause.
+func reviewExemptions(seeds uint64, t lab.Tally) lab.ReviewSection {
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "runs\t  exemption: runs by cause")
+	fmt.Fprintln(w, "runs\t exemption: runs by cause")
 	rows, used := slices.Sorted(maps.Keys(t)), 0
-	for _, e := range allExcuses {
+	for _, e := range exemptions {
 		var causes []string
 		for _, row := range rows {
-			if cause, ok := strings.CutPrefix(row, excusePrefix+e.name+": "); ok {
+			if cause, ok := strings.CutPrefix(row, exemptionPrefix+e.name+": "); ok {
 				causes = append(causes, cause+" "+words.Grouped(t.At(row, 0)))
 			}
 		}
@@ -178,39 +155,39 @@ func reviewExcuses(seeds uint64, t lab.Tally) lab.ReviewSection {
 		if len(causes) > 0 {
 			used, line = used+1, line+": "+strings.Join(causes, ", ")
 		}
-		fmt.Fprintf(w, "%s\t  %s\n", words.Grouped(t.At(excusePrefix+e.name, 0)), line)
+		fmt.Fprintf(w, "%s\t %s\n", words.Grouped(t.At(exemptionPrefix+e.name, 0)), line)
 	}
 	_ = w.Flush()
 	return lab.ReviewSection{Name: "exemptions", Table: table.String(), Summary: fmt.Sprintf("%d of %d were used, each justified by a cause in its run; %s needed none",
-		used, len(allExcuses), words.Counted(seeds-min(seeds, t.At(excusePrefix, 0)), "run"))}
+		used, len(exemptions), words.Counted(seeds-min(seeds, t.At(exemptionPrefix, 0)), "run"))}
 }
 
-// Excuse describes an excuse for people.
-type Excuse struct {
-	Name    string   `json:"name"`
-	Says    string   `json:"says"`
-	Faults  []string `json:"faults"`   // kinds, one of which it needs
-	Grounds []string `json:"grounds"`  // or one of these
-	ForGood bool     `json:"for_good"` // else it ends a few seconds after its cause
+// Exemption describes an exemption, for display.
+type Exemption struct {
+	Name        string   `json:"name"`
+	Description string   `json:"says"`
+	Faults      []string `json:"faults"`   // it requires a fault of one of these kinds,
+	Conditions  []string `json:"grounds"`  // or one of these conditions
+	Permanent   bool     `json:"for_good"` // if false, it ends a few seconds after the fault
 }
 
-// Accidents names the kinds of faults that lose or hold back messages, or keep a node from its work. Many excuses take any of them.
-func Accidents() (names []string) {
-	for _, kind := range accidents {
+// Disruptions returns the kinds of faults that drop or delay messages, or keep a node from working.
+func Disruptions() []string { return faultNames(disruptions) }
+
+func faultNames(of kinds) []string {
+	names := []string{}
+	for _, kind := range of {
 		names = append(names, kind.String())
 	}
 	return names
 }
 
-// Excuses describes all excuses.
-func Excuses() (all []Excuse) {
-	for _, e := range allExcuses {
-		described := Excuse{Name: e.name, Says: e.says, Faults: []string{}, Grounds: []string{}, ForGood: e.forGood}
-		for _, kind := range e.faults {
-			described.Faults = append(described.Faults, kind.String())
-		}
-		for _, g := range e.grounds {
-			described.Grounds = append(described.Grounds, g.says)
+// Exemptions describes all exemptions: those of the invariants, and then those of the oracle.
+func Exemptions() (all []Exemption) {
+	for _, e := range exemptions {
+		described := Exemption{e.name, e.description, faultNames(e.faults), []string{}, e.permanent}
+		if e.holds != nil {
+			described.Conditions = []string{e.condition}
 		}
 		all = append(all, described)
 	}

@@ -75,10 +75,10 @@ func (r *run) recordInHistory(session int, opIndex int32, response *core.Respons
 	r.history.add(o, opIndex, version)
 }
 
-// checkedHistory returns the part of the history to which the guarantees apply. It omits lost writes and reads of
-// them, and ends at the crash that exposed a false sync. of holds the plan indexes of the remaining operations.
+// checkedHistory returns the part of the history to which the guarantees apply. It omits lost writes, reads of them
+// and revived keys, and ends at the crash that exposed a false sync. of holds the plan indexes of the remaining operations.
 func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
-	if !r.impact.diskLied && !r.oracle.hasLostWrites() {
+	if !r.impact.diskLied && !r.oracle.hasLostWrites() && r.oracle.revived == nil {
 		return r.history.operations, r.history.of
 	}
 	for i := range r.history.operations {
@@ -93,7 +93,7 @@ func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
 			}
 			o.Outcome = checker.Indeterminate
 		}
-		if version == (causal.Dot{}) || !r.oracle.isOmittedFromHistory(version) {
+		if (version == (causal.Dot{}) || !r.oracle.isOmittedFromHistory(version)) && !slices.Contains(r.oracle.revived, o.Key) {
 			kept, of = append(kept, o), append(of, r.history.of[i])
 		}
 	}

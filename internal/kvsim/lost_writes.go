@@ -89,11 +89,12 @@ func (g *oracle) hasLostWrites() bool {
 // markDestroyedWrites marks the writes that have no durable copy left. It is called when a node loses its data, through
 // a fault or through its removal.
 func (r *run) markDestroyedWrites() {
-	if !r.bereaved() {
+	if !r.mayHaveLostWrites() {
 		return
 	}
 	for dot, w := range r.oracle.allWrites {
 		w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool { return r.isWriteSafeOn(s, w, dot) })
+		w.wasDestroyed = w.wasDestroyed || w.destroyed
 	}
 }
 
@@ -172,7 +173,7 @@ func (r *run) hasWriteOrNewer(s *server, w *writeRecord) bool {
 // revivesDeletedKey reports whether a write is an import made after a deletion whose tombstone has been collected.
 func (r *run) revivesDeletedKey(dot causal.Dot, gone *writeRecord) bool {
 	w := r.oracle.lookupWrite(dot)
-	return w != nil && r.isImport(w.operation) && w.made > gone.made && r.excused(backupRevives, 0)
+	return w != nil && r.isImport(w.operation) && w.made > gone.made && r.exempt(backupRevives, 0)
 }
 
 // attachTombstone fills in the deletion behind a "not found" response, as the executing server would have if it had
@@ -237,4 +238,15 @@ func (r *run) isExpiredResponse(response *core.Response) bool {
 	}
 	asked := r.plan[response.ID-1].Op
 	return equivalentReadStatus(response.Status, response.Value) == wire.StatusNotFound || response.Status == wire.StatusUnconfirmed && asked == wire.OpDelete
+}
+
+// hasLostWriteInSlots reports whether a write is lost in the slot of one of the keys. The intents and decisions of
+// transactions share the slots of their keys.
+func (r *run) hasLostWriteInSlots(keys ...string) bool {
+	for dot, w := range r.oracle.allWrites {
+		if r.oracle.isWriteLost(dot) && slices.ContainsFunc(keys, func(key string) bool { return shard.SlotOf(key) == w.slot }) {
+			return r.mayHaveLostWrites()
+		}
+	}
+	return false
 }

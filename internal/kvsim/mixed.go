@@ -49,9 +49,9 @@ func oracleRules() (all []Rule) {
 }
 
 // oracleExemptions describes the exemptions of the mixed scenarios.
-func oracleExemptions() (all []Excuse) {
+func oracleExemptions() (all []Exemption) {
 	for _, e := range mixed.Exemptions() {
-		all = append(all, Excuse{Name: e.Name, Says: e.Description, Faults: []string{}, Grounds: []string{"a mixed scenario; it covers single writes or responses"}})
+		all = append(all, Exemption{Name: e.Name, Description: e.Description, Faults: []string{}, Conditions: []string{"a mixed scenario; it covers single writes or responses"}})
 	}
 	return all
 }

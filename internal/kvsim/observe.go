@@ -28,7 +28,7 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	if s.former, s.adopted = s.adopted, s.machine.Configuration(); s.adopted != s.former && s.adopted != nil {
 		r.observeAdoptedConfig(s, outbox)
 	}
-	r.noteGrounds(s)
+	r.observeCauses(s)
 	if !s.stepped {
 		s.stepped = true
 		r.observeRecoveredState(s)
@@ -51,43 +51,33 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	if len(out.Sends) > 0 {
 		r.runHooks(hooksOfSentMessages(out.Sends), o)
 	}
-	if s.adopted != s.former && (s.adopted == nil || s.former == nil || s.adopted.Epoch != s.former.Epoch) {
-		s.times.epoch = r.world.Now()
-	}
 	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerReturned) {
 		s.times.peerChanged = r.world.Now()
 	}
 }
 
-// hooksOfStep returns the hooks from atStep to atLog that fire for the latest step.
+// hooksOfStep returns the hooks from atStep to atProbe that fire for the latest step.
 func (s *server) hooksOfStep() hook {
 	out := &s.run.output
 	return atStep | atSample.onlyIf(s.looksInside()) | atUnready.onlyIf(s.adopted == nil || s.times.ready == 0) |
-		atBusy.onlyIf(len(s.waits.open)+len(s.shell.listings) > 0) | s.hooksOfReceivedMessage(s.run.received) |
-		atRecord.onlyIf(len(out.Records) > 0) | atReplies.onlyIf(len(out.Replies) > 0) | atProbe.onlyIf(len(out.Probes) > 0) |
-		atLog.onlyIf(len(out.Logs)+len(out.Alarms) > 0)
+		atBusy.onlyIf(len(s.waits.open)+len(s.shell.listings) > 0) | hooksOfReceivedMessage(s.run.received) |
+		atRecord.onlyIf(len(out.Records) > 0) | atReplies.onlyIf(len(out.Replies) > 0) | atProbe.onlyIf(len(out.Probes) > 0)
 }
 
 // hooksOfReceivedMessage returns the hooks that fire for a step that received m, or none if m is nil.
-func (s *server) hooksOfReceivedMessage(m *wire.Message) hook {
+func hooksOfReceivedMessage(m *wire.Message) hook {
 	if m == nil {
 		return 0
 	}
-	when := atCorruptionSample.onlyIf(s.isSampledForCorruption()) | atOtherEpoch.onlyIf(s.adopted != s.former || s.adopted != nil && m.Epoch != s.adopted.Epoch)
-	work := when | atReceiveWork
 	switch m.Body.(type) {
 	case *wire.Heartbeat, *wire.Raft: // an idle cluster sends these constantly
-		return when
+		return 0
 	case *wire.Batch:
-		return work | atReceiveBatch
-	case *wire.Forward:
-		return work | atReceiveForward
-	case *wire.Reply:
-		return work | atReceiveReply
+		return atReceiveWork | atReceiveBatch
 	case *wire.State:
-		return work | atReceiveState
+		return atReceiveWork | atReceiveState
 	default:
-		return work
+		return atReceiveWork
 	}
 }
 
@@ -97,8 +87,6 @@ func hooksOfSentMessages(sends []core.Send) hook {
 	for i := range sends {
 		switch sends[i].Message.Body.(type) {
 		case *wire.Heartbeat, *wire.Raft:
-		case *wire.Forward:
-			when |= atSendWork | atSendForward
 		case *wire.Pull, *wire.State:
 			when |= atSendWork | atSendTransfer
 		default:
@@ -124,14 +112,13 @@ func (r *run) observeBoot(s, old *server, boot *netsim.Boot[Packet]) {
 			r.checkRules(atWipe, observation{server: old})
 		}
 		if !boot.Ended {
-			r.checkRules(atKill, observation{server: old})
 			r.markDisorderly()
 		}
 		*processState[crashProbes](s) = probesOfCrash(old, s, boot)
 	}
 	r.servers[s.index] = s
 	if old != nil && boot.Synced > boot.Position {
-		if !r.impact.diskLied && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id())) {
+		if !r.impact.diskLied && r.exemptAt(diskHasLied, 0, netsim.Nodes(s.id())) {
 			r.impact.diskLied, r.impact.diskLiedAt = true, r.world.Now()
 		}
 		g.forgetRevealedState(s.index)
@@ -211,8 +198,8 @@ func (r *run) observeAdoptedConfig(s *server, outbox *netsim.Outbox[Packet]) {
 	r.markFeaturesOfConfig(before)
 	g.recordLastSeqs(c)
 	r.recordRetiredDeadReplicas(before, c)
+	r.observeRemovals(before)
 	if len(c.Ended) != len(before.Ended) {
-		r.noteExpelled(before)
 		r.markDestroyedWrites()
 	}
 	g.recordAdminEvents(before, c)
@@ -263,7 +250,7 @@ func (r *run) observeWrite(s *server, a *core.Accepted) {
 		return
 	}
 	w, when := &r.buffers.write, atNewWrite
-	*w = writeRecord{at: s.position, server: s.index, made: r.world.Now()}
+	*w = writeRecord{at: s.position, made: r.world.Now()}
 	a.Request = core.RequestID(r.planNumberOfRequest(a.Life, uint64(a.Request)))
 	if a.Anew != nil {
 		a.Request = core.RequestID(r.recordRewrite(s, a.Anew) + 1)
@@ -275,7 +262,9 @@ func (r *run) observeWrite(s *server, a *core.Accepted) {
 	}
 	if r.isImport(w.operation) {
 		w.order.clock, when = r.plan[w.operation].Time, atImport
-		r.impact.revived = r.impact.revived || r.resurrectsKey(s, w)
+		if r.resurrectsKey(s, w) {
+			r.oracle.revived = append(r.oracle.revived, w.key)
+		}
 	}
 	if !r.checkRules(when, observation{server: s, accepted: a, newWrite: w}) {
 		return
@@ -350,15 +339,13 @@ type forwardedRequest struct {
 	request uint64     // request ID at the forwarding node
 	gone    causal.Dot // the deletion behind a "not found" reply
 	listing *wire.Listing
-	sent    netsim.Time
-	to      view.IncarnationID
 }
 
 // observeForwarding records the forwarded request or reply that an outgoing message carries, if any.
 func (r *run) observeForwarding(s *server, m *wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Forward:
-		way := forwardedRequest{op: b.Op, decided: b.If.Asked, request: r.planNumberOfRequest(m.From, b.Request), sent: r.world.Now(), to: m.To}
+		way := forwardedRequest{op: b.Op, decided: b.If.Asked, request: r.planNumberOfRequest(m.From, b.Request)}
 		if b.Op == wire.OpList {
 			if question, err := wire.ReadListing(b.Value); err == nil {
 				way.listing = &question
@@ -369,9 +356,6 @@ func (r *run) observeForwarding(s *server, m *wire.Message) {
 		}
 		r.forwards[forwardID{m.From, b.Counter}] = way
 		if number := int(way.request) - 1; number >= 0 && number < len(r.opStates) {
-			if m.From == r.opStates[number].life {
-				r.opStates[number].counter = b.Counter
-			}
 			r.opStates[number].proxied = r.opStates[number].proxied || b.Final
 			r.opStates[number].forwarded = r.opStates[number].forwarded || !b.Final
 		}

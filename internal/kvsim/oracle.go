@@ -20,18 +20,18 @@ import (
 // writeRecord is the oracle's record of a write. It is created when the write is assigned its dot (replica id and
 // sequence number).
 type writeRecord struct {
-	operation int32 // plan index of the operation that requested it
-	key       string
-	slot      shard.Slot // slot of the key
-	order     writeOrder
-	context   causal.Context // as stored; zero if it was overwritten in the same step and never visible
-	version   *store.Version // set only for system keys and transaction keys; see txn_versions.go
-	at        core.Position  // disk position of the step that created it
-	server    int            // index of the node that created it
-	made      netsim.Time    // creation time
-	told      bool           // revealed to a client
-	destroyed bool           // faults or removals destroyed every durable copy
-	collected bool           // its tombstone was collected, so no server of its slot has an older version
+	operation    int32 // plan index of the operation that requested it
+	key          string
+	slot         shard.Slot // slot of the key
+	order        writeOrder
+	context      causal.Context // as stored; zero if it was overwritten in the same step and never visible
+	version      *store.Version // set only for system keys and transaction keys; see txn_versions.go
+	at           core.Position  // disk position of the step that created it
+	made         netsim.Time    // creation time
+	told         bool           // revealed to a client
+	destroyed    bool           // faults or removals destroyed every durable copy
+	wasDestroyed bool           // like destroyed, but stays set if a message in flight brings the write back
+	collected    bool           // its tombstone was collected, so no server of its slot has an older version
 }
 
 // writeOrder is the position of a write among the writes of its key, in the order that core uses for versions.
@@ -57,6 +57,7 @@ type oracle struct {
 	byKey     [][]causal.Dot  // by key index
 	others    map[string]int  // indexes of system keys and transaction keys
 	collected [][]causal.Dot  // by key index: deletions whose tombstones some node collected
+	revived   []string        // deleted keys that an import has restored; see resurrectsKey
 	shown     []causal.Coverage
 	// shown[server] is the applied vector that the server's current incarnation claimed in messages that were
 	// delivered. It must survive a crash.
@@ -112,7 +113,7 @@ type replicaRecord struct {
 
 func (g *oracle) reset(servers, keys, operations int) {
 	g.writes, g.byKey, g.collected = resetLists(g.writes, servers+1), resetLists(g.byKey, keys), resetLists(g.collected, keys)
-	g.shown, g.others = resize(g.shown, servers), nil
+	g.shown, g.others, g.revived = resize(g.shown, servers), nil, nil
 	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
 	g.lifeShown, g.lastHeartbeat = resize(g.lifeShown, servers), resize(g.lastHeartbeat, servers)
 	for i := range g.shown {
@@ -284,7 +285,7 @@ func (g *oracle) latestCoveredWrite(key int, covered causal.Vector) *writeRecord
 			continue
 		}
 		w := g.lookupWrite(dot)
-		if w != nil && (best == nil || best.order.compare(w.order) < 0) {
+		if w != nil && !slices.Contains(g.revived, w.key) && (best == nil || best.order.compare(w.order) < 0) {
 			best = w
 		}
 	}

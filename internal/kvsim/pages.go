@@ -218,7 +218,7 @@ func (s *server) handlePartResponse(now netsim.Clock, response *core.Response) {
 			if l.waits[at], l.changed = 0, true; response.Status == wire.StatusAnswered {
 				question := l.page.Question(&l.page.Sources[at])
 				question.Since.Wait = true
-				s.run.checkRules(atPart, observation{server: s, response: response, number: l.number, question: &question, waited: now.Mono - l.since})
+				s.run.checkRules(atPart, observation{server: s, response: response, number: l.number, question: &question})
 			}
 			return
 		}

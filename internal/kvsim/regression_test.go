@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -70,27 +69,6 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	}
 	if r.expiresTooFarAhead(r.servers[0], at) {
 		t.Error("a conditional request is an excuse")
-	}
-}
-
-// TestReplacementExemption checks that a disk replacement exempts only a write that waited its full timeout, in
-// the shard of that disk, over slow links.
-func TestReplacementExemption(t *testing.T) {
-	r := replayed(t, "replacing-outlasts-the-wait", scenarioNamed("hanging+conditions+turns+stops")).run
-	f := &r.opStates[0]
-	if f.status != wire.StatusNoMajority || !r.outlastedByReplacement(0, r.plan[0].Key) {
-		t.Fatalf("the answer is %q, and excused: %t", f.status, r.outlastedByReplacement(0, r.plan[0].Key))
-	}
-	for what, change := range map[string]func() (undo func()){
-		"an early refusal": func() func() { return replace(&f.returned, f.invoked+second) },
-		"another shard":    func() func() { return replace(&r.plan[0].Key, "k0") },
-		"fast links":       func() func() { return replace(&r.faults()[0].Effect.Amount, 10*milli) },
-	} {
-		undo := change()
-		if r.outlastedByReplacement(0, r.plan[0].Key) {
-			t.Errorf("%s is excused", what)
-		}
-		undo()
 	}
 }
 

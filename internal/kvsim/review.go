@@ -8,13 +8,13 @@ import "github.com/sequitur-kv/sequitur/netsim/lab"
 // addSweepCounters adds the counters of a finished run to its result, for the checks of the whole sweep.
 func (r *run) addSweepCounters(result *lab.Result) {
 	r.tallyPairs(result)
-	r.tallyExcuses(result)
+	r.tallyExemptions(result)
 	r.tallyEffort(result)
 }
 
 // Review implements lab.Reviewed.
 func (s scenarioSystem) Review(seeds uint64, t lab.Tally) lab.Review {
-	return lab.Review{reviewPairs(t, s.requiredPairs(), seeds >= scenarioPairSeeds), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
+	return lab.Review{reviewPairs(t, s.requiredPairs(), seeds >= scenarioPairSeeds), reviewExemptions(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
 }
 
 // Review implements lab.Reviewed. A swarm with fixed modifiers requires the same pairs as a scenario with those
@@ -25,5 +25,5 @@ func (w swarmSystem) Review(seeds uint64, t lab.Tally) lab.Review {
 	if len(w.always) > 0 {
 		promised = (&Scenario{Modifiers: w.always}).requiredPairs()
 	}
-	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
+	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), reviewExemptions(seeds, t), reviewEffort(w.Name(), seeds, t)}
 }

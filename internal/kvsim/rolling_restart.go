@@ -44,16 +44,11 @@ type shutdownState struct {
 func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.stopping.asked, s.stopping.since = true, now.Mono
 	// An initial member that does not know its cluster yet cannot announce its shutdown.
-	if r := s.run; (s.adopted == nil && r.isAddressInCluster(s.index) || !r.allReadyExcept(s)) && r.isUnreadinessJustified(s) {
+	if r := s.run; s.adopted == nil && r.isAddressInCluster(s.index) || !r.allReadyExcept(s) {
 		r.markDisorderly()
 	}
 	s.run.rolling.begun = true
 	s.step(now, core.Input{Kind: core.InputStop}, out)
-}
-
-// isUnreadinessJustified reports whether a member has a reason to be unready when s is stopped, other than that stop.
-func (r *run) isUnreadinessJustified(s *server) bool {
-	return s.adopted == nil || r.excusedAt(notReady, r.world.Now(), anywhere&^netsim.Nodes(s.id())) || r.wasDisturbedSince(r.world.Now()-r.aftermath())
 }
 
 // advanceRestart reports the readiness probes, and exits a stopping process once it may end.
@@ -146,7 +141,7 @@ func (r *run) observeRemovalsDuringRestart() {
 
 // wasDisturbedSince reports whether any fault other than a slowdown was active since the given time, or so shortly
 // before that nodes may still suspect their peers.
-func (r *run) wasDisturbedSince(since netsim.Time) bool { return r.excused(stopDisturbed, since) }
+func (r *run) wasDisturbedSince(since netsim.Time) bool { return r.exempt(stopDisturbed, since) }
 
 // rollingRestartFaults stops all nodes one after another, and may replace their disks. In half of the seeds there are
 // no pauses: each node returns as soon as it can, and the next one stops at once.

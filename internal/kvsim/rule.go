@@ -10,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // rule is a property that must hold in every run. To add one, define it in the rules_*.go file of its group, and add
@@ -30,7 +29,7 @@ type rule struct {
 	only            func(s *Scenario) bool // selects the scenarios to which the rule applies; nil for all
 	severity        severity
 	needsHonestDisk bool // not checked after a crash loses records reported as durable
-	atRest          bool // not checked if a configuration change cannot complete; see isConfigChangeStuck
+	atRest          bool // a liveness rule that is not checked if a configuration change cannot complete; see isConfigChangeStuck
 
 	promise ruleGroup // set by define
 }
@@ -53,55 +52,44 @@ type ruleGroup string
 
 // hook is a point in a run at which rules are checked. Each hook is one bit, so a value can hold a set of hooks. The
 // comments below list the observation fields that are set at each hook. The field server is also set, except at the
-// client hooks (atClientSend, and atClientResponse to atAudit), at atFuzzedLogSettled, and at the last five.
+// client hooks (atClientSend, and atClientResponse to atAudit), and at the last five.
 type hook uint64
 
 const (
-	atInput            hook = 1 << iota // a machine is about to process server.input
-	atStep                              // it has taken a step; the hooks up to atTimer select kinds of step
-	atSample                            // sampled for an internal consistency check (looksInside)
-	atUnready                           // outside a cluster, or before the process was first ready
-	atBusy                              // while requests are waiting or pages are being assembled
-	atCorruptionSample                  // received a message (run.received) that is sampled for a corruption test
-	atOtherEpoch                        // received a message of another epoch, or one that brought a new configuration
-	atReceiveWork                       // received a message other than a heartbeat or Raft message
-	atReceiveBatch                      // received a batch of writes
-	atReceiveForward                    // received a forwarded request
-	atReceiveReply                      // received the reply to a forwarded request
-	atReceiveState                      // received part of a state transfer
-	atRecord                            // wrote records (run.output)
-	atReplies                           // produced responses
-	atProbe                             // reached coverage probes
-	atLog                               // wrote log lines
-	atAppliedChange                     // changed the applied vector (server.have is the old one)
-	atSend                              // sent messages
-	atSendWork                          // sent a message other than a heartbeat or Raft message
-	atSendForward                       // forwarded a request
-	atSendTransfer                      // sent a request for a state transfer, or part of one
-	atTimer                             // was caused by the machine's timer
-	atNewWrite                          // a client's write was assigned its dot: accepted, newWrite
-	atImport                            // like atNewWrite, for an import or a leaseholder's rewrite
-	atTxnVersion                        // like atNewWrite, for a version created by a transaction
-	atCollect                           // a machine collected a tombstone: newWrite
+	atStep          hook = 1 << iota // a machine has taken a step; the hooks up to atSendTransfer select kinds of step
+	atSample                         // sampled for an internal consistency check (looksInside)
+	atUnready                        // outside a cluster, or before the process was first ready
+	atBusy                           // while requests are waiting or pages are being assembled
+	atReceiveWork                    // received a message other than a heartbeat or Raft message
+	atReceiveBatch                   // received a batch of writes
+	atReceiveState                   // received part of a state transfer
+	atRecord                         // wrote records (run.output)
+	atReplies                        // produced responses
+	atProbe                          // reached coverage probes
+	atAppliedChange                  // changed the applied vector (server.have is the old one)
+	atSend                           // sent messages
+	atSendWork                       // sent a message other than a heartbeat or Raft message
+	atSendTransfer                   // sent a request for a state transfer, or part of one
+	atNewWrite                       // a client's write was assigned its dot: accepted, newWrite
+	atImport                         // like atNewWrite, for an import or a leaseholder's rewrite
+	atTxnVersion                     // like atNewWrite, for a version created by a transaction
+	atCollect                        // a machine collected a tombstone: newWrite
 
 	atBoot           // a process was created from its disk
 	atRestored       // it took its first step
 	atNewIncarnation // it started a new incarnation, after the cluster ended the old one
 	atExit           // it shuts down gracefully
-	atKill           // it was killed or crashed, and the next process starts
 	atWipe           // it lost a disk that peers knew of, and the next process starts
 
-	atBootstrap        // the first node bootstraps a cluster
-	atAdopt            // a node adopted a configuration: server.former, server.adopted
-	atNewestConfig     // that configuration is the newest so far: before, oracle.newest
-	atEntry            // a log entry is applied: before, entry, after; no server if synthetic
-	atReplay           // all entries up to a change were applied: after
-	atFuzzedLogSettled // synthetic entries led to a configuration that waits for nothing: after
+	atBootstrap    // the first node bootstraps a cluster
+	atAdopt        // a node adopted a configuration: server.former, server.adopted
+	atNewestConfig // that configuration is the newest so far: before, oracle.newest
+	atEntry        // a log entry is applied: before, entry, after; no server if synthetic
 
 	atClientSend     // a client sends a request: number
 	atRequest        // a server receives it: number
 	atWait           // a step left it unanswered: number
-	atPart           // a machine returns part of a listing page: number, question, response, waited
+	atPart           // a machine returns part of a listing page: number, question, response
 	atReply          // a machine responds to a client: number, response
 	atOperationEnd   // a delivered workload operation ends: number; response, unless it timed out
 	atClientResponse // a client receives the response it is waiting for: number, response, token
@@ -132,7 +120,6 @@ type observation struct {
 	response *core.Response
 	token    *causal.Context // causal context of the response's token
 	question *wire.Listing
-	waited   netsim.Time // upper bound on the time since the part was requested
 }
 
 // status returns the status of the response, or zero if there is none.

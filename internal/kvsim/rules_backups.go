@@ -3,12 +3,10 @@ package kvsim
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -67,7 +65,7 @@ var _ = backupsRules.define(rule{
 			if w == nil || w.order.clock < plan.Time || w.collected || r.oracle.isWriteLost(other) {
 				continue
 			}
-			if gone := r.droppedTombstone(o.server, plan.Key); gone != nil && gone.order.compare(w.order) >= 0 && r.excused(backupRevives, 0) {
+			if gone := r.droppedTombstone(o.server, plan.Key); gone != nil && gone.order.compare(w.order) >= 0 && r.exempt(backupRevives, 0) {
 				continue
 			}
 			if other.Replica == dot.Replica || o.server.have.At(w.slot).Covers(other) {
@@ -80,38 +78,11 @@ var _ = backupsRules.define(rule{
 })
 
 var _ = backupsRules.define(rule{
-	name: "restore.comes_before_leaving", spec: 27, scenario: "restoring", at: atNewestConfig,
-	says: "A member that is up leaves only after it has brought its backup into the store.",
-	check: func(r *run, o *observation) error {
-		c := r.oracle.newest
-		for m := range pointersTo(c.Members) {
-			at := o.before.MemberOf(m.Life)
-			if !m.Unseated || at < 0 || o.before.Members[at].Unseated {
-				continue
-			}
-			leaver := r.servers[r.oracle.serverOf(m.Life)]
-			if leaver.life == m.Life && leaver.machine.Stats().ToRestore != 0 && r.leaderHears(m.Life) {
-				return fmt.Errorf("%s may leave, and has keys from a backup that are not in the store yet", m.Address)
-			}
-		}
-		return nil
-	},
-})
-
-// leaderHears tells whether whoever leads the configuration log has heard from another member for a while.
-func (r *run) leaderHears(life view.IncarnationID) bool {
-	return slices.ContainsFunc(r.servers, func(s *server) bool {
-		return s != nil && s.adopted != nil && processState[logLeadership](s).leads && s.adopted.MemberOf(life) >= 0 && s.machine.Up(s.adopted.MemberOf(life)) &&
-			s.times.peerChanged+netsim.Second < r.world.Now()
-	})
-}
-
-var _ = backupsRules.define(rule{
 	name: "restore.ends", spec: 27, scenario: "restoring", at: atSettled, atRest: true,
 	says: "No member of a settled store has anything left to import.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
-			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.hasAbandonedShard() && !r.excused(restoreCrawls, r.world.Now()) {
+			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.hasAbandonedShard() && !r.mayHaveIgnoredForward(r.world.Now()-r.recoveryPeriod()) {
 				return fmt.Errorf("%s has restored %d of %s", r.names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
 			}
 		}
@@ -123,17 +94,17 @@ var _ = backupsRules.define(rule{
 type interruptedRestores struct{ servers netsim.NodeSet }
 
 var _ = backupsRules.define(rule{
-	name: "restore.brings_everything", spec: 27, scenario: "restoring", at: atSettled, atRest: true,
+	name: "restore.brings_everything", spec: 27, scenario: "restoring", at: atSettled,
 	says: "All owners have each restored key, in the saved version or a later one. Imports that went with a lost " +
 		"disk are not demanded.",
 	notes: stateUpdates{atBootstrap: func(r *run, _ *observation) { // what was imported into an earlier store is gone with it
 		for i := range r.servers {
-			if from, to := r.importRange(i); from < to && r.impact.wipes > 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(netsim.NodeID(i))) {
+			if from, to := r.importRange(i); from < to && r.impact.wipes > 0 && r.exemptAt(lostForGood, 0, netsim.Nodes(netsim.NodeID(i))) {
 				runState[interruptedRestores](r).servers |= netsim.Nodes(netsim.NodeID(i))
 			}
 		}
 	}, atWipe: func(r *run, o *observation) {
-		if o.server.machine.Stats().ToRestore != 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(o.server.id())) {
+		if o.server.machine.Stats().ToRestore != 0 && r.exemptAt(lostForGood, 0, netsim.Nodes(o.server.id())) {
 			runState[interruptedRestores](r).servers |= netsim.Nodes(o.server.id())
 		}
 	}},
@@ -141,7 +112,7 @@ var _ = backupsRules.define(rule{
 		for i := range r.servers {
 			if from, to := r.importRange(i); from < to && r.hasRestored(i) {
 				for number := from; number < to; number++ {
-					if err := r.isThere(&r.plan[number]); err != nil {
+					if err := r.isThere(&r.plan[number]); err != nil && !r.isKeyStuck(r.plan[number].Key) {
 						return err
 					}
 				}

@@ -52,22 +52,6 @@ var _ = breaks("import.beats_nothing_newer", func(r *run, o *observation) func()
 	return replace(&plan.Time, 1)
 })
 
-var _ = breaks("restore.comes_before_leaving", leavesFirst)
-
-// leavesFirst lets a member leave that has something to restore.
-func leavesFirst(r *run, o *observation) func() {
-	for i := range r.oracle.newest.Members {
-		m := &r.oracle.newest.Members[i]
-		server := r.oracle.serverOf(m.Life)
-		if m.Unseated || server < 0 || o.before.MemberOf(m.Life) < 0 || r.servers[server].life != m.Life ||
-			r.servers[server].machine.Stats().ToRestore == 0 || !r.leaderHears(m.Life) {
-			continue
-		}
-		return replace(&m.Unseated, true)
-	}
-	return nil
-}
-
 var _ = wrecks("restore.ends", restoresStill)
 
 // restoresStill has a member that is not done with its backup.

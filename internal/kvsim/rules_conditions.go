@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -20,16 +21,12 @@ import (
 const conditionsRules ruleGroup = "conditions"
 
 var _ = conditionsRules.define(rule{
-	name: "write.takes_the_place_it_names", spec: 34, scenario: "contended", at: atEnd,
-	says: "In the order of their times, each acknowledged conditional write replaces the value that it expected. " +
-		"This is not judged once an acknowledged write is lost.",
+	name: "write.takes_the_place_it_names", spec: 34, scenario: "contended", at: atEnd, needsHonestDisk: true,
+	says: "In the order of their times, each acknowledged conditional write replaces the value that it expected.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, _ *observation) error {
-		if !r.keepsRegisters() {
-			return nil
-		}
 		for _, key := range r.keys[:r.scenario.Workload.Conditional] {
-			if err := r.takesItsPlace(key); err != nil {
+			if err := r.takesItsPlace(key); err != nil && !r.hasLostWriteInSlots(key) {
 				return err
 			}
 		}
@@ -45,8 +42,14 @@ var _ = conditionsRules.define(rule{
 		switch {
 		case r.scenario.Linearizable:
 			return r.failureAtClient(lab.CheckRegisters(r.registerAccesses(), r.clientNames(), r.scenario.End))
-		case r.scenario.Workload.Conditional > 0 && r.keepsRegisters():
-			return r.failureAtClient(lab.CheckRegisters(r.registers(), r.clientNames(), r.scenario.End))
+		case r.scenario.Workload.Conditional > 0 && !r.impact.diskLied:
+			accesses := r.registers()
+			for _, key := range r.keys[:r.scenario.Workload.Conditional] {
+				if r.hasLostWriteInSlots(key) {
+					accesses = slices.DeleteFunc(accesses, func(a lab.Access) bool { return a.Key == key })
+				}
+			}
+			return r.failureAtClient(lab.CheckRegisters(accesses, r.clientNames(), r.scenario.End))
 		}
 		return nil
 	},
@@ -75,13 +78,6 @@ var _ = conditionsRules.define(rule{
 		return nil
 	},
 })
-
-// keepsRegisters tells whether all acknowledged writes are left: no quorum has lost its disks.
-func (r *run) keepsRegisters() bool {
-	return !r.impact.diskLied && r.describeUnrecoverableDamage() == "" && !slices.ContainsFunc(r.opStates, func(f opState) bool {
-		return f.dot != (causal.Dot{}) && f.outcome == succeeded && r.oracle.isOmittedFromHistory(f.dot)
-	})
-}
 
 // registers are the keys that were written under conditions only, and for good, as what clients did to them. The reads of the audit come after all that,
 // when the store has settled.
@@ -417,44 +413,104 @@ var _ = conditionsRules.define(rule{
 	},
 })
 
-// lastVotes are the ones that a process has sent last: before the latest step, and with it.
-type lastVotes struct{ before, now lastVote }
+// works tells whether a server is a member with room, whose configuration the step has not changed.
+func (s *server) works() bool {
+	if s.adopted == nil || s.adopted != s.former {
+		return false
+	}
+	self := s.adopted.MemberOf(s.life)
+	return self >= 0 && !s.machine.Full(self)
+}
 
-type lastVote struct {
-	sent   bool
-	ballot mandate.Ballot
-	until  hlc.Time
+// sender is the member whose message a working server has taken in this step, -1 for none.
+func (s *server) sender() int {
+	m := s.run.received
+	if m == nil || !s.works() || m.Cluster != s.adopted.Cluster || m.To != s.life {
+		return -1
+	}
+	return s.adopted.MemberOf(m.From)
+}
+
+// candidacy is what a process has said and heard of the next lease.
+type candidacy struct {
+	ballot    mandate.Ballot              // that it has asked for last
+	announced time.Duration               // when it announced itself since then, or zero
+	yielded   map[view.IncarnationID]bool // the lives that have answered since then
+	overruled view.IncarnationID          // an owner that this step has not waited for
+}
+
+// silentOwner is another owner that could have answered, and has not; zero for none.
+func (c *candidacy) silentOwner(r *run, s *server) view.IncarnationID {
+	if !s.works() || s.machine.Shard() == 0 {
+		return 0
+	}
+	for _, i := range s.adopted.Shard(s.machine.Shard()).Serving {
+		life := s.adopted.Members[i].Life
+		if life != s.life && s.machine.Up(i) && !s.machine.Full(i) && !c.yielded[life] && (r.received == nil || r.received.From != life) {
+			return life
+		}
+	}
+	return 0
+}
+
+// abdication has the ballot under which a process is to decide nothing more.
+type abdication struct {
+	ended mandate.Ballot // before this step
+	ends  mandate.Ballot // after it
+}
+
+// note follows the votes that a step takes and asks for.
+func (c *candidacy) note(r *run, s *server) {
+	if said, ok := receivedBody[*wire.LeaderLease](r); ok && said.Answer {
+		setMapEntry(&c.yielded, r.received.From, true)
+	}
+	c.overruled = 0
+	for _, asks := range sentBodies[*wire.LeaderLease](r) {
+		switch {
+		case asks.Answer || asks.Ballot == c.ballot && asks.Ballot.Replica != 0:
+		case asks.Ballot.Replica == 0:
+			c.announced = cmp.Or(c.announced, s.input.Mono)
+		default:
+			if c.announced == 0 || s.input.Mono-c.announced < s.settings.RetryInterval {
+				c.overruled = c.silentOwner(r, s)
+			}
+			c.ballot, c.announced = asks.Ballot, 0
+			clear(c.yielded)
+		}
+	}
+}
+
+// note looks whether a step has taken an announcement, or the request to stop.
+func (t *abdication) note(r *run, s *server) {
+	t.ended = t.ends
+	said, ok := receivedBody[*wire.LeaderLease](r)
+	if !ok && s.input.Kind != core.InputStop {
+		return
+	}
+	if owners, ballot := s.machine.LeaderLease(); !ok || !said.Answer && said.Ballot.Replica == 0 && said.Owners == owners && s.sender() >= 0 {
+		t.ends = ballot
+	}
 }
 
 var _ = conditionsRules.define(rule{
-	name: "vote.waits_for_retirement", spec: 34, scenario: "conditional-membership", at: atSendWork,
-	says: "While a replica id of its slots is closed and has not retired, an owner grants no lease: it repeats its last vote at most.",
+	name: "mandate.is_handed_over", spec: 34, scenario: "contended", at: atSendWork | atNewWrite, severity: severityMinor,
+	says: "A candidate asks for votes when the other owners have answered its announcement, or after RetryInterval. " +
+		"A leaseholder decides nothing more once it has heard an announcement, or is told to stop.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
-	notes: stateUpdates{atSendWork: func(r *run, o *observation) {
-		votes := processState[lastVotes](o.server)
-		votes.before = votes.now
-		for _, vote := range sentBodies[*wire.LeaderLease](r) {
-			if vote.Answer && vote.Ballot != (mandate.Ballot{}) { // else it only yields
-				votes.now = lastVote{true, vote.Ballot, vote.Until}
-			}
-		}
+	notes: stateUpdates{atStep: func(r *run, o *observation) {
+		processState[candidacy](o.server).note(r, o.server)
+		processState[abdication](o.server).note(r, o.server)
 	}},
 	check: func(r *run, o *observation) error {
-		s, c, last := o.server, o.server.adopted, processState[lastVotes](o.server).before
-		asked, _ := receivedBody[*wire.LeaderLease](r)
-		for _, vote := range sentBodies[*wire.LeaderLease](r) {
-			if !vote.Answer {
-				continue
-			}
-			grants := asked != nil && !asked.Answer && asked.Ballot != mandate.Ballot{} && vote.Ballot == asked.Ballot && vote.Until >= asked.Until
-			if grants && last.sent && (vote.Ballot != last.ballot || vote.Until > last.until) && c != nil && c == s.former {
-				home := c.Shard(s.machine.Shard())
-				for a := range pointersTo(c.Assignments) {
-					if a.Stage == view.Closed && home != nil && a.Slots.Intersects(&home.Slots) {
-						return fmt.Errorf("%s grants a lease, and the closed replica id %d has not retired", r.names[s.index], a.Replica)
-					}
-				}
-			}
+		s := o.server
+		if life := processState[candidacy](s).overruled; life != 0 {
+			return fmt.Errorf("%s asks for votes, and has not waited for life %s to make way", r.names[s.index], life)
+		}
+		if o.hook != atNewWrite || r.plan[o.newWrite.operation].If == unconditional {
+			return nil
+		}
+		if _, ballot := s.machine.LeaderLease(); ballot == processState[abdication](s).ended && ballot.Replica == o.accepted.Dot.Replica {
+			return fmt.Errorf("%s makes %s under a lease that it is to hand over", r.names[s.index], r.plan[o.newWrite.operation].name())
 		}
 		return nil
 	},

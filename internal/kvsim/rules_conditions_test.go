@@ -6,7 +6,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/mandate"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -100,11 +99,14 @@ var _ = breaks("vote.is_of_who_has_everything", func(r *run, o *observation) fun
 	}
 })
 
-var _ = breaks("vote.waits_for_retirement", func(r *run, o *observation) func() { // a replica id of its shard is closed
-	s := o.server
-	if s.adopted == nil || s.machine.Replica() == 0 || sent[*wire.LeaderLease](r, 0) == nil {
-		return nil
-	}
-	return ifJudged("vote.waits_for_retirement", r, o, all(
-		replace(&processState[lastVotes](s).before, lastVote{sent: true}), replace(&s.adopted.Assignment(s.machine.Replica()).Stage, view.Closed)))
-})
+var _ = breaksWhereJudged("mandate.is_handed_over",
+	func(r *run, o *observation) func() { // it has announced nothing
+		c := new(candidacy)
+		c.note(r, o.server)
+		return replace(processState[candidacy](o.server), *c)
+	},
+	func(_ *run, o *observation) func() {
+		_, ballot := o.server.machine.LeaderLease()
+		return replace(&processState[abdication](o.server).ended, ballot)
+	},
+)

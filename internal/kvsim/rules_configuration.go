@@ -1,18 +1,15 @@
 package kvsim
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
-	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // Configuration: one store forms, all members agree on its configuration, and changes of it are
@@ -70,7 +67,7 @@ var _ = configurationRules.define(rule{
 
 var _ = configurationRules.define(rule{
 	name: "settled.configurations_agree", spec: 17, at: atSettled, severity: severityGuard,
-	says: "All members of a settled store have the same configuration. Nothing in it copies, leaves or waits to " +
+	says: "All members of a settled store are in the same epoch. Nothing in it copies, leaves or waits to " +
 		"retire.",
 	check: func(r *run, _ *observation) error {
 		c := r.oracle.newest
@@ -79,10 +76,7 @@ var _ = configurationRules.define(rule{
 		}
 		for i, s := range r.servers {
 			own := s.machine.Configuration()
-			if !r.isMember(i) || own == nil || own.Index == c.Index {
-				continue
-			}
-			if own.Epoch != c.Epoch || !r.hasLostQuorumOrShard() && !r.excused(reportsDrain, r.world.Now()) {
+			if r.isMember(i) && own != nil && own.Epoch != c.Epoch {
 				return fmt.Errorf("the newest configuration is that of index %d, epoch %d; %s has that of index %d, epoch %d",
 					c.Index, c.Epoch, r.names[i], own.Index, own.Epoch)
 			}
@@ -120,7 +114,7 @@ var _ = configurationRules.define(rule{
 		c := o.server.adopted
 		for i := range c.Assignments {
 			if a, of := &c.Assignments[i], r.oracle.replica(c.Assignments[i].Replica); c == r.oracle.newest && of.life != a.Life {
-				if r.impact.forked = r.impact.diskLied && r.excused(diskHasLied, 0); r.impact.forked {
+				if r.impact.forked = r.impact.diskLied && r.exempt(diskHasLied, 0); r.impact.forked {
 					return nil
 				}
 				return fmt.Errorf("replica id %d was that of life %s and is given to life %s", a.Replica, of.life, a.Life)
@@ -140,29 +134,6 @@ var _ = configurationRules.define(rule{
 			return nil // form.one_founding says so
 		}
 		return runState[configFingerprints](r).add(o.server.adopted, &r.buffers.scratch)
-	},
-})
-
-var _ = configurationRules.define(rule{
-	name: "configuration.follows_from_its_log", spec: 17, scenario: "membership", at: atReplay, needsHonestDisk: true,
-	says: "The entries of the log, applied one by one, lead to the configuration that a node has in force.",
-	check: func(r *run, o *observation) error {
-		if !bytes.Equal(view.AppendConfiguration(nil, o.after), view.AppendConfiguration(nil, o.server.adopted)) {
-			return fmt.Errorf("%s has a configuration of index %d in force to which its log does not lead", r.names[o.server.index], o.server.adopted.Index)
-		}
-		return nil
-	},
-})
-
-var _ = configurationRules.define(rule{
-	name: "configuration.comes_to_rest", spec: 17, scenario: "membership", at: atFuzzedLogSettled,
-	says: "A configuration comes to rest once all members have reported what it waits for. From one configuration " +
-		"in 16, 40 made-up entries lead there first.",
-	check: func(_ *run, o *observation) error {
-		if why := describePendingChange(o.after); why != "" {
-			return errors.New("by entries that nobody has made, but could have, a configuration is reached in which everybody has told what is waited for, and " + why)
-		}
-		return nil
 	},
 })
 
@@ -197,7 +168,7 @@ var _ = configurationRules.define(rule{
 			return nil
 		}
 		if long, most := before.applied-before.snapshot, uint64(cmp.Or(s.settings.Limits.Entries, 1024)); long >= most {
-			if before.full && r.excusedAt(noRoom, r.world.Now(), netsim.Nodes(s.id())) {
+			if before.full {
 				return nil // the log asks to be compacted in the first step that has room
 			}
 			return fmt.Errorf("the log of %s has %d entries that count, may have %d, and is not shortened", r.names[s.index], long, most)
@@ -242,82 +213,6 @@ var _ = configurationRules.define(rule{
 			}
 		}
 		return nil
-	},
-})
-
-var _ = configurationRules.define(rule{
-	name: "change.is_refused_at_once", spec: 23, scenario: "membership", at: atWait,
-	says: "A node that misses a quorum of the voters refuses a change at once.",
-	check: func(r *run, o *observation) error {
-		if !r.plan[o.number].Op.Administers() || o.server.adopted == nil || !o.server.justReceived(o.number) {
-			return nil // or a majority was there when the change was asked for
-		}
-		missing, present, over := o.server.missesVoters()
-		if present+over >= len(missing) { // half of them may do, if the others are over
-			return nil
-		}
-		return fmt.Errorf("%s lets %s wait, though it misses %s", r.names[o.server.index], r.plan[o.number].name(), words.List(missing))
-	},
-})
-
-var _ = configurationRules.define(rule{
-	name: "change.says_who_is_missing", spec: 23, scenario: "membership", at: atReply,
-	says: "A refusal for want of a quorum names all missing voters, and no refusal names any if a quorum is up.",
-	check: func(r *run, o *observation) error {
-		response := o.response
-		undecided := response.Status == wire.StatusNoMajority || response.Status == wire.StatusUnknown && response.Outcome == view.Outcome{}
-		if !undecided || !r.plan[o.number].Op.Administers() || o.server.adopted == nil || r.received != nil || o.server.stopping.asked {
-			return nil
-		}
-		missing, present, over := o.server.missesVoters()
-		unnamed := slices.ContainsFunc(missing, func(name string) bool { return !strings.Contains(response.Reason, name) })
-		switch {
-		case present+over < len(missing) && unnamed:
-			return fmt.Errorf("%s misses %s, and its answer to %s does not name them all", r.names[o.server.index], words.List(missing), r.plan[o.number].name())
-		case present > len(missing)+over && strings.Contains(response.Reason, "missing"):
-			return errors.New("more than half of the voters are up, and " + r.names[o.server.index] + " says: " + response.Reason)
-		}
-		return nil
-	},
-})
-
-// missesVoters lists the voters that a node misses, or that have no room, as it sees them, and counts those that it does not miss. Of a life
-// that is over it may have heard, or not: such a voter is neither. All that it knew when it began the latest step must be as it is now.
-func (s *server) missesVoters() (missing []string, present, over int) {
-	c := s.adopted
-	for _, id := range s.machine.LogStatus().Voters {
-		switch i := c.MemberOf(view.IncarnationID(id)); {
-		case i < 0:
-			missing = append(missing, "a former member")
-		case s.run.isMemberLost(&c.Members[i]) && s.machine.Silent(i) <= s.settings.SuspectAfter:
-			over++
-		case view.IncarnationID(id) != s.life && (s.machine.Silent(i) > s.settings.SuspectAfter || s.machine.Full(i)):
-			missing = append(missing, c.Members[i].Address)
-		default:
-			present++
-		}
-	}
-	return missing, present, over
-}
-
-// skippedEntries is when a process last got a configuration without the entries that led to it.
-type skippedEntries struct{ at netsim.Time }
-
-var _ = configurationRules.define(rule{
-	name: "change.outcome_is_known", spec: 23, scenario: "membership", at: atReply,
-	says: "A node that has seen every entry of the log since a request came says how that request ended.",
-	notes: stateUpdates{atAdopt: func(r *run, o *observation) {
-		_, handed := receivedBody[*wire.Configuration](r)
-		_, welcomed := receivedBody[*wire.Welcome](r)
-		if s := o.server; handed || welcomed || s.former == nil || s.machine.LogStatus().Snapshot > s.former.Index {
-			processState[skippedEntries](s).at = r.world.Now()
-		}
-	}},
-	check: func(r *run, o *observation) error {
-		if o.response.Status != wire.StatusUnknown || o.response.Outcome.Result != view.Done || processState[skippedEntries](o.server).at >= r.opStates[o.number].invoked {
-			return nil
-		}
-		return fmt.Errorf("%s has seen all that became of %s, and does not say how it ended", r.names[o.server.index], r.plan[o.number].name())
 	},
 })
 

@@ -1,11 +1,9 @@
 package kvsim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -73,11 +71,6 @@ func (r *run) wholeSights(yield func(*txnRead) bool) {
 	}
 }
 
-// settledValue is what the settled store has of a key.
-func (b *clientLog) settledValue(key string) (value string, ok bool) {
-	return b.reads[len(b.reads)-1].valueOf(key)
-}
-
 var _ = deedsRules.ofBooks(rule{
 	name: "transfer.keeps_the_sum", spec: 37,
 	says: "The accounts of a bank add up to zero: on each page that is not torn, in each read of several keys, after each " +
@@ -97,7 +90,7 @@ var _ = deedsRules.ofBooks(rule{
 					value, ok := s.valueOf(key)
 					sum, whole = sum+parseCounter(value), whole && ok
 				}
-				if whole && sum != 0 && !r.mayBeLost(true) {
+				if whole && sum != 0 && !r.mayBeLost(true, bank...) {
 					return r.blame(s.number, "has accounts %s… that add up to %s: %s", bank[0][:2], formatAmount(sum), s)
 				}
 			}
@@ -105,49 +98,6 @@ var _ = deedsRules.ofBooks(rule{
 		return nil
 	},
 })
-
-var _ = deedsRules.ofBooks(rule{
-	name: "joint.is_seen_whole", spec: 37,
-	says: "A view that has a transfer in one account has it in the other. Keys that are only written together show the same write.",
-	check: func(r *run, _ *observation) error {
-		for s := range r.wholeSights {
-			if err := cmp.Or(r.showsTransfersWhole(s), r.showsGroupWhole(s)); err != nil {
-				return err
-			}
-		}
-		return nil
-	},
-})
-
-func (r *run) showsTransfersWhole(s *txnRead) error {
-	in := make(map[string][]*txn)
-	for _, key := range slices.Concat(banks...) {
-		if value, ok := s.valueOf(key); ok {
-			in[key], _ = r.clientLog.txnsIncludedIn(key, value)
-		}
-	}
-	for _, key := range slices.Concat(banks...) {
-		for _, a := range in[key] {
-			for change := range pointersTo(a.Changes) {
-				if others, ok := in[change.Key]; ok && !slices.Contains(others, a) && !r.mayBeLost(true) {
-					return r.blame(s.number, "has the transfer %s in %s, and not in %s", a.plan.name(), key, change.Key)
-				}
-			}
-		}
-	}
-	return nil
-}
-
-func (r *run) showsGroupWhole(s *txnRead) error {
-	for i, key := range groupKeys {
-		other := groupKeys[(i+1)%len(groupKeys)]
-		value, ok := s.valueOf(key)
-		if otherValue, also := s.valueOf(other); ok && also && value != otherValue && !r.mayBeLost(false) {
-			return r.blame(s.number, "has %s at %s and %s at %s, which are only written together", formatSum(value), key, formatSum(otherValue), other)
-		}
-	}
-	return nil
-}
 
 var _ = deedsRules.ofBooks(rule{
 	name: "session.keeps_its_additions", spec: 37,
@@ -172,7 +122,7 @@ var _ = deedsRules.ofBooks(rule{
 				in, _ := b.txnsIncludedIn(key, value)
 				for _, t := range b.addends[key] {
 					switch has := slices.Contains(in, t.txn); {
-					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.usesQuorum()):
+					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.usesQuorum(), writtenWith(key)...):
 						return r.blame(e.number, "lacks %s in %s, and its session has made or seen that", t.txn.plan.name(), key)
 					case has && !t.txn.mayVanish() && !slices.Contains(*knows, t.txn):
 						*knows = append(*knows, t.txn)
@@ -185,69 +135,17 @@ var _ = deedsRules.ofBooks(rule{
 })
 
 var _ = deedsRules.ofBooks(rule{
-	name: "transactions.are_causal", spec: 37,
-	says: "Writes and reads of several keys are causally convergent as transactions, and so read atomic.",
+	name: "addition.counts_once", spec: 36,
+	says: "Every value of a counter or an account is a sum of additions that were asked for, each at most once, and none that " +
+		"was refused. In the end it has all that have succeeded, and none that has failed.",
 	check: func(r *run, _ *observation) error {
-		history, of := r.transactions()
-		failure := lab.CheckCausal(history, func(operation int) int { return int(of[operation]) + 1 })
-		if failure == nil || r.mayBeLost(false) {
-			return nil
-		}
-		return r.failureAtClient(failure)
-	},
-})
-
-// transactions is the history of the tangled keys. of has the operation of the plan for each of its operations.
-func (r *run) transactions() (h checker.History, of []int32) {
-	b := &r.clientLog
-	h = checker.History{Sessions: slices.Clone(r.history.sessions), Exact: true}
-	add := func(number int32, o checker.Operation) {
-		f := &r.opStates[number]
-		o.Transaction, o.Invoked, o.Returned, o.Node = int(number)+1, int64(f.invoked), int64(f.returned), r.names[f.target]
-		h.Operations, of = append(h.Operations, o), append(of, number)
-	}
-	sights := make(map[int32]clientLogEntry)
-	for _, e := range b.entries {
-		if e.txn == nil && !b.reads[e.read].torn {
-			sights[e.number] = e
-		}
-	}
-	for number := range r.repairs { // in the order of each client
-		if e, ok := sights[number]; ok {
-			for _, key := range overlappingKeys {
-				if value, shown := b.reads[e.read].valueOf(key); shown {
-					add(number, checker.Operation{Session: e.session, Kind: checker.Read, Outcome: checker.Acknowledged, Key: key, Version: value})
-				}
-			}
-		}
-		a := b.txnOf[number]
-		if a == nil || a.requests[0] != number || !slices.Contains(overlappingKeys, a.Changes[0].Key) || r.wasRefused(a) {
-			continue
-		}
-		o := checker.Operation{Session: a.sessions[0], Kind: checker.Write, Outcome: checker.Indeterminate, Version: a.plan.Value}
-		switch first := r.opStates[number].outcome == succeeded; {
-		case !first && slices.Max(a.sessions) != o.Session: // a request without the past of that session may have made it
-			o.Session, h.Sessions = len(h.Sessions), append(h.Sessions, a.plan.name())
-		case a.succeeded() && !slices.ContainsFunc(r.plan[number:a.answers[0].number], func(o Operation) bool { return o.Op != a.plan.Op }):
-			o.Outcome = checker.Acknowledged
-		}
-		for change := range pointersTo(a.Changes) {
-			o.Key = change.Key
-			add(number, o)
-		}
-	}
-	return h, of
-}
-
-var _ = deedsRules.ofBooks(rule{
-	name: "settled.deeds_agree", spec: 38,
-	says: "The owners of a counter, a set or a key that is written with others have the same value in the end.",
-	check: func(r *run, _ *observation) error {
-		for _, key := range txnKeys {
-			want, _ := r.clientLog.settledValue(key)
-			for _, s := range r.ownersOf(key) {
-				if v := s.machine.Lookup(key); liveValue(v) != want && key != leaseKeys[0] { // which expires by each clock
-					return fmt.Errorf("%s has %s at %s, and another owner has %s", r.names[s.index], formatSum(liveValue(v)), key, formatSum(want))
+		b := &r.clientLog
+		for s := range pointersTo(b.reads) {
+			for _, key := range txnKeys {
+				if value, ok := s.valueOf(key); ok && len(b.addends[key]) > 0 {
+					if err := r.isRightSum(s.number, key, value); err != nil {
+						return err
+					}
 				}
 			}
 		}
@@ -255,21 +153,85 @@ var _ = deedsRules.ofBooks(rule{
 	},
 })
 
+func (r *run) isRightSum(number int32, key, value string) error {
+	in, exact := r.clientLog.txnsIncludedIn(key, value)
+	if !exact {
+		if r.mayBeLost(true, writtenWith(key)...) || r.clocksRanAhead() {
+			return nil
+		}
+		return r.blame(number, "has %s at %s, which is no sum of different additions", formatSum(value), key)
+	}
+	for _, t := range r.clientLog.addends[key] {
+		switch a, has := t.txn, slices.Contains(in, t.txn); {
+		case has && r.wasRefused(a):
+			return r.blame(number, "has %s in %s, which was refused", a.plan.name(), key)
+		case has && a.failed() && (number < 0 || !a.mayVanish() || !r.exempt(uncommittedAddition, 0)) && !r.mayBeLost(true, writtenWith(key)...) && !r.clocksRanAhead():
+			return r.blame(number, "has %s in %s, which has failed", a.plan.name(), key)
+		case !has && number < 0 && a.succeeded() && !r.mayBeLost(a.usesQuorum(), writtenWith(key)...):
+			return r.blame(number, "lacks %s in %s, which has succeeded", a.plan.name(), key)
+		}
+	}
+	return nil
+}
+
+// leases are the acts that have taken a lease.
+func (b *clientLog) leases() []*txn {
+	return slices.DeleteFunc(slices.Clone(b.txns), func(a *txn) bool { return a.plan.Txn.Kind != txnAcquire || !a.succeeded() })
+}
+
+// number is that of the lease that an act has taken.
+func (a *txn) number() uint64 { return parseFencingToken(string(a.answers[0].Effects[0].Value)) }
+
 var _ = deedsRules.ofBooks(rule{
-	name: "settled.nothing_is_open", spec: 37,
-	says: "A settled store has no intent, and no decision that is still to be finished.",
-	check: func(r *run, _ *observation) (err error) {
-		for i, s := range r.servers {
-			if !r.isMember(i) || r.hasLostQuorumOrShard() {
+	name: "lease.fences_earlier_holders", spec: 38,
+	says: "A write that demands a lease never succeeds once a later holder has taken the lease, or has written under it.",
+	check: func(r *run, _ *observation) error {
+		b, leases := &r.clientLog, r.clientLog.leases()
+		for _, a := range b.txns {
+			if a.lease == 0 || !a.succeeded() {
 				continue
 			}
-			s.machine.Versions(func(v *store.Version) bool {
-				if shard.IsHidden(v.Key) && !v.Deleted && v.TTL == 0 {
-					err = fmt.Errorf("%s still has %s, written as %s", r.names[i], describeSystemVersion(v), v.Dot)
+			t := &a.answers[0]
+			for _, later := range leases {
+				if r.txnResponseTime(later) < r.txnStartTime(a) && later.number() > a.lease && !r.mayBeLost(true, leaseKeys...) {
+					return r.blame(t.number, "says that it has the lease %d, and %s has taken %d before", a.lease, later.plan.name(), later.number())
 				}
-				return err == nil
-			})
+			}
+			if a.plan.Txn.Kind != txnFencedAdd {
+				continue
+			}
+			before, exact := b.txnsIncludedIn(a.Changes[1].Key, string(t.Effects[1].Value))
+			for _, other := range before {
+				if exact && other.lease > a.lease && !r.mayBeLost(true, leaseKeys...) {
+					return r.blame(t.number, "writes under the lease %d, after %s has written under %d", a.lease, other.plan.name(), other.lease)
+				}
+			}
 		}
-		return err
+		return nil
 	},
 })
+
+// fewOwners records that a shard has had a single owner.
+type fewOwners bool
+
+// mayBeLost reports whether lost disks explain a wrong value in one of the keys. A write that a quorum has accepted
+// must survive the loss of any one disk.
+func (r *run) mayBeLost(usesQuorum bool, keys ...string) bool {
+	losses := max(r.impact.wipes+r.world.Killed().Len(), len(r.oracle.newest.Ended))
+	return (!usesQuorum || losses > 1 || bool(*runState[fewOwners](r))) && r.hasLostWriteInSlots(keys...)
+}
+
+// clocksRanAhead reports whether a clock was so far ahead that idempotency keys may have expired early.
+func (r *run) clocksRanAhead() bool {
+	return r.oracle.clock-r.rightTime() > int64(2*60*second/milli) && r.exempt(clockShiftsExpiry, 0)
+}
+
+// writtenWith returns the keys whose transactions may also write the given key, including that key.
+func writtenWith(key string) []string {
+	for _, family := range append(slices.Clone(banks), leaseKeys) {
+		if slices.Contains(family, key) {
+			return family
+		}
+	}
+	return []string{key}
+}

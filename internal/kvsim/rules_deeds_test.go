@@ -5,9 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // ofSight falsifies the first value of a key that a whole sight shows, and of which falsify makes another one. The
@@ -54,11 +52,7 @@ func halfTransfer(settled bool, bank []string) breach {
 	return ofSight(settled, bank[0], showingAll(bank, counting(-1, bank[0], isIn)))
 }
 
-func nothing(*run, *txnRead, string) string { return "" }
-
 var _ = breaks("transfer.keeps_the_sum", halfTransfer(false, addedAccounts), halfTransfer(true, swappedAccounts))
-
-var _ = breaks("joint.is_seen_whole", halfTransfer(false, mixedAccounts), ofSight(false, groupKeys[1], showingAll(groupKeys, nothing)))
 
 // forgetting takes an act out of a GET, if the answer before it in its session has something to do with the act.
 func forgetting(key string, knows func(b *clientLog, before clientLogEntry, a *txn) bool) breach {
@@ -83,24 +77,6 @@ var _ = breaks("session.keeps_its_additions",
 		return slices.Contains(in, a)
 	}))
 
-var _ = breaks("transactions.are_causal", ofSight(false, overlappingKeys[0], func(_ *run, s *txnRead, value string) string {
-	if other, _ := s.valueOf(overlappingKeys[1]); other != value {
-		return value
-	}
-	return "" // of two keys that one write has made
-}))
-
-var _ = breaks("settled.deeds_agree", ofSight(true, setKeys[0], nothing))
-
-// A node begins a write of keys of both shards, behind the back of the world, and nobody answers it.
-var _ = wrecks("settled.nothing_is_open", func(_ *testing.T, r *run) {
-	write := wire.Write{Alone: true}
-	for _, key := range overlappingKeys {
-		write.Changes = append(write.Changes, wire.Change{Key: key, Action: wire.Put, Value: []byte("1")})
-	}
-	requestOf(r, 0, core.Request{ID: 1, Op: wire.OpChange, Value: wire.AppendWrite(nil, &write)})
-})
-
 func TestPlainOnlyNamesRules(t *testing.T) {
 	for _, name := range plainOnly {
 		if !slices.ContainsFunc(rules, func(r *rule) bool { return r.name == name }) {
@@ -122,3 +98,61 @@ func TestFamiliesSpanShards(t *testing.T) {
 		t.Errorf("the keys are not in the order of a page: %v", txnKeys)
 	}
 }
+
+// ofAct falsifies the first act of a kind that falsify takes.
+func ofAct(kind txnKind, falsify func(r *run, a *txn) func()) breach {
+	return func(r *run, _ *observation) func() {
+		for _, a := range r.clientLog.txns {
+			if a.plan.Txn.Kind != kind {
+				continue
+			}
+			if undo := falsify(r, a); undo != nil {
+				return undo
+			}
+		}
+		return nil
+	}
+}
+
+// ofSuccess is ofAct for one that has succeeded.
+func ofSuccess(kind txnKind, falsify func(r *run, a *txn) func()) breach {
+	return ofAct(kind, func(r *run, a *txn) func() {
+		if !a.succeeded() {
+			return nil
+		}
+		return falsify(r, a)
+	})
+}
+
+func isRefused(r *run, a *txn, _ bool) bool { return r.wasRefused(a) }
+
+var _ = breaks("addition.counts_once",
+	ofSight(true, counterKeys[2], counting(-1, counterKeys[2], isIn)),
+	ofSight(false, counterKeys[1], counting(1, counterKeys[1], isIn)),
+	ofSight(false, counterKeys[1], counting(1, counterKeys[1], isRefused)),
+	ofSight(true, counterKeys[0], counting(1, counterKeys[0], func(_ *run, a *txn, _ bool) bool { return a.failed() })))
+
+// afterLease falsifies an act that began after a lease was taken.
+func afterLease(kind txnKind, falsify func(r *run, a, earlier *txn) func()) breach {
+	return ofSuccess(kind, func(r *run, a *txn) func() {
+		for _, earlier := range r.clientLog.leases() {
+			if r.txnResponseTime(earlier) >= r.txnStartTime(a) {
+				continue
+			}
+			if undo := falsify(r, a, earlier); undo != nil {
+				return undo
+			}
+		}
+		return nil
+	})
+}
+
+var _ = breaks("lease.fences_earlier_holders",
+	afterLease(txnRenew, func(_ *run, a, earlier *txn) func() { return replace(&a.lease, earlier.number()-1) }),
+	ofSuccess(txnFencedAdd, func(r *run, a *txn) func() {
+		before, _ := r.clientLog.txnsIncludedIn(leaseKeys[1], string(a.answers[0].Effects[1].Value))
+		if at := slices.IndexFunc(before, func(other *txn) bool { return other != a }); at >= 0 {
+			return replace(&before[at].lease, 1<<53)
+		}
+		return nil
+	}))

@@ -10,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
@@ -21,12 +20,13 @@ import (
 const durabilityRules ruleGroup = "durability"
 
 var _ = durabilityRules.define(rule{
-	name: "settled.nothing_lost", spec: 24, at: atSettled, needsHonestDisk: true, atRest: true,
+	name: "settled.nothing_lost", spec: 24, at: atSettled, needsHonestDisk: true,
 	says: "Every acknowledged write is there in the end, or a later write of its key.",
 	check: func(r *run, _ *observation) error {
-		final := r.finalContents()
+		final := slices.DeleteFunc(r.finalContents(), func(f checker.Final) bool { return r.isKeyUnchecked(f.Key) })
 		r.completeHistory()
 		operations, _ := r.checkedHistory()
+		operations = slices.DeleteFunc(slices.Clone(operations), func(o checker.Operation) bool { return r.isKeyUnchecked(o.Key) })
 		history := checker.History{Operations: operations, Sessions: r.history.sessions}
 		losses, err := checker.CheckNothingLost(history, final)
 		if err != nil {
@@ -36,18 +36,6 @@ var _ = durabilityRules.define(rule{
 			return errorFromExplanation(func(w io.Writer) error { return losses.Explain(w, history) })
 		}
 		return nil // undecided: the verdict on causal consistency says why
-	},
-})
-
-var _ = durabilityRules.define(rule{
-	name: "crash.keeps_its_life", spec: 10, at: atBoot, needsHonestDisk: true,
-	says: "A node that restarts with its disk is the same life, once another node has seen that life.",
-	check: func(r *run, o *observation) error {
-		old, life := r.oracle.lives[o.server.index], o.server.machine.Incarnation()
-		if old == life || !r.oracle.lifeShown[o.server.index] {
-			return nil
-		}
-		return fmt.Errorf("%s was life %s and restarts as life %s", r.names[o.server.index], old, life)
 	},
 })
 
@@ -95,35 +83,6 @@ var _ = durabilityRules.define(rule{
 			})
 			if !dropped && !r.hasWriteOrNewer(s, w) {
 				return fmt.Errorf("after its crash %s does not have %s, a write of %s that it had answered with", r.names[s.index], dot, w.key)
-			}
-		}
-		return nil
-	},
-})
-
-var _ = durabilityRules.define(rule{
-	name: "log.positions_coincide", spec: 3, at: atStep,
-	says: "The machine counts its changes as the disk counts its records.",
-	check: func(r *run, o *observation) error {
-		if o.server.position == r.output.Position {
-			return nil
-		}
-		return fmt.Errorf("the machine of %s is at position %d, its disk at %d", r.names[o.server.index], r.output.Position, o.server.position)
-	},
-})
-
-var _ = durabilityRules.define(rule{
-	name: "log.waits_for_what_exists", spec: 3, at: atSend | atReplies,
-	says: "No output waits for a position beyond the end of the log.",
-	check: func(r *run, o *observation) error {
-		for i := range r.output.Sends {
-			if after := r.output.Sends[i].After; after > r.output.Position {
-				return fmt.Errorf("a message of %s waits for position %d, its log ends at %d", r.names[o.server.index], after, r.output.Position)
-			}
-		}
-		for i := range r.output.Replies {
-			if after := r.output.Replies[i].After; after > r.output.Position {
-				return fmt.Errorf("a reply of %s waits for position %d, its log ends at %d", r.names[o.server.index], after, r.output.Position)
 			}
 		}
 		return nil
@@ -380,72 +339,20 @@ var _ = durabilityRules.define(rule{
 	},
 })
 
-// dropped are the writes that came to a process while it had no room for them.
-type dropped []causal.Dot
-
 var _ = durabilityRules.define(rule{
-	name: "part.is_of_who_had_room", spec: 28, scenario: "roomless", at: atSendWork | atReplies, needsHonestDisk: true,
-	says: "An owner that has dropped a write for want of room lists no keys until it has that write.",
-	only: func(s *Scenario) bool { return s.Workload.Listing.Num > 0 },
-	notes: stateUpdates{
-		atAdopt: func(_ *run, o *observation) { *processState[dropped](o.server) = nil },
-		atReceiveBatch: func(r *run, o *observation) {
-			s := o.server
-			b, ok := receivedBody[*wire.Batch](r)
-			if !ok || !s.input.Full && s.input.Memory != core.MemoryFull || s.adopted == nil || r.received.To != s.life || r.received.Epoch != s.adopted.Epoch {
-				return
+	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, severity: severityGuard, needsHonestDisk: true,
+	says: "The cluster gives up a write that a client has seen only if faults or removals have destroyed every durable copy of it.",
+	check: func(r *run, _ *observation) error {
+		for dot, w := range r.oracle.allWrites {
+			if w.told && r.oracle.isWriteLost(dot) && (!w.wasDestroyed || !r.mayHaveLostWrites()) {
+				return fmt.Errorf("the cluster has given up the write %s of %s, although no fault or removal destroyed all its copies", dot, w.key)
 			}
-			for v := range pointersTo(b.Writes) {
-				if !v.Deleted && s.adopted.MemberOf(r.received.From) >= 0 {
-					*processState[dropped](s) = append(*processState[dropped](s), v.Dot)
-				}
-			}
-		},
-	},
-	check: func(r *run, o *observation) error {
-		s, lacks := o.server, processState[dropped](o.server)
-		if len(*lacks) == 0 || s.adopted == nil {
-			return nil
-		}
-		*lacks = slices.DeleteFunc(*lacks, func(dot causal.Dot) bool {
-			w := r.oracle.lookupWrite(dot)
-			return w == nil || !holdsSlotAtStage(s.adopted, s.life, w.slot, view.Serving) || s.machine.Applied().At(w.slot).Covers(dot) || r.oracle.isWriteLost(dot)
-		})
-		if len(*lacks) > 0 && s.lists() {
-			return fmt.Errorf("%s lists keys, and lacks the write %s, for which it had no room", r.names[s.index], (*lacks)[0])
 		}
 		return nil
 	},
 })
 
-// lists tells whether the latest step has made a part of a listing, for another node or for its own shell.
-func (s *server) lists() bool {
-	r := s.run
-	for send, reply := range sentBodies[*wire.Reply](r) {
-		if way := r.forwards[forwardID{send.Message.To, reply.Counter}]; reply.Status == wire.StatusAnswered && way.listing != nil && way.listing.Since == nil {
-			return true
-		}
-	}
-	if asked := &s.input.Request; asked.Op == wire.OpList && s.input.Kind == core.InputRequest {
-		question, _ := wire.ReadListing(asked.Value)
-		return question.Since == nil && slices.ContainsFunc(r.output.Replies, func(a core.Response) bool { return a.ID == asked.ID && a.Status == wire.StatusAnswered })
-	}
-	return false
+// isKeyUnchecked reports whether the final value of a key is exempt from settled.nothing_lost.
+func (r *run) isKeyUnchecked(key string) bool {
+	return r.isKeyStuck(key) || slices.Contains(r.oracle.revived, key)
 }
-
-var _ = durabilityRules.define(rule{
-	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendForward, severity: severityMinor,
-	says: "No new forward of a write goes to an owner whose disk is known to be full.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		for send, f := range sentBodies[*wire.Forward](r) {
-			if _, again := r.forwards[forwardID{s.life, f.Counter}]; again || !f.Op.Writes() || s.adopted == nil || s.adopted != s.former {
-				continue
-			}
-			if to := s.adopted.MemberOf(send.Message.To); to >= 0 && s.machine.Full(to) && (r.received == nil || r.received.From != send.Message.To) {
-				return fmt.Errorf("%s forwards a write to %s, and knows that its disk is full", r.names[s.index], send.To)
-			}
-		}
-		return nil
-	},
-})

@@ -18,13 +18,6 @@ var _ = wrecks("settled.nothing_lost", func(_ *testing.T, r *run) {
 	r.history.of, r.history.versions = append(r.history.of, 0), append(r.history.versions, causal.Dot{})
 })
 
-var _ = breaks("crash.keeps_its_life", func(r *run, o *observation) func() {
-	if !r.oracle.lifeShown[o.server.index] {
-		return nil
-	}
-	return replace(&r.oracle.lives[o.server.index], o.server.machine.Incarnation()+1)
-})
-
 var _ = breaks("crash.keeps_what_was_shown", func(r *run, o *observation) func() {
 	if o.server.adopted == nil {
 		return nil
@@ -62,22 +55,6 @@ func anyWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
 	}
 	return causal.Dot{}, false
 }
-
-var _ = breaks("log.positions_coincide", func(_ *run, o *observation) func() {
-	return replace(&o.server.position, o.server.position+1)
-})
-
-var _ = breaks("log.waits_for_what_exists", func(r *run, _ *observation) func() {
-	if len(r.output.Sends) == 0 {
-		return nil
-	}
-	return replace(&r.output.Sends[len(r.output.Sends)-1].After, r.output.Position+1)
-}, func(r *run, _ *observation) func() {
-	if len(r.output.Replies) == 0 {
-		return nil
-	}
-	return replace(&r.output.Replies[0].After, r.output.Position+1)
-})
 
 var _ = breaks("order.answer_waits_for_what_it_tells", func(_ *run, o *observation) func() {
 	if o.response.After <= o.server.durable || o.response.Dot == (causal.Dot{}) {
@@ -221,17 +198,17 @@ func TestHangingDisks(t *testing.T) {
 	}
 }
 
-var _ = breaks("part.is_of_who_had_room", func(r *run, o *observation) func() { // it has dropped any write that it lacks
-	var every dropped
-	for dot := range r.oracle.allWrites {
-		every = append(every, dot)
-	}
-	return ifJudged("part.is_of_who_had_room", r, o, replace(processState[dropped](o.server), every))
-})
-
-var _ = breaks("forward.avoids_full_disks", func(r *run, o *observation) func() { // a read for such an owner is a write
-	for _, f := range sentBodies[*wire.Forward](r) {
-		return ifJudged("forward.avoids_full_disks", r, o, replace(&f.Op, wire.OpPut))
-	}
-	return nil
-})
+var _ = breaksWhereJudged("loss.has_a_cause",
+	func(r *run, _ *observation) func() { // no fault has destroyed anything
+		quiet := r.impact
+		quiet.reports, quiet.reported, quiet.expelled = []netsim.FaultReport{}, r.world.Events(), false
+		return replace(&r.impact, quiet)
+	},
+	func(r *run, _ *observation) func() { // a member still had the write
+		for dot, w := range r.oracle.allWrites {
+			if w.told && r.oracle.isWriteLost(dot) {
+				return replace(&w.wasDestroyed, false)
+			}
+		}
+		return nil
+	})

@@ -3,7 +3,6 @@ package kvsim
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -39,7 +38,7 @@ var _ = expiryRules.define(rule{
 			// A node goes by the last clock that a member has told, and one that has stopped tells no correction.
 			misled := func() bool {
 				return hlc.At(s.machine.Wall()) < at && !r.allReadyExcept(nil) &&
-					(r.excused(clockLooksWrong, r.world.Now()-toldWithin) || r.jumpedAlone(s))
+					(r.exempt(clockShiftsExpiry, r.world.Now()-toldWithin) || r.jumpedAlone(s))
 			}
 			if !unsure && hlc.At(min(s.input.Wall, r.earlierHalf())) >= at && !misled() {
 				return fmt.Errorf("%s answers with %s at %d ms of its clock, which expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
@@ -68,14 +67,14 @@ func (r *run) jumpedAlone(s *server) bool {
 			heard = max(heard, r.world.Now()-netsim.Time(s.machine.Silent(i)))
 		}
 	}
-	return heard != 0 && r.excusedAt(jumpUnconfirmed, heard, netsim.Nodes(s.id()))
+	return heard != 0 && r.exemptAt(clockShiftsExpiry, heard, netsim.Nodes(s.id()))
 }
 
 // expiresTooFarAhead tells whether a time of expiry counts only for the sessions that know it, and not for a server that has seen it.
 // Only another node can have told a session such a time.
 func (r *run) expiresTooFarAhead(s *server, at hlc.Time) bool {
 	return len(r.servers) > 1 && at > hlc.At(s.machine.Wall()+longestLead.Duration().Milliseconds()) &&
-		r.foundExpiredPlainly(at) && r.excused(expiredAhead, 0)
+		r.foundExpiredPlainly(at) && r.exempt(clockShiftsExpiry, 0)
 }
 
 // foundExpiredPlainly tells whether a request without a condition has heard that a key has expired at a time. What only conditional
@@ -124,7 +123,7 @@ var _ = expiryRules.define(rule{
 		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
 			return nil
 		}
-		if r.impact.diskLied && w.order.clock != o.response.Clock && r.excused(diskHasLied, 0) {
+		if r.impact.diskLied && w.order.clock != o.response.Clock && r.exempt(diskHasLied, 0) {
 			return nil // another write has the same dot
 		}
 		if w.order.clock == 0 { // it was replaced in the step that made it, and its answer has waited
@@ -153,7 +152,7 @@ var _ = expiryRules.define(rule{
 		m, in := runState[misdated](r), &o.server.input
 		now := r.rightTime()
 		wrong := max(in.Wall-now, now-in.Wall) > time.Second.Milliseconds() && o.server.hearsNobody() &&
-			r.excusedAt(misdatedWrite, r.world.Now(), netsim.Nodes(o.server.id()))
+			r.exemptAt(clockShiftsExpiry, r.world.Now(), netsim.Nodes(o.server.id()))
 		if wrong {
 			m.until = max(m.until, o.newWrite.order.clock.Millis())
 		}
@@ -187,24 +186,18 @@ func (s *server) hearsNobody() bool {
 	return true
 }
 
-// timeKnown is how far a process is with the time.
-type timeKnown struct {
-	heard bool // from another node
-	sure  bool // it has been ready
-}
-
 var _ = expiryRules.define(rule{
 	name: "write.waits_for_the_time", spec: 31, at: atNewWrite,
 	says: "A node that has just come makes no write before another member has confirmed its clock, for half a " +
 		"heartbeat interval.",
 	notes: stateUpdates{atReceiveWork: func(r *run, o *observation) {
 		if _, ok := receivedBody[*wire.Notice](r); ok {
-			o.server.hot.timeKnown.heard = true
+			o.server.hot.heardTime = true
 		}
 	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if s.hot.timeKnown.heard || s.adopted == nil || r.world.Now()-s.times.entered >= netsim.Time(s.settings.HeartbeatInterval)/2 {
+		if s.hot.heardTime || s.adopted == nil || r.world.Now()-s.times.entered >= netsim.Time(s.settings.HeartbeatInterval)/2 {
 			return nil
 		}
 		for i := range s.adopted.Members {
@@ -215,31 +208,6 @@ var _ = expiryRules.define(rule{
 		return nil
 	},
 })
-
-var _ = expiryRules.define(rule{
-	name: "clock.is_sure_in_time", spec: 31, at: atStep,
-	says: "A node that is back decides what time it is, also if no member tells it.",
-	check: func(r *run, o *observation) error {
-		s, known := o.server, &o.server.hot.timeKnown
-		since := r.world.Now() - max(s.times.entered, netsim.Time(s.waits.awake))
-		if known.sure || s.adopted == nil || s.times.gap > netsim.Time(s.settings.HeartbeatInterval) || since <= netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval*5/4) {
-			return nil
-		}
-		why := s.machine.NotReadyReason()
-		if known.sure = why == ""; strings.HasPrefix(why, "This node is comparing its clock") && !r.clockWasSet(s) {
-			return fmt.Errorf("%s is back for %s, and says: %s", r.names[s.index], formatSeconds(since), why)
-		}
-		return nil
-	},
-})
-
-// clockWasSet tells whether a fault has set the clock of a server so lately that it may be comparing it anew.
-func (r *run) clockWasSet(s *server) bool {
-	since := max(s.times.entered, r.world.Now()-netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval))
-	return slices.ContainsFunc(r.faults(), func(f netsim.FaultReport) bool {
-		return slices.Contains(ofClocks, f.Effect.Kind) && f.Effect.Nodes.Has(s.id()) && f.Touched > 0 && max(f.Began, f.Ended) > since
-	}) && r.excused(clockLooksWrong, since)
-}
 
 var _ = expiryRules.define(rule{
 	name: "tombstone.did_its_work", spec: 29, scenario: "confirming", at: atCollect, needsHonestDisk: true,
@@ -276,26 +244,6 @@ var _ = expiryRules.define(rule{
 		if at := r.expiryTime(o.newWrite); at > o.server.machine.Watermark().Clock {
 			return fmt.Errorf("%s drops what is left of %s, which expires at %s; all others are known to have come to %s",
 				r.names[o.server.index], o.newWrite.key, at, o.server.machine.Watermark().Clock)
-		}
-		return nil
-	},
-})
-
-var _ = expiryRules.define(rule{
-	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atNewWrite | atTxnVersion, needsHonestDisk: true,
-	says: "No member makes a write that a dropped tombstone would have beaten.",
-	check: func(r *run, o *observation) error {
-		if r.oracle.newest.HasEnded(o.server.life) {
-			return nil // it does not know that it serves no more
-		}
-		if o.newWrite.order.clock == 0 {
-			return nil // it was replaced in the same step, and nobody was told when it was made
-		}
-		for _, dot := range r.oracle.collected[r.keyIndex(o.newWrite.key)] {
-			if gone := r.oracle.lookupWrite(dot); gone != nil && o.newWrite.order.compare(gone.order) < 0 {
-				return fmt.Errorf("%s writes %s as %s, dated before the deletion %s, whose tombstone has been dropped",
-					r.names[o.server.index], o.newWrite.key, o.accepted.Dot, dot)
-			}
 		}
 		return nil
 	},

@@ -78,18 +78,12 @@ var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
 	if s.adopted == nil || !s.machine.Up((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
 		return nil
 	}
-	back := replace(&s.hot.timeKnown.heard, false)
+	back := replace(&s.hot.heardTime, false)
 	undo := replace(&s.times.entered, r.world.Now())
 	return func() {
 		undo()
 		back()
 	}
-})
-
-var _ = breaks("clock.is_sure_in_time", func(r *run, o *observation) func() {
-	s := o.server
-	undo := all(replace(&s.hot.timeKnown.sure, false), replace(&s.times.entered, -3600*netsim.Second), replace(&s.waits.awake, -time.Hour), replace(&s.settings.HeartbeatInterval, time.Minute))
-	return ifJudged("clock.is_sure_in_time", r, o, undo)
 })
 
 var _ = breaks("tombstone.did_its_work", isUnderWay)
@@ -117,16 +111,6 @@ func expiresLater(r *run, o *observation) func() {
 		return nil
 	}
 	return replace(&r.plan[o.newWrite.operation].TTL, 1<<30)
-}
-
-var _ = breaks("write.is_later_than_what_was_dropped", datedBefore)
-
-// datedBefore has a write of a key that was deleted, and forgotten, dated before everything.
-func datedBefore(r *run, o *observation) func() {
-	if len(r.oracle.collected[r.keyIndex(o.newWrite.key)]) == 0 {
-		return nil
-	}
-	return replace(&o.newWrite.order.clock, 1)
 }
 
 var _ = breaks("copy.begins_at_the_watermark", copiesEarly)

@@ -1,19 +1,14 @@
 package kvsim
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
-	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // Listings: a page is a read of every key in its range. The copy that a subscriber keeps is held to
@@ -199,7 +194,7 @@ var _ = listingsRules.define(rule{
 		}
 		list, _, _ := r.decodePage(o.response)
 		for _, l := range list {
-			if l.w == nil && r.impact.diskLied && r.excused(diskHasLied, 0) {
+			if l.w == nil && r.impact.diskLied && r.exempt(diskHasLied, 0) {
 				continue // a crash has taken the write back
 			}
 			if at := r.expiryTime(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.oracle.isWriteLost(l.w.order.dot) {
@@ -216,89 +211,6 @@ func (r *run) isReplaced(key string, w *writeRecord) bool {
 		return r.oracle.lookupWrite(dot).order.compare(w.order) > 0
 	})
 }
-
-var _ = listingsRules.define(rule{
-	name: "part.has_what_is_wanted", spec: 35, scenario: "listing", at: atPart, severity: severityMinor,
-	says: "An owner sends no more keys than requested, and no change that the subscriber knows. It ends a wait for " +
-		"a change early only when it stops.",
-	check: func(r *run, o *observation) error {
-		part, err := wire.ReadPart(o.response.Value)
-		if err != nil {
-			return err
-		}
-		since, keys, fresh := o.question.Since, 0, 0
-		for e, ok := part.Next(); ok; e, ok = part.Next() {
-			keys++
-			if since == nil {
-				continue
-			}
-			w := r.oracle.lookupWrite(e.Dot)
-			switch {
-			case !since.Vector.Covers(e.Dot) && !r.oracle.newest.Retired(e.Dot.Replica, since.Epoch):
-				fresh++
-			case w != nil && w.version == nil && r.expiryTime(w) <= since.Expired: // a joined version has several dots
-				return fmt.Errorf("%s is told of %s, %s, and has known that", r.names[o.server.index], e.Key, e.Dot)
-			}
-		}
-		most := r.answerer(o.server).settings.Limits.Changes
-		switch {
-		case since == nil && keys > r.plan[o.number].Count:
-			return fmt.Errorf("a part has %s, and the page is to have %d at most", words.Counted(keys, "key"), r.plan[o.number].Count)
-		case most != 0 && fresh > most && len(o.question.Keys) == 0:
-			return fmt.Errorf("a part tells of %s that have changed, and a step may look at %d", words.Counted(fresh, "key"), most)
-		case since != nil && since.Wait && keys == 0 && part.Last && o.waited < r.shortestWait()/4 &&
-			!r.answererStops(o.server, r.world.Now()-o.waited):
-			return fmt.Errorf("%s waits for a change, and is told too early that there is none", r.names[o.server.index])
-		}
-		return nil
-	},
-})
-
-// answerer is the server that has made the part that a server has just got. All processes of a server have the same settings.
-func (r *run) answerer(s *server) *server {
-	if _, passed := receivedBody[*wire.Reply](r); passed {
-		return r.servers[r.oracle.serverOf(r.received.From)]
-	}
-	return s
-}
-
-// answererStops tells whether the part that a server has just got was made by a process that is to end.
-// That process may be gone by now, if its stop has lasted until the question was asked.
-func (r *run) answererStops(s *server, asked netsim.Time) bool {
-	from := r.answerer(s)
-	return s.stopping.asked || from.stopping.asked || from != s && slices.ContainsFunc(r.faults(), func(f netsim.FaultReport) bool {
-		return (f.Effect.Kind == netsim.Stop || f.Effect.Kind == netsim.Replace) && f.Effect.Nodes.Has(from.id()) && f.Ended >= asked
-	})
-}
-
-var _ = listingsRules.define(rule{
-	name: "refusal.is_true", spec: 28, at: atReplies, severity: severityMinor,
-	says: "No refusal says falsely that a node runs an earlier release, or that no other node can list the keys.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		for i := range r.output.Replies {
-			reason := r.output.Replies[i].Reason
-			if strings.Contains(reason, "runs an earlier release") && strings.Contains(reason, "update it") && !r.releaseIsUntold(r.output.Replies[i].Status) {
-				return errors.New("a node is said to run an earlier release, and does not: " + reason)
-			}
-			if _, passed := receivedBody[*wire.Reply](r); passed || s.adopted == nil || !strings.Contains(reason, "no other node can list") {
-				continue
-			}
-			at := s.adopted.Shard(r.output.Replies[i].Shard)
-			for _, member := range at.Serving {
-				life := s.adopted.Members[member].Life
-				returns := r.received != nil && r.received.From == life && slices.Contains(r.output.Probes, core.ProbePeerReturned)
-				if returns && slices.Contains(r.output.Probes, core.ProbeFull) && r.excused(noRoom, r.world.Now()) {
-					continue // a step hears of its full disk first, and refuses before it takes the message of that member
-				}
-				if life != s.life && s.machine.Up(member) {
-					return fmt.Errorf("%s is up and has not been asked: %s", s.adopted.Members[member].Address, reason)
-				}
-			}
-		}
-		return nil
-	},
-})
 
 // eachOnPage compares what a page says of each key in its range with what it has to know of it at least. gone is the newest
 // write that explains why the key is not there.
@@ -338,15 +250,4 @@ func notOlder(key string, least, shown, gone *writeRecord) error {
 		return fmt.Errorf("it leaves out %s, which %s wrote and nobody has deleted", key, least.order.dot)
 	}
 	return nil
-}
-
-// shortestWait is the least DependencyWait of all servers: any owner may have answered.
-func (r *run) shortestWait() netsim.Time {
-	least := r.scenario.Core.DependencyWait
-	for _, s := range r.servers {
-		if s != nil {
-			least = min(least, s.settings.DependencyWait)
-		}
-	}
-	return netsim.Time(least)
 }

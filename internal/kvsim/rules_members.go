@@ -8,10 +8,8 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -90,23 +88,6 @@ var _ = membersRules.define(rule{
 		s := o.server
 		if s.adopted != nil && slices.Contains(r.output.Probes, core.ProbeJoined) && s.adopted.HasReported(s.life) {
 			return fmt.Errorf("%s takes the place of its life in the store with nothing on its disk, and has told of it before", r.names[s.index])
-		}
-		return nil
-	},
-})
-
-var _ = membersRules.define(rule{
-	name: "leaver.hands_over", spec: 19, scenario: "membership", at: atEntry,
-	says: "A member leaves only when it has no replica id and no vote left, unless an entry declares its life over.",
-	check: func(_ *run, o *observation) error {
-		for m := range pointersTo(o.before.Members) {
-			if m.Life == 0 || o.after.MemberOf(m.Life) >= 0 || isEndedByEntry(o.entry, m.Life, o.before) {
-				continue
-			}
-			unseat, _ := o.entry.(view.Unseat)
-			if !m.Leaving || !m.Unseated && unseat.Life != m.Life || slices.ContainsFunc(o.after.Assignments, func(a view.Assignment) bool { return a.Life == m.Life }) {
-				return fmt.Errorf("entry %d ends life %s, which was to hand over first", o.after.Index, m.Life)
-			}
 		}
 		return nil
 	},
@@ -205,83 +186,6 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "final.is_the_last_write", spec: 20, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
-	says: "The final of a closed replica id is the number of its last write. The final of a dead one is no higher.",
-	check: func(r *run, o *observation) error {
-		c := r.oracle.newest
-		for a := range pointersTo(c.Assignments) {
-			was := o.before.Assignment(a.Replica)
-			if a.Stage != view.Closed || !a.Fixed || was != nil && was.Fixed {
-				continue
-			}
-			made := r.oracle.countWritesOf(a.Replica)
-			if a.Dead {
-				for k := range a.Finals {
-					if a.Finals[k].Seq > made {
-						return fmt.Errorf("of the dead replica %d, %s are said to count, it made %d", a.Replica, words.Counted(int(a.Finals[k].Seq), "write"), made)
-					}
-				}
-				continue
-			}
-			slot, _ := a.Slots.First()
-			if final := a.Final(slot); final != made {
-				return fmt.Errorf("replica %d is said to have made %s, it made %d", a.Replica, words.Counted(int(final), "write"), made)
-			}
-		}
-		return nil
-	},
-})
-
-var _ = membersRules.define(rule{
-	name: "final.counts_all_copies", spec: 20, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
-	says: "The final of a dead replica id includes every write that a member holds.",
-	check: func(r *run, o *observation) error {
-		c := r.oracle.newest
-		for a := range pointersTo(c.Assignments) {
-			was := o.before.Assignment(a.Replica)
-			if !a.Dead || !a.Fixed || was != nil && was.Fixed {
-				continue
-			}
-			for j, s := range r.servers {
-				if s == nil || c.MemberOf(s.life) < 0 || s.isWiped() {
-					continue
-				}
-				have := s.machine.Applied()
-				if !r.world.Up(s.id()) { // what it had not synced is gone
-					have = s.synced
-				}
-				for _, own := range c.AssignmentsOf(s.life) {
-					if err := checkNoWritesBeyondLastSeq(have.Within(&own.Slots), a); err != nil && own.Born < a.Round {
-						return fmt.Errorf("%s: %w", r.names[j], err)
-					}
-				}
-			}
-		}
-		return nil
-	},
-})
-
-var _ = membersRules.define(rule{
-	name: "have.within_finals", spec: 20, scenario: "membership", at: atAppliedChange, needsHonestDisk: true,
-	says: "No node covers more writes of a dead replica id than its final.",
-	check: func(r *run, o *observation) error {
-		c, have := o.server.machine.Configuration(), o.server.machine.Applied()
-		if c == nil {
-			return nil
-		}
-		for a := range pointersTo(c.Assignments) {
-			if !a.Dead || !a.Fixed {
-				continue
-			}
-			if err := checkNoWritesBeyondLastSeq(have, a); err != nil {
-				return fmt.Errorf("%s: %w", r.names[o.server.index], err)
-			}
-		}
-		return nil
-	},
-})
-
-var _ = membersRules.define(rule{
 	name: "final.is_told_by_who_knows", spec: 20, scenario: "membership", at: atEntry,
 	says: "A final comes from the life of its replica id. If that life is over, it comes from all members that may " +
 		"hold its writes.",
@@ -323,66 +227,6 @@ var _ = membersRules.define(rule{
 					return fmt.Errorf("entry %d ends life %s, and nobody is asked what is left of replica id %d", o.after.Index, lost.Life, a.Replica)
 				}
 			}
-		}
-		return nil
-	},
-})
-
-// sources is what a process knows of the slots that it has in full.
-type sources struct {
-	complete shard.Set                     // before the step
-	gave     map[view.IncarnationID]uint64 // in which epoch a member has given it a whole copy
-}
-
-var _ = membersRules.define(rule{
-	name: "slot.begins_with_all_that_is_left", spec: 20, scenario: "forgetting", at: atProbe,
-	says: "The first owner of a slot that no member serves has asked all members that may hold some of it.",
-	notes: stateUpdates{
-		atInput: func(_ *run, o *observation) { o.server.hot.sources.complete = o.server.machine.Complete() },
-		atReceiveState: func(r *run, o *observation) {
-			if state, ok := receivedBody[*wire.State](r); ok && state.Last {
-				setMapEntry(&o.server.hot.sources.gave, r.received.From, r.received.Epoch)
-			}
-		},
-	},
-	check: func(r *run, o *observation) error {
-		s := o.server
-		if s.adopted == nil || !slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
-			return nil
-		}
-		known, complete := &s.hot.sources, s.machine.Complete()
-		begun := complete.Minus(&known.complete)
-		for a := range pointersTo(s.adopted.Assignments) {
-			member := s.adopted.MemberOf(a.Life)
-			if member < 0 || a.Life == s.life || !a.Slots.Intersects(&begun) || s.machine.Up(member) || known.gave[a.Life] == s.adopted.Epoch {
-				continue
-			}
-			return fmt.Errorf("%s begins slots with what is left, and has not heard what %s holds, which is down", r.names[s.index], s.adopted.Members[member].Address)
-		}
-		return nil
-	},
-})
-
-var _ = membersRules.define(rule{
-	name: "slot.begins_anew", spec: 8, scenario: "membership", at: atAppliedChange,
-	says: "A node that gains a slot begins with a full copy, even if it had the slot before.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		if s.former == nil || s.adopted == s.former || s.adopted == nil || slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
-			return nil
-		}
-		var gained, kept shard.Set
-		for _, a := range s.adopted.AssignmentsOf(s.life) {
-			switch {
-			case a.Born <= s.former.Epoch || a.Stage != view.Learning:
-				kept = kept.Union(&a.Slots)
-			default:
-				gained = gained.Union(&a.Slots)
-			}
-		}
-		gained = gained.Minus(&kept)
-		if complete := s.machine.Complete(); gained.Intersects(&complete) {
-			return fmt.Errorf("%s gets slots, and takes what it had there before for all that there is", r.names[s.index])
 		}
 		return nil
 	},

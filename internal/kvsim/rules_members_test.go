@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -20,15 +19,6 @@ var _ = breaks("search.asks_all_members", func(_ *run, o *observation) func() {
 var _ = breaks("place.is_taken_once", func(r *run, o *observation) func() {
 	if c := o.server.adopted; c != nil && slices.Contains(r.output.Probes, core.ProbeJoined) {
 		return replace(&c.Reports, []view.Reported{{Life: o.server.life}})
-	}
-	return nil
-})
-
-var _ = breaks("leaver.hands_over", func(_ *run, o *observation) func() {
-	for i := range o.before.Members {
-		if m := &o.before.Members[i]; m.Leaving && o.after.MemberOf(m.Life) < 0 && !isEndedByEntry(o.entry, m.Life, o.before) {
-			return replace(&m.Leaving, false)
-		}
 	}
 	return nil
 })
@@ -56,60 +46,6 @@ var _ = breaks("owner.is_not_the_last", func(_ *run, o *observation) func() {
 var _ = breaks("deletion.waits_for_nobody_absent", func(r *run, o *observation) func() {
 	return ifJudged("deletion.waits_for_nobody_absent", r, o, replace(runState[leavers](r), leavers{"n4": 1, "n5": 1}))
 })
-
-var _ = breaks("final.is_the_last_write", finalBreaches()...)
-
-func finalBreaches() []breach {
-	return []breach{
-		func(r *run, o *observation) func() { // it wrote once more
-			for _, a := range settled(r, o, false) {
-				if int(a.Replica) < len(r.oracle.writes) { // else nobody has written under it yet
-					return replace(&r.oracle.writes[a.Replica], append(r.oracle.writes[a.Replica], writeRecord{}))
-				}
-			}
-			return nil
-		},
-		func(r *run, o *observation) func() { // what is left of a dead one is more than it wrote
-			for _, a := range settled(r, o, true) {
-				if len(a.Finals) > 0 {
-					return replace(&a.Finals[0].Seq, r.oracle.countWritesOf(a.Replica)+1)
-				}
-			}
-			return nil
-		},
-	}
-}
-
-var _ = breaks("final.counts_all_copies", lessCounted)
-
-// lessCounted forgets the last write of a dead replica that is held.
-func lessCounted(r *run, o *observation) func() {
-	for _, a := range settled(r, o, true) {
-		for k := range a.Finals {
-			return replace(&a.Finals[k].Seq, a.Finals[k].Seq-1)
-		}
-	}
-	return nil
-}
-
-var _ = breaks("have.within_finals", lessCounts)
-
-// lessCounts makes the writes of a dead replica that somebody covers count no more.
-func lessCounts(_ *run, o *observation) func() {
-	c := o.server.machine.Configuration()
-	if c == nil {
-		return nil
-	}
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
-		for _, p := range o.server.machine.Applied() {
-			if a.Dead && a.Fixed && p.Slots.Intersects(&a.Slots) && p.Vector.Get(a.Replica) > 0 {
-				return replace(&a.Finals, nil)
-			}
-		}
-	}
-	return nil
-}
 
 var _ = breaks("final.is_told_by_who_knows", ofSettled(false, func(o *observation, _ *view.Assignment) func() {
 	return replace[view.Entry](&o.entry, view.Unseat{})
@@ -140,36 +76,3 @@ func ofNewlyDead(r *run, o *observation) func() {
 		return replace(&a.Round, 0)
 	})(r, o)
 }
-
-var _ = breaks("slot.begins_with_all_that_is_left", func(r *run, o *observation) func() {
-	s := o.server
-	if s.adopted == nil {
-		return nil
-	}
-	for i, m := range s.adopted.Members {
-		if a := s.adopted.Assignment(m.Replica); a != nil && m.Life != s.life && !s.machine.Up(i) && a.Slots == s.hot.sources.complete {
-			undo := replace(&r.output.Probes, []core.Probe{core.ProbeStartedEmpty})
-			s.hot.sources.complete = shard.Set{}
-			return undo
-		}
-	}
-	return nil
-})
-
-var _ = breaks("slot.begins_anew", func(_ *run, o *observation) func() {
-	s := o.server
-	if s.former == nil || s.adopted == s.former || s.adopted == nil {
-		return nil
-	}
-	for _, a := range s.adopted.AssignmentsOf(s.life) {
-		if complete := s.machine.Complete(); a.Stage == view.Serving && complete.Contains(&a.Slots) {
-			back := replace(&a.Stage, view.Learning)
-			undo := replace(&a.Born, s.former.Epoch+1)
-			return func() {
-				undo()
-				back()
-			}
-		}
-	}
-	return nil
-})

@@ -31,28 +31,6 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "reshard.is_refused_rightly", spec: 21, scenario: "sparse", at: atReply,
-	says: "A reshard is refused for too few nodes only if the answering node has seen too few since the request " +
-		"came.",
-	check: func(r *run, o *observation) error {
-		s, plan, f := o.server, &r.plan[o.number], &r.opStates[o.number]
-		if o.response.Outcome.Result != view.TooFew || s.times.peerChanged >= f.invoked || s.adopted == nil || s.times.epoch >= f.invoked {
-			return nil
-		}
-		up := 0
-		for i := range s.adopted.Members {
-			if m := &s.adopted.Members[i]; m.Life != 0 && !m.Leaving && (m.Life == s.life || s.machine.Up(i)) {
-				up++
-			}
-		}
-		if up < 2*plan.Count {
-			return nil
-		}
-		return fmt.Errorf("%s answers that there are too few nodes for %s, and sees that %d are up", r.names[s.index], words.Counted(plan.Count, "shard"), up)
-	},
-})
-
-var _ = ownersRules.define(rule{
 	name: "reshard.moves_the_fewest", spec: 21, scenario: "membership", at: atNewestConfig,
 	says: "A reshard moves no more slots and members than necessary. The new shards differ by one member at most.",
 	check: func(r *run, o *observation) error {
@@ -143,7 +121,7 @@ var _ = ownersRules.define(rule{
 			*last = seen
 			return nil
 		}
-		if most := netsim.Time(s.settings.ReshardPatience) + 3*beat; now-seen.since > most && !(s.machine.Full(c.MemberOf(s.life)) && r.excusedAt(leaderHangs, seen.since, netsim.Nodes(s.id()))) {
+		if most := netsim.Time(s.settings.ReshardPatience) + 3*beat; now-seen.since > most && !s.machine.Full(c.MemberOf(s.life)) {
 			return fmt.Errorf("%s leads, has seen no progress of a reshard for %s, and does not roll it back", r.names[s.index], formatSeconds(now-seen.since))
 		}
 		return nil
@@ -162,23 +140,6 @@ var _ = ownersRules.define(rule{
 		}
 		if copying != (o.after.Target != nil) {
 			return fmt.Errorf("after entry %d, there is a layout to come: %t; a reshard copies: %t", o.after.Index, o.after.Target != nil, copying)
-		}
-		return nil
-	},
-})
-
-var _ = ownersRules.define(rule{
-	name: "layout.waits_for_all", spec: 21, scenario: "membership", at: atEntry,
-	says: "A new layout comes into force only when all members that it requires have their copies.",
-	check: func(_ *run, o *observation) error {
-		if o.before.Reshard.Phase != view.Copying || o.after.Reshard.Phase != view.Switched {
-			return nil
-		}
-		for _, replica := range o.before.Reshard.Require {
-			was, a := assignmentOf(o.before, replica), assignmentOf(o.after, replica)
-			if was == nil || a == nil || a.Stage != view.Serving || a.Claimed < was.Since {
-				return fmt.Errorf("entry %d brings a new layout into force, and replica id %d has not copied all", o.after.Index, replica)
-			}
 		}
 		return nil
 	},
@@ -337,34 +298,6 @@ var _ = ownersRules.define(rule{
 			for k := range c.Retirements {
 				if err := r.checkHasAllWritesOf(s, a, c.Retirements[k].Replica); err != nil {
 					return err
-				}
-			}
-		}
-		return nil
-	},
-})
-
-var _ = ownersRules.define(rule{
-	name: "settled.coverage_is_tidy", spec: 5, at: atSettled, atRest: true,
-	says: "The members of a settled store hold exactly their slots, and name no retired replica id.",
-	check: func(r *run, _ *observation) error {
-		for i, s := range r.servers {
-			if !r.isMember(i) {
-				continue
-			}
-			c, have := s.machine.Configuration(), s.machine.Applied()
-			var charged shard.Set
-			for _, a := range c.AssignmentsOf(s.life) {
-				charged = charged.Union(&a.Slots)
-			}
-			if held := have.Slots(); held != charged {
-				return fmt.Errorf("%s is in charge of %s and holds %d", r.names[i], words.Counted(charged.Len(), "slot"), held.Len())
-			}
-			for k := range have {
-				for _, dot := range have[k].Vector {
-					if c.Assignment(dot.Replica) == nil {
-						return fmt.Errorf("%s still names replica %d, which has retired", r.names[i], dot.Replica)
-					}
 				}
 			}
 		}

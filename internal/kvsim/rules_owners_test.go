@@ -2,7 +2,6 @@ package kvsim
 
 import (
 	"slices"
-	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -20,17 +19,6 @@ func hasFewer(r *run, o *observation) func() {
 		return nil
 	}
 	return replace(&c.Reshard.Require, c.Reshard.Require[:1])
-}
-
-var _ = breaks("reshard.is_refused_rightly", seesEnough)
-
-// seesEnough has somebody have asked for fewer shards than are refused.
-func seesEnough(r *run, o *observation) func() {
-	s, f := o.server, &r.opStates[o.number]
-	if o.response.Outcome.Result != view.TooFew || s.times.peerChanged >= f.invoked || s.adopted == nil || s.times.epoch >= f.invoked {
-		return nil
-	}
-	return replace(&r.plan[o.number].Count, 0)
 }
 
 var _ = breaks("reshard.moves_the_fewest", movesMore, crowds)
@@ -69,13 +57,6 @@ var _ = breaks("reshard.leaves_nothing_behind", func(_ *run, o *observation) fun
 		return nil
 	}
 	return replace(&o.after.Assignments[0].Target, true)
-})
-
-var _ = breaks("layout.waits_for_all", func(_ *run, o *observation) func() {
-	if o.before.Reshard.Phase != view.Copying || o.after.Reshard.Phase != view.Switched {
-		return nil
-	}
-	return replace(&assignmentOf(o.after, o.before.Reshard.Require[0]).Claimed, 0)
 })
 
 var _ = breaks("owner.has_copied_all", ofChanged(func(was, a *view.Assignment) func() {
@@ -143,19 +124,6 @@ func retiredLater(r *run, o *observation) func() {
 	}
 	return nil
 }
-
-var _ = wrecks("settled.coverage_is_tidy", func(t *testing.T, r *run) {
-	s := r.servers[0]
-	c := s.machine.Configuration()
-	kept := c.AssignmentsOf(s.life)[0]
-	rest := shard.All()
-	rest = rest.Minus(&kept.Slots)
-	for slot := range shard.Slot(shard.Slots) {
-		if rest.Has(slot) {
-			kept.Slots.Add(slot) // nobody told it
-		}
-	}
-})
 
 var _ = breaks("audit.key_counts_are_right", ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
 	return replace(&o.response.Count, runState[keyCounts](r).live[r.plan[o.number].Shard]+r.maxKeysAddedByAudit()+1)

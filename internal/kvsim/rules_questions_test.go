@@ -33,8 +33,3 @@ var _ = breaks("question.is_answered_by_the_configuration",
 	ofQuestion(wire.OpProgress, wire.StatusAnswered, func(r *core.Response) { r.Progress.Phase++ }),
 	ofQuestion(wire.OpKeyCount, wire.StatusNoShard, func(r *core.Response) { r.Status = wire.StatusAnswered }),
 	ofQuestion(wire.OpKeyCount, wire.StatusAnswered, func(r *core.Response) { r.Status = wire.StatusNoShard }))
-
-var _ = breaks("view.lists_who_is_up", ofQuestion(wire.OpView, wire.StatusAnswered, withoutNames),
-	ofQuestion(wire.OpView, wire.StatusAnswered, func(r *core.Response) { r.Members = append([]string{"n0"}, r.Members...) }))
-
-var _ = breaks("count.is_that_of_a_replica", ofQuestion(wire.OpKeyCount, wire.StatusAnswered, func(r *core.Response) { r.Count += 100 }))

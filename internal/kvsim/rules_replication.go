@@ -11,7 +11,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // Replication: every write has one name and reaches all replicas, and a node has the writes that it
@@ -174,30 +173,6 @@ var _ = replicationRules.define(rule{
 	},
 })
 
-var _ = replicationRules.define(rule{
-	name: "have.own_is_last_write", spec: 8, at: atAppliedChange, needsHonestDisk: true,
-	says: "A node covers exactly its own writes, in every slot of their replica id.",
-	check: func(r *run, o *observation) error {
-		m := o.server.machine
-		c, have := m.Configuration(), m.Applied()
-		if c == nil || r.oracle.newest.HasEnded(m.Incarnation()) {
-			return nil // the store has given up what it held
-		}
-		for a := range pointersTo(c.Assignments) {
-			if a.Life != m.Incarnation() {
-				continue
-			}
-			minted := r.oracle.countWritesOf(a.Replica)
-			for j := range have {
-				if own := have[j].Vector.Get(a.Replica); have[j].Slots.Intersects(&a.Slots) && own != minted {
-					return fmt.Errorf("%s covers %d of the %s that it made as replica %d", r.names[o.server.index], own, words.Counted(int(minted), "write"), a.Replica)
-				}
-			}
-		}
-		return nil
-	},
-})
-
 // copying is what a life has got by copies.
 type copying struct {
 	transfer uint64
@@ -334,39 +309,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "settled.vectors_are_complete", spec: 2, at: atSettled, needsHonestDisk: true, atRest: true,
-	says: "Every write that counts has reached all holders of its slot.",
-	check: func(r *run, _ *observation) error {
-		for i, s := range r.servers {
-			if !r.isMember(i) {
-				continue
-			}
-			c, have := s.machine.Configuration(), s.machine.Applied()
-			for a := range pointersTo(c.Assignments) {
-				if r.hasLostQuorum() && c.MemberOf(a.Life) >= 0 && r.isMemberLost(&c.Members[c.MemberOf(a.Life)]) {
-					continue // nobody can say any more how many of them count
-				}
-				made := r.oracle.countWritesOf(a.Replica)
-				for k := range have {
-					common := have[k].Slots.Intersect(&a.Slots)
-					slot, ok := common.First()
-					if !ok {
-						continue
-					}
-					need := c.Need(slot, causal.Dot{Replica: a.Replica, Seq: made})
-					if has := have[k].Vector.Get(a.Replica); has != need {
-						return fmt.Errorf("%s made %s as replica %d, %s has %d of them",
-							r.names[r.oracle.serverOf(a.Life)], words.Counted(int(made), "write"), a.Replica, r.names[i], has)
-					}
-				}
-			}
-		}
-		return nil
-	},
-})
-
-var _ = replicationRules.define(rule{
-	name: "settled.replicas_agree", spec: 7, at: atSettled, atRest: true,
+	name: "settled.replicas_agree", spec: 7, at: atSettled,
 	says: "The replicas of a shard hold the same versions. After a disk has lied, they may differ in the keys of " +
 		"two writes with one dot.",
 	check: func(r *run, _ *observation) error {

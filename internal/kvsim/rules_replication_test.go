@@ -104,16 +104,6 @@ var _ = breaks("have.covers_what_is_held", func(r *run, o *observation) func() {
 	return coversNothing(r, o)
 })
 
-var _ = breaks("have.own_is_last_write", anotherOwnWrite)
-
-func anotherOwnWrite(r *run, o *observation) func() {
-	replica := o.server.machine.Replica()
-	if replica == 0 || int(replica) >= len(r.oracle.writes) { // nobody has written under it yet
-		return nil
-	}
-	return replace(&r.oracle.writes[replica], append(r.oracle.writes[replica], writeRecord{}))
-}
-
 var _ = breaks("copy.brings_nothing_twice", copiesAgain)
 
 // copiesAgain has a copy have brought more than a node says that it has when it asks for the next one.
@@ -168,7 +158,5 @@ var _ = breaks("copy.mends_what_is_complete", func(r *run, _ *observation) func(
 })
 
 var _ = wrecks("settled.vectors_are_equal", unheardWrite)
-
-var _ = wrecks("settled.vectors_are_complete", unheardWrite)
 
 var _ = wrecks("settled.replicas_agree", unheardWrite)

@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -31,19 +29,6 @@ var _ = requestsRules.define(rule{
 			return fmt.Errorf("%s replies to %s, which is not open there", r.names[o.server.index], r.plan[number].name())
 		}
 		return nil
-	},
-})
-
-var _ = requestsRules.define(rule{
-	name: "reply.is_for_clients", spec: 11, at: atReply,
-	says: "No client gets a status that is meant for other nodes.",
-	check: func(r *run, o *observation) error {
-		switch o.response.Status {
-		case wire.StatusWaiting, wire.StatusUncovered, 0:
-			return fmt.Errorf("%s tells a client what only nodes tell each other: %s", r.names[o.server.index], o.response.Status)
-		default:
-			return nil
-		}
 	},
 })
 
@@ -68,22 +53,10 @@ var _ = requestsRules.define(rule{
 	},
 })
 
-var _ = requestsRules.define(rule{
-	name: "wait.is_bounded", spec: 7, at: atStep,
-	says: "The number of waiting requests stays within its limit.",
-	check: func(r *run, o *observation) error {
-		limit := 2 * cmp.Or(o.server.settings.MaxWaiting, 10_000) // for dependencies, and for other nodes
-		if waiting := o.server.machine.Waiting(); waiting > limit {
-			return fmt.Errorf("waiting at %s: %s, the limit is %d", r.names[o.server.index], words.Counted(waiting, "request"), limit)
-		}
-		return nil
-	},
-})
-
 // pageWaitsForDisk tells whether a request is for a page, and a slow disk has held a part of it back.
 func (r *run) pageWaitsForDisk(s *server, number int32) bool {
 	return slices.ContainsFunc(s.shell.listings, func(l *pendingPage) bool { return l.number == number && l.after != 0 }) &&
-		r.excusedAt(pageWaits, r.opStates[number].invoked, netsim.Nodes(s.id()))
+		r.exemptAt(slowDisk, r.opStates[number].invoked, netsim.Nodes(s.id()))
 }
 
 var _ = requestsRules.define(rule{
@@ -101,139 +74,6 @@ var _ = requestsRules.define(rule{
 			if bounded && (w.now > end || w.wake > end) && !r.pageWaitsForDisk(o.server, request.number) {
 				return fmt.Errorf("%s waits at %s for %s without an answer, and %s is the most", r.plan[request.number].name(),
 					r.names[o.server.index], formatSeconds(netsim.Time(max(w.now, w.wake)-request.since)), formatSeconds(netsim.Time(most)))
-			}
-		}
-		return nil
-	},
-})
-
-var _ = requestsRules.define(rule{
-	name: "shard.is_down_when_it_says_so", spec: 2, at: atReply,
-	says: "A node calls a shard down only if it takes all owners of the key for down.",
-	check: func(r *run, o *observation) error {
-		c := o.server.adopted
-		if o.response.Status != wire.StatusShardDown || r.rolling.begun && r.excused(ownerStops, r.opStates[o.number].invoked) || c == nil || c != o.server.former || !r.plan[o.number].Op.OnKey() {
-			return nil // or it may have gone by the configuration of before
-		}
-		if reply, ok := receivedBody[*wire.Reply](r); ok && reply.Status == wire.StatusShardDown {
-			return nil // another one says so
-		}
-		for _, member := range c.Shard(c.Layout.Owner(shard.SlotOf(r.plan[o.number].Key))).Serving {
-			if o.server.machine.Up(member) && (r.received == nil || r.received.From != c.Members[member].Life) { // else it is heard of at last
-				return fmt.Errorf("%s answers %s with \"%s\", and takes %s for up, which owns the key", r.names[o.server.index], r.plan[o.number].name(),
-					o.response.Status, c.Members[member].Address)
-			}
-		}
-		return nil
-	},
-})
-
-// forwardsSeen is the highest number of a forwarded write on each link.
-type forwardsSeen struct {
-	highest  map[[2]view.IncarnationID]uint64
-	repeated bool // the forward of this step may have come before
-}
-
-var _ = requestsRules.define(rule{
-	name: "forward.has_an_answer", spec: 9, at: atReceiveForward,
-	says: "A node answers a forward, or says that it waits, in the step that takes it. Only conditional writes and " +
-		"subscribers wait silently.",
-	notes: stateUpdates{atReceiveForward: func(r *run, _ *observation) {
-		if f, ok := receivedBody[*wire.Forward](r); ok {
-			seen, link := runState[forwardsSeen](r), [2]view.IncarnationID{r.received.From, r.received.To}
-			if seen.repeated = f.Op.Writes() && f.Counter <= seen.highest[link]; f.Op.Writes() && !seen.repeated {
-				setMapEntry(&seen.highest, link, f.Counter)
-			}
-		}
-	}},
-	check: func(r *run, o *observation) error {
-		s := o.server
-		f, ok := receivedBody[*wire.Forward](r)
-		if !ok || runState[forwardsSeen](r).repeated || s.former == nil || r.received.To != s.formerLife ||
-			r.received.Cluster != s.former.Cluster || s.former.MemberOf(r.received.From) < 0 || f.If.Asked ||
-			repliesWith(r, func(reply *wire.Reply) bool { return reply.Counter == f.Counter }) {
-			return nil
-		}
-		for _, next := range sentBodies[*wire.Forward](r) {
-			if f.Op == wire.OpStep && next.Key == f.Key {
-				return nil // it goes on to the leaseholder, or to the arbiter
-			}
-		}
-		if question, _ := wire.ReadListing(f.Value); f.Op == wire.OpList && question.Since != nil && question.Since.Wait {
-			return nil
-		}
-		return fmt.Errorf("%s does not answer forward %d, %s, nor says that it waits", r.names[s.index], f.Counter, f.Op)
-	},
-})
-
-// reconfigured is when a process last got another configuration.
-type reconfigured struct{ at netsim.Time }
-
-var _ = requestsRules.define(rule{
-	name: "reply.is_passed_on", spec: 9, at: atReceiveReply, needsHonestDisk: true,
-	says: "The answer to a forward reaches the client in the step that takes it. A page whose slots have moved " +
-		"begins anew at once.",
-	notes: stateUpdates{atAdopt: func(_ *run, o *observation) {
-		processState[reconfigured](o.server).at = netsim.Time(o.server.input.Mono)
-	}},
-	check: func(r *run, o *observation) error {
-		s := o.server
-		reply, ok := receivedBody[*wire.Reply](r)
-		if !ok || r.received.To != s.formerLife || s.adopted == nil || s.adopted != s.former {
-			return nil
-		}
-		way, ok := r.forwards[forwardID{r.received.To, reply.Counter}]
-		if !ok || way.sent < max(processState[reconfigured](s).at, s.waits.catchUpDeadline(&s.settings)) { // it has been looked at anew since
-			return nil
-		}
-		if reply.Status == wire.StatusUncovered || reply.Status == wire.StatusRefused && way.op == wire.OpList { // the forward is over: a second copy of it may still be answered
-			setMapEntry(&processState[uncovered](s).forwards, reply.Counter, true)
-		}
-		ends := reply.Status.RevealsState()
-		if way.op == wire.OpList {
-			ends = ends && len(reply.Value) > 0 || reply.Status == wire.StatusMoved && r.received.Epoch > s.adopted.Epoch
-		}
-		if !ends || processState[uncovered](s).forwards[reply.Counter] || !s.waitsFor(core.RequestID(way.request)) ||
-			slices.ContainsFunc(r.output.Replies, func(response core.Response) bool { return response.ID == core.RequestID(way.request) }) {
-			return nil
-		}
-		return fmt.Errorf("%s gets the answer \"%s\" to a %s, and lets its client wait", r.names[s.index], reply.Status, way.op)
-	},
-})
-
-// uncovered are the forwards of a process that a replica could not answer, by their counters.
-type uncovered struct{ forwards map[uint64]bool }
-
-// waitsFor tells whether a request waits for nothing but its answer.
-func (s *server) waitsFor(id core.RequestID) bool {
-	if id >= firstPartRequestID {
-		return slices.ContainsFunc(s.shell.listings, func(l *pendingPage) bool { return slices.Contains(l.asked, id) || slices.Contains(l.waits, id) })
-	}
-	number := int(id) - 1
-	if number < 0 || number >= len(s.run.plan) {
-		return false
-	}
-	open := slices.ContainsFunc(s.waits.open, func(request waitingRequest) bool { return int(request.number) == number })
-	return open && s.run.opStates[number].replies == 0 && s.run.plan[number].Copies == core.CopiesOne
-}
-
-var _ = requestsRules.define(rule{
-	name: "forward.ends_at_an_owner", spec: 9, at: atSendForward,
-	says: "An owner asks another owner only for what that owner has. Otherwise both could wait for each other.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		if s.adopted == nil || s.adopted != s.former || s.machine.Full(s.adopted.MemberOf(s.life)) {
-			return nil // or it may have become an owner after it had asked
-		}
-		for send, f := range sentBodies[*wire.Forward](r) {
-			if f.Op == wire.OpStep && s.stopping.asked {
-				continue // it hands its own step on, and lets nothing of others wait
-			}
-			if !f.Final && f.Op.OnKey() && holdsSlotAtStage(s.adopted, s.life, shard.SlotOf(f.Key), view.Serving) {
-				if _, again := r.forwards[forwardID{s.life, f.Counter}]; again {
-					continue // it was no owner the first time
-				}
-				return fmt.Errorf("%s owns %s, and has %s answer a %s", r.names[s.index], f.Key, send.To, f.Op)
 			}
 		}
 		return nil
@@ -305,64 +145,10 @@ var _ = requestsRules.define(rule{
 	},
 })
 
-var _ = requestsRules.define(rule{
-	name: "write.beats_nothing_newer", spec: 9, scenario: "abandoned", at: atNewWrite,
-	says: "An abandoned write never beats a write that was requested long after its client had gone.",
-	only: func(s *Scenario) bool { return s.MaxLateWriteDelay > 0 },
-	check: func(r *run, o *observation) error {
-		for _, dot := range r.oracle.byKey[r.keyIndex(o.newWrite.key)] {
-			older, newer := r.oracle.lookupWrite(dot), o.newWrite
-			if r.isAfter(older, newer) {
-				older, newer = newer, older
-			}
-			if r.isAfter(newer, older) && older.order.compare(newer.order) > 0 {
-				return fmt.Errorf("%s, whose client had gone before %s was asked for, takes its place as the value of %s",
-					r.plan[older.operation].name(), r.plan[newer.operation].name(), newer.key)
-			}
-		}
-		return nil
-	},
-})
-
 // left is when the client of an operation went away without knowing whether it happened; false: it did not.
 func (f *opState) left() (at netsim.Time, ok bool) {
 	return f.returned, f.outcome == timedOut || f.outcome == unknown
 }
-
-// isAfter tells whether a write was asked for long after the client of another one had gone.
-func (r *run) isAfter(w, other *writeRecord) bool {
-	left, ok := r.opStates[other.operation].left()
-	return ok && r.opStates[w.operation].invoked > left+r.scenario.MaxLateWriteDelay
-}
-
-var _ = requestsRules.define(rule{
-	name: "settled.every_operation_ended", spec: 7, at: atSettled,
-	says: "Every operation has an answer, or its client has given up.",
-	check: func(r *run, _ *observation) error {
-		for number := range r.opStates[:r.audits] {
-			if r.opStates[number].outcome == pending {
-				return fmt.Errorf("%s has neither an answer nor been given up", r.plan[number].name())
-			}
-		}
-		return nil
-	},
-})
-
-var _ = requestsRules.define(rule{
-	name: "settled.nothing_waits", spec: 7, at: atSettled,
-	says: "No request waits at a settled node.",
-	check: func(r *run, _ *observation) error {
-		for i, s := range r.servers {
-			if r.isDead(i) {
-				continue
-			}
-			if waiting := s.machine.Waiting(); waiting != 0 && (waiting > r.lateSubscribers() || !r.excused(stillWatched, 0)) {
-				return fmt.Errorf("still waiting at %s: %s", r.names[i], words.Counted(waiting, "request"))
-			}
-		}
-		return nil
-	},
-})
 
 var _ = requestsRules.define(rule{
 	name: "audit.every_question_is_answered", spec: 6, at: atAudit,

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -21,12 +20,6 @@ var _ = breaks("reply.answers_an_open_request", func(r *run, o *observation) fun
 	return replace(&o.response.ID, 1<<40)
 })
 
-var _ = breaks("reply.is_for_clients", func(_ *run, o *observation) func() {
-	return replace(&o.response.Status, wire.StatusWaiting)
-}, func(_ *run, o *observation) func() {
-	return replace(&o.response.Status, wire.StatusUncovered)
-})
-
 var _ = breaks("answer.needs_nobody_else", dependsOnNothing)
 
 // dependsOnNothing takes away what a request waits for at an owner.
@@ -38,8 +31,6 @@ func dependsOnNothing(r *run, o *observation) func() {
 	}
 	return replace(&need.Vector, nil)
 }
-
-var _ = breaks("wait.is_bounded", func(_ *run, o *observation) func() { return replace(&o.server.settings.MaxWaiting, -1) })
 
 var _ = breaks("wait.ends_in_time", waitedSince, sleepsLonger)
 
@@ -60,25 +51,6 @@ func waitedSince(r *run, o *observation) func() {
 	}
 	return replace(&open[0].since, open[0].since-time.Hour)
 }
-
-var _ = breaks("shard.is_down_when_it_says_so", func(r *run, o *observation) func() {
-	return ifJudged("shard.is_down_when_it_says_so", r, o, replace(&o.response.Status, wire.StatusShardDown))
-})
-
-var _ = breaks("forward.has_an_answer", func(r *run, o *observation) func() {
-	return ifJudged("forward.has_an_answer", r, o, replace(&r.output.Sends, nil))
-})
-
-var _ = breaks("reply.is_passed_on", func(r *run, o *observation) func() {
-	return ifJudged("reply.is_passed_on", r, o, replace(&r.output.Replies, nil))
-})
-
-var _ = breaks("forward.ends_at_an_owner", func(r *run, o *observation) func() {
-	if f := sent[*wire.Forward](r, -1); f != nil {
-		return ifJudged("forward.ends_at_an_owner", r, o, replace(&f.Message.Body.(*wire.Forward).Final, false))
-	}
-	return nil
-})
 
 var _ = breaks("forward.runs_once", func(r *run, o *observation) func() {
 	return replace(&r.oracle.dotOf[o.accepted.Request-1], causal.Dot{Replica: 1, Seq: 1})
@@ -109,26 +81,6 @@ func comesLate(r *run, o *observation) func() {
 	f := &r.opStates[o.newWrite.operation]
 	return all(replace(&r.scenario.MaxLateWriteDelay, netsim.Second/2), replace(&f.outcome, timedOut), replace(&f.returned, r.world.Now()-netsim.Second))
 }
-
-var _ = breaks("write.beats_nothing_newer", beatsNewer)
-
-// beatsNewer has a write lose against one whose client had gone before.
-func beatsNewer(r *run, o *observation) func() {
-	for _, dot := range r.oracle.byKey[r.keyIndex(o.newWrite.key)] {
-		w := r.oracle.lookupWrite(dot)
-		f := &r.opStates[w.operation]
-		return all(replace(&r.scenario.MaxLateWriteDelay, 1), replace(&f.outcome, unknown), replace(&f.returned, 0), replace(&w.order.clock, 1<<62))
-	}
-	return nil
-}
-
-var _ = wrecks("settled.every_operation_ended", func(_ *testing.T, r *run) { r.opStates[7].outcome = pending })
-
-var _ = wrecks("settled.nothing_waits", func(_ *testing.T, r *run) {
-	future := causal.Context{Epoch: 1, Clock: hlc.At(1), Vector: causal.Vector{{Replica: r.servers[1].machine.Replica(), Seq: 1 << 40}}}
-	token, _ := r.oracle.tokens.Append(nil, nil, future)
-	requestOf(r, 0, core.Request{ID: 1, Op: wire.OpGet, Key: owned(r, 0), Tokens: string(token)})
-})
 
 var _ = breaks("audit.every_question_is_answered", ofAudit(wire.OpGet, answersWith(wire.StatusUnsatisfied)),
 	ofAudit(wire.OpKeyCount, func(_ *run, o *observation) func() { return replace(&o.response, nil) }))

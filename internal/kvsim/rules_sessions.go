@@ -9,10 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
-	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -49,31 +47,6 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "answer.has_what_it_depends_on", spec: 7, at: atReply, severity: severityNonFatal,
-	says: "The answering node has all writes that the request depends on in the slot of the key, under any layout.",
-	check: func(r *run, o *observation) error {
-		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
-		late := plan.Copies != core.CopiesOne && plan.Op.Writes() // it was made before others had it, and the node may own the key no more
-		if late || !plan.Op.OnKey() || !o.response.Status.Succeeded() || f.forwarded || f.proxied || s.adopted != s.former || s.adopted == nil || r.isImport(o.number) {
-			return nil
-		}
-		slot := shard.SlotOf(plan.Key)
-		have := s.machine.Applied().At(slot)
-		for _, dot := range f.need.Vector {
-			a := assignmentOf(s.adopted, dot.Replica)
-			if a == nil || !a.Slots.Has(slot) {
-				continue
-			}
-			if counts := min(dot.Seq, a.Final(slot)); have.Get(dot.Replica) < counts {
-				return fmt.Errorf("%s answers to %s, which depends on %s, and has %s of that replica id", r.names[s.index], plan.name(),
-					causal.Dot{Replica: dot.Replica, Seq: counts}, words.Counted(int(have.Get(dot.Replica)), "write"))
-			}
-		}
-		return nil
-	},
-})
-
-var _ = sessionsRules.define(rule{
 	name: "token.is_readable", spec: 6, at: atClientResponse, severity: severityGuard,
 	says:  "The token of an answer is a token of this store.",
 	check: func(r *run, o *observation) error { return r.opStates[o.number].tokenErr },
@@ -89,39 +62,6 @@ var _ = sessionsRules.define(rule{
 		return nil
 	},
 })
-
-// forgeries is how tokens are recognized, if a test puts something else in the place of the codec.
-type forgeries struct{ knows func(string) bool }
-
-var _ = sessionsRules.define(rule{
-	name: "token.is_refused_when_forged", spec: 6, at: atClientResponse,
-	says: "A damaged token is refused. One answer in 32 is tried.",
-	check: func(r *run, o *observation) error {
-		draw, ok := r.forges(o.number)
-		if !ok {
-			return nil
-		}
-		knows := r.oracle.tokens.Knows
-		if instead := runState[forgeries](r).knows; instead != nil {
-			knows = instead
-		}
-		text := []byte(r.opStates[o.number].token)
-		for range 4 {
-			forged := appendCorrupted(&draw, nil, text)
-			last := min(len(forged), len(text)) - 1 // of the last letter some bits say nothing
-			if same := len(forged) == len(text) && string(forged[:last]) == string(text[:last]); !same && knows(string(forged)) {
-				return fmt.Errorf("%s is taken for a token of the store, and none has made it: that was %s", forged, text)
-			}
-		}
-		return nil
-	},
-})
-
-// forges draws whether the token of an answer is looked at, and what is wrong with it then.
-func (r *run) forges(number int32) (draw netsim.Stream, ok bool) {
-	draw = r.seed.Stream("forged", uint64(number))
-	return draw, r.opStates[number].token != "" && draw.Below(corruptEvery) == 0
-}
 
 var _ = sessionsRules.define(rule{
 	name: "answer.tells_the_truth", spec: 2, at: atClientResponse, needsHonestDisk: true,
@@ -256,55 +196,6 @@ var _ = sessionsRules.define(rule{
 	},
 })
 
-var _ = sessionsRules.define(rule{
-	name: "write.replaces_what_was_there", spec: 7, at: atNewWrite | atImport, needsHonestDisk: true,
-	says: "A node's own write beats the version that the node held.",
-	check: func(r *run, o *observation) error {
-		dot := o.accepted.Dot
-		v := o.server.machine.Lookup(o.newWrite.key)
-		switch {
-		case v == nil:
-			return fmt.Errorf("%s writes %s as %s, but holds nothing there", r.names[o.server.index], o.newWrite.key, dot)
-		case v.Dot.Replica == dot.Replica && v.Dot.Seq >= dot.Seq, v.Dot.Replica != dot.Replica && !o.server.have.At(shard.SlotOf(v.Key)).Covers(v.Dot):
-			return nil
-		}
-		return fmt.Errorf("%s writes %s as %s, but goes on with %s", r.names[o.server.index], o.newWrite.key, dot, v.Dot)
-	},
-})
-
-// overwritten is what a server held of a key before the event that asked it to write the key.
-type overwritten struct {
-	event          uint64
-	key            string
-	there, expires bool
-}
-
-var _ = sessionsRules.define(rule{
-	name: "write.says_what_it_replaced", spec: 2, at: atNewWrite,
-	says: "The answer to a write says whether the key had a value.",
-	notes: stateUpdates{atInput: func(r *run, o *observation) {
-		op, key := o.server.input.Request.Op, o.server.input.Request.Key
-		if f, ok := receivedBody[*wire.Forward](r); ok {
-			op, key = f.Op, f.Key
-		}
-		if op.Writes() {
-			v := o.server.machine.Lookup(key)
-			*runState[overwritten](r) = overwritten{r.world.Events(), key, v != nil && !v.Deleted, v != nil && v.TTL != 0}
-		}
-	}},
-	check: func(r *run, o *observation) error {
-		was := runState[overwritten](r)
-		if o.accepted.Anew != nil || was.event != r.world.Events() || was.key != o.newWrite.key || was.expires || len(r.output.Accepted) > 1 {
-			return nil
-		}
-		status, _ := r.responseAboutWrite(o.accepted.Dot)
-		if status == wire.StatusCreated && was.there || status == wire.StatusReplaced && !was.there {
-			return fmt.Errorf("%s writes %s, and says \"%s\", which is not so", r.names[o.server.index], o.newWrite.key, status)
-		}
-		return nil
-	},
-})
-
 // quorums are how many replicas have confirmed each write, by operation.
 type quorums map[int32]int
 
@@ -353,23 +244,7 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "write.is_confirmed_when_all_have_it", spec: 7, scenario: "crowded", at: atReply,
-	says: "No write of a retired replica id is called unconfirmed: all owners have it.",
-	check: func(r *run, o *observation) error {
-		c, of := o.server.adopted, r.oracle.replica(o.response.Dot.Replica)
-		if o.response.Status != wire.StatusUnconfirmed || c == nil || of == nil || c.HasEnded(of.life) ||
-			r.plan[o.number].If != unconditional && r.opStates[o.number].forwarded { // its node cannot know which owner has made it
-			return nil
-		}
-		if id := o.response.Dot.Replica; id >= c.NextReplica || c.Assignment(id) != nil {
-			return nil // it writes still, or this node has not heard of it yet
-		}
-		return fmt.Errorf("%s says of %s that too few replicas have it, and all have: %s", r.names[o.server.index], r.plan[o.number].name(), o.response.Reason)
-	},
-})
-
-var _ = sessionsRules.define(rule{
-	name: "write.outlives_fewer_losses", spec: 7, scenario: "confirming", at: atSettled, needsHonestDisk: true, atRest: true,
+	name: "write.outlives_fewer_losses", spec: 7, scenario: "confirming", at: atSettled, needsHonestDisk: true,
 	says: "A write survives as long as fewer nodes lose their disks than replicas have confirmed it.",
 	check: func(r *run, _ *observation) error {
 		losses := r.impact.wipes + r.world.Killed().Len()

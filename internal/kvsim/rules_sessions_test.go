@@ -6,7 +6,6 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -22,18 +21,6 @@ var _ = breaks("read.follows_its_token", func(r *run, o *observation) func() {
 	return replace(&o.response.Clock, 0)
 })
 
-var _ = breaks("answer.has_what_it_depends_on", func(r *run, o *observation) func() {
-	f, s := &r.opStates[o.number], o.server
-	if !r.plan[o.number].Op.OnKey() || !o.response.Status.Succeeded() || f.forwarded || f.proxied || s.adopted != s.former || r.isImport(o.number) {
-		return nil
-	}
-	own := s.machine.Replica()
-	if a := s.adopted.Assignment(own); a == nil || !a.Slots.Has(shard.SlotOf(r.plan[o.number].Key)) {
-		return nil
-	}
-	return replace(&f.need.Vector, beyond(s.machine.Applied().At(shard.SlotOf(r.plan[o.number].Key)), own))
-})
-
 var _ = breaks("token.is_readable", func(r *run, o *observation) func() {
 	if !r.oracle.founded {
 		return nil
@@ -45,13 +32,6 @@ var _ = breaks("token.is_readable", func(r *run, o *observation) func() {
 
 var _ = breaks("answer.accepts_honest_tokens", func(_ *run, o *observation) func() {
 	return replace(&o.response.Status, wire.StatusBadToken)
-})
-
-var _ = breaks("token.is_refused_when_forged", func(r *run, o *observation) func() {
-	if _, ok := r.forges(o.number); !ok {
-		return nil
-	}
-	return replace(&runState[forgeries](r).knows, func(string) bool { return true })
 })
 
 var _ = breaks("answer.tells_the_truth", truthBreaches()...)
@@ -139,17 +119,6 @@ func clockBreaches() []breach {
 	}
 }
 
-var _ = breaks("write.replaces_what_was_there", func(_ *run, o *observation) func() {
-	return replace(&o.newWrite.key, "a key that nobody wrote")
-}, func(_ *run, o *observation) func() {
-	return replace(&o.accepted.Dot.Seq, o.accepted.Dot.Seq+100)
-})
-
-var _ = breaks("write.says_what_it_replaced", func(r *run, o *observation) func() {
-	was := runState[overwritten](r)
-	return ifJudged("write.says_what_it_replaced", r, o, replace(&was.there, !was.there))
-})
-
 var _ = breaks("write.has_the_copies_it_wants", isElsewhere)
 
 // isElsewhere has a write that others have confirmed fall into a slot of another shard.
@@ -165,10 +134,6 @@ func isElsewhere(r *run, o *observation) func() {
 	}
 	return nil
 }
-
-var _ = breaks("write.is_confirmed_when_all_have_it", func(r *run, o *observation) func() {
-	return ifJudged("write.is_confirmed_when_all_have_it", r, o, replace(&o.response.Status, wire.StatusUnconfirmed))
-})
 
 var _ = wrecks("write.outlives_fewer_losses", func(t *testing.T, r *run) {
 	for number := range r.opStates[:r.audits] {

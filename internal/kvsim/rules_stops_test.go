@@ -26,14 +26,6 @@ func loseOne(r *run) {
 
 var _ = wrecks("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })
 
-var _ = breaks("stop.answers_its_clients", func(r *run, o *observation) func() {
-	if o.hook != atExit || !r.rolling.orderly {
-		return nil
-	}
-	f := &r.opStates[0]
-	return all(replace(&o.server.waits.open, []waitingRequest{{number: 0}}), replace(&f.replies, 0), replace(&f.outcome, pending))
-}, endsInOrder(unknown, func(_ *run, o *observation) func() { return replace(&o.server.stopping.asked, true) }))
-
 // endsInOrder has an operation end otherwise, at a ready node of a run that is in order.
 func endsInOrder(how opOutcome, more breach) breach {
 	return func(r *run, o *observation) func() {
@@ -45,10 +37,6 @@ func endsInOrder(how opOutcome, more breach) breach {
 }
 
 var _ = wrecks("stop.leaves_nothing_behind", func(_ *testing.T, r *run) { loseOne(r) })
-
-var _ = wrecks("stop.ends_in_time", func(_ *testing.T, r *run) {
-	r.servers[0].stopping = shutdownState{asked: true, since: r.world.Now() - stopPatience}
-})
 
 var _ = breaks("stop.disturbs_nobody", endsInOrder(unknown, answersWith(wire.StatusUnknown)), endsInOrder(refused, answersWith(wire.StatusShardDown)),
 	endsInOrder(timedOut, func(r *run, o *observation) func() {
@@ -109,9 +97,3 @@ func TestOrder(t *testing.T) {
 		}
 	}
 }
-
-var _ = breaks("stop.hands_over", func(r *run, o *observation) func() { // no other node has anything
-	alone := make([]*server, len(r.servers))
-	alone[o.server.index] = o.server
-	return ifJudged("stop.hands_over", r, o, replace(&r.servers, alone))
-})

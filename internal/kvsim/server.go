@@ -54,12 +54,10 @@ type server struct {
 // processTimes records when events last happened to a process.
 type processTimes struct {
 	started     netsim.Time
-	unsynced    netsim.Time // since when it has had unsynced records; zero if it has none
 	ready       netsim.Time // first became ready; zero if not yet
 	stepped     netsim.Time
 	gap         netsim.Time // time between the last two steps
 	entered     netsim.Time // joined the cluster
-	epoch       netsim.Time // entered its current epoch
 	peerChanged netsim.Time // a peer went down or returned
 }
 
@@ -124,7 +122,6 @@ func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // Wake implements netsim.Node.
 func (s *server) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.step(now, core.Input{Kind: core.InputWake}, out)
-	s.run.runHooks(atTimer, &s.selfObservation)
 }
 
 // Synced implements netsim.Syncer.
@@ -214,7 +211,6 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), shell.MemoryOf(outbox)
 	s.input, r.received = input, input.Message
-	r.runHooks(atInput, &s.selfObservation)
 	s.machine.Step(input, out)
 	s.appendRecords(out, outbox)
 	s.observeStep(outbox)

@@ -8,7 +8,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -20,8 +19,8 @@ import (
 // rules_deeds.go checks.
 var plainOnly = []string{
 	"read.follows_its_token", "answer.tells_the_truth", "token.is_request_and_version", "write.has_the_copies_it_wants",
-	"write.is_confirmed_when_all_have_it", "answer.needs_nobody_else", "answer.is_prompt", "watch.is_prompt",
-	"condition.agrees_with_its_answer", "condition.is_judged_with_fresh_votes", "key.lives_its_time", "part.has_what_is_wanted",
+	"answer.needs_nobody_else",
+	"condition.agrees_with_its_answer", "condition.is_judged_with_fresh_votes", "key.lives_its_time",
 	"listing.tells_the_truth", "listing.follows_its_token", "listing.leaves_nothing_out", "token.covers_its_page", "listing.is_closed",
 	"watch.tells_what_expired",
 }
@@ -68,19 +67,6 @@ func (s *Scenario) limitSyncTimeForLeases(disk netsim.DiskModel) netsim.DiskMode
 // isPlainKey reports whether a key is neither a system key nor a transaction key.
 func isPlainKey(key string) bool { return !isTxnKey(key) && !shard.IsHidden(key) }
 
-// hasSystemKey reports whether a message carries a version of a system key.
-func hasSystemKey(m *wire.Message) bool {
-	var versions []store.Version
-	switch b := m.Body.(type) {
-	case *wire.Batch:
-		versions = b.Writes
-	case *wire.State:
-		versions = b.Versions
-	default:
-	}
-	return slices.ContainsFunc(versions, func(v store.Version) bool { return shard.IsHidden(v.Key) })
-}
-
 // planTxnVersions appends a placeholder operation to which all versions created by transactions are attributed.
 func (r *run) planTxnVersions(plan []Operation) []Operation {
 	if !hasTxns(r.scenario) {
@@ -104,7 +90,7 @@ func (r *run) observeTxnVersion(s *server, a *core.Accepted, made *store.Version
 	w := &r.buffers.write
 	*w = writeRecord{
 		operation: int32(len(r.plan) - 1), key: v.Key, slot: shard.SlotOf(v.Key), order: orderOf(&v), version: &v,
-		at: s.position, server: s.index, made: r.world.Now(),
+		at: s.position, made: r.world.Now(),
 	}
 	if !r.checkRules(atTxnVersion, observation{server: s, accepted: a, newWrite: w}) {
 		return

@@ -25,31 +25,18 @@ type faultImpact struct {
 	repaired    bool // an operator removes permanently dead nodes
 	stuck       bool // the audit found that the log has lost its quorum
 	wipes       int  // number of disks lost
+	explored    bool // the run is a path of an exploration, whose faults are in no schedule
+	forked      bool // a false sync has made the log commit different entries at one index
+	expelled    bool // a removed member ended without a handover, for a valid cause
 
-	reports  []netsim.FaultReport // cached reports of the run's faults
-	reported uint64               // event count at which reports was updated
-	grants   []grant              // the exemptions that were used
-	changed  netsim.Time          // when a node last received a configuration or part of a full state transfer
-	formed   netsim.Time          // when an initial member last learned of the cluster
-	tooOld   netsim.Time          // when a node last ignored a forwarded request as too old for its deduplication window
-	crowded  netsim.Time          // when a node last had no room for a write that waits for replicas
-	backlog  netsim.Time          // when the log's leader last had many uncommitted entries
-	sought   netsim.Time          // when an owner last requested the leader lease
-	held     netsim.Time          // when a reader last waited for a transaction's decision
-	locked   netsim.Time          // when a write last waited for a locked key
-	elected  netsim.Time          // when the log last elected a leader
-	term     uint64               // that leader's term
-	explored bool                 // the run is a path of an exploration, whose faults are in no schedule
-	slowSync netsim.Time          // when a node's records were last seen waiting long for a sync
-	forked   bool                 // a false sync has made the log commit different entries at one index
-	revived  bool                 // a backup restored a deleted key; see resurrectsKey
-	fullSaid netsim.Time          // when a node last received a heartbeat that reports a full disk
-	leaseEnd netsim.Time          // end of an earlier leader lease that is ahead of a candidate's clock
-	expelled bool                 // a removed member ended without a handover, for a valid cause
-	early    []earlyExpiry        // writes that a single node expired early
+	reports    []netsim.FaultReport // cached reports of the run's faults
+	reported   uint64               // event count at which reports was updated
+	exemptions []exemptionUse
 
-	voters, learners []consensus.ID // the log's membership, as a leader last saw it
-	votersChanged    netsim.Time    // when that membership last changed
+	removed  netsim.NodeSet // the servers that were ever removed from the cluster
+	tooOld   netsim.Time    // when a node last ignored a forwarded request as too old for its deduplication window
+	leaseEnd netsim.Time    // end of an earlier leader lease that is ahead of a candidate's clock
+	early    []earlyExpiry  // writes that a single node expired early
 
 	// diskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
 	// its peers, it may reuse a dot, lack data that it revealed, and execute a forwarded request twice. Rules with
@@ -76,7 +63,7 @@ func hasFault(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
 func (r *run) isClusterForgotten() bool {
 	return (r.impact.destructive || r.impact.diskLied) && r.oracle.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s == nil || s.adopted != nil && !r.isDead(s.index) && !s.isWiped() && !r.hasRevertedToEndedIncarnation(s)
-	}) && r.excused(beyondRepair, 0)
+	}) && r.exempt(beyondRepair, 0)
 }
 
 // hasRevertedToEndedIncarnation reports whether a false sync has reverted a server to an incarnation that has ended.
@@ -84,7 +71,7 @@ func (r *run) isClusterForgotten() bool {
 // entries a second time.
 func (r *run) hasRevertedToEndedIncarnation(s *server) bool {
 	c := r.oracle.newest
-	return r.impact.diskLied && r.impact.destructive && c != nil && c.HasEnded(s.life) && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id()))
+	return r.impact.diskLied && r.impact.destructive && c != nil && c.HasEnded(s.life) && r.exemptAt(diskHasLied, 0, netsim.Nodes(s.id()))
 }
 
 // rollBackConfiguration forgets the configurations that only the previous process of s knew. The sole voter of a log
@@ -97,7 +84,7 @@ func (r *run) rollBackConfiguration(s *server) {
 	}
 	if c == nil || g.newest == nil || c.Cluster != g.cluster || c.Index >= g.newest.Index || len(voters) == 0 || slices.ContainsFunc(voters, lives) ||
 		slices.ContainsFunc(r.servers, func(other *server) bool { return other != nil && other.adopted != nil && other.adopted.Index > c.Index }) ||
-		!r.excusedAt(neverDecided, 0, netsim.Nodes(s.id())) {
+		!r.exemptAt(configRolledBack, 0, netsim.Nodes(s.id())) {
 		return
 	}
 	g.newest, g.replicas = c, g.replicas[:min(len(g.replicas), int(c.NextReplica))]
@@ -130,7 +117,7 @@ func (r *run) cannotBootstrap() bool {
 	}
 	return !slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s != nil && !r.isDead(s.index) && s.machine.Configuration() != nil
-	}) && r.excused(beyondRepair, 0)
+	}) && r.exempt(beyondRepair, 0)
 }
 
 // hasLostQuorum reports whether too few voters are left to commit log entries, so that membership and ownership can no
@@ -142,7 +129,7 @@ func (r *run) hasLostQuorum() bool {
 	lost, voters, dead, open := r.countVoters()
 	// Exactly half of the voters, acting together, can readmit those that lost their data. That does not work if any
 	// is dead, or while the set of voters is changing.
-	return (2*lost > voters || 2*lost == voters && (dead > 0 || open)) && r.excused(beyondRepair, 0)
+	return (2*lost > voters || 2*lost == voters && (dead > 0 || open)) && r.exempt(beyondRepair, 0)
 }
 
 // countVoters counts the log's voters according to the most up-to-date remaining node. lost counts those that are dead
@@ -205,7 +192,7 @@ func (r *run) isShardAbandoned(id shard.ID) bool {
 	if len(c.Shards[id-1].Serving) == 0 { // a learner can take over if it returns and the log has a quorum
 		return undecidable || !slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
 			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.isDead(r.oracle.serverOf(a.Life))
-		}) && r.excused(beyondRepair, 0)
+		}) && r.exempt(beyondRepair, 0)
 	}
 	for _, i := range c.Shards[id-1].Serving {
 		m := &c.Members[i]
@@ -213,7 +200,7 @@ func (r *run) isShardAbandoned(id shard.ID) bool {
 			return false
 		}
 	}
-	return r.excused(beyondRepair, 0)
+	return r.exempt(beyondRepair, 0)
 }
 
 // needsLostState reports whether an audit request depends on something that is permanently lost. status is the status
@@ -233,7 +220,7 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 		return r.isConfigChangeStuck() || r.isShardAbandoned(plan.Shard)
 	case plan.Op == wire.OpList:
 		return r.isConfigChangeStuck() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.isShardAbandoned(s.ID) }) ||
-			status == wire.StatusRefused && r.hasLostQuorum() && r.excused(cannotKnowKeys, 0)
+			status == wire.StatusRefused && r.hasLostQuorum()
 	case !plan.Op.OnKey():
 		return false
 	}
@@ -274,9 +261,6 @@ func (r *run) describeUnrecoverableDamage() string {
 		return ""
 	case r.isClusterLost():
 		return fmt.Sprintf("every node that knew of the cluster was dead or had lost its data at %s: the run is checked up to that time",
-			formatSeconds(r.world.Now()))
-	case r.impact.revived:
-		return fmt.Sprintf("a removed node was added again, and its backup restored a deleted key at %s: the run is checked up to that time",
 			formatSeconds(r.world.Now()))
 	case r.impact.forked:
 		return fmt.Sprintf("a false sync made the configuration log lose committed entries, and a replica id was assigned twice at %s: the run ends there, and only the earlier part is checked",
@@ -375,5 +359,12 @@ func (r *run) hasQuorumWithout(absent netsim.NodeSet) bool {
 		}
 		f := s.machine.Stats()
 		return f.Leader == r.names[s.index] && 2*f.VotersUp > f.Voters
+	})
+}
+
+// isKeyStuck reports whether a configuration change that cannot complete involves the slot of a key.
+func (r *run) isKeyStuck(key string) bool {
+	return r.isConfigChangeStuck() && slices.ContainsFunc(r.oracle.newest.Assignments, func(a view.Assignment) bool {
+		return (a.Stage != view.Serving || a.Target) && a.Slots.Has(shard.SlotOf(key))
 	})
 }

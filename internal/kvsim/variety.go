@@ -157,10 +157,10 @@ func padded(text string, size int) string {
 // paddedValue pads a JSON string to the given size.
 func paddedValue(value string, size int) string { return padded(value[:len(value)-1], size-1) + `"` }
 
-// ObserveRequests arranges for observe to be called, in all later runs, with each request that a machine is about to
-// process.
+// ObserveRequests arranges for observe to be called, in all later runs, with each request that a machine has
+// processed.
 func (r *Runner) ObserveRequests(observe func(*core.Request)) {
-	listener := &rule{notes: stateUpdates{atInput: func(_ *run, o *observation) {
+	listener := &rule{notes: stateUpdates{atStep: func(_ *run, o *observation) {
 		if o.server.input.Kind == core.InputRequest {
 			observe(&o.server.input.Request)
 		}

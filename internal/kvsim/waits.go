@@ -45,22 +45,6 @@ func (w *waitTracker) waitingSince(opIndex int32) time.Duration {
 	return w.now
 }
 
-// justReceived reports whether the latest step received the given request. Times cannot show this, because many steps
-// share the same time after a pause.
-func (s *server) justReceived(opIndex int32) bool {
-	return s.input.Kind == core.InputRequest && s.input.Request.ID == core.RequestID(opIndex+1)
-}
-
-// catchUpDeadline returns the time until which a process may hold requests after a start or a pause, while it catches
-// up and learns which clients have disconnected.
-func (w *waitTracker) catchUpDeadline(c *core.Config) netsim.Time {
-	back := w.first + c.HeartbeatInterval
-	if w.awake != 0 {
-		back = max(back, w.awake+c.HeartbeatInterval/4)
-	}
-	return netsim.Time(back)
-}
-
 // recordStep records the timing of a step.
 func (w *waitTracker) recordStep(now netsim.Clock, output *core.Output) {
 	ahead := time.Duration(now.Wall) - now.Mono.Duration()

@@ -36,10 +36,19 @@ func (c *Capsule) Run(trace func(line string)) Result {
 	return c.System.Runner().Replay(&c.Case, Options{Trace: trace, Tell: true})
 }
 
+// RuleRemover is implemented by a System that no longer checks some rules which its older capsules may expect.
+type RuleRemover interface {
+	// HasRemoved reports whether the system once had the named rule, and no longer does.
+	HasRemoved(rule string) bool
+}
+
 // Differs describes how r differs from the expected result. It returns "" if they match.
 func (c *Capsule) Differs(r *Result, verdictOnly bool) string {
 	rule := r.Failure.Rule()
+	remover, _ := c.System.(RuleRemover)
 	switch {
+	case remover != nil && remover.HasRemoved(c.Rule):
+		return fmt.Sprintf("the expected rule %s has been removed, so this run cannot show whether that failure is fixed; got %q", c.Rule, verdictText(r.Verdict, rule))
 	case r.Verdict != c.Verdict || rule != c.Rule:
 		return fmt.Sprintf("expected %q, got %q", verdictText(c.Verdict, c.Rule), verdictText(r.Verdict, rule))
 	case c.Digest != 0 && r.Digest != c.Digest && !verdictOnly:
