@@ -35,7 +35,7 @@ func TestFailureIsReplayedAndShrunk(t *testing.T) {
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d for what is as expected", code)
 	}
-	expect(t, stdout, `causal consistency is violated|read.follows_its_token|answer.has_what_it_depends_on`, `^  as expected, digest [0-9a-f]{16}$`)
+	expect(t, stdout, `causal consistency is violated|read.follows_its_token`, `^  as expected, digest [0-9a-f]{16}$`)
 
 	stdout, stderr, code := start(t, broken, "shrink", file)
 	if code != command.ExitHolds || stderr != "" {

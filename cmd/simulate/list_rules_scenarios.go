@@ -25,7 +25,7 @@ func newRulesCommand() *cobra.Command {
 		Short: "List the rules that are checked in every run",
 		Long: `rules lists the properties that the simulator checks, by group. Each entry shows the rule's section
 of SPEC.md, its description, and the scenario that targets it. A scenario checks every rule that
-applies to it. A group's rules are defined in internal/kvsim/rules_GROUP.go. The mixed scenarios
+applies to it. The rules are defined in internal/kvsim/rules_*.go. The mixed scenarios
 check only the group oracle, which is in internal/kvsim/oracle.
 
 Arguments filter the list: a rule must contain every WORD, and a number selects a section of SPEC.md.

@@ -30,8 +30,8 @@ func TestRules(t *testing.T) {
 }
 
 func TestCostOfRules(t *testing.T) {
-	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "crash.keeps_its_life")
-	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_its_life$`)
+	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "crash.keeps_what_was_shown")
+	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_what_was_shown$`)
 	if strings.Count(stdout, "%") != 1 {
 		t.Errorf("more than one rule is listed:\n%s", stdout)
 	}

@@ -179,7 +179,7 @@ func TestViolation(t *testing.T) {
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
 	}
-	expect(t, stdout, `^seed \d+: .*(causal consistency is violated|read.follows_its_token|answer.has_what_it_depends_on)`, `^60 seeds: \d+ failed, \d+ passed$`)
+	expect(t, stdout, `^seed \d+: .*(causal consistency is violated|read.follows_its_token)`, `^60 seeds: \d+ failed, \d+ passed$`)
 	line := regexp.MustCompile(`reproduce +simulate (run --seed \d+)\n`).FindStringSubmatch(stdout)
 	if line == nil {
 		t.Fatalf("no command reproduces it:\n%s", stdout)

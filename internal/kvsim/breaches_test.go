@@ -13,10 +13,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Helpers shared by the breaches of several rule groups.
+// This file has the helpers that the injectors of several rule groups share.
 
-// stopsOf runs a few writes with the given fault schedule.
-func stopsOf(t *testing.T, faults string) (*run, lab.Result) {
+// runWritesWithFaults runs a few writes with the given fault schedule.
+func runWritesWithFaults(t *testing.T, faults string) (*run, lab.Result) {
 	t.Helper()
 	s := Standard()
 	schedule, err := netsim.ParseSchedule(faults, s.nodeNames())
@@ -41,8 +41,8 @@ func replace[T any](place *T, value T) (undo func()) {
 	return func() { *place = old }
 }
 
-// all combines several undo functions.
-func all(undos ...func()) func() {
+// undoAll combines several undo functions.
+func undoAll(undos ...func()) func() {
 	return func() {
 		for _, undo := range undos {
 			undo()
@@ -50,13 +50,13 @@ func all(undos ...func()) func() {
 	}
 }
 
-// ofChanged returns a breach that corrupts an assignment which exists both before and after a log entry.
-func ofChanged(falsify func(was, a *view.Assignment) func()) breach {
+// corruptAssignment returns an injector that corrupts an assignment which exists both before and after a log entry.
+func corruptAssignment(corrupt func(was, a *view.Assignment) func()) injector {
 	return func(_ *run, o *observation) func() {
 		for i := range o.after.Assignments {
 			a := &o.after.Assignments[i]
 			if was := assignmentOf(o.before, a.Replica); was != nil {
-				if undo := falsify(was, a); undo != nil {
+				if undo := corrupt(was, a); undo != nil {
 					return undo
 				}
 			}
@@ -65,25 +65,25 @@ func ofChanged(falsify func(was, a *view.Assignment) func()) breach {
 	}
 }
 
-// retiredIn returns the index of an assignment that the log entry retired, or -1.
-func retiredIn(o *observation) int {
+// retiredAssignmentIndex returns the index of an assignment that the log entry retired, or -1.
+func retiredAssignmentIndex(o *observation) int {
 	return slices.IndexFunc(o.before.Assignments, func(a view.Assignment) bool { return assignmentOf(o.after, a.Replica) == nil })
 }
 
-// owned returns a key in the server's shard.
-func owned(r *run, server int) string {
+// keyOwnedBy returns a key in the server's shard.
+func keyOwnedBy(r *run, server int) string {
 	layout := r.servers[server].machine.Configuration().Layout
 	for _, key := range r.keys {
 		if layout.Owner(shard.SlotOf(key)) == r.servers[server].machine.Shard() {
 			return key
 		}
 	}
-	panic("a shard without a key")
+	panic("the shard has no key")
 }
 
-// requestOf sends a request directly to a server's machine, bypassing the simulator, after letting the machine notice
-// that it was paused.
-func requestOf(r *run, server int, request core.Request) {
+// sendDirectRequest sends a request directly to a server's machine, bypassing the simulator, after letting the machine
+// notice that it was paused.
+func sendDirectRequest(r *run, server int, request core.Request) {
 	const after = 1 << 40
 	s := r.servers[server]
 	s.machine.Step(core.Input{Kind: core.InputWake, Mono: after, Durable: s.durable}, &r.output)
@@ -91,12 +91,12 @@ func requestOf(r *run, server int, request core.Request) {
 	s.machine.Step(core.Input{Kind: core.InputRequest, Mono: awake, Durable: s.durable, Request: request}, &r.output)
 }
 
-// unheardWrite makes a server accept a write that is never replicated.
-func unheardWrite(_ *testing.T, r *run) {
-	requestOf(r, 0, core.Request{ID: 1, Op: wire.OpPut, Key: owned(r, 0), Value: []byte("1")})
+// addUnreplicatedWrite makes a server accept a write that is never replicated.
+func addUnreplicatedWrite(_ *testing.T, r *run) {
+	sendDirectRequest(r, 0, core.Request{ID: 1, Op: wire.OpPut, Key: keyOwnedBy(r, 0), Value: []byte("1")})
 }
 
-func finishedOf(t *testing.T, s Scenario) *run {
+func finishedRunOf(t *testing.T, s Scenario) *run {
 	t.Helper()
 	r := NewRunner(s)
 	if result := r.Run(1); result.Failure != nil {
@@ -108,16 +108,16 @@ func finishedOf(t *testing.T, s Scenario) *run {
 // finished returns a completed run, as the audit left it.
 func finished(t *testing.T) *run {
 	t.Helper()
-	return finishedOf(t, Standard())
+	return finishedRunOf(t, Standard())
 }
 
-// beyond returns a copy of v that covers one more write of a replica.
-func beyond(v causal.Vector, replica causal.ReplicaID) causal.Vector {
+// withNextWrite returns a copy of v that covers one more write of a replica.
+func withNextWrite(v causal.Vector, replica causal.ReplicaID) causal.Vector {
 	return v.Clone().Raise(causal.Dot{Replica: replica, Seq: v.Get(replica) + 1})
 }
 
-// fresh returns a dot that the current step newly covers.
-func fresh(r *run, o *observation) (causal.Dot, bool) {
+// newlyAppliedDot returns a dot that the current step newly covers.
+func newlyAppliedDot(r *run, o *observation) (causal.Dot, bool) {
 	for _, p := range o.server.machine.Applied() {
 		for _, dot := range p.Vector {
 			if w := r.oracle.lookupWrite(dot); w != nil && p.Slots.Has(w.slot) && !o.server.have.At(w.slot).Covers(dot) {
@@ -128,8 +128,8 @@ func fresh(r *run, o *observation) (causal.Dot, bool) {
 	return causal.Dot{}, false
 }
 
-// sent returns a message of the current step that has body type B and waits for a position beyond durable, or nil.
-func sent[B wire.Body](r *run, durable int) *core.Send {
+// findSend returns a message of the current step that has body type B and waits for a position beyond durable, or nil.
+func findSend[B wire.Body](r *run, durable int) *core.Send {
 	for i := range r.output.Sends {
 		if _, ok := r.output.Sends[i].Message.Body.(B); ok && int(r.output.Sends[i].After) > durable {
 			return &r.output.Sends[i]
@@ -138,21 +138,22 @@ func sent[B wire.Body](r *run, durable int) *core.Send {
 	return nil
 }
 
-// more returns the machine's applied vector, extended by one write of a replica that is assigned some of its slots.
-func more(o *observation) causal.Coverage {
+// inflatedAppliedVector returns the machine's applied vector, extended by one write of a replica that is assigned some
+// of its slots.
+func inflatedAppliedVector(o *observation) causal.Coverage {
 	c := o.server.machine.Applied().Clone()
 	for i := range c {
 		for _, shard := range o.server.machine.Configuration().Shards {
 			if shard.Slots.Intersects(&c[i].Slots) {
-				c[i].Vector = beyond(c[i].Vector, shard.Replicas[0])
+				c[i].Vector = withNextWrite(c[i].Vector, shard.Replicas[0])
 			}
 		}
 	}
 	return c
 }
 
-// coversNothing clears the vector that covers one of the machine's versions.
-func coversNothing(r *run, o *observation) func() {
+// clearCoveringVector clears the vector that covers one of the machine's versions.
+func clearCoveringVector(r *run, o *observation) func() {
 	s := o.server
 	for _, key := range r.keys {
 		v := s.machine.Lookup(key)
@@ -168,8 +169,9 @@ func coversNothing(r *run, o *observation) func() {
 	return nil
 }
 
-// ifJudged undoes a breach and returns nil if the named rule does not detect it here.
-func ifJudged(name string, r *run, o *observation, undo func()) func() {
+// keepIfDetected returns undo if the named rule detects the injected violation. Otherwise it undoes the violation and
+// returns nil.
+func keepIfDetected(name string, r *run, o *observation, undo func()) func() {
 	if ruleNamed(name).check(r, o) == nil {
 		undo()
 		return nil
@@ -177,27 +179,27 @@ func ifJudged(name string, r *run, o *observation, undo func()) func() {
 	return undo
 }
 
-// answersWith returns a breach that changes the status of a response.
-func answersWith(status wire.Status) breach {
+// replaceStatus returns an injector that changes the status of a response.
+func replaceStatus(status wire.Status) injector {
 	return func(_ *run, o *observation) func() { return replace(&o.response, &core.Response{Status: status}) }
 }
 
-// ofAudit returns a breach that corrupts successful responses to the given operation.
-func ofAudit(op core.Op, falsify breach) breach {
+// corruptAuditResponse returns an injector that corrupts successful responses to the given operation.
+func corruptAuditResponse(op core.Op, corrupt injector) injector {
 	return func(r *run, o *observation) func() {
 		if r.plan[o.number].Op != op || !o.status().Succeeded() {
 			return nil
 		}
-		return falsify(r, o)
+		return corrupt(r, o)
 	}
 }
 
-// breaksWhereJudged adds breaches that are tried at every moment, and count where their rule objects.
-func breaksWhereJudged(name string, tries ...breach) bool {
+// injectWhereDetected registers injectors that are tried at every check, and count only when their rule detects them.
+func injectWhereDetected(name string, tries ...injector) bool {
 	for _, try := range tries {
-		breaks(name, func(r *run, o *observation) func() {
+		injectDuringRun(name, func(r *run, o *observation) func() {
 			if undo := try(r, o); undo != nil {
-				return ifJudged(name, r, o, undo)
+				return keepIfDetected(name, r, o, undo)
 			}
 			return nil
 		})

@@ -16,7 +16,7 @@ import (
 // ruleSet holds the rules that apply to a scenario, grouped by the hook that calls them, and the scenario's detectors
 // of coverage probes.
 type ruleSet struct {
-	notes     [numHooks][]func(r *run, o *observation)
+	updates   [numHooks][]func(r *run, o *observation)
 	checks    [numHooks][]ruleCheck
 	detectors [detectorPhases][]probeDetector
 	observed  observation
@@ -31,11 +31,11 @@ type ruleCheck struct {
 }
 
 func newRuleCheck(rule *rule, number int) ruleCheck {
-	if !rule.needsHonestDisk && !rule.atRest {
+	if !rule.needsHonestDisk && !rule.isLiveness {
 		return ruleCheck{rule.check, number}
 	}
 	return ruleCheck{func(r *run, o *observation) error {
-		if rule.needsHonestDisk && r.impact.diskLied || rule.atRest && r.isConfigChangeStuck() {
+		if rule.needsHonestDisk && r.impact.diskLied || rule.isLiveness && r.isConfigChangeStuck() {
 			return nil
 		}
 		return rule.check(r, o)
@@ -59,10 +59,10 @@ func newRuleSet(s *Scenario, all []*rule) (p ruleSet) {
 				p.checks[i] = append(p.checks[i], newRuleCheck(rule, number+1))
 			}
 		}
-		for _, when := range slices.Sorted(maps.Keys(rule.notes)) {
+		for _, when := range slices.Sorted(maps.Keys(rule.updates)) {
 			for i := range numHooks {
 				if when&(1<<i) != 0 {
-					p.notes[i] = append(p.notes[i], rule.notes[when])
+					p.updates[i] = append(p.updates[i], rule.updates[when])
 				}
 			}
 		}
@@ -88,8 +88,8 @@ func (r *run) runHooks(when hook, o *observation) bool {
 	for ; when != 0; when &= when - 1 {
 		i := bits.TrailingZeros64(uint64(when))
 		o.hook = 1 << i
-		for _, note := range r.ruleSet.notes[i] {
-			note(r, o)
+		for _, update := range r.ruleSet.updates[i] {
+			update(r, o)
 		}
 		if r.findings.failure != nil {
 			continue

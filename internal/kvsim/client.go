@@ -313,7 +313,7 @@ func (c *client) handleLateResponse(response *core.Response) {
 // checkEndedOperation runs the rules for a completed operation. response is nil if the client timed out. Requests with
 // an invalid token and queries about a nonexistent shard are skipped, since they have no service guarantee.
 func (r *run) checkEndedOperation(opIndex int32, response *core.Response) {
-	if plan := &r.plan[opIndex]; plan.Sends.isInvalid() || isQuestion(plan.Op) && response != nil && response.Status == wire.StatusNoShard {
+	if plan := &r.plan[opIndex]; plan.Sends.isInvalid() || isClusterQuery(plan.Op) && response != nil && response.Status == wire.StatusNoShard {
 		return
 	}
 	if s := r.opStates[opIndex].process; s != nil && !r.isAudit(opIndex) {

@@ -33,10 +33,10 @@ type clientLogEntry struct {
 // txn is a transaction together with all requests that submitted it.
 type txn struct {
 	wire.Write
-	plan     *Operation // the first request
-	requests []int32
-	sessions []int // session of each request
-	answers  []txnResponse
+	plan      *Operation // the first request
+	requests  []int32
+	sessions  []int // session of each request
+	responses []txnResponse
 
 	lease uint64 // fencing token that it renews, releases or requires
 }
@@ -74,11 +74,11 @@ func (s *txnRead) setValue(key, value string) {
 }
 
 // succeeded reports whether the client learned that the transaction was applied.
-func (a *txn) succeeded() bool { return len(a.answers) > 0 && !a.failed() }
+func (a *txn) succeeded() bool { return len(a.responses) > 0 && !a.failed() }
 
 // failed reports whether the client learned that the transaction was not applied.
 func (a *txn) failed() bool {
-	return len(a.answers) > 0 && (a.answers[0].status == wire.StatusUnmet || a.answers[0].status == wire.StatusUnfit)
+	return len(a.responses) > 0 && (a.responses[0].status == wire.StatusUnmet || a.responses[0].status == wire.StatusUnfit)
 }
 
 // usesQuorum reports whether a quorum holds the transaction by the time of its response.
@@ -97,7 +97,7 @@ func (r *run) wasRefused(a *txn) bool {
 func (r *run) txnStartTime(a *txn) netsim.Time { return r.opStates[a.requests[0]].invoked }
 
 // txnResponseTime returns when the first response to a transaction arrived.
-func (r *run) txnResponseTime(a *txn) netsim.Time { return r.opStates[a.answers[0].number].returned }
+func (r *run) txnResponseTime(a *txn) netsim.Time { return r.opStates[a.responses[0].number].returned }
 
 // txnState is the state that a client keeps between transactions.
 type txnState struct {
@@ -119,7 +119,7 @@ func (c *client) skipsTxn(op *Operation, now netsim.Time) bool {
 	case now+op.Timeout+txnLinger >= c.run.scenario.Settled:
 		return true
 	case kind == txnRetry:
-		return g.last == nil || len(g.last.answers) > 0 && !op.Txn.Anyway
+		return g.last == nil || len(g.last.responses) > 0 && !op.Txn.Anyway
 	case kind == txnRemove:
 		return g.inserted == nil
 	default:
@@ -250,10 +250,10 @@ func (c *client) recordTxnResponse(opIndex int32, response *core.Response) {
 		if err != nil {
 			panic(fmt.Errorf("the outcome of a write does not decode: %w", err))
 		}
-		a.answers = append(a.answers, txnResponse{outcome, opIndex, response.Status})
+		a.responses = append(a.responses, txnResponse{outcome, opIndex, response.Status})
 		b.entries = append(b.entries, clientLogEntry{number: opIndex, session: c.session, txn: a})
 		if a.plan.Txn.Kind == txnAcquire && a.succeeded() {
-			c.txnState.lease = string(a.answers[0].Effects[0].Value)
+			c.txnState.lease = string(a.responses[0].Effects[0].Value)
 		}
 		return
 	}

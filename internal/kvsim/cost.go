@@ -117,11 +117,11 @@ func (m *ruleTimer) wrapRule(original *rule, now func() time.Duration) *rule {
 		count(begin, now(), now())
 		return err
 	}
-	timed.notes = stateUpdates{}
-	for when, note := range original.notes {
-		timed.notes[when] = func(r *run, o *observation) {
+	timed.updates = stateUpdates{}
+	for when, update := range original.updates {
+		timed.updates[when] = func(r *run, o *observation) {
 			begin := now()
-			note(r, o)
+			update(r, o)
 			count(begin, now(), now())
 		}
 	}

@@ -20,7 +20,7 @@ func TestCosts(t *testing.T) {
 		{name: "free", at: atHeal, check: takes(0, nil)},
 		{name: "idle", at: atOverrun, check: takes(1000, nil)},
 		{name: "broken", at: atSettled, severity: severityMinor, check: takes(7, errors.New("it is broken"))},
-		{name: "noting", at: atHeal, check: takes(10, nil), notes: stateUpdates{atSettled: func(*run, *observation) {
+		{name: "noting", at: atHeal, check: takes(10, nil), updates: stateUpdates{atSettled: func(*run, *observation) {
 			if clock += 100; noted < 2 { // simulate interference in the first round
 				clock += time.Second
 			}

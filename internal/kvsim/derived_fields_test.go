@@ -86,7 +86,7 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 func TestDerivedFieldsAreChecked(t *testing.T) {
 	open, types := map[string]bool{}, map[string]reflect.Type{}
 	look := func(_ *run, o *observation) error {
-		if !o.server.looksInside() {
+		if !o.server.isSampledForSelfCheck() {
 			return nil
 		}
 		m := o.server.machine

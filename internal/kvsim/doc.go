@@ -2,8 +2,8 @@
 // sessions, the faults, and the rules that check each run. A run is a pure function of its scenario
 // and seed.
 //
-// Rule names, JSON fields and some identifiers use older terms, which docs/glossary.md lists: a deed is a transaction,
-// a situation is a coverage probe, an excuse is an exemption from a rule, and a life is an incarnation of a node.
+// Rule names, JSON fields and some identifiers use older terms, which docs/glossary.md lists: a situation is a
+// coverage probe, an excuse is an exemption from a rule, and a life is an incarnation of a node.
 //
 // # Reading order
 //
@@ -43,27 +43,24 @@
 //	observe.go, check.go        detecting when each hook fires; running rules and handling violations
 //	rules_sessions.go           causality, tokens, correct responses, w=
 //	rules_requests.go           exactly one timely response; forwarding
-//	rules_conditions.go         conditional writes and leader leases
-//	rules_deeds.go              atomic visibility of transactions
-//	rules_once.go               idempotency keys, counters, sets and client leases
+//	rules_conditions.go         conditional writes
+//	rules_leader_lease.go       the leader lease under which they are decided
+//	rules_transactions.go       transfers, counters and fencing tokens
 //	rules_listings.go           listings and watches
-//	rules_questions.go          cluster queries; invalid tokens
+//	rules_queries.go            cluster queries; invalid tokens
 //	rules_expiry.go             times to live, wrong clocks, tombstones
 //	rules_durability.go         crashes, write-ahead ordering, full disks and memory
 //	rules_replication.go        dots, applied vectors, state transfers
-//	rules_messages.go           message encoding, purpose and rates
+//	rules_messages.go           receivers, immutability and rates of messages
 //	rules_stops.go              rolling restarts, readiness
 //	rules_backups.go            restores
 //	rules_configuration.go      bootstrap, the configuration log, admin requests
 //	rules_members.go            joins, removals, deaths
 //	rules_owners.go             reshards and handovers
-//	rules_timing.go             prompt responses; timeouts that fire neither early nor late
-//	rules_duties.go             retries and handovers whose absence a fallback would hide
-//	rules_excuses.go            every loss, rejection, unknown outcome and suspicion has a cause
+//	removed_rules.go            the names of former rules, which capsules may still expect
 //	cost.go                     profiling of rules
 //	exemption.go                how a rule requests an exemption
 //	exemption_table.go          the exemptions
-//	exemption_txn.go            the exemptions for transactions
 //	exemption_causes.go         the observed causes that can justify an exemption
 //
 // Checks over a whole sweep:
@@ -84,7 +81,6 @@
 //	lost_writes.go              lost writes and collected tombstones
 //	duplicate_dots.go           writes that share a dot after a false sync
 //	unrecoverable.go            faults beyond the store's guarantees
-//	corruption.go               corrupt and invalid messages
 //	admin_check.go, admin_model.go, admin_search.go
 //	                            linearizability of admin requests
 //

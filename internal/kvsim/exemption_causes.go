@@ -17,7 +17,7 @@ const longestLead = 60 * second
 
 // observeCauses records the causes of exemptions that a server's latest step shows.
 func (r *run) observeCauses(s *server) {
-	if s.adopted != nil && slices.Contains(r.output.Probes, core.ProbeExpired) && s.hearsNobody() {
+	if s.adopted != nil && slices.Contains(r.output.Probes, core.ProbeExpired) && s.hearsFromNoPeer() {
 		r.recordEarlyExpiries(s)
 	}
 	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {

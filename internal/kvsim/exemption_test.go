@@ -30,7 +30,7 @@ func TestExemptionNeedsItsCause(t *testing.T) {
 		{"at 4s for 3s delay 5ms all", stopDisturbed, 0, anywhere, false},
 		{"at 4s for 1ns block n1 -> n2", stopDisturbed, 0, anywhere, false},
 	} {
-		r, _ := stopsOf(t, test.faults)
+		r, _ := runWritesWithFaults(t, test.faults)
 		if got := r.exemptAt(test.exemption, test.since, test.at); got != test.want {
 			t.Errorf("%s, %s since %v: got %t", test.faults, test.exemption.name, test.since, got)
 		}
@@ -40,13 +40,13 @@ func TestExemptionNeedsItsCause(t *testing.T) {
 // TestRunListsItsExemptions checks that a result quotes the fault behind an exemption, and that a run with harmless
 // faults needs none.
 func TestRunListsItsExemptions(t *testing.T) {
-	_, result := stopsOf(t, "at 20s for 1s wipe n1")
+	_, result := runWritesWithFaults(t, "at 20s for 1s wipe n1")
 	if !slices.ContainsFunc(result.Excused, func(line string) bool {
 		return strings.HasPrefix(line, "lost-for-good, first at ") && strings.HasSuffix(line, `justified by "at 20s for 1s wipe n1"`)
 	}) || result.Tally.At("excuse lost-for-good: wipe", 0) != 1 {
 		t.Errorf("with a lost disk: %q", result.Excused)
 	}
-	if _, result = stopsOf(t, "at 4s for 6s isolate n1"); len(result.Excused) > 0 {
+	if _, result = runWritesWithFaults(t, "at 4s for 6s isolate n1"); len(result.Excused) > 0 {
 		t.Errorf("with a partition: %q", result.Excused)
 	}
 }

@@ -59,7 +59,7 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 // hooksOfStep returns the hooks from atStep to atProbe that fire for the latest step.
 func (s *server) hooksOfStep() hook {
 	out := &s.run.output
-	return atStep | atSample.onlyIf(s.looksInside()) | atUnready.onlyIf(s.adopted == nil || s.times.ready == 0) |
+	return atStep | atSample.onlyIf(s.isSampledForSelfCheck()) | atUnready.onlyIf(s.adopted == nil || s.times.ready == 0) |
 		atBusy.onlyIf(len(s.waits.open)+len(s.shell.listings) > 0) | hooksOfReceivedMessage(s.run.received) |
 		atRecord.onlyIf(len(out.Records) > 0) | atReplies.onlyIf(len(out.Replies) > 0) | atProbe.onlyIf(len(out.Probes) > 0)
 }

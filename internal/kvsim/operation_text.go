@@ -67,7 +67,7 @@ func (r capsuleRequest) Text() (ask, flags string) {
 	case wire.OpList:
 		ask = [...]string{fmt.Sprintf("list %s %d", key, r.Count), "read " + key, "watch" + wordIf(r.Named, "-keys") + " " + key}[r.Kind]
 	default:
-		ask = "ask " + queryNames[r.Op] + wordIf(namesShard(r.Op), fmt.Sprintf(" %d", r.Shard))
+		ask = "ask " + queryNames[r.Op] + wordIf(isShardQuery(r.Op), fmt.Sprintf(" %d", r.Shard))
 	}
 	words := []string{
 		wordIf(r.Fresh, "fresh"), wordIf(r.Waits, "waiting"), wordIf(r.Both, "both"), tokenModeNames[r.Sends],
@@ -257,7 +257,7 @@ func (r *capsuleRequest) parseClusterQuery(words []string) (rest []string, err e
 	if at < 0 {
 		return nil, fmt.Errorf("unknown query %q (known: view, shards, shard, members, count, progress)", words[0])
 	}
-	if r.Op = core.Op(at); namesShard(r.Op) {
+	if r.Op = core.Op(at); isShardQuery(r.Op) {
 		return r.parseShardID(words[1:], "missing shard id; example: ask "+words[0]+" 2")
 	}
 	return words[1:], nil

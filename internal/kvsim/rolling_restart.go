@@ -10,7 +10,7 @@ import (
 
 // In a rolling restart, an operator restarts one node at a time and waits for each to become ready. A run is called
 // orderly as long as no other fault makes a node or its data unavailable. While a run is orderly, the rules in
-// rules_stops.go allow no request to fail.
+// rules_stops.go allow no plain request to fail.
 
 // rollingRestart tracks the graceful shutdowns of a run.
 type rollingRestart struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -13,25 +14,25 @@ import (
 )
 
 // rule is a property that must hold in every run. To add one, define it in the rules_*.go file of its group, and add
-// a breach (a deliberate violation) to that file's test to show that the rule can fail.
+// an injector, which violates it deliberately, to that file's test to show that the rule can fail.
 type rule struct {
-	name     string // must never change, since capsules refer to it
-	spec     int    // section of SPEC.md that gives the guarantee
-	says     string // the property, as printed by "simulate rules"
-	scenario string // scenario that targets the rule and runs its breaches; "" for standard
+	name        string // must never change, since capsules refer to it
+	spec        int    // section of SPEC.md that gives the guarantee
+	description string // the property, as printed by "simulate rules"
+	scenario    string // scenario that targets the rule and runs its injectors; "" for standard
 
 	at    hook // the hooks at which check is called
 	check func(r *run, o *observation) error
-	// notes update the rule's state, which is a type of its own held by runState or processState. At each hook, all
-	// notes run before any check, even if the rule is no longer checked.
-	notes stateUpdates
+	// updates maintain the rule's state, which is a type of its own held by runState or processState. At each hook, all
+	// updates run before any check, even if the rule is no longer checked.
+	updates stateUpdates
 
 	only            func(s *Scenario) bool // selects the scenarios to which the rule applies; nil for all
 	severity        severity
 	needsHonestDisk bool // not checked after a crash loses records reported as durable
-	atRest          bool // a liveness rule that is not checked if a configuration change cannot complete; see isConfigChangeStuck
+	isLiveness      bool // not checked if a configuration change cannot complete; see isConfigChangeStuck
 
-	promise ruleGroup // set by define
+	group ruleGroup // set by define
 }
 
 // stateUpdates maps hooks to the functions that update a rule's state.
@@ -47,7 +48,7 @@ const (
 	severityMinor                        // the run continues; reported only if nothing worse follows
 )
 
-// ruleGroup is the name of a group of rules, and of their file.
+// ruleGroup names the rules of one file. A name of the form "group/part" is displayed as part of that group.
 type ruleGroup string
 
 // hook is a point in a run at which rules are checked. Each hook is one bit, so a value can hold a set of hooks. The
@@ -57,7 +58,7 @@ type hook uint64
 
 const (
 	atStep          hook = 1 << iota // a machine has taken a step; the hooks up to atSendTransfer select kinds of step
-	atSample                         // sampled for an internal consistency check (looksInside)
+	atSample                         // sampled for an internal consistency check (isSampledForSelfCheck)
 	atUnready                        // outside a cluster, or before the process was first ready
 	atBusy                           // while requests are waiting or pages are being assembled
 	atReceiveWork                    // received a message other than a heartbeat or Raft message
@@ -167,15 +168,35 @@ func repliesWith[B wire.Body](r *run, matches func(B) bool) bool {
 	return false
 }
 
-// rules holds all rules in order of initialization, and does not change afterwards. A run that violates several rules
-// reports the first, and capsules record its name. Go delays a rule that uses a variable from a file whose name sorts
-// later, so moving such a variable can change the order.
+// rules holds all rules in the order in which they are checked, and does not change after initialization. A run that
+// violates several rules reports the first, and capsules record its name, so the order of existing rules must not
+// change. The rules of one group are in order of initialization. That is their order in the file, except that Go delays
+// a rule which uses a variable from a file whose name sorts later.
 var rules []*rule
 
-// define registers a rule in group p.
-func (p ruleGroup) define(r rule) *rule {
-	r.promise = p
-	rules = append(rules, &r)
+// groupOrder lists all groups in the order in which their rules are checked.
+var groupOrder = []ruleGroup{
+	backupsRules, conditionsRules, leaderLeaseRules, configurationRules, transactionsRules, durabilityRules, expiryRules,
+	listingsRules, membersRules, messagesRules, ownersRules, queriesRules, replicationRules, requestsRules, sessionsRules,
+	stopsRules,
+}
+
+// lastRules names the rules that are checked after all groups, as existing capsules expect.
+var lastRules = []string{"token.of_nobody_has_no_effect", "administration", "linearizability", "audit.key_counts_are_right"}
+
+// rank returns the key by which rules is sorted.
+func (r *rule) rank() int {
+	if at := slices.Index(lastRules, r.name); at >= 0 {
+		return len(groupOrder) + at
+	}
+	return slices.Index(groupOrder, r.group)
+}
+
+// define registers a rule in group g, after the rules of the same rank.
+func (g ruleGroup) define(r rule) *rule {
+	r.group = g
+	at := sort.Search(len(rules), func(i int) bool { return rules[i].rank() > r.rank() })
+	rules = slices.Insert(rules, at, &r)
 	return &r
 }
 
@@ -193,7 +214,8 @@ type Rule struct {
 // Rules describes all rules, sorted by group.
 func Rules() (all []Rule) {
 	for _, r := range rules {
-		all = append(all, Rule{r.name, string(r.promise), r.spec, r.says, cmp.Or(r.scenario, "standard"), r.severity == severityMinor, r.needsHonestDisk})
+		group, _, _ := strings.Cut(string(r.group), "/")
+		all = append(all, Rule{r.name, group, r.spec, r.description, cmp.Or(r.scenario, "standard"), r.severity == severityMinor, r.needsHonestDisk})
 	}
 	all = append(all, oracleRules()...)
 	slices.SortStableFunc(all, func(a, b Rule) int { return strings.Compare(a.Promise, b.Promise) })

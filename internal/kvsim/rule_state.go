@@ -24,11 +24,11 @@ func processState[T any](s *server) *T { return stateOf[T](&s.memory) }
 // hotRuleState holds the per-process state of rules that run on most steps. Fields avoid the linear search of
 // processState, which must not be used with these types.
 type hotRuleState struct {
-	logBefore     logBefore
-	heardTime     bool // a peer has sent its clock
-	comeback      comeback
-	presentVoters presentVoters
-	mail          mail
+	previousLogStatus previousLogStatus
+	receivedPeerClock bool // a peer has sent its clock
+	catchUp           catchUp
+	verifiedVoters    verifiedVoters
+	sentMessageCounts sentMessageCounts
 }
 
 // setMapEntry sets a map element, allocating the map if it is nil.

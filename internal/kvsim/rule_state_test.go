@@ -30,7 +30,7 @@ func TestHotStateIsNotDuplicated(t *testing.T) {
 // freshly built ones.
 func TestFaultReportsStayCurrent(t *testing.T) {
 	var kept []netsim.FaultReport
-	follows := &rule{notes: stateUpdates{atProbe: func(r *run, _ *observation) {
+	follows := &rule{updates: stateUpdates{atProbe: func(r *run, _ *observation) {
 		before := kept
 		if kept = r.world.UpdateFaults(kept); !reflect.DeepEqual(kept, r.world.Faults()) || before != nil && &before[0] != &kept[0] {
 			t.Fatalf("at %s the reports are not current, or are made anew", formatSeconds(r.world.Now()))

@@ -11,27 +11,27 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Backups: a restore brings every saved key into the store, unless a newer write is there.
+// backupsRules check that a restore imports every key of a backup, unless the cluster has a newer write of that key.
 const backupsRules ruleGroup = "backups"
 
 var _ = backupsRules.define(rule{
 	name: "restore.starts_whole", spec: 27, scenario: "restoring", at: atBoot,
-	says: "No node starts from a restore that was cut short.",
+	description: "A node refuses to start from an incomplete restore.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		steps := r.restoredRecords(s.index)
 		if len(steps) == 0 || s.position != core.Position(len(steps)) {
-			return nil // it has nothing to import, or has started before
+			return nil // the node has nothing to import, or this is not its first start
 		}
 		var records []core.Record
 		for _, step := range steps {
 			records = append(records, step...)
 		}
-		draw := r.seed.Stream("cut short", uint64(s.index))
-		left := 1 + int(draw.Below(uint64(len(records)-1)))
-		if _, err := core.New(s.settings, records[:left], 1); !errors.Is(err, core.ErrRecords) {
-			return fmt.Errorf("%s has %d of %s of a restore, which was cut short there, and does not say so",
-				r.names[s.index], left, words.Counted(len(records), "record"))
+		random := r.seed.Stream("cut short", uint64(s.index))
+		kept := 1 + int(random.Below(uint64(len(records)-1)))
+		if _, err := core.New(s.settings, records[:kept], 1); !errors.Is(err, core.ErrRecords) {
+			return fmt.Errorf("%s does not reject an incomplete restore that has only %d of %s",
+				r.names[s.index], kept, words.Counted(len(records), "record"))
 		}
 		return nil
 	},
@@ -39,16 +39,16 @@ var _ = backupsRules.define(rule{
 
 var _ = backupsRules.define(rule{
 	name: "import.is_the_original", spec: 27, scenario: "restoring", at: atImport,
-	says: "An imported write has the value, the time and the time to live that were saved.",
+	description: "An imported write keeps the value, timestamp and time to live that it has in the backup.",
 	check: func(r *run, o *observation) error {
 		plan := &r.plan[o.accepted.Request-1]
 		v := o.server.machine.Lookup(plan.Key)
 		if v == nil || v.Dot != o.accepted.Dot {
-			return nil // something newer came in the same step
+			return nil // a newer write replaced it in the same step
 		}
-		expired := v.TTL != 0 && v.Deleted // which may be at once
+		expired := v.TTL != 0 && v.Deleted // an imported value may expire immediately
 		if v.Clock() != plan.Time || v.TTL != plan.TTL || string(v.Value) != plan.Value && !expired {
-			return fmt.Errorf("%s writes %s = %s of %s for %d s, and %s says %s of %s for %d s", r.names[o.server.index],
+			return fmt.Errorf("%s imported %s = %s with timestamp %s and a TTL of %d s, but %s has the value %s, timestamp %s and a TTL of %d s", r.names[o.server.index],
 				v.Key, v.Value, v.Clock(), v.TTL, plan.name(), plan.Value, plan.Time, plan.TTL)
 		}
 		return nil
@@ -57,7 +57,8 @@ var _ = backupsRules.define(rule{
 
 var _ = backupsRules.define(rule{
 	name: "import.beats_nothing_newer", spec: 27, scenario: "restoring", at: atImport, needsHonestDisk: true,
-	says: "An owner imports nothing over a version that is as new. So it makes no import twice.",
+	description: "An owner does not import a key if it has a version that is at least as new, so it never repeats an " +
+		"import.",
 	check: func(r *run, o *observation) error {
 		plan, dot := &r.plan[o.accepted.Request-1], o.accepted.Dot
 		for _, other := range r.oracle.byKey[r.keyIndex(plan.Key)] {
@@ -69,7 +70,7 @@ var _ = backupsRules.define(rule{
 				continue
 			}
 			if other.Replica == dot.Replica || o.server.have.At(w.slot).Covers(other) {
-				return fmt.Errorf("%s writes %s, %s of %s, though it has %s, which is of %s",
+				return fmt.Errorf("%s imported %s from %s with timestamp %s, although it has the write %s with timestamp %s",
 					r.names[o.server.index], plan.Key, plan.name(), plan.Time, other, w.order.clock)
 			}
 		}
@@ -78,26 +79,26 @@ var _ = backupsRules.define(rule{
 })
 
 var _ = backupsRules.define(rule{
-	name: "restore.ends", spec: 27, scenario: "restoring", at: atSettled, atRest: true,
-	says: "No member of a settled store has anything left to import.",
+	name: "restore.ends", spec: 27, scenario: "restoring", at: atSettled, isLiveness: true,
+	description: "No member of a settled cluster has keys left to import.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
 			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.hasAbandonedShard() && !r.mayHaveIgnoredForward(r.world.Now()-r.recoveryPeriod()) {
-				return fmt.Errorf("%s has restored %d of %s", r.names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
+				return fmt.Errorf("%s has imported only %d of %s", r.names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
 			}
 		}
 		return nil
 	},
 })
 
-// interruptedRestores are the servers that lost their disks with imports left.
+// interruptedRestores holds the servers that lost their disks before they had finished importing.
 type interruptedRestores struct{ servers netsim.NodeSet }
 
 var _ = backupsRules.define(rule{
 	name: "restore.brings_everything", spec: 27, scenario: "restoring", at: atSettled,
-	says: "All owners have each restored key, in the saved version or a later one. Imports that went with a lost " +
-		"disk are not demanded.",
-	notes: stateUpdates{atBootstrap: func(r *run, _ *observation) { // what was imported into an earlier store is gone with it
+	description: "All owners have each restored key, in the version of the backup or a later one. Imports that were " +
+		"lost with a disk are not required.",
+	updates: stateUpdates{atBootstrap: func(r *run, _ *observation) { // imports into an earlier cluster were lost with that cluster
 		for i := range r.servers {
 			if from, to := r.importRange(i); from < to && r.impact.wipes > 0 && r.exemptAt(lostForGood, 0, netsim.Nodes(netsim.NodeID(i))) {
 				runState[interruptedRestores](r).servers |= netsim.Nodes(netsim.NodeID(i))
@@ -112,7 +113,7 @@ var _ = backupsRules.define(rule{
 		for i := range r.servers {
 			if from, to := r.importRange(i); from < to && r.hasRestored(i) {
 				for number := from; number < to; number++ {
-					if err := r.isThere(&r.plan[number]); err != nil && !r.isKeyStuck(r.plan[number].Key) {
+					if err := r.checkImportIsPresent(&r.plan[number]); err != nil && !r.isKeyStuck(r.plan[number].Key) {
 						return err
 					}
 				}
@@ -122,16 +123,16 @@ var _ = backupsRules.define(rule{
 	},
 })
 
-// hasRestored tells whether a server has done all its imports, whatever became of it since.
+// hasRestored reports whether a server has finished all of its imports, regardless of what happened to it later.
 func (r *run) hasRestored(server int) bool {
 	return !runState[interruptedRestores](r).servers.Has(netsim.NodeID(server)) && r.servers[server].machine.Configuration() != nil && r.servers[server].machine.Stats().ToRestore == 0
 }
 
-// isThere judges what became of an import.
-func (r *run) isThere(o *Operation) error {
+// checkImportIsPresent returns an error if an owner has neither the imported version of a key nor a newer one.
+func (r *run) checkImportIsPresent(o *Operation) error {
 	for _, dot := range r.oracle.byKey[r.keyIndex(o.Key)] {
 		if r.oracle.isWriteLost(dot) {
-			return nil // it may have been what was newer
+			return nil // the lost write may have superseded the import
 		}
 	}
 	for i, s := range r.servers {
@@ -143,15 +144,15 @@ func (r *run) isThere(o *Operation) error {
 			continue
 		}
 		if v == nil || v.Clock() < o.Time {
-			return fmt.Errorf("%s was restored as %s, a write of %s, and %s has %s", o.Key, o.name(), o.Time, r.names[i], versionInWords(v))
+			return fmt.Errorf("%s was imported by %s with timestamp %s, but %s has %s", o.Key, o.name(), o.Time, r.names[i], describeVersionAndTime(v))
 		}
 	}
 	return nil
 }
 
-func versionInWords(v *store.Version) string {
+func describeVersionAndTime(v *store.Version) string {
 	if v == nil {
 		return "nothing"
 	}
-	return fmt.Sprintf("%s of %s", v.Dot, v.Clock())
+	return fmt.Sprintf("%s with timestamp %s", v.Dot, v.Clock())
 }

@@ -9,32 +9,32 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-var _ = breaks("restore.starts_whole", func(r *run, o *observation) func() {
+var _ = injectDuringRun("restore.starts_whole", func(r *run, o *observation) func() {
 	if len(r.restoredRecords(o.server.index)) == 0 {
 		return nil
 	}
-	return replace(&o.server.settings.Address, "") // the complaint is another one
+	return replace(&o.server.settings.Address, "") // core.New then fails with a different error
 })
 
-var _ = breaks("import.is_the_original", func(r *run, o *observation) func() {
-	if plan := imported(r, o); plan != nil {
+var _ = injectDuringRun("import.is_the_original", func(r *run, o *observation) func() {
+	if plan := currentImport(r, o); plan != nil {
 		return replace(&plan.Value, "other")
 	}
 	return nil
 }, func(r *run, o *observation) func() {
-	if plan := imported(r, o); plan != nil {
+	if plan := currentImport(r, o); plan != nil {
 		return replace(&plan.Time, plan.Time+1)
 	}
 	return nil
 }, func(r *run, o *observation) func() {
-	if plan := imported(r, o); plan != nil {
+	if plan := currentImport(r, o); plan != nil {
 		return replace(&plan.TTL, plan.TTL+1)
 	}
 	return nil
 })
 
-// imported is the import that a step has written, nil if the key has something else by now.
-func imported(r *run, o *observation) *Operation {
+// currentImport returns the import that the step has written, or nil if the key has since been overwritten or deleted.
+func currentImport(r *run, o *observation) *Operation {
 	plan := &r.plan[o.accepted.Request-1]
 	if v := o.server.machine.Lookup(plan.Key); v == nil || v.Dot != o.accepted.Dot || v.Deleted {
 		return nil
@@ -42,7 +42,7 @@ func imported(r *run, o *observation) *Operation {
 	return plan
 }
 
-var _ = breaks("import.beats_nothing_newer", func(r *run, o *observation) func() {
+var _ = injectDuringRun("import.beats_nothing_newer", func(r *run, o *observation) func() {
 	plan := &r.plan[o.accepted.Request-1]
 	if !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(plan.Key)], func(dot causal.Dot) bool {
 		return dot.Replica == o.accepted.Dot.Replica && !r.oracle.isWriteLost(dot)
@@ -52,10 +52,10 @@ var _ = breaks("import.beats_nothing_newer", func(r *run, o *observation) func()
 	return replace(&plan.Time, 1)
 })
 
-var _ = wrecks("restore.ends", restoresStill)
+var _ = injectAfterRun("restore.ends", leaveImportPending)
 
-// restoresStill has a member that is not done with its backup.
-func restoresStill(t *testing.T, r *run) {
+// leaveImportPending replaces a member with one that has not finished importing its backup.
+func leaveImportPending(t *testing.T, r *run) {
 	config := core.Config{Address: r.names[0], View: r.names[:1], ShardCount: 1}
 	saved := core.Saved{Key: r.keys[0], Deleted: true, Time: 1}
 	machine, err := core.New(config, append([]core.Record{core.ImportRecord(1, &saved)}, core.ImportsEnd(1)...), 1)
@@ -68,15 +68,15 @@ func restoresStill(t *testing.T, r *run) {
 	r.oracle.newest, r.servers[0].machine = &newest, machine
 }
 
-var _ = wrecks("restore.brings_everything", restoredLater)
+var _ = injectAfterRun("restore.brings_everything", postdateImport)
 
-// restoredLater has a backup that is newer than all that there is.
-func restoredLater(t *testing.T, r *run) {
+// postdateImport makes an import newer than every version in the cluster.
+func postdateImport(t *testing.T, r *run) {
 	for i := range r.servers {
 		if from, to := r.importRange(i); from < to && r.hasRestored(i) {
 			r.plan[from].Time = 1 << 62
 			return
 		}
 	}
-	t.Fatal("nobody has restored anything")
+	t.Fatal("no server has restored a backup")
 }

@@ -9,28 +9,28 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-var _ = breaks("form.one_founding", func(r *run, o *observation) func() {
+var _ = injectDuringRun("form.one_founding", func(r *run, o *observation) func() {
 	if o.server.adopted == nil {
 		return nil
 	}
 	return replace(&r.oracle.cluster, r.oracle.cluster+1)
 })
 
-var _ = wrecks("settled.all_formed", func(t *testing.T, r *run) {
-	newborn, err := core.New(core.Config{Address: "n1", View: r.names[:6], ShardCount: 2}, nil, 0)
+var _ = injectAfterRun("settled.all_formed", func(t *testing.T, r *run) {
+	empty, err := core.New(core.Config{Address: "n1", View: r.names[:6], ShardCount: 2}, nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.servers[0].machine = newborn
+	r.servers[0].machine = empty
 })
 
-var _ = wrecks("settled.configurations_agree", func(_ *testing.T, r *run) {
+var _ = injectAfterRun("settled.configurations_agree", func(_ *testing.T, r *run) {
 	newer := *r.oracle.newest
 	newer.Index, newer.Epoch = newer.Index+1, newer.Epoch+1
 	r.oracle.newest = &newer
 })
 
-var _ = breaks("replica.has_one_life", func(r *run, o *observation) func() {
+var _ = injectDuringRun("replica.has_one_life", func(r *run, o *observation) func() {
 	if o.server.adopted != r.oracle.newest {
 		return nil
 	}
@@ -38,44 +38,44 @@ var _ = breaks("replica.has_one_life", func(r *run, o *observation) func() {
 	return replace(&a.Life, a.Life+1)
 })
 
-var _ = breaks("configuration.is_the_same_everywhere", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("configuration.is_the_same_everywhere", func(_ *run, o *observation) func() {
 	return replace(&o.server.adopted.Members[0].LastRequest, 1<<40)
-}, func(_ *run, o *observation) func() { // other owners in the same epoch
+}, func(_ *run, o *observation) func() { // different members in the same epoch
 	c := o.server.adopted
-	return all(replace(&c.Index, c.Index+1<<40), replace(&c.Epoch, 1), replace(&c.Members[0].Address, "another"))
+	return undoAll(replace(&c.Index, c.Index+1<<40), replace(&c.Epoch, 1), replace(&c.Members[0].Address, "another"))
 })
 
-var _ = breaks("entry.counts_once", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("entry.counts_once", func(_ *run, o *observation) func() {
 	if o.before == o.after {
 		return nil
 	}
 	return replace[view.Entry](&o.entry, view.Unseat{Life: 1})
 })
 
-var _ = breaks("log.is_shortened", func(_ *run, o *observation) func() {
-	before := &o.server.hot.logBefore
+var _ = injectDuringRun("log.is_shortened", func(_ *run, o *observation) func() {
+	before := &o.server.hot.previousLogStatus
 	if o.server.adopted == nil || o.server.input.Full || !before.open {
 		return nil
 	}
 	return replace(&before.applied, before.snapshot+1<<20)
 })
 
-var _ = wrecks("administration", func(_ *testing.T, r *run) {
+var _ = injectAfterRun("administration", func(_ *testing.T, r *run) {
 	last := *r.oracle.newest
 	last.Shards = append(slices.Clone(last.Shards), make([]view.Shard, 3)...)
 	r.oracle.newest = &last
 })
 
-var _ = breaks("change.is_known_to_all", nobodyKnows)
+var _ = injectDuringRun("change.is_known_to_all", reportUnknownReshard)
 
-// nobodyKnows has a reshard be over of which nobody has heard.
-func nobodyKnows(r *run, o *observation) func() {
+// reportUnknownReshard makes a response report the completion of a reshard that no member knows of.
+func reportUnknownReshard(r *run, o *observation) func() {
 	if r.plan[o.number].Op != wire.OpReshard || o.response.Status != wire.StatusAnswered || o.response.Outcome.Result != view.Done {
 		return nil
 	}
 	return replace(&o.response.Outcome.Index, 1<<40)
 }
 
-var _ = breaks("audit.views_are_complete", ofAudit(wire.OpView, func(_ *run, o *observation) func() {
+var _ = injectDuringRun("audit.views_are_complete", corruptAuditResponse(wire.OpView, func(_ *run, o *observation) func() {
 	return replace(&o.response.Members, o.response.Members[1:])
 }))

@@ -16,12 +16,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Durability: a crash takes nothing back that a client or a node has seen.
+// durabilityRules check that a crash loses no state that a client or another node has seen.
 const durabilityRules ruleGroup = "durability"
 
 var _ = durabilityRules.define(rule{
 	name: "settled.nothing_lost", spec: 24, at: atSettled, needsHonestDisk: true,
-	says: "Every acknowledged write is there in the end, or a later write of its key.",
+	description: "The final state has every acknowledged write, or a later write of the same key.",
 	check: func(r *run, _ *observation) error {
 		final := slices.DeleteFunc(r.finalContents(), func(f checker.Final) bool { return r.isKeyUnchecked(f.Key) })
 		r.completeHistory()
@@ -35,32 +35,32 @@ var _ = durabilityRules.define(rule{
 		if losses.Status == checker.Violated {
 			return errorFromExplanation(func(w io.Writer) error { return losses.Explain(w, history) })
 		}
-		return nil // undecided: the verdict on causal consistency says why
+		return nil // if the result is undecided, the check of causal consistency explains why
 	},
 })
 
 var _ = durabilityRules.define(rule{
 	name: "crash.keeps_what_was_shown", spec: 3, at: atRestored, needsHonestDisk: true,
-	says: "A restarted node has all state that other nodes have seen of it.",
+	description: "A restarted node has all state that it had revealed to other nodes.",
 	check: func(r *run, o *observation) error {
 		s, g := o.server, &r.oracle
 		if g.newest != nil && g.newest.HasEnded(s.life) {
-			return nil // the store has given up what it held
+			return nil // the cluster has ended this incarnation and no longer relies on its data
 		}
 		c, have := s.machine.Configuration(), s.machine.Applied()
 		if err := checkRetained(s.machine, g.shown[s.index], have); err != nil {
-			return fmt.Errorf("after its crash %s covers %s, but it had shown that it covers %s: %w", r.names[s.index], formatCoverage(have), formatCoverage(g.shown[s.index]), err)
+			return fmt.Errorf("after a crash, the applied vector of %s is %s, but it had revealed %s: %w", r.names[s.index], formatCoverage(have), formatCoverage(g.shown[s.index]), err)
 		}
 		for id := range g.replicas {
 			of, own := &g.replicas[id], causal.ReplicaID(id)
 			if of.life != s.machine.Incarnation() || of.shown == 0 || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
-				continue // another's, or it has retired
+				continue // the replica id belongs to another incarnation, has revealed no writes, or has retired
 			}
 			if c == nil || c.Assignment(own) == nil {
-				return fmt.Errorf("after its crash %s knows nothing of replica id %d, under which it wrote", r.names[s.index], id)
+				return fmt.Errorf("after a crash, %s does not know replica id %d, under which it had written", r.names[s.index], id)
 			}
 			if has, held := minAppliedSeq(have, c.Assignment(own)); held && has < of.shown {
-				return fmt.Errorf("after its crash %s has %s of its own replica id %d, but it had shown %d", r.names[s.index], words.Counted(int(has), "write"), id, of.shown)
+				return fmt.Errorf("after a crash, %s has %s of its own replica id %d, but it had revealed %d", r.names[s.index], words.Counted(int(has), "write"), id, of.shown)
 			}
 		}
 		return nil
@@ -69,20 +69,20 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "crash.keeps_what_was_answered", spec: 2, at: atRestored, needsHonestDisk: true,
-	says: "A restarted node has every version that it has answered with.",
+	description: "A restarted node has every version that it has returned to a client.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		for _, dot := range r.oracle.answers[s.index] {
 			w := r.oracle.lookupWrite(dot)
 			if w == nil || s.machine.Applied().At(w.slot) == nil && !isSlotAssigned(s.machine, w.slot) {
-				continue // said elsewhere; or it is in charge of other slots now
+				continue // another rule reports an unknown write, and the node may no longer own the slot
 			}
-			dropped := slices.ContainsFunc(r.output.Collected, func(c core.Collected) bool { // in this very step: see collects
+			dropped := slices.ContainsFunc(r.output.Collected, func(c core.Collected) bool { // the oracle records this step's collected tombstones later
 				gone := r.oracle.lookupWrite(c.Dot)
 				return gone != nil && gone.key == w.key && gone.order.compare(w.order) >= 0
 			})
 			if !dropped && !r.hasWriteOrNewer(s, w) {
-				return fmt.Errorf("after its crash %s does not have %s, a write of %s that it had answered with", r.names[s.index], dot, w.key)
+				return fmt.Errorf("after a crash, %s lacks %s, a write of %s that it had returned to a client", r.names[s.index], dot, w.key)
 			}
 		}
 		return nil
@@ -91,8 +91,8 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "order.answer_waits_for_what_it_tells", spec: 3, at: atReply,
-	says: "An answer waits until its version and its configuration are durable. The records of the step show that, " +
-		"without a crash.",
+	description: "A response waits until its version and its configuration are durable. This is checked on the " +
+		"records of each step, so it needs no crash.",
 	check: func(r *run, o *observation) error {
 		s, response := o.server, o.response
 		plan := &r.plan[o.number]
@@ -100,10 +100,10 @@ var _ = durabilityRules.define(rule{
 			return err
 		}
 		if own := !r.opStates[o.number].forwarded; own && plan.Op == wire.OpKeyCount && response.Status == wire.StatusAnswered {
-			return s.checkWaitsForEarlierRecords(response.After, "the number of its keys")
+			return s.checkWaitsForEarlierRecords(response.After, "its key count")
 		}
 		own := r.oracle.replica(response.Dot.Replica)
-		confirmed := (plan.Copies != core.CopiesOne || plan.Op == wire.OpChange) && own != nil && own.life != s.life // its owner answered long ago
+		confirmed := (plan.Copies != core.CopiesOne || plan.Op == wire.OpChange) && own != nil && own.life != s.life // the owner responded in an earlier step
 		if response.Dot == (causal.Dot{}) || r.isRelayingReplyAbout(response.Dot) || r.opStates[o.number].tombstoneDropped || confirmed {
 			return nil
 		}
@@ -113,11 +113,11 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "order.message_waits_for_what_it_tells", spec: 3, scenario: "membership", at: atSend,
-	says: "A message waits until all that it reveals of its sender is durable.",
+	description: "A message waits until all state that it reveals about its sender is durable.",
 	check: func(r *run, o *observation) error {
 		for i := range r.output.Sends {
 			send := &r.output.Sends[i]
-			if i > 0 && tellsTheSame(&r.output.Sends[i-1], send) {
+			if i > 0 && differOnlyInReceiver(&r.output.Sends[i-1], send) {
 				continue
 			}
 			if err := o.server.checkMessageWaitsForSync(r, send.After, send.Message); err != nil {
@@ -128,21 +128,23 @@ var _ = durabilityRules.define(rule{
 	},
 })
 
-// tellsTheSame tells whether two messages differ in their receivers only. To whom an answer goes matters.
-func tellsTheSame(a, b *core.Send) bool {
+// differOnlyInReceiver reports whether two messages are equal except for their receivers. It returns false for replies,
+// whose check depends on the receiver.
+func differOnlyInReceiver(a, b *core.Send) bool {
 	redirected := *a.Message
 	redirected.To = b.Message.To
-	_, answer := b.Message.Body.(*wire.Reply)
-	return redirected == *b.Message && a.After == b.After && !answer
+	_, isReply := b.Message.Body.(*wire.Reply)
+	return redirected == *b.Message && a.After == b.After && !isReply
 }
 
 var _ = durabilityRules.define(rule{
 	name: "order.part_waits_for_what_it_tells", spec: 3, scenario: "listing", at: atPart,
-	says: "A part of a listing waits until its keys, and the deletions that it leaves out, are durable.",
+	description: "A part of a listing waits until its keys, and the deletions of the keys that it omits, are " +
+		"durable.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if _, passed := receivedBody[*wire.Reply](r); passed {
-			return nil // by another node, on whose disk all of it was
+		if _, relayed := receivedBody[*wire.Reply](r); relayed {
+			return nil // the part is relayed from another node, where it was already durable
 		}
 		if err := s.checkWaitsForConfiguration(o.response.After, 0); err != nil {
 			return err
@@ -153,19 +155,20 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "disk.full_writes_nothing", spec: 3, at: atRecord,
-	says: "A node with a full disk records nothing but reservations of numbers for its forwards: one in a step, unless " +
-		"the step uses that up.",
+	description: "A node with a full disk writes no records except reservations of counters for forwarded requests. " +
+		"A step writes one reservation, and more only if it uses that up.",
 	check: func(r *run, o *observation) error {
-		if !o.server.input.Full || r.onlyReserves(o.server) {
+		if !o.server.input.Full || r.writesOnlyReservations(o.server) {
 			return nil
 		}
-		return fmt.Errorf("%s was told that its disk is full and puts %s on record, the first with key %q", r.names[o.server.index],
+		return fmt.Errorf("%s has a full disk but wrote %s, the first with key %q", r.names[o.server.index],
 			words.Counted(len(r.output.Records), "record"), r.output.Records[0].Key)
 	},
 })
 
-// onlyReserves tells whether all records of a step of a read-only server are reservations that its forwards need.
-func (r *run) onlyReserves(s *server) bool {
+// writesOnlyReservations reports whether all records of a read-only server's step are counter reservations that its
+// forwarded requests need.
+func (r *run) writesOnlyReservations(s *server) bool {
 	records, writes := r.output.Records, 0
 	for _, f := range sentBodies[*wire.Forward](r) {
 		if f.Op.Writes() {
@@ -178,10 +181,11 @@ func (r *run) onlyReserves(s *server) bool {
 
 var _ = durabilityRules.define(rule{
 	name: "disk.is_blamed_rightly", spec: 8, at: atProbe, needsHonestDisk: true,
-	says: "A node gives up its data for a disk that lost durable records only if that disk has lied.",
+	description: "A node discards its data because of lost durable records only if its disk has falsely reported a " +
+		"sync.",
 	check: func(r *run, o *observation) error {
 		if slices.Contains(r.output.Probes, core.ProbeRollback) {
-			return fmt.Errorf("%s says that its disk has lost what was durable, and gives up all that it holds; its disk has kept everything",
+			return fmt.Errorf("%s discarded its data because its disk supposedly lost durable records, but the disk has lost nothing",
 				r.names[o.server.index])
 		}
 		return nil
@@ -190,28 +194,28 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "memory.short_makes_no_values", spec: 3, at: atNewWrite | atImport,
-	says: "A node that is short of memory writes no value for a client.",
+	description: "A node that is low on memory writes no value for a client.",
 	check: func(r *run, o *observation) error {
 		if o.server.input.Memory == core.MemoryFree || r.plan[o.accepted.Request-1].Op != wire.OpPut {
 			return nil
 		}
-		return fmt.Errorf("%s was told that its memory is short and writes a value of %s", r.names[o.server.index], o.newWrite.key)
+		return fmt.Errorf("%s is low on memory but wrote a value of %s", r.names[o.server.index], o.newWrite.key)
 	},
 })
 
 var _ = durabilityRules.define(rule{
 	name: "memory.full_takes_no_values", spec: 3, at: atRecord,
-	says: "A node whose memory is full takes no value from other nodes either.",
+	description: "A node whose memory is full also stores no value that it receives from other nodes.",
 	check: func(r *run, o *observation) error {
 		if o.server.input.Memory != core.MemoryFull || r.received == nil {
 			return nil
 		}
-		var came []store.Version
+		var received []store.Version
 		switch b := r.received.Body.(type) {
 		case *wire.Batch:
-			came = b.Writes
+			received = b.Writes
 		case *wire.State:
-			came = b.Versions
+			received = b.Versions
 		default:
 		}
 		for _, record := range r.output.Records {
@@ -220,43 +224,43 @@ var _ = durabilityRules.define(rule{
 			}
 			reader := codec.NewReader(record.Value)
 			v := store.ReadVersion(&reader)
-			if !v.Deleted && slices.ContainsFunc(came, func(other store.Version) bool { return other.Dot == v.Dot }) {
-				return fmt.Errorf("%s was told that its memory is full, and takes the value %s of %s", r.names[o.server.index], v.Dot, v.Key)
+			if !v.Deleted && slices.ContainsFunc(received, func(other store.Version) bool { return other.Dot == v.Dot }) {
+				return fmt.Errorf("the memory of %s is full, but it stored the replicated write %s of %s", r.names[o.server.index], v.Dot, v.Key)
 			}
 		}
 		return nil
 	},
 })
 
-// hanging is since when the disk of a process has finished nothing, though it has work.
-type hanging struct {
+// diskStall records since when a process's disk has had pending records without syncing any.
+type diskStall struct {
 	durable core.Position
-	since   netsim.Time // zero: it does not hang
+	since   netsim.Time // zero if the disk is not stalled
 }
 
 var _ = durabilityRules.define(rule{
 	name: "hang.others_serve", spec: 3, scenario: "hanging", at: atOperationEnd, severity: severityMinor,
-	says: "While a disk hangs, requests at other nodes are answered within 5 s. They succeed once the disk has hung " +
-		"for 5 s.",
+	description: "While one node's disk hangs, the other nodes respond within 5 s. Their requests succeed once the " +
+		"disk has hung for 5 s.",
 	only: func(s *Scenario) bool { return s.DiskHangTolerance > 0 },
-	notes: stateUpdates{atStep: func(r *run, o *observation) {
-		s, h := o.server, processState[hanging](o.server)
+	updates: stateUpdates{atStep: func(r *run, o *observation) {
+		s, h := o.server, processState[diskStall](o.server)
 		if s.durable >= s.position {
-			*h = hanging{}
+			*h = diskStall{}
 		} else if h.since == 0 || h.durable != s.durable {
-			*h = hanging{s.durable, netsim.Time(s.input.Mono)}
+			*h = diskStall{s.durable, netsim.Time(s.input.Mono)}
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		f, plan, most := &r.opStates[o.number], &r.plan[o.number], r.scenario.DiskHangTolerance
-		if !r.oracle.witnessed || !plan.Op.OnKey() || f.outcome == succeeded || f.waited { // forming takes the disks of all founders
+		f, plan, tolerance := &r.opStates[o.number], &r.plan[o.number], r.scenario.DiskHangTolerance
+		if !r.oracle.witnessed || !plan.Op.OnKey() || f.outcome == succeeded || f.waited { // bootstrapping needs the disks of all initial members
 			return nil
 		}
 		hangs, known := false, false
 		for _, s := range r.servers {
 			if s != nil {
-				since := processState[hanging](s).since
-				known = known || since != 0 && f.invoked >= since+most
+				since := processState[diskStall](s).since
+				known = known || since != 0 && f.invoked >= since+tolerance
 			}
 		}
 		for _, fault := range r.world.Faults() {
@@ -269,40 +273,43 @@ var _ = durabilityRules.define(rule{
 			hangs = true
 		}
 		switch name := r.names[f.server]; {
-		case hangs && f.outcome == timedOut && f.returned-f.invoked > most:
-			return fmt.Errorf("%s had no answer to %s for %s, though only the disk of another node hangs", name, plan.name(), formatSeconds(f.returned-f.invoked))
+		case hangs && f.outcome == timedOut && f.returned-f.invoked > tolerance:
+			return fmt.Errorf("%s did not respond to %s for %s, although only another node's disk hangs", name, plan.name(), formatSeconds(f.returned-f.invoked))
 		case hangs && known && f.outcome != timedOut:
-			return fmt.Errorf("%s answers %s with \"%s\", though the disk of another node has hung for more than %s", name, plan.name(), o.status(), formatSeconds(most))
+			return fmt.Errorf("%s responded to %s with \"%s\", although another node's disk has hung for more than %s", name, plan.name(), o.status(), formatSeconds(tolerance))
 		}
 		return nil
 	},
 })
 
-// insideEvery is in how many steps of a machine one is followed by a look at everything inside: that takes as long as many steps. What
-// is wrong there mostly stays wrong.
-const insideEvery = 128
+// selfCheckInterval is the average number of steps between checks of a machine's internal consistency. A check costs as
+// much as many steps, and sampling is enough because an inconsistency usually persists.
+const selfCheckInterval = 128
 
-// looksInside draws whether a machine is looked into after a step.
-func (s *server) looksInside() bool {
-	return s.chance%insideEvery == 0
+// isSampledForSelfCheck reports whether the machine's internal consistency is checked after the current step.
+func (s *server) isSampledForSelfCheck() bool {
+	return s.chance%selfCheckInterval == 0
 }
 
 var _ = durabilityRules.define(rule{
 	name: "machine.agrees_with_itself", spec: 3, at: atSample, severity: severityMinor,
-	says: "The counts, heaps and lists of a machine follow from the rest of its state. One step in 128 is tried.",
+	description: "A machine's derived counts, heaps and lists are consistent with the rest of its state. One step in " +
+		"128 is checked.",
 	check: func(r *run, o *observation) error {
 		if err := o.server.machine.Check(); err != nil {
-			return fmt.Errorf("%s contradicts itself: %w", r.names[o.server.index], err)
+			return fmt.Errorf("the state of %s is inconsistent: %w", r.names[o.server.index], err)
 		}
 		return nil
 	},
 })
 
-// restartedEvery is in how many steps of a machine one is followed by a restart beside it, which reads all that is on its disk.
-const restartedEvery = 8 * insideEvery
+// recoveryCheckInterval is the average number of steps between recovery checks. Such a check starts a second machine
+// from all records on the node's disk.
+const recoveryCheckInterval = 8 * selfCheckInterval
 
-// restarts draws whether that is done after a step. It always is if somebody was told that a key has expired, which must not be forgotten.
-func (r *run) restarts(s *server) bool {
+// needsRecoveryCheck reports whether a recovery check follows the current step. One always does if a response reports
+// that a key has expired, because a restart must not forget that.
+func (r *run) needsRecoveryCheck(s *server) bool {
 	if s.position == 0 {
 		return false
 	}
@@ -311,16 +318,16 @@ func (r *run) restarts(s *server) bool {
 			return true
 		}
 	}
-	return s.chance%restartedEvery == 0
+	return s.chance%recoveryCheckInterval == 0
 }
 
 var _ = durabilityRules.define(rule{
 	name: "machine.agrees_with_its_records", spec: 10, at: atSample | atReplies, severity: severityMinor,
-	says: "A process that starts from the records of a node has its durable state, field by field. One step in " +
-		"1,024 is tried.",
+	description: "A process that starts from a node's records recovers its durable state, field by field. One step " +
+		"in 1,024 is checked.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if !r.restarts(s) {
+		if !r.needsRecoveryCheck(s) {
 			return nil
 		}
 		records := r.buffers.records[:0]
@@ -333,7 +340,7 @@ var _ = durabilityRules.define(rule{
 			err = s.machine.CheckAgain(next)
 		}
 		if err != nil {
-			return fmt.Errorf("%s would not go on after a restart as it is: %w", r.names[s.index], err)
+			return fmt.Errorf("%s would not recover its current state after a restart: %w", r.names[s.index], err)
 		}
 		return nil
 	},
@@ -341,7 +348,7 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, severity: severityGuard, needsHonestDisk: true,
-	says: "The cluster gives up a write that a client has seen only if faults or removals have destroyed every durable copy of it.",
+	description: "The cluster gives up a write that a client has seen only if faults or removals have destroyed every durable copy of it.",
 	check: func(r *run, _ *observation) error {
 		for dot, w := range r.oracle.allWrites {
 			if w.told && r.oracle.isWriteLost(dot) && (!w.wasDestroyed || !r.mayHaveLostWrites()) {

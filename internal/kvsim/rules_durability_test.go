@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = wrecks("settled.nothing_lost", func(_ *testing.T, r *run) {
+var _ = injectAfterRun("settled.nothing_lost", func(_ *testing.T, r *run) {
 	r.history.operations = append(r.history.operations, checker.Operation{
 		Session: 0, Kind: checker.Write, Key: r.keys[0], Value: "lost", Version: "1.99999",
 		Stamp: checker.Stamp{Clock: 1 << 62, Tie: 1}, Outcome: checker.Acknowledged,
@@ -18,11 +18,11 @@ var _ = wrecks("settled.nothing_lost", func(_ *testing.T, r *run) {
 	r.history.of, r.history.versions = append(r.history.of, 0), append(r.history.versions, causal.Dot{})
 })
 
-var _ = breaks("crash.keeps_what_was_shown", func(r *run, o *observation) func() {
+var _ = injectDuringRun("crash.keeps_what_was_shown", func(r *run, o *observation) func() {
 	if o.server.adopted == nil {
 		return nil
 	}
-	return replace(&r.oracle.shown[o.server.index], more(o))
+	return replace(&r.oracle.shown[o.server.index], inflatedAppliedVector(o))
 }, func(r *run, o *observation) func() {
 	own := o.server.machine.Replica()
 	if own == 0 {
@@ -31,8 +31,8 @@ var _ = breaks("crash.keeps_what_was_shown", func(r *run, o *observation) func()
 	return replace(&r.oracle.replicas[own].shown, r.oracle.countWritesOf(own)+1)
 })
 
-var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) func() {
-	dot, ok := anyWrite(r, o)
+var _ = injectDuringRun("crash.keeps_what_was_answered", func(r *run, o *observation) func() {
+	dot, ok := anyAppliedWrite(r, o)
 	if !ok {
 		return nil
 	}
@@ -44,8 +44,8 @@ var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) fun
 	}
 })
 
-// anyWrite finds a write that a machine holds.
-func anyWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
+// anyAppliedWrite returns the dot of a write that the machine has applied.
+func anyAppliedWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
 	for _, p := range o.server.machine.Applied() {
 		for _, last := range p.Vector {
 			if w := r.oracle.lookupWrite(last); w != nil && p.Slots.Has(w.slot) {
@@ -56,7 +56,7 @@ func anyWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
 	return causal.Dot{}, false
 }
 
-var _ = breaks("order.answer_waits_for_what_it_tells", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("order.answer_waits_for_what_it_tells", func(_ *run, o *observation) func() {
 	if o.response.After <= o.server.durable || o.response.Dot == (causal.Dot{}) {
 		return nil
 	}
@@ -68,137 +68,137 @@ var _ = breaks("order.answer_waits_for_what_it_tells", func(_ *run, o *observati
 	return replace(&o.response.After, 0)
 })
 
-var _ = breaks("order.message_waits_for_what_it_tells",
-	early[*wire.Batch], early[*wire.State], early[*wire.BootstrapVote], early[*wire.Hello], early[*wire.Raft],
-	early[*wire.Configuration], early[*wire.Reply], early[*wire.Forward],
+var _ = injectDuringRun("order.message_waits_for_what_it_tells",
+	sendBeforeSync[*wire.Batch], sendBeforeSync[*wire.State], sendBeforeSync[*wire.BootstrapVote], sendBeforeSync[*wire.Hello], sendBeforeSync[*wire.Raft],
+	sendBeforeSync[*wire.Configuration], sendBeforeSync[*wire.Reply], sendBeforeSync[*wire.Forward],
 	func(r *run, o *observation) func() {
-		if b := sent[*wire.Heartbeat](r, -1); b != nil && o.server.machine.Configuration() != nil {
+		if b := findSend[*wire.Heartbeat](r, -1); b != nil && o.server.machine.Configuration() != nil {
 			body := b.Message.Body.(*wire.Heartbeat)
-			return replace(&body.Have, more(o))
+			return replace(&body.Have, inflatedAppliedVector(o))
 		}
 		return nil
 	},
 	func(r *run, _ *observation) func() {
-		if b := sent[*wire.Forward](r, -1); b != nil {
+		if b := findSend[*wire.Forward](r, -1); b != nil {
 			return replace(&b.Message.Body.(*wire.Forward).Counter, 1<<40)
 		}
 		return nil
 	},
 )
 
-// early lets a message of a kind leave at once.
-func early[B wire.Body](r *run, o *observation) (undo func()) {
-	if send := sent[B](r, int(o.server.durable)); send != nil {
+// sendBeforeSync makes a message with body type B leave without waiting for a sync.
+func sendBeforeSync[B wire.Body](r *run, o *observation) (undo func()) {
+	if send := findSend[B](r, int(o.server.durable)); send != nil {
 		return replace(&send.After, 0)
 	}
 	return nil
 }
 
-var _ = breaks("order.part_waits_for_what_it_tells", leavesPartEarly)
+var _ = injectDuringRun("order.part_waits_for_what_it_tells", sendPartBeforeSync)
 
-// leavesPartEarly has a part of a listing wait for nothing.
-func leavesPartEarly(_ *run, o *observation) func() {
-	if o.response.After <= o.server.durable || partWaitsAt(o, 0) == nil {
+// sendPartBeforeSync makes a part of a listing leave without waiting for a sync.
+func sendPartBeforeSync(_ *run, o *observation) func() {
+	if o.response.After <= o.server.durable || checkPartWithPosition(o, 0) == nil {
 		return nil
 	}
 	return replace(&o.response.After, 0)
 }
 
-func partWaitsAt(o *observation, after core.Position) error {
+func checkPartWithPosition(o *observation, after core.Position) error {
 	if o.server.run.received != nil {
 		return nil
 	}
 	return o.server.checkListingWaitsForSync(after, o.question, o.response.Value)
 }
 
-var _ = breaks("disk.full_writes_nothing", func(r *run, o *observation) func() {
+var _ = injectDuringRun("disk.full_writes_nothing", func(r *run, o *observation) func() {
 	if len(r.output.Records) < 2 {
 		return nil
 	}
 	return replace(&o.server.input.Full, true)
-}, whileFull("c", "c"), whileFull("c", "s"), whileFull("s"))
+}, writeOnFullDisk("c", "c"), writeOnFullDisk("c", "s"), writeOnFullDisk("s"))
 
-// whileFull has a step that forwards nothing make records on a full disk.
-func whileFull(keys ...string) breach {
+// writeOnFullDisk returns an injector that makes a step write records to a full disk without forwarding anything.
+func writeOnFullDisk(keys ...string) injector {
 	return func(r *run, o *observation) func() {
 		var records []core.Record
 		for _, key := range keys {
 			records = append(records, core.Record{Key: []byte(key), Value: []byte{1}})
 		}
-		return all(replace(&o.server.input.Full, true), replace(&r.output.Records, records), replace(&r.output.Sends, nil))
+		return undoAll(replace(&o.server.input.Full, true), replace(&r.output.Records, records), replace(&r.output.Sends, nil))
 	}
 }
 
-var _ = breaks("disk.is_blamed_rightly", blamesDisk)
+var _ = injectDuringRun("disk.is_blamed_rightly", reportRollback)
 
-// blamesDisk has a node say that its disk has lost something.
-func blamesDisk(r *run, _ *observation) func() {
+// reportRollback makes a node report that its disk has lost durable records.
+func reportRollback(r *run, _ *observation) func() {
 	return replace(&r.output.Probes, []core.Probe{core.ProbeRollback})
 }
 
-var _ = breaks("memory.short_makes_no_values", wasShort)
+var _ = injectDuringRun("memory.short_makes_no_values", markMemoryShort)
 
-// wasShort has the memory been short of a node that takes a value.
-func wasShort(r *run, o *observation) func() {
+// markMemoryShort marks a node as low on memory in a step that writes a value.
+func markMemoryShort(r *run, o *observation) func() {
 	if r.plan[o.accepted.Request-1].Op != wire.OpPut {
 		return nil
 	}
 	return replace(&o.server.input.Memory, core.MemoryShort)
 }
 
-var _ = breaks("memory.full_takes_no_values", wasFull)
+var _ = injectDuringRun("memory.full_takes_no_values", markMemoryFull)
 
-// wasFull has the memory been full of a node that takes a value.
-func wasFull(r *run, o *observation) func() {
-	return ifJudged("memory.full_takes_no_values", r, o, replace(&o.server.input.Memory, core.MemoryFull))
+// markMemoryFull marks a node's memory as full in a step that stores a replicated value.
+func markMemoryFull(r *run, o *observation) func() {
+	return keepIfDetected("memory.full_takes_no_values", r, o, replace(&o.server.input.Memory, core.MemoryFull))
 }
 
-var _ = breaks("hang.others_serve", func(r *run, o *observation) func() {
-	return ifJudged("hang.others_serve", r, o, replace(&r.opStates[o.number].outcome, refused))
+var _ = injectDuringRun("hang.others_serve", func(r *run, o *observation) func() {
+	return keepIfDetected("hang.others_serve", r, o, replace(&r.opStates[o.number].outcome, refused))
 })
 
-var _ = breaks("machine.agrees_with_itself", coversNothing)
+var _ = injectDuringRun("machine.agrees_with_itself", clearCoveringVector)
 
-var _ = breaks("machine.agrees_with_its_records", forgetsName)
+var _ = injectDuringRun("machine.agrees_with_its_records", changeAddress)
 
-// forgetsName has a node restarted as another one.
-func forgetsName(r *run, o *observation) func() {
-	if o.server.chance%restartedEvery != 0 || o.server.position == 0 || o.server.machine.Configuration() != nil {
+// changeAddress makes the recovery check start the node with a different address.
+func changeAddress(r *run, o *observation) func() {
+	if o.server.chance%recoveryCheckInterval != 0 || o.server.position == 0 || o.server.machine.Configuration() != nil {
 		return nil
 	}
 	return replace(&o.server.settings.Address, "another")
 }
 
-// TestHangingDisks: who asks others is served, as soon as they can know.
+// TestHangingDisks checks that hang.others_serve requires other nodes to serve as soon as they can detect the hang.
 func TestHangingDisks(t *testing.T) {
-	r, _ := stopsOf(t, "at 20s for 10s slow-sync 10s n1")
+	r, _ := runWritesWithFaults(t, "at 20s for 10s slow-sync 10s n1")
 	r.scenario.DiskHangTolerance = 5 * netsim.Second
-	processState[hanging](r.servers[0]).since = 20 * netsim.Second
+	processState[diskStall](r.servers[0]).since = 20 * netsim.Second
 	f := &r.opStates[1]
 	for _, test := range []struct {
 		server          int
 		invoked, lasted netsim.Time
-		ending          opOutcome
-		complains       bool
+		outcome         opOutcome
+		wantError       bool
 	}{
 		{1, 26 * netsim.Second, netsim.Second, unknown, true},
 		{1, 26 * netsim.Second, netsim.Second, refused, true},
 		{1, 26 * netsim.Second, netsim.Second, succeeded, false},
-		{1, 26 * netsim.Second, netsim.Second, timedOut, false}, // an impatient client
+		{1, 26 * netsim.Second, netsim.Second, timedOut, false}, // the client's timeout is short
 		{1, 21 * netsim.Second, 6 * netsim.Second, timedOut, true},
-		{1, 21 * netsim.Second, 3 * netsim.Second, unknown, false},  // nobody could know
-		{0, 26 * netsim.Second, 6 * netsim.Second, timedOut, false}, // its own disk
-		{1, 40 * netsim.Second, 6 * netsim.Second, timedOut, false}, // no disk hangs any more
+		{1, 21 * netsim.Second, 3 * netsim.Second, unknown, false},  // too early to detect the hang
+		{0, 26 * netsim.Second, 6 * netsim.Second, timedOut, false}, // the node's own disk hangs
+		{1, 40 * netsim.Second, 6 * netsim.Second, timedOut, false}, // the hang has ended
 	} {
-		f.server, f.invoked, f.returned, f.outcome = test.server, test.invoked, test.invoked+test.lasted, test.ending
+		f.server, f.invoked, f.returned, f.outcome = test.server, test.invoked, test.invoked+test.lasted, test.outcome
 		err := ruleNamed("hang.others_serve").check(r, &observation{number: 1, response: &core.Response{Status: wire.StatusUnknown}})
-		if (err != nil) != test.complains {
+		if (err != nil) != test.wantError {
 			t.Errorf("%+v: %v", test, err)
 		}
 	}
 }
 
-var _ = breaksWhereJudged("loss.has_a_cause",
+var _ = injectWhereDetected("loss.has_a_cause",
 	func(r *run, _ *observation) func() { // no fault has destroyed anything
 		quiet := r.impact
 		quiet.reports, quiet.reported, quiet.expelled = []netsim.FaultReport{}, r.world.Events(), false

@@ -10,39 +10,39 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = breaks("key.expires_on_time", expiryBreaches()...)
+var _ = injectDuringRun("key.expires_on_time", expiryInjectors()...)
 
-// expiryBreaches are of what is answered about a key that expires.
-func expiryBreaches() []breach {
-	on := func(status wire.Status, falsify func(r *run, o *observation, w *writeRecord) func()) breach {
+// expiryInjectors returns injectors for the responses about a key with a time to live.
+func expiryInjectors() []injector {
+	on := func(status wire.Status, corrupt func(r *run, o *observation, w *writeRecord) func()) injector {
 		return func(r *run, o *observation) func() {
 			w := r.oracle.lookupWrite(o.response.Dot)
 			if w == nil || o.response.Status != status || r.expiryTime(w) == 0 || r.opStates[o.number].forwarded || r.opStates[o.number].proxied {
 				return nil
 			}
-			return falsify(r, o, w)
+			return corrupt(r, o, w)
 		}
 	}
-	return []breach{
-		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // its time is over
-			if o.server.waits.now < time.Minute { // it may not be sure what time it is
+	return []injector{
+		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // the value has expired
+			if o.server.waits.now < time.Minute { // the node may not be sure of the time yet
 				return nil
 			}
 			return replace(&w.order.clock, hlc.At(o.server.input.Wall-3*time.Hour.Milliseconds()))
 		}),
-		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // it comes back
+		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // an expired value reappears
 			return replace(&r.oracle.expired[o.server.index], []causal.Dot{w.order.dot})
 		}),
-		on(wire.StatusNotFound, func(r *run, _ *observation, w *writeRecord) func() { // its time has not come
+		on(wire.StatusNotFound, func(r *run, _ *observation, w *writeRecord) func() { // the value has not expired yet
 			return replace(&r.oracle.clock, r.expiryTime(w).Millis()-1)
 		}),
 	}
 }
 
-var _ = breaks("key.stays_expired", knowsBetter)
+var _ = injectDuringRun("key.stays_expired", advanceTokenToExpiry)
 
-// knowsBetter has a client know a time at which what it reads has expired.
-func knowsBetter(r *run, o *observation) func() {
+// advanceTokenToExpiry moves a request's token to the expiry time of the value that it read.
+func advanceTokenToExpiry(r *run, o *observation) func() {
 	w := r.oracle.lookupWrite(o.response.Dot)
 	if w == nil || o.response.Status != wire.StatusFound || r.expiryTime(w) == 0 {
 		return nil
@@ -50,35 +50,36 @@ func knowsBetter(r *run, o *observation) func() {
 	return replace(&r.opStates[o.number].need.Clock, r.expiryTime(w))
 }
 
-var _ = breaks("key.says_when_it_expires", endsLater)
+var _ = injectDuringRun("key.says_when_it_expires", misreportExpiry)
 
-// endsLater has an answer name another end of a key.
-func endsLater(r *run, o *observation) func() {
+// misreportExpiry makes a response report the wrong expiry time.
+func misreportExpiry(r *run, o *observation) func() {
 	if r.oracle.lookupWrite(o.response.Dot) == nil || o.response.Status != wire.StatusFound {
 		return nil
 	}
 	return replace(&o.response.Expires, o.response.Expires+1)
 }
 
-var _ = breaks("key.lives_its_time", livesFor(wire.StatusFound, -3*3600*netsim.Second), livesFor(wire.StatusNotFound, 3600*netsim.Second))
+var _ = injectDuringRun("key.lives_its_time", shiftWriteTime(wire.StatusFound, -3*3600*netsim.Second), shiftWriteTime(wire.StatusNotFound, 3600*netsim.Second))
 
-// livesFor has a value be made some time from now on, and answered about with a status.
-func livesFor(status wire.Status, in netsim.Time) breach {
+// shiftWriteTime returns an injector that moves the creation time of a value to an offset from now, if the response
+// about it has the given status.
+func shiftWriteTime(status wire.Status, in netsim.Time) injector {
 	return func(r *run, o *observation) func() {
 		w := r.oracle.lookupWrite(o.response.Dot)
 		if w == nil || o.response.Status != status || r.plan[w.operation].TTL == 0 {
 			return nil
 		}
-		return all(replace(&r.scenario.ExpiryTolerance, netsim.Second), replace(&runState[misdated](r).writes, nil), replace(&w.made, r.world.Now()+in))
+		return undoAll(replace(&r.scenario.ExpiryTolerance, netsim.Second), replace(&runState[unreliableTimestamps](r).writes, nil), replace(&w.made, r.world.Now()+in))
 	}
 }
 
-var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
+var _ = injectDuringRun("write.waits_for_the_time", func(r *run, o *observation) func() {
 	s := o.server
 	if s.adopted == nil || !s.machine.Up((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
 		return nil
 	}
-	back := replace(&s.hot.heardTime, false)
+	back := replace(&s.hot.receivedPeerClock, false)
 	undo := replace(&s.times.entered, r.world.Now())
 	return func() {
 		undo()
@@ -86,10 +87,10 @@ var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
 	}
 })
 
-var _ = breaks("tombstone.did_its_work", isUnderWay)
+var _ = injectDuringRun("tombstone.did_its_work", addUnappliedOlderWrite)
 
-// isUnderWay has an older write of a key that nobody has applied when its tombstone is dropped.
-func isUnderWay(r *run, o *observation) func() {
+// addUnappliedOlderWrite adds an older write of a key, which no node has applied when the key's tombstone is collected.
+func addUnappliedOlderWrite(r *run, o *observation) func() {
 	owner := o.server.machine.Replica()
 	if a := o.server.machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.newWrite.slot) {
 		return nil
@@ -103,20 +104,20 @@ func isUnderWay(r *run, o *observation) func() {
 	}
 }
 
-var _ = breaks("tombstone.outlives_its_key", expiresLater)
+var _ = injectDuringRun("tombstone.outlives_its_key", extendCollectedTTL)
 
-// expiresLater has a key live on when what is left of it is dropped.
-func expiresLater(r *run, o *observation) func() {
+// extendCollectedTTL makes a key expire long after its tombstone is collected.
+func extendCollectedTTL(r *run, o *observation) func() {
 	if r.expiryTime(o.newWrite) == 0 {
 		return nil
 	}
 	return replace(&r.plan[o.newWrite.operation].TTL, 1<<30)
 }
 
-var _ = breaks("copy.begins_at_the_watermark", copiesEarly)
+var _ = injectDuringRun("copy.begins_at_the_watermark", pullBeforeWatermark)
 
-// copiesEarly has a node ask for all that another one has before it knows the watermark.
-func copiesEarly(r *run, o *observation) func() {
+// pullBeforeWatermark makes a node request a full state transfer before it knows the source's watermark.
+func pullBeforeWatermark(r *run, o *observation) func() {
 	if o.server.machine.Watermark().Clock == 0 {
 		return nil
 	}
@@ -134,10 +135,10 @@ func copiesEarly(r *run, o *observation) func() {
 	return nil
 }
 
-var _ = breaks("promise.waits_for_restores", promisesEarly)
+var _ = injectDuringRun("promise.waits_for_restores", promiseDuringRestore)
 
-// promisesEarly has a node promise something while another one restores a backup.
-func promisesEarly(r *run, o *observation) func() {
+// promiseDuringRestore makes a node promise a lower bound for its timestamps during a restore.
+func promiseDuringRestore(r *run, o *observation) func() {
 	if r.scenario.Restores.Num == 0 || o.server.adopted == nil || o.server.machine.Stats().ToRestore == 0 {
 		return nil
 	}

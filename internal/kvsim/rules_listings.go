@@ -11,31 +11,31 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Listings: a page is a read of every key in its range. The copy that a subscriber keeps is held to
-// the rules of a page with all keys.
+// listingsRules check a page as a read of every key in its range. A watcher's copy of the data is checked like a page
+// with all keys.
 const listingsRules ruleGroup = "listings"
 
 var _ = listingsRules.define(rule{
 	name: "listing.has_what_was_asked_for", spec: 28, scenario: "listing", at: atPage,
-	says: "A page has keys with the requested prefix, in byte order, each once, after the previous page, and no " +
-		"more than requested.",
+	description: "A page lists keys with the requested prefix, in byte order and without duplicates. It starts after " +
+		"the previous page, and does not exceed the requested limit.",
 	check: func(r *run, o *observation) error {
 		plan, before := &r.plan[o.number], r.pageStartKey(o.number)
 		list, up, last := r.decodePage(o.response)
 		for _, l := range list {
 			switch {
 			case l.key <= before:
-				return fmt.Errorf("a page lists %q behind %q", l.key, before)
+				return fmt.Errorf("a page lists %q after %q", l.key, before)
 			case !plan.selectsKey(l.key):
-				return fmt.Errorf("a page of %s lists %q", plan.Key, l.key)
+				return fmt.Errorf("a page for %s lists %q, which was not requested", plan.Key, l.key)
 			}
 			before = l.key
 		}
 		switch {
 		case len(list) > plan.Count:
-			return fmt.Errorf("a page lists %d keys, where at most %d were asked for", len(list), plan.Count)
+			return fmt.Errorf("a page lists %d keys, but the limit is %d", len(list), plan.Count)
 		case !last && up < before:
-			return fmt.Errorf("a page ends with %q, and the next one is to begin behind %q", before, up)
+			return fmt.Errorf("a page ends with %q, but the next page would start after %q", before, up)
 		}
 		return nil
 	},
@@ -43,16 +43,16 @@ var _ = listingsRules.define(rule{
 
 var _ = listingsRules.define(rule{
 	name: "listing.tells_the_truth", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
-	says: "Every value on a page was written, with that time to live, and has not expired by the token of the request. " +
-		"A page of keys alone has no value.",
+	description: "Every value on a page was written, with the same time to live, and has not expired according to " +
+		"the request's token. A page of only keys has no values.",
 	check: func(r *run, o *observation) error {
 		list, _, _ := r.decodePage(o.response)
 		for _, l := range list {
 			if l.w == nil {
-				return fmt.Errorf("a page shows a value of %q that nobody wrote, or another end of it", l.key)
+				return fmt.Errorf("a page shows a value of %q that was never written, or has the wrong expiry time", l.key)
 			}
 			if at := r.expiryTime(l.w); at != 0 && at <= r.opStates[o.number].need.Clock && r.plan[o.number].Kind != listChanges && !r.plan[o.number].OmitValues {
-				return fmt.Errorf("a page shows %s, and the token of its request knows a time at which that has expired", l.key)
+				return fmt.Errorf("a page shows %s, although the request's token has passed its expiry time", l.key)
 			}
 		}
 		return nil
@@ -61,60 +61,63 @@ var _ = listingsRules.define(rule{
 
 var _ = listingsRules.define(rule{
 	name: "listing.follows_its_token", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
-	says: "A page shows at least what the token of its request covers.",
+	description: "A page reflects every write that the request's token covers.",
 	check: func(r *run, o *observation) error {
 		need := r.opStates[o.number].need.Vector
-		err := r.eachOnPage(o, func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, need) }, notOlder)
+		err := r.checkPageKeys(o, func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, need) }, checkNotOlder)
 		if err != nil {
-			return fmt.Errorf("a page does not have what its token covers: %w", err)
+			return fmt.Errorf("a page misses a write that the request's token covers: %w", err)
 		}
 		return nil
 	},
 })
 
-// floors are, by operation and key, what all possible sources of a page had when it was requested.
-type floors map[int32][]writeOrder
+// pageLowerBounds holds, by operation and key, the oldest version that any possible source of a page had when the page
+// was requested.
+type pageLowerBounds map[int32][]writeOrder
 
 var _ = listingsRules.define(rule{
 	name: "listing.leaves_nothing_out", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
-	says: "A page shows at least what all owners had when it was requested. So a key that exists throughout is " +
-		"listed.",
-	notes: stateUpdates{atClientSend: func(r *run, o *observation) {
+	description: "A page reflects every write that all owners had when it was requested, so a key that exists " +
+		"throughout is listed.",
+	updates: stateUpdates{atClientSend: func(r *run, o *observation) {
 		if r.plan[o.number].Op == wire.OpList {
-			setMapEntry(runState[floors](r), o.number, r.floor())
+			setMapEntry(runState[pageLowerBounds](r), o.number, r.currentLowerBounds())
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		err := r.eachOnPage(o, r.floorOf(o.number), notOlder)
+		err := r.checkPageKeys(o, r.lowerBoundsOf(o.number), checkNotOlder)
 		if err != nil {
-			return fmt.Errorf("a page does not have what all had when it was asked for: %w", err)
+			return fmt.Errorf("a page misses a write that all owners had when it was requested: %w", err)
 		}
 		return nil
 	},
 })
 
-// floor is, by key, what all servers have that may be asked for it, or may be soon: no page shows less.
-func (r *run) floor() []writeOrder {
-	floor := make([]writeOrder, len(r.keys))
+// currentLowerBounds returns, by key, the oldest version among the servers that serve the key or soon may. No page may
+// show an older one.
+func (r *run) currentLowerBounds() []writeOrder {
+	bounds := make([]writeOrder, len(r.keys))
 	for i, key := range r.keys {
 		slot, first := shard.SlotOf(key), true
 		for _, s := range r.servers {
 			if s == nil || !holdsSlotAtStage(s.machine.Configuration(), s.life, slot, view.Learning) && !holdsSlotAtStage(r.oracle.newest, s.life, slot, view.Learning) {
 				continue
 			}
-			if has := r.newestOf(s, key); first || has.compare(floor[i]) < 0 {
-				floor[i], first = has, false
+			if has := r.durableVersionOf(s, key); first || has.compare(bounds[i]) < 0 {
+				bounds[i], first = has, false
 			}
 		}
 	}
-	return floor
+	return bounds
 }
 
-// floorOf finds the writes of the floor of an operation, nil for none.
-func (r *run) floorOf(number int32) func(key int) *writeRecord {
-	floor := (*runState[floors](r))[number]
+// lowerBoundsOf returns a function that looks up the oldest write of a key that an operation's page may show. That
+// function returns nil if there is no bound.
+func (r *run) lowerBoundsOf(number int32) func(key int) *writeRecord {
+	bounds := (*runState[pageLowerBounds](r))[number]
 	return func(key int) *writeRecord {
-		dot := floor[key].dot
+		dot := bounds[key].dot
 		if r.oracle.isWriteLost(dot) {
 			return nil
 		}
@@ -122,8 +125,8 @@ func (r *run) floorOf(number int32) func(key int) *writeRecord {
 	}
 }
 
-// newestOf is the order of the newest write of a key that a server has on disk, zero for none.
-func (r *run) newestOf(s *server, key string) writeOrder {
+// durableVersionOf returns the order of a server's newest write of a key, or zero if it has none or has not synced it.
+func (r *run) durableVersionOf(s *server, key string) writeOrder {
 	if v := s.machine.Lookup(key); v != nil {
 		if s.synced.At(shard.SlotOf(key)).Covers(v.Dot) {
 			return orderOf(v)
@@ -138,24 +141,25 @@ func (r *run) newestOf(s *server, key string) writeOrder {
 
 var _ = listingsRules.define(rule{
 	name: "token.covers_its_page", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
-	says: "The token of a page covers all of the page, also the deletions of the keys that it leaves out.",
+	description: "The token of a page covers every write on the page, and the deletions of the keys that it omits.",
 	check: func(r *run, o *observation) error {
 		covers := func(w *writeRecord) bool {
 			return o.token.Vector.Covers(w.order.dot) || r.oracle.newest.Retired(w.order.dot.Replica, o.token.Epoch)
 		}
 		need := &r.opStates[o.number].need
 		if o.token.Epoch < need.Epoch || o.token.Clock < need.Clock {
-			return fmt.Errorf("the token of a page means epoch %d, %s; that of its request meant epoch %d, %s",
+			return fmt.Errorf("the token of a page has epoch %d and time %s, but the request's token had epoch %d and time %s",
 				o.token.Epoch, o.token.Clock, need.Epoch, need.Clock)
 		}
-		return r.eachOnPage(o, r.floorOf(o.number), func(key string, least, shown, _ *writeRecord) error {
-			// Imports and leaseholders write a value again, and a page does not say which of these writes it shows.
+		return r.checkPageKeys(o, r.lowerBoundsOf(o.number), func(key string, least, shown, _ *writeRecord) error {
+			// Imports and leaseholders write the same value again, and a page does not identify which of those writes
+			// it shows.
 			if shown != nil && !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
 				w := r.oracle.lookupWrite(dot)
 				written := &r.plan[w.operation]
 				return (written.Value == r.plan[shown.operation].Value || r.plan[o.number].OmitValues && written.Op == wire.OpPut) && covers(w)
 			}) {
-				return fmt.Errorf("a page shows %s of %s, and its token does not cover that", shown.order.dot, key)
+				return fmt.Errorf("a page shows the write %s of %s, which its token does not cover", shown.order.dot, key)
 			}
 			if at := r.keyIndex(key); shown == nil && least != nil && len(r.oracle.collected[at]) == 0 &&
 				!slices.ContainsFunc(r.oracle.byKey[at], func(dot causal.Dot) bool {
@@ -163,7 +167,7 @@ var _ = listingsRules.define(rule{
 					gone := r.plan[w.operation].Op == wire.OpDelete || r.expiryTime(w) != 0 && r.expiryTime(w) <= o.token.Clock
 					return gone && w.order.compare(least.order) >= 0 && covers(w)
 				}) {
-				return fmt.Errorf("a page leaves out %s, and its token covers no deletion after %s", key, least.order.dot)
+				return fmt.Errorf("a page omits %s, but its token covers no deletion after %s", key, least.order.dot)
 			}
 			return nil
 		})
@@ -172,14 +176,15 @@ var _ = listingsRules.define(rule{
 
 var _ = listingsRules.define(rule{
 	name: "listing.is_closed", spec: 35, scenario: "listing", at: atPage, needsHonestDisk: true,
-	says: "A page shows the writes that its values follow, in any shard, or says that it is torn.",
+	description: "A page reflects the writes in all shards on which its values causally depend, or is marked as " +
+		"torn.",
 	check: func(r *run, o *observation) error {
 		if o.response.Reason == tornPage {
 			return nil
 		}
-		err := r.eachOnPage(o, func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, o.token.Vector) }, notOlder)
+		err := r.checkPageKeys(o, func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, o.token.Vector) }, checkNotOlder)
 		if err != nil {
-			return fmt.Errorf("a page lacks what another key on it follows: %w", err)
+			return fmt.Errorf("a page misses a write on which another of its keys depends: %w", err)
 		}
 		return nil
 	},
@@ -187,7 +192,7 @@ var _ = listingsRules.define(rule{
 
 var _ = listingsRules.define(rule{
 	name: "watch.tells_what_expired", spec: 35, scenario: "listing", at: atPage,
-	says: "A subscriber hears of every key that expires, unless the key was written again or is lost.",
+	description: "A watcher is notified of every key that expires, unless the key was overwritten or lost.",
 	check: func(r *run, o *observation) error {
 		if r.plan[o.number].Kind != listChanges {
 			return nil
@@ -195,26 +200,27 @@ var _ = listingsRules.define(rule{
 		list, _, _ := r.decodePage(o.response)
 		for _, l := range list {
 			if l.w == nil && r.impact.diskLied && r.exempt(diskHasLied, 0) {
-				continue // a crash has taken the write back
+				continue // a crash has lost the write
 			}
-			if at := r.expiryTime(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.oracle.isWriteLost(l.w.order.dot) {
-				return fmt.Errorf("nobody has told that %s expired at %s, and it is told what did until %s", l.key, at, hlc.Time(o.response.Clock))
+			if at := r.expiryTime(l.w); at != 0 && at <= o.response.Clock && !r.hasNewerWrite(l.key, l.w) && !r.oracle.isWriteLost(l.w.order.dot) {
+				return fmt.Errorf("a watcher was not notified that %s expired at %s, although it has received the expiries up to %s", l.key, at, hlc.Time(o.response.Clock))
 			}
 		}
 		return nil
 	},
 })
 
-// isReplaced tells whether a key was written again.
-func (r *run) isReplaced(key string, w *writeRecord) bool {
+// hasNewerWrite reports whether a key has a newer write than w.
+func (r *run) hasNewerWrite(key string, w *writeRecord) bool {
 	return slices.ContainsFunc(r.oracle.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
 		return r.oracle.lookupWrite(dot).order.compare(w.order) > 0
 	})
 }
 
-// eachOnPage compares what a page says of each key in its range with what it has to know of it at least. gone is the newest
-// write that explains why the key is not there.
-func (r *run) eachOnPage(o *observation, least func(key int) *writeRecord, judge func(key string, least, shown, gone *writeRecord) error) error {
+// checkPageKeys calls check for each key in the range of a page. least is the oldest write that the page may reflect,
+// and shown is the write that it lists. For an omitted key, gone is the newest deletion or expired write that could
+// explain the omission.
+func (r *run) checkPageKeys(o *observation, least func(key int) *writeRecord, check func(key string, least, shown, gone *writeRecord) error) error {
 	list, up, last := r.decodePage(o.response)
 	for i, key := range r.keys {
 		if key <= r.pageStartKey(o.number) || !last && key > up || !r.plan[o.number].selectsKey(key) {
@@ -232,22 +238,22 @@ func (r *run) eachOnPage(o *observation, least func(key int) *writeRecord, judge
 				}
 			}
 		}
-		if err := judge(key, least(i), shown, gone); err != nil {
+		if err := check(key, least(i), shown, gone); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// notOlder tells whether a page shows less of a key than it has to know.
-func notOlder(key string, least, shown, gone *writeRecord) error {
+// checkNotOlder returns an error if a page reflects an older state of a key than the write least.
+func checkNotOlder(key string, least, shown, gone *writeRecord) error {
 	switch {
 	case least == nil:
 		return nil
 	case shown != nil && shown.order.compare(least.order) < 0:
-		return fmt.Errorf("it shows the value that %s gave to %s, which %s had replaced", shown.order.dot, key, least.order.dot)
+		return fmt.Errorf("it shows the write %s of %s, which %s had overwritten", shown.order.dot, key, least.order.dot)
 	case shown == nil && (gone == nil || gone.order.compare(least.order) < 0):
-		return fmt.Errorf("it leaves out %s, which %s wrote and nobody has deleted", key, least.order.dot)
+		return fmt.Errorf("it omits %s, which was written by %s and not deleted since", key, least.order.dot)
 	}
 	return nil
 }

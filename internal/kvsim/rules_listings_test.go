@@ -8,14 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-var _ = breaks("listing.has_what_was_asked_for", pageBreaches()...)
+var _ = injectDuringRun("listing.has_what_was_asked_for", pageInjectors()...)
 
-func pageBreaches() []breach {
-	return []breach{
-		ofPages(func(r *run, o *observation) func() { return replace(&r.plan[o.number].Count, 0) }),
-		ofPages(func(r *run, o *observation) func() { return replace(&r.plan[o.number].Key, "x") }),
-		ofPages(func(r *run, o *observation) func() {
-			if r.plan[o.number].Kind != listRange { // the others begin at no key
+func pageInjectors() []injector {
+	return []injector{
+		onNonEmptyPage(func(r *run, o *observation) func() { return replace(&r.plan[o.number].Count, 0) }),
+		onNonEmptyPage(func(r *run, o *observation) func() { return replace(&r.plan[o.number].Key, "x") }),
+		onNonEmptyPage(func(r *run, o *observation) func() {
+			if r.plan[o.number].Kind != listRange { // other kinds of listing have no start key
 				return nil
 			}
 			return replace(&r.requests[o.number].request.Value, []byte("x"))
@@ -23,30 +23,30 @@ func pageBreaches() []breach {
 	}
 }
 
-// ofPages breaks a rule once there is a page with keys.
-func ofPages(breaks func(r *run, o *observation) func()) breach {
+// onNonEmptyPage restricts an injector to pages that list at least one key.
+func onNonEmptyPage(inject func(r *run, o *observation) func()) injector {
 	return func(r *run, o *observation) func() {
 		if list, _, _ := r.decodePage(o.response); len(list) == 0 {
 			return nil
 		}
-		return breaks(r, o)
+		return inject(r, o)
 	}
 }
 
-var _ = breaks("listing.tells_the_truth", ofPages(namesNoWrite))
+var _ = injectDuringRun("listing.tells_the_truth", onNonEmptyPage(forgetAllKeys))
 
-// namesNoWrite has nobody have written what a page shows.
-func namesNoWrite(r *run, _ *observation) func() { return replace(&r.keys, nil) }
+// forgetAllKeys makes the values on a page appear never to have been written.
+func forgetAllKeys(r *run, _ *observation) func() { return replace(&r.keys, nil) }
 
-var _ = breaks("listing.follows_its_token", emptiesPage(ofToken))
+var _ = injectDuringRun("listing.follows_its_token", clearPage(coveredByRequestToken))
 
-func ofToken(r *run, o *observation) func(key int) *writeRecord {
+func coveredByRequestToken(r *run, o *observation) func(key int) *writeRecord {
 	return func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, r.opStates[o.number].need.Vector) }
 }
 
-// emptiesPage takes all keys from a page that is to have one which nobody deletes.
-func emptiesPage(least func(r *run, o *observation) func(key int) *writeRecord) breach {
-	return ofPages(func(r *run, o *observation) func() {
+// clearPage returns an injector that removes all keys from a page that must list a key which is never deleted.
+func clearPage(least func(r *run, o *observation) func(key int) *writeRecord) injector {
+	return onNonEmptyPage(func(r *run, o *observation) func() {
 		for i := range r.keys {
 			w := least(r, o)(i)
 			if w == nil || r.keys[i] <= r.pageStartKey(o.number) || !strings.HasPrefix(r.keys[i], r.plan[o.number].Key) {
@@ -63,14 +63,16 @@ func emptiesPage(least func(r *run, o *observation) func(key int) *writeRecord) 
 	})
 }
 
-var _ = breaks("listing.leaves_nothing_out", emptiesPage(ofFloor))
+var _ = injectDuringRun("listing.leaves_nothing_out", clearPage(heldByAllOwners))
 
-func ofFloor(r *run, o *observation) func(key int) *writeRecord { return r.floorOf(o.number) }
+func heldByAllOwners(r *run, o *observation) func(key int) *writeRecord {
+	return r.lowerBoundsOf(o.number)
+}
 
-var _ = breaks("token.covers_its_page", ofPages(forgetsPage))
+var _ = injectDuringRun("token.covers_its_page", onNonEmptyPage(clearPageToken))
 
-// forgetsPage takes from a token what its page shows.
-func forgetsPage(r *run, o *observation) func() {
+// clearPageToken removes the writes of a page from its token.
+func clearPageToken(r *run, o *observation) func() {
 	list, _, _ := r.decodePage(o.response)
 	if r.oracle.newest.Retired(list[0].w.order.dot.Replica, o.token.Epoch) {
 		return nil
@@ -78,16 +80,16 @@ func forgetsPage(r *run, o *observation) func() {
 	return replace(&o.token.Vector, nil)
 }
 
-var _ = breaks("listing.is_closed", emptiesPage(ofItsToken))
+var _ = injectDuringRun("listing.is_closed", clearPage(coveredByPageToken))
 
-func ofItsToken(r *run, o *observation) func(key int) *writeRecord {
+func coveredByPageToken(r *run, o *observation) func(key int) *writeRecord {
 	return func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, o.token.Vector) }
 }
 
-var _ = breaks("watch.tells_what_expired", ofPages(keepsExpired))
+var _ = injectDuringRun("watch.tells_what_expired", onNonEmptyPage(keepExpiredKey))
 
-// keepsExpired has a client be told of all that expires, and hold a key that does.
-func keepsExpired(r *run, o *observation) func() {
+// keepExpiredKey makes a watcher hold a key with a time to live, although it has supposedly received all expiries.
+func keepExpiredKey(r *run, o *observation) func() {
 	list, _, _ := r.decodePage(o.response)
 	if r.plan[o.number].Kind != listChanges || !slices.ContainsFunc(list, func(l pageEntry) bool { return r.expiryTime(l.w) != 0 }) {
 		return nil

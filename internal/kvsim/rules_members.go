@@ -13,56 +13,58 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Members: nodes join, lose their disks and leave, and all writes count that a member still holds.
+// membersRules check that nodes join, lose their disks and leave correctly, and that no write is discarded while a
+// member still has it.
 const membersRules ruleGroup = "members"
 
-// quest is whom a server has been told of, while it belongs to no store.
-type quest struct {
-	left  []string    // members that it has not asked since
-	since netsim.Time // when it was told
-	most  netsim.Time // how long it may take to ask them
+// memberSearch tracks the members that a server has learned of while it belongs to no cluster.
+type memberSearch struct {
+	pending []string    // the members that it has not contacted yet
+	since   netsim.Time // when it learned of them
+	timeout netsim.Time // the time within which it must contact them
 }
 
 var _ = membersRules.define(rule{
 	name: "search.asks_all_members", spec: 19, at: atUnready,
-	says:  "A node that learns that it is no member goes on to ask all members, whatever its VIEW names.",
-	notes: stateUpdates{atAdopt: func(_ *run, o *observation) { *processState[quest](o.server) = quest{} }},
+	description: "A node that learns that it is not a member contacts all members, regardless of its VIEW setting.",
+	updates:     stateUpdates{atAdopt: func(_ *run, o *observation) { *processState[memberSearch](o.server) = memberSearch{} }},
 	check: func(r *run, o *observation) error {
 		s, now := o.server, r.world.Now()
 		if s.adopted != nil {
 			return nil
 		}
-		q := processState[quest](s)
+		q := processState[memberSearch](s)
 		for send := range sentBodies[*wire.Hello](r) {
-			q.left = slices.DeleteFunc(q.left, func(address string) bool { return address == send.To })
+			q.pending = slices.DeleteFunc(q.pending, func(address string) bool { return address == send.To })
 		}
-		beat := netsim.Time(s.settings.HeartbeatInterval)
-		if o.server.input.Full || s.times.gap > 2*beat {
+		heartbeat := netsim.Time(s.settings.HeartbeatInterval)
+		if o.server.input.Full || s.times.gap > 2*heartbeat {
 			q.since = now
 		}
-		if len(q.left) > 0 {
-			if now-q.since > q.most {
-				return fmt.Errorf("%s looks for its store, and has not asked %s for %s, of whom it was told", r.names[s.index], q.left[0], formatSeconds(now-q.since))
+		if len(q.pending) > 0 {
+			if now-q.since > q.timeout {
+				return fmt.Errorf("%s is searching for its cluster, but has not contacted the known member %s for %s", r.names[s.index], q.pending[0], formatSeconds(now-q.since))
 			}
 			return nil
 		}
-		if c := r.toldOf(); c != nil {
+		if c := r.excludingConfig(); c != nil {
 			for i := range c.Members {
 				if c.Members[i].Address != r.names[s.index] {
-					q.left = append(q.left, c.Members[i].Address)
+					q.pending = append(q.pending, c.Members[i].Address)
 				}
 			}
-			q.since, q.most = now, 3*beat
-			if slices.Contains(r.output.Probes, core.ProbeStartedOver) { // it asks at once, and before anybody tells it more
-				q.most = beat / 2
+			q.since, q.timeout = now, 3*heartbeat
+			if slices.Contains(r.output.Probes, core.ProbeStartedOver) { // it must contact them at once, before it learns more from any peer
+				q.timeout = heartbeat / 2
 			}
 		}
 		return nil
 	},
 })
 
-// toldOf is the configuration by which a server learns in a step that it is no member; nil if it does not.
-func (r *run) toldOf() *view.Configuration {
+// excludingConfig returns the configuration from which a server learns in the current step that it is not a member, or
+// nil.
+func (r *run) excludingConfig() *view.Configuration {
 	learns := slices.Contains(r.output.Probes, core.ProbeStartedOver) || slices.Contains(r.output.Probes, core.ProbeExcluded) ||
 		slices.ContainsFunc(r.output.Sends, func(s core.Send) bool { _, ok := s.Message.Body.(*wire.Enter); return ok })
 	if r.received == nil || !learns {
@@ -83,11 +85,11 @@ func (r *run) toldOf() *view.Configuration {
 
 var _ = membersRules.define(rule{
 	name: "place.is_taken_once", spec: 19, scenario: "membership", at: atProbe,
-	says: "A life whose disk has forgotten the store does not take its place there again.",
+	description: "An incarnation whose disk has lost the cluster's state does not rejoin as the same member.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		if s.adopted != nil && slices.Contains(r.output.Probes, core.ProbeJoined) && s.adopted.HasReported(s.life) {
-			return fmt.Errorf("%s takes the place of its life in the store with nothing on its disk, and has told of it before", r.names[s.index])
+			return fmt.Errorf("%s rejoined as the same incarnation with an empty disk, although it had already reported its progress", r.names[s.index])
 		}
 		return nil
 	},
@@ -95,7 +97,7 @@ var _ = membersRules.define(rule{
 
 var _ = membersRules.define(rule{
 	name: "leaver.is_waited_for", spec: 19, scenario: "membership", at: atProbe,
-	says: "A leaving member that falls silent is expelled only after a time-out.",
+	description: "A leaving member that stops responding is expelled only after a timeout.",
 	check: func(r *run, o *observation) error {
 		c, s := o.server.adopted, o.server
 		if c == nil || !slices.Contains(r.output.Probes, core.ProbeLeaverSilent) {
@@ -110,13 +112,13 @@ var _ = membersRules.define(rule{
 		if longest < 0 || longest >= s.settings.ForwardTimeout {
 			return nil
 		}
-		return fmt.Errorf("%s has a member deleted that is to hand over what it holds, and was silent for %s only", r.names[s.index], formatSeconds(netsim.Time(longest)))
+		return fmt.Errorf("%s expelled a leaving member that still had to hand over its writes, and had been silent for only %s", r.names[s.index], formatSeconds(netsim.Time(longest)))
 	},
 })
 
 var _ = membersRules.define(rule{
 	name: "owner.is_not_the_last", spec: 19, scenario: "membership", at: atEntry,
-	says: "A deletion never takes the last member of a shard, its last owner, or its last owner that is up.",
+	description: "A removal never takes a shard's last member, its last owner, or its last owner that is up.",
 	check: func(_ *run, o *observation) error {
 		request, _ := o.entry.(view.Request)
 		remove, ok := request.Operation.(view.Remove)
@@ -128,11 +130,11 @@ var _ = membersRules.define(rule{
 		if still := o.after.MemberOf(life); still >= 0 && !o.after.Members[still].Leaving {
 			return nil
 		}
-		inForce := func(a *view.Assignment) bool { return a.Stage != view.Closed && !a.Target }
+		isActive := func(a *view.Assignment) bool { return a.Stage != view.Closed && !a.Target }
 		down := func(life view.IncarnationID) bool { return slices.Contains(remove.Down, life) }
 		var own *view.Assignment
 		for i := range o.before.Assignments {
-			if a := &o.before.Assignments[i]; a.Life == life && inForce(a) {
+			if a := &o.before.Assignments[i]; a.Life == life && isActive(a) {
 				own = a
 			}
 		}
@@ -140,27 +142,28 @@ var _ = membersRules.define(rule{
 			return nil
 		}
 		for a := range pointersTo(o.before.Assignments) {
-			if a.Life != life && a.Shard == own.Shard && inForce(a) && (own.Stage != view.Serving || a.Stage == view.Serving && (down(life) || !down(a.Life))) {
+			if a.Life != life && a.Shard == own.Shard && isActive(a) && (own.Stage != view.Serving || a.Stage == view.Serving && (down(life) || !down(a.Life))) {
 				return nil
 			}
 		}
-		return fmt.Errorf("entry %d deletes %s, which leaves shard %s to nobody", o.after.Index, remove.Address, own.Shard)
+		return fmt.Errorf("log entry %d removes %s, which leaves shard %s without an available owner", o.after.Index, remove.Address, own.Shard)
 	},
 })
 
-// leaverPatience is how long a deletion may take while nothing happens but that nodes are away: they have to be silent for
-// a while, and the others to get what the leaving one holds.
-const leaverPatience = 15 * netsim.Second
+// maxRemovalTime is how long a removal may take if absent nodes are the only fault. The cluster must wait until they
+// have been silent for a while, and the other members must receive the writes of the leaving one.
+const maxRemovalTime = 15 * netsim.Second
 
-// leavers are since when members are to leave, by address.
-type leavers map[string]netsim.Time
+// removalStartTimes records when each leaving member began to leave, by address.
+type removalStartTimes map[string]netsim.Time
 
 var _ = membersRules.define(rule{
 	name: "deletion.waits_for_nobody_absent", spec: 19, scenario: "replaced", at: atHeal,
-	says: "A deletion is over within 15 s though a member is absent, if the others hold everything.",
+	description: "A removal completes within 15 s even if a member is absent, provided that the others have all " +
+		"writes.",
 	only: func(s *Scenario) bool { return s.ReplacesMembers },
-	notes: stateUpdates{atNewestConfig: func(r *run, _ *observation) {
-		kept, c := runState[leavers](r), r.oracle.newest
+	updates: stateUpdates{atNewestConfig: func(r *run, _ *observation) {
+		kept, c := runState[removalStartTimes](r), r.oracle.newest
 		before := *kept
 		*kept = nil
 		for i := range c.Members {
@@ -170,15 +173,15 @@ var _ = membersRules.define(rule{
 		}
 	}},
 	check: func(r *run, _ *observation) error {
-		since, c := r.scenario.ChaosEnd-leaverPatience, r.oracle.newest
-		absent, calm := r.unreachableNodesSince(since)
-		if !calm || c == nil || !r.hasQuorumWithout(absent) {
+		since, c := r.scenario.ChaosEnd-maxRemovalTime, r.oracle.newest
+		absent, undisturbed := r.unreachableNodesSince(since)
+		if !undisturbed || c == nil || !r.hasQuorumWithout(absent) {
 			return nil
 		}
 		serves := func(member int) bool { return !absent.Has(r.serverAt(c.Members[member].Address)) }
 		for server, name := range r.names[:len(r.servers)] {
-			if at := (*runState[leavers](r))[name]; at != 0 && at < since && !absent.Has(netsim.NodeID(server)) && slices.ContainsFunc(c.Shards[0].Serving, serves) {
-				return fmt.Errorf("%s was deleted at %s and is still a member at %s, though others serve its shard", name, formatSeconds(at), formatSeconds(r.world.Now()))
+			if at := (*runState[removalStartTimes](r))[name]; at != 0 && at < since && !absent.Has(netsim.NodeID(server)) && slices.ContainsFunc(c.Shards[0].Serving, serves) {
+				return fmt.Errorf("the removal of %s began at %s, but it is still a member at %s, although others serve its shard", name, formatSeconds(at), formatSeconds(r.world.Now()))
 			}
 		}
 		return nil
@@ -187,16 +190,16 @@ var _ = membersRules.define(rule{
 
 var _ = membersRules.define(rule{
 	name: "final.is_told_by_who_knows", spec: 20, scenario: "membership", at: atEntry,
-	says: "A final comes from the life of its replica id. If that life is over, it comes from all members that may " +
-		"hold its writes.",
+	description: "The last sequence number of a closed replica id is reported by its incarnation. If that " +
+		"incarnation has ended, it is derived from the reports of all members that may have its writes.",
 	check: func(_ *run, o *observation) error {
 		for a := range pointersTo(o.after.Assignments) {
 			was := assignmentOf(o.before, a.Replica)
 			switch {
 			case !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
-				continue // nothing new
+				continue // the entry did not change the last sequence numbers
 			case len(a.Finals) == 0 && (was.Fixed && len(was.Finals) == 0 || was.Stage != view.Serving && was.Stage != view.Closed):
-				continue // it never wrote
+				continue // the replica id made no writes
 			}
 			var err error
 			if a.Dead {
@@ -205,7 +208,7 @@ var _ = membersRules.define(rule{
 				err = checkLastSeqOfLiveReplica(o, a)
 			}
 			if err != nil {
-				return fmt.Errorf("entry %d settles what replica id %d wrote: %w", o.after.Index, a.Replica, err)
+				return fmt.Errorf("log entry %d fixes the last sequence number of replica id %d: %w", o.after.Index, a.Replica, err)
 			}
 		}
 		return nil
@@ -214,8 +217,8 @@ var _ = membersRules.define(rule{
 
 var _ = membersRules.define(rule{
 	name: "final.opens_at_a_death", spec: 20, scenario: "membership", at: atEntry,
-	says: "A death reopens the finals of earlier deaths in the same slots: the dead member may have been the only " +
-		"holder of a write.",
+	description: "When an incarnation dies, the last sequence numbers of earlier dead replica ids in its slots are " +
+		"determined again, because it may have had the only copy of a write.",
 	check: func(_ *run, o *observation) error {
 		for lost := range pointersTo(o.before.Assignments) {
 			if o.before.HasEnded(lost.Life) || !o.after.HasEnded(lost.Life) {
@@ -224,7 +227,7 @@ var _ = membersRules.define(rule{
 			for a := range pointersTo(o.after.Assignments) {
 				was := assignmentOf(o.before, a.Replica)
 				if a.Dead && a.Slots.Intersects(&lost.Slots) && a.Round != o.after.Epoch && !(was != nil && was.Fixed && len(was.Finals) == 0) {
-					return fmt.Errorf("entry %d ends life %s, and nobody is asked what is left of replica id %d", o.after.Index, lost.Life, a.Replica)
+					return fmt.Errorf("log entry %d ends incarnation %s, but does not ask the members which writes of replica id %d remain", o.after.Index, lost.Life, a.Replica)
 				}
 			}
 		}

@@ -9,28 +9,28 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = breaks("search.asks_all_members", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("search.asks_all_members", func(_ *run, o *observation) func() {
 	if s := o.server; s.adopted != nil || o.server.input.Full || s.times.gap > netsim.Time(s.settings.HeartbeatInterval) {
 		return nil
 	}
-	return replace(processState[quest](o.server), quest{left: []string{"n9"}, since: -netsim.Second})
+	return replace(processState[memberSearch](o.server), memberSearch{pending: []string{"n9"}, since: -netsim.Second})
 })
 
-var _ = breaks("place.is_taken_once", func(r *run, o *observation) func() {
+var _ = injectDuringRun("place.is_taken_once", func(r *run, o *observation) func() {
 	if c := o.server.adopted; c != nil && slices.Contains(r.output.Probes, core.ProbeJoined) {
 		return replace(&c.Reports, []view.Reported{{Life: o.server.life}})
 	}
 	return nil
 })
 
-var _ = breaks("leaver.is_waited_for", func(r *run, o *observation) func() {
+var _ = injectDuringRun("leaver.is_waited_for", func(r *run, o *observation) func() {
 	if o.server.adopted == nil || !slices.ContainsFunc(o.server.adopted.Members, func(m view.Member) bool { return m.Leaving }) {
 		return nil
 	}
-	return all(replace(&o.server.settings.ForwardTimeout, time.Hour), replace(&r.output.Probes, []core.Probe{core.ProbeLeaverSilent}))
+	return undoAll(replace(&o.server.settings.ForwardTimeout, time.Hour), replace(&r.output.Probes, []core.Probe{core.ProbeLeaverSilent}))
 })
 
-var _ = breaks("owner.is_not_the_last", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("owner.is_not_the_last", func(_ *run, o *observation) func() {
 	request, _ := o.entry.(view.Request)
 	remove, ok := request.Operation.(view.Remove)
 	if at := o.before.MemberAt(remove.Address); !ok || at < 0 || o.before == o.after || o.before.Members[at].Leaving || o.before.Members[at].Replica == 0 {
@@ -43,33 +43,33 @@ var _ = breaks("owner.is_not_the_last", func(_ *run, o *observation) func() {
 	return replace(&own.Shard, own.Shard+100)
 })
 
-var _ = breaks("deletion.waits_for_nobody_absent", func(r *run, o *observation) func() {
-	return ifJudged("deletion.waits_for_nobody_absent", r, o, replace(runState[leavers](r), leavers{"n4": 1, "n5": 1}))
+var _ = injectDuringRun("deletion.waits_for_nobody_absent", func(r *run, o *observation) func() {
+	return keepIfDetected("deletion.waits_for_nobody_absent", r, o, replace(runState[removalStartTimes](r), removalStartTimes{"n4": 1, "n5": 1}))
 })
 
-var _ = breaks("final.is_told_by_who_knows", ofSettled(false, func(o *observation, _ *view.Assignment) func() {
+var _ = injectDuringRun("final.is_told_by_who_knows", corruptLastSeq(false, func(o *observation, _ *view.Assignment) func() {
 	return replace[view.Entry](&o.entry, view.Unseat{})
-}), ofSettled(true, func(_ *observation, a *view.Assignment) func() {
+}), corruptLastSeq(true, func(_ *observation, a *view.Assignment) func() {
 	return replace(&a.Finals, append([]view.Extent{{Slots: a.Finals[0].Slots, Seq: a.Finals[0].Seq + 1}}, a.Finals[1:]...))
 }))
 
-// ofSettled falsifies what an entry has settled of the writes of a replica id.
-func ofSettled(dead bool, falsify func(o *observation, a *view.Assignment) func()) breach {
+// corruptLastSeq returns an injector for a log entry that fixes the last sequence number of a replica id.
+func corruptLastSeq(dead bool, corrupt func(o *observation, a *view.Assignment) func()) injector {
 	return func(r *run, o *observation) func() {
-		return ofChanged(func(was, a *view.Assignment) func() {
-			if was.Fixed || !a.Fixed || a.Dead != dead || len(a.Finals) == 0 || retiredIn(o) >= 0 {
+		return corruptAssignment(func(was, a *view.Assignment) func() {
+			if was.Fixed || !a.Fixed || a.Dead != dead || len(a.Finals) == 0 || retiredAssignmentIndex(o) >= 0 {
 				return nil
 			}
-			return falsify(o, a)
+			return corrupt(o, a)
 		})(r, o)
 	}
 }
 
-var _ = breaks("final.opens_at_a_death", ofNewlyDead)
+var _ = injectDuringRun("final.opens_at_a_death", skipRoundAfterDeath)
 
-// ofNewlyDead has nobody asked what is left of a life that an entry ends.
-func ofNewlyDead(r *run, o *observation) func() {
-	return ofChanged(func(was, a *view.Assignment) func() {
+// skipRoundAfterDeath makes a log entry end an incarnation without asking the members which of its writes remain.
+func skipRoundAfterDeath(r *run, o *observation) func() {
+	return corruptAssignment(func(was, a *view.Assignment) func() {
 		if was.Dead || !a.Dead || was.Fixed || a.Slots.IsEmpty() {
 			return nil
 		}

@@ -12,12 +12,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Messages: each one has one meaning, one receiver and a purpose, and a quiet store stays quiet.
+// messagesRules check that messages are immutable, truthful and limited in rate, and that only the intended incarnation
+// acts on them.
 const messagesRules ruleGroup = "messages"
 
 var _ = messagesRules.define(rule{
 	name: "message.is_for_one_life", spec: 11, at: atReceiveWork,
-	says: "A node neither answers nor applies a message for one of its earlier lives.",
+	description: "A node neither responds to nor applies a message addressed to one of its earlier incarnations.",
 	check: func(r *run, o *observation) error {
 		if r.received.To == o.server.formerLife {
 			return nil
@@ -26,15 +27,15 @@ var _ = messagesRules.define(rule{
 		switch b := r.received.Body.(type) {
 		case *wire.Forward:
 			if repliesWith(r, func(reply *wire.Reply) bool { return reply.Counter == b.Counter }) {
-				return fmt.Errorf("%s answers forward %d, which was for a life before", name, b.Counter)
+				return fmt.Errorf("%s responded to the forwarded request with counter %d, which was addressed to an earlier incarnation", name, b.Counter)
 			}
 		case *wire.Pull:
 			if repliesWith(r, func(*wire.State) bool { return true }) {
-				return fmt.Errorf("%s answers a pull, which was for a life before", name)
+				return fmt.Errorf("%s responded to a state transfer request that was addressed to an earlier incarnation", name)
 			}
 		case *wire.Batch:
 			if last := (causal.Dot{Replica: b.Replica, Seq: b.To}); coversAnywhere(o.server.machine.Applied(), last) && !coversAnywhere(o.server.have, last) {
-				return fmt.Errorf("%s takes writes up to %s, which were for a life before", name, last)
+				return fmt.Errorf("%s applied writes up to %s that were addressed to an earlier incarnation", name, last)
 			}
 		default:
 		}
@@ -48,12 +49,12 @@ func coversAnywhere(have causal.Coverage, dot causal.Dot) bool {
 
 var _ = messagesRules.define(rule{
 	name: "message.stays_as_it_is", spec: 11, scenario: "limited", at: atStep,
-	says: "Neither the sender nor the receiver changes a message afterwards.",
-	only: func(s *Scenario) bool { return s.VariesSettings },
+	description: "Neither the sender nor the receiver modifies a message after it is sent.",
+	only:        func(s *Scenario) bool { return s.VariesSettings },
 	check: func(r *run, o *observation) error {
 		for _, t := range o.server.shell.frames {
 			if r.buffers.scratch = wire.Append(r.buffers.scratch[:0], t.message); !bytes.Equal(r.buffers.scratch, t.frame) {
-				return fmt.Errorf("a message that %s got or sent in the step before this one, %s, has become %s", r.names[o.server.index],
+				return fmt.Errorf("a message that %s received or sent in its previous step has changed from %s to %s", r.names[o.server.index],
 					describePacket(Packet{frame: t.frame}), describeMessage(t.message))
 			}
 		}
@@ -61,8 +62,8 @@ var _ = messagesRules.define(rule{
 	},
 })
 
-// answersWelcomes reports whether a message is the reply to a Welcome, of which a fault may have delayed many.
-func (r *run) answersWelcomes(m *wire.Message) bool {
+// isReplyToWelcome reports whether a message is the reply to a Welcome, of which a fault may have delayed many.
+func (r *run) isReplyToWelcome(m *wire.Message) bool {
 	_, welcomed := receivedBody[*wire.Welcome](r)
 	switch m.Body.(type) {
 	case *wire.Enter, *wire.BootstrapVote:
@@ -72,21 +73,21 @@ func (r *run) answersWelcomes(m *wire.Message) bool {
 	}
 }
 
-// letter counts the messages of a kind.
-type letter struct {
+// messageCounter counts the messages with one purpose and epoch.
+type messageCounter struct {
 	epoch uint64
 	messagePurpose
 	count int
 }
 
-// mail counts what a process has sent in a heartbeat interval, by receiver.
-type mail struct {
-	interval netsim.Time // which one
-	sent     [][]letter
+// sentMessageCounts counts the messages that a process has sent in one heartbeat interval, by receiver.
+type sentMessageCounts struct {
+	interval netsim.Time // the number of that interval
+	sent     [][]messageCounter
 }
 
-// count finds the counter of a message; nil if it is not counted.
-func (m *mail) count(s *server, send *core.Send) *letter {
+// counterFor returns the counter for a message, or nil if messages of its kind are not counted.
+func (m *sentMessageCounts) counterFor(s *server, send *core.Send) *messageCounter {
 	kind := classifyMessage(send.Message, s.adopted)
 	if kind.what == "" {
 		return nil
@@ -97,22 +98,22 @@ func (m *mail) count(s *server, send *core.Send) *letter {
 			return l
 		}
 	}
-	*sent = append(*sent, letter{send.Message.Epoch, kind, 0})
+	*sent = append(*sent, messageCounter{send.Message.Epoch, kind, 0})
 	return &(*sent)[len(*sent)-1]
 }
 
 var _ = messagesRules.define(rule{
 	name: "message.is_asked_seldom", spec: 8, at: atSend, severity: severityMinor,
-	says: "A node sends another node a bounded number of questions of each kind within a heartbeat interval, and " +
-		"one greeting in a step.",
+	description: "A node sends each peer a bounded number of requests of each kind per heartbeat interval, and at " +
+		"most one Hello message per step.",
 	check: func(r *run, o *observation) error {
-		m := &o.server.hot.mail
+		m := &o.server.hot.sentMessageCounts
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil || now != m.interval {
 			m.interval, m.sent = now, resetLists(m.sent, len(r.servers))
 		}
 		for i := range r.output.Sends {
 			send := &r.output.Sends[i]
-			l := m.count(o.server, send)
+			l := m.counterFor(o.server, send)
 			if l == nil {
 				continue
 			}
@@ -120,9 +121,9 @@ var _ = messagesRules.define(rule{
 				_, again := before.Message.Body.(*wire.Hello)
 				return again && before.To == send.To
 			}) {
-				return fmt.Errorf("%s asks %s twice at once who it is", r.names[o.server.index], send.To)
+				return fmt.Errorf("%s sent %s two Hello messages in one step", r.names[o.server.index], send.To)
 			}
-			if l.count++; l.count > l.most && !r.answersWelcomes(send.Message) {
+			if l.count++; l.count > l.most && !r.isReplyToWelcome(send.Message) {
 				return fmt.Errorf("%s has asked %s %s %s within a heartbeat interval", r.names[o.server.index], send.To, l.what, words.Counted(l.count, "time"))
 			}
 		}
@@ -132,10 +133,10 @@ var _ = messagesRules.define(rule{
 
 var _ = messagesRules.define(rule{
 	name: "world.is_quiet", spec: 8, at: atOverrun,
-	says: "A run stays within its number of events: messages do not breed messages.",
+	description: "A run stays within its event limit, so there is no message storm.",
 	check: func(r *run, _ *observation) error {
 		if r.world.Events() > r.scenario.MaxEvents {
-			return fmt.Errorf("%d events by %s: messages breed messages", r.world.Events(), formatSeconds(r.world.Now()))
+			return fmt.Errorf("the run had %d events by %s, which indicates a message storm", r.world.Events(), formatSeconds(r.world.Now()))
 		}
 		return nil
 	},
@@ -143,24 +144,24 @@ var _ = messagesRules.define(rule{
 
 var _ = messagesRules.define(rule{
 	name: "message.tells_what_is_here", spec: 8, at: atSend,
-	says: "A heartbeat claims only writes that its sender has.",
+	description: "A heartbeat reports only writes that its sender has applied.",
 	check: func(r *run, o *observation) error {
 		c := o.server.adopted
-		if c == nil || c != o.server.former { // what it gave up in this step it had before
+		if c == nil || c != o.server.former { // the heartbeat may predate the loss of slots in this step
 			return nil
 		}
 		var last wire.Body
-		for _, beat := range sentBodies[*wire.Heartbeat](r) {
-			if last == wire.Body(beat) {
+		for _, heartbeat := range sentBodies[*wire.Heartbeat](r) {
+			if last == wire.Body(heartbeat) {
 				continue
 			}
-			last = beat
-			if o.server.machine.Applied().CoversAll(beat.Have) { // nearly always
+			last = heartbeat
+			if o.server.machine.Applied().CoversAll(heartbeat.Have) { // the common case
 				continue
 			}
-			said := beat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
-			if has := o.server.machine.Applied(); !has.CoversAll(said) {
-				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], formatCoverage(said), formatCoverage(has))
+			claimed := heartbeat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
+			if has := o.server.machine.Applied(); !has.CoversAll(claimed) {
+				return fmt.Errorf("the heartbeat of %s reports the applied vector %s, but it has only applied %s", r.names[o.server.index], formatCoverage(claimed), formatCoverage(has))
 			}
 		}
 		return nil

@@ -8,12 +8,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-var _ = breaks("message.is_for_one_life", func(r *run, o *observation) func() {
+var _ = injectDuringRun("message.is_for_one_life", func(r *run, o *observation) func() {
 	if r.received == nil {
 		return nil
 	}
 	if f, ok := r.received.Body.(*wire.Forward); ok {
-		if reply := sent[*wire.Reply](r, -1); reply != nil && reply.Message.Body.(*wire.Reply).Counter == f.Counter {
+		if reply := findSend[*wire.Reply](r, -1); reply != nil && reply.Message.Body.(*wire.Reply).Counter == f.Counter {
 			return replace(&o.server.formerLife, 1)
 		}
 	}
@@ -35,10 +35,10 @@ var _ = breaks("message.is_for_one_life", func(r *run, o *observation) func() {
 	return nil
 })
 
-var _ = breaks("message.stays_as_it_is", changedSince)
+var _ = injectDuringRun("message.stays_as_it_is", modifySentMessage)
 
-// changedSince changes a message that was sent.
-func changedSince(r *run, o *observation) func() {
+// modifySentMessage changes a message after it was sent.
+func modifySentMessage(r *run, o *observation) func() {
 	if len(r.output.Sends) == 0 {
 		return nil
 	}
@@ -48,32 +48,32 @@ func changedSince(r *run, o *observation) func() {
 	return replace(&o.server.shell.frames, []encodedMessage{{&message, frame}})
 }
 
-var _ = breaks("message.is_asked_seldom", hasAskedOften, asksTwice)
+var _ = injectDuringRun("message.is_asked_seldom", exhaustMessageLimit, sendHelloTwice)
 
-// asksTwice has a node ask another one twice at once who it is.
-func asksTwice(r *run, _ *observation) func() {
-	send := sent[*wire.Hello](r, -1)
+// sendHelloTwice makes a node send the same Hello message twice in one step.
+func sendHelloTwice(r *run, _ *observation) func() {
+	send := findSend[*wire.Hello](r, -1)
 	if send == nil {
 		return nil
 	}
 	return replace(&r.output.Sends, []core.Send{*send, *send})
 }
 
-// hasAskedOften has a node have asked another one many times already.
-func hasAskedOften(r *run, o *observation) func() {
-	send := sent[*wire.Heartbeat](r, -1)
+// exhaustMessageLimit raises a node's count of heartbeats to a peer to the limit.
+func exhaustMessageLimit(r *run, o *observation) func() {
+	send := findSend[*wire.Heartbeat](r, -1)
 	if send == nil {
 		return nil
 	}
-	l := o.server.hot.mail.count(o.server, send)
+	l := o.server.hot.sentMessageCounts.counterFor(o.server, send)
 	return replace(&l.count, l.most)
 }
 
-var _ = wrecks("world.is_quiet", func(_ *testing.T, r *run) { r.scenario.MaxEvents = 200 })
+var _ = injectAfterRun("world.is_quiet", func(_ *testing.T, r *run) { r.scenario.MaxEvents = 200 })
 
-var _ = breaks("message.tells_what_is_here", func(r *run, o *observation) func() {
-	if beat := sent[*wire.Heartbeat](r, -1); beat != nil && o.server.adopted != nil && o.server.adopted == o.server.former {
-		return replace(&beat.Message.Body.(*wire.Heartbeat).Have, more(o))
+var _ = injectDuringRun("message.tells_what_is_here", func(r *run, o *observation) func() {
+	if heartbeat := findSend[*wire.Heartbeat](r, -1); heartbeat != nil && o.server.adopted != nil && o.server.adopted == o.server.former {
+		return replace(&heartbeat.Message.Body.(*wire.Heartbeat).Have, inflatedAppliedVector(o))
 	}
 	return nil
 })

@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = breaks("reshard.has_enough_nodes", hasFewer)
+var _ = injectDuringRun("reshard.has_enough_nodes", reshardWithOneNode)
 
-// hasFewer starts a reshard with one node.
-func hasFewer(r *run, o *observation) func() {
+// reshardWithOneNode makes a reshard begin with a single node.
+func reshardWithOneNode(r *run, o *observation) func() {
 	c := r.oracle.newest
 	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
 		return nil
@@ -21,10 +21,10 @@ func hasFewer(r *run, o *observation) func() {
 	return replace(&c.Reshard.Require, c.Reshard.Require[:1])
 }
 
-var _ = breaks("reshard.moves_the_fewest", movesMore, crowds)
+var _ = injectDuringRun("reshard.moves_the_fewest", moveExtraSlots, unbalanceShards)
 
-// crowds puts a member into another shard.
-func crowds(r *run, o *observation) func() {
+// unbalanceShards moves a member to the other shard.
+func unbalanceShards(r *run, o *observation) func() {
 	c := r.oracle.newest
 	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started || c.Reshard.Count != 2 || len(c.Reshard.Require)%2 != 0 {
 		return nil
@@ -33,8 +33,8 @@ func crowds(r *run, o *observation) func() {
 	return replace(&a.Shard, 3-a.Shard)
 }
 
-// movesMore starts a reshard with another layout than the one that is next to that of before.
-func movesMore(r *run, o *observation) func() {
+// moveExtraSlots gives a reshard a target layout that moves more slots than necessary.
+func moveExtraSlots(r *run, o *observation) func() {
 	c := r.oracle.newest
 	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
 		return nil
@@ -45,40 +45,40 @@ func movesMore(r *run, o *observation) func() {
 	return nil
 }
 
-var _ = breaks("reshard.is_given_up", func(_ *run, o *observation) func() {
-	if s := o.server; processState[pace](s).started != 0 && s.times.gap <= netsim.Time(s.settings.HeartbeatInterval) {
-		return replace(&processState[pace](s).since, processState[pace](s).since-3600*netsim.Second)
+var _ = injectDuringRun("reshard.is_given_up", func(_ *run, o *observation) func() {
+	if s := o.server; processState[reshardProgress](s).started != 0 && s.times.gap <= netsim.Time(s.settings.HeartbeatInterval) {
+		return replace(&processState[reshardProgress](s).since, processState[reshardProgress](s).since-3600*netsim.Second)
 	}
 	return nil
 })
 
-var _ = breaks("reshard.leaves_nothing_behind", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("reshard.leaves_nothing_behind", func(_ *run, o *observation) func() {
 	if o.after.Reshard.Phase == view.Copying {
 		return nil
 	}
 	return replace(&o.after.Assignments[0].Target, true)
 })
 
-var _ = breaks("owner.has_copied_all", ofChanged(func(was, a *view.Assignment) func() {
+var _ = injectDuringRun("owner.has_copied_all", corruptAssignment(func(was, a *view.Assignment) func() {
 	if was.Stage != view.Learning || a.Stage != view.Serving && a.Stage != view.Prepared {
 		return nil
 	}
 	return replace(&a.Claimed, 0)
 }))
 
-var _ = breaks("learner.copies_anew", func(r *run, o *observation) func() {
+var _ = injectDuringRun("learner.copies_anew", func(r *run, o *observation) func() {
 	if e, ok := o.entry.(view.Report); ok && o.server != nil && len(e.Ready) > 0 {
 		if a := assignmentOf(o.before, e.Ready[0]); a != nil && a.Stage == view.Learning && a.Since != a.Born && e.Epoch >= a.Since {
-			return replace(runState[fullCopies](r), nil)
+			return replace(runState[fullTransfers](r), nil)
 		}
 	}
 	return nil
 })
 
-var _ = breaks("report.counts_where_slots_stay", reportsMore)
+var _ = injectDuringRun("report.counts_where_slots_stay", reportUnknownReplica)
 
-// reportsMore has a life tell of a replica id that nobody has.
-func reportsMore(_ *run, o *observation) func() {
+// reportUnknownReplica adds an unassigned replica id to a member's report.
+func reportUnknownReplica(_ *run, o *observation) func() {
 	i := slices.IndexFunc(o.after.Reports, func(r view.Reported) bool { return len(r.Have) > 0 })
 	if i < 0 {
 		return nil
@@ -88,23 +88,23 @@ func reportsMore(_ *run, o *observation) func() {
 	return replace(&o.after.Reports[i].Have, have)
 }
 
-var _ = breaks("retired.is_inherited", func(_ *run, o *observation) func() {
-	if i := retiredIn(o); i >= 0 {
+var _ = injectDuringRun("retired.is_inherited", func(_ *run, o *observation) func() {
+	if i := retiredAssignmentIndex(o); i >= 0 {
 		return replace(&o.before.Assignments[i].Stage, view.Serving)
 	}
 	return nil
 }, func(_ *run, o *observation) func() {
-	i := retiredIn(o)
+	i := retiredAssignmentIndex(o)
 	if i < 0 || o.before.Assignments[i].Dead || o.after.HasEnded(o.before.Assignments[i].Life) || o.before.Assignments[i].Stage != view.Closed {
 		return nil
 	}
 	return replace(&o.before.Assignments[i].Round, 1<<40)
 })
 
-var _ = breaks("serving.holds_what_retired", retiredLater)
+var _ = injectDuringRun("serving.holds_what_retired", postdateRetiredWrite)
 
-// retiredLater puts something into the past of an owner that it has never seen.
-func retiredLater(r *run, o *observation) func() {
+// postdateRetiredWrite makes a write of a retired replica id newer than the version that an owner has.
+func postdateRetiredWrite(r *run, o *observation) func() {
 	c := r.oracle.newest
 	if c.Epoch == o.before.Epoch || len(c.Retirements) == len(o.before.Retirements) {
 		return nil
@@ -125,11 +125,11 @@ func retiredLater(r *run, o *observation) func() {
 	return nil
 }
 
-var _ = breaks("audit.key_counts_are_right", ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
+var _ = injectDuringRun("audit.key_counts_are_right", corruptAuditResponse(wire.OpKeyCount, func(r *run, o *observation) func() {
 	return replace(&o.response.Count, runState[keyCounts](r).live[r.plan[o.number].Shard]+r.maxKeysAddedByAudit()+1)
-}), ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
+}), corruptAuditResponse(wire.OpKeyCount, func(r *run, o *observation) func() {
 	if live := runState[keyCounts](r).live[r.plan[o.number].Shard]; live > 0 {
 		return replace(&o.response.Count, live-1)
 	}
 	return nil
-}), ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() { return replace(&r.plan[o.number].Shard, 3) }))
+}), corruptAuditResponse(wire.OpKeyCount, func(r *run, o *observation) func() { return replace(&r.plan[o.number].Shard, 3) }))

@@ -7,11 +7,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-var _ = breaks("dot.belongs_to_its_minter", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("dot.belongs_to_its_minter", func(_ *run, o *observation) func() {
 	return replace(&o.accepted.Dot.Replica, o.accepted.Dot.Replica+1)
 })
 
-var _ = breaks("dot.is_an_owners", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("dot.is_an_owners", func(_ *run, o *observation) func() {
 	for slot := range shard.Slot(shard.Slots) {
 		if held := o.server.machine.Applied().Slots(); !held.Has(slot) {
 			return replace(&o.newWrite.slot, slot)
@@ -20,7 +20,7 @@ var _ = breaks("dot.is_an_owners", func(_ *run, o *observation) func() {
 	return nil
 })
 
-var _ = breaks("dot.follows_a_request", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("dot.follows_a_request", func(_ *run, o *observation) func() {
 	return replace(&o.accepted.Request, 0)
 }, func(_ *run, o *observation) func() {
 	return replace(&o.accepted.Life, o.accepted.Life+1)
@@ -30,17 +30,17 @@ var _ = breaks("dot.follows_a_request", func(_ *run, o *observation) func() {
 	return replace(&r.plan[o.accepted.Request-1].Op, wire.OpGet)
 })
 
-var _ = breaks("dot.is_new", func(_ *run, o *observation) func() {
+var _ = injectDuringRun("dot.is_new", func(_ *run, o *observation) func() {
 	return replace(&o.accepted.Dot.Seq, o.accepted.Dot.Seq-1)
 }, func(_ *run, o *observation) func() {
 	return replace(&o.accepted.Dot.Seq, o.accepted.Dot.Seq+1)
 })
 
-var _ = breaks("write.is_sent_to_every_holder", tellsNobody)
+var _ = injectDuringRun("write.is_sent_to_every_holder", dropReplication)
 
-// tellsNobody sends nothing of a write that somebody else is to have.
-func tellsNobody(r *run, o *observation) func() {
-	batch := sent[*wire.Batch](r, -1)
+// dropReplication removes the messages that replicate a new write.
+func dropReplication(r *run, o *observation) func() {
+	batch := findSend[*wire.Batch](r, -1)
 	if batch == nil || o.server.adopted != o.server.former || batch.Message.Body.(*wire.Batch).To != o.accepted.Dot.Seq ||
 		len(batch.Message.Body.(*wire.Batch).Writes) == 0 {
 		return nil
@@ -48,7 +48,7 @@ func tellsNobody(r *run, o *observation) func() {
 	return replace(&r.output.Sends, nil)
 }
 
-var _ = breaks("write.is_of_a_known_epoch", func(r *run, o *observation) func() {
+var _ = injectDuringRun("write.is_of_a_known_epoch", func(r *run, o *observation) func() {
 	if r.received == nil || o.server.adopted == nil {
 		return nil
 	}
@@ -62,30 +62,30 @@ var _ = breaks("write.is_of_a_known_epoch", func(r *run, o *observation) func() 
 	return nil
 })
 
-var _ = breaks("have.never_falls", func(_ *run, o *observation) func() {
-	return replace(&o.server.have, more(o))
+var _ = injectDuringRun("have.never_falls", func(_ *run, o *observation) func() {
+	return replace(&o.server.have, inflatedAppliedVector(o))
 })
 
-var _ = breaks("have.is_applied", coverBreaches()...)
+var _ = injectDuringRun("have.is_applied", coverageInjectors()...)
 
-func coverBreaches() []breach {
-	return []breach{
-		func(r *run, o *observation) func() { // what was covered is not what beats it
-			dot, ok := fresh(r, o)
+func coverageInjectors() []injector {
+	return []injector{
+		func(r *run, o *observation) func() { // the stored version is older than the covered write
+			dot, ok := newlyAppliedDot(r, o)
 			if !ok {
 				return nil
 			}
 			return replace(&r.oracle.lookupWrite(dot).order.clock, 1<<62)
 		},
-		func(r *run, o *observation) func() { // the key holds nothing
-			dot, ok := fresh(r, o)
+		func(r *run, o *observation) func() { // the key has no version
+			dot, ok := newlyAppliedDot(r, o)
 			if !ok {
 				return nil
 			}
 			return replace(&r.oracle.lookupWrite(dot).key, "unwritten")
 		},
-		func(r *run, o *observation) func() { // nobody wrote it
-			dot, ok := fresh(r, o)
+		func(r *run, o *observation) func() { // the covered write was never made
+			dot, ok := newlyAppliedDot(r, o)
 			if !ok {
 				return nil
 			}
@@ -94,21 +94,21 @@ func coverBreaches() []breach {
 	}
 }
 
-var _ = breaks("have.covers_what_is_held", func(r *run, o *observation) func() {
+var _ = injectDuringRun("have.covers_what_is_held", func(r *run, o *observation) func() {
 	if r.received == nil || o.server.adopted == nil {
 		return nil
 	}
 	if part, ok := r.received.Body.(*wire.State); !ok || !part.Last {
 		return nil
 	}
-	return coversNothing(r, o)
+	return clearCoveringVector(r, o)
 })
 
-var _ = breaks("copy.brings_nothing_twice", copiesAgain)
+var _ = injectDuringRun("copy.brings_nothing_twice", inflateReceivedTransfer)
 
-// copiesAgain has a copy have brought more than a node says that it has when it asks for the next one.
-func copiesAgain(r *run, o *observation) func() {
-	send := sent[*wire.Pull](r, -1)
+// inflateReceivedTransfer makes the last state transfer cover more writes than the node lists in its next request.
+func inflateReceivedTransfer(r *run, o *observation) func() {
+	send := findSend[*wire.Pull](r, -1)
 	if send == nil || o.server.machine.Replica() == 0 {
 		return nil
 	}
@@ -117,46 +117,46 @@ func copiesAgain(r *run, o *observation) func() {
 		return nil
 	}
 	own := causal.Dot{Replica: o.server.machine.Replica(), Seq: 1 << 40}
-	return replace(&processState[copying](o.server).came, causal.Coverage{{Slots: pull.Slots, Vector: causal.Vector{own}}})
+	return replace(&processState[receivedTransfers](o.server).completed, causal.Coverage{{Slots: pull.Slots, Vector: causal.Vector{own}}})
 }
 
-var _ = breaks("copy.is_of_one_source", func(r *run, _ *observation) func() {
-	pull := sent[*wire.Pull](r, -1)
+var _ = injectDuringRun("copy.is_of_one_source", func(r *run, _ *observation) func() {
+	pull := findSend[*wire.Pull](r, -1)
 	if pull == nil || pull.Message.Body.(*wire.Pull).Full {
 		return nil
 	}
-	name := transfer{pull.Message.From, pull.Message.Body.(*wire.Pull).Transfer}
-	slots := runState[transfers](r).lacks[name]
-	runState[transfers](r).lacks[name] = shard.Set{}
-	return func() { runState[transfers](r).lacks[name] = slots }
+	name := transferID{pull.Message.From, pull.Message.Body.(*wire.Pull).Transfer}
+	slots := runState[transferLog](r).slots[name]
+	runState[transferLog](r).slots[name] = shard.Set{}
+	return func() { runState[transferLog](r).slots[name] = slots }
 })
 
-var _ = breaks("copy.is_of_one_source", func(r *run, o *observation) func() {
-	if pull := sent[*wire.Pull](r, -1); pull != nil {
-		name := transfer{pull.Message.From, pull.Message.Body.(*wire.Pull).Transfer}
-		runState[transfers](r).asked[name] = new(server)
-		return func() { runState[transfers](r).asked[name] = o.server }
+var _ = injectDuringRun("copy.is_of_one_source", func(r *run, o *observation) func() {
+	if pull := findSend[*wire.Pull](r, -1); pull != nil {
+		name := transferID{pull.Message.From, pull.Message.Body.(*wire.Pull).Transfer}
+		runState[transferLog](r).requester[name] = new(server)
+		return func() { runState[transferLog](r).requester[name] = o.server }
 	}
 	return nil
 }, func(r *run, _ *observation) func() {
-	if state := sent[*wire.State](r, -1); state != nil && !state.Message.Body.(*wire.State).First {
+	if state := findSend[*wire.State](r, -1); state != nil && !state.Message.Body.(*wire.State).First {
 		return replace(&state.Message.To, 1)
 	}
 	return nil
 }, func(r *run, _ *observation) func() {
-	if _, ok := receivedBody[*wire.Pull](r); ok && sent[*wire.State](r, -1) != nil {
+	if _, ok := receivedBody[*wire.Pull](r); ok && findSend[*wire.State](r, -1) != nil {
 		return replace(&r.received.Epoch, 0)
 	}
 	return nil
 })
 
-var _ = breaks("copy.mends_what_is_complete", func(r *run, _ *observation) func() {
-	if pull := sent[*wire.Pull](r, -1); pull != nil && pull.Message.Body.(*wire.Pull).Boot == 0 && !pull.Message.Body.(*wire.Pull).Full {
+var _ = injectDuringRun("copy.mends_what_is_complete", func(r *run, _ *observation) func() {
+	if pull := findSend[*wire.Pull](r, -1); pull != nil && pull.Message.Body.(*wire.Pull).Boot == 0 && !pull.Message.Body.(*wire.Pull).Full {
 		return replace(&pull.Message.Body.(*wire.Pull).Slots, shard.All())
 	}
 	return nil
 })
 
-var _ = wrecks("settled.vectors_are_equal", unheardWrite)
+var _ = injectAfterRun("settled.vectors_are_equal", addUnreplicatedWrite)
 
-var _ = wrecks("settled.replicas_agree", unheardWrite)
+var _ = injectAfterRun("settled.replicas_agree", addUnreplicatedWrite)

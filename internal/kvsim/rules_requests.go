@@ -13,20 +13,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Requests: each one gets one answer in time, at any node, and a forwarded write runs once.
+// requestsRules check that each request gets one timely response at any node, and that a forwarded write executes once.
 const requestsRules ruleGroup = "requests"
 
 var _ = requestsRules.define(rule{
 	name: "reply.answers_an_open_request", spec: 11, at: atReply, severity: severityGuard,
-	says: "Each request gets one answer at most, from the process that took it.",
+	description: "Each request gets at most one response, from the process that received it.",
 	check: func(r *run, o *observation) error {
 		number := int(o.response.ID) - 1
 		if number < 0 || number >= len(r.plan) {
-			return fmt.Errorf("%s replies to a request, number %d, that nobody made", r.names[o.server.index], o.response.ID)
+			return fmt.Errorf("%s responded to request number %d, which no client sent", r.names[o.server.index], o.response.ID)
 		}
 		f := &r.opStates[number]
 		if !f.delivered || f.server != o.server.index || f.replies != 0 {
-			return fmt.Errorf("%s replies to %s, which is not open there", r.names[o.server.index], r.plan[number].name())
+			return fmt.Errorf("%s responded to %s, which is not pending at that node", r.names[o.server.index], r.plan[number].name())
 		}
 		return nil
 	},
@@ -34,26 +34,27 @@ var _ = requestsRules.define(rule{
 
 var _ = requestsRules.define(rule{
 	name: "answer.needs_nobody_else", spec: 2, at: atWait,
-	says: "An owner answers at once if it has all that the request depends on. A write may wait after a restart or " +
-		"a pause, at a full disk, or until all members know its time to live.",
+	description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
+		"after a restart or a pause, while the disk is full, or until all members are known to support its " +
+		"time to live.",
 	check: func(r *run, o *observation) error {
 		s, plan, need := o.server, &r.plan[o.number], &r.opStates[o.number].need
 		c, slot := s.machine.Configuration(), shard.SlotOf(plan.Key)
-		wakes := s.waits.awake != 0 && s.waits.now < s.waits.awake+s.settings.HeartbeatInterval/4
-		full := c != nil && s.machine.Full(c.MemberOf(s.life)) // also if the disk hangs
-		writes := plan.Op.Writes() && (full || wakes || s.waits.now < s.waits.first+s.settings.HeartbeatInterval)
-		asks := plan.TTL != 0 && s.waits.now < s.waits.waitingSince(o.number)+s.settings.RetryInterval
-		if c == nil || s.stopping.asked || !plan.Op.OnKey() || plan.If != unconditional || plan.Copies != core.CopiesOne || asks || writes || need.Epoch > c.Epoch {
+		justResumed := s.waits.awake != 0 && s.waits.now < s.waits.awake+s.settings.HeartbeatInterval/4
+		full := c != nil && s.machine.Full(c.MemberOf(s.life)) // also true if the disk hangs
+		writes := plan.Op.Writes() && (full || justResumed || s.waits.now < s.waits.first+s.settings.HeartbeatInterval)
+		awaitsTTLSupport := plan.TTL != 0 && s.waits.now < s.waits.waitingSince(o.number)+s.settings.RetryInterval
+		if c == nil || s.stopping.asked || !plan.Op.OnKey() || plan.If != unconditional || plan.Copies != core.CopiesOne || awaitsTTLSupport || writes || need.Epoch > c.Epoch {
 			return nil
 		}
 		if _, lacks := c.Missing(slot, s.machine.Applied().At(slot), need.Vector); !lacks && holdsSlotAtStage(c, s.life, slot, view.Serving) {
-			return fmt.Errorf("%s lets %s wait, though it owns %s and has all that the request depends on", r.names[s.index], plan.name(), plan.Key)
+			return fmt.Errorf("%s delays %s, although it owns %s and has all writes on which the request depends", r.names[s.index], plan.name(), plan.Key)
 		}
 		return nil
 	},
 })
 
-// pageWaitsForDisk tells whether a request is for a page, and a slow disk has held a part of it back.
+// pageWaitsForDisk reports whether a request is for a page of which a slow disk has delayed a part.
 func (r *run) pageWaitsForDisk(s *server, number int32) bool {
 	return slices.ContainsFunc(s.shell.listings, func(l *pendingPage) bool { return l.number == number && l.after != 0 }) &&
 		r.exemptAt(slowDisk, r.opStates[number].invoked, netsim.Nodes(s.id()))
@@ -61,19 +62,19 @@ func (r *run) pageWaitsForDisk(s *server, number int32) bool {
 
 var _ = requestsRules.define(rule{
 	name: "wait.ends_in_time", spec: 7, at: atBusy,
-	says: "A request is answered before its time-out, and the node asks to be woken by then.",
+	description: "A node responds to a request before its timeout, and sets its timer to fire by then.",
 	check: func(r *run, o *observation) error {
 		w := &o.server.waits
 		w.open = slices.DeleteFunc(w.open, func(request waitingRequest) bool { return r.opStates[request.number].replies > 0 })
 		for _, request := range w.open {
-			most, bounded := requestTimeout(&o.server.settings, r.plan[request.number].Op)
+			limit, bounded := requestTimeout(&o.server.settings, r.plan[request.number].Op)
 			if r.plan[request.number].Copies != core.CopiesOne {
-				most += o.server.settings.ForwardTimeout
+				limit += o.server.settings.ForwardTimeout
 			}
-			end := request.since + most + w.slept - request.slept
+			end := request.since + limit + w.slept - request.slept
 			if bounded && (w.now > end || w.wake > end) && !r.pageWaitsForDisk(o.server, request.number) {
-				return fmt.Errorf("%s waits at %s for %s without an answer, and %s is the most", r.plan[request.number].name(),
-					r.names[o.server.index], formatSeconds(netsim.Time(max(w.now, w.wake)-request.since)), formatSeconds(netsim.Time(most)))
+				return fmt.Errorf("%s waits at %s for %s without a response, but the limit is %s", r.plan[request.number].name(),
+					r.names[o.server.index], formatSeconds(netsim.Time(max(w.now, w.wake)-request.since)), formatSeconds(netsim.Time(limit)))
 			}
 		}
 		return nil
@@ -82,10 +83,10 @@ var _ = requestsRules.define(rule{
 
 var _ = requestsRules.define(rule{
 	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atNewWrite, needsHonestDisk: true,
-	says: "A request becomes one write at most.",
+	description: "A request results in at most one write.",
 	check: func(r *run, o *observation) error {
 		if first := r.oracle.dotOf[o.accepted.Request-1]; first != (causal.Dot{}) {
-			return fmt.Errorf("%s is executed twice: as the write %s and as the write %s", r.plan[o.accepted.Request-1].name(), first, o.accepted.Dot)
+			return fmt.Errorf("%s was executed twice, as the writes %s and %s", r.plan[o.accepted.Request-1].name(), first, o.accepted.Dot)
 		}
 		return nil
 	},
@@ -93,7 +94,7 @@ var _ = requestsRules.define(rule{
 
 var _ = requestsRules.define(rule{
 	name: "forward.is_marked_with_its_write", spec: 9, at: atNewWrite,
-	says: "The step that executes a forwarded write also records that the forward was taken.",
+	description: "The step that executes a forwarded write also persists a record of that execution.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		if o.accepted.Anew != nil || r.opStates[o.accepted.Request-1].life == s.life || r.impact.diskLied {
@@ -104,28 +105,28 @@ var _ = requestsRules.define(rule{
 				return nil
 			}
 		}
-		return fmt.Errorf("%s makes %s, which another node has forwarded, the write %s, and does not put on record that it has taken the forward",
+		return fmt.Errorf("%s executed the forwarded request %s as the write %s, but did not persist a record of that execution",
 			r.names[s.index], r.plan[o.accepted.Request-1].name(), o.accepted.Dot)
 	},
 })
 
-// marks are the counters of forwards that a process has recorded as taken, by the keys of the records.
-type marks map[string]uint64
+// executedForwards holds the counters of the forwarded requests that a process has recorded as executed, by record key.
+type executedForwards map[string]uint64
 
 var _ = requestsRules.define(rule{
 	name: "forward.stays_marked", spec: 9, at: atRecord,
-	says: "The record of a taken forward never replaces the record of a later one.",
+	description: "The record of an executed forwarded request never overwrites the record of a later one.",
 	check: func(r *run, o *observation) error {
 		for record := range pointersTo(r.output.Records) {
 			if record.Key[0] != recordExecuted {
 				continue
 			}
-			taken, counter := processState[marks](o.server), (&unsyncedRecord{value: record.Value}).decodeForwardCounter()
-			if before := (*taken)[string(record.Key)]; counter < before {
-				return fmt.Errorf("%s puts on record that it has taken the forward %d, in the place of the later %d, which may run again after a crash",
+			executed, counter := processState[executedForwards](o.server), (&unsyncedRecord{value: record.Value}).decodeForwardCounter()
+			if before := (*executed)[string(record.Key)]; counter < before {
+				return fmt.Errorf("%s recorded the forwarded request with counter %d as executed, overwriting the later counter %d, whose request may run again after a crash",
 					r.names[o.server.index], counter, before)
 			}
-			setMapEntry(taken, string(record.Key), counter)
+			setMapEntry(executed, string(record.Key), counter)
 		}
 		return nil
 	},
@@ -133,26 +134,28 @@ var _ = requestsRules.define(rule{
 
 var _ = requestsRules.define(rule{
 	name: "write.comes_in_time", spec: 9, scenario: "abandoned", at: atNewWrite,
-	says: "No write is made more than 3 s after its client has gone.",
-	only: func(s *Scenario) bool { return s.MaxLateWriteDelay > 0 },
+	description: "No write is made more than 3 s after its client has given up.",
+	only:        func(s *Scenario) bool { return s.MaxLateWriteDelay > 0 },
 	check: func(r *run, o *observation) error {
-		left, ok := r.opStates[o.newWrite.operation].left()
-		if late := r.world.Now() - left; ok && late > r.scenario.MaxLateWriteDelay {
-			return fmt.Errorf("%s makes %s the write %s %s after its client has gone", r.names[o.server.index],
+		abandoned, ok := r.opStates[o.newWrite.operation].abandonedAt()
+		if late := r.world.Now() - abandoned; ok && late > r.scenario.MaxLateWriteDelay {
+			return fmt.Errorf("%s executed %s as the write %s, %s after its client had given up", r.names[o.server.index],
 				r.plan[o.newWrite.operation].name(), o.accepted.Dot, formatSeconds(late))
 		}
 		return nil
 	},
 })
 
-// left is when the client of an operation went away without knowing whether it happened; false: it did not.
-func (f *opState) left() (at netsim.Time, ok bool) {
+// abandonedAt returns when the client gave up on an operation without learning its outcome. ok is false if it learned
+// the outcome.
+func (f *opState) abandonedAt() (at netsim.Time, ok bool) {
 	return f.returned, f.outcome == timedOut || f.outcome == unknown
 }
 
 var _ = requestsRules.define(rule{
 	name: "audit.every_question_is_answered", spec: 6, at: atAudit,
-	says: "A healed store answers every question, with any token that it has ever issued.",
+	description: "After the faults have ended, the cluster serves every request, with any token that it has ever " +
+		"issued.",
 	check: func(r *run, o *observation) error {
 		plan, node, status := &r.plan[o.number], r.names[r.opStates[o.number].target], o.status()
 		switch {
@@ -162,23 +165,23 @@ var _ = requestsRules.define(rule{
 			return nil // the wait for a lost replica outlasts the run
 		case o.response == nil && !(r.scenario.VariesSettings && r.mayAuditWriteFail(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
 			waited := r.opStates[o.number].returned - r.opStates[o.number].invoked
-			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, describeQuery(plan), formatSeconds(waited))
+			return fmt.Errorf("%s did not respond to the request for %s within %s, although all faults have ended", node, describeQuery(plan), formatSeconds(waited))
 		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.oracle.newest.Shards), plan.Op.Writes() && r.mayAuditWriteFail(plan, status):
 			return nil
 		case r.awaitsClock(o), r.timedOutOnSlowSyncs(o):
 			return nil
 		}
-		return fmt.Errorf("%s answers \"%s\" to the question for %s after everything healed%s", node, status, describeQuery(plan), reasonSuffix(o.response.Reason))
+		return fmt.Errorf("%s responded with \"%s\" to the request for %s, although all faults have ended%s", node, status, describeQuery(plan), reasonSuffix(o.response.Reason))
 	},
 })
 
 var _ = requestsRules.define(rule{
 	name: "audit.is_finished", spec: 7, at: atEnd,
-	says: "All clients are done when the run ends, unless they have waited for data that is lost for good.",
+	description: "All clients have finished when the run ends, unless they waited for data that is permanently lost.",
 	check: func(r *run, _ *observation) error {
 		for i := range r.clients {
 			if c := &r.clients[i]; (c.waiting || c.next < len(c.operations)) && r.describeUnrecoverableDamage() == "" {
-				return errors.New("client " + clientName(i) + " is not done when the run ends")
+				return errors.New("client " + clientName(i) + " has not finished at the end of the run")
 			}
 		}
 		return nil

@@ -14,13 +14,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Sessions: a client never goes back in time, and answers and tokens say what is so.
+// sessionsRules check that a session never reads older data than it has seen, and that responses and tokens are
+// correct.
 const sessionsRules ruleGroup = "sessions"
 
 var _ = sessionsRules.define(rule{
 	name: "causal", spec: 2, at: atHistory,
-	says: "The history of all sessions is causally consistent: read your writes, monotonic reads, monotonic writes, " +
-		"writes follow reads, no cycle, no read out of thin air.",
+	description: "The history of all sessions is causally consistent: read your writes, monotonic reads, monotonic " +
+		"writes, writes follow reads, no cycles, and no reads of values that were never written.",
 	check: func(r *run, _ *observation) error {
 		operations, of := r.checkedHistory()
 		history := checker.History{Operations: operations, Sessions: r.history.sessions, Exact: true}
@@ -30,7 +31,7 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "read.follows_its_token", spec: 2, at: atClientResponse, severity: severityNonFatal, needsHonestDisk: true,
-	says: "A read returns at least the newest write that its token covers.",
+	description: "A read returns the newest write of its key that its token covers, or a later one.",
 	check: func(r *run, o *observation) error {
 		plan := &r.plan[o.number]
 		status := equivalentReadStatus(o.response.Status, o.response.Value)
@@ -48,16 +49,16 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "token.is_readable", spec: 6, at: atClientResponse, severity: severityGuard,
-	says:  "The token of an answer is a token of this store.",
-	check: func(r *run, o *observation) error { return r.opStates[o.number].tokenErr },
+	description: "The token in a response is a valid token of this cluster.",
+	check:       func(r *run, o *observation) error { return r.opStates[o.number].tokenErr },
 })
 
 var _ = sessionsRules.define(rule{
 	name: "answer.accepts_honest_tokens", spec: 6, at: atClientResponse,
-	says: "The store never refuses a token that it has issued.",
+	description: "The cluster never rejects a token that it has issued.",
 	check: func(r *run, o *observation) error {
 		if o.response.Status == wire.StatusBadToken && !r.plan[o.number].Sends.isInvalid() {
-			return errors.New("an honest token is refused: " + o.response.Reason)
+			return errors.New("a valid token was rejected: " + o.response.Reason)
 		}
 		return nil
 	},
@@ -65,7 +66,8 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "answer.tells_the_truth", spec: 2, at: atClientResponse, needsHonestDisk: true,
-	says: "The version that an answer names exists, and has the key, the value and the time that the answer says.",
+	description: "The version that a response names exists, and has the key, value and timestamp that the response " +
+		"reports.",
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
 		status := equivalentReadStatus(response.Status, response.Value)
@@ -76,30 +78,30 @@ var _ = sessionsRules.define(rule{
 			if status == wire.StatusNotFound {
 				return nil
 			}
-			return fmt.Errorf("the answer to %s, %s, names no version", plan.name(), response.Status)
+			return fmt.Errorf("the response to %s has the status %s but names no version", plan.name(), response.Status)
 		}
 		w := r.oracle.lookupWrite(response.Dot)
 		switch {
 		case w == nil:
-			return fmt.Errorf("the answer to %s names %s, which nobody wrote or which a crash took back", plan.name(), response.Dot)
+			return fmt.Errorf("the response to %s names the write %s, which was never made or was lost in a crash", plan.name(), response.Dot)
 		case w.key != plan.Key:
-			return fmt.Errorf("the answer about %s names %s, a write of %s", plan.Key, response.Dot, w.key)
-		case w.order.clock != response.Clock && w.order.clock != 0: // zero: it was replaced in the step that made it
-			return fmt.Errorf("the write %s is stamped %s, the answer says %s", response.Dot, w.order.clock, response.Clock)
+			return fmt.Errorf("the response for %s names %s, which is a write of %s", plan.Key, response.Dot, w.key)
+		case w.order.clock != response.Clock && w.order.clock != 0: // zero if it was overwritten in the step that made it
+			return fmt.Errorf("the write %s has the timestamp %s, but the response reports %s", response.Dot, w.order.clock, response.Clock)
 		}
 		written := &r.plan[w.operation]
 		switch status {
 		case wire.StatusFound:
 			if written.Op != wire.OpPut || !bytes.Equal([]byte(written.Value), response.Value) {
-				return fmt.Errorf("the write %s was of %s, the answer is of %s", response.Dot, formatValue(written.Value), formatValue(string(response.Value)))
+				return fmt.Errorf("the write %s has the value %s, but the response has %s", response.Dot, formatValue(written.Value), formatValue(string(response.Value)))
 			}
 		case wire.StatusNotFound:
 			if written.Op != wire.OpDelete && written.TTL == 0 {
-				return fmt.Errorf("the answer says that the write %s deleted the key, but it was of %s", response.Dot, formatValue(written.Value))
+				return fmt.Errorf("the response reports that the write %s deleted the key, but it wrote the value %s", response.Dot, formatValue(written.Value))
 			}
 		default:
 			if w.operation != o.number {
-				return fmt.Errorf("the answer to %s names %s, which %s wrote", plan.name(), response.Dot, written.name())
+				return fmt.Errorf("the response to %s names the write %s, which belongs to %s", plan.name(), response.Dot, written.name())
 			}
 		}
 		return nil
@@ -108,10 +110,10 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "answer.refused_did_not_run", spec: 2, at: atClientResponse | atLateResponse, needsHonestDisk: true,
-	says: "A refused request has not become a write, even if the refusal reaches its client too late.",
+	description: "A rejected request has made no write, even if the rejection reaches its client too late.",
 	check: func(r *run, o *observation) error {
 		if dot := r.oracle.dotOf[o.number]; outcomeOf(o.response.Status) == refused && dot != (causal.Dot{}) {
-			return fmt.Errorf("%s is answered \"%s\", but it became the write %s", r.plan[o.number].name(), o.response.Status, dot)
+			return fmt.Errorf("%s was rejected with \"%s\", but was executed as the write %s", r.plan[o.number].name(), o.response.Status, dot)
 		}
 		return nil
 	},
@@ -119,10 +121,10 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "refusal.is_final", spec: 2, at: atNewWrite, needsHonestDisk: true,
-	says: "A refused request does not become a write later.",
+	description: "A rejected request is not executed later.",
 	check: func(r *run, o *observation) error {
 		if f := &r.opStates[o.accepted.Request-1]; f.outcome == refused || f.denied {
-			return fmt.Errorf("%s was refused and becomes the write %s all the same", r.plan[o.accepted.Request-1].name(), o.accepted.Dot)
+			return fmt.Errorf("%s was rejected, but was later executed as the write %s", r.plan[o.accepted.Request-1].name(), o.accepted.Dot)
 		}
 		return nil
 	},
@@ -130,7 +132,8 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "token.is_request_and_version", spec: 6, at: atClientResponse, needsHonestDisk: true,
-	says: "The token of an answer is the token of the request, merged with the context of the version.",
+	description: "The token of a response is the request's token merged with the causal context of the returned " +
+		"version.",
 	check: func(r *run, o *observation) error {
 		if !o.response.Status.RevealsState() || !r.plan[o.number].Op.OnKey() {
 			return nil
@@ -140,8 +143,8 @@ var _ = sessionsRules.define(rule{
 		w := r.oracle.lookupWrite(o.response.Dot)
 		switch {
 		case w != nil && r.opStates[o.number].tombstoneDropped && o.token.Epoch < w.context.Epoch && w.context.Epoch > 1 && !r.oracle.isWriteLost(o.response.Dot):
-			return fmt.Errorf("the answer finds nothing where a tombstone of epoch %d was, and its token means epoch %d", w.context.Epoch, o.token.Epoch)
-		case r.opStates[o.number].tombstoneDropped || w == nil && !r.scenario.Core.KeepTombstones: // nothing is there, and it may be that something was
+			return fmt.Errorf("the response found no key because a tombstone of epoch %d was collected, but its token has epoch %d", w.context.Epoch, o.token.Epoch)
+		case r.opStates[o.number].tombstoneDropped || w == nil && !r.scenario.Core.KeepTombstones: // the key is absent, but its tombstone may have been collected
 			want.Epoch = max(want.Epoch, min(o.token.Epoch, r.oracle.newest.Epoch))
 		case w != nil:
 			if w.context.IsZero() {
@@ -155,7 +158,7 @@ var _ = sessionsRules.define(rule{
 		want.Vector = r.oracle.newest.Trim(want.Vector, want.Epoch)
 		r.buffers.vector = want.Vector
 		if got := o.token; got.Epoch != want.Epoch || got.Clock != want.Clock || !slices.Equal(got.Vector, want.Vector) {
-			return fmt.Errorf("the token of the answer means epoch %d, %s, %s; request and version make epoch %d, %s, %s",
+			return fmt.Errorf("the response's token has epoch %d, time %s and vector %s, but the request and the version imply epoch %d, time %s and vector %s",
 				got.Epoch, got.Clock, got.Vector, want.Epoch, want.Clock, want.Vector)
 		}
 		return nil
@@ -164,7 +167,7 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "clock.above_its_past", spec: 7, at: atNewWrite, needsHonestDisk: true,
-	says: "A write is dated later than every write that it follows.",
+	description: "A write has a higher timestamp than every write on which it causally depends.",
 	check: func(r *run, o *observation) error {
 		dot, context := o.newWrite.order.dot, &o.newWrite.context
 		if context.IsZero() {
@@ -172,11 +175,11 @@ var _ = sessionsRules.define(rule{
 		}
 		need := &r.opStates[o.accepted.Request-1].need
 		if context.Clock <= need.Clock {
-			return fmt.Errorf("the write %s is stamped %s, not above its token's %s", dot, context.Clock, need.Clock)
+			return fmt.Errorf("the write %s has the timestamp %s, which is not above its token's %s", dot, context.Clock, need.Clock)
 		}
 		for _, past := range need.Vector {
 			if !context.Vector.Covers(past) && !r.oracle.newest.Retired(past.Replica, context.Epoch) {
-				return fmt.Errorf("the write %s is said to follow %s, the token of its request covers %s", dot, context.Vector, need.Vector)
+				return fmt.Errorf("the write %s has the causal context %s, which does not include its token's %s", dot, context.Vector, need.Vector)
 			}
 		}
 		for _, past := range context.Vector {
@@ -185,10 +188,10 @@ var _ = sessionsRules.define(rule{
 			}
 			w := r.oracle.lookupWrite(past)
 			if w == nil {
-				return fmt.Errorf("the write %s is said to follow %s, which nobody wrote", dot, past)
+				return fmt.Errorf("the write %s depends on %s, which was never written", dot, past)
 			}
 			if context.Clock <= w.order.clock {
-				return fmt.Errorf("%s is stamped %s, not above %s, which it follows and which is stamped %s",
+				return fmt.Errorf("the write %s has the timestamp %s, but depends on %s, which has the timestamp %s",
 					dot, context.Clock, past, w.order.clock)
 			}
 		}
@@ -196,12 +199,13 @@ var _ = sessionsRules.define(rule{
 	},
 })
 
-// quorums are how many replicas have confirmed each write, by operation.
-type quorums map[int32]int
+// confirmedCopies holds the number of replicas that have confirmed each write, by operation.
+type confirmedCopies map[int32]int
 
 var _ = sessionsRules.define(rule{
 	name: "write.has_the_copies_it_wants", spec: 7, scenario: "confirming", at: atReply, needsHonestDisk: true,
-	says: "A write with w= is on that many disks when it is answered. So is the deletion that such a DELETE finds.",
+	description: "A write with w= is on that many disks when it is acknowledged. So is the earlier deletion that " +
+		"such a DELETE finds.",
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
 		deletedBefore := response.Status == wire.StatusNotFound && plan.If == unconditional && !r.opStates[o.number].tombstoneDropped && !r.isExpiredResponse(response)
@@ -213,8 +217,8 @@ var _ = sessionsRules.define(rule{
 			return nil
 		}
 		if r.oracle.isDeclaredLost(response.Dot, w) && c.Assignment(response.Dot.Replica) == nil && r.impact.wipes+r.world.Killed().Len() < 2 && len(c.Ended) < 2 &&
-			!r.somebodyHas(w, func(s *server) bool { return s != nil }) {
-			return fmt.Errorf("%s is answered as confirmed, and was lost with its writer", plan.name())
+			!r.anyServerHas(w, func(s *server) bool { return s != nil }) {
+			return fmt.Errorf("%s was acknowledged as replicated, but was lost with the node that wrote it", plan.name())
 		}
 		replicas := c.Shard(c.Layout.Owner(w.slot)).Members
 		have, want := 0, len(replicas)
@@ -222,10 +226,10 @@ var _ = sessionsRules.define(rule{
 			life := c.Members[i].Life
 			s := r.servers[r.oracle.serverOf(life)]
 			switch own := r.oracle.replica(response.Dot.Replica); {
-			case s == o.server: // the answer waits for it
+			case s == o.server: // the response waits for this node's sync
 				have++
 			case s == nil || s.life != life || s.isWiped():
-				have++ // it may have had it, and has lost it since
+				have++ // it may have had the write before it lost its data
 			case own.life == life, s.isWriteOnDisk(w.slot, response.Dot), c.Assignment(response.Dot.Replica) == nil:
 				have++
 			}
@@ -234,10 +238,10 @@ var _ = sessionsRules.define(rule{
 			want = want/2 + 1
 		}
 		if !deletedBefore {
-			setMapEntry(runState[quorums](r), o.number, want)
+			setMapEntry(runState[confirmedCopies](r), o.number, want)
 		}
 		if have < want {
-			return fmt.Errorf("%s is answered as confirmed by %s, and only %d can have it on disk", plan.name(), words.Counted(want, "replica"), have)
+			return fmt.Errorf("%s was acknowledged as confirmed by %s, but at most %d can have it on disk", plan.name(), words.Counted(want, "replica"), have)
 		}
 		return nil
 	},
@@ -245,16 +249,16 @@ var _ = sessionsRules.define(rule{
 
 var _ = sessionsRules.define(rule{
 	name: "write.outlives_fewer_losses", spec: 7, scenario: "confirming", at: atSettled, needsHonestDisk: true,
-	says: "A write survives as long as fewer nodes lose their disks than replicas have confirmed it.",
+	description: "A write survives as long as fewer nodes lose their disks than have confirmed it.",
 	check: func(r *run, _ *observation) error {
 		losses := r.impact.wipes + r.world.Killed().Len()
 		if r.oracle.newest != nil {
 			losses = max(losses, len(r.oracle.newest.Ended))
 		}
 		for number := range r.opStates[:r.audits] {
-			f, copies := &r.opStates[number], (*runState[quorums](r))[int32(number)]
+			f, copies := &r.opStates[number], (*runState[confirmedCopies](r))[int32(number)]
 			if w := r.oracle.lookupWrite(f.dot); w != nil && copies > losses && r.oracle.isDeclaredLost(f.dot, w) {
-				return fmt.Errorf("%s was confirmed by %s, and is lost after %s", r.plan[number].name(),
+				return fmt.Errorf("%s was confirmed by %s, but is lost after only %s", r.plan[number].name(),
 					words.Counted(copies, "replica"), words.Counted(losses, "loss"))
 			}
 		}

@@ -14,40 +14,39 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Stops: an operator who restarts the nodes in turns, and waits for each to be ready, loses no write
-// and disturbs no client, even if all disks are replaced. These rules forgive nothing while the run is
-// in order (rolling_restart.go).
+// stopsRules check that a rolling restart, which waits for each node to be ready, loses no write and fails no plain
+// request, even if it replaces all disks. Most of them apply only while the run is orderly; see rolling_restart.go.
 const stopsRules ruleGroup = "stops"
 
 var _ = stopsRules.define(rule{
 	name: "stop.loses_nothing", spec: 32, scenario: "rolling-three", at: atSettled,
-	says: "Stops in turns lose no write that a client was told of.",
+	description: "A rolling restart loses no write that a client has seen.",
 	check: func(r *run, _ *observation) error {
 		if !r.rolling.orderly {
 			return nil
 		}
 		var lost []string
 		for dot, w := range r.oracle.allWrites {
-			if w.told && !r.somebodyHas(w, func(s *server) bool { return r.isMember(s.index) }) {
+			if w.told && !r.anyServerHas(w, func(s *server) bool { return r.isMember(s.index) }) {
 				lost = append(lost, fmt.Sprintf("%s of %s", dot, w.key))
 			}
 		}
 		if len(lost) == 0 {
 			return nil
 		}
-		return fmt.Errorf("nodes were only stopped in order, one at a time, and %s that clients know of are lost: %s",
+		return fmt.Errorf("a rolling restart lost %s that clients have seen: %s",
 			words.Counted(len(lost), "write"), words.List(lost))
 	},
 })
 
 var _ = stopsRules.define(rule{
 	name: "stop.is_heard", spec: 32, scenario: "rolling-three", at: atExit, severity: severityMinor,
-	says: "A process that ends at once has told all members that are up.",
+	description: "A process that exits promptly has notified all members that are up of its shutdown.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		c, took := s.machine.Configuration(), r.world.Now()-s.stopping.since
 		if c == nil || took >= netsim.Time(s.settings.HeartbeatInterval)/2 {
-			return nil // it need not wait for longer
+			return nil // a process need not wait longer for acknowledgments
 		}
 		for _, other := range r.servers {
 			if other == nil || other == s || !r.world.Up(other.id()) || other.adopted == nil {
@@ -56,7 +55,7 @@ var _ = stopsRules.define(rule{
 			own, its := other.adopted.MemberOf(s.life), c.MemberOf(other.life)
 			if own >= 0 && its >= 0 && s.machine.Up(its) && other.machine.Up(own) &&
 				!(other.times.entered >= s.stopping.since && r.exemptAt(restartedSinceNotice, s.stopping.since, netsim.Nodes(other.id()))) {
-				return fmt.Errorf("%s ends %s after it was asked to, and %s has not heard that it stops", r.names[s.index], formatSeconds(took), r.names[other.index])
+				return fmt.Errorf("%s exited %s after the shutdown request, but %s has not received its shutdown notice", r.names[s.index], formatSeconds(took), r.names[other.index])
 			}
 		}
 		return nil
@@ -65,34 +64,35 @@ var _ = stopsRules.define(rule{
 
 var _ = stopsRules.define(rule{
 	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, severity: severityMinor,
-	says: "When a process ends in order, a ready node has every write that clients were told of.",
+	description: "When a process exits during a rolling restart, another ready node has every write that clients " +
+		"have seen.",
 	check: func(r *run, o *observation) error {
 		if !r.rolling.orderly || len(r.servers) == 1 {
 			return nil
 		}
 		for dot, w := range r.oracle.allWrites {
-			if w.told && !r.oracle.isWriteLost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.isReady(other) }) {
-				return fmt.Errorf("%s ends in order, and nobody else who is ready has %s, a write of %s that clients know of", r.names[o.server.index], dot, w.key)
+			if w.told && !r.oracle.isWriteLost(dot) && !r.anyServerHas(w, func(other *server) bool { return other != o.server && r.isReady(other) }) {
+				return fmt.Errorf("%s exited during a rolling restart, but no other ready node has %s, a write of %s that clients have seen", r.names[o.server.index], dot, w.key)
 			}
 		}
 		return nil
 	},
 })
 
-// somebodyHas tells whether one of some servers has a write, or what beats it.
-func (r *run) somebodyHas(w *writeRecord, among func(s *server) bool) bool {
+// anyServerHas reports whether one of the selected servers has a write, or a newer write of the same key.
+func (r *run) anyServerHas(w *writeRecord, among func(s *server) bool) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool { return among(s) && r.hasWriteOrNewer(s, w) })
 }
 
-// service records which requests had to be served during a rolling restart.
-type service struct {
-	owed      map[int32]bool       // by operation: its node was ready when the request arrived
+// restartObligations records which requests had to be served during a rolling restart.
+type restartObligations struct {
+	mustServe map[int32]bool       // by operation: its node was ready when the request arrived
 	shardless []view.IncarnationID // members that were removed while they had no shard
 }
 
-// noteShardless notes the members without a shard whose deletion has just begun.
-func noteShardless(r *run, o *observation) {
-	c, known := r.oracle.newest, runState[service](r)
+// recordShardlessRemovals records the members without a shard whose removal has just begun.
+func recordShardlessRemovals(r *run, o *observation) {
+	c, known := r.oracle.newest, runState[restartObligations](r)
 	for m := range pointersTo(o.before.Members) {
 		at := c.MemberOf(m.Life)
 		open := func(a *view.Assignment) bool { return a.Stage != view.Closed }
@@ -104,19 +104,19 @@ func noteShardless(r *run, o *observation) {
 
 var _ = stopsRules.define(rule{
 	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atOperationEnd, severity: severityMinor,
-	says: "During a rolling restart, a ready node serves all plain reads and writes, and leaves no write with an unknown outcome.",
-	notes: stateUpdates{
-		atNewestConfig: noteShardless,
+	description: "During a rolling restart, a ready node serves all plain reads and writes, and leaves no write with an unknown outcome.",
+	updates: stateUpdates{
+		atNewestConfig: recordShardlessRemovals,
 		atRequest: func(r *run, o *observation) {
 			if r.rolling.orderly && r.isReady(o.server) && (r.rolling.begun || r.allReadyExcept(o.server)) {
-				setMapEntry(&runState[service](r).owed, o.number, true)
+				setMapEntry(&runState[restartObligations](r).mustServe, o.number, true)
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
 		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
-		owed := r.rolling.orderly && runState[service](r).owed[o.number] && plan.Op.Follows() && !s.stopping.asked && r.servers[s.index] == s
-		if !owed || f.outcome == succeeded || r.wasDisturbedSince(f.invoked) || r.mayFailDuringRestart(o) {
+		mustServe := r.rolling.orderly && runState[restartObligations](r).mustServe[o.number] && plan.Op.Follows() && !s.stopping.asked && r.servers[s.index] == s
+		if !mustServe || f.outcome == succeeded || r.wasDisturbedSince(f.invoked) || r.mayFailDuringRestart(o) {
 			return nil
 		}
 		if f.outcome == timedOut {
@@ -133,7 +133,7 @@ func (r *run) mayFailDuringRestart(o *observation) bool {
 	decided := plan.If != unconditional || plan.isTxn()
 	switch member := c.MemberOf(f.life); {
 	case f.outcome == unknown:
-		return s.adopted == nil && slices.Contains(runState[service](r).shardless, f.life) && r.exempt(removedWithoutShard, f.invoked) ||
+		return s.adopted == nil && slices.Contains(runState[restartObligations](r).shardless, f.life) && r.exempt(removedWithoutShard, f.invoked) ||
 			r.mayHaveIgnoredForward(f.invoked) ||
 			decided && (r.scenario.VariesSettings && r.exempt(lowLimits, f.invoked) || r.exempt(slowDisk, f.invoked))
 	case decided || plan.Op == wire.OpList || plan.TTL != 0 && o.status() == wire.StatusUnsatisfied:
@@ -143,46 +143,46 @@ func (r *run) mayFailDuringRestart(o *observation) bool {
 	case o.status() == wire.StatusOverloaded: // requests that a fault has delayed may still fill the queue
 		return r.wasDisturbedSince(f.invoked-netsim.Time(s.settings.DependencyWait)) || r.exempt(lowLimits, f.invoked)
 	default:
-		return isObstacle(o.status()) && (member < 0 || c.Members[member].Leaving)
+		return isNotServing(o.status()) && (member < 0 || c.Members[member].Leaving)
 	}
 }
 
-// comeback is what a process may have missed when it started, or went on after a long pause.
-type comeback struct {
-	at     netsim.Time
-	heeds  netsim.Time // from when on it cannot tell old holdings from new ones
-	missed []held      // until it is ready
+// catchUp records the writes that a process may have missed when it started, or resumed after a long pause.
+type catchUp struct {
+	at                netsim.Time
+	trustsReportsFrom netsim.Time    // from this time on, it cannot distinguish old durability reports from new ones
+	missed            []peerSnapshot // cleared once the process is ready
 }
 
-// held is what another process had on its disk.
-type held struct {
-	by   *server
-	have causal.Coverage
-	told causal.Coverage // the last holdings of it that have arrived since, and are older than that
+// peerSnapshot records the writes that a peer had on disk when a process returned.
+type peerSnapshot struct {
+	peer        *server
+	have        causal.Coverage
+	staleReport causal.Coverage // the peer's last durability report that arrived after the snapshot, but predates it
 }
 
 var _ = stopsRules.define(rule{
 	name: "ready.has_what_it_missed", spec: 32, at: atStep,
-	says: "A node that calls itself ready has what the reachable members had when it came back. This is judged " +
-		"where nodes are only stopped in turns, or only paused.",
-	notes: stateUpdates{
-		atRestored: comesBack,
+	description: "A node that reports ready has the writes that the reachable members had when it returned. This is " +
+		"checked in rolling restarts, and in runs whose only faults are pauses.",
+	updates: stateUpdates{
+		atRestored: startCatchUp,
 		atStep: func(r *run, o *observation) {
-			if s := o.server; s.times.gap > netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval) && r.onlyPauses() {
-				comesBack(r, o)
-				s.hot.comeback.heeds += netsim.Time(s.settings.HeartbeatInterval) / 4
+			if s := o.server; s.times.gap > netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval) && r.hasOnlyPauses() {
+				startCatchUp(r, o)
+				s.hot.catchUp.trustsReportsFrom += netsim.Time(s.settings.HeartbeatInterval) / 4
 			}
-			o.server.hot.comeback.noteOldHoldings(r)
+			o.server.hot.catchUp.recordStaleReport(r)
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, back := o.server, &o.server.hot.comeback
-		if back.missed == nil || s.machine.NotReadyReason() != "" {
+		s, state := o.server, &o.server.hot.catchUp
+		if state.missed == nil || s.machine.NotReadyReason() != "" {
 			return nil
 		}
-		missed, c := back.missed, s.machine.Configuration()
-		back.missed = nil
-		if !r.rolling.orderly && !r.onlyPauses() || s.times.peerChanged > back.at {
+		missed, c := state.missed, s.machine.Configuration()
+		state.missed = nil
+		if !r.rolling.orderly && !r.hasOnlyPauses() || s.times.peerChanged > state.at {
 			return nil
 		}
 		for _, a := range c.AssignmentsOf(s.life) {
@@ -191,11 +191,11 @@ var _ = stopsRules.define(rule{
 				continue
 			}
 			for _, b := range missed {
-				if member := c.MemberOf(b.by.life); member < 0 || !s.machine.Up(member) || r.servers[b.by.index] != b.by {
+				if member := c.MemberOf(b.peer.life); member < 0 || !s.machine.Up(member) || r.servers[b.peer.index] != b.peer {
 					continue
 				}
-				if dot, lacks := c.Missing(slot, s.machine.Applied().At(slot), b.have.At(slot)); lacks && !b.hid(r, slot, dot) {
-					return fmt.Errorf("%s says that it is ready, and lacks the write %s, which %s had when it started", r.names[s.index], dot, r.names[b.by.index])
+				if dot, lacks := c.Missing(slot, s.machine.Applied().At(slot), b.have.At(slot)); lacks && !b.staleReportOmits(r, slot, dot) {
+					return fmt.Errorf("%s reports ready but lacks the write %s, which %s had when this node returned", r.names[s.index], dot, r.names[b.peer.index])
 				}
 			}
 		}
@@ -203,58 +203,59 @@ var _ = stopsRules.define(rule{
 	},
 })
 
-// comesBack notes what a process may have missed.
-func comesBack(r *run, o *observation) {
-	back := &o.server.hot.comeback
-	*back = comeback{at: r.world.Now(), heeds: r.world.Now()}
-	if !r.rolling.orderly && !r.onlyPauses() || o.server.machine.Configuration() == nil {
+// startCatchUp records the writes that a process may have missed.
+func startCatchUp(r *run, o *observation) {
+	state := &o.server.hot.catchUp
+	*state = catchUp{at: r.world.Now(), trustsReportsFrom: r.world.Now()}
+	if !r.rolling.orderly && !r.hasOnlyPauses() || o.server.machine.Configuration() == nil {
 		return
 	}
 	for _, other := range r.servers {
 		if other != nil && other != o.server && other.stepped && r.world.Up(other.id()) {
-			back.missed = append(back.missed, held{by: other, have: other.synced.Clone()})
+			state.missed = append(state.missed, peerSnapshot{peer: other, have: other.synced.Clone()})
 		}
 	}
 }
 
-// noteOldHoldings notes holdings that have just arrived, and lack what their sender had at the return.
-func (back *comeback) noteOldHoldings(r *run) {
-	said, ok := receivedBody[*wire.DurabilityReport](r)
-	if !ok || r.world.Now() < back.heeds {
+// recordStaleReport records a durability report that the step received, if it lacks writes that are in the snapshot of
+// its sender.
+func (state *catchUp) recordStaleReport(r *run) {
+	report, ok := receivedBody[*wire.DurabilityReport](r)
+	if !ok || r.world.Now() < state.trustsReportsFrom {
 		return
 	}
-	for b := range pointersTo(back.missed) {
-		if b.by.life == r.received.From && !said.Have.CoversAll(b.have) {
-			b.told = said.Have.Clone()
+	for b := range pointersTo(state.missed) {
+		if b.peer.life == r.received.From && !report.Have.CoversAll(b.have) {
+			b.staleReport = report.Have.Clone()
 		}
 	}
 }
 
-// hid tells whether old holdings have hidden a write.
-func (b *held) hid(r *run, slot shard.Slot, dot causal.Dot) bool {
-	return b.told != nil && !b.told.At(slot).Covers(dot) && r.exempt(readyByOldReport, 0)
+// staleReportOmits reports whether an outdated durability report of the peer has concealed a write.
+func (b *peerSnapshot) staleReportOmits(r *run, slot shard.Slot, dot causal.Dot) bool {
+	return b.staleReport != nil && !b.staleReport.At(slot).Covers(dot) && r.exempt(readyByOldReport, 0)
 }
 
-// onlyPauses tells whether the run has no other faults than pauses.
-func (r *run) onlyPauses() bool {
+// hasOnlyPauses reports whether all faults of the run are pauses.
+func (r *run) hasOnlyPauses() bool {
 	return !slices.ContainsFunc(r.impact.schedule, func(f netsim.Fault) bool { return f.Kind != netsim.Pause })
 }
 
-// presentVoters were all found to be members in a configuration.
-type presentVoters struct {
+// verifiedVoters caches a list of voters that were all found to be members of a configuration.
+type verifiedVoters struct {
 	in     *view.Configuration
 	voters []consensus.ID
 }
 
 var _ = stopsRules.define(rule{
 	name: "ready.counts_on_votes", spec: 32, at: atStep,
-	says: "No node calls itself ready while a former member still votes in the configuration log.",
+	description: "No node reports ready while a former member is still a voter in the configuration log.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		if s.adopted == nil {
 			return nil
 		}
-		voters, known := s.log.Voters, &s.hot.presentVoters
+		voters, known := s.log.Voters, &s.hot.verifiedVoters
 		if known.in == s.adopted && slices.Equal(known.voters, voters) {
 			return nil
 		}
@@ -262,7 +263,7 @@ var _ = stopsRules.define(rule{
 		if gone < 0 {
 			known.in, known.voters = s.adopted, append(known.voters[:0], voters...)
 		} else if s.machine.NotReadyReason() == "" {
-			return fmt.Errorf("%s says that it is ready, and life %s votes still, which is gone", r.names[s.index], view.IncarnationID(voters[gone]))
+			return fmt.Errorf("%s reports ready, although incarnation %s is still a voter and no longer a member", r.names[s.index], view.IncarnationID(voters[gone]))
 		}
 		return nil
 	},
@@ -270,7 +271,7 @@ var _ = stopsRules.define(rule{
 
 var _ = stopsRules.define(rule{
 	name: "settled.nodes_say_what_is_so", spec: 32, at: atSettled,
-	says: "All members of a settled cluster report that they are ready.",
+	description: "All members of a settled cluster report that they are ready.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
 			if why := s.machine.NotReadyReason(); why != "" && r.isMember(i) && !r.hasLostQuorumOrShard() && !r.isAwaitingVoterStatus(why) {

@@ -9,13 +9,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = wrecks("stop.loses_nothing", func(_ *testing.T, r *run) {
+var _ = injectAfterRun("stop.loses_nothing", func(_ *testing.T, r *run) {
 	r.rolling.orderly = true
-	loseOne(r)
+	loseSeenWrite(r)
 })
 
-// loseOne makes a write that clients know of later than all that anybody has.
-func loseOne(r *run) {
+// loseSeenWrite makes a write that a client has seen newer than the versions on all nodes, so that it appears lost.
+func loseSeenWrite(r *run) {
 	for _, w := range r.oracle.allWrites {
 		if w.told {
 			w.order.clock = 1 << 62
@@ -24,30 +24,30 @@ func loseOne(r *run) {
 	}
 }
 
-var _ = wrecks("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })
+var _ = injectAfterRun("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })
 
-// endsInOrder has an operation end otherwise, at a ready node of a run that is in order.
-func endsInOrder(how opOutcome, more breach) breach {
+// failDuringRestart returns an injector that changes the outcome of a read at a ready node during a rolling restart.
+func failDuringRestart(outcome opOutcome, inject injector) injector {
 	return func(r *run, o *observation) func() {
-		if o.hook != atOperationEnd || !r.rolling.orderly || !runState[service](r).owed[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
+		if o.hook != atOperationEnd || !r.rolling.orderly || !runState[restartObligations](r).mustServe[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
 			return nil
 		}
-		return all(replace(&r.opStates[o.number].outcome, how), more(r, o))
+		return undoAll(replace(&r.opStates[o.number].outcome, outcome), inject(r, o))
 	}
 }
 
-var _ = wrecks("stop.leaves_nothing_behind", func(_ *testing.T, r *run) { loseOne(r) })
+var _ = injectAfterRun("stop.leaves_nothing_behind", func(_ *testing.T, r *run) { loseSeenWrite(r) })
 
-var _ = breaks("stop.disturbs_nobody", endsInOrder(unknown, answersWith(wire.StatusUnknown)), endsInOrder(refused, answersWith(wire.StatusShardDown)),
-	endsInOrder(timedOut, func(r *run, o *observation) func() {
+var _ = injectDuringRun("stop.disturbs_nobody", failDuringRestart(unknown, replaceStatus(wire.StatusUnknown)), failDuringRestart(refused, replaceStatus(wire.StatusShardDown)),
+	failDuringRestart(timedOut, func(r *run, o *observation) func() {
 		f := &r.opStates[o.number]
 		return replace(&f.returned, f.invoked+6*netsim.Second)
 	}))
 
-var _ = breaks("ready.has_what_it_missed", missedMore)
+var _ = injectDuringRun("ready.has_what_it_missed", addMissedWrite)
 
-// missedMore has a ready server have missed a write that another one had.
-func missedMore(r *run, o *observation) func() {
+// addMissedWrite makes a ready server appear to have missed a write that a peer had.
+func addMissedWrite(r *run, o *observation) func() {
 	s := o.server
 	if s.machine.Configuration() == nil || s.machine.NotReadyReason() != "" {
 		return nil
@@ -60,26 +60,27 @@ func missedMore(r *run, o *observation) func() {
 		for i := range have {
 			have[i].Vector = have[i].Vector.Raise(causal.Dot{Replica: other.machine.Replica(), Seq: 1 << 40})
 		}
-		return all(replace(&s.hot.comeback.missed, []held{{by: other, have: have}}), replace(&r.rolling.orderly, true), replace(&s.times.peerChanged, 0))
+		return undoAll(replace(&s.hot.catchUp.missed, []peerSnapshot{{peer: other, have: have}}), replace(&r.rolling.orderly, true), replace(&s.times.peerChanged, 0))
 	}
 	return nil
 }
 
-var _ = breaks("ready.counts_on_votes", countsOnNobody)
+var _ = injectDuringRun("ready.counts_on_votes", removeAllMembers)
 
-// countsOnNobody has all voters be gone of whom a ready node knows.
-func countsOnNobody(_ *run, o *observation) func() {
+// removeAllMembers empties a ready node's configuration, so that none of its voters is a member.
+func removeAllMembers(_ *run, o *observation) func() {
 	if o.server.adopted == nil || o.server.machine.NotReadyReason() != "" {
 		return nil
 	}
 	return replace(&o.server.adopted, &view.Configuration{})
 }
 
-var _ = wrecks("settled.nodes_say_what_is_so", unheardWrite)
+var _ = injectAfterRun("settled.nodes_say_what_is_so", addUnreplicatedWrite)
 
-// TestOrder: who stops one node at a time, when all others are ready, is forgiven nothing.
+// TestOrder checks which fault schedules count as an orderly rolling restart: those that stop one node at a time while
+// all others are ready.
 func TestOrder(t *testing.T) {
-	for faults, inOrder := range map[string]bool{
+	for faults, orderly := range map[string]bool{
 		"at 20s for 1s stop n1":                                                                  true,
 		"at 20s for 1s replace n1":                                                               true,
 		"when node.ready at n2 then after 15s replace n2 for 1s":                                 true,
@@ -89,11 +90,11 @@ func TestOrder(t *testing.T) {
 		"at 20s for 1s replace n1\nat 19s for 5s isolate n4":                                     false,
 		"at 20s for 1s replace n1\nat 40s for 5s wipe n4":                                        false,
 		"at 20s for 1s replace n1\nat 19s for 5s crash n4":                                       false,
-		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                       false, // killed, as it did not hear
+		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                       false, // the node misses the shutdown request and is killed
 		"at 20s for 1s replace n1\nat 19s for 5s slow-sync 5s n1\nat 19s for 500ms skew +1ms n1": true,
 	} {
-		if r, result := stopsOf(t, faults); r.rolling.orderly != inOrder {
-			t.Errorf("%q: in order is %t: %v", faults, r.rolling.orderly, result.Failure)
+		if r, result := runWritesWithFaults(t, faults); r.rolling.orderly != orderly {
+			t.Errorf("%q: orderly is %t: %v", faults, r.rolling.orderly, result.Failure)
 		}
 	}
 }

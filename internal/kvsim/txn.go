@@ -10,10 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// In this package, a transaction (txn; "deed" in rule names) is any of the writes of
-// docs/store/transactions.md: idempotent writes, multi-key writes, counters, sets and leases. Transactions use their own keys,
-// and reads of those keys are checked with them. Each amount added to a key has a different lowest set bit, so a sum
-// identifies exactly which additions it includes.
+// In this package, a transaction (txn) is any of the writes of docs/store/transactions.md: idempotent writes, multi-key
+// writes, counters, sets and leases. Transactions use their own keys, and reads of those keys are checked with them.
+// Each amount added to a key has a different lowest set bit, so a sum identifies exactly which additions it includes.
 
 const (
 	// amountUnit is the unit of amounts. The bits below it identify the additions to a key.

@@ -22,7 +22,7 @@ func TestDeedsAreNotHollow(t *testing.T) {
 				switch {
 				case a.failed():
 					failed++
-				case a.succeeded() && a.answers[0].Repeated: // the first response was lost
+				case a.succeeded() && a.responses[0].Repeated: // the first response was lost
 					replayed++
 					fallthrough
 				case a.succeeded():
@@ -47,7 +47,7 @@ func TestDeedsAreNotHollow(t *testing.T) {
 			}
 		}
 		if min(failed, replayed, sums) < runs/2 || 20*torn > pages {
-			t.Errorf("%s: %d failures, %d lost answers, %d balances; %d of %d pages are torn", name, failed, replayed, sums, torn, pages)
+			t.Errorf("%s: %d failures, %d lost responses, %d balances; %d of %d pages are torn", name, failed, replayed, sums, torn, pages)
 		}
 	}
 }
@@ -68,6 +68,6 @@ func TestInvalidTxnsInCapsules(t *testing.T) {
 		}
 	}
 	if _, err := (scenarioSystem{Standard()}).ParseRequest(nil, []string{"erase", "xg0"}, nil); err == nil {
-		t.Error("a scenario without deeds takes one")
+		t.Error("a scenario without transactions accepts one")
 	}
 }

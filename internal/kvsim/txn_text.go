@@ -149,7 +149,7 @@ func (r *run) describeTxn(opIndex int32) string {
 		return text + b.reads[slices.IndexFunc(b.reads, func(s txnRead) bool { return s.number == opIndex })].String()
 	}
 	a := b.txnOf[opIndex]
-	return text + a.answers[slices.IndexFunc(a.answers, func(t txnResponse) bool { return t.number == opIndex })].String()
+	return text + a.responses[slices.IndexFunc(a.responses, func(t txnResponse) bool { return t.number == opIndex })].String()
 }
 
 // String returns the status of the response and the values in it.

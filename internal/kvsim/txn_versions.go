@@ -16,7 +16,7 @@ import (
 // disks cover them too.
 
 // plainOnly names the rules that assume one key and one write per request. They skip transactions, which
-// rules_deeds.go checks.
+// rules_transactions.go checks.
 var plainOnly = []string{
 	"read.follows_its_token", "answer.tells_the_truth", "token.is_request_and_version", "write.has_the_copies_it_wants",
 	"answer.needs_nobody_else",

@@ -79,7 +79,7 @@ func TestTheDeadAreDeleted(t *testing.T) {
 	r := NewRunner(Standard())
 	runWithFaults(t, r, 1, "at 40s kill n2")
 	if c := r.run.oracle.newest; c.MemberAt("n2") >= 0 || len(c.Members) != 5 {
-		t.Errorf("left are %v", r.run.members())
+		t.Errorf("left are %v", r.run.expectedView())
 	}
 	if plain := r.Run(1); StatsOf(&plain).Admin+StatsOf(&plain).AdminWithheld != 0 || r.run.world.Len() != 12 {
 		t.Errorf("somebody administers a store that nothing happens to: %+v", StatsOf(&plain))
@@ -98,10 +98,6 @@ func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 			continue // a node without its data cannot rejoin such a cluster
 		case "settled.nodes_say_what_is_so":
 			continue // nodes correctly report that peers are down
-		case "settled.memory_is_freed":
-			continue // tombstones are kept for the dead nodes
-		case "settled.nodes_sleep":
-			continue // nodes keep probing the dead nodes
 		case "loss.has_a_cause":
 			continue // the kills are a cause
 		case "restore.ends", "restore.brings_everything":
@@ -119,9 +115,9 @@ func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 		if err := rule.check(r.run, nil); err != nil {
 			t.Fatalf("%s fails: %v", rule.name, err)
 		}
-		wreckOf[rule.name](t, r.run)
+		finalInjectorOf[rule.name](t, r.run)
 		if rule.check(r.run, nil) == nil {
-			t.Errorf("a breach of %s goes unnoticed", rule.name)
+			t.Errorf("%s does not detect an injected violation", rule.name)
 		}
 	}
 }

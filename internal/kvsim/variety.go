@@ -75,7 +75,7 @@ func diversifyAdminRequest(draw *netsim.Stream, o *Operation) {
 func turnIntoClusterQuery(draw *netsim.Stream, o *Operation) {
 	o.Op = oneOf(draw, wire.OpView, wire.OpShardIDs, wire.OpNodeShard, wire.OpProgress, wire.OpShardMembers, wire.OpKeyCount, wire.OpKeyCount)
 	o.Key, o.Fresh, o.Both = "", false, false
-	if namesShard(o.Op) {
+	if isShardQuery(o.Op) {
 		o.Shard = oneOf[shard.ID](draw, 0, 1, 1, 2, 2, 3, shard.MaxShards)
 	}
 }
@@ -160,7 +160,7 @@ func paddedValue(value string, size int) string { return padded(value[:len(value
 // ObserveRequests arranges for observe to be called, in all later runs, with each request that a machine has
 // processed.
 func (r *Runner) ObserveRequests(observe func(*core.Request)) {
-	listener := &rule{notes: stateUpdates{atStep: func(_ *run, o *observation) {
+	listener := &rule{updates: stateUpdates{atStep: func(_ *run, o *observation) {
 		if o.server.input.Kind == core.InputRequest {
 			observe(&o.server.input.Request)
 		}

@@ -10,40 +10,43 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Deeds: a write of several keys is whole in every view, and leaves nothing open. rules_once.go has the rules of ids,
-// counters, sets and leases.
-const deedsRules ruleGroup = "deeds"
+// transactionsRules check that transactions are atomically visible, that each addition takes effect once, and that
+// fencing tokens exclude earlier holders of a lease.
+const transactionsRules ruleGroup = "transactions"
 
-// ofBooks defines a rule that judges the books when the store has settled: only then is it known which writes are lost.
-func (p ruleGroup) ofBooks(r rule) *rule {
+// defineOnClientLog registers a rule that checks the client log. It runs once the cluster has settled, because only
+// then is it known which writes are lost.
+func (g ruleGroup) defineOnClientLog(r rule) *rule {
 	r.scenario, r.at, r.only, r.needsHonestDisk = "changes", atSettled, hasTxns, true
-	return p.define(r)
+	return g.define(r)
 }
 
-// blame is the failure of a rule that shows in the answer to an operation; -1: in none.
-func (r *run) blame(number int32, format string, args ...any) error {
+// responseViolation returns a failure that is attributed to the response to an operation, or to the settled cluster if
+// number is negative. The formatted text continues a sentence with that subject.
+func (r *run) responseViolation(number int32, format string, args ...any) error {
 	if number < 0 {
-		return fmt.Errorf("the settled store "+format, args...)
+		return fmt.Errorf("the settled cluster "+format, args...)
 	}
 	return r.failureAtClient(&lab.Failure{
 		Kind: lab.KindInvariant, Name: r.ruleSet.rules[r.ruleSet.running].name, At: r.world.Now(), Operation: int(number) + 1,
-		Explanation: "the answer to " + r.plan[number].name() + " " + fmt.Sprintf(format, args...),
+		Explanation: "the response to " + r.plan[number].name() + " " + fmt.Sprintf(format, args...),
 	})
 }
 
-// settledSight is what the first owner of each key has in the end; it speaks of no key if the store cannot come to rest.
-func (r *run) settledSight() txnRead {
+// readSettledState returns the final value of each transaction key at its first owner. The result covers no key if the
+// cluster cannot settle.
+func (r *run) readSettledState() txnRead {
 	s := txnRead{number: -1, values: make([]string, len(txnKeys))}
 	for _, key := range txnKeys {
-		if owners := r.ownersOf(key); len(owners) > 0 {
+		if owners := r.settledOwnersOf(key); len(owners) > 0 {
 			s.setValue(key, liveValue(owners[0].machine.Lookup(key)))
 		}
 	}
 	return s
 }
 
-// ownersOf are the members that serve a key in a store that has come to rest.
-func (r *run) ownersOf(key string) (owners []*server) {
+// settledOwnersOf returns the members that serve a key in the settled cluster, or nil if a quorum or a shard is lost.
+func (r *run) settledOwnersOf(key string) (owners []*server) {
 	if r.hasLostQuorumOrShard() {
 		return nil
 	}
@@ -62,8 +65,8 @@ func liveValue(v *store.Version) string {
 	return string(v.Value)
 }
 
-// wholeSights yields all sights but torn pages. The last one is that of the settled store.
-func (r *run) wholeSights(yield func(*txnRead) bool) {
+// atomicReads yields all reads except torn pages. The last one is the state of the settled cluster.
+func (r *run) atomicReads(yield func(*txnRead) bool) {
 	for s := range pointersTo(r.clientLog.reads) {
 		if !s.torn && !yield(s) {
 			return
@@ -71,19 +74,19 @@ func (r *run) wholeSights(yield func(*txnRead) bool) {
 	}
 }
 
-var _ = deedsRules.ofBooks(rule{
+var _ = transactionsRules.defineOnClientLog(rule{
 	name: "transfer.keeps_the_sum", spec: 37,
-	says: "The accounts of a bank add up to zero: on each page that is not torn, in each read of several keys, after each " +
-		"step of a subscriber, and in the end.",
-	notes: stateUpdates{
-		atSettled: func(r *run, _ *observation) { r.clientLog.reads = append(r.clientLog.reads, r.settledSight()) },
+	description: "The accounts of a bank add up to zero on each page that is not torn, in each multi-key read, after " +
+		"each event of a watch, and in the final state.",
+	updates: stateUpdates{
+		atSettled: func(r *run, _ *observation) { r.clientLog.reads = append(r.clientLog.reads, r.readSettledState()) },
 		atAdopt: func(r *run, o *observation) {
 			few := runState[fewOwners](r)
 			*few = *few || fewOwners(slices.ContainsFunc(o.server.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }))
 		},
 	},
 	check: func(r *run, _ *observation) error {
-		for s := range r.wholeSights {
+		for s := range r.atomicReads {
 			for _, bank := range banks {
 				sum, whole := int64(0), true
 				for _, key := range bank {
@@ -91,7 +94,7 @@ var _ = deedsRules.ofBooks(rule{
 					sum, whole = sum+parseCounter(value), whole && ok
 				}
 				if whole && sum != 0 && !r.mayBeLost(true, bank...) {
-					return r.blame(s.number, "has accounts %s… that add up to %s: %s", bank[0][:2], formatAmount(sum), s)
+					return r.responseViolation(s.number, "has accounts %s… that add up to %s instead of zero: %s", bank[0][:2], formatAmount(sum), s)
 				}
 			}
 		}
@@ -99,10 +102,11 @@ var _ = deedsRules.ofBooks(rule{
 	},
 })
 
-var _ = deedsRules.ofBooks(rule{
+var _ = transactionsRules.defineOnClientLog(rule{
 	name: "session.keeps_its_additions", spec: 37,
-	says: "A session that has made an addition or a transfer finds it in every later read. So does a session that has seen " +
-		"a transfer in either account, or an addition that needs no quorum.",
+	description: "Every later read of a session includes the additions and transfers that the session has made. It " +
+		"also includes the transfers that the session has seen in either account, and the additions without " +
+		"a quorum that it has seen.",
 	check: func(r *run, _ *observation) error {
 		b, known := &r.clientLog, make([][]*txn, len(r.history.sessions))
 		for _, e := range b.entries {
@@ -123,7 +127,7 @@ var _ = deedsRules.ofBooks(rule{
 				for _, t := range b.addends[key] {
 					switch has := slices.Contains(in, t.txn); {
 					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.usesQuorum(), writtenWith(key)...):
-						return r.blame(e.number, "lacks %s in %s, and its session has made or seen that", t.txn.plan.name(), key)
+						return r.responseViolation(e.number, "lacks %s in %s, although its session has made or seen that transaction", t.txn.plan.name(), key)
 					case has && !t.txn.mayVanish() && !slices.Contains(*knows, t.txn):
 						*knows = append(*knows, t.txn)
 					}
@@ -134,16 +138,16 @@ var _ = deedsRules.ofBooks(rule{
 	},
 })
 
-var _ = deedsRules.ofBooks(rule{
+var _ = transactionsRules.defineOnClientLog(rule{
 	name: "addition.counts_once", spec: 36,
-	says: "Every value of a counter or an account is a sum of additions that were asked for, each at most once, and none that " +
-		"was refused. In the end it has all that have succeeded, and none that has failed.",
+	description: "Every value of a counter or an account is a sum of requested additions, each at most once, and " +
+		"includes no rejected one. The final value includes all that succeeded and none that failed.",
 	check: func(r *run, _ *observation) error {
 		b := &r.clientLog
 		for s := range pointersTo(b.reads) {
 			for _, key := range txnKeys {
 				if value, ok := s.valueOf(key); ok && len(b.addends[key]) > 0 {
-					if err := r.isRightSum(s.number, key, value); err != nil {
+					if err := r.checkSum(s.number, key, value); err != nil {
 						return err
 					}
 				}
@@ -153,48 +157,51 @@ var _ = deedsRules.ofBooks(rule{
 	},
 })
 
-func (r *run) isRightSum(number int32, key, value string) error {
+func (r *run) checkSum(number int32, key, value string) error {
 	in, exact := r.clientLog.txnsIncludedIn(key, value)
 	if !exact {
 		if r.mayBeLost(true, writtenWith(key)...) || r.clocksRanAhead() {
 			return nil
 		}
-		return r.blame(number, "has %s at %s, which is no sum of different additions", formatSum(value), key)
+		return r.responseViolation(number, "has the value %s for %s, which is not a sum of distinct additions", formatSum(value), key)
 	}
 	for _, t := range r.clientLog.addends[key] {
 		switch a, has := t.txn, slices.Contains(in, t.txn); {
 		case has && r.wasRefused(a):
-			return r.blame(number, "has %s in %s, which was refused", a.plan.name(), key)
+			return r.responseViolation(number, "includes %s in %s, although that transaction was rejected", a.plan.name(), key)
 		case has && a.failed() && (number < 0 || !a.mayVanish() || !r.exempt(uncommittedAddition, 0)) && !r.mayBeLost(true, writtenWith(key)...) && !r.clocksRanAhead():
-			return r.blame(number, "has %s in %s, which has failed", a.plan.name(), key)
+			return r.responseViolation(number, "includes %s in %s, although that transaction failed", a.plan.name(), key)
 		case !has && number < 0 && a.succeeded() && !r.mayBeLost(a.usesQuorum(), writtenWith(key)...):
-			return r.blame(number, "lacks %s in %s, which has succeeded", a.plan.name(), key)
+			return r.responseViolation(number, "lacks %s in %s, although that transaction succeeded", a.plan.name(), key)
 		}
 	}
 	return nil
 }
 
-// leases are the acts that have taken a lease.
-func (b *clientLog) leases() []*txn {
+// leaseAcquisitions returns the transactions that acquired a lease.
+func (b *clientLog) leaseAcquisitions() []*txn {
 	return slices.DeleteFunc(slices.Clone(b.txns), func(a *txn) bool { return a.plan.Txn.Kind != txnAcquire || !a.succeeded() })
 }
 
-// number is that of the lease that an act has taken.
-func (a *txn) number() uint64 { return parseFencingToken(string(a.answers[0].Effects[0].Value)) }
+// acquiredToken returns the fencing token of the lease that the transaction acquired.
+func (a *txn) acquiredToken() uint64 {
+	return parseFencingToken(string(a.responses[0].Effects[0].Value))
+}
 
-var _ = deedsRules.ofBooks(rule{
+var _ = transactionsRules.defineOnClientLog(rule{
 	name: "lease.fences_earlier_holders", spec: 38,
-	says: "A write that demands a lease never succeeds once a later holder has taken the lease, or has written under it.",
+	description: "A write that requires a lease never succeeds once a later holder has acquired the lease or has " +
+		"written under it.",
 	check: func(r *run, _ *observation) error {
-		b, leases := &r.clientLog, r.clientLog.leases()
+		b, leases := &r.clientLog, r.clientLog.leaseAcquisitions()
 		for _, a := range b.txns {
 			if a.lease == 0 || !a.succeeded() {
 				continue
 			}
-			t := &a.answers[0]
+			t := &a.responses[0]
 			for _, later := range leases {
-				if r.txnResponseTime(later) < r.txnStartTime(a) && later.number() > a.lease && !r.mayBeLost(true, leaseKeys...) {
-					return r.blame(t.number, "says that it has the lease %d, and %s has taken %d before", a.lease, later.plan.name(), later.number())
+				if r.txnResponseTime(later) < r.txnStartTime(a) && later.acquiredToken() > a.lease && !r.mayBeLost(true, leaseKeys...) {
+					return r.responseViolation(t.number, "reports success with fencing token %d, although %s had already acquired token %d", a.lease, later.plan.name(), later.acquiredToken())
 				}
 			}
 			if a.plan.Txn.Kind != txnFencedAdd {
@@ -203,7 +210,7 @@ var _ = deedsRules.ofBooks(rule{
 			before, exact := b.txnsIncludedIn(a.Changes[1].Key, string(t.Effects[1].Value))
 			for _, other := range before {
 				if exact && other.lease > a.lease && !r.mayBeLost(true, leaseKeys...) {
-					return r.blame(t.number, "writes under the lease %d, after %s has written under %d", a.lease, other.plan.name(), other.lease)
+					return r.responseViolation(t.number, "reports a write with fencing token %d, although %s had already written with token %d", a.lease, other.plan.name(), other.lease)
 				}
 			}
 		}
