@@ -114,6 +114,8 @@ cover: ## write a test coverage report to cover.html
 clean: ## remove generated files
 	rm -rf bin cover.out cover.html found
 
+# Most of its linters are not enabled, so optimizing them would only slow down the build.
 $(GOLANGCI):
-	GOBIN="$(CURDIR)/bin" go install -ldflags='-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+	GOBIN="$(CURDIR)/bin" go install -ldflags='-s -w' -gcflags='github.com/...=-N -l -dwarf=false' \
+		github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	mv bin/golangci-lint $@
