@@ -42,8 +42,9 @@ func testNodeHangs(t *testing.T, d *driver) {
 	pinned.do("put", "k", 0, object{"replicas": "all"}).succeeds()
 	store.Nodes[0].Hang()
 	store.Nodes[1].Hang()
-	c.do("get", "k").returns(0)
+	// The write comes first: a client that has noticed the hang does not send it, and retries until its timeout.
 	pinned.do("put", "k", 1).fails("unknown")
+	c.do("get", "k").returns(0)
 	store.Nodes[1].Resume()
 	store.Nodes[2].Hang()
 	c.do("get", "k").returns(0)
