@@ -77,8 +77,9 @@ func TestRulesAreComplete(t *testing.T) {
 			t.Errorf("%s has an injector, but is not a rule", name)
 		}
 	}
-	// §1 only defines terms, and the tests of httpnode cover §33 (TLS and authentication).
-	withoutRules := []string{"1", "33"}
+	// §1 only defines terms, each scenario requires the coverage probes of §25, and the tests of httpnode cover §33 (TLS
+	// and authentication).
+	withoutRules := []string{"1", "25", "33"}
 	for _, section := range regexp.MustCompile(`(?m)^## (\d+)\. `).FindAllStringSubmatch(spec, -1) {
 		if !covered[section[1]] && !slices.Contains(withoutRules, section[1]) {
 			t.Errorf("no rule checks §%s of SPEC.md", section[1])
