@@ -2,5 +2,5 @@
 
 package checker
 
-// Emulated, or under the race detector.
+// slow is true if the tests run under WebAssembly or the race detector.
 const slow = true

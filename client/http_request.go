@@ -33,7 +33,7 @@ type request struct {
 	repeatable  bool      // applying the write twice is harmless
 	needsQuorum bool      // the write needs a quorum even without an idempotency key
 	idSource    idempotencyKeySource
-	id          string // the idempotency key, if idMode is callerIdempotencyKey
+	id          string // the idempotency key, if idSource is callerIdempotencyKey
 }
 
 // isWrite reports whether the request may modify data.

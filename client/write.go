@@ -67,7 +67,7 @@ type writeBuilder struct {
 	replicas      string // the query parameter w; "" if unset
 	repeatable    bool
 	idSource      idempotencyKeySource
-	id            string // the idempotency key, if idMode is callerIdempotencyKey
+	id            string // the idempotency key, if idSource is callerIdempotencyKey
 	err           *Error // set if the write is invalid
 }
 

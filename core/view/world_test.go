@@ -242,8 +242,7 @@ func (w *world) copyFully(p *process) {
 	}
 }
 
-// hasAllWritesOfClosedReplicas reports whether the slots have no owner, and the process holds all surviving writes
-// there.
+// holdsAll reports whether the slots have no owner, and the process holds all surviving writes there.
 func (p *process) holdsAll(slots *shard.Set) bool {
 	for i := range p.applied.Assignments {
 		a := &p.applied.Assignments[i]

@@ -13,7 +13,7 @@
 //	delegated ── net/http has responded ──► idle ──── a simple request: served here
 //	 ▲                                       │
 //	 └────── a request of known length ──────┤
-//	                                         └──── anything else ────► handedOff (permanently)
+//	                                         └──── anything else ────► handed off (permanently)
 //
 // In the delegated state, net/http gets exactly the bytes of one request, so that it and the fast path always agree on
 // where the next request begins.

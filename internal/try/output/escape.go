@@ -45,7 +45,8 @@ func isControl(r rune) bool {
 	return r != '\n' && r != '\t' && unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }
 
-// GitHub Actions runs a line of the log as a command if it starts with "::" after white space, or contains "##[".
+// workflowCommand matches "::" at the start of a line, after any white space. GitHub Actions runs such a line of the
+// log as a command, as it does a line that contains "##[".
 var workflowCommand = regexp.MustCompile(`(?m)^([\s\p{Z}\p{Cf}]*)::`)
 
 // escapeText replaces control characters, invalid UTF-8 and the prefixes of GitHub Actions workflow commands with Go

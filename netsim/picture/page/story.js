@@ -1,7 +1,7 @@
 // Causal chains. The selected event's chain is drawn in the text color. The chains of the marks are highlighted, and
 // numbered as in the side panel.
 
-// chainOf returns the causal chain of an event, like Picture.chain in Go.
+// chainOf returns the causal chain of an event, like Picture.causalChain in Go.
 function chainOf(e) {
 	const chain = [e];
 	while (e.cause >= 0 && !(e.kind === WOKE && events[e.cause].kind === WOKE)) chain.unshift((e = events[e.cause]));

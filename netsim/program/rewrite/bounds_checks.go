@@ -98,8 +98,8 @@ func (t *segmentTranslator) translateLoadOrStore(i instruction) {
 	}
 }
 
-// A memory copy or zero fill of up to this many bytes is inlined as loads and stores. An inlined copy holds its data in
-// up to eight registers at once.
+// maxInlineCopy and maxInlineZero are the sizes, in bytes, of the largest memory copy and zero fill that are inlined as
+// loads and stores. An inlined copy holds its data in up to eight registers at once.
 const maxInlineCopy, maxInlineZero = 128, 256
 
 // translateCopyOrFill replaces memory.copy and memory.fill with cheaper code where possible. wazero implements them by
