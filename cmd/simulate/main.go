@@ -70,7 +70,7 @@ func (f *sweepStats) Lines() string {
 		share(s.Waited), share(s.Proxied), share(s.Forwarded))
 	if s.Admin > 0 {
 		share := func(n uint64) string { return formatPercent(n, s.Admin) }
-		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined by consensus, %s rejected before it, %s unknown or unfinished (%s more were not sent)\n",
+		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined by consensus, %s rejected before consensus, %s unknown or unfinished (%s more were not sent)\n",
 			words.Grouped(s.Admin), share(s.AdminDone), share(s.AdminDeclined), share(s.AdminRefused), share(s.AdminUnknown), words.Grouped(s.AdminWithheld))
 	}
 	if s.Lost > 0 {

@@ -15,11 +15,11 @@ type Bug struct {
 	Sentence string // description of the bug
 	Rule     string // the rule of SPEC.md that the bug breaks, from a line "rule SECTION: TEXT"; may be ""
 	Scenario string // the scenario that finds it; "standard" unless the file has a line "scenario NAME"
-	// Script is the path, from the root, of the golden script that detects a bug which no scenario reaches. It comes
-	// from a line "script PATH".
+	// Script is the path, from the module root, of a scripted test with expected output that detects a bug which no
+	// simulation scenario triggers. It comes from a line "script PATH" in the bug's file.
 	Script string
-	// Test is the unit test that detects a bug in code that the golden scripts cannot reach. It comes from a line "test
-	// PACKAGE NAME".
+	// Test is the unit test that detects a bug in code that scripted tests cannot reach. It comes from a line "test
+	// PACKAGE NAME" in the bug's file.
 	Test string
 	// Sweep is the number of seeds needed to detect a bug that breaks no invariant and only doubles the work that the
 	// nodes do, such as their number of messages. It comes from a line "sweep SEEDS".
@@ -33,7 +33,7 @@ type Bug struct {
 // a failure.
 func (b *Bug) Capsule() string { return strings.TrimSuffix(b.File, ".txt") + ".capsule" }
 
-// constantPrefix marks the files that change a constant instead of planting a bug.
+// constantPrefix starts the names of the edit files that change a constant instead of planting a bug.
 const constantPrefix = "constant-"
 
 // List reads the planted bugs in a directory. It also returns the paths of the edit files there that change a constant
@@ -78,7 +78,7 @@ func Read(file string) (Bug, error) {
 			bug.Test = value
 		case word == "sweep":
 			if bug.Sweep, err = strconv.ParseUint(value, 10, 64); err != nil {
-				return bug, fmt.Errorf("planted: %s: sweep needs a number of seeds, got %q", file, value)
+				return bug, fmt.Errorf(`planted: %s: the header line "sweep" needs a number of seeds, got %q`, file, value)
 			}
 		case word == "layer" && value == "configuration":
 			bug.Configuration = true
@@ -89,9 +89,9 @@ func Read(file string) (Bug, error) {
 	return bug, nil
 }
 
-// Aimed reports whether the bug file names a script or unit test that detects the bug, instead of leaving that to
-// random simulation. If so, what names that script or test.
-func (b *Bug) Aimed() (what string, ok bool) {
+// DedicatedTest returns the script or unit test that the bug's file names for detecting the bug. ok is false if the
+// file names none, so that random simulation must find the bug.
+func (b *Bug) DedicatedTest() (what string, ok bool) {
 	switch {
 	case b.Script != "":
 		return "script " + strings.TrimPrefix(b.Script, "core/"), true

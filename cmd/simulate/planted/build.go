@@ -42,7 +42,7 @@ func compileBinary(ctx context.Context, root, overlay, pkgDir, dir string) (stri
 	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+overlay, "-ldflags=-s -w", "-o", binary, "./"+pkgDir)...)
 	command.Dir = root
 	if output, err := command.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("planted: %s does not compile with %q: %w\n%s", pkgDir, overlay, err, output)
+		return "", fmt.Errorf("planted: package %s does not compile with the build overlay %q: %w\n%s", pkgDir, overlay, err, output)
 	}
 	return binary, nil
 }
@@ -86,9 +86,9 @@ func (b *Builder) newCommand(ctx context.Context, bug *Bug, pkgDir string, args 
 		return nil, err
 	}
 	command := exec.CommandContext(ctx, program, args...)
-	command.Env = append(os.Environ(), Variable+"=")
+	command.Env = append(os.Environ(), BugEnvVar+"=")
 	if bug != nil {
-		command.Env = append(command.Env, Variable+"="+bug.Name)
+		command.Env = append(command.Env, BugEnvVar+"="+bug.Name)
 	}
 	return command, nil
 }
@@ -116,9 +116,9 @@ func (b *Builder) buildOnce(ctx context.Context, bug *Bug, pkgDir string) (strin
 	return build()
 }
 
-// AimedFails runs the script or unit test that a bug's file names, with and without the bug, and reports whether it
-// fails with the bug. It returns an error if the test fails even without the bug, or cannot be run with it.
-func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
+// DedicatedTestFails runs the script or unit test that a bug's file names, with and without the bug, and reports
+// whether it fails with the bug. It returns an error if the test fails even without the bug, or cannot be run with it.
+func (b *Builder) DedicatedTestFails(ctx context.Context, bug *Bug) (bool, error) {
 	pkgDir, name := "", ""
 	if bug.Script != "" {
 		pkgDir, name = path.Dir(path.Dir(bug.Script)), "TestScripts/"+strings.TrimSuffix(path.Base(bug.Script), ".txt")
@@ -136,11 +136,11 @@ func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
 	}
 	output, err := run(nil)
 	if err != nil || !bytes.Contains(output, []byte("--- PASS: "+name+" ")) {
-		return false, fmt.Errorf("planted: %s fails even without the bug: %w\n%s", name, err, output)
+		return false, fmt.Errorf("planted: the test %s fails even without the planted bug: %w\n%s", name, err, output)
 	}
 	output, err = run(bug)
 	if err != nil && !bytes.Contains(output, []byte("--- FAIL: "+name+" ")) {
-		return false, fmt.Errorf("planted: %s cannot be tested: %w\n%s", bug.File, err, output)
+		return false, fmt.Errorf("planted: cannot run the test for the bug in %s: %w\n%s", bug.File, err, output)
 	}
 	return err != nil, nil
 }

@@ -27,8 +27,9 @@ func Overlay(root, editFile, dir string) (string, error) {
 	return WriteOverlay(changed, dir)
 }
 
-// Place returns the file, relative to root, and the line of an edit's first replacement.
-func Place(root, editFile string) (file string, line int, err error) {
+// EditLocation returns the source file, relative to root, and the line number that the first replacement in editFile
+// changes.
+func EditLocation(root, editFile string) (file string, line int, err error) {
 	text, err := os.ReadFile(editFile)
 	if err != nil {
 		return "", 0, err
@@ -42,7 +43,7 @@ func Place(root, editFile string) (file string, line int, err error) {
 	}
 	before, _, found := strings.Cut(string(source), old)
 	if !found {
-		return "", 0, fmt.Errorf("planted: the old text of %s is not in %s", editFile, file)
+		return "", 0, fmt.Errorf("planted: the text that the edit file %s replaces does not occur in %s", editFile, file)
 	}
 	return file, strings.Count(before, "\n") + 1, nil
 }
@@ -66,12 +67,13 @@ func applyEditFile(root, editFile string) (map[string]string, error) {
 	return changed, nil
 }
 
-// applyReplacement makes one replacement in a file, on top of any earlier ones.
+// applyReplacement applies block, one replacement from editFile, to the source text in changed, which includes the
+// earlier replacements.
 func applyReplacement(root, editFile, block string, changed map[string]string) error {
 	name, rest, ok1 := strings.Cut(block, "\nold\n")
 	old, replacement, ok2 := strings.Cut(rest, "new\n")
 	if !ok1 || !ok2 || old == "" {
-		return fmt.Errorf("planted: %s: each edit needs the lines file, old and new", editFile)
+		return fmt.Errorf(`planted: %s: each replacement needs a line "file", a line "old" and a line "new", each followed by its text`, editFile)
 	}
 	target, err := filepath.Abs(filepath.Join(root, name))
 	if err != nil {
@@ -86,7 +88,7 @@ func applyReplacement(root, editFile, block string, changed map[string]string) e
 		text = string(read)
 	}
 	if n := strings.Count(text, old); n != 1 {
-		return fmt.Errorf("planted: the old text of %s occurs %d times in %s, want once; update the bug to match the code", editFile, n, target)
+		return fmt.Errorf("planted: the text that the edit file %s replaces occurs %d times in %s, want once; update the bug to match the code", editFile, n, target)
 	}
 	if !strings.HasSuffix(replacement, "\n") && strings.HasSuffix(old, "\n") && replacement != "" {
 		replacement += "\n" // this newline was consumed as part of the separator before the next replacement

@@ -79,8 +79,8 @@ func TestPlantedBugs(t *testing.T) {
 	for _, bug := range bugs {
 		t.Run(bug.Name, func(t *testing.T) {
 			t.Parallel()
-			if what, aimed := bug.Aimed(); aimed {
-				if fails, err := builder.AimedFails(context.Background(), &bug); err != nil || !fails {
+			if what, aimed := bug.DedicatedTest(); aimed {
+				if fails, err := builder.DedicatedTestFails(context.Background(), &bug); err != nil || !fails {
 					t.Errorf("the %s does not find it: %v", what, err)
 				}
 				return

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// Variable is the environment variable that selects the active bug in a shared build.
-const Variable = "PLANTED_BUG"
+// BugEnvVar is the environment variable that selects the active bug in a binary that has many bugs compiled in.
+const BugEnvVar = "PLANTED_BUG"
 
 // switchPackage is the path, and switchSource the code, of a generated package that reports which bug is active. The
 // package exists only in the build overlay.
@@ -23,7 +23,7 @@ const (
 
 import "os"
 
-var name = os.Getenv("` + Variable + `")
+var name = os.Getenv("` + BugEnvVar + `")
 
 func Is(bug string) bool { return name == bug }
 `
@@ -167,7 +167,8 @@ func (f *sourceFile) textWithBugSwitches(module string) string {
 	return b.String()[:end] + fmt.Sprintf("; import %q", module+"/"+switchPackage) + b.String()[end:]
 }
 
-// writeOverlay writes the files with their variants into dir, and returns the argument for -overlay.
+// writeOverlay writes the source files, with the buggy variants of their functions, to dir. It returns the argument for
+// the go command's -overlay flag.
 func (t *sharedBuild) writeOverlay(root, module, dir string) (string, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {

@@ -19,7 +19,7 @@ type diskSummary struct {
 	position    netsim.Position    // a position that is known to be durable
 }
 
-// diskLoss is the destruction of a disk.
+// diskLoss records that a fault destroyed a node's disk, and which writes the other disks held at that time.
 type diskLoss struct {
 	at          netsim.Time
 	incarnation view.IncarnationID
@@ -37,7 +37,7 @@ func (d *diskSummary) update(n *shell.Node) {
 	}
 }
 
-// noteLosses records the disks that the last event has destroyed.
+// noteLosses appends to r.losses the disks that were destroyed by the most recent simulator event.
 func (r *run) noteLosses() {
 	first := len(r.losses)
 	for node := range r.disks {
@@ -54,8 +54,8 @@ func (r *run) noteLosses() {
 	}
 }
 
-// lostAt returns when the last disk with the write of a call was destroyed, if the write concern allowed that.
-// Otherwise it returns zero.
+// lostAt returns the time at which the last disk that held the write of call i was destroyed, provided that the write
+// concern permits losing the write in that case. Otherwise it returns zero.
 func (r *run) lostAt(i int) netsim.Time {
 	call := &r.log.Calls[i]
 	origin := call
@@ -76,7 +76,7 @@ func (r *run) lostAt(i int) netsim.Time {
 	return 0
 }
 
-// wasOwner reports whether one of the replicas has ever been assigned a key of the call.
+// wasOwner reports whether any of the replicas has ever been responsible for a key that call writes.
 func (r *run) wasOwner(replicas []causal.ReplicaID, call *oracle.Call) bool {
 	for _, l := range r.layouts {
 		for i := range l.Assignments {
@@ -89,7 +89,7 @@ func (r *run) wasOwner(replicas []causal.ReplicaID, call *oracle.Call) bool {
 	return false
 }
 
-// promisedDisks returns the number of disks on which a write must be once it is acknowledged.
+// promisedDisks returns the minimum number of disks that must hold the write of call once it is acknowledged.
 func (r *run) promisedDisks(call *oracle.Call) int {
 	c := r.layoutAt(netsim.Time(call.Returned)).Configuration
 	if c == nil || !call.IsCommand() && (!call.Majority || call.Status != oracle.OK) {
@@ -102,8 +102,8 @@ func (r *run) promisedDisks(call *oracle.Call) int {
 	return owners/2 + 1
 }
 
-// survivesLoss reports whether surviving disks hold all that an acknowledged write has put on the destroyed ones. The token
-// in the response names what it has written.
+// survivesLoss reports whether everything that the acknowledged call i wrote at the destroyed replicas is also on a
+// surviving disk. The causal token in the response identifies what the call wrote.
 func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []causal.Coverage) bool {
 	attempt, tokens := &r.log.Attempts[i], r.layouts[0].Tokens
 	var before, after causal.Context

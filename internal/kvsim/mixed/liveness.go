@@ -18,7 +18,8 @@ const (
 	// recoveryTime is how long a quorum must have been up before operations are required to succeed. It is several times
 	// as long as any timeout of the nodes.
 	recoveryTime = 5 * second
-	// takeoverTime is how long a quorum must have been up to count as up for the oracle.
+	// takeoverTime is how long a quorum must have been reachable before a request for the history checker to assume
+	// that the request had a quorum (see oracle.Call.QuorumUp).
 	takeoverTime = 3 * second
 )
 
@@ -44,10 +45,10 @@ var (
 	}
 )
 
-// Rules returns the rules that each run checks.
+// Rules returns the correctness rules that are checked in every simulated run.
 func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
 
-// Exemptions returns the exceptions to those rules.
+// Exemptions returns the cases in which the rules returned by Rules are not enforced.
 func Exemptions() []oracle.Rule {
 	return append(oracle.Exemptions(), oracle.Rule{
 		Name:        "needs-a-broken-node",
@@ -55,7 +56,8 @@ func Exemptions() []oracle.Rule {
 	})
 }
 
-// Defects returns all known defects of the store. testdata/defects has a capsule for each.
+// Defects returns all known defects of the store. For each, testdata/defects has a saved run (capsule) that reproduces
+// it.
 func Defects() []oracle.Rule { return append(oracle.Defects(), blocksCommands, keepsLock, blocksPages) }
 
 // livenessDefect returns the name of the known defect that explains why an operation has failed while a node was
@@ -68,7 +70,7 @@ func (r *run) livenessDefect(call int, began netsim.Time) string {
 			return other.Operation == a.Operation && other.Response != nil && other.Response.Status == status
 		})
 	}
-	// Mere contention is over within a second of an operation's first attempt.
+	// Ordinary lock contention ends within a second of an operation's first attempt, so only later waits count.
 	waitsLong := func(t netsim.Time) bool { return began+second < t && t <= netsim.Time(r.log.Calls[call].Returned) }
 	switch c := &r.log.Calls[call]; {
 	case (c.IsCommand() || len(c.Changes) > 1) && r.layoutAt(a.At).Epoch != r.layouts[0].Epoch:
@@ -81,8 +83,8 @@ func (r *run) livenessDefect(call int, began netsim.Time) string {
 	return ""
 }
 
-// hasSteadyQuorum reports whether a node and a majority of each shard were connected and undisturbed for the whole of a period.
-// It returns the other nodes.
+// hasSteadyQuorum reports whether node and a majority of each shard were connected and free of faults for the whole
+// period between from and to. broken is the set of nodes that were not.
 func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
 	l := r.layoutAt(to)
 	broken, up = faults.Broken(r.faults, r.Nodes, from, to)
@@ -132,7 +134,7 @@ func (r *run) checkLiveness() (known *oracle.Violation) {
 			return &oracle.Violation{Rule: liveness.Name, Call: last[operation], Undecided: len(r.losses) > 1 || r.world.Killed() != 0, Explanation: fmt.Sprintf(
 				"%s did not succeed at %s after the faults had ended (disks destroyed: %d, nodes killed: %d)", call.Name, r.cast.Names[a.Node], len(r.losses), r.world.Killed().Len())}
 		}
-		// A token may name a write that only a broken node has.
+		// The request may fail if its causal token refers to a write that only an unavailable node has.
 		if !up || broken != 0 && (a.Request.Tokens != "" || a.Request.Copies == core.CopiesAll) {
 			continue
 		}

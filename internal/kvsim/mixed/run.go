@@ -122,7 +122,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
 		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
-		Encode:  shell.Encode, Frozen: true, Describe: r.describePacket, Invariant: r.afterEvent,
+		Encode:  shell.AppendPacket, Frozen: true, Describe: r.describePacket, Invariant: r.afterEvent,
 		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 			if int(b.ID) >= r.Nodes {
 				return workload.NewClient(&r.log, r.plan, int(b.ID)-r.Nodes)

@@ -76,7 +76,7 @@ func describeResponse(call *oracle.Call, a *workload.Attempt) string {
 	for _, r := range call.Results {
 		switch {
 		case r.Value != "":
-			words = append(words, r.Key+" = "+oracle.Format(r.Value))
+			words = append(words, r.Key+" = "+oracle.FormatValue(r.Value))
 		case r.Existed:
 		case call.Changes != nil:
 			words = append(words, r.Key+" was absent")

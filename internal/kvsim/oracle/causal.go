@@ -7,9 +7,10 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// checkCausalOrder treats each key as a register that holds its base, and checks causal convergence. This finds
-// sessions that disagree about the order of concurrent resets, which no single value shows.
-func (a *analysis) checkCausalOrder() *Violation {
+// checkCausalOrder checks causal convergence, treating each key as a register whose value is its last PUT, DELETE or
+// lease acquisition. This finds sessions that disagree about the order of concurrent writes, which cannot be detected
+// from a single response.
+func (a *historyChecker) checkCausalOrder() *Violation {
 	history := checker.History{Exact: true}
 	var calls []int // by operation of the history
 	for _, e := range a.events {
@@ -21,8 +22,8 @@ func (a *analysis) checkCausalOrder() *Violation {
 		if len(e.calls) > 0 && a.Calls[e.calls[0]].Name != c.Name { // a later operation resolved it, so it is in no one place of a session
 			o.Outcome, o.Session = checker.Indeterminate, a.Calls[e.calls[0]].Session
 		}
-		for _, v := range e.views {
-			if base := a.registerValue(&v); base != nil && c.Changes == nil && !c.Torn {
+		for _, v := range e.observed {
+			if base := a.findRegisterWrite(&v); base != nil && c.Changes == nil && !c.Torn {
 				o.Kind, o.Key, o.Version = checker.Read, v.key, base.name
 				history.Operations, calls = append(history.Operations, o), append(calls, e.result)
 			}
@@ -52,16 +53,16 @@ func (a *analysis) checkCausalOrder() *Violation {
 	return v
 }
 
-// isRegisterWrite reports whether a write is a reset with one place in the order of its key, and the only one with its
-// value.
-func (a *analysis) isRegisterWrite(w *write) bool {
-	return w.isReset() && w.label != "" && w.lostAt == never && !a.mayBeReordered(w) &&
-		!slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other != w && other.isReset() && other.label == w.label })
+// isRegisterWrite reports whether checkCausalOrder can treat w as a write to a register: w must replace the whole
+// value, have exactly one position in the order of its key's writes, and be the only write of that value.
+func (a *historyChecker) isRegisterWrite(w *write) bool {
+	return w.replacesWholeValue() && w.label != "" && w.lostAt == never && !a.mayBeReordered(w) &&
+		!slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other != w && other.replacesWholeValue() && other.label == w.label })
 }
 
-// registerValue returns the reset that a view has read. It returns nil if that is ambiguous, or if an addition may have
-// overridden a later reset.
-func (a *analysis) registerValue(v *view) (base *write) {
+// findRegisterWrite returns the reset (PUT, DELETE or lease acquisition) that the observed value v is based on. It
+// returns nil if that is ambiguous, or if an addition to a counter may have overridden a later reset.
+func (a *historyChecker) findRegisterWrite(v *observedValue) (base *write) {
 	for _, w := range a.writes[v.key] {
 		if w.Action == Add && w.command && slices.Contains(v.updates, w.label) {
 			return nil

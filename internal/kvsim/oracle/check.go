@@ -2,7 +2,8 @@ package oracle
 
 import "fmt"
 
-// Rule is a property of histories. Its name must never change, since capsules refer to it.
+// Rule is a property that every history of requests and responses must have. Its name must never change, because saved
+// failing runs (capsules) refer to it.
 type Rule struct {
 	Name        string
 	Description string
@@ -27,11 +28,13 @@ func Rules() []Rule {
 	return []Rule{ruleWritten, ruleRejected, ruleResponse, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable, ruleCausal}
 }
 
-// DestroyedDisks is the exemption for the writes that have Call.LostAt set.
+// DestroyedDisks is the exemption that allows a write to be lost when the disks that held it are destroyed. It applies
+// to the writes that have Call.LostAt set.
 var DestroyedDisks = Rule{"write-on-destroyed-disks", "an acknowledged write may be lost once every disk that held it is destroyed, if its write concern " +
 	"required no more disks; an unacknowledged one once a disk of its shard is"}
 
-// Exemptions returns the exceptions to the guarantees. Each applies to single writes or responses, never to a run.
+// Exemptions returns the exceptions to the store's guarantees. Each one exempts individual writes or responses from a
+// check, never a whole simulated run.
 func Exemptions() []Rule {
 	return []Rule{
 		DestroyedDisks,
@@ -51,24 +54,24 @@ type Violation struct {
 	// Defect is the name of the known defect that explains the violation, or "". If it is set, known defects also
 	// explain all other violations in the history.
 	Defect string
-	// Undecided is true if a search ran out of budget. The history may then be correct.
+	// Undecided is true if the checker reached its step limit before it had a verdict. The history may then be correct.
 	Undecided bool
 }
 
 // Check returns a violation in the history, or nil if there is none. It prefers a violation that no known defect
 // explains.
 func Check(h *History) *Violation {
-	if check(h, 0) == nil {
+	if checkToleratingDefects(h, 0) == nil {
 		return nil
 	}
-	if v := check(h, allDefects); v != nil {
+	if v := checkToleratingDefects(h, allDefects); v != nil {
 		return v
 	}
-	needed := neededDefects(h)
+	needed := minimalExplainingDefects(h)
 	var first *Violation // of the defect that shows first
 	for i, known := range Defects() {
-		if d := defect(1) << i; needed&d != 0 {
-			if v := check(h, needed&^d); v != nil && (first == nil || first.Undecided || v.Call < first.Call && !v.Undecided) {
+		if d := defectSet(1) << i; needed&d != 0 {
+			if v := checkToleratingDefects(h, needed&^d); v != nil && (first == nil || first.Undecided || v.Call < first.Call && !v.Undecided) {
 				first, v.Defect = v, known.Name
 			}
 		}
@@ -79,26 +82,27 @@ func Check(h *History) *Violation {
 	return first
 }
 
-// neededDefects returns a minimal set of defects that explains a history, of one defect if possible.
-func neededDefects(h *History) defect {
+// minimalExplainingDefects returns a minimal set of the store's known defects that accounts for all violations in h. It
+// prefers a set with only one defect.
+func minimalExplainingDefects(h *History) defectSet {
 	for d := allDefects/2 + 1; d != 0; d >>= 1 {
-		if check(h, d) == nil {
+		if checkToleratingDefects(h, d) == nil {
 			return d
 		}
 	}
 	needed := allDefects
-	for d := defect(1); d < allDefects; d <<= 1 {
-		if check(h, needed&^d) == nil {
+	for d := defectSet(1); d < allDefects; d <<= 1 {
+		if checkToleratingDefects(h, needed&^d) == nil {
 			needed &^= d
 		}
 	}
 	return needed
 }
 
-// analysis is the state of one check of a history.
-type analysis struct {
+// historyChecker holds the state of one pass of all checks over a history of requests and responses.
+type historyChecker struct {
 	*History
-	tolerated defect
+	tolerated defectSet
 
 	events  []*event
 	eventOf []*event            // by call
@@ -106,10 +110,11 @@ type analysis struct {
 	total   int                 // number of writes
 }
 
-// check returns the first violation that the tolerated defects do not explain.
-func check(h *History, tolerated defect) *Violation {
-	a := &analysis{History: h, tolerated: tolerated}
-	a.groupCalls()
+// checkToleratingDefects returns the first violation in h that is not caused by one of the known defects in tolerated,
+// or nil.
+func checkToleratingDefects(h *History, tolerated defectSet) *Violation {
+	a := &historyChecker{History: h, tolerated: tolerated}
+	a.groupCallsIntoEvents()
 	for _, step := range []func() *Violation{
 		a.checkResponses, a.checkIdempotency, a.checkVisibility, a.checkConvergence, a.checkSerializability, a.checkCausalOrder,
 	} {
@@ -120,7 +125,7 @@ func check(h *History, tolerated defect) *Violation {
 	return nil
 }
 
-// violation returns a violation that shows in the response to a call. The explanation starts with the call's name.
-func (a *analysis) violation(rule Rule, call int, format string, args ...any) *Violation {
+// violation returns a Violation of rule by the response to a.Calls[call]. Its explanation starts with the call's name.
+func (a *historyChecker) violation(rule Rule, call int, format string, args ...any) *Violation {
 	return &Violation{Rule: rule.Name, Call: call, Explanation: a.Calls[call].Name + " " + fmt.Sprintf(format, args...)}
 }

@@ -188,9 +188,9 @@ func updateCases() []testCase {
 			history: history(send(0, put("k", put1)), send(1, add("k", add1)).id("x").gives(add1), read(0, "k", add1).with(final))},
 		{name: "a plain addition does not", rule: ruleStale,
 			history: history(send(0, put("k", put1)), send(1, add("k", add1)).gives(add1), read(0, "k", add1).with(final))},
-		{name: "a reset keeps later insertions", history: history(send(0, put("s", SetValue("p"))), send(1, insert("s", "a")), read(2, "s", `["=p","a"]`).with(final))},
+		{name: "a reset keeps later insertions", history: history(send(0, put("s", InitialSetValue("p"))), send(1, insert("s", "a")), read(2, "s", `["=p","a"]`).with(final))},
 		{name: "a reset keeps an earlier insertion", rule: ruleStale,
-			history: history(send(1, insert("s", "a")), send(0, put("s", SetValue("p"))), read(2, "s", `["=p","a"]`).with(final))},
+			history: history(send(1, insert("s", "a")), send(0, put("s", InitialSetValue("p"))), read(2, "s", `["=p","a"]`).with(final))},
 		{name: "a removal", history: history(send(0, insert("s", "a")), send(0, remove), read(0, "s", "[]"))},
 		{name: "a removal without effect", history: history(send(0, insert("s", "a")), send(0, remove), read(0, "s", `["a"]`)), rule: ruleStale},
 	}
@@ -251,7 +251,7 @@ func defectCases() []testCase {
 		{name: "nor an acknowledged command that goes back", rule: ruleUpdate,
 			history: history(send(0, add("k", add1)).id("x").gives(add1), read(1, "k", add1).with(quorumUp), read(1, "k", ""))},
 		{name: "nor a lost insertion after a committed PUT", rule: ruleUpdate,
-			history: history(send(0, put("s", SetValue("p"))).id("x").creates(), send(1, insert("s", "a")).id("y").with(quorumUp), read(1, "s", `["=p"]`))},
+			history: history(send(0, put("s", InitialSetValue("p"))).id("x").creates(), send(1, insert("s", "a")).id("y").with(quorumUp), read(1, "s", `["=p"]`))},
 		{name: "nor a reordered retry that is rejected", rule: ruleOnce,
 			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").ends(Reused))},
 		{name: "an earlier deletion wipes a set", rule: ruleUpdate, defect: "set-wiped",
@@ -289,11 +289,11 @@ func TestCheck(t *testing.T) {
 }
 
 func TestDecode(t *testing.T) {
-	highest := CounterValue(MaxResets)
+	highest := NthCounterPutValue(MaxResets)
 	for i := range MaxAdditions {
-		highest += 2 * Addition(i)
+		highest += 2 * NthAdditionAmount(i)
 	}
-	if v := decode(fmt.Sprint(highest)); highest >= 1<<53 || v.base != fmt.Sprint(CounterValue(MaxResets)) || len(v.updates) != 2*MaxAdditions {
+	if v := decodeValue(fmt.Sprint(highest)); highest >= 1<<53 || v.base != fmt.Sprint(NthCounterPutValue(MaxResets)) || len(v.updates) != 2*MaxAdditions {
 		t.Errorf("the highest counter, %d, decodes to %+v", highest, v)
 	}
 }

@@ -5,16 +5,18 @@ import (
 	"time"
 )
 
-// The store has defects that violate its guarantees. So that they do not hide other bugs, each is described here by
-// the weaker behavior that it causes. A history that is correct only under that behavior is still a violation, but it
-// carries the name of the defect, and sweeps count it separately. To fix a defect, delete its entry and its uses.
+// The store has known defects that violate its guarantees. To keep them from hiding other bugs, this file describes the
+// incorrect behavior that each defect causes. A history that only such behavior explains is still a violation, but the
+// violation is labeled with the defect's name, and "simulate sweep" counts it separately. After fixing a defect, delete
+// its entry and its uses.
 
-// defect is a set of known defects.
-type defect uint8
+// defectSet is a bit set of the store's known defects.
+type defectSet uint8
 
-// The defects, in the order of Defects. If several can explain a history, Check names a later one.
+// One bit for each known defect, in the order in which Defects returns them. If several defects can explain a history,
+// Check prefers one that is later in this list.
 const (
-	missesMajorityWrite defect = 1 << iota
+	missesMajorityWrite defectSet = 1 << iota
 	showsUncommitted
 	rewritesOldValue
 	wipesSet
@@ -22,7 +24,7 @@ const (
 	ignoresOpenTransaction
 	dependsOnChangeOrder
 
-	allDefects defect = 1<<iota - 1
+	allDefects defectSet = 1<<iota - 1
 )
 
 // Defects returns the known defects of the store.
@@ -38,21 +40,21 @@ func Defects() []Rule {
 	}
 }
 
-func (a *analysis) tolerates(d defect) bool { return a.tolerated&d != 0 }
+func (a *historyChecker) tolerates(d defectSet) bool { return a.tolerated&d != 0 }
 
-// wasDisturbed reports whether a command may have been applied by a leader that had no quorum. That does not happen to
-// transactions on several keys.
-func (a *analysis) wasDisturbed(e *event) bool {
+// mayHaveRunWithoutQuorum reports whether e is a command (a write that needs a quorum) that a leader may have applied
+// while it had no quorum. That does not happen to transactions on several keys.
+func (a *historyChecker) mayHaveRunWithoutQuorum(e *event) bool {
 	return e.command && len(a.Calls[e.result].Changes) == 1 && slices.ContainsFunc(e.calls, func(i int) bool { return !a.Calls[i].QuorumUp })
 }
 
-// addUncommittedAttempts adds an event for each command without effect of which an earlier attempt may have been
-// visible.
-func (a *analysis) addUncommittedAttempts() {
+// addUncommittedAttempts handles commands (writes that need a quorum) whose response says that they changed nothing. If
+// readers may have seen an earlier, uncommitted attempt of such a command, it adds an event for that attempt.
+func (a *historyChecker) addUncommittedAttempts() {
 	for _, e := range a.events {
 		c := &a.Calls[e.result]
 		hadNoEffect := e.status == Failed || e.status.Definite() && e.command && c.Changes[0].Action == Delete && !c.Results[0].Existed
-		if a.tolerates(showsUncommitted) && hadNoEffect && a.wasDisturbed(e) {
+		if a.tolerates(showsUncommitted) && hadNoEffect && a.mayHaveRunWithoutQuorum(e) {
 			attempt := *e
 			attempt.index, attempt.status = len(a.events), Unknown
 			a.events = append(a.events, &attempt)
@@ -61,102 +63,111 @@ func (a *analysis) addUncommittedAttempts() {
 }
 
 // mayBeUndone reports whether a write may have been applied without a quorum, and then undone.
-func (a *analysis) mayBeUndone(w *write) bool {
-	return a.tolerates(showsUncommitted) && a.wasDisturbed(w.event)
+func (a *historyChecker) mayBeUndone(w *write) bool {
+	return a.tolerates(showsUncommitted) && a.mayHaveRunWithoutQuorum(w.event)
 }
 
-// mayArriveLate reports whether a command's reset of a set may take effect like a plain write, although no quorum has
-// accepted it.
-func (a *analysis) mayArriveLate(w *write) bool {
-	return w.isReset() && a.mayBeUndone(w) && slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other.Action == Insert })
+// mayApplyLateWithoutQuorum reports whether w is a PUT or DELETE of a set that needed a quorum and did not get one, but
+// may still take effect later, like a write that needs no quorum.
+func (a *historyChecker) mayApplyLateWithoutQuorum(w *write) bool {
+	return w.replacesWholeValue() && a.mayBeUndone(w) && slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other.Action == Insert })
 }
 
 // mayBeUncommitted reports whether the reader may have seen a write that was undone later.
 func (r *valueCheck) mayBeUncommitted(w *write) bool {
 	// Once a write is acknowledged, only a node that is cut off can still show an attempt that was undone.
 	acknowledged := w.status.Definite() && r.Calls[w.result].Returned < r.reader.invoked && r.call.QuorumUp
-	return r.mayBeUndone(w) && (!r.reader.command && !acknowledged || r.mayReplayUncommitted(r.reader) || r.mayArriveLate(w))
+	return r.mayBeUndone(w) && (!r.reader.command && !acknowledged || r.mayReplayUncommittedResult(r.reader) || r.mayApplyLateWithoutQuorum(w))
 }
 
-// mayReplayUncommitted reports whether the response to a command may repeat the result of an attempt that had no quorum.
-func (a *analysis) mayReplayUncommitted(e *event) bool {
-	return a.tolerates(showsUncommitted) && a.Calls[e.result].Replayed && a.wasDisturbed(e)
+// mayReplayUncommittedResult reports whether the response to the retried write e may repeat the stored result of an
+// earlier attempt that no quorum accepted.
+func (a *historyChecker) mayReplayUncommittedResult(e *event) bool {
+	return a.tolerates(showsUncommitted) && a.Calls[e.result].Replayed && a.mayHaveRunWithoutQuorum(e)
 }
 
-// anyValue stands for the base of a value that is not known.
+// anyValue is a wildcard that is used instead of a write's label if it is unknown which write a value is based on.
 const anyValue = "?"
 
-// lateExecution is how long after its client has given up a command may still run.
-const lateExecution = 5 * time.Second
+// maxLateExecution is how long the store may still execute a write after its client has stopped waiting for the
+// response.
+const maxLateExecution = 5 * time.Second
 
-// mayBeRewritten reports whether a command may have written a value with the base old again, without having seen the
-// plain write newer. If newer is nil, it reports whether that may have happened at all.
-func (r *valueCheck) mayBeRewritten(old string, newer *write) bool {
+// mayHaveRestoredOldValue reports whether the defect old-value-rewritten may have restored the value labeled old, and
+// so undone newer, a write without a quorum that the restoring request had not seen. If newer is nil, it reports
+// whether the value may have been restored at all.
+func (r *valueCheck) mayHaveRestoredOldValue(old string, newer *write) bool {
 	if !r.tolerates(rewritesOldValue) || newer != nil && newer.command {
 		return false
 	}
 	for i := range r.Calls {
 		c, e := &r.Calls[i], r.eventOf[i]
-		foundOther := func(v view) bool { return v.key == r.key && !v.present && old != anyValue && v.base != old }
-		if c.Invoked >= r.call.Returned || !r.mayRewrite(i, r.key) || c.Status.Definite() && !c.Replayed && slices.ContainsFunc(e.views, foundOther) {
+		foundOther := func(v observedValue) bool { return v.key == r.key && !v.present && old != anyValue && v.base != old }
+		if c.Invoked >= r.call.Returned || !r.mayRewriteExistingValue(i, r.key) || c.Status.Definite() && !c.Replayed && slices.ContainsFunc(e.observed, foundOther) {
 			continue
 		}
 		if newer == nil {
 			return true
 		}
-		end := c.Returned + r.clockError(c.Returned)
+		end := c.Returned + r.maxClockError(c.Returned)
 		if c.Status == Unknown {
-			end += lateExecution
+			end += maxLateExecution
 		}
 		saw := e.prior.has(newer.index) || newer.durableAt < c.Invoked && (c.Status.Definite() || r.Calls[newer.result].All)
-		if !saw && end >= newer.invoked-r.clockError(newer.invoked) {
+		if !saw && end >= newer.invoked-r.maxClockError(newer.invoked) {
 			return true
 		}
 	}
 	return false
 }
 
-// mayRewrite reports whether a call may have written a key without changing its value.
-func (a *analysis) mayRewrite(call int, key string) bool {
+// mayRewriteExistingValue reports whether, because of the defect old-value-rewritten, a call may have written the
+// existing value of key again.
+func (a *historyChecker) mayRewriteExistingValue(call int, key string) bool {
 	c, e := &a.Calls[call], a.eventOf[call]
 	writes := func(w *write) bool { return w.Key == key && !w.deletesAbsentKey }
-	return a.tolerates(rewritesOldValue) && c.IsCommand() && !c.Final && a.namesKey(e, key) && (!slices.ContainsFunc(e.writes, writes) || !c.Status.Definite() || c.Replayed)
+	return a.tolerates(rewritesOldValue) && c.IsCommand() && !c.Final && a.requestChangesKey(e, key) && (!slices.ContainsFunc(e.writes, writes) || !c.Status.Definite() || c.Replayed)
 }
 
-// namesKey reports whether an event names a key in its changes.
-func (a *analysis) namesKey(e *event, key string) bool {
+// requestChangesKey reports whether the request of e includes a change to key.
+func (a *historyChecker) requestChangesKey(e *event, key string) bool {
 	return slices.ContainsFunc(a.Calls[e.result].Changes, func(c Change) bool { return c.Key == key })
 }
 
-// mayBeReordered reports whether a defect may give a reset more than one place in the order of its key.
-func (a *analysis) mayBeReordered(w *write) bool {
+// mayBeReordered reports whether a known defect may cause w, a write that replaces the whole value, to appear at more
+// than one position in the order of its key's writes.
+func (a *historyChecker) mayBeReordered(w *write) bool {
 	for call := range a.Calls {
-		if a.mayRewrite(call, w.Key) {
+		if a.mayRewriteExistingValue(call, w.Key) {
 			return true
 		}
 	}
-	return a.isUnchecked(w.Key, never) || a.mayBeUndone(w)
+	return a.mayHaveDuplicateWrite(w.Key, never) || a.mayBeUndone(w)
 }
 
-// mayBeWiped reports whether the base of a set may have removed an insertion that did not see it, or that was made
-// before the base was written again.
-func (r *valueCheck) mayBeWiped(update *write) bool {
-	return update.Action == Insert && (r.tolerates(wipesSet) && r.base != nil && !update.hadToSee(r.base.event) || r.mayBeRewritten(r.baseLabel(), update))
+// mayHaveLostSetInsertion reports whether a known defect may have removed the element that update inserted into a set.
+// That happens if the insertion did not see the set's last PUT or DELETE, or if that write was applied again after the
+// insertion.
+func (r *valueCheck) mayHaveLostSetInsertion(update *write) bool {
+	return update.Action == Insert && (r.tolerates(wipesSet) && r.base != nil && !update.mustObserve(r.base.event) || r.mayHaveRestoredOldValue(r.baseWriteLabel(), update))
 }
 
-// mayIgnore reports whether a plain PUT or transaction may report the state of its key from before a transaction.
-func (r *valueCheck) mayIgnore(w *write) bool {
+// mayMissTransaction reports whether the response being checked may miss the transaction of w, because of the defect
+// put-ignores-transaction. That defect affects the responses to PUTs and transactions that need no quorum.
+func (r *valueCheck) mayMissTransaction(w *write) bool {
 	return r.tolerates(ignoresOpenTransaction) && len(r.Calls[w.result].Changes) > 1 &&
 		!r.reader.command && r.call.Changes != nil && (len(r.call.Changes) > 1 || r.call.Changes[0].Action == Put)
 }
 
-// mayBeAppliedTwice reports whether a transaction was sent with its changes in different orders.
-func (a *analysis) mayBeAppliedTwice(e *event) bool {
-	return a.tolerates(dependsOnChangeOrder) && a.reorderedAt(e) != never
+// mayBeAppliedTwice reports whether the defect change-order-matters may have applied the transaction e twice, because
+// it was retried with its changes in a different order.
+func (a *historyChecker) mayBeAppliedTwice(e *event) bool {
+	return a.tolerates(dependsOnChangeOrder) && a.firstReorderedRetryTime(e) != never
 }
 
-// reorderedAt returns when a transaction was first resent with its changes in another order, or never.
-func (a *analysis) reorderedAt(e *event) Time {
+// firstReorderedRetryTime returns the time at which the transaction e was first retried with its changes in a different
+// order. It returns the constant never if there was no such retry.
+func (a *historyChecker) firstReorderedRetryTime(e *event) Time {
 	for _, i := range e.calls {
 		c := &a.Calls[i]
 		if c.Status != Rejected && c.Status != Reused && !slices.Equal(c.Changes, a.Calls[e.calls[0]].Changes) {
@@ -166,9 +177,10 @@ func (a *analysis) reorderedAt(e *event) Time {
 	return never
 }
 
-// isUnchecked reports whether a transaction that was applied twice may have written a key by the given time.
-func (a *analysis) isUnchecked(key string, at Time) bool {
+// mayHaveDuplicateWrite reports whether a transaction that was applied twice may have written key by the given time.
+// The values of such a key are not checked.
+func (a *historyChecker) mayHaveDuplicateWrite(key string, at Time) bool {
 	return a.tolerates(dependsOnChangeOrder) && slices.ContainsFunc(a.events, func(e *event) bool {
-		return len(e.calls) > 1 && a.reorderedAt(e) < at && a.namesKey(e, key)
+		return len(e.calls) > 1 && a.firstReorderedRetryTime(e) < at && a.requestChangesKey(e, key)
 	})
 }

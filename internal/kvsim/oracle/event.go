@@ -7,35 +7,39 @@ import (
 	"strings"
 )
 
-// never is later than any time of a run, even after adding one.
+// never is the time of something that does not happen. It is later than any time in a simulated run, and adding such a
+// time to it does not overflow.
 const never = Time(math.MaxInt64 / 2)
 
-// event is something that takes effect at most once: a read, one attempt of a plain write, or all attempts of a
-// command.
+// event is a unit of the history that takes effect at most once: a read, one attempt of a plain write (which needs no
+// quorum), or all attempts of a command (which needs one).
 type event struct {
-	index   int
-	calls   []int // indexes into History.Calls
-	result  int   // the first call with a definite response, or else the first call
-	name    string
-	command bool
-	status  Status
-	writes  []*write
-	views   []view
+	index    int
+	calls    []int // indexes into History.Calls
+	result   int   // the first call with a definite response, or else the first call
+	name     string
+	command  bool
+	status   Status
+	writes   []*write
+	observed []observedValue
 
 	invoked Time
-	// knownAt is the time by which the event was acknowledged or seen, or never.
+	// knownAt is the time at which the event was first acknowledged or seen in a response. It is the constant never if
+	// neither happened.
 	knownAt Time
-	// durableAt is the time after which every command must see the event, or never.
+	// durableAt is the time after which every write that needs a quorum must see the event. It is the constant never if
+	// there is no such time.
 	durableAt Time
 	lostAt    Time // see Call.LostAt; never if it cannot be lost
-	// actsAsCommand marks a plain reset of a counter that no concurrent addition may override.
+	// actsAsCommand is true for a PUT or DELETE of a counter that needs no quorum, but that concurrent additions still
+	// may not override.
 	actsAsCommand bool
 	shown         bool   // a response has shown one of its writes, perhaps uncommitted
 	prior         bitset // the causal past of the session at the first attempt
 	past          bitset // prior, and what the response has shown
 }
 
-// write is a change that an event has made or may have made.
+// write is a change to one key that a request has made or may have made.
 type write struct {
 	*event
 	*Change
@@ -45,29 +49,34 @@ type write struct {
 	deletesAbsentKey bool
 }
 
-func (w *write) isReset() bool { return w.Action == Put || w.Action == Delete || w.Action == Acquire }
+func (w *write) replacesWholeValue() bool {
+	return w.Action == Put || w.Action == Delete || w.Action == Acquire
+}
 
-// createsValue reports whether the key has a value after the write. Even a removal creates a set.
+// createsValue reports whether the key has a value after the write. Even removing an element from an absent set creates
+// the set.
 func (w *write) createsValue() bool { return w.Action != Delete }
 
-func (w *write) isUpdate() bool { return w.Action == Add || w.Action == Insert }
+func (w *write) isAddOrInsert() bool { return w.Action == Add || w.Action == Insert }
 
-// String names the write for explanations.
+// String describes the write for use in the explanation of a violation.
 func (w *write) String() string {
 	return fmt.Sprintf("the %s by %s", [...]string{"check", "PUT", "DELETE", "addition", "insertion", "removal", "lease acquisition"}[w.Action], w.name)
 }
 
-// view is the value of one key as an event found it.
-type view struct {
+// observedValue is the value that a request observed for one key.
+type observedValue struct {
 	key string
-	value
-	// notInToken marks what a plain write reports about the value that it replaced. Its token need not cover that.
+	decodedValue
+	// notInToken is true for the previous value that a write without a quorum reports having replaced. The causal token
+	// of the response need not cover that value.
 	notInToken bool
 	present    bool // the key had a value, but the response does not show which
 }
 
-// groupCalls creates the events.
-func (a *analysis) groupCalls() {
+// groupCallsIntoEvents builds a.events from the calls of the history. All retries of a write that needs a quorum become
+// one event, and every other call becomes an event of its own.
+func (a *historyChecker) groupCallsIntoEvents() {
 	commands := make(map[string]*event)
 	a.writes = make(map[string][]*write)
 	for i := range a.Calls {
@@ -95,7 +104,7 @@ func (a *analysis) groupCalls() {
 	}
 }
 
-// canonicalChanges returns a text that is equal for the same changes in any order.
+// canonicalChanges encodes changes as a string that does not depend on their order.
 func canonicalChanges(changes []Change) string {
 	texts := make([]string, len(changes))
 	for i := range changes {
@@ -105,8 +114,8 @@ func canonicalChanges(changes []Change) string {
 	return strings.Join(texts, "\n")
 }
 
-// initEvent fills in the times, writes and views of an event.
-func (a *analysis) initEvent(e *event) {
+// initEvent fills in the times, the writes and the observed values of e from its request and response.
+func (a *historyChecker) initEvent(e *event) {
 	c := &a.Calls[e.result]
 	e.knownAt, e.durableAt, e.lostAt, e.prior, e.past = never, never, never, newBitset(len(a.events)), newBitset(len(a.events))
 	if first := a.FirstAttempt(c); c.Replayed && first.NoQuorum { // the write may be that of an attempt with w=1
@@ -123,7 +132,7 @@ func (a *analysis) initEvent(e *event) {
 	}
 	if c.Changes == nil || e.status == Failed {
 		for _, r := range c.Results {
-			e.views = append(e.views, view{key: r.Key, value: decode(r.Value)})
+			e.observed = append(e.observed, observedValue{key: r.Key, decodedValue: decodeValue(r.Value)})
 		}
 		return
 	}
@@ -132,35 +141,35 @@ func (a *analysis) initEvent(e *event) {
 		if e.status.Definite() {
 			result = &c.Results[i]
 		}
-		if v, ok := viewOf(change, result); ok && e.status != Rejected && (e.command || !c.Replayed && !v.present) {
+		if v, ok := valueObservedByChange(change, result); ok && e.status != Rejected && (e.command || !c.Replayed && !v.present) {
 			v.notInToken = !e.command && change.Action != Add && change.Action != Delete
-			e.views = append(e.views, v)
+			e.observed = append(e.observed, v)
 		}
 		needless := change.Action == Delete && result != nil && !result.Existed
 		if e.status != Rejected && change.Action != Verify && (!needless || len(c.Changes) > 1) {
-			w := &write{event: e, Change: change, id: a.total, label: labelOf(change), deletesAbsentKey: needless}
+			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
 			e.writes, a.writes[change.Key], a.total = append(e.writes, w), append(a.writes[change.Key], w), a.total+1
 		}
 	}
 }
 
-func labelOf(c *Change) string {
+func identifyingLabel(c *Change) string {
 	if c.Action == Put {
-		return decode(c.Value).base
+		return decodeValue(c.Value).base
 	}
 	return c.Value
 }
 
-// viewOf returns the value that a successful change has found, if its condition or its result shows that. result is
-// nil if there was no response.
-func viewOf(c *Change, result *Result) (v view, ok bool) {
+// valueObservedByChange returns the value that the key had before the successful change c, and reports whether the
+// change's condition or result reveals that value. result is nil if there was no response.
+func valueObservedByChange(c *Change, result *Result) (v observedValue, ok bool) {
 	v.key = c.Key
 	switch {
 	case c.If == IfValue || c.If == IfLease:
-		v.value = decode(c.Expected)
+		v.decodedValue = decodeValue(c.Expected)
 	case c.If == IfAbsent || c.Action == Acquire || result != nil && !result.Existed:
 	case c.Action == Add && result != nil:
-		v.value = decode(fmt.Sprint(parseCounter(result.Value) - parseCounter(c.Value)))
+		v.decodedValue = decodeValue(fmt.Sprint(parseCounter(result.Value) - parseCounter(c.Value)))
 	case c.If == IfPresent || result != nil:
 		v.present = true
 	default:
@@ -169,35 +178,35 @@ func viewOf(c *Change, result *Result) (v view, ok bool) {
 	return v, true
 }
 
-// hadToSee reports whether e had to see the other event on each of its keys.
-func (e *event) hadToSee(other *event) bool {
+// mustObserve reports whether the store's guarantees require e to see the effects of other, on every key of e.
+func (e *event) mustObserve(other *event) bool {
 	return e.prior.has(other.index) || e.command && other.durableAt < e.invoked
 }
 
 // isOlder reports whether the timestamp of a write is certainly lower than that of another write of the same key. A
 // nil write is the initial state.
-func (a *analysis) isOlder(first, second *write) bool {
+func (a *historyChecker) isOlder(first, second *write) bool {
 	if first == nil || second == nil {
 		return first == nil && second != nil
 	}
-	// What a transaction has found on one key says nothing about what it has seen on another.
+	// A transaction that observed a write on one key need not have seen that write on its other keys.
 	saw := len(a.Calls[second.result].Changes) == 1 && second.past.has(first.index)
-	return saw || second.hadToSee(first.event) ||
-		first.knownAt+a.clockError(first.knownAt) < second.invoked-a.clockError(second.invoked)
+	return saw || second.mustObserve(first.event) ||
+		first.knownAt+a.maxClockError(first.knownAt) < second.invoked-a.maxClockError(second.invoked)
 }
 
-// expiresFrom returns the earliest time at which the value of a write may expire.
-func (a *analysis) expiresFrom(w *write) Time {
+// earliestExpiry returns the earliest time at which the value of a write may expire.
+func (a *historyChecker) earliestExpiry(w *write) Time {
 	if w.TTL == 0 {
 		return never
 	}
-	return w.invoked + max(0, w.TTL-a.clockError(w.invoked)-a.clockError(w.invoked+w.TTL))
+	return w.invoked + max(0, w.TTL-a.maxClockError(w.invoked)-a.maxClockError(w.invoked+w.TTL))
 }
 
-// expiredBy returns the time by which the value of a write must have expired.
-func (a *analysis) expiredBy(w *write) Time {
+// latestExpiry returns the time by which the value of a write must have expired.
+func (a *historyChecker) latestExpiry(w *write) Time {
 	if w.TTL == 0 {
 		return never
 	}
-	return w.knownAt + w.TTL + a.clockError(w.knownAt) + a.clockError(w.knownAt+w.TTL)
+	return w.knownAt + w.TTL + a.maxClockError(w.knownAt) + a.maxClockError(w.knownAt+w.TTL)
 }

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// valueCheck is one interpretation of a value in a response: a base with updates on top.
+// valueCheck checks one hypothesis about which writes produced a value in a response: one write that replaced the whole
+// value (the base), followed by counter additions or set insertions (the updates).
 type valueCheck struct {
-	*analysis
+	*historyChecker
 	reader *event
 	call   *Call
 	key    string
@@ -19,19 +20,19 @@ type valueCheck struct {
 
 // violation returns a violation whose explanation describes the value that was read.
 func (r *valueCheck) violation(rule Rule, format string, args ...any) *Violation {
-	return r.analysis.violation(rule, r.reader.result, "found a value of %s that %s", r.key, fmt.Sprintf(format, args...))
+	return r.historyChecker.violation(rule, r.reader.result, "found a value of %s that %s", r.key, fmt.Sprintf(format, args...))
 }
 
-// whyRequired returns a phrase that says why the value must reflect a write, or "" if it need not.
-func (r *valueCheck) whyRequired(w *write) string {
+// whyWriteMustBeVisible returns a phrase that says why the value must reflect a write, or "" if it need not.
+func (r *valueCheck) whyWriteMustBeVisible(w *write) string {
 	switch {
-	case w.event == r.reader || w.deletesAbsentKey || w.lostAt < r.call.Returned || r.mayIgnore(w):
+	case w.event == r.reader || w.deletesAbsentKey || w.lostAt < r.call.Returned || r.mayMissTransaction(w):
 		return ""
 	case r.call.Torn && !r.call.Final && len(r.Calls[w.result].Changes) > 1:
 		return ""
 	case r.past.has(w.index):
 		return "is in the causal past of the request"
-	case r.reader.hadToSee(w.event):
+	case r.reader.mustObserve(w.event):
 		return "was on a majority before the command began"
 	case r.call.Final && w.knownAt < r.reader.invoked:
 		return "took effect before the cluster settled"
@@ -39,23 +40,24 @@ func (r *valueCheck) whyRequired(w *write) string {
 	return ""
 }
 
-// explain returns nil if the value is consistent with every write that it must reflect.
-func (r *valueCheck) explain() *Violation {
+// checkRequiredWrites returns a violation if the value that was read misses a write that it must reflect, and nil
+// otherwise.
+func (r *valueCheck) checkRequiredWrites() *Violation {
 	for _, w := range r.writes[r.key] {
-		why := r.whyRequired(w)
+		why := r.whyWriteMustBeVisible(w)
 		switch {
 		case why == "":
-		case w.isReset():
-			if older := r.replacedBy(w); older != "" && !r.isOverridden(w) {
+		case w.replacesWholeValue():
+			if older := r.describeWriteOlderThan(w); older != "" && !r.mayBeOverriddenByAddition(w) {
 				return r.violation(ruleStale, "is based on %s, although %s came later and %s", older, w, why)
 			}
-		case w.isUpdate():
-			if !slices.Contains(r.updates, w) && !r.isDiscarded(w) {
+		case w.isAddOrInsert():
+			if !slices.Contains(r.updates, w) && !r.mayHaveDiscardedUpdate(w) {
 				return r.violation(ruleUpdate, "does not include %s, which no later write removed and which %s", w, why)
 			}
 		default:
-			at := slices.IndexFunc(r.updates, func(u *write) bool { return u.label == w.label && w.hadToSee(u.event) })
-			if at >= 0 && !r.mayBeRewritten(r.baseLabel(), w) {
+			at := slices.IndexFunc(r.updates, func(u *write) bool { return u.label == w.label && w.mustObserve(u.event) })
+			if at >= 0 && !r.mayHaveRestoredOldValue(r.baseWriteLabel(), w) {
 				return r.violation(ruleStale, "includes %s, although %s has deleted it and %s", r.updates[at], w, why)
 			}
 		}
@@ -63,12 +65,13 @@ func (r *valueCheck) explain() *Violation {
 	return nil
 }
 
-// explainPresence returns nil if the key can have a value, although every deletion that the reader must see is applied.
-func (r *valueCheck) explainPresence() *Violation {
+// checkKeyMayExist checks a response that says only that the key exists. It returns a violation if the key was never
+// written, or if every write of it was followed by a deletion that the reader must see.
+func (r *valueCheck) checkKeyMayExist() *Violation {
 	writes := r.writes[r.key]
 	for _, w := range writes {
 		deletes := func(d *write) bool {
-			return d.Action == Delete && r.whyRequired(d) != "" && r.isOlder(w, d) && !r.mayBeRewritten(anyValue, d)
+			return d.Action == Delete && r.whyWriteMustBeVisible(d) != "" && r.isOlder(w, d) && !r.mayHaveRestoredOldValue(anyValue, d)
 		}
 		if w.createsValue() && w.event != r.reader && w.invoked < r.call.Returned && !slices.ContainsFunc(writes, deletes) {
 			return nil
@@ -77,19 +80,21 @@ func (r *valueCheck) explainPresence() *Violation {
 	return r.violation(ruleStale, "was never written, or had been deleted")
 }
 
-// baseLabel returns the label of the base.
-func (r *valueCheck) baseLabel() string {
+// baseWriteLabel returns the string that identifies r.base, the write that the value is based on. It returns anyValue
+// if there is no such write, or if it may have expired.
+func (r *valueCheck) baseWriteLabel() string {
 	if r.base == nil || r.base.TTL != 0 { // it may have expired
 		return anyValue
 	}
 	return r.base.label
 }
 
-// replacedBy describes a part of the value that is certainly older than a reset, or returns "" if there is none.
-func (r *valueCheck) replacedBy(reset *write) string {
+// describeWriteOlderThan describes a write that contributed to the value although it is certainly older than reset,
+// which should have replaced it. It returns "" if there is no such write.
+func (r *valueCheck) describeWriteOlderThan(reset *write) string {
 	for _, w := range append([]*write{r.base}, r.updates...) {
 		switch {
-		case w == reset || !r.isOlder(w, reset) || r.mayBeRewritten(r.baseLabel(), reset):
+		case w == reset || !r.isOlder(w, reset) || r.mayHaveRestoredOldValue(r.baseWriteLabel(), reset):
 		case w == nil:
 			return "the initial state"
 		default:
@@ -99,21 +104,22 @@ func (r *valueCheck) replacedBy(reset *write) string {
 	return ""
 }
 
-// isOverridden reports whether a plain reset of a counter can have lost to an addition that a command made without
-// seeing it.
-func (r *valueCheck) isOverridden(reset *write) bool {
+// mayBeOverriddenByAddition reports whether reset, a PUT or DELETE of a counter that needed no quorum, may have been
+// overridden by an addition that went through a quorum and did not see it.
+func (r *valueCheck) mayBeOverriddenByAddition(reset *write) bool {
 	return reset != r.base && !reset.command && !reset.actsAsCommand && slices.ContainsFunc(r.updates, func(add *write) bool {
-		return add.Action == Add && add.command && !add.hadToSee(reset.event) && !r.isOlder(add, reset)
+		return add.Action == Add && add.command && !add.mustObserve(reset.event) && !r.isOlder(add, reset)
 	})
 }
 
-// isDiscarded reports whether another write explains why the value does not include an update.
-func (r *valueCheck) isDiscarded(update *write) bool {
-	if r.base != nil && !r.isOlder(r.base, update) || r.mayBeWiped(update) {
+// mayHaveDiscardedUpdate reports whether another write may have discarded update, a counter addition or set insertion,
+// so that the value that was read need not include it.
+func (r *valueCheck) mayHaveDiscardedUpdate(update *write) bool {
+	if r.base != nil && !r.isOlder(r.base, update) || r.mayHaveLostSetInsertion(update) {
 		return true
 	}
 	plainAddition := update.Action == Add && !update.command
-	if plainAddition && r.base != nil && !update.hadToSee(r.base.event) {
+	if plainAddition && r.base != nil && !update.mustObserve(r.base.event) {
 		return true
 	}
 	return slices.ContainsFunc(r.writes[r.key], func(w *write) bool {
@@ -123,8 +129,8 @@ func (r *valueCheck) isDiscarded(update *write) bool {
 		case w.Action == Remove:
 			return w.label == update.label
 		default: // the addition was made on a reset that did not last
-			return plainAddition && w.isReset() && w != r.base && !r.isOlder(w, r.base) &&
-				(w.lostAt < r.call.Returned || r.isOverridden(w) || r.mayBeRewritten(r.baseLabel(), w) || r.mayBeUndone(w))
+			return plainAddition && w.replacesWholeValue() && w != r.base && !r.isOlder(w, r.base) &&
+				(w.lostAt < r.call.Returned || r.mayBeOverriddenByAddition(w) || r.mayHaveRestoredOldValue(r.baseWriteLabel(), w) || r.mayBeUndone(w))
 		}
 	})
 }

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Time is the true time since the start of a run.
+// Time is the simulated time since the start of a run, unaffected by errors in the nodes' clocks.
 type Time = time.Duration
 
-// History is what the clients of one run observed.
+// History holds the requests that the clients sent during one simulated run, and the responses that they received.
 type History struct {
 	Calls       []Call // in the order of their invocation
 	ClockErrors []ClockError
@@ -22,8 +22,8 @@ type Call struct {
 	Name    string // of the operation; its retries have the same name
 	Session int    // the request carries the tokens of all earlier responses to this session
 
-	// Returned is later than Invoked, and earlier than the next call of the session. Without a response, it is when the
-	// client gave up.
+	// Invoked is when the request was sent. Returned is when the response arrived, or when the client stopped waiting
+	// for it. Returned is later than Invoked, and earlier than the next call of the session.
 	Invoked, Returned Time
 
 	Keys     []string // the keys to read; nil for a write
@@ -42,8 +42,8 @@ type Call struct {
 
 	Final    bool // a read after the cluster has settled, which must see every write
 	QuorumUp bool // a majority of each shard was continuously reachable during the call, and for a while before
-	// LostAt is the time at which the last disk with this write was destroyed, if its write concern allowed that.
-	// Otherwise it is zero.
+	// LostAt is the time at which the last disk that held this write was destroyed, provided that the write concern
+	// permits losing the write in that case. Otherwise it is zero.
 	LostAt Time
 }
 
@@ -65,19 +65,19 @@ func (s Status) String() string {
 	return [...]string{"unknown", "ok", "unconfirmed", "failed", "rejected", "idempotency key reused"}[s]
 }
 
-// Definite reports whether the response has results.
+// Definite reports whether the request is known to have been executed, so that its response contains results.
 func (s Status) Definite() bool { return s == OK || s == Unconfirmed || s == Failed }
 
 // Result is the response for one key.
 type Result struct {
 	Key string
-	// Value is the value that a read or a failed change found, or the new value after Add or Acquire. It is "" if
-	// there is none.
+	// Value is the key's current value for a read or a failed change, and its new value after Add or Acquire. It is ""
+	// if the key has no value.
 	Value   string
 	Existed bool // the key had a value before the change
 }
 
-// Action is the operation of a change.
+// Action is the kind of operation that a Change performs on its key, such as Put or Delete.
 type Action uint8
 
 // The actions.
@@ -115,7 +115,7 @@ const (
 	IfLease // the key is the lease with the fencing token of Expected
 )
 
-// NeedsQuorum reports whether the changes are a command even without an idempotency key.
+// NeedsQuorum reports whether a write with these changes must be decided by a quorum even if it has no idempotency key.
 func NeedsQuorum(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
 		merges := c.Action == Add || c.Action == Insert || c.Action == Remove
@@ -123,7 +123,7 @@ func NeedsQuorum(changes []Change) bool {
 	})
 }
 
-// IsCommand reports whether a quorum decides the call.
+// IsCommand reports whether the call is a command: a write that a quorum of replicas must accept.
 func (c *Call) IsCommand() bool { return NeedsQuorum(c.Changes) || c.ID != "" && !c.NoQuorum }
 
 // FirstAttempt returns the first call with the idempotency key of c, which is c itself if it has none.
@@ -134,14 +134,14 @@ func (h *History) FirstAttempt(c *Call) *Call {
 	return &h.Calls[slices.IndexFunc(h.Calls, func(other Call) bool { return other.ID == c.ID })]
 }
 
-// change returns the change of a key.
+// change returns the element of c.Changes that applies to key, which must exist.
 func (c *Call) change(key string) *Change {
 	return &c.Changes[slices.IndexFunc(c.Changes, func(change Change) bool { return change.Key == key })]
 }
 
-// clockError returns by how much a timestamp assigned at time t may differ from t. Hybrid clocks spread an error to
-// other nodes, and keep it until the true time has caught up.
-func (h *History) clockError(t Time) Time {
+// maxClockError returns the maximum error of a timestamp that is assigned at time t. Hybrid logical clocks spread one
+// node's clock error to the other nodes, and keep it until the true time has caught up.
+func (h *History) maxClockError(t Time) Time {
 	var total Time
 	for _, e := range h.ClockErrors {
 		total += e.Amount

@@ -6,7 +6,7 @@ import (
 )
 
 // checkResponses checks that each response is consistent with its own request.
-func (a *analysis) checkResponses() *Violation {
+func (a *historyChecker) checkResponses() *Violation {
 	for i := range a.Calls {
 		c := &a.Calls[i]
 		if c.Changes == nil || !c.Status.Definite() {
@@ -14,9 +14,9 @@ func (a *analysis) checkResponses() *Violation {
 		}
 		for _, r := range c.Results {
 			switch change := c.change(r.Key); {
-			case c.Status == Failed && !a.mayFail(change, r.Value):
+			case c.Status == Failed && !a.mayFailOnValue(change, r.Value):
 				return a.violation(ruleResponse, i, "failed on %s, although the value %q in the response meets its condition", r.Key, r.Value)
-			case c.Status != Failed && !resultFits(change, &r):
+			case c.Status != Failed && !isValidResult(change, &r):
 				return a.violation(ruleResponse, i, "succeeded on %s, although the result %+v does not meet its condition", r.Key, r)
 			}
 		}
@@ -24,8 +24,8 @@ func (a *analysis) checkResponses() *Violation {
 	return nil
 }
 
-// mayFail reports whether a change can fail on a value.
-func (a *analysis) mayFail(c *Change, text string) bool {
+// mayFailOnValue reports whether the store may fail the change c when the key's current value is the JSON text.
+func (a *historyChecker) mayFailOnValue(c *Change, text string) bool {
 	switch {
 	case c.If == IfAbsent || c.Action == Acquire:
 		return text != ""
@@ -34,16 +34,16 @@ func (a *analysis) mayFail(c *Change, text string) bool {
 	case c.Action != Add:
 		return false
 	}
-	base := decode(text).base
+	base := decodeValue(text).base
 	expires := slices.ContainsFunc(a.writes[c.Key], func(w *write) bool { return w.label == base && w.TTL != 0 })
 	return expires || c.Max != 0 && parseCounter(text)+parseCounter(c.Value) > c.Max // a value that expires is not a counter
 }
 
-// resultFits reports whether a successful change can have a result.
-func resultFits(c *Change, r *Result) bool {
+// isValidResult reports whether r is a valid result for the change c, given that c succeeded.
+func isValidResult(c *Change, r *Result) bool {
 	switch {
 	case c.Action == Acquire:
-		return !r.Existed && decode(r.Value).base == c.Value
+		return !r.Existed && decodeValue(r.Value).base == c.Value
 	case c.If != Always && r.Existed == (c.If == IfAbsent):
 		return false
 	case c.Action != Add:
@@ -54,8 +54,9 @@ func resultFits(c *Change, r *Result) bool {
 	return r.Existed == (r.Value != c.Value)
 }
 
-// checkIdempotency compares the responses to commands with the same idempotency key.
-func (a *analysis) checkIdempotency() *Violation {
+// checkIdempotency checks that a write with an idempotency key is executed only once, and that all its retries get the
+// same response.
+func (a *historyChecker) checkIdempotency() *Violation {
 	owners := make(map[[2]string]*event) // by idempotency key and smallest key: the command that got a definite response
 	for i := range a.Calls {
 		c, e := &a.Calls[i], a.eventOf[i]

@@ -11,68 +11,73 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// The sequential model applies commands only. Plain writes are its environment: a command may find a plain reset in
-// place of the current value, at most once for each reset, and the model ignores plain updates.
+// The sequential model for the serializability check applies only commands, the writes that need a quorum. It treats
+// the other (plain) writes as outside interference: a command may observe the value of a plain PUT or DELETE instead of
+// the current value, at most once for each such write. The model ignores plain counter additions and set insertions.
 
-// searchBudget limits the steps of one search, so that the verdict is the same on every machine.
+// searchBudget limits the search for a serial order by steps instead of time, so that the verdict is the same on every
+// machine.
 const searchBudget = 2_000_000
 
-// serialState is a state of the model. States are immutable.
+// serialState is the state of all keys in the sequential model of the store. States are immutable.
 type serialState struct {
 	keys []keyState
 	used bitset // the plain resets that commands have built on, by write id
 }
 
-// keyState is the part of a key's value that commands have produced.
+// keyState is the state of one key in the sequential model. It reflects only the writes that need a quorum.
 type keyState struct {
 	base    *write // nil if the key has no base
 	updates bitset // by write id
 	token   uint64 // the highest fencing token so far
 }
 
-// serialOp is a command in the model.
+// serialOp is an operation of the sequential model: a write that needs a quorum, with the values that it observed.
 type serialOp struct {
 	*event
-	found []serialView
+	found []serialObservedValue
 }
 
-// serialView is a view, reduced to the updates that the model tracks.
-type serialView struct {
+// serialObservedValue is the value that a request observed for one key, without the counter additions and set
+// insertions that the sequential model does not track.
+type serialObservedValue struct {
 	key     string
 	base    string
 	updates bitset
-	present bool // see view.present
+	present bool // see observedValue.present
 }
 
-// serialModel is the sequential specification of commands.
+// serialModel specifies how the store would behave if it executed the writes that need a quorum one at a time.
 type serialModel struct {
-	*analysis
+	*historyChecker
 	keys    map[string]int // index into serialState.keys
 	tracked bitset         // the updates by commands, except for elements that some request removes
 	tokens  map[string]uint64
 }
 
-// checkSerializability searches for an order of the commands that explains their responses.
-func (a *analysis) checkSerializability() *Violation {
+// checkSerializability checks that the writes that need a quorum are strictly serializable, by searching for a serial
+// order that produces their responses.
+func (a *historyChecker) checkSerializability() *Violation {
 	m, ops := a.newSerialModel()
-	// Commands that may not have taken effect make the search much larger, and are rarely needed. So add them only to
-	// explain a response on one of their keys, and all of them before giving up.
+	// Writes with an unknown outcome make the search much larger, and are rarely needed to find an order. Leave them
+	// out at first, and add those that write a key of a response that cannot be explained. Add all of them before
+	// giving up.
 	included := make(map[*event]bool)
 	for {
 		subset := slices.DeleteFunc(slices.Clone(ops), func(o serialOp) bool { return o.knownAt == never && !included[o.event] })
-		if ok, _ := m.search(subset, never); ok {
+		if ok, _ := m.searchSerialOrder(subset, never); ok {
 			return nil
 		}
-		culprit, before := m.firstUnexplained(subset), len(included)
+		culprit, before := m.firstUnserializableEvent(subset), len(included)
 		for _, o := range ops {
-			if o.knownAt == never && o.invoked <= culprit.knownAt && slices.ContainsFunc(o.writes, func(w *write) bool { return a.namesKey(culprit, w.Key) }) {
+			if o.knownAt == never && o.invoked <= culprit.knownAt && slices.ContainsFunc(o.writes, func(w *write) bool { return a.requestChangesKey(culprit, w.Key) }) {
 				included[o.event] = true
 			}
 		}
 		if len(included) > before {
 			continue
 		}
-		if ok, decided := m.search(ops, culprit.knownAt); !ok && decided {
+		if ok, decided := m.searchSerialOrder(ops, culprit.knownAt); !ok && decided {
 			return a.violation(ruleSerializable, culprit.result, "took effect by %.3f s, but no order of the commands up to then explains their results", culprit.knownAt.Seconds())
 		}
 		if len(subset) == len(ops) {
@@ -85,12 +90,12 @@ func (a *analysis) checkSerializability() *Violation {
 	}
 }
 
-// firstUnexplained returns the earliest command up to which the search finds no order. The search must have failed for
-// the whole of ops.
-func (m *serialModel) firstUnexplained(ops []serialOp) *event {
+// firstUnserializableEvent returns the operation that ends the shortest prefix of the history that has no valid serial
+// order. The search must already have failed for the whole of ops.
+func (m *serialModel) firstUnserializableEvent(ops []serialOp) *event {
 	byTime := slices.SortedStableFunc(slices.Values(ops), func(x, y serialOp) int { return cmp.Compare(x.knownAt, y.knownAt) })
 	first, _ := slices.BinarySearchFunc(byTime, 0, func(o serialOp, _ int) int {
-		if ok, _ := m.search(ops, o.knownAt); ok {
+		if ok, _ := m.searchSerialOrder(ops, o.knownAt); ok {
 			return -1
 		}
 		return 0
@@ -98,8 +103,8 @@ func (m *serialModel) firstUnexplained(ops []serialOp) *event {
 	return byTime[min(first, len(byTime)-1)].event
 }
 
-func (a *analysis) newSerialModel() (m *serialModel, ops []serialOp) {
-	m = &serialModel{analysis: a, keys: make(map[string]int), tracked: newBitset(a.total), tokens: make(map[string]uint64)}
+func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
+	m = &serialModel{historyChecker: a, keys: make(map[string]int), tracked: newBitset(a.total), tokens: make(map[string]uint64)}
 	for i := range a.Calls {
 		for _, change := range a.Calls[i].Changes {
 			if _, known := m.keys[change.Key]; !known {
@@ -109,7 +114,7 @@ func (a *analysis) newSerialModel() (m *serialModel, ops []serialOp) {
 	}
 	for _, e := range a.events {
 		for _, w := range e.writes {
-			if w.command && w.isUpdate() &&
+			if w.command && w.isAddOrInsert() &&
 				!slices.ContainsFunc(a.writes[w.Key], func(x *write) bool { return x.Action == Remove && x.label == w.label }) {
 				m.tracked.add(w.id)
 			}
@@ -119,12 +124,13 @@ func (a *analysis) newSerialModel() (m *serialModel, ops []serialOp) {
 		}
 	}
 	for _, e := range a.events {
-		// A command that no response shows can be left out, unless it can make a key absent or renew a lease.
+		// A write whose effect appears in no response can be left out, unless it can make a key absent or renew a
+		// lease.
 		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 }
 		if e.command && e.status != Rejected && (e.knownAt != never || e.shown || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
-			if !a.mayReplayUncommitted(e) && !a.followsLostCommand(e) {
-				o.found = m.toSerialViews(e.views)
+			if !a.mayReplayUncommittedResult(e) && !a.mayFollowLostQuorumWrite(e) {
+				o.found = m.toSerialObservedValues(e.observed)
 			}
 			ops = append(ops, o)
 		}
@@ -132,28 +138,30 @@ func (a *analysis) newSerialModel() (m *serialModel, ops []serialOp) {
 	return m, ops
 }
 
-// followsLostCommand reports whether a command may have run after an earlier one on one of its keys was lost.
-func (a *analysis) followsLostCommand(e *event) bool {
-	return slices.ContainsFunc(e.views, func(v view) bool {
+// mayFollowLostQuorumWrite reports whether e may have run after an earlier quorum write to one of its keys was lost
+// with the disks that held it.
+func (a *historyChecker) mayFollowLostQuorumWrite(e *event) bool {
+	return slices.ContainsFunc(e.observed, func(v observedValue) bool {
 		return slices.ContainsFunc(a.writes[v.key], func(w *write) bool { return w.command && w.lostAt < e.knownAt })
 	})
 }
 
-func (m *serialModel) toSerialViews(views []view) (reduced []serialView) {
-	for _, v := range views {
+func (m *serialModel) toSerialObservedValues(observed []observedValue) (reduced []serialObservedValue) {
+	for _, v := range observed {
 		updates := newBitset(m.total)
 		for _, w := range m.writes[v.key] {
 			if m.tracked.has(w.id) && slices.Contains(v.updates, w.label) {
 				updates.add(w.id)
 			}
 		}
-		reduced = append(reduced, serialView{key: v.key, base: v.base, updates: updates, present: v.present})
+		reduced = append(reduced, serialObservedValue{key: v.key, base: v.base, updates: updates, present: v.present})
 	}
 	return reduced
 }
 
-// search checks the history as it was known at a moment.
-func (m *serialModel) search(ops []serialOp, moment Time) (ok, decided bool) {
+// searchSerialOrder looks for a valid serial order of the operations invoked up to moment, treating those that
+// completed later as still pending. decided is false if the search reached its step limit.
+func (m *serialModel) searchSerialOrder(ops []serialOp, moment Time) (ok, decided bool) {
 	var history []porcupine.Operation
 	for _, o := range ops {
 		if o.invoked > moment {
@@ -165,8 +173,8 @@ func (m *serialModel) search(ops []serialOp, moment Time) (ok, decided bool) {
 		}
 		history = append(history, porcupine.Operation{Input: &o, Call: int64(o.invoked), Return: int64(end)})
 	}
-	// The optional commands that did not take effect are ordered after this operation. Letting them do nothing at any
-	// point would multiply the orders to search.
+	// Add a final marker operation. Writes with an unknown outcome that did not take effect are ordered after it.
+	// Allowing them to be no-ops at any position would multiply the number of orders to search.
 	history = append(history, porcupine.Operation{Input: (*serialOp)(nil), Call: int64(never - 1), Return: int64(never)})
 	ended := &serialState{}
 	initial := &serialState{keys: slices.Repeat([]keyState{{updates: newBitset(m.total)}}, len(m.keys)), used: newBitset(m.total)}
@@ -192,11 +200,11 @@ func (s *serialState) equal(other *serialState) bool {
 	})
 }
 
-// step returns the state after a command, or nil if the command cannot run in s.
+// step returns the model's state after applying o to s, or nil if o's response is impossible in state s.
 func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 	next := &serialState{keys: slices.Clone(s.keys), used: s.used}
 	for i := range o.found {
-		if !m.isUnchecked(o.found[i].key, o.knownAt) && !m.canFind(next, o, &o.found[i]) {
+		if !m.mayHaveDuplicateWrite(o.found[i].key, o.knownAt) && !m.canObserveValue(next, o, &o.found[i]) {
 			return nil
 		}
 	}
@@ -210,7 +218,7 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 		}
 		switch {
 		case w.deletesAbsentKey:
-		case w.isReset():
+		case w.replacesWholeValue():
 			k.base, k.updates = w, newBitset(m.total)
 		case m.tracked.has(w.id):
 			k.updates = k.updates.with(w.id)
@@ -219,13 +227,14 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 	return next
 }
 
-// canFind reports whether a command can find a value in s. If that takes a plain reset or an expiry, it applies it to s.
-func (m *serialModel) canFind(s *serialState, o *serialOp, v *serialView) bool {
+// canObserveValue reports whether the operation o can observe the value v in state s. If that requires an expiry, or a
+// PUT or DELETE that needed no quorum, canObserveValue applies it to s.
+func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObservedValue) bool {
 	k := &s.keys[m.keys[v.key]]
 	if v.present {
 		return slices.ContainsFunc(m.writes[v.key], func(w *write) bool {
 			inState := w == k.base || k.updates.has(w.id)
-			modeled := w.knownAt != never && (m.tracked.has(w.id) || w.command && w.isReset() && !m.mayArriveLate(w))
+			modeled := w.knownAt != never && (m.tracked.has(w.id) || w.command && w.replacesWholeValue() && !m.mayApplyLateWithoutQuorum(w))
 			outside := !modeled && w.invoked <= o.knownAt && !m.isOlder(w, k.base)
 			return w.createsValue() && w.event != o.event && (inState || outside)
 		})
@@ -236,9 +245,12 @@ func (m *serialModel) canFind(s *serialState, o *serialOp, v *serialView) bool {
 	if !v.updates.isSubsetOf(k.updates) {
 		return false
 	}
-	isPlainReset := func(w *write) bool { return w.isReset() && (!w.command || m.mayArriveLate(w)) && !s.used.has(w.id) }
-	hasExpired := func(w *write) bool { return v.base == "" && w != nil && w.TTL != 0 && m.expiresFrom(w) <= o.knownAt }
-	// Of the plain resets that fit, take the latest, which leaves the most choice to other commands.
+	isPlainReset := func(w *write) bool {
+		return w.replacesWholeValue() && (!w.command || m.mayApplyLateWithoutQuorum(w)) && !s.used.has(w.id)
+	}
+	hasExpired := func(w *write) bool { return v.base == "" && w != nil && w.TTL != 0 && m.earliestExpiry(w) <= o.knownAt }
+	// Among the PUTs and DELETEs without a quorum that match the value, choose the latest. That leaves the most choices
+	// for other operations.
 	var reset *write
 	plainExpired := false
 	for _, w := range m.writes[v.key] {

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Every value identifies the reset that it is based on, and the updates that were applied on top:
+// Clients choose values so that every value read identifies the writes that produced it: the last write that replaced
+// the whole value (a reset), and the counter additions or set insertions (updates) that were applied after it.
 //
 //   - A counter is PUT with a multiple of counterUnit. Each addition is a different power of 3 below that, so the
 //     digits of the remainder in base 3 say whether each addition was applied never, once or twice.
@@ -13,16 +14,16 @@ import (
 //   - Each lease has a different holder.
 
 const (
-	// MaxAdditions is the number of additions to one counter that can be told apart.
+	// MaxAdditions is the maximum number of additions to one counter that can be identified from the counter's value.
 	MaxAdditions = 27
-	// MaxResets is the number of PUTs of one counter that can be told apart.
+	// MaxResets is the maximum number of PUTs of one counter that can be identified from the counter's value.
 	MaxResets = 800
 
 	counterUnit = 10_000_000_000_000 // above 3 to the power of MaxAdditions
 )
 
-// Addition returns the amount of the nth addition to a counter, counted from 0.
-func Addition(n int) int64 {
+// NthAdditionAmount returns the amount of the nth addition to a counter, counted from 0.
+func NthAdditionAmount(n int) int64 {
 	amount := int64(1)
 	for range n {
 		amount *= 3
@@ -30,21 +31,22 @@ func Addition(n int) int64 {
 	return amount
 }
 
-// CounterValue returns the value of the nth PUT of a counter, counted from 1.
-func CounterValue(n int) int64 { return int64(n) * counterUnit }
+// NthCounterPutValue returns the value of the nth PUT of a counter, counted from 1.
+func NthCounterPutValue(n int) int64 { return int64(n) * counterUnit }
 
-// SetValue returns the value of a PUT of a set, for a unique name.
-func SetValue(name string) string { return `["=` + name + `"]` }
+// InitialSetValue returns the JSON value with which to PUT a set. Its only element contains name, which must be unique.
+func InitialSetValue(name string) string { return `["=` + name + `"]` }
 
-// value is a decoded value. The zero value is an absent key.
-type value struct {
+// decodedValue is a stored value, decoded into the writes that produced it. The zero value represents an absent key.
+type decodedValue struct {
 	base    string   // identifies the reset; "" for a deletion, or if there was no reset
 	updates []string // the amounts or elements; one that was applied twice is listed twice
 	token   uint64   // the fencing token of a lease
 }
 
-// decode decodes JSON text. Text that no combination of writes produces gives a base that no write has.
-func decode(text string) (v value) {
+// decodeValue decodes a JSON value into the writes that produced it. If no combination of writes can produce text, the
+// base of the result matches no write.
+func decodeValue(text string) (v decodedValue) {
 	if elements, ok := strings.CutPrefix(text, "["); ok {
 		for element := range strings.SplitSeq(strings.TrimSuffix(elements, "]"), ",") {
 			if strings.HasPrefix(element, `"=`) {
@@ -63,7 +65,7 @@ func decode(text string) (v value) {
 	}
 	sum, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || sum <= 0 {
-		return value{base: text}
+		return decodedValue{base: text}
 	}
 	rest := sum % counterUnit
 	if sum > rest {
@@ -78,14 +80,14 @@ func decode(text string) (v value) {
 }
 
 // FencingToken returns the fencing token in the value of a lease, or zero if the value is not a lease.
-func FencingToken(text string) uint64 { return decode(text).token }
+func FencingToken(text string) uint64 { return decodeValue(text).token }
 
-// Elements returns the elements of a set that were inserted after its PUT.
-func Elements(text string) []string {
+// InsertedElements returns the elements of a set that were inserted after its PUT.
+func InsertedElements(text string) []string {
 	if !strings.HasPrefix(text, "[") {
 		return nil
 	}
-	return decode(text).updates
+	return decodeValue(text).updates
 }
 
 // parseCounter returns the value of a counter. An absent key counts as 0.
@@ -94,9 +96,10 @@ func parseCounter(text string) int64 {
 	return n
 }
 
-// Format returns a value for display. A counter is followed by its base and its additions.
-func Format(text string) string {
-	v := decode(text)
+// FormatValue formats a JSON value for display. A counter is followed by its terms in parentheses: the value of its
+// last PUT, and each addition.
+func FormatValue(text string) string {
+	v := decodeValue(text)
 	if parseCounter(text) <= 0 || len(v.updates) == 0 || len(v.updates) == 1 && v.base == "" {
 		return text
 	}

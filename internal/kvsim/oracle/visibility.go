@@ -7,7 +7,7 @@ import (
 
 // checkVisibility replays the history in time order. It tracks the causal past of each session, and checks each value
 // in a response against the writes that the request had to see.
-func (a *analysis) checkVisibility() *Violation {
+func (a *historyChecker) checkVisibility() *Violation {
 	var responses []int
 	for i := range a.Calls {
 		if a.Calls[i].Status.Definite() {
@@ -22,7 +22,7 @@ func (a *analysis) checkVisibility() *Violation {
 			a.recordInvocation(invoked, sessions)
 		}
 		if i == e.result {
-			if v := a.checkViews(e); v != nil {
+			if v := a.checkObservedValues(e); v != nil {
 				return v
 			}
 		}
@@ -32,8 +32,8 @@ func (a *analysis) checkVisibility() *Violation {
 	return nil
 }
 
-// recordInvocation gives a new event the causal past of its session.
-func (a *analysis) recordInvocation(call int, sessions map[int]bitset) {
+// recordInvocation records what a call causally depends on when it is sent: all events that its session has seen.
+func (a *historyChecker) recordInvocation(call int, sessions map[int]bitset) {
 	c, e := &a.Calls[call], a.eventOf[call]
 	if sessions[c.Session] == nil {
 		sessions[c.Session] = newBitset(len(a.events))
@@ -46,33 +46,34 @@ func (a *analysis) recordInvocation(call int, sessions map[int]bitset) {
 		e.prior.intersect(sessions[c.Session])
 		e.past.intersect(e.prior)
 	}
-	if len(e.writes) == 1 && e.status == OK && c.QuorumUp && !c.Replayed && !a.tolerates(losesCounterReset) && a.resetsDecidedCounter(e.writes[0]) {
+	if len(e.writes) == 1 && e.status == OK && c.QuorumUp && !c.Replayed && !a.tolerates(losesCounterReset) && a.resetsCounterWithQuorumAddition(e.writes[0]) {
 		e.actsAsCommand, e.durableAt = true, e.knownAt
 	}
 }
 
-// resetsDecidedCounter reports whether a write is a plain reset that certainly finds a counter to which a command has
-// added.
-func (a *analysis) resetsDecidedCounter(w *write) bool {
+// resetsCounterWithQuorumAddition reports whether w is a PUT or DELETE that needs no quorum, and that certainly
+// replaces a counter which includes an addition decided by a quorum.
+func (a *historyChecker) resetsCounterWithQuorumAddition(w *write) bool {
 	others := a.writes[w.Key]
-	return w.isReset() && !w.command && slices.ContainsFunc(others, func(add *write) bool {
+	return w.replacesWholeValue() && !w.command && slices.ContainsFunc(others, func(add *write) bool {
 		return add.Action == Add && add.command && w.prior.has(add.index) && !slices.ContainsFunc(others, func(reset *write) bool {
-			return reset.isReset() && reset != w && reset.invoked < w.knownAt && !a.isOlder(reset, add)
+			return reset.replacesWholeValue() && reset != w && reset.invoked < w.knownAt && !a.isOlder(reset, add)
 		})
 	})
 }
 
-// checkViews checks the values in the response to an event, and adds the writes that they show to its past.
-func (a *analysis) checkViews(e *event) *Violation {
+// checkObservedValues checks the values in the response to e. It adds the writes that produced them to e.past, the set
+// of events that causally precede e.
+func (a *historyChecker) checkObservedValues(e *event) *Violation {
 	torn := a.Calls[e.result].Torn
 	if !torn && a.Calls[e.result].Changes == nil {
-		return a.checkSnapshot(e, e.views, e.past)
+		return a.checkSnapshot(e, e.observed, e.past)
 	}
 	// A transaction may see a plain write on one key and miss it on another. The sequential model checks that it sees
 	// all of each command or none.
-	for i := range e.views {
+	for i := range e.observed {
 		past := slices.Clone(e.prior)
-		if v := a.checkSnapshot(e, e.views[i:i+1], past); v != nil {
+		if v := a.checkSnapshot(e, e.observed[i:i+1], past); v != nil {
 			return v
 		}
 		if !torn {
@@ -82,20 +83,21 @@ func (a *analysis) checkViews(e *event) *Violation {
 	return nil
 }
 
-// checkSnapshot checks views that must be consistent with each other. Each write that they show brings its own past,
-// and the rest of its transaction, so it repeats the check until the past stops growing.
-func (a *analysis) checkSnapshot(e *event, views []view, past bitset) *Violation {
+// checkSnapshot checks observed values that must be consistent with each other. Observing a write also obliges the
+// reader to see that write's causal dependencies and the rest of its transaction. checkSnapshot adds those to past, and
+// repeats the check until past stops growing.
+func (a *historyChecker) checkSnapshot(e *event, observed []observedValue, past bitset) *Violation {
 	for grown := true; grown; {
 		grown = false
-		for i := range views {
-			if a.isUnchecked(views[i].key, a.Calls[e.result].Returned) {
+		for i := range observed {
+			if a.mayHaveDuplicateWrite(observed[i].key, a.Calls[e.result].Returned) {
 				continue
 			}
-			seen, v := a.checkView(e, &views[i], past)
+			seen, v := a.checkObservedValue(e, &observed[i], past)
 			if v != nil {
 				return v
 			}
-			if !views[i].notInToken {
+			if !observed[i].notInToken {
 				grown = past.union(seen) || grown
 			}
 		}
@@ -103,13 +105,14 @@ func (a *analysis) checkSnapshot(e *event, views []view, past bitset) *Violation
 	return nil
 }
 
-// checkView checks one value. Several resets may have produced it, such as two deletions, and one of them must be
-// consistent with the past. It returns the events that the value implies, whichever of those resets it was.
-func (a *analysis) checkView(e *event, v *view, past bitset) (seen bitset, _ *Violation) {
-	r := valueCheck{analysis: a, reader: e, call: &a.Calls[e.result], key: v.key}
+// checkObservedValue checks one observed value against past, the events that the reader must see. Several writes may
+// have produced the value, such as two deletions, and at least one of them must be consistent with past. It returns the
+// events that the reader has seen whichever of those writes it was.
+func (a *historyChecker) checkObservedValue(e *event, v *observedValue, past bitset) (seen bitset, _ *Violation) {
+	r := valueCheck{historyChecker: a, reader: e, call: &a.Calls[e.result], key: v.key}
 	if v.present {
 		r.past = past
-		return nil, r.explainPresence()
+		return nil, r.checkKeyMayExist()
 	}
 	bases, violation := r.identifyWrites(v)
 	if violation != nil {
@@ -117,15 +120,15 @@ func (a *analysis) checkView(e *event, v *view, past bitset) (seen bitset, _ *Vi
 	}
 	shown := newBitset(len(a.events))
 	for _, u := range r.updates {
-		r.addToPast(u, shown)
+		r.addWriteAndDependencies(u, shown)
 	}
 	var possible []*write
 	for _, base := range bases {
 		implied := slices.Clone(shown)
-		r.addToPast(base, implied)
+		r.addWriteAndDependencies(base, implied)
 		r.base, r.past = base, slices.Clone(past)
 		r.past.union(implied)
-		if wrong := r.explain(); wrong != nil {
+		if wrong := r.checkRequiredWrites(); wrong != nil {
 			violation = wrong // the latest reset gives the most useful explanation
 			continue
 		}
@@ -146,8 +149,9 @@ func (a *analysis) checkView(e *event, v *view, past bitset) (seen bitset, _ *Vi
 	return seen, nil
 }
 
-// identifyWrites finds the updates in a value, and returns the resets that can be its base. nil stands for the initial state.
-func (r *valueCheck) identifyWrites(v *view) (bases []*write, _ *Violation) {
+// identifyWrites stores in r.updates the counter additions and set insertions that v includes. It returns the writes,
+// such as PUTs, that v may be based on. A nil element stands for the key's initial state.
+func (r *valueCheck) identifyWrites(v *observedValue) (bases []*write, _ *Violation) {
 	var sent []*write
 	for _, w := range r.writes[r.key] {
 		if w.invoked < r.call.Returned && w.event != r.reader {
@@ -155,10 +159,10 @@ func (r *valueCheck) identifyWrites(v *view) (bases []*write, _ *Violation) {
 		}
 	}
 	for _, label := range v.updates {
-		at := slices.IndexFunc(sent, func(w *write) bool { return w.isUpdate() && w.label == label })
+		at := slices.IndexFunc(sent, func(w *write) bool { return w.isAddOrInsert() && w.label == label })
 		switch {
 		case at < 0:
-			return nil, r.neverWritten(label)
+			return nil, r.unwrittenValueViolation(label)
 		case slices.Contains(r.updates, sent[at]):
 			return nil, r.violation(ruleOnce, "includes %s twice", sent[at])
 		}
@@ -170,10 +174,10 @@ func (r *valueCheck) identifyWrites(v *view) (bases []*write, _ *Violation) {
 	var expired *write
 	for _, w := range sent {
 		switch {
-		case !w.isReset():
-		case w.label == v.base && r.expiredBy(w) < r.reader.invoked && r.call.QuorumUp && !r.mayBeRewritten(w.label, nil):
+		case !w.replacesWholeValue():
+		case w.label == v.base && r.latestExpiry(w) < r.reader.invoked && r.call.QuorumUp && !r.mayHaveRestoredOldValue(w.label, nil):
 			expired = w
-		case w.label == v.base, v.base == "" && r.expiresFrom(w) <= r.call.Returned:
+		case w.label == v.base, v.base == "" && r.earliestExpiry(w) <= r.call.Returned:
 			bases = append(bases, w)
 		}
 	}
@@ -183,24 +187,26 @@ func (r *valueCheck) identifyWrites(v *view) (bases []*write, _ *Violation) {
 	case expired != nil:
 		return nil, r.violation(ruleExpiry, "is that of %s, whose time to live of %v is over", expired, expired.TTL)
 	default:
-		return nil, r.neverWritten(v.base)
+		return nil, r.unwrittenValueViolation(v.base)
 	}
 }
 
-// neverWritten returns the violation for a base or an update that no write can have produced.
-func (r *valueCheck) neverWritten(label string) *Violation {
+// unwrittenValueViolation returns the violation for a value with a component, identified by label, that no write can
+// have produced.
+func (r *valueCheck) unwrittenValueViolation(label string) *Violation {
 	for i := range r.Calls {
 		c := &r.Calls[i]
 		if c.Invoked < r.call.Returned && r.eventOf[i].writes == nil &&
-			slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Key == r.key && labelOf(&change) == label }) {
+			slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Key == r.key && identifyingLabel(&change) == label }) {
 			return r.violation(ruleRejected, "includes the write of %s, whose outcome was %q", c.Name, r.eventOf[i].status)
 		}
 	}
 	return r.violation(ruleWritten, "includes %s, which no earlier request wrote", label)
 }
 
-// addToPast adds a write that the value shows, and its causal past, to a set of events.
-func (r *valueCheck) addToPast(w *write, events bitset) {
+// addWriteAndDependencies adds w, a write that the reader has observed, and the events that causally precede w to the
+// set events.
+func (r *valueCheck) addWriteAndDependencies(w *write, events bitset) {
 	switch {
 	case w == nil:
 	case r.mayBeUncommitted(w):
@@ -211,7 +217,7 @@ func (r *valueCheck) addToPast(w *write, events bitset) {
 	}
 }
 
-// markApplied records that a write has taken effect, because the value shows it.
+// markApplied records that w has taken effect, because a response contains its value.
 func (r *valueCheck) markApplied(w *write) {
 	if w == nil {
 		return
@@ -225,7 +231,7 @@ func (r *valueCheck) markApplied(w *write) {
 }
 
 // checkConvergence checks that the final reads of each key agree.
-func (a *analysis) checkConvergence() *Violation {
+func (a *historyChecker) checkConvergence() *Violation {
 	type read struct{ name, value string }
 	first := make(map[string]read)
 	for i := range a.Calls {

@@ -32,7 +32,8 @@ type Request struct {
 	Query page.Query // for wire.OpList
 	Until int64      // the wall-clock time after which a write is rejected, as the parameter until; zero for none
 
-	// received is set by the node. A request has its own connection, so the network cannot duplicate it.
+	// received is set when the request first reaches the node, so that duplicates are ignored. A real request has its
+	// own connection, so the network cannot duplicate it.
 	received bool
 }
 
@@ -43,8 +44,8 @@ type Response struct {
 	Torn    bool
 }
 
-// Encode appends the content of a packet, for the digest of a run.
-func Encode(buf []byte, p Packet) []byte {
+// AppendPacket appends an encoding of p to buf. The simulator includes it in the hash that identifies a run.
+func AppendPacket(buf []byte, p Packet) []byte {
 	switch {
 	case p.Request != nil:
 		r := p.Request
@@ -64,7 +65,7 @@ func Encode(buf []byte, p Packet) []byte {
 	}
 }
 
-// Node is one process of a simulated node.
+// Node is a store node in the simulator, from one start of its process until that process ends.
 type Node struct {
 	Machine *core.Machine
 
@@ -76,13 +77,13 @@ type Node struct {
 	scratch  []byte
 	stopping bool
 
-	pages     []*pendingPage
+	pages     []*pendingListing
 	parts     core.RequestID // number of parts requested so far
-	advancing bool           // advancePages is running
+	advancing bool           // advanceListings is running
 }
 
-// Boot creates a process from the contents of its disk. It fills in the address and the entropy of config. observe is
-// called after each step of the machine.
+// Boot creates a Node from the contents of its simulated disk. It sets config.Address and config.Entropy. observe is
+// called after each input that the node's state machine handles.
 func Boot(boot netsim.Boot[Packet], config core.Config, observe func(n *Node)) *Node {
 	config.Address = boot.Names[boot.ID]
 	for i := range 4 {
@@ -102,10 +103,10 @@ func Boot(boot netsim.Boot[Packet], config core.Config, observe func(n *Node)) *
 	}
 }
 
-// IsSynced reports whether the whole state of the machine is on disk.
+// IsSynced reports whether all records that the node's state machine has written are durable.
 func (n *Node) IsSynced() bool { return n.durable >= n.output.Position }
 
-// Probes returns the coverage probes of the last step.
+// Probes returns the coverage probes (markers of rare code paths) that the node reached while handling its last input.
 func (n *Node) Probes() []core.Probe { return n.output.Probes }
 
 // Start implements netsim.Node.
@@ -134,8 +135,8 @@ func (n *Node) Receive(now netsim.Clock, from netsim.NodeID, p Packet, out *nets
 	case p.Request != nil:
 		n.receiveRequest(now, from, p.Request, out)
 	case p.Cancel != 0:
-		if _, pending := n.clients[p.Cancel]; pending && !n.dropPage(now, p.Cancel, out) {
-			n.cancel(now, p.Cancel, out)
+		if _, pending := n.clients[p.Cancel]; pending && !n.cancelListing(now, p.Cancel, out) {
+			n.cancelRequest(now, p.Cancel, out)
 		}
 	default:
 		message, err := wire.Decode(p.Frame)
@@ -155,17 +156,17 @@ func (n *Node) receiveRequest(now netsim.Clock, from netsim.NodeID, r *Request, 
 	case r.Until != 0 && now.Wall > r.Until:
 		n.respond(&Response{Response: core.Response{ID: r.ID, Status: wire.StatusRefused, Reason: "the deadline has passed"}}, out)
 	case r.Op == wire.OpList:
-		n.beginPage(now, r, out)
+		n.startListing(now, r, out)
 	default:
 		n.step(now, core.Input{Kind: core.InputRequest, Request: r.Request}, out)
 	}
 }
 
-func (n *Node) cancel(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) {
+func (n *Node) cancelRequest(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) {
 	n.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
 }
 
-// step passes one input to the machine, and performs the effects of its output.
+// step passes one input to the node's state machine, and performs the disk writes and sends that it requests.
 func (n *Node) step(now netsim.Clock, input core.Input, out *netsim.Outbox[Packet]) {
 	input.Wall, input.Mono = now.Wall/int64(netsim.Millisecond), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = n.durable, out.DiskFull(), MemoryOf(out)
@@ -180,8 +181,8 @@ func (n *Node) step(now netsim.Clock, input core.Input, out *netsim.Outbox[Packe
 		out.Send(netsim.NodeID(slices.Index(n.names, send.To)), Packet{Frame: slices.Clone(n.scratch)}, netsim.Position(send.After))
 	}
 	for _, reply := range o.Replies {
-		if reply.Token = slices.Clone(reply.Token); reply.ID >= firstPart {
-			n.takePart(&reply)
+		if reply.Token = slices.Clone(reply.Token); reply.ID >= firstShardRequestID {
+			n.handleShardResponse(&reply)
 		} else {
 			n.respond(&Response{Response: reply}, out)
 		}
@@ -190,7 +191,7 @@ func (n *Node) step(now netsim.Clock, input core.Input, out *netsim.Outbox[Packe
 		out.Probe(string(probe))
 	}
 	n.observe(n)
-	n.advancePages(now, out)
+	n.advanceListings(now, out)
 	if n.stopping && len(n.pages) == 0 && n.Machine.CanExit() {
 		out.Exit()
 	}
@@ -200,7 +201,7 @@ func (n *Node) step(now netsim.Clock, input core.Input, out *netsim.Outbox[Packe
 func (n *Node) respond(r *Response, out *netsim.Outbox[Packet]) {
 	client, pending := n.clients[r.ID]
 	if !pending {
-		panic(fmt.Errorf("response %q to request %d, which is not pending", r.Status, r.ID))
+		panic(fmt.Errorf("the node produced a response with status %q for request %d, which is not pending", r.Status, r.ID))
 	}
 	delete(n.clients, r.ID)
 	out.Send(client, Packet{Response: r}, netsim.Position(r.After))

@@ -11,15 +11,17 @@ import (
 )
 
 const (
-	// firstPart is the first request ID used for parts, well above the IDs of client requests.
-	firstPart core.RequestID = 1 << 40
-	// completionTimeout is how long a page waits for the writes that its values depend on, before it is torn. It is
-	// shorter than in production, like the other timeouts of nodes and clients.
+	// firstShardRequestID is the first ID for the internal requests that fetch one shard's part of a key listing. It is
+	// far above the IDs of client requests.
+	firstShardRequestID core.RequestID = 1 << 40
+	// completionTimeout is how long a page of a key listing waits for the writes that its values depend on. After that,
+	// it is returned marked as torn (possibly inconsistent). The timeout is shorter than in production, like the other
+	// timeouts of nodes and clients.
 	completionTimeout = netsim.Second
 )
 
-// pendingPage is a page that is being assembled from the parts of the shards.
-type pendingPage struct {
+// pendingListing is a page of a key listing that is being assembled from the responses of the shards.
+type pendingListing struct {
 	*page.Page
 	id        core.RequestID
 	requested []core.RequestID // by source, the request in flight, or zero
@@ -28,14 +30,14 @@ type pendingPage struct {
 	failure   *Response
 }
 
-func (n *Node) beginPage(now netsim.Clock, r *Request, out *netsim.Outbox[Packet]) {
+func (n *Node) startListing(now netsim.Clock, r *Request, out *netsim.Outbox[Packet]) {
 	p := page.New(n.Machine.Configuration(), r.Query, r.Tokens)
-	n.pages = append(n.pages, &pendingPage{Page: p, id: r.ID, requested: make([]core.RequestID, len(p.Sources))})
-	n.advancePages(now, out)
+	n.pages = append(n.pages, &pendingListing{Page: p, id: r.ID, requested: make([]core.RequestID, len(p.Sources))})
+	n.advanceListings(now, out)
 }
 
-// advancePages advances all pages as far as possible without waiting, and sets the node's timer.
-func (n *Node) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
+// advanceListings continues all pending key listings as far as possible without waiting, and sets the node's timer.
+func (n *Node) advanceListings(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	if n.advancing {
 		return
 	}
@@ -43,8 +45,8 @@ func (n *Node) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	for again := true; again; { // a step for one page may return a part of another
 		before := n.parts
 		for _, p := range slices.Clone(n.pages) {
-			if n.advancePage(now, p, out) {
-				n.pages = slices.DeleteFunc(n.pages, func(other *pendingPage) bool { return other == p })
+			if n.advanceListing(now, p, out) {
+				n.pages = slices.DeleteFunc(n.pages, func(other *pendingListing) bool { return other == p })
 				n.respond(p.response(), out)
 			}
 		}
@@ -60,15 +62,16 @@ func (n *Node) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	out.WakeAt(wake)
 }
 
-// advancePage requests the missing parts of a page, and reports whether it is finished.
-func (n *Node) advancePage(now netsim.Clock, p *pendingPage, out *netsim.Outbox[Packet]) bool {
+// advanceListing requests the keys that a page of a listing still needs from the shards, and reports whether the page
+// is finished.
+func (n *Node) advanceListing(now netsim.Clock, p *pendingListing, out *netsim.Outbox[Packet]) bool {
 	for {
 		late := p.deadline != 0 && now.Mono >= p.deadline
 		for i, id := range p.requested {
 			if id != 0 && late {
 				p.requested[i] = 0
 				p.Forgotten(&p.Sources[i])
-				n.cancel(now, id, out)
+				n.cancelRequest(now, id, out)
 			}
 		}
 		if p.failure == nil && p.after > n.durable {
@@ -76,7 +79,7 @@ func (n *Node) advancePage(now netsim.Clock, p *pendingPage, out *netsim.Outbox[
 		}
 		for i := range p.Sources {
 			if p.failure == nil && p.requested[i] == 0 && p.Sources[i].Lacks() {
-				n.requestPart(now, p, i, out)
+				n.requestKeysFromShard(now, p, i, out)
 			}
 		}
 		switch {
@@ -91,20 +94,21 @@ func (n *Node) advancePage(now netsim.Clock, p *pendingPage, out *netsim.Outbox[
 	}
 }
 
-func (n *Node) requestPart(now netsim.Clock, p *pendingPage, source int, out *netsim.Outbox[Packet]) {
+func (n *Node) requestKeysFromShard(now netsim.Clock, p *pendingListing, source int, out *netsim.Outbox[Packet]) {
 	query := p.Question(&p.Sources[source])
 	if query.Since != nil && p.deadline == 0 {
 		p.deadline = now.Mono + completionTimeout
 	}
-	p.requested[source] = firstPart + n.parts
+	p.requested[source] = firstShardRequestID + n.parts
 	n.parts++
 	n.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
 		ID: p.requested[source], Op: wire.OpList, Shard: p.Sources[source].Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &query),
 	}}, out)
 }
 
-// takePart adds a response of the machine to its page, unless the page is gone.
-func (n *Node) takePart(r *core.Response) {
+// handleShardResponse adds one shard's response to the page of the key listing that requested it. It does nothing if
+// that page is no longer pending.
+func (n *Node) handleShardResponse(r *core.Response) {
 	for _, p := range n.pages {
 		i := slices.Index(p.requested, r.ID)
 		if i < 0 {
@@ -113,7 +117,7 @@ func (n *Node) takePart(r *core.Response) {
 		switch source := &p.Sources[i]; {
 		case r.Status == wire.StatusAnswered:
 			if err := source.Take(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock); err != nil {
-				panic(fmt.Errorf("decoding a part of a page: %w", err))
+				panic(fmt.Errorf("decoding a shard's response to a key listing: %w", err))
 			}
 			p.See(string(r.Token))
 			p.after = max(p.after, r.After)
@@ -126,7 +130,7 @@ func (n *Node) takePart(r *core.Response) {
 	}
 }
 
-func (p *pendingPage) response() *Response {
+func (p *pendingListing) response() *Response {
 	if p.failure != nil {
 		return p.failure
 	}
@@ -134,9 +138,9 @@ func (p *pendingPage) response() *Response {
 	return &Response{Response: core.Response{ID: p.id, Status: wire.StatusAnswered, After: p.after, Token: token}, Entries: p.Entries(), Torn: p.Torn()}
 }
 
-// dropPage discards the page of a request, and reports whether there was one.
-func (n *Node) dropPage(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) bool {
-	at := slices.IndexFunc(n.pages, func(p *pendingPage) bool { return p.id == id })
+// cancelListing cancels the pending key listing with the given request ID, and reports whether there was one.
+func (n *Node) cancelListing(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) bool {
+	at := slices.IndexFunc(n.pages, func(p *pendingListing) bool { return p.id == id })
 	if at < 0 {
 		return false
 	}
@@ -145,7 +149,7 @@ func (n *Node) dropPage(now netsim.Clock, id core.RequestID, out *netsim.Outbox[
 	delete(n.clients, id)
 	for _, part := range p.requested {
 		if part != 0 {
-			n.cancel(now, part, out)
+			n.cancelRequest(now, part, out)
 		}
 	}
 	return true

@@ -5,7 +5,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// AppendRecords appends the encoding of the records of one step. An empty key stands for Output.Forget.
+// AppendRecords encodes the disk records in out and appends them to buf. If out.Forget is set, it first appends a
+// record with an empty key, which means that all earlier records are discarded.
 func AppendRecords(buf []byte, out *core.Output) []byte {
 	if out.Forget {
 		buf = codec.AppendBytes(codec.AppendBytes(buf, nil), nil)
@@ -16,7 +17,8 @@ func AppendRecords(buf []byte, out *core.Output) []byte {
 	return buf
 }
 
-// ReadRecords decodes the output of AppendRecords and appends it to records. The result aliases step.
+// ReadRecords decodes step, which AppendRecords produced, and appends the result to records. The decoded keys and
+// values share memory with step.
 func ReadRecords(step []byte, records []core.Record) []core.Record {
 	for r := codec.NewReader(step); r.Remaining() > 0; {
 		record := core.Record{Key: r.Bytes(), Value: r.Bytes()}

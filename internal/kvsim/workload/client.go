@@ -195,7 +195,7 @@ func (c *Client) fillFromLastSeen(planned []oracle.Change) []oracle.Change {
 		seen := c.seen[change.Key]
 		switch {
 		case change.Action == oracle.Remove:
-			elements := oracle.Elements(seen)
+			elements := oracle.InsertedElements(seen)
 			if len(elements) == 0 {
 				return nil
 			}

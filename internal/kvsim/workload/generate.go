@@ -226,10 +226,10 @@ func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 	case reset && g.Below(4) == 0:
 		c.Action = oracle.Delete
 	case reset && key[0] == 's':
-		c.Action, c.Value = oracle.Put, oracle.SetValue(name)
+		c.Action, c.Value = oracle.Put, oracle.InitialSetValue(name)
 	case reset:
 		g.puts[key]++
-		if c.Action, c.Value = oracle.Put, fmt.Sprint(oracle.CounterValue(g.puts[key])); g.Chance(g.expiries) {
+		if c.Action, c.Value = oracle.Put, fmt.Sprint(oracle.NthCounterPutValue(g.puts[key])); g.Chance(g.expiries) {
 			c.TTL = ttl
 		}
 	case key[0] == 's' && g.Below(4) == 0:
@@ -237,10 +237,10 @@ func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 	case key[0] == 's':
 		c.Action, c.Value = oracle.Insert, strconv.Quote(name)
 	default:
-		amount := oracle.Addition(g.additions[key])
+		amount := oracle.NthAdditionAmount(g.additions[key])
 		g.additions[key]++
 		if c.Action, c.Value = oracle.Add, fmt.Sprint(amount); c.If == oracle.Always && g.Chance(g.conditions) {
-			c.Max = oracle.CounterValue(int(g.Below(uint64(g.puts[key]+2)))) + pick(g, amount, 2*amount)
+			c.Max = oracle.NthCounterPutValue(int(g.Below(uint64(g.puts[key]+2)))) + pick(g, amount, 2*amount)
 		}
 	}
 	return c

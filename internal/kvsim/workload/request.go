@@ -228,11 +228,11 @@ func isValid(c *oracle.Change) bool {
 	}
 	switch string(c.Key[0]) + " " + actionWords[c.Action] {
 	case "n put":
-		return n > 0 && n <= oracle.CounterValue(oracle.MaxResets) && n%oracle.CounterValue(1) == 0
+		return n > 0 && n <= oracle.NthCounterPutValue(oracle.MaxResets) && n%oracle.NthCounterPutValue(1) == 0
 	case "n add":
-		return n > 0 && oracle.Addition(oracle.MaxAdditions-1)%n == 0
+		return n > 0 && oracle.NthAdditionAmount(oracle.MaxAdditions-1)%n == 0
 	case "s put":
-		return c.Value == oracle.SetValue(name) && c.TTL == 0 && !strings.ContainsAny(name, `",\`)
+		return c.Value == oracle.InitialSetValue(name) && c.TTL == 0 && !strings.ContainsAny(name, `",\`)
 	case "s insert":
 		return quoted
 	case "l acquire":

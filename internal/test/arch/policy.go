@@ -77,7 +77,7 @@ var (
 		"go.uber.org/goleak",
 	}
 
-	// portable lists the packages that code must not import if it also has to run as WebAssembly.
+	// portable lists the packages that are forbidden in portable code, which must also run as WebAssembly.
 	portable = []string{"./httpnode/...", "net/http", metrics, pebble, wazero}
 )
 

@@ -31,7 +31,7 @@ func reportThroughputAgainstTrivialServer(w io.Writer, o options, results []work
 			settled = fmt.Sprintf("%d ms at most", worst.Milliseconds())
 			slow = slow || worst > maxConvergenceTime
 		}
-		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\t%s\n", r.name, median(r.rates), median(r.ceilings), formatWithTarget(share, r.target),
+		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\t%s\n", r.name, median(r.rates), median(r.ceilings), formatValueAndTargetCells(share, r.target),
 			formatCPUPerRequest(r.cpu, r.count*o.roundTime.Seconds()), formatCPUPerRequest(r.ceilingCPU, r.ceilingCount*o.roundTime.Seconds()), settled)
 	}
 	if err := table.Flush(); err != nil {
@@ -43,9 +43,9 @@ func reportThroughputAgainstTrivialServer(w io.Writer, o options, results []work
 	return errIfTargetMissed(missed)
 }
 
-// formatWithTarget returns three table cells: a value, its minimum target (0 for none), and whether the target was
-// met.
-func formatWithTarget(value, target float64) string {
+// formatValueAndTargetCells returns three table cells: a value, its minimum target (0 for none), and whether the target
+// was met.
+func formatValueAndTargetCells(value, target float64) string {
 	if target == 0 {
 		return fmt.Sprintf("%.2f\t–\t", value)
 	}

@@ -93,7 +93,7 @@ func (p *clusterComparison) measureWorkload(o options, table io.Writer, requests
 		target = p.targets[1]
 	}
 	share := medianRatio(rates[1], rates[0])
-	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), formatWithTarget(share, target),
+	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), formatValueAndTargetCells(share, target),
 		formatCPUPerRequest(used[0], counts[0]), formatCPUPerRequest(used[1], counts[1]))
 	return share < target, nil
 }

@@ -15,7 +15,7 @@ import (
 //go:embed soak.html
 var soakPage string
 
-// The size of a chart.
+// The dimensions of each chart in the soak test's HTML report.
 const (
 	chartWidth  = 1000.0
 	chartHeight = 130.0

@@ -157,7 +157,8 @@ func (s *soakTest) downloadBackup(i int) (err error) {
 	return err
 }
 
-// checkSharedKeyListing lists the shared keys, which are never deleted, and checks that none is missing.
+// checkSharedKeyListing lists the keys that all sessions write, which are never deleted, and checks that none is
+// missing.
 func (s *soakTest) checkSharedKeyListing() error {
 	code, text, err := s.sendRequest(http.MethodGet, s.addresses[0], "/key-value-store-keys?limit=10000&prefix=shared-", "")
 	if err != nil || code != http.StatusOK {

@@ -48,7 +48,7 @@ const (
 	singleRound                       // one round, without a warm-up
 )
 
-// longRoundFactor is the duration of a round in the longRounds schedule, as a multiple of the normal duration.
+// longRoundFactor is how many times longer than normal a measurement round lasts in benchmarks that use longRounds.
 const longRoundFactor = 4
 
 // roundFunc runs one round: it measures a system for about the given time.

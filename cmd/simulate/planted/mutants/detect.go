@@ -40,7 +40,7 @@ func (d *mutantDetector) buildBinary(ctx context.Context, pkgDir string) error {
 	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+d.overlay, "-o", d.binaryPath(pkgDir), "./"+pkgDir)...)
 	command.Dir = d.root
 	if output, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("mutants: %s does not compile with all mutants: %w\n%s", pkgDir, err, output)
+		return fmt.Errorf("mutants: package %s does not compile after the mutants were inserted: %w\n%s", pkgDir, err, output)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func (d *mutantDetector) detectBySimulation(ctx context.Context, m mutant) (dete
 	}
 	if !d.results.Scan() {
 		if err := d.stopSearchProcess(); err != nil {
-			return detectionResult{}, fmt.Errorf("mutants: the search for %q failed: %w", m.name, err)
+			return detectionResult{}, fmt.Errorf("mutants: cannot run the simulations for the mutant %q: %w", m.name, err)
 		}
 		return detectionResult{by: byRuns, how: "the search process exited"}, nil
 	}

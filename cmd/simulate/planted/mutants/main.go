@@ -71,7 +71,7 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	recent := make(planted.Lines)
+	recent := make(planted.LineRanges)
 	if o.since != "" {
 		if recent, err = planted.ChangedSince(ctx, o.since, o.below); err != nil {
 			return err
@@ -98,7 +98,7 @@ func run(ctx context.Context, o options) error {
 // prioritizeMutants returns the mutants in the order in which to test them: those in recently changed lines come first.
 // Within each group, the order is a deterministic shuffle, so that any prefix is a fair sample. Mutants that are listed
 // as harmless are omitted.
-func prioritizeMutants(mutants []mutant, recent planted.Lines, harmlessList harmlessMutants, only string) []mutant {
+func prioritizeMutants(mutants []mutant, recent planted.LineRanges, harmlessList harmlessMutants, only string) []mutant {
 	mutants = slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool {
 		return !strings.Contains(m.name, only) || harmlessList.contains(m.name)
 	})

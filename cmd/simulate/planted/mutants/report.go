@@ -27,7 +27,7 @@ func (t *detectionCounts) add(result detectionResult, isHarmless bool) {
 }
 
 // printReport prints the surviving mutants, and the detection rates by package and by age of the code.
-func printReport(out io.Writer, mutants []mutant, recent planted.Lines, outcomes map[string]detectionResult, harmlessList harmlessMutants) {
+func printReport(out io.Writer, mutants []mutant, recent planted.LineRanges, outcomes map[string]detectionResult, harmlessList harmlessMutants) {
 	var all, changed detectionCounts
 	packages, names := make(map[string]*detectionCounts), []string(nil)
 	missed := ""
@@ -58,7 +58,7 @@ func printReport(out io.Writer, mutants []mutant, recent planted.Lines, outcomes
 		fmt.Fprintln(out)
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "mutants\tkilled by runs\tkilled by tests\tsurvived\tharmless (excluded)\t")
+	fmt.Fprintln(w, "mutants\tkilled by simulation\tkilled by tests\tsurvived\tharmless (excluded)\t")
 	row := func(name string, t detectionCounts) {
 		if t.known == 0 {
 			return

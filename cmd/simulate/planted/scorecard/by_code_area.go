@@ -18,12 +18,12 @@ import (
 // detectionCount counts the bugs in some part of the code, and how many of them simulation finds.
 type detectionCount struct{ bugs, found int }
 
-// reportDetectionByCodeArea prints the detection rates by age and by part of the code. A low rate indicates poor
-// coverage.
+// reportDetectionByCodeArea prints the share of planted bugs that simulation finds, grouped by the age of the changed
+// code and by its location. A low share indicates poor coverage.
 func reportDetectionByCodeArea(ctx context.Context, out io.Writer, scores []bugScore) error {
 	releases := release.Earlier()
 	slices.Reverse(releases)
-	since := make([]planted.Lines, len(releases))
+	since := make([]planted.LineRanges, len(releases))
 	for i, r := range releases {
 		var err error
 		if since[i], err = planted.ChangedSince(ctx, r.Commit, "."); err != nil {
@@ -32,11 +32,11 @@ func reportDetectionByCodeArea(ctx context.Context, out io.Writer, scores []bugS
 	}
 	ages, parts := make([]detectionCount, len(releases)+1), make(map[string]detectionCount)
 	for _, s := range scores {
-		file, line, err := planted.Place(".", s.bug.File)
+		file, line, err := planted.EditLocation(".", s.bug.File)
 		if err != nil {
 			return err
 		}
-		age := slices.IndexFunc(since, func(lines planted.Lines) bool { return lines.Has(file, line) })
+		age := slices.IndexFunc(since, func(lines planted.LineRanges) bool { return lines.Has(file, line) })
 		if age < 0 {
 			age = len(releases)
 		}
@@ -44,11 +44,11 @@ func reportDetectionByCodeArea(ctx context.Context, out io.Writer, scores []bugS
 		if path.Dir(file) != "core" {
 			part = path.Dir(file)
 		}
-		_, hasDedicatedTest := s.bug.Aimed()
+		_, hasDedicatedTest := s.bug.DedicatedTest()
 		ages[age], parts[part] = ages[age].plusBug(s.found && !hasDedicatedTest), parts[part].plusBug(s.found && !hasDedicatedTest)
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "bugs\tfound by runs\t  code")
+	fmt.Fprintln(w, "planted bugs\tfound by simulation\t  part of the code")
 	for i, s := range ages {
 		name := "older"
 		if i < len(releases) {

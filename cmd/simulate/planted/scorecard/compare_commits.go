@@ -51,10 +51,10 @@ func compareTrees(ctx context.Context, out io.Writer, dir, baseTree, baseCommit 
 		if i < 0 || len(names) > 0 && !slices.Contains(names, bug.Name) {
 			continue
 		}
-		if _, hasDedicatedTest := bug.Aimed(); hasDedicatedTest {
+		if _, hasDedicatedTest := bug.DedicatedTest(); hasDedicatedTest {
 			continue
 		}
-		if _, hasDedicatedTest := there.bugs[i].Aimed(); hasDedicatedTest {
+		if _, hasDedicatedTest := there.bugs[i].DedicatedTest(); hasDedicatedTest {
 			continue
 		}
 		a, err := here.measureTimeToFind(ctx, &bug)

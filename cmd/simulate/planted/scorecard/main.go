@@ -32,7 +32,7 @@ const (
 	medianSeconds  = 10.0
 )
 
-// bugScore is the result for one bug.
+// bugScore records whether and how quickly one planted bug was detected.
 type bugScore struct {
 	bug        planted.Bug
 	found      bool
@@ -126,9 +126,9 @@ func scoreBug(ctx context.Context, builder *planted.Builder, bug planted.Bug, wr
 		return s, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	if what, hasDedicatedTest := bug.Aimed(); hasDedicatedTest {
+	if what, hasDedicatedTest := bug.DedicatedTest(); hasDedicatedTest {
 		s.by = what
-		s.found, err = builder.AimedFails(ctx, &bug)
+		s.found, err = builder.DedicatedTestFails(ctx, &bug)
 		return s, err
 	}
 	begin := time.Now()
@@ -229,7 +229,8 @@ func runSimulatorJSON(ctx context.Context, builder *planted.Builder, bug *plante
 	return nil
 }
 
-// reportScores prints a table for each layer and reports whether the thresholds are met.
+// reportScores prints one table for the data-plane bugs and one for the configuration bugs, and reports whether the
+// detection thresholds are met.
 func reportScores(out io.Writer, scores []bugScore) bool {
 	var data, configuration []bugScore
 	for _, s := range scores {
@@ -256,7 +257,7 @@ func printScoreTable(out io.Writer, layer string, scores []bugScore) {
 	fmt.Fprintf(w, "seeds\tseconds\tfaults\toperations\tshrinking\t  %s bug, and the rule or test that detected it\n", layer)
 	for _, s := range scores {
 		what := fmt.Sprintf("  %s: %s", s.bug.Name, s.by)
-		_, hasDedicatedTest := s.bug.Aimed()
+		_, hasDedicatedTest := s.bug.DedicatedTest()
 		switch {
 		case hasDedicatedTest:
 			if !s.found {
@@ -276,7 +277,7 @@ func printScoreTable(out io.Writer, layer string, scores []bugScore) {
 	_ = w.Flush()
 }
 
-// scoreTotals holds the totals that are compared with the thresholds.
+// scoreTotals summarizes the results for all planted bugs, for comparison with the detection thresholds.
 type scoreTotals struct {
 	searched, found              int       // bugs searched for by simulation, and those of them that it found
 	dedicated, missedByDedicated int       // bugs that name a script or test, and those of them that it misses
@@ -285,7 +286,7 @@ type scoreTotals struct {
 
 func totalScores(scores []bugScore) (total scoreTotals) {
 	for _, s := range scores {
-		if _, hasDedicatedTest := s.bug.Aimed(); hasDedicatedTest {
+		if _, hasDedicatedTest := s.bug.DedicatedTest(); hasDedicatedTest {
 			total.dedicated++
 			if !s.found {
 				total.missedByDedicated++
@@ -305,24 +306,25 @@ func totalScores(scores []bugScore) (total scoreTotals) {
 	return total
 }
 
-// checkDataPlaneThresholds requires that simulation finds data-plane bugs quickly and shrinks them well. Bugs with a
-// script or test do not count toward those thresholds, but must be detected.
+// checkDataPlaneThresholds reports whether simulation finds the data-plane bugs quickly enough, and shrinks the failing
+// runs enough. Bugs with their own script or test do not count toward those thresholds, but must be detected.
 func checkDataPlaneThresholds(out io.Writer, scores []bugScore) bool {
 	t := totalScores(scores)
 	ok := (t.searched-t.found)*maxMissedOneIn <= t.searched && median(t.seeds) <= medianSeeds && median(t.elements) <= medianElements &&
 		median(t.shrinkings) <= medianSeconds && t.missedByDedicated == 0
-	fmt.Fprintf(out, "\n%d of %d found within %d seeds; medians: %.0f seeds (limit %d), shrunk to %.0f faults and operations (limit %d) in %.1f s (limit %.0f); %s\n\n",
+	fmt.Fprintf(out, "\n%d of %d bugs found within %d seeds; medians: found after %.0f seeds (limit %d), failing run shrunk to %.0f faults and operations (limit %d) in %.1f s (limit %.0f); %s\n\n",
 		t.found, t.searched, maxSeeds, median(t.seeds), medianSeeds, median(t.elements), medianElements, median(t.shrinkings), medianSeconds, formatVerdict(ok))
 	return ok
 }
 
-// checkConfigurationThresholds requires only that configuration bugs are detected, by the means that their files name.
-// Many need a sequence of events that only a script can arrange.
+// checkConfigurationThresholds reports whether enough bugs in the configuration layer are detected by the scenario,
+// script or test that their files name. It has no other threshold, because many of these bugs need a sequence of events
+// that only a script can arrange.
 func checkConfigurationThresholds(out io.Writer, scores []bugScore) bool {
 	t := totalScores(scores)
 	missed := t.searched - t.found + t.missedByDedicated
 	ok := missed*maxMissedOneIn <= len(scores)
-	fmt.Fprintf(out, "\n%d of %d found: %d by scripts and tests, %d within %d seeds; medians: %.0f seeds, shrunk to %.0f faults and operations in %.1f s; %s\n\n",
+	fmt.Fprintf(out, "\n%d of %d bugs found: %d by scripts and tests, %d by simulation within %d seeds; medians: found after %.0f seeds, failing run shrunk to %.0f faults and operations in %.1f s; %s\n\n",
 		len(scores)-missed, len(scores), t.dedicated-t.missedByDedicated, t.found, maxSeeds, median(t.seeds), median(t.elements), median(t.shrinkings), formatVerdict(ok))
 	return ok
 }

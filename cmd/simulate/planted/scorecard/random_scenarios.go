@@ -14,7 +14,7 @@ import (
 // scenario, script or test that the bug's file names.
 func searchWithRandomScenarios(ctx context.Context, out io.Writer, builder *planted.Builder, bugs []planted.Bug, seedLimit uint64, dir string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "seeds\t  bug, and the rule that detected it in the swarm")
+	fmt.Fprintln(w, "seeds\t  bug, and the rule that detected it in randomly composed scenarios")
 	var seeds []float64
 	for _, bug := range bugs {
 		s := bugScore{bug: bug}

@@ -41,7 +41,7 @@ func reportRedundantScenarios(ctx context.Context, out io.Writer, builder *plant
 // those bugs, it is reported as redundant, and they become responsible for its bugs.
 func pruneRedundantScenarios(out io.Writer, sweeps []*scenarioSweep, bugs []planted.Bug, finds detectsBugFunc) error {
 	for i := range bugs {
-		_, hasDedicatedTest := bugs[i].Aimed()
+		_, hasDedicatedTest := bugs[i].DedicatedTest()
 		if at := slices.IndexFunc(sweeps, func(r *scenarioSweep) bool { return r.Name == bugs[i].Scenario }); at >= 0 && !hasDedicatedTest {
 			sweeps[at].bugs = append(sweeps[at].bugs, &bugs[i])
 		}

@@ -11,9 +11,9 @@ import (
 // Variable is the environment variable that holds the number of the initially active mutant.
 const Variable = "PLANTED_MUTANT"
 
-// Watching is the value of the active mutant's number after Watch. It means that no mutant is active, and that coverage
-// is being recorded for Reached.
-const Watching = -1
+// RecordingCoverage is a special value for the number of the active mutant, set by RecordCoverage. It means that no
+// mutant is active, and that coverage is being recorded for Reached.
+const RecordingCoverage = -1
 
 var (
 	active, _ = strconv.Atoi(os.Getenv(Variable)) // 0 means that no mutant is active
@@ -23,10 +23,10 @@ var (
 // Set turns a mutant on, and all others off.
 func Set(mutant int) { active = mutant }
 
-// Watch turns all mutants off and starts recording which of them are reached.
-func Watch(mutants int) { active, reached = Watching, make([]bool, mutants+1) }
+// RecordCoverage turns all mutants off and starts recording which of them are reached.
+func RecordCoverage(mutants int) { active, reached = RecordingCoverage, make([]bool, mutants+1) }
 
-// Reached reports, for each mutant, whether its code has run since Watch.
+// Reached reports, for each mutant, whether its code has run since RecordCoverage.
 func Reached() []bool { return reached }
 
 // Is reports whether a mutant is on.

@@ -83,14 +83,15 @@ func run(args []string) error {
 
 // mutantSearcher holds the scenarios to run: all named scenarios, and randomly composed ones.
 type mutantSearcher struct {
-	scenarios []scenario
+	scenarios []simulationScenario
 
 	mu    sync.Mutex
 	now   searchResult
 	begun time.Duration // processor time at the start of the current run; zero if none
 }
 
-type scenario struct {
+// simulationScenario is a scenario in which to search for a failing run, with the results of its runs without a mutant.
+type simulationScenario struct {
 	system          lab.System
 	runner          lab.Runner
 	firstSeed       uint64 // seed
@@ -109,11 +110,11 @@ func (p *baselineRun) covers(mutant int) bool { return p.Meets[mutant/8]&(1<<(mu
 func newMutantSearcher(mutants int, file string) (*mutantSearcher, error) {
 	s := &mutantSearcher{}
 	for i, system := range kvsim.Systems() {
-		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]baselineRun, baselineSeeds)})
+		s.scenarios = append(s.scenarios, simulationScenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]baselineRun, baselineSeeds)})
 	}
 	for seed := uint64(1); seed <= randomScenarios; seed++ {
 		system := lab.Drawn(kvsim.Swarm(), seed)
-		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), seed, false, make([]baselineRun, 1)})
+		s.scenarios = append(s.scenarios, simulationScenario{system, system.Runner(), seed, false, make([]baselineRun, 1)})
 	}
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -124,7 +125,7 @@ func newMutantSearcher(mutants int, file string) (*mutantSearcher, error) {
 	}
 	for _, sc := range s.scenarios {
 		for i := range sc.Plain {
-			on.Watch(mutants)
+			on.RecordCoverage(mutants)
 			result := sc.runner.Run(sc.firstSeed + uint64(i))
 			sc.Plain[i] = baselineRun{make([]byte, mutants/8+1), result.Digest, result.Events}
 			for mutant, met := range on.Reached() {
@@ -140,16 +141,17 @@ func newMutantSearcher(mutants int, file string) (*mutantSearcher, error) {
 	return s, os.WriteFile(file, text, 0o600)
 }
 
-// candidateScenario is the search state of a scenario whose runs cover the mutant.
+// candidateScenario tracks the search for a failing seed in one scenario whose runs execute the mutated code.
 type candidateScenario struct {
-	*scenario
+	*simulationScenario
 	runs    int
 	cost    float64 // time spent on it, discounted if the mutant changes its runs
 	changed bool
 	growth  float64 // largest ratio of events to the baseline
 }
 
-// findFailingRun runs seeds of the scenarios that cover a mutant, favoring those whose runs it changes.
+// findFailingRun searches for a simulated run that fails with the mutant. It tries the scenarios that execute the
+// mutated code, and favors those whose behavior the mutant changes.
 func (s *mutantSearcher) findFailingRun(mutant int, seconds float64) searchResult {
 	found := searchResult{Mutant: mutant}
 	var leads []*candidateScenario
@@ -157,7 +159,7 @@ func (s *mutantSearcher) findFailingRun(mutant int, seconds float64) searchResul
 		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p baselineRun) bool { return p.covers(mutant) }) {
 			// Named scenarios come first. Randomly composed ones join gradually, so that even a short search runs many
 			// seeds of each.
-			leads = append(leads, &candidateScenario{scenario: sc, cost: float64(i*i) / 3e5})
+			leads = append(leads, &candidateScenario{simulationScenario: sc, cost: float64(i*i) / 3e5})
 		}
 	}
 	if found.Met = len(leads) > 0; !found.Met {
@@ -170,7 +172,7 @@ func (s *mutantSearcher) findFailingRun(mutant int, seconds float64) searchResul
 			continue
 		}
 		before := found.Seconds
-		result := s.runSeedWithMutant(&found, l.scenario, l.firstSeed+uint64(at))
+		result := s.runSeedWithMutant(&found, l.simulationScenario, l.firstSeed+uint64(at))
 		if at < len(l.Plain) && result.Digest != l.Plain[at].Digest {
 			l.changed, found.Changes, l.growth = true, true, max(l.growth, float64(result.Events)/float64(l.Plain[at].Events))
 		}
@@ -181,14 +183,14 @@ func (s *mutantSearcher) findFailingRun(mutant int, seconds float64) searchResul
 		}
 	}
 	if leads = slices.DeleteFunc(leads, func(l *candidateScenario) bool { return !l.hasEffortBounds || l.growth < 1.05 }); found.Rule == "" && len(leads) > 0 {
-		s.checkEffortBounds(&found, slices.MaxFunc(leads, func(a, b *candidateScenario) int { return cmp.Compare(a.growth, b.growth) }).scenario)
+		s.checkEffortBounds(&found, slices.MaxFunc(leads, func(a, b *candidateScenario) int { return cmp.Compare(a.growth, b.growth) }).simulationScenario)
 	}
 	return found
 }
 
 // checkEffortBounds runs a few seeds of a scenario with the mutant, and checks that the work that the nodes do stays
 // within the scenario's bounds.
-func (s *mutantSearcher) checkEffortBounds(found *searchResult, sc *scenario) {
+func (s *mutantSearcher) checkEffortBounds(found *searchResult, sc *simulationScenario) {
 	var tally lab.Tally
 	for seed := uint64(1); seed <= effortCheckSeeds && found.Rule == ""; seed++ {
 		tally.Add(s.runSeedWithMutant(found, sc, seed).Tally)
@@ -201,7 +203,7 @@ func (s *mutantSearcher) checkEffortBounds(found *searchResult, sc *scenario) {
 }
 
 // runSeedWithMutant runs one seed with the mutant. A failure counts only if the seed passes without it.
-func (s *mutantSearcher) runSeedWithMutant(found *searchResult, sc *scenario, seed uint64) lab.Result {
+func (s *mutantSearcher) runSeedWithMutant(found *searchResult, sc *simulationScenario, seed uint64) lab.Result {
 	begin := processorTime()
 	s.mu.Lock()
 	s.now, s.begun = *found, begin
