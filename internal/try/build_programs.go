@@ -35,7 +35,7 @@ var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 func (t *serviceCommand) parseMachines() ([]machineGroup, error) {
 	all := []machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.withFlags {
-		if _, ok := servers.Named(text); ok {
+		if _, ok := servers.Lookup(text); ok {
 			continue
 		}
 		fields, err := pasted.Words(text)
@@ -79,7 +79,7 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading the current directory: %w", err)
 	}
-	tree = tree.With(t.overlayFiles())
+	tree = tree.WithFiles(t.overlayFiles())
 	for i := range t.machines {
 		m := &t.machines[i]
 		if built[m.pkg] == nil {

@@ -15,7 +15,8 @@ import (
 )
 
 // TestMain makes the tests share their builds, so they must not run in parallel or change a program that has been built.
-// Program.Writes is shared too: a test of a service that keeps nothing needs a program that never writes a file.
+// Program.HasOpenedFileForWriting is shared too: a test of a service that keeps nothing needs a program that never
+// writes a file.
 func TestMain(m *testing.M) {
 	build, built := buildProgram, map[string]*program.Program{}
 	buildProgram = func(ctx context.Context, step *progressLine, pkg string, flags []string) (*program.Program, error) {

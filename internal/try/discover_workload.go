@@ -216,12 +216,12 @@ func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
 // starts again after a crash, and the durability checks that the program itself makes with package netsim/program/keep.
 func (t *serviceCommand) handleNonHTTPProgram(s *surveyWorld) error {
 	kept := s.world.Met(keep.Committed)
-	if text := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
+	if text := s.first.Output(); kept == 0 && len(s.first.ListeningPorts()) == 0 && len(t.routes) > 0 {
 		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
 	}
 	t.report.StartsWithin = 0
 	text := "at no port"
-	if ports := s.first.Ports(); len(ports) > 0 {
+	if ports := s.first.ListeningPorts(); len(ports) > 0 {
 		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but no HTTP there"
 	}
 	t.noHTTP = true

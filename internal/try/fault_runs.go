@@ -153,7 +153,7 @@ func (t *serviceCommand) persistsNothing() bool {
 
 // hasWrittenFiles reports whether any of the programs has written a file.
 func (t *serviceCommand) hasWrittenFiles() bool {
-	return slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.program.Writes() })
+	return slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.program.HasOpenedFileForWriting() })
 }
 
 // isAlreadyExplained reports whether the report already has a violation of the named rule under another, similar

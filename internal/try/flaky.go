@@ -105,7 +105,7 @@ func runTests(ctx context.Context, args []string, c console) error {
 	if err := t.parseArgs(args, t.progress); err != nil {
 		return err
 	}
-	packages, err := gotest.List(ctx, t.tags, t.patterns...)
+	packages, err := gotest.ListPackages(ctx, t.tags, t.patterns...)
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ const orderTimeDivisor = 5
 // searchForFailures runs the tests of a package round-robin on all processors, until nothing is left to try or the time
 // is up.
 func (t *testCommand) searchForFailures(ctx context.Context, suite *gotest.Suite, c *testSelection, step *progressLine) ([]gotest.Result, error) {
-	names, err := suite.Tests(t.runPattern)
+	names, err := suite.TestNames(t.runPattern)
 	if c.only != nil {
 		names = slices.DeleteFunc(names, func(name string) bool { _, wanted := c.only[name]; return !wanted })
 	}
@@ -212,16 +212,16 @@ func (t *testCommand) searchForFailures(ctx context.Context, suite *gotest.Suite
 	parent := ctx
 	ctx, cancel := context.WithTimeout(ctx, t.limit-t.limit/orderTimeDivisor)
 	defer cancel()
-	options := gotest.Options{Runs: t.runs, Latest: netsim.Time(t.maxDelay), Again: t.again.run, Races: t.race}
+	options := gotest.SearchOptions{Runs: t.runs, Latest: netsim.Time(t.maxDelay), Again: t.again.run, Races: t.race}
 	step.setText("%s: %s with late goroutines", suite.Package.ImportPath, words.Counted(len(names), "test"))
-	turns := make(chan *gotest.Search, len(names)) // sends never block
-	all := make([]*gotest.Search, len(names))
+	turns := make(chan *gotest.DelaySearch, len(names)) // sends never block
+	all := make([]*gotest.DelaySearch, len(names))
 	for i, name := range names {
 		own := options
 		if run := c.only[name]; run != nil {
 			own.Again = run
 		}
-		if all[i], err = suite.Search(name, t.runPattern, own); err != nil {
+		if all[i], err = suite.NewDelaySearch(name, t.runPattern, own); err != nil {
 			return nil, err
 		}
 		turns <- all[i]
@@ -274,11 +274,11 @@ func (t *testCommand) findOrderDependencies(ctx context.Context, suite *gotest.S
 			broken = append(broken, r.Test)
 		}
 	}
-	pass, err := suite.Needs(ctx, hold, broken)
+	pass, err := suite.FindTestsThatNeedOthers(ctx, hold, broken)
 	if err != nil {
 		return err
 	}
-	found, err := suite.Orders(ctx, hold)
+	found, err := suite.FindOrderDependentFailures(ctx, hold)
 	for i := range results {
 		results[i].Needs = slices.Contains(pass, results[i].Test)
 		if f := found[results[i].Test]; f != nil {

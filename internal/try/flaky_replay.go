@@ -52,7 +52,7 @@ func (a *replayRunFlag) Set(text string) error {
 		if err != nil || err2 != nil || n == 0 || d <= 0 {
 			return wrong
 		}
-		run.Holds = append(run.Holds, gotest.Hold{Point: uint32(n), For: netsim.Time(d)})
+		run.Holds = append(run.Holds, gotest.GoroutineDelay{Point: uint32(n), For: netsim.Time(d)})
 	}
 	a.run = run
 	return nil
@@ -68,7 +68,7 @@ func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 }
 
 // goTestCommand returns a go test command that reproduces a failure that depends on the order of tests.
-func (t *testCommand) goTestCommand(test, pkg string, order *gotest.Order) string {
+func (t *testCommand) goTestCommand(test, pkg string, order *gotest.OrderDependency) string {
 	line := "go test -run " + words.ForShell("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
 	switch order.Shuffle {
 	case 0:

@@ -49,7 +49,7 @@ func (s *server) boot(b netsim.Boot[program.Message]) netsim.Node[program.Messag
 
 // defaultPort returns the default port for a kind of server, or 0 if try cannot provide that kind.
 func defaultPort(kind string) int {
-	if inside, ok := servers.Named(kind); ok {
+	if inside, ok := servers.Lookup(kind); ok {
 		return inside.Port
 	}
 	return outside.Kind(kind).Port()
@@ -110,7 +110,7 @@ func (t *serviceCommand) serversFromFlags() (all []*server, err error) {
 		all = append(all, s)
 	}
 	for _, text := range t.withFlags {
-		if inside, ok := servers.Named(text); ok {
+		if inside, ok := servers.Lookup(text); ok {
 			all = append(all, &server{kind: inside.Name, name: inside.Name, mode: simulatedOnly})
 		}
 	}
@@ -162,7 +162,7 @@ func (t *serviceCommand) startRealServers(ctx context.Context) error {
 			} else {
 				s.real, err = outside.Start(ctx, outside.Kind(s.kind))
 			}
-			_, replaced := servers.Named(s.kind)
+			_, replaced := servers.Lookup(s.kind)
 			switch missing := errors.Is(err, outside.ErrNotInstalled); {
 			case missing && (!replaced || s.mode == realOnly):
 				errs[i] = fmt.Errorf("the service needs %s, but %w\nInstall it (Debian: apt-get install %s), or use a running server: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
@@ -188,7 +188,7 @@ func (t *serviceCommand) startServers(ctx context.Context) error {
 		forward[0] = "" // resolve all host names, to learn which ports the program dials
 	}
 	for _, s := range t.servers {
-		if inside, _ := servers.Named(s.kind); s.real == nil && s.simulated == nil {
+		if inside, _ := servers.Lookup(s.kind); s.real == nil && s.simulated == nil {
 			step := t.startProgress("compiling " + inside.Is)
 			var err error
 			s.simulated, err = inside.Build(ctx)
@@ -245,7 +245,7 @@ func (t *serviceCommand) schemaScripts(s *server) []needs.Script {
 // printServers prints a description of each server.
 func (t *serviceCommand) printServers() {
 	for _, s := range t.servers {
-		inside, _ := servers.Named(s.kind)
+		inside, _ := servers.Lookup(s.kind)
 		text := inside.Is + " in the simulation; a crash keeps " + inside.Keeps
 		if s.real != nil {
 			text = "a real " + s.real.Version + ", with a new database for each run"

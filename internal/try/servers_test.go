@@ -125,7 +125,7 @@ func TestRestrictedAccount(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(shared.Close)
-		session, err := shared.Open(1)
+		session, err := shared.OpenSession(1)
 		if err != nil {
 			t.Fatal(err)
 		}

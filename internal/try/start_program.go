@@ -40,7 +40,7 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *surveyWorld, port
 			return nil, 0, err
 		}
 		port, err = t.findPort(s)
-		if port == 0 && err == nil && s.first.Ended() {
+		if port == 0 && err == nil && s.first.HasExited() {
 			err = errors.New("the program " + s.first.Condition() + "\ntry tests only programs that keep running, such as servers")
 		}
 		if len(t.machines[0].program.Args) == len(t.arguments) {
@@ -102,7 +102,7 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *sur
 				return true, st.loadSchema(ctx, server, nil)
 			}
 		case isServing:
-			if count, err := outside.Tables(ctx, s.serverSession(server)); count == 0 && err == nil && server.real != nil {
+			if count, err := outside.CountTables(ctx, s.serverSession(server)); count == 0 && err == nil && server.real != nil {
 				return true, st.loadSchema(ctx, server, scripts)
 			}
 		case tableMissing.MatchString(s.programOutput()):
@@ -116,7 +116,7 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *sur
 // started one. If the port belongs to no known server, it is assigned to a real server that has a similar default port
 // and has not been connected to yet.
 func (t *serviceCommand) addDialedServers(ctx context.Context, s *surveyWorld) (bool, error) {
-	for _, port := range s.first.Missed() {
+	for _, port := range s.first.DialedPortsWithoutListener() {
 		var found *server
 		for _, w := range t.needs.Servers {
 			if found == nil && slices.Contains(w.Ports, port) {
@@ -169,7 +169,7 @@ func (st *startupAttempts) addMissingDir(s *surveyWorld) bool {
 			continue
 		}
 		p := st.machines[0].program
-		st.needs.Files[file], p.Tree = "\n", p.Tree.With(map[string]string{file: "\n"})
+		st.needs.Files[file], p.Tree = "\n", p.Tree.WithFiles(map[string]string{file: "\n"})
 		return true
 	}
 	return false
@@ -244,9 +244,9 @@ func (t *serviceCommand) findPort(s *surveyWorld) (best int, err error) {
 	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
 	opened, knows := map[int]netsim.Time{}, map[int]int{}
 	timeout := 2 * pause
-	for end := longest; s.Now() < end && !s.first.Ended() && err == nil; {
-		before := len(s.first.Ports())
-		err = s.runUntil(pause, func() bool { return len(s.first.Ports()) > before })
+	for end := longest; s.Now() < end && !s.first.HasExited() && err == nil; {
+		before := len(s.first.ListeningPorts())
+		err = s.runUntil(pause, func() bool { return len(s.first.ListeningPorts()) > before })
 		for _, port := range s.listeningPorts() {
 			opened[port] = cmp.Or(opened[port], s.Now())
 		}
@@ -261,7 +261,7 @@ func (t *serviceCommand) findPort(s *surveyWorld) (best int, err error) {
 			}
 		}
 	}
-	if err != nil || s.first.Ended() {
+	if err != nil || s.first.HasExited() {
 		return 0, err
 	}
 	return best, nil

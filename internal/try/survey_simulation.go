@@ -96,7 +96,7 @@ func (s *surveyWorld) close() {
 }
 
 // serverSession returns this simulation's session with a real server, or nil if nothing has connected to it.
-func (s *surveyWorld) serverSession(server *server) program.Session {
+func (s *surveyWorld) serverSession(server *server) program.ServerSession {
 	if id := slices.Index(s.world.Names(), server.name+"1"); id >= 0 {
 		if gateway, ok := s.world.Node(netsim.NodeID(id)).(*program.Gateway); ok {
 			return gateway.Session()
@@ -185,7 +185,7 @@ func (s *surveyWorld) Reset() error {
 
 // listeningPorts returns the ports on which the program listens, with 8080 first.
 func (s *surveyWorld) listeningPorts() []int {
-	ports := s.first.Ports()
+	ports := s.first.ListeningPorts()
 	if i := slices.Index(ports, 8080); i > 0 {
 		ports = slices.Concat([]int{8080}, ports[:i], ports[i+1:])
 	}

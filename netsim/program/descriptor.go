@@ -13,18 +13,18 @@ type descriptor interface {
 	close()
 }
 
-// idleDescriptor is a file descriptor that never becomes readable and discards writes. Other descriptor types embed it
+// noopDescriptor is a file descriptor that never becomes readable and discards writes. Other descriptor types embed it
 // for its default methods.
-type idleDescriptor struct{}
+type noopDescriptor struct{}
 
-func (idleDescriptor) read([]byte) (int, errno)      { return 0, eAgain }
-func (idleDescriptor) write(buf []byte) (int, errno) { return len(buf), ok }
-func (idleDescriptor) readable() bool                { return false }
-func (idleDescriptor) writable() bool                { return true }
-func (idleDescriptor) close()                        {}
+func (noopDescriptor) read([]byte) (int, errno)      { return 0, eAgain }
+func (noopDescriptor) write(buf []byte) (int, errno) { return len(buf), ok }
+func (noopDescriptor) readable() bool                { return false }
+func (noopDescriptor) writable() bool                { return true }
+func (noopDescriptor) close()                        {}
 
 // devNull is /dev/null: reads return EOF and writes are discarded.
-type devNull struct{ idleDescriptor }
+type devNull struct{ noopDescriptor }
 
 func (devNull) read([]byte) (int, errno) { return 0, ok }
 func (devNull) readable() bool           { return true }
@@ -43,7 +43,7 @@ func (e devRandom) read(buf []byte) (int, errno) {
 // pendingSync is a descriptor that stands for an fsync in progress, so that a goroutine can wait for it by polling. It
 // becomes readable, yielding one byte, when the data is durable.
 type pendingSync struct {
-	idleDescriptor
+	noopDescriptor
 	durable func() bool
 }
 

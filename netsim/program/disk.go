@@ -8,20 +8,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Disk selects the file system model, which determines the data that survives a power loss.
-type Disk uint8
+// FileSystemModel selects how a simulated file system behaves, which determines the data that survives a power loss.
+type FileSystemModel uint8
 
 const (
 	// Ext4 models Linux's journaling file system with its default options, so failures on it also happen on users'
 	// machines. See durability.go.
-	Ext4 Disk = iota
+	Ext4 FileSystemModel = iota
 	// POSIX models a file system that guarantees only what the POSIX standard requires. A failure under this model may
 	// happen on a real file system other than ext4.
 	POSIX
 )
 
 // String returns the name of the file system model, as it appears in failure traces.
-func (k Disk) String() string {
+func (k FileSystemModel) String() string {
 	if k == POSIX {
 		return "posix"
 	}
@@ -32,12 +32,12 @@ func (k Disk) String() string {
 // appends records (see disk_record.go). The disk faults of package netsim therefore apply to it: a disk can be slow, be
 // full, fail, or lose acknowledged writes.
 type disk struct {
-	kind      Disk
+	kind      FileSystemModel
 	root      *inode
 	inodes    map[uint64]*inode
 	lastInode uint64 // the highest inode number
-	// journal holds the metadata changes (names and lengths) that are not yet in the node's log. logged is the sequence
-	// number of its first entry, and journalSince is when that entry was made.
+	// journal holds the metadata changes (file names and lengths) that are not yet in the node's durable log. logged is
+	// the sequence number of the first journal entry, and journalSince is the time at which that entry was added.
 	journal      []journalEntry
 	logged       int
 	journalSince netsim.Time
@@ -77,7 +77,7 @@ type inode struct {
 	changed   int64             // ctime: also covers mode and names
 	length    int
 	data      []byte    // may be shorter than length, since programs preallocate; the rest reads as zeros
-	treeFile  *treeFile // if not nil, data is shared with this file of a Tree
+	treeFile  *treeFile // if not nil, data is shared with this file of a FileTree
 	// journaledSize is the file's length as recorded in the node's durable log and in the journal. dirty holds the
 	// pages that were written and are not yet in the log.
 	journaledSize int
@@ -109,9 +109,9 @@ func (p *pageSet) add(from, to int) {
 func (i *inode) isDir() bool { return i.entries != nil }
 
 // newDisk builds a file system by starting from the files in tree and replaying the records of a node's durable log.
-func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
+func newDisk(kind FileSystemModel, tree *FileTree, records [][]byte) *disk {
 	root := &inode{fileAttributes: fileAttributes{mode: modeAll &^ defaultUmask}, entries: map[string]*inode{}}
-	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, mediaWrite: faultlessWrite}
+	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, mediaWrite: writeWithoutDiskFaults}
 	d.addTree(tree)
 	for _, record := range records {
 		d.applyRecord(record)
@@ -119,7 +119,7 @@ func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
 	return d
 }
 
-// copyTimestampsFrom copies file timestamps from the disk as it was before a power loss.
+// copyTimestampsFrom copies the file timestamps to d from before, which is the same disk as it was before a power loss.
 func (d *disk) copyTimestampsFrom(before *disk) {
 	for number, i := range d.inodes {
 		if was := before.inodes[number]; was != nil {

@@ -133,8 +133,8 @@ func (d *disk) applyRecord(record []byte) {
 	}
 }
 
-// getOrCreateInode returns the inode with the given number. It creates one if the record of its name was lost or comes
-// later.
+// getOrCreateInode returns the inode with the given number. It creates the inode if it does not exist, which happens if
+// the log record that gave the file its name was lost or comes later in the log.
 func (d *disk) getOrCreateInode(number uint64) *inode {
 	i := d.inodes[number]
 	if i == nil {

@@ -84,7 +84,7 @@ func (d *disk) content() []byte {
 // same disk. Of an unsynced file, only a prefix may survive.
 func TestLogIsTheDisk(t *testing.T) {
 	for seed := range netsim.Seed(600) {
-		draw, kind := seed.Stream("disk"), Disk(seed%2)
+		draw, kind := seed.Stream("disk"), FileSystemModel(seed%2)
 		d := newDisk(kind, nil, nil)
 		var log [][]byte
 		for range 60 {
@@ -109,7 +109,7 @@ func TestLogIsTheDisk(t *testing.T) {
 
 // TestModeDurability checks that a file's mode and owner become durable when it is synced, and not before.
 func TestModeDurability(t *testing.T) {
-	for _, kind := range []Disk{Ext4, POSIX} {
+	for _, kind := range []FileSystemModel{Ext4, POSIX} {
 		d := newDisk(kind, nil, nil)
 		var log [][]byte
 		for _, i := range []*inode{d.create(d.root, "file", false, 0o600), d.create(d.root, "directory", true, 0o700)} {
@@ -132,7 +132,7 @@ func TestModeDurability(t *testing.T) {
 func TestDiskModels(t *testing.T) {
 	const file, directory, soon, late = "its file synced", "its directory synced", "5 s later", "35 s later"
 	for _, c := range []struct {
-		kind  Disk
+		kind  FileSystemModel
 		what  string
 		stays bool
 	}{

@@ -27,7 +27,8 @@ import (
 // name requires a sync of the directory, which persists only the changes to that directory and the changes that they
 // depend on. Any other change may or may not survive, in any order, and appended data may end anywhere.
 
-// Delays of background writeback: the commit option of ext4(5), and vm.dirty_expire_centisecs.
+// These are the delays after which the kernel writes unsynced changes to disk in the background. They correspond to the
+// commit option of ext4(5), and to vm.dirty_expire_centisecs.
 const (
 	commitInterval = 5 * netsim.Second
 	dirtyExpiry    = 30 * netsim.Second
@@ -50,7 +51,7 @@ func (d *disk) nextWriteback() (at netsim.Time) {
 	return at
 }
 
-// writeback returns the records that background writeback persists now.
+// writeback returns the log records of the unsynced changes that the kernel's background writeback now makes durable.
 func (d *disk) writeback() (records [][]byte) {
 	for _, i := range d.dirtyInodes() {
 		if d.now >= i.dirtySince+dirtyExpiry {
@@ -77,14 +78,14 @@ func (d *disk) sync(i *inode) [][]byte {
 	case clean:
 		return nil
 	}
-	records, appended := d.flushDirtyPages(i, keepAllPages)
+	records, appended := d.flushDirtyPages(i, selectAllPages)
 	return append(records, d.commitJournal(appended)...)
 }
 
-func keepAllPages(int) bool { return true }
+func selectAllPages(int) bool { return true }
 
-// commitJournal empties the journal. It returns one atomic record that contains the journal's records and those in
-// extra.
+// commitJournal empties the file system journal. It returns a single log record that holds the journal's records and
+// those in extra, so that they become durable atomically.
 func (d *disk) commitJournal(extra [][]byte) [][]byte {
 	var records [][]byte
 	for _, c := range d.journal {
@@ -140,7 +141,7 @@ func (d *disk) attachDirtyData(record []byte, i *inode) []byte {
 	if d.kind != Ext4 || len(i.dirty) == 0 {
 		return record
 	}
-	overwritten, appended := d.flushDirtyPages(i, keepAllPages)
+	overwritten, appended := d.flushDirtyPages(i, selectAllPages)
 	return encodeAtomicGroup(slices.Concat([][]byte{record}, overwritten, appended))[0]
 }
 
@@ -164,7 +165,7 @@ func (d *disk) flushOnClose(i *inode) {
 func (d *disk) commitFile(i *inode) [][]byte {
 	var lengths [][]byte
 	d.takeFromJournal(func(c *journalEntry) bool { return c.file == i && c.directories[0] == nil }, &lengths)
-	overwritten, appended := d.flushDirtyPages(i, keepAllPages)
+	overwritten, appended := d.flushDirtyPages(i, selectAllPages)
 	return append(encodeAtomicGroup(lengths), append(overwritten, appended...)...)
 }
 
@@ -174,7 +175,7 @@ func (d *disk) commitDirectory(directory *inode) [][]byte {
 	dirs := map[*inode]bool{directory: true}
 	chosen := make([]bool, len(d.journal))
 	for k := len(d.journal) - 1; k >= 0; k-- {
-		chosen[k] = d.journal[k].markIfAffectsDirs(dirs)
+		chosen[k] = d.journal[k].addDirsIfOverlapping(dirs)
 	}
 	var records [][]byte
 	k := -1
@@ -182,9 +183,9 @@ func (d *disk) commitDirectory(directory *inode) [][]byte {
 	return encodeAtomicGroup(records)
 }
 
-// markIfAffectsDirs reports whether the entry changes a directory in the set dirs. If so, it adds all of the entry's
-// directories to the set, because the entry depends on every earlier change to them.
-func (c *journalEntry) markIfAffectsDirs(dirs map[*inode]bool) bool {
+// addDirsIfOverlapping reports whether the journal entry changes a directory in the set dirs. If so, it adds every
+// directory that the entry changes to the set, because the entry depends on all earlier changes to those directories.
+func (c *journalEntry) addDirsIfOverlapping(dirs map[*inode]bool) bool {
 	if c.directories[0] == nil || !dirs[c.directories[0]] && !dirs[c.directories[1]] {
 		return false
 	}
@@ -214,7 +215,7 @@ func (d *disk) takeFromJournal(chosen func(c *journalEntry) bool, records *[][]b
 func (d *disk) flushAll() [][]byte {
 	var records [][]byte
 	for _, i := range d.dirtyInodes() {
-		overwritten, appended := d.flushDirtyPages(i, keepAllPages)
+		overwritten, appended := d.flushDirtyPages(i, selectAllPages)
 		records = append(append(records, overwritten...), appended...)
 	}
 	return append(d.commitJournal(nil), records...)
@@ -279,7 +280,7 @@ func (d *disk) chooseSurvivingEntries(draw *netsim.Stream, loseAll bool) []bool 
 		if draw.Below(3) == 0 {
 			dirs[c.directories[0]], lengths[c.file] = true, true
 		}
-		kept[k] = c.directories[0] == nil && lengths[c.file] || c.markIfAffectsDirs(dirs)
+		kept[k] = c.directories[0] == nil && lengths[c.file] || c.addDirsIfOverlapping(dirs)
 	}
 	return kept
 }

@@ -34,31 +34,32 @@ func (p *process) environment() []string {
 	return all
 }
 
-// builtinFile returns the file that every host provides at path if the disk has none there, or nil.
+// builtinFile returns the default file, such as /etc/hosts, that a simulated host provides at path if its disk has no
+// such file. It returns nil if path has no default file.
 func (p *process) builtinFile(path string) *inode {
 	switch path {
 	case hostsPath:
-		return staticFile(p.node.hostsFileContent())
+		return newDisklessFile(p.node.hostsFileContent())
 	case lookupPath:
 		if len(p.node.program.Forward) > 0 {
-			return staticFile("hosts: files dns\n")
+			return newDisklessFile("hosts: files dns\n")
 		}
-		return staticFile("hosts: files\n") // without Program.Forward, the simulated DNS server knows no names
+		return newDisklessFile("hosts: files\n") // without Program.Forward, the simulated DNS server knows no names
 	case serverPath:
-		return staticFile("nameserver 10.255.255.254\n")
+		return newDisklessFile("nameserver 10.255.255.254\n")
 	case nullPath:
 		return &inode{fileAttributes: fileAttributes{mode: modeDevice}, device: devNull{}}
 	case randomPath:
 		return &inode{fileAttributes: fileAttributes{mode: modeDevice}, device: devRandom{process: p}}
 	}
 	if data, ok := p.node.program.Files[path]; ok {
-		return staticFile(data)
+		return newDisklessFile(data)
 	}
 	return nil
 }
 
-// staticFile returns a file with the given content that is not on any disk.
-func staticFile(text string) *inode {
+// newDisklessFile returns a file with the given content that is not on any disk.
+func newDisklessFile(text string) *inode {
 	return &inode{fileAttributes: fileAttributes{mode: modeFile}, data: []byte(text), length: len(text)}
 }
 

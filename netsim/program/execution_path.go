@@ -4,24 +4,24 @@ package program
 
 import "github.com/sequitur-kv/sequitur/netsim"
 
-// Path records the execution path of a process through the source of its main module; see Program.Path. It lists the
-// interruption points that the process passed: the positions between statements at which a netsim.Interrupt can delay a
-// goroutine.
-type Path struct {
+// ExecutionPath records the execution path of a process through the source of its main module; see Program.Path. It
+// lists the interruption points that the process passed: the positions between statements at which a netsim.Interrupt
+// can delay a goroutine.
+type ExecutionPath struct {
 	// Most is the maximum number of entries to record in Visits; later visits are not recorded. Zero records none.
 	Most int
 	// Visits are the interruption points that the process passed, in order. They are numbered from 1.
-	Visits []Visit
-	// Places maps each Visit.Place to its source position.
+	Visits []InterruptionPointVisit
+	// Places maps each InterruptionPointVisit.Place to its source position.
 	Places map[uint64]Place
 	// Points is the number of interruption points passed, including those at which no goroutine can be delayed.
 	Points uint32
 	// Held lists the goroutines that were delayed.
-	Held []Held
+	Held []RecordedDelay
 }
 
-// Visit records that a goroutine passed an interruption point.
-type Visit struct {
+// InterruptionPointVisit records that a goroutine passed an interruption point.
+type InterruptionPointVisit struct {
 	Point     uint32
 	Goroutine uint32
 	Place     uint64
@@ -34,19 +34,19 @@ type Place struct {
 	Line           int
 }
 
-// Held records that the simulator delayed a goroutine: when, for how long, and at which source position.
-type Held struct {
+// RecordedDelay records that the simulator delayed a goroutine: when, for how long, and at which source position.
+type RecordedDelay struct {
 	At, For   netsim.Time
 	Goroutine uint64
 	Place
 }
 
-func (p *Path) hasReachedVisitLimit() bool { return p == nil || len(p.Visits) >= p.Most }
+func (p *ExecutionPath) hasReachedVisitLimit() bool { return p == nil || len(p.Visits) >= p.Most }
 
-// recordVisit records that a goroutine passed an interruption point. It returns 1 if the runtime must still report the
-// source position of place, and 0 if that position is known.
-func (p *Path) recordVisit(goroutine uint32, place uint64, at netsim.Time) uint64 {
-	p.Visits = append(p.Visits, Visit{p.Points, goroutine, place, at})
+// recordVisit records that a goroutine passed the interruption point whose ID is place. It returns 1 to request the
+// source position of that point from the program's runtime, or 0 if the position is already known.
+func (p *ExecutionPath) recordVisit(goroutine uint32, place uint64, at netsim.Time) uint64 {
+	p.Visits = append(p.Visits, InterruptionPointVisit{p.Points, goroutine, place, at})
 	if p.Places == nil {
 		p.Places = map[uint64]Place{}
 	}

@@ -28,8 +28,10 @@ const (
 // typeBits maps a WASI file type to the type bits of a Linux mode.
 var typeBits = map[byte]uint32{typeCharDevice: 0o020000, typeDirectory: 0o040000, typeFile: 0o100000, typeStream: 0o140000, typeLink: 0o120000}
 
-// newAttributes returns the attributes of a file that the process creates now.
-func (p *process) newAttributes() fileAttributes { return fileAttributes{mode: p.mode &^ p.umask} }
+// attributesForNewFile returns the attributes of a file that the process creates now.
+func (p *process) attributesForNewFile() fileAttributes {
+	return fileAttributes{mode: p.mode &^ p.umask}
+}
 
 // setAttributes changes the mode and the owner of a file. Like a change of the file's length, it is added to the
 // journal and is not durable at once.

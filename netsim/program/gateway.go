@@ -9,12 +9,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Session is one run's private database on a real server outside the simulation. Package outside provides
-// implementations. Simulated time does not advance during a call.
-type Session interface {
+// ServerSession is the private database of one simulated run, on a real server outside the simulation. Package outside
+// provides implementations. Simulated time does not advance during a method call.
+type ServerSession interface {
 	// Dial opens a connection.
-	Dial() (Link, error)
-	// Pass sets the server's simulated clock to wall, in nanoseconds since the Unix epoch.
+	Dial() (ServerLink, error)
+	// Pass sets the simulated time that the real server sees. wall is in nanoseconds since the Unix epoch.
 	Pass(wall int64)
 	// Settle blocks until the server has sent all the responses that it can on every connection. It reports whether a
 	// request is still blocked, for example on a lock.
@@ -22,17 +22,17 @@ type Session interface {
 	Close()
 }
 
-// Link is one connection from a Session to the real server.
-type Link interface {
+// ServerLink is one connection from a ServerSession to the real server.
+type ServerLink interface {
 	Send(data []byte) error
-	// Take returns the server's output since the last call.
-	Take() Reply
+	// Take returns what the real server has sent on this connection since the previous call of Take.
+	Take() ServerOutput
 	// Close closes the connection, which ends any open transaction.
 	Close()
 }
 
-// Reply is the output of the real server on one connection.
-type Reply struct {
+// ServerOutput is the output of the real server on one connection.
+type ServerOutput struct {
 	Data      []byte
 	Steps     []string // the server's data operations, for failure traces
 	Committed bool     // the server committed a change
@@ -43,9 +43,9 @@ type Reply struct {
 // node and its connections, but not the data, which is stored on the real server.
 type Gateway struct {
 	host           Node // runs no process; only its network stack is used
-	open           func(random uint64) (Session, error)
+	open           func(random uint64) (ServerSession, error)
 	random         uint64
-	session        Session // nil before the first connection
+	session        ServerSession // nil before the first connection
 	conns          []*proxiedConn
 	requestBlocked bool
 }
@@ -53,7 +53,7 @@ type Gateway struct {
 // proxiedConn pairs a simulated connection with the real one that it is forwarded to.
 type proxiedConn struct {
 	conn *tcpConn
-	link Link
+	link ServerLink
 }
 
 var (
@@ -66,8 +66,8 @@ var (
 // server, rather than because of a simulated program.
 const OutsideRule = "real server"
 
-// NewGateway creates a Gateway node. It calls open once per run, to create the run's Session on the real server.
-func NewGateway(boot netsim.Boot[Message], open func(random uint64) (Session, error)) *Gateway {
+// NewGateway creates a Gateway node. It calls open once per run, to create the run's ServerSession on the real server.
+func NewGateway(boot netsim.Boot[Message], open func(random uint64) (ServerSession, error)) *Gateway {
 	g := &Gateway{host: Node{id: boot.ID, names: boot.Names, faultRand: netsim.Seed(boot.Random).Stream("breaks")}, open: open, random: boot.Random}
 	g.host.stack = &networkStack{node: &g.host}
 	g.host.stack.anyPort = &listener{stack: g.host.stack}
@@ -122,7 +122,7 @@ func (g *Gateway) Release() {
 }
 
 // Session returns this run's database session on the real server, or nil before the first connection.
-func (g *Gateway) Session() Session { return g.session }
+func (g *Gateway) Session() ServerSession { return g.session }
 
 // relayTraffic forwards the clients' requests to the real server, and its responses to the clients. If pollServer is
 // set, it waits for the server's output even if there is no new request.

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// Stacks returns the stack traces of all goroutines in Go's format. It resumes the process to print them, so call it
-// only after the run has ended.
-func (n *Node) Stacks() string {
+// GoroutineStacks returns the stack traces of all goroutines in Go's format. It resumes the process to print them, so
+// call it only after the run has ended.
+func (n *Node) GoroutineStacks() string {
 	p := n.process
 	if p == nil || p.exited {
 		return ""
@@ -26,7 +26,7 @@ func (n *Node) Stacks() string {
 // Goroutines describes where and why each goroutine is blocked, omitting those that wait for the network. Call it
 // only after the run has ended.
 func (n *Node) Goroutines() (all []string) {
-	for one := range strings.SplitSeq(n.Stacks(), "\n\n") {
+	for one := range strings.SplitSeq(n.GoroutineStacks(), "\n\n") {
 		if line := describeGoroutine(one); line != "" {
 			all = append(all, line)
 		}

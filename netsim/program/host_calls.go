@@ -74,7 +74,7 @@ func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...ap
 			}
 		}
 		p.callHash = netsim.Seed(p.callHash.At(a[:len(params)]...))
-		p.chargeCallTime(isPolling, !clock || a[0] != 0)
+		p.advanceClockForHostCall(isPolling, !clock || a[0] != 0)
 		result := c.handler(p, mod.Memory(), a)
 		if len(results) > 0 {
 			a[0] = uint64(result)
@@ -214,7 +214,7 @@ var netsimCalls = []hostCall{
 	}},
 	{"ip", "ii", func(p *process, _ api.Memory, a []uint64) errno { return errno(p.socketAddress(a).ip) }},
 	{"port", "ii", func(p *process, _ api.Memory, a []uint64) errno { return errno(p.socketAddress(a).port) }},
-	{"silence", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.addDescriptor(idleDescriptor{})) }},
+	{"silence", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.addDescriptor(noopDescriptor{})) }},
 	{"sync", "i", func(p *process, _ api.Memory, a []uint64) errno {
 		f := p.openFileByFD(a[0])
 		if f == nil {

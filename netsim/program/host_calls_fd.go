@@ -45,7 +45,7 @@ var descriptorCalls = []hostCall{
 		}
 		err := forEachIovec(m, a[1], a[2], a[3], d.write)
 		if f, found := d.(*openFile); found && f.syncEachWrite && err == ok {
-			return p.syncNow(f)
+			return p.syncAndBlockProcess(f)
 		}
 		return err
 	}},

@@ -26,7 +26,7 @@ const (
 // fileCalls are the host calls for files and directories.
 var fileCalls = []hostCall{
 	{"path_open", "iiiiillii", hostPathOpen},
-	{"fd_sync", "i", withOpenFile(func(p *process, _ api.Memory, f *openFile, _ []uint64) errno { return p.syncNow(f) })},
+	{"fd_sync", "i", withOpenFile(func(p *process, _ api.Memory, f *openFile, _ []uint64) errno { return p.syncAndBlockProcess(f) })},
 	{"fd_pread", "iiili", withOpenFile(func(_ *process, m api.Memory, f *openFile, a []uint64) errno {
 		at := int(a[3])
 		return forEachIovec(m, a[1], a[2], a[4], func(buf []byte) (int, errno) {
@@ -43,7 +43,7 @@ var fileCalls = []hostCall{
 			return count, err
 		})
 		if f.syncEachWrite && err == ok {
-			return p.syncNow(f)
+			return p.syncAndBlockProcess(f)
 		}
 		return err
 	})},
@@ -103,7 +103,7 @@ var fileCalls = []hostCall{
 		if p.node.out.DiskFull() { // unlike an empty file, a directory needs space
 			return eNoSpace
 		}
-		made := p.node.disk.create(at.parent, at.name, true, p.newAttributes().mode)
+		made := p.node.disk.create(at.parent, at.name, true, p.attributesForNewFile().mode)
 		p.node.traceFile("created", made, "")
 		p.touchFiles(made, at.parent)
 		return ok
@@ -263,7 +263,7 @@ func hostPathOpen(p *process, m api.Memory, a []uint64) errno {
 	case i == nil && strings.HasSuffix(path, "/"):
 		return eIsDir
 	case i == nil:
-		i = disk.create(at.parent, at.name, false, p.newAttributes().mode)
+		i = disk.create(at.parent, at.name, false, p.attributesForNewFile().mode)
 		p.touchFiles(i, at.parent)
 	case flags&openExclusive != 0 && flags&openCreate != 0:
 		return eExist
@@ -346,9 +346,9 @@ func (f *openFile) startSync() (isDurable func() bool, err errno) {
 	return func() bool { return n.durable >= end }, ok
 }
 
-// syncNow syncs f and blocks the whole process until it completes. os.File.Sync uses another call that blocks only
-// the calling goroutine.
-func (p *process) syncNow(f *openFile) errno {
+// syncAndBlockProcess syncs f and blocks the whole process until it completes. os.File.Sync uses another call that
+// blocks only the calling goroutine.
+func (p *process) syncAndBlockProcess(f *openFile) errno {
 	isDurable, err := f.startSync()
 	if err == ok {
 		p.suspendUntil(0, isDurable)

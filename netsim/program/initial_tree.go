@@ -12,14 +12,14 @@ import (
 	"sync"
 )
 
-// Tree is a real directory that forms the initial root file system of simulated hosts. File contents are read on
+// FileTree is a real directory that forms the initial root file system of simulated hosts. File contents are read on
 // demand. Changes by a program affect only its own simulated disk.
-type Tree struct {
+type FileTree struct {
 	files []*treeFile // a directory precedes its entries
 	alias string
 }
 
-// treeFile is a file in a Tree.
+// treeFile is a file in a FileTree.
 type treeFile struct {
 	realPath, name string
 	parentIndex    int // index of the parent directory; -1 for the root
@@ -41,8 +41,8 @@ const maxTreeFiles = 20_000
 // another name for the tree's root, usually a module path: if a program opens a path that does not exist and contains
 // alias as whole elements, the part after alias is looked up in the tree. That is needed because programs compiled with
 // -trimpath refer to their source files by module path.
-func ReadTree(folder, alias string) (*Tree, error) {
-	t := &Tree{alias: strings.Trim(alias, "/") + "/"}
+func ReadTree(folder, alias string) (*FileTree, error) {
+	t := &FileTree{alias: strings.Trim(alias, "/") + "/"}
 	folders := map[string]int{folder: -1}
 	err := filepath.WalkDir(folder, func(host string, e fs.DirEntry, err error) error {
 		if host == folder {
@@ -82,9 +82,10 @@ func isVendorDir(folder string) bool {
 	return err == nil
 }
 
-// With returns a copy of the tree with files added or replaced. The keys of files are paths such as "conf/app.json".
-func (t *Tree) With(files map[string]string) *Tree {
-	other := &Tree{files: slices.Clone(t.files), alias: t.alias}
+// WithFiles returns a copy of the tree with files added or replaced. The keys of files are paths such as
+// "conf/app.json".
+func (t *FileTree) WithFiles(files map[string]string) *FileTree {
+	other := &FileTree{files: slices.Clone(t.files), alias: t.alias}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		in, names := -1, strings.Split(path, "/")
 		for k, name := range names {
@@ -107,7 +108,7 @@ func (t *Tree) With(files map[string]string) *Tree {
 }
 
 // addTree populates an empty disk from t.
-func (d *disk) addTree(t *Tree) {
+func (d *disk) addTree(t *FileTree) {
 	if t == nil {
 		return
 	}
@@ -139,7 +140,7 @@ func (g *treeFile) read() ([]byte, errno) {
 	return g.data, ok
 }
 
-// loadFromTree loads the content of a file that comes from a Tree, unless it is already loaded.
+// loadFromTree loads the content of a file that comes from a FileTree, unless it is already loaded.
 func (i *inode) loadFromTree() errno {
 	if i.treeFile == nil || i.data != nil {
 		return ok
@@ -159,7 +160,7 @@ func (i *inode) copyOnWrite() {
 
 // cutRootAlias returns the part of path that follows the alternative name of the tree's root (see ReadTree), and
 // reports whether path contains that name.
-func (t *Tree) cutRootAlias(path string) (string, bool) {
+func (t *FileTree) cutRootAlias(path string) (string, bool) {
 	if t == nil || t.alias == "/" {
 		return "", false
 	}

@@ -32,17 +32,17 @@ const (
 // countdown in its own memory at each point, and calls the simulator when the countdown reaches zero.
 type interruptionPointCounter struct {
 	memory             api.Memory
-	countdownAddr      uint32      // address of the runtime's countdown; zero before its first call
-	budget             uint32      // the value that the countdown started from
-	lastCount          uint64      // the count at the last call of pointsPassedSinceLastCall
-	passedSinceBlocked uint64      // points passed since the process last blocked
-	preemptLimit       uint64      // value of passedSinceBlocked at which preemption starts
-	lastDelay          netsim.Time // intended duration of the last interruption
-	path               *Path       // records all points; may be nil
+	countdownAddr      uint32         // address of the runtime's countdown; zero before its first call
+	budget             uint32         // the value that the countdown started from
+	lastCount          uint64         // the count at the last call of pointsPassedSinceLastCall
+	passedSinceBlocked uint64         // points passed since the process last blocked
+	preemptLimit       uint64         // value of passedSinceBlocked at which preemption starts
+	lastDelay          netsim.Time    // intended duration of the last interruption
+	path               *ExecutionPath // records all points; may be nil
 }
 
 // requestVisitReport is a special result of handleCountdownExpiry. It makes the program's runtime report the current
-// goroutine and its source position, which the simulator records in Path.Visits.
+// goroutine and its source position, which the simulator records in ExecutionPath.Visits.
 const requestVisitReport = math.MaxInt64
 
 // resetCountdown recomputes the number of points until the next interruption when the process resumes, because an
@@ -104,7 +104,7 @@ func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 		c.path.Points += c.budget
 	}
 	if enough := p.node.program.Enough; enough != nil && c.budget > 1 && enough() {
-		panic(sys.NewExitError(exitSpinning))
+		panic(sys.NewExitError(exitStatusBusyLoop))
 	}
 	next, until := p.node.out.Pass(c.budget)
 	c.setCountdown(next)
@@ -122,10 +122,10 @@ func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 	return math.MinInt64
 }
 
-// recordInterruption records which goroutine is delayed, and where.
+// recordInterruption records the goroutine that the simulator is delaying, and its source position.
 func (p *process) recordInterruption(goroutine uint64, function, file string, line uint32) {
 	if p.node.program.Path != nil {
-		p.node.program.Path.Held = append(p.node.program.Path.Held, Held{p.clock, p.points.lastDelay, goroutine, Place{function, file, int(line)}})
+		p.node.program.Path.Held = append(p.node.program.Path.Held, RecordedDelay{p.clock, p.points.lastDelay, goroutine, Place{function, file, int(line)}})
 	}
 	p.node.traceText(fmt.Sprintf("interrupted goroutine %d for %s in %s (%s:%d)", goroutine, p.points.lastDelay, function, path.Base(file), line))
 }

@@ -22,10 +22,10 @@ import (
 // (called_functions.go). Every other function is compiled into a module of its own, a "part", on its first call, and
 // each process that calls the function loads that part. The contents of the core do not affect a run.
 
-// loadsPerFunction is the cost of compiling one function, measured in loads of an already compiled single-function
-// module. The core module, which holds the frequently used functions, is recompiled once such loads have cost as much
-// time as recompiling would.
-const loadsPerFunction = 4
+// compileCostInLoads says that compiling one function takes about as long as loading this many already compiled
+// single-function modules. The core module, which holds the frequently used functions, is recompiled once such loads
+// have taken as much time as recompiling it would.
+const compileCostInLoads = 4
 
 // compiledModule is a compiled program, with the state that its processes share.
 type compiledModule struct {
@@ -43,8 +43,8 @@ type compiledModule struct {
 	parts []lazyFunctionModule // indexed by function
 }
 
-// lazyFunctionModule is the machine code of a WebAssembly module with a single function (see rewrite.Module.Part). It
-// is compiled on first use.
+// lazyFunctionModule is the machine code of a WebAssembly module with a single function (see
+// rewrite.Module.EncodeSingleFunctionModule). It is compiled on first use.
 type lazyFunctionModule struct {
 	once sync.Once
 	code wazero.CompiledModule
@@ -79,7 +79,7 @@ func newCompiledModule(wasm []byte, called *calledFunctionSet) (*compiledModule,
 // separately compiled functions. Running processes keep their code.
 func (m *compiledModule) recompileCoreModule() error {
 	defer m.addCompileTime(time.Now())
-	wasm, functions, err := m.source.Core(func(f int) bool { return m.calledFunctions.has(m.source.Key(f)) })
+	wasm, functions, err := m.source.EncodeCoreModule(func(f int) bool { return m.calledFunctions.has(m.source.FunctionHash(f)) })
 	if err != nil {
 		return err
 	}
@@ -98,15 +98,15 @@ func (m *compiledModule) recompileCoreModule() error {
 			_ = code.Close(ctx)
 		}
 	}
-	m.core, m.parts = core, make([]lazyFunctionModule, m.source.Functions())
-	m.loadsUntilRecompile.Store(int64(functions) * loadsPerFunction)
+	m.core, m.parts = core, make([]lazyFunctionModule, m.source.NumFunctions())
+	m.loadsUntilRecompile.Store(int64(functions) * compileCostInLoads)
 	return nil
 }
 
 func (m *compiledModule) addCompileTime(since time.Time) { m.compileTime.Add(int64(time.Since(since))) }
 
 // instantiate creates an instance of the program's main (core) WebAssembly module for a new process. It first
-// recompiles that module if too many functions had to be loaded separately; see loadsPerFunction.
+// recompiles that module if too many functions had to be loaded separately; see compileCostInLoads.
 func (m *compiledModule) instantiate(ctx context.Context) (api.Module, error) {
 	if m.recompiling.TryLock() {
 		var err error
@@ -125,12 +125,12 @@ func (m *compiledModule) instantiate(ctx context.Context) (api.Module, error) {
 // loadFunctionModule compiles, if necessary, and instantiates the single-function module that fills a slot in the
 // function table of a process's core module.
 func (m *compiledModule) loadFunctionModule(core api.Module, slot uint32) (api.Module, error) {
-	f, err := m.source.Function(slot)
+	f, err := m.source.FunctionAtTableSlot(slot)
 	if err != nil {
 		return nil, err
 	}
 	ctx := experimental.WithImportResolver(context.Background(), func(name string) api.Module {
-		if name == rewrite.Core {
+		if name == rewrite.CoreModuleName {
 			return core
 		}
 		return nil
@@ -141,9 +141,9 @@ func (m *compiledModule) loadFunctionModule(core api.Module, slot uint32) (api.M
 	p.once.Do(func() {
 		defer m.addCompileTime(time.Now())
 		var wasm []byte
-		if wasm, p.err = m.source.Part(f); p.err == nil {
+		if wasm, p.err = m.source.EncodeSingleFunctionModule(f); p.err == nil {
 			p.code, p.err = m.runtime.CompileModule(ctx, wasm)
-			m.calledFunctions.add(m.source.Key(f))
+			m.calledFunctions.add(m.source.FunctionHash(f))
 		}
 	})
 	if p.err != nil {
@@ -163,5 +163,5 @@ func exportLoadFunctionCall(builder wazero.HostModuleBuilder) {
 			panic(err)
 		}
 		p.parts = append(p.parts, part)
-	}), []api.ValueType{api.ValueTypeI32}, nil).Export(rewrite.Load)
+	}), []api.ValueType{api.ValueTypeI32}, nil).Export(rewrite.LoadCallName)
 }

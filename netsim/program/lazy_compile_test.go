@@ -62,7 +62,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	if n := loads(next); n != 0 {
 		t.Errorf("the next program loads %d parts", n)
 	}
-	if core, all := int(next.module.loadsUntilRecompile.Load()/loadsPerFunction), next.module.source.Functions(); core > all/3 {
+	if core, all := int(next.module.loadsUntilRecompile.Load()/compileCostInLoads), next.module.source.NumFunctions(); core > all/3 {
 		t.Errorf("the core has %d of %d functions", core, all)
 	}
 }

@@ -13,8 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// residentSpareBytes is the number of bytes, in addition to the initial memory image, that stay resident when the
-// memory of an exited process is reused. It keeps a small process from inheriting the footprint of a large one.
+// residentSpareBytes limits the memory that stays resident when a new process reuses the memory of an exited one: the
+// initial memory image plus this many bytes. The limit keeps a small process from inheriting the memory usage of a
+// large one.
 const residentSpareBytes = 4 << 20
 
 // memoryImage is the initial memory of a module, in an unlinked file that all processes map copy-on-write.

@@ -30,8 +30,8 @@ type Message struct {
 // lab.Plan.Faults.AtSyncs overrides it.
 func (Message) CrashAtSyncs() netsim.Ratio { return netsim.Ratio{Num: 1, Den: 2} }
 
-// Interrupted returns the fraction of runs in which goroutines are interrupted (netsim.Interrupt). It applies unless
-// lab.Plan.Faults.Kinds is set.
+// Interrupted returns the fraction of runs in which the simulator injects goroutine delays (netsim.Interrupt faults).
+// It applies unless lab.Plan.Faults.Kinds is set.
 func (Message) Interrupted() netsim.Ratio { return netsim.Ratio{Num: 1, Den: 4} }
 
 // Answers reports whether message is the response to request, for use as lab.Clients.Answers. A server error (500 and

@@ -78,7 +78,7 @@ func (n *Node) truncateMappings(i *inode) {
 	}
 }
 
-// refreshMappings copies a written range of i to all of its mappings.
+// refreshMappings copies a byte range of the file i, which has just been written, to all memory mappings of the file.
 func (n *Node) refreshMappings(i *inode, from, to int) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.inode == i {
@@ -109,7 +109,7 @@ var mapCalls = []hostCall{
 	{"msync", "i", func(p *process, _ api.Memory, a []uint64) errno {
 		for _, m := range p.node.mappings {
 			if m.at == uint32(a[0]) {
-				return p.syncNow(&openFile{node: p.node, inode: m.inode})
+				return p.syncAndBlockProcess(&openFile{node: p.node, inode: m.inode})
 			}
 		}
 		return eInval

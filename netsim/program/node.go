@@ -32,12 +32,12 @@ type Node struct {
 	faultRand        netsim.Stream // randomness for a full or failing disk
 	diskFullReported bool          // the disk is full and has returned a short write, so further growth fails
 
-	logged         netsim.Position // the last record in the log
-	durable        netsim.Position // the last durable record
-	syncing        []pendingRecord // the records after durable, up to logged
-	lastEvent      fileEvent       // the process's latest file operation
-	currentRequest string          // the request being served, if there is exactly one
-	restartAt      netsim.Time     // when the exited process restarts; zero means never
+	logged         netsim.Position  // the last record in the log
+	durable        netsim.Position  // the last durable record
+	syncing        []unsyncedRecord // the records after durable, up to logged
+	lastEvent      fileEvent        // the process's latest file operation
+	currentRequest string           // the request being served, if there is exactly one
+	restartAt      netsim.Time      // when the exited process restarts; zero means never
 
 	// now and out are the clock and the outbox of the simulator event that the node is currently handling.
 	now netsim.Clock
@@ -60,11 +60,11 @@ func (p *Program) Boot(boot netsim.Boot[Message]) *Node {
 	before, crashed := boot.Crashed.(*Node)
 	records := boot.Records
 	if crashed {
-		n.records, n.lost = before.survivingRecords(&boot)
+		n.records, n.lost = before.recordsSurvivingCrash(&boot)
 		records = append(records, n.records...)
 	}
 	n.disk = newDisk(p.Disk, p.Tree, records)
-	n.disk.mediaWrite = n.faultyWrite
+	n.disk.mediaWrite = n.writeWithDiskFaults
 	if crashed {
 		n.disk.copyTimestampsFrom(before.disk)
 	}
@@ -106,7 +106,7 @@ func (n *Node) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
 // Synced implements netsim.Syncer.
 func (n *Node) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outbox[Message]) {
 	n.now, n.out, n.durable = now, out, upTo
-	n.syncing = slices.DeleteFunc(n.syncing, func(r pendingRecord) bool { return r.at <= upTo })
+	n.syncing = slices.DeleteFunc(n.syncing, func(r unsyncedRecord) bool { return r.at <= upTo })
 	n.runUntilBlocked()
 }
 
@@ -192,7 +192,7 @@ func (n *Node) handleExit(p *process) {
 			why = "stack overflow: probably infinite recursion"
 		}
 		panic(Failure{"program", fmt.Sprintf("%s aborted: %s", n.names[n.id], why)})
-	case p.exitCode == exitSpinning:
+	case p.exitCode == exitStatusBusyLoop:
 		panic(Failure{"spins", n.names[n.id] + " is stuck in a busy loop: four billion iterations without a system call. If the loop waits for another goroutine, call runtime.Gosched() in it"})
 	case n.program.Restart > 0:
 		n.restartAt = n.now.Mono + n.program.Restart
@@ -222,7 +222,7 @@ func (n *Node) exitFailure(status string) Failure {
 func (n *Node) appendToLog(records [][]byte, onMedia bool) {
 	for _, record := range records {
 		n.logged = n.out.Append(record)
-		n.syncing = append(n.syncing, pendingRecord{n.logged, record, onMedia})
+		n.syncing = append(n.syncing, unsyncedRecord{n.logged, record, onMedia})
 	}
 }
 
@@ -237,5 +237,6 @@ func (f Failure) Error() string { return f.text }
 // Rule returns the name of the violated rule.
 func (f Failure) Rule() string { return f.rule }
 
-// Slow reports whether the failure is a busy loop. Such runs take too much real time to be repeated hundreds of times.
+// Slow reports whether the run failed because the program was stuck in a busy loop. Such a run takes too much real time
+// to be repeated hundreds of times.
 func (f Failure) Slow() bool { return f.rule == "spins" }

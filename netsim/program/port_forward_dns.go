@@ -13,7 +13,7 @@ import (
 const wildcardHostIP = 10<<24 | 255<<16 | 255<<8 | 1
 
 // applyPortForwarding returns the actual destination of a connection after applying the rules in Program.Forward. If
-// the port has neither a listener nor a forwarding rule, it records the port for Node.Missed.
+// the port has neither a listener nor a forwarding rule, it records the port for Node.DialedPortsWithoutListener.
 func (s *networkStack) applyPortForwarding(to socketAddr) socketAddr {
 	here := to.ip>>24 == 127 || to.ip == s.ip()
 	if here && s.findListener(to) != nil || !here && to.ip-firstIP < uint32(len(s.node.names)) {
@@ -33,9 +33,9 @@ func (s *networkStack) applyPortForwarding(to socketAddr) socketAddr {
 	return socketAddr{firstIP + uint32(id), to.port}
 }
 
-// Missed returns the ports that the program dialed without finding a listener, either on its own host or at an
-// address that belongs to no node.
-func (n *Node) Missed() []int { return n.stack.unservedPorts }
+// DialedPortsWithoutListener returns the ports that the program dialed without finding a listener, either on its own
+// host or at an address that belongs to no node.
+func (n *Node) DialedPortsWithoutListener() []int { return n.stack.unservedPorts }
 
 // resolveDNSQuery returns the response to a DNS query (RFC 1035, section 4.1). Every name resolves if Program.Forward
 // is set; otherwise none does.

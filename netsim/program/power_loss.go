@@ -11,17 +11,17 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// pendingRecord is a log record whose sync has not completed.
-type pendingRecord struct {
+// unsyncedRecord is a log record whose sync has not completed.
+type unsyncedRecord struct {
 	at      netsim.Position
 	record  []byte
 	onMedia bool // the record was already on the disk at boot, so it survives any later crash
 }
 
-// survivingRecords returns the unsynced file system records that happen to survive a crash of the node, and
+// recordsSurvivingCrash returns the unsynced file system records that happen to survive a crash of the node, and
 // descriptions of the changes that are lost. The node must not be used afterwards.
-func (n *Node) survivingRecords(boot *netsim.Boot[Message]) (records [][]byte, lost []string) {
-	n.disk.mediaWrite = faultlessWrite
+func (n *Node) recordsSurvivingCrash(boot *netsim.Boot[Message]) (records [][]byte, lost []string) {
+	n.disk.mediaWrite = writeWithoutDiskFaults
 	broken := boot.Position < n.durable // the disk lost records that it had acknowledged
 	for _, r := range n.syncing {
 		switch {
@@ -79,13 +79,13 @@ func formatBytes(count int) string {
 	return fmt.Sprintf("%d bytes", count)
 }
 
-// faultlessWrite is the mediaWriteFunc of a healthy disk: it stores the data unchanged, at the intended place.
-func faultlessWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
+// writeWithoutDiskFaults is the mediaWriteFunc of a healthy disk: it stores the data unchanged, at the intended place.
+func writeWithoutDiskFaults(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
 	return i.number, at, data
 }
 
-// faultyWrite is the mediaWriteFunc that applies disk faults: lost, corrupted and misplaced writes.
-func (n *Node) faultyWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
+// writeWithDiskFaults is the mediaWriteFunc that applies disk faults: lost, corrupted and misplaced writes.
+func (n *Node) writeWithDiskFaults(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
 	switch {
 	case n.out.DiskFails(netsim.LoseWrite):
 		return 0, 0, nil
@@ -95,13 +95,13 @@ func (n *Node) faultyWrite(i *inode, at int, data []byte) (number uint64, to int
 		written[bit/8] ^= 1 << (bit % 8)
 		return i.number, at, written
 	case n.out.DiskFails(netsim.MisplaceWrite):
-		return n.misplacedWrite(i, at, data)
+		return n.misdirectWrite(i, at, data)
 	}
 	return i.number, at, data
 }
 
-// misplacedWrite redirects a write to another existing page, chosen at random.
-func (n *Node) misplacedWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
+// misdirectWrite redirects a write to another existing page, chosen at random.
+func (n *Node) misdirectWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
 	type page struct {
 		file *inode
 		at   int

@@ -23,16 +23,16 @@ const (
 	// maxClockReadTime is the longest simulated time that one read of the clock takes. Each read takes 1% longer than
 	// the previous one until the process does something else, so that a loop that polls the clock makes progress.
 	maxClockReadTime = 10 * netsim.Millisecond
-	// cheapClockReads is the number of consecutive clock reads that a test binary can make before each read starts to
-	// take more simulated time, because tests may read the clock often while doing real work. The count restarts if the
-	// process passes more than busyLoopPoints interruption points between two reads.
-	cheapClockReads = 100_000
-	busyLoopPoints  = 8
-	// maxAhead is how far the clock of a running process may get ahead of the simulator's clock.
-	maxAhead = netsim.Millisecond
-	// exitSpinning is the exit status of a process that is stuck in a busy loop and has used up its budget of
+	// clockReadsBeforeSlowdown is the number of consecutive clock reads that a test binary can make before each further
+	// read takes more simulated time. Tests get this allowance because they may read the clock often while doing real
+	// work. The count restarts if the process passes more than busyLoopPoints interruption points between two reads.
+	clockReadsBeforeSlowdown = 100_000
+	busyLoopPoints           = 8
+	// maxClockLead is how far the clock of a running process may get ahead of the simulator's clock.
+	maxClockLead = netsim.Millisecond
+	// exitStatusBusyLoop is the exit status of a process that is stuck in a busy loop and has used up its budget of
 	// iterations (see rewrite/fuel.go). Programs do not use this value.
-	exitSpinning = 0x5350494e
+	exitStatusBusyLoop = 0x5350494e
 )
 
 // process is one execution of a program. It is a coroutine: it runs while the node handles an event, until all its
@@ -109,11 +109,11 @@ func (p *process) runModule(m *compiledModule) {
 	ctx := context.WithValue(context.Background(), processContextKey{}, p)
 	core, err := m.instantiate(ctx)
 	if err == nil {
-		_, err = core.ExportedFunction(rewrite.Start).Call(ctx)
-		switch core.ExportedGlobal(rewrite.Fuel).Get() {
+		_, err = core.ExportedFunction(rewrite.StartFunctionName).Call(ctx)
+		switch core.ExportedGlobal(rewrite.FuelGlobalName).Get() {
 		case 0:
-			err = sys.NewExitError(exitSpinning)
-		case rewrite.Overflow:
+			err = sys.NewExitError(exitStatusBusyLoop)
+		case rewrite.StackOverflowMarker:
 			err = errors.New("stack overflow")
 		}
 		for _, instance := range append(p.parts, core) {
@@ -142,9 +142,10 @@ func (p *process) suspendUntil(until netsim.Time, ready func() bool) {
 	p.ready = nil
 }
 
-// chargeCallTime advances the process's clock by the duration of a host call. isPolling is set for the calls that a
-// busy-waiting process repeats, and mayGrow for those of them that take longer with each repetition.
-func (p *process) chargeCallTime(isPolling, mayGrow bool) {
+// advanceClockForHostCall advances the process's clock by the simulated duration of a host call. isPolling is set if
+// the call is one that a busy-waiting process repeats, such as reading the clock. mayGrow is set if such a call takes
+// longer with each repetition.
+func (p *process) advanceClockForHostCall(isPolling, mayGrow bool) {
 	if p.node.output.capture != nil {
 		return
 	}
@@ -157,7 +158,7 @@ func (p *process) chargeCallTime(isPolling, mayGrow bool) {
 		if p.node.program.Shuffles && p.points.pointsPassedSinceLastCall() > busyLoopPoints {
 			p.clockReadTime, p.clockReads = callTime, 0
 		}
-		if p.clockReads++; p.clockReads > cheapClockReads || !p.node.program.Shuffles {
+		if p.clockReads++; p.clockReads > clockReadsBeforeSlowdown || !p.node.program.Shuffles {
 			p.clockReadTime = min(p.clockReadTime+p.clockReadTime/100, maxClockReadTime)
 		}
 		took = p.clockReadTime
@@ -169,7 +170,7 @@ func (p *process) chargeCallTime(isPolling, mayGrow bool) {
 // advanceClock advances the process's clock. If that gets too far ahead of the simulator's clock, it suspends the
 // process until the simulator has caught up.
 func (p *process) advanceClock(took netsim.Time) {
-	if p.clock += took; p.clock > p.node.now.Mono+maxAhead {
+	if p.clock += took; p.clock > p.node.now.Mono+maxClockLead {
 		p.suspendUntil(p.clock, func() bool { return p.node.now.Mono >= p.clock })
 	}
 }

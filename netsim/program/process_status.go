@@ -21,10 +21,10 @@ func (n *Node) Condition() string {
 			text += "; last output:\n" + strings.Join(tail, "\n")
 		}
 		return text
-	case slices.Contains(n.Ports(), n.program.port()):
+	case slices.Contains(n.ListeningPorts(), n.program.port()):
 		return ""
 	}
-	ports := n.Ports()
+	ports := n.ListeningPorts()
 	if len(ports) == 0 {
 		return fmt.Sprintf("is running but not listening on any port; clients send requests to port %d", n.program.port())
 	}
@@ -32,11 +32,11 @@ func (n *Node) Condition() string {
 		strings.Trim(fmt.Sprint(ports), "[]"), n.program.port())
 }
 
-// Ended reports whether the program has exited by itself and will not be restarted.
-func (n *Node) Ended() bool { return n.process != nil && n.process.exited && n.restartAt == 0 }
+// HasExited reports whether the program has exited by itself and will not be restarted.
+func (n *Node) HasExited() bool { return n.process != nil && n.process.exited && n.restartAt == 0 }
 
-// Ports returns the ports that the program listens on, in ascending order.
-func (n *Node) Ports() []int {
+// ListeningPorts returns the ports that the program listens on, in ascending order.
+func (n *Node) ListeningPorts() []int {
 	ports := make([]int, 0, len(n.stack.listeners))
 	for at := range maps.Keys(n.stack.listeners) {
 		ports = append(ports, int(at.port))

@@ -25,22 +25,22 @@ type Program struct {
 	// relative to the initial working directory, such as "conf/app.json". The files do not appear in directory
 	// listings.
 	Files map[string]string
-	// Forward redirects, by port, connections that would otherwise be refused or find no host: 5432 → "db1:5432". If
-	// it is set, every name resolves. A program thus reaches its database whether it is configured with localhost or
-	// db.example.com.
+	// Forward maps a port to the address that receives the connections to that port that would otherwise be refused or
+	// find no host, such as 5432 to "db1:5432". If Forward is set, every DNS name resolves. A program thus reaches its
+	// database whether it is configured with localhost or db.example.com.
 	Forward map[int]string
 	// Warms is the warm-up time of a process. For that long after it starts, requests from clients are dropped, as if
 	// the process were behind a readiness check.
 	Warms netsim.Time
 	// Disk is the file system model, which determines the effect of a power loss. The zero value is Ext4.
-	Disk Disk
+	Disk FileSystemModel
 
-	// Shuffles, if set, puts a goroutine that becomes runnable at the front of the run queue half of the time, because
-	// outside the simulator the most recently started goroutine often runs first. Otherwise goroutines run in the order
-	// in which they became runnable.
+	// Shuffles, if set, randomizes goroutine scheduling: a goroutine that becomes runnable goes to the front of the run
+	// queue with probability 1/2. That models real Go programs, in which the most recently started goroutine often runs
+	// first. If Shuffles is not set, goroutines run in the order in which they became runnable.
 	Shuffles bool
 	// Tree is a directory tree that is initially on every host's disk.
-	Tree *Tree
+	Tree *FileTree
 	// Prints is called with each line that a process prints, and the time at which the process last resumed.
 	Prints func(at netsim.Time, line string)
 	// Enough, if not nil, is called periodically while a process computes. If it returns true, the process is
@@ -48,7 +48,7 @@ type Program struct {
 	Enough func() bool
 	// Path, if not nil, records the statements that the process executes. A program with a Path must not be used in
 	// concurrent runs.
-	Path *Path
+	Path *ExecutionPath
 
 	module *compiledModule
 }
@@ -71,13 +71,13 @@ func (p *Program) With(args ...string) *Program {
 	return &other
 }
 
-// Writes reports whether any process has opened a file for writing in any run so far, including processes of copies
-// made by With.
-func (p *Program) Writes() bool { return p.module.openedForWriting.Load() }
+// HasOpenedFileForWriting reports whether any process has opened a file for writing in any run so far, including
+// processes of copies made by With.
+func (p *Program) HasOpenedFileForWriting() bool { return p.module.openedForWriting.Load() }
 
-// Compiling returns the real time spent so far on generating the program's machine code. Some of it is spent during
+// CompileTime returns the real time spent so far on generating the program's machine code. Some of it is spent during
 // runs, so a real-time limit on a run should exclude it.
-func (p *Program) Compiling() time.Duration { return time.Duration(p.module.compileTime.Load()) }
+func (p *Program) CompileTime() time.Duration { return time.Duration(p.module.compileTime.Load()) }
 
 func (p *Program) port() int {
 	if p.Port == 0 {

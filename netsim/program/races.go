@@ -20,12 +20,12 @@ func (p *process) detectRaces(m api.Memory, events, count, report, maxWords uint
 		p.races = &races.Detector{}
 	}
 	batch, _ := m.Read(events, count*races.EventSize)
-	p.races.Take(batch)
-	r, found := p.races.Next()
+	p.races.ProcessEvents(batch)
+	r, found := p.races.NextRace()
 	if !found {
 		return 0
 	}
-	words := r.Words(int(maxWords))
+	words := r.EncodeAsWords(int(maxWords))
 	for i, w := range words {
 		m.WriteUint64Le(report+8*uint32(i), w)
 	}
@@ -39,5 +39,5 @@ func exportRaceDetectorCall(builder wazero.HostModuleBuilder) {
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		p := ctx.Value(processContextKey{}).(*process)
 		a[0] = uint64(p.detectRaces(mod.Memory(), uint32(a[0]), uint32(a[1]), uint32(a[2]), uint32(a[3])))
-	}), []api.ValueType{i32, i32, i32, i32}, []api.ValueType{i32}).Export(rewrite.Races)
+	}), []api.ValueType{i32, i32, i32, i32}, []api.ValueType{i32}).Export(rewrite.RaceDetectorCallName)
 }

@@ -10,7 +10,7 @@ import (
 // processOutput is the standard output and standard error of a process. Each line goes to the trace with its simulated
 // time. The last lines are kept to explain why the process exited.
 type processOutput struct {
-	idleDescriptor
+	noopDescriptor
 	node       *Node
 	line       []byte
 	lines      []string

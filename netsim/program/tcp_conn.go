@@ -185,7 +185,7 @@ func (c *tcpConn) receive(s *Segment) {
 	}
 }
 
-// appendData appends the part of s that continues the received stream, if any.
+// appendData appends to the receive buffer those bytes of the segment s that come next in the stream, if there are any.
 func (c *tcpConn) appendData(s *Segment) {
 	known := c.received - s.Seq
 	if s.Seq > c.received || known > uint64(len(s.Data)) || c.eof {

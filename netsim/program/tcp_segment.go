@@ -6,7 +6,7 @@ import "fmt"
 
 // Segment is a TCP segment or a UDP datagram. The network may lose, duplicate and reorder it.
 type Segment struct {
-	Kind Kind
+	Kind SegmentKind
 	// Conn identifies the connection; the host that dialed assigns the number. Dialer is set if that host sent the
 	// segment.
 	Conn     uint64
@@ -20,16 +20,16 @@ type Segment struct {
 	Probe          bool // requests an acknowledgement even without data
 }
 
-// Kind is the type of a segment. The zero value means that there is no segment.
-type Kind uint8
+// SegmentKind is the type of a segment. The zero value means that there is no segment.
+type SegmentKind uint8
 
 // The kinds of segments.
 const (
-	Dial     Kind = iota + 1 // opens a connection (SYN)
-	Accept                   // accepts a Dial (SYN-ACK)
-	Data                     // carries data or an acknowledgement
-	Reset                    // unknown connection, or no listener (RST)
-	Datagram                 // UDP: only ports and data, no connection
+	Dial     SegmentKind = iota + 1 // opens a connection (SYN)
+	Accept                          // accepts a Dial (SYN-ACK)
+	Data                            // carries data or an acknowledgement
+	Reset                           // unknown connection, or no listener (RST)
+	Datagram                        // UDP: only ports and data, no connection
 )
 
 // String formats the segment for traces.

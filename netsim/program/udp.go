@@ -20,7 +20,7 @@ const (
 // udpReceiver is the one descriptor through which a process receives the UDP datagrams for all of its ports. The
 // patched package net distributes them to the sockets.
 type udpReceiver struct {
-	idleDescriptor
+	noopDescriptor
 	waiting [][]byte // each starts with the source and destination address and port
 	size    int
 }

@@ -39,15 +39,15 @@ func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
 
 // builder holds the state of one build of a program for the simulator.
 type builder struct {
-	env                *buildEnv
-	cache              string
-	linuxPortListPath  string              // the cache file that stores the field ported
-	ported             map[string][]string // packages built from their Linux files, by module
-	interruptedModules []string            // other modules that get interruption points
-	args               []string            // arguments for the go command
-	nativeArgs         []string            // arguments for a native go build
-	packages           []listedPackage
-	pointsOverlay      string // the overlay with the interruption points
+	env                       *buildEnv
+	cache                     string
+	linuxFilesPackageListPath string              // the cache file that stores the field ported
+	ported                    map[string][]string // packages built from their Linux files, by module
+	interruptedModules        []string            // other modules that get interruption points
+	args                      []string            // arguments for the go command
+	nativeArgs                []string            // arguments for a native go build
+	packages                  []listedPackage
+	pointsOverlay             string // the overlay with the interruption points
 }
 
 func newBuilder(ctx context.Context, name string, arguments []string) (*builder, error) {
@@ -73,12 +73,12 @@ func newBuilder(ctx context.Context, name string, arguments []string) (*builder,
 		}
 	}
 	_, native := cutFlag("interrupt", arguments)
-	arguments, err = g.extractModCacheOverlays(cache, arguments)
+	arguments, err = g.moveModCacheOverlaysToModuleCopies(cache, arguments)
 	if err != nil {
 		return nil, err
 	}
-	b := &builder{env: g, cache: cache, linuxPortListPath: g.linuxPortListPath(cache), ported: map[string][]string{}, nativeArgs: native}
-	if text, err := os.ReadFile(b.linuxPortListPath); err == nil && json.Unmarshal(text, &b.ported) != nil {
+	b := &builder{env: g, cache: cache, linuxFilesPackageListPath: g.linuxFilesPackageListPath(cache), ported: map[string][]string{}, nativeArgs: native}
+	if text, err := os.ReadFile(b.linuxFilesPackageListPath); err == nil && json.Unmarshal(text, &b.ported) != nil {
 		b.ported = map[string][]string{}
 	}
 	b.interruptedModules, b.args = cutFlag("interrupt", arguments)
@@ -102,14 +102,14 @@ func runBuild(ctx context.Context, name string, arguments []string) (string, err
 		out, failed := cmd.CombinedOutput()
 		if failed == nil {
 			text, err := json.Marshal(b.ported)
-			return string(out), errors.Join(err, writeAtomic(b.linuxPortListPath, text))
+			return string(out), errors.Join(err, writeAtomic(b.linuxFilesPackageListPath, text))
 		}
 		if ctx.Err() != nil {
 			return "", fmt.Errorf("compile: %w", ctx.Err())
 		}
-		goOutput := b.env.restorePositions(string(out), b.pointsOverlay)
-		list := b.env.annotateFailures(b.env.failedPackages(goOutput), b.packages)
-		if more, err := b.markForLinuxPort(list); err != nil {
+		goOutput := b.env.restoreSourcePositions(string(out), b.pointsOverlay)
+		list := b.env.addImportersAndCauses(b.env.failedPackages(goOutput), b.packages)
+		if more, err := b.markToBuildFromLinuxFiles(list); err != nil {
 			return "", err
 		} else if !more {
 			return "", cmp.Or(environmentError(goOutput), b.nativeBuildError(ctx, list, goOutput), buildFailureError(list, goOutput, failed))
@@ -118,7 +118,7 @@ func runBuild(ctx context.Context, name string, arguments []string) (string, err
 }
 
 func (b *builder) command(ctx context.Context, name string) (*exec.Cmd, error) {
-	return b.env.overlayCommand(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.pointsOverlay, "-tags", strings.Join(sizeReducingTags(b.packages), ",")}, b.args...))
+	return b.env.overlayCommand(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.pointsOverlay, "-tags", strings.Join(sizeReducingBuildTags(b.packages), ",")}, b.args...))
 }
 
 // loadPackages lists the program's packages and inserts their interruption points. Two problems are evident from the
@@ -144,7 +144,7 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 				empty = append(empty, b.env.failedPackages(p.ImportPath+": "+p.Error.Err)...)
 			}
 		}
-		if more, err = b.markForLinuxPort(empty); err != nil {
+		if more, err = b.markToBuildFromLinuxFiles(empty); err != nil {
 			return err
 		}
 	}
@@ -152,9 +152,9 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 	return err
 }
 
-// markForLinuxPort marks the packages in list so that the next attempt builds them from their Linux source files. It
-// reports whether any of them was not marked before.
-func (b *builder) markForLinuxPort(list []failedPackage) (more bool, err error) {
+// markToBuildFromLinuxFiles marks the packages in list so that the next attempt builds them from their Linux source
+// files. It reports whether any of them was not marked before.
+func (b *builder) markToBuildFromLinuxFiles(list []failedPackage) (more bool, err error) {
 	for _, o := range list {
 		if o.module == sysPath && o.dir == "unix" { // already has all the Linux declarations that compile
 			continue
@@ -170,7 +170,7 @@ func (b *builder) markForLinuxPort(list []failedPackage) (more bool, err error) 
 		if i < 0 || b.packages[i].Standard {
 			continue
 		}
-		changed, err := b.env.portMainModulePackage(b.cache, b.packages[i].Dir)
+		changed, err := b.env.useLinuxFilesForMainModulePackage(b.cache, b.packages[i].Dir)
 		if err != nil {
 			return false, err
 		}
@@ -179,9 +179,9 @@ func (b *builder) markForLinuxPort(list []failedPackage) (more bool, err error) 
 	return more, nil
 }
 
-// linuxPortListPath returns the path of a cache file for the current module. The file lists the dependencies that must
-// be built from their Linux source files.
-func (g *buildEnv) linuxPortListPath(cache string) string {
+// linuxFilesPackageListPath returns the path of a cache file for the current module. The file lists the dependencies
+// that must be built from their Linux source files.
+func (g *buildEnv) linuxFilesPackageListPath(cache string) string {
 	text, _ := os.ReadFile(g.Mod) // without a go.mod there are no other modules
 	return filepath.Join(cache, "ported-"+hashForFileName(g.Version, g.Mod, g.work, string(text))+".json")
 }

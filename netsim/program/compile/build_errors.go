@@ -28,9 +28,9 @@ var (
 	overlayPosition    = regexp.MustCompile(`(?m)(?:^[^\t\n:]*?|\S*)((?:points|ported)-[0-9a-f]+\.go):(\d+)(?::(\d+))?`)
 )
 
-// restorePositions rewrites the positions in the output of go build to refer to the user's files instead of their
+// restoreSourcePositions rewrites the positions in the output of go build to refer to the user's files instead of their
 // overlay replacements.
-func (g *buildEnv) restorePositions(goOutput, overlay string) string {
+func (g *buildEnv) restoreSourcePositions(goOutput, overlay string) string {
 	replaced, err := readOverlayReplacements(g.dir, []string{overlay})
 	if err != nil {
 		return goOutput
@@ -93,9 +93,9 @@ func (g *buildEnv) failedPackages(output string) (list []failedPackage) {
 	return list
 }
 
-// annotateFailures fills in the importer of each package that failed to compile. If the error is an undefined name of
-// another package, as in "undefined: unix.Flock", it also adds that package to the list.
-func (g *buildEnv) annotateFailures(list []failedPackage, packages []listedPackage) []failedPackage {
+// addImportersAndCauses fills in the importer of each package that failed to compile. If the error is an undefined name
+// of another package, as in "undefined: unix.Flock", it also adds that package to the list.
+func (g *buildEnv) addImportersAndCauses(list []failedPackage, packages []listedPackage) []failedPackage {
 	for k := range packages {
 		p := &packages[k]
 		for i := range list {
@@ -201,17 +201,18 @@ func buildFailureError(list []failedPackage, output string, failed error) error 
 			return fmt.Errorf("compile: %s%s does not build for the simulator: %s; %s/%s", o.path, importer, o.why, advice, o.path)
 		}
 	}
-	return fmt.Errorf("compile: the build for GOOS=wasip1 failed (%w):\n%s%s", failed, output, Explain(output))
+	return fmt.Errorf("compile: the build for GOOS=wasip1 failed (%w):\n%s%s", failed, output, BuildFailureHint(output))
 }
 
-// These are substrings of the go command's error messages, by which Explain recognizes the cause of a failed build.
+// These are substrings of the go command's error messages, by which BuildFailureHint recognizes the cause of a failed
+// build.
 const (
 	oneMainMessage = "requires exactly one main package"
 	noFilesMessage = "build constraints exclude all Go files"
 )
 
-// Explain returns a hint on what the output of a failed build means for the simulator, or "" if it has none.
-func Explain(output string) string {
+// BuildFailureHint returns a hint on what the output of a failed build means for the simulator, or "" if it has none.
+func BuildFailureHint(output string) string {
 	for _, known := range [][2]string{
 		{oneMainMessage, "specify exactly one main package\n"},
 		{noFilesMessage, "the simulator supports neither cgo nor packages that build only for other platforms\n"},

@@ -129,7 +129,7 @@ func TestCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, err := command.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s%s", err, out, Explain(string(out)))
+		t.Fatalf("%v: %s%s", err, out, BuildFailureHint(string(out)))
 	}
 	got, _ := os.ReadFile(wasm)
 	if want, err := Program(t.Context(), "../example/races"); err != nil || !bytes.Equal(got, want) {
@@ -165,7 +165,7 @@ func TestSecondBuild(t *testing.T) {
 func TestSizeTags(t *testing.T) {
 	codec := []string{"fmt", "github.com/ugorji/go/codec"}
 	gin, other := listedPackage{ImportPath: "github.com/gin-gonic/gin/render", Imports: codec}, listedPackage{ImportPath: "other", Imports: codec}
-	if sizeReducingTags([]listedPackage{gin}) == nil || sizeReducingTags([]listedPackage{gin, other}) != nil || sizeReducingTags([]listedPackage{other, gin}) != nil || sizeReducingTags([]listedPackage{{ImportPath: "other"}}) != nil {
+	if sizeReducingBuildTags([]listedPackage{gin}) == nil || sizeReducingBuildTags([]listedPackage{gin, other}) != nil || sizeReducingBuildTags([]listedPackage{other, gin}) != nil || sizeReducingBuildTags([]listedPackage{{ImportPath: "other"}}) != nil {
 		t.Error("the tags are for programs in which only Gin imports the library")
 	}
 }

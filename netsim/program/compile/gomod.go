@@ -89,10 +89,10 @@ func (g *buildEnv) readUserAddedFiles(root string) error {
 	})
 }
 
-// extractModCacheOverlays removes the entries for files in the module cache from the user's -overlay flags, because the
-// go command refuses to replace such files. They are added to patched copies of their modules instead, like the files
-// in userFilesDir. It returns the updated arguments.
-func (g *buildEnv) extractModCacheOverlays(cache string, arguments []string) ([]string, error) {
+// moveModCacheOverlaysToModuleCopies removes the entries for files in the module cache from the user's -overlay flags,
+// because the go command refuses to replace such files. They are added to patched copies of their modules instead, like
+// the files in userFilesDir. It returns the updated arguments.
+func (g *buildEnv) moveModCacheOverlaysToModuleCopies(cache string, arguments []string) ([]string, error) {
 	lists, others := cutFlag("overlay", arguments)
 	if len(lists) == 0 {
 		return arguments, nil

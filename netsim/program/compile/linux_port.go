@@ -84,9 +84,9 @@ func linuxFileReplacements(dir string, tests bool) (map[string][]byte, error) {
 	return files, nil
 }
 
-// portMainModulePackage adds overlay entries that build a package of the user's own module from its Linux source files.
-// It reports whether it added any.
-func (g *buildEnv) portMainModulePackage(cache, dir string) (bool, error) {
+// useLinuxFilesForMainModulePackage adds overlay entries that build a package of the user's own module from its Linux
+// source files. It reports whether it added any.
+func (g *buildEnv) useLinuxFilesForMainModulePackage(cache, dir string) (bool, error) {
 	files, err := linuxFileReplacements(dir, g.tests)
 	if err != nil {
 		return false, nil //nolint:nilerr // go build reports the error
@@ -134,9 +134,9 @@ func platformFileMatcher(dir, system, arch string) func(name string) bool {
 	}
 }
 
-// portPackagesWithoutWasmFiles rewrites each package below root that has no files for WebAssembly to use its Linux
+// useLinuxFilesWhereWasmHasNone rewrites each package below root that has no files for WebAssembly to use its Linux
 // files, since the package could not be imported otherwise.
-func portPackagesWithoutWasmFiles(root string) error {
+func useLinuxFilesWhereWasmHasNone(root string) error {
 	return fs.WalkDir(os.DirFS(root), ".", func(below string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() {
 			return err

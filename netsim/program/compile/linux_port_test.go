@@ -64,7 +64,7 @@ func TestPortOwn(t *testing.T) {
 		path    string
 		changed bool
 	}{{filepath.Join(dir, "none"), false}, {dir, true}, {dir, false}} {
-		if changed, err := g.portMainModulePackage(t.TempDir(), test.path); changed != test.changed || err != nil {
+		if changed, err := g.useLinuxFilesForMainModulePackage(t.TempDir(), test.path); changed != test.changed || err != nil {
 			t.Errorf("%s: %t, %v", test.path, changed, err)
 		}
 	}
@@ -120,7 +120,7 @@ func TestFailedPackageError(t *testing.T) {
 # example.com/copied
 /copy/b.go:1:1: undefined: x
 `
-	list := g.annotateFailures(g.failedPackages(output), []listedPackage{
+	list := g.addImportersAndCauses(g.failedPackages(output), []listedPackage{
 		{Name: "main", ImportPath: "me", Dir: "/me", Imports: []string{"fmt", "example.com/Some/lib/sub"}},
 		{Name: "tty", ImportPath: "example.com/go-tty", Dir: "/mod/example.com/go-tty@v1.0.0"},
 	})

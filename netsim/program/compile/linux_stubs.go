@@ -34,7 +34,7 @@ func (b *stubWriter) writeDeclaration(d ast.Decl) {
 			case *ast.TypeSpec:
 				switch name := s.Name.Name; {
 				case b.wasm.names[name] != nil:
-				case b.isSharedWithSyscall(name):
+				case b.syscallDeclaresSameType(name):
 					b.printf("type %s = syscall.%s\n", name, name)
 				default:
 					b.printf("type %s\n", b.formatNode(b.linux, s))
@@ -48,9 +48,9 @@ func (b *stubWriter) writeDeclaration(d ast.Decl) {
 	}
 }
 
-// isSharedWithSyscall reports whether package syscall declares an identical type with this name, so that the generated
-// type can be an alias of it.
-func (b *stubWriter) isSharedWithSyscall(name string) bool {
+// syscallDeclaresSameType reports whether package syscall declares an identical type with this name, so that the
+// generated type can be an alias of it.
+func (b *stubWriter) syscallDeclaresSameType(name string) bool {
 	if b.syscalls == nil || !ast.IsExported(name) || b.wasm.names[name] != nil {
 		return false
 	}
@@ -67,8 +67,8 @@ func normalizeTypeSource(source string) string {
 	return strings.Join(strings.Fields(paddingField.ReplaceAllString(source, "")), " ")
 }
 
-// writeConstant generates the declaration of a numeric, string, Errno or Signal constant. Errno and Signal constants do
-// not keep their Linux values, which mean something else on WebAssembly.
+// writeConstant generates the declaration of a numeric, string, Errno or Signal constant. Errno and Signal constants
+// get other values than on Linux, because the Linux numbers stand for different errors and signals on WebAssembly.
 func (b *stubWriter) writeConstant(name, value string) {
 	kind, number, converted := strings.Cut(strings.TrimPrefix(value, "syscall."), "(")
 	switch {
@@ -76,7 +76,7 @@ func (b *stubWriter) writeConstant(name, value string) {
 		b.printf("const %s = %s\n", name, value)
 	case kind != "Errno" && kind != "Signal":
 	case b.syscalls == nil:
-		if same := b.existingConstantFor(value); same != "" {
+		if same := b.wasmConstantWithLinuxValue(value); same != "" {
 			value = same
 		} else {
 			value = fmt.Sprintf("%s(100+%s", kind, number) // unused by real errors
@@ -87,9 +87,9 @@ func (b *stubWriter) writeConstant(name, value string) {
 	}
 }
 
-// existingConstantFor returns the name of an Errno or Signal constant that has the given value on Linux, and that the
-// package also declares for WebAssembly. It returns "" if there is none.
-func (b *stubWriter) existingConstantFor(value string) (first string) {
+// wasmConstantWithLinuxValue returns the name of an Errno or Signal constant that has the given value on Linux, and
+// that the package also declares for WebAssembly. It returns "" if there is none.
+func (b *stubWriter) wasmConstantWithLinuxValue(value string) (first string) {
 	for name, node := range b.linux.names {
 		s, ok := node.(*ast.ValueSpec)
 		if !ok || b.wasm.names[name] == nil || len(s.Values) != 1 || first != "" && first < name {
@@ -107,7 +107,7 @@ func (b *stubWriter) existingConstantFor(value string) (first string) {
 func (b *stubWriter) writeMethodStub(d *ast.FuncDecl) {
 	receiver := b.formatNode(b.linux, d.Recv.List[0].Type)
 	name := strings.TrimPrefix(receiver, "*")
-	if _, isType := b.linux.names[name].(*ast.TypeSpec); !isType || b.wasm.names[name] != nil || b.isSharedWithSyscall(name) {
+	if _, isType := b.linux.names[name].(*ast.TypeSpec); !isType || b.wasm.names[name] != nil || b.syscallDeclaresSameType(name) {
 		return
 	}
 	b.printf("func (%s) %s", receiver, d.Name.Name)
@@ -124,7 +124,7 @@ func (b *stubWriter) writeFunction(d *ast.FuncDecl) {
 		b.writeFailingStub(name, parameters, results)
 		return
 	}
-	declared, passed := namedParams(parameters)
+	declared, passed := generateParamNames(parameters)
 	back := "return "
 	if len(results) == 0 {
 		back = ""
@@ -132,9 +132,9 @@ func (b *stubWriter) writeFunction(d *ast.FuncDecl) {
 	b.printf("(%s) (%s) { %ssyscall.%s(%s) }\n", declared, strings.Join(results, ", "), back, name, passed)
 }
 
-// namedParams invents a name for each of the given parameter types. It returns the source text of the parameter list,
-// and of the argument list that passes those parameters on.
-func namedParams(parameters []string) (declared, passed string) {
+// generateParamNames invents a name for each of the given parameter types. It returns the source text of the parameter
+// list, and of the argument list that passes those parameters on.
+func generateParamNames(parameters []string) (declared, passed string) {
 	for i, t := range parameters {
 		declared += fmt.Sprintf("p%d %s, ", i, t)
 		passed += fmt.Sprintf("p%d, ", i)
@@ -144,7 +144,7 @@ func namedParams(parameters []string) (declared, passed string) {
 
 // writeFailingStub generates the signature and body of an unsupported function.
 func (b *stubWriter) writeFailingStub(name string, parameters, results []string) {
-	declared, _ := namedParams(parameters)
+	declared, _ := generateParamNames(parameters)
 	last := len(results) - 1
 	lacks := "WorldLacks"
 	if b.syscalls != nil {
@@ -175,7 +175,7 @@ func (b *stubWriter) canDelegateToSyscall(name string, parameters, results []str
 	}
 	for _, t := range types {
 		t = strings.TrimLeft(t, "*[]")
-		if strings.HasPrefix(t, "...") || b.linux.names[t] != nil && !b.isSharedWithSyscall(t) {
+		if strings.HasPrefix(t, "...") || b.linux.names[t] != nil && !b.syscallDeclaresSameType(t) {
 			return false
 		}
 	}

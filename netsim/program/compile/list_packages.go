@@ -94,10 +94,10 @@ func (g *buildEnv) recordModules(packages []listedPackage, ported map[string][]s
 	return more
 }
 
-// sizeReducingTags returns build tags that omit code without changing the program's behavior. The MessagePack library
-// that the Gin web framework imports has 100,000 generated lines that only make it faster. The tags omit those lines
-// only if Gin is the library's sole importer, because other importers may contain generated code that calls them.
-func sizeReducingTags(packages []listedPackage) (tags []string) {
+// sizeReducingBuildTags returns build tags that omit code without changing the program's behavior. The MessagePack
+// library that the Gin web framework imports has 100,000 generated lines that only make it faster. The tags omit those
+// lines only if Gin is the library's sole importer, because other importers may contain generated code that calls them.
+func sizeReducingBuildTags(packages []listedPackage) (tags []string) {
 	for i := range packages {
 		if p := &packages[i]; slices.Contains(p.Imports, "github.com/ugorji/go/codec") {
 			if !strings.HasPrefix(p.ImportPath, "github.com/gin-gonic/gin/") {

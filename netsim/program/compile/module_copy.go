@@ -23,8 +23,8 @@ import (
 //go:embed modules
 var modules embed.FS
 
-// addedPackage is the name of the only directory that a patch may create in a module. All other files of a patch must
-// go into existing directories.
+// addedPackage is the name of the only new directory that the simulator's patch for a third-party module may create.
+// All other files of a patch must go into directories that the module already has.
 const addedPackage = "world"
 
 // errPatchMismatch means that a patch does not apply to this version of its module.
@@ -104,7 +104,7 @@ func (h *modulePatch) patchedFiles(from string) (added map[string][]byte, err er
 		if h.path == sqlite3Path {
 			text = redirectImportsToBundle(text)
 		}
-		added[name] = withLanguageVersion(text, addedLanguage)
+		added[name] = withLanguageVersion(text, patchFilesGoVersion)
 	}
 	if err := applyModuleEdits(added, from, h.edits); err != nil {
 		return nil, fmt.Errorf("%w: %w", errPatchMismatch, err)
@@ -152,7 +152,7 @@ func (h *modulePatch) createCopy(dir string, g *buildEnv, m *moduleCopySource) (
 	}
 	hash := fnv.New64a()
 	if _, cached := relativePathInside(g.modCache, m.Dir); !cached {
-		writeFingerprint(hash, m.Dir) // a local module may have been edited
+		writeFileMetadataListing(hash, m.Dir) // a local module may have been edited
 	}
 	for _, files := range []map[string][]byte{added, h.userFiles} {
 		for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -183,8 +183,8 @@ func (h *modulePatch) createCopy(dir string, g *buildEnv, m *moduleCopySource) (
 
 var moduleLine = regexp.MustCompile(`(?m)^module[ \t]+[^\s(]+`)
 
-// goModForCopy returns the go.mod for the copy of a module. It is minimal for a vendored module, and for an old one
-// that has no go.mod.
+// goModForCopy returns the go.mod file for the patched copy of a module. A vendored module, or an old module that has
+// no go.mod, gets a minimal one.
 func (g *buildEnv) goModForCopy(m *listedModule) []byte {
 	text, err := os.ReadFile(m.GoMod)
 	if _, vendored := relativePathInside(g.vendor, m.Dir); vendored || err != nil {
@@ -212,7 +212,7 @@ func (h *modulePatch) writePatchedModule(to string, g *buildEnv, from string, ad
 		if err != nil {
 			return err
 		}
-		added[h.stubbedPackage+"/world_wasip1.go"] = withLanguageVersion(names, addedLanguage)
+		added[h.stubbedPackage+"/world_wasip1.go"] = withLanguageVersion(names, patchFilesGoVersion)
 	}
 	maps.Copy(added, h.userFiles)
 	for name, text := range added {
@@ -226,7 +226,7 @@ func (h *modulePatch) writePatchedModule(to string, g *buildEnv, from string, ad
 			return err
 		}
 	}
-	return portPackagesWithoutWasmFiles(to)
+	return useLinuxFilesWhereWasmHasNone(to)
 }
 
 // createDirIfMissing creates a content-addressed directory by calling fill, unless it exists.
@@ -281,8 +281,8 @@ func copyDir(to, from string, without []string) error {
 	})
 }
 
-// writeFingerprint writes the name, size and modification time of each file in dir to w.
-func writeFingerprint(w io.Writer, dir string) {
+// writeFileMetadataListing writes the name, size and modification time of each file in dir to w.
+func writeFileMetadataListing(w io.Writer, dir string) {
 	_ = filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return nil //nolint:nilerr // copying the module fails at the same file, and reports the error

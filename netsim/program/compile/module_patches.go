@@ -53,14 +53,14 @@ var modulePatches = []modulePatch{
 	{
 		path:  "github.com/coreos/go-systemd/v22",
 		files: map[string]string{"journal/world_wasip1.go": "modules/systemd-journal.go.txt"},
-		edits: editsWithReason("the package does not write to a journal", "journal/journal_unix.go", treatBuildTagAs("wasip1", "windows")),
+		edits: fileEditsWithReason("the package does not write to a journal", "journal/journal_unix.go", treatBuildTagAs("wasip1", "windows")),
 	},
 	{
 		path:         "github.com/gofrs/flock",
 		requiredPath: "flock_others.go",
 		edits: slices.Concat(
-			editsWithReason("files can be locked", "flock_unix.go", treatBuildTagAs("wasip1", "openbsd")),
-			editsWithReason("files can be locked", "flock_others.go", treatBuildTagAs("wasip1", "unix"))),
+			fileEditsWithReason("files can be locked", "flock_unix.go", treatBuildTagAs("wasip1", "openbsd")),
+			fileEditsWithReason("files can be locked", "flock_others.go", treatBuildTagAs("wasip1", "unix"))),
 	},
 	// These two modules compile for WebAssembly, but fail at run time unless they are built from their Linux files.
 	{path: "github.com/edsrzf/mmap-go", ported: []string{"."}},
@@ -68,7 +68,7 @@ var modulePatches = []modulePatch{
 	{
 		path:  "github.com/dgraph-io/badger/v4",
 		files: map[string]string{"y/world_wasip1.go": "modules/badger.go.txt"},
-		optionalParts: []modulePatch{{edits: editsWithReason("the value log, which is mapped at twice its size, fits into a process", "options.go",
+		optionalParts: []modulePatch{{edits: fileEditsWithReason("the value log, which is mapped at twice its size, fits into a process", "options.go",
 			locateFunc("DefaultOptions").literalElement("ValueLogFileSize").replace("1 << 24"))}},
 	},
 	{
@@ -81,7 +81,7 @@ var modulePatches = []modulePatch{
 	},
 	{
 		path:  "github.com/hashicorp/go-sockaddr",
-		edits: editsWithReason("the package works without a routing table, as on js", "route_info_default.go", treatBuildTagAs("wasip1", "js")),
+		edits: fileEditsWithReason("the package works without a routing table, as on js", "route_info_default.go", treatBuildTagAs("wasip1", "js")),
 	},
 	// These database clients compile for WebAssembly unchanged, but without a patch they would reuse pooled connections
 	// that the server has closed.
@@ -89,7 +89,7 @@ var modulePatches = []modulePatch{
 	{
 		path:   "github.com/go-sql-driver/mysql",
 		ported: []string{"."},
-		edits: editsWithReason("the connection check falls back to reading, because it cannot peek", "conncheck.go",
+		edits: fileEditsWithReason("the connection check falls back to reading, because it cannot peek", "conncheck.go",
 			locateFunc("connCheck").ifWithConditionOn("syscall.ENOTSOCK").requireMatch(),
 			locateFunc("connCheck").definitionOf("n").containingReferenceTo("syscall.Recvfrom").replace("n, err := 0, error(syscall.ENOTSOCK)")),
 	},
@@ -99,11 +99,11 @@ var modulePatches = []modulePatch{
 		path: "golang.org/x/crypto",
 		optionalParts: []modulePatch{{
 			files: map[string]string{"bcrypt/world.go": "modules/bcrypt.go.txt"},
-			edits: editsWithReason("new hashes have the lowest cost", "bcrypt/bcrypt.go",
+			edits: fileEditsWithReason("new hashes have the lowest cost", "bcrypt/bcrypt.go",
 				locateFunc("GenerateFromPassword").callOf("newFromPassword").argument(1).wrap("worldCost(", ")")),
 		}, {
 			files: map[string]string{"argon2/world.go": "modules/argon2.go.txt"},
-			edits: editsWithReason("a process derives each key once", "argon2/argon2.go",
+			edits: fileEditsWithReason("a process derives each key once", "argon2/argon2.go",
 				locateFunc("deriveKey").withSignature("(int, []byte, []byte, []byte, []byte, uint32, uint32, uint8, uint32) ([]byte)").funcName().replace("worldDerive")),
 		}},
 	},
@@ -115,21 +115,21 @@ var modulePatches = []modulePatch{
 		files:      map[string]string{"world/world.go": "modules/libc.go.txt"},
 		ported:     []string{"."},
 		noAssembly: true,
-		edits:      editsWithReason(linuxErrors, "syscall_musl.go", locateImport("golang.org/x/sys/unix").replace(`unix "modernc.org/libc/world"`)),
+		edits:      fileEditsWithReason(linuxErrors, "syscall_musl.go", locateImport("golang.org/x/sys/unix").replace(`unix "modernc.org/libc/world"`)),
 	},
 	{
 		path:   "modernc.org/libc",
 		files:  map[string]string{"world/world.go": "modules/libc.go.txt"},
 		ported: []string{"."},
-		edits:  editsWithReason(linuxErrors, "syscall_musl.go", locateImport("syscall").replace(`syscall "modernc.org/libc/world"`)),
+		edits:  fileEditsWithReason(linuxErrors, "syscall_musl.go", locateImport("syscall").replace(`syscall "modernc.org/libc/world"`)),
 	},
 	{
 		path:   "modernc.org/libc",
 		files:  map[string]string{"world/world.go": "modules/libc.go.txt", "world.go": "modules/libc-1.22.go.txt"},
 		ported: []string{"."},
 		edits: slices.Concat(
-			editsWithReason(linuxErrors, "etc.go", locateFunc("TLS.setErrno").caseOf("syscall.Errno").callOf("int32").replace("worldErrno(x)")),
-			editsWithReason(ownSync, "libc_linux.go", locateFunc("Xfsync").definitionOf("err").containingReferenceTo("unix.SYS_FSYNC").replace("err := worldFsync(fd)"))),
+			fileEditsWithReason(linuxErrors, "etc.go", locateFunc("TLS.setErrno").caseOf("syscall.Errno").callOf("int32").replace("worldErrno(x)")),
+			fileEditsWithReason(ownSync, "libc_linux.go", locateFunc("Xfsync").definitionOf("err").containingReferenceTo("unix.SYS_FSYNC").replace("err := worldFsync(fd)"))),
 	},
 	// The driver mattn/go-sqlite3 needs cgo. This patch reimplements its API on top of a SQLite without cgo.
 	{
@@ -147,16 +147,16 @@ var modulePatches = []modulePatch{
 		path:   "github.com/ncruces/go-sqlite3",
 		ported: []string{"vfs"},
 		edits: slices.Concat(
-			editsWithReason(privateIndex, "vfs/shm_ofd.go", ignoreBuildTag("linux")),
-			editsWithReason(privateIndex, "vfs/map.go", ignoreBuildTag("linux")),
-			editsWithReason(privateIndex, "vfs/map_other.go", ignoreBuildTag("linux")),
-			editsWithReason(privateIndex, "vfs/shm_dotlk.go", treatBuildTagAs("linux", "sqlite3_dotlk")),
-			editsWithReason(privateIndex, "vfs/shm_copy.go", treatBuildTagAs("linux", "sqlite3_dotlk")),
-			editsWithReason(privateIndex, "vfs/shm_memlk.go", treatBuildTagAs("linux", "freebsd")),
-			editsWithReason(ownSync, "vfs/os_linux.go", locateFunc("osSync").callOf("unix.Fdatasync").replace("file.Sync()"))),
+			fileEditsWithReason(privateIndex, "vfs/shm_ofd.go", ignoreBuildTag("linux")),
+			fileEditsWithReason(privateIndex, "vfs/map.go", ignoreBuildTag("linux")),
+			fileEditsWithReason(privateIndex, "vfs/map_other.go", ignoreBuildTag("linux")),
+			fileEditsWithReason(privateIndex, "vfs/shm_dotlk.go", treatBuildTagAs("linux", "sqlite3_dotlk")),
+			fileEditsWithReason(privateIndex, "vfs/shm_copy.go", treatBuildTagAs("linux", "sqlite3_dotlk")),
+			fileEditsWithReason(privateIndex, "vfs/shm_memlk.go", treatBuildTagAs("linux", "freebsd")),
+			fileEditsWithReason(ownSync, "vfs/os_linux.go", locateFunc("osSync").callOf("unix.Fdatasync").replace("file.Sync()"))),
 	},
-	// This patch is for older versions of ncruces/go-sqlite3, whose package vfs is different. They work with the build
-	// tag sqlite3_dotlk.
+	// This patch is for older versions of ncruces/go-sqlite3, which have a different package vfs. Those versions work
+	// in the simulator if they are built with the tag sqlite3_dotlk.
 	sqliteDirSyncPatch("isUnix"),
 	sqliteDirSyncPatch("canSyncDirs"),
 }
@@ -174,7 +174,7 @@ const (
 func sqliteDirSyncPatch(constant string) modulePatch {
 	return modulePatch{
 		path:  "github.com/ncruces/go-sqlite3",
-		edits: editsWithReason("SQLite syncs directories, as it does on Unix", "vfs/os_std.go", locateDecl(constant).value().replace("true")),
+		edits: fileEditsWithReason("SQLite syncs directories, as it does on Unix", "vfs/os_std.go", locateDecl(constant).value().replace("true")),
 	}
 }
 
@@ -182,5 +182,5 @@ func sqliteDirSyncPatch(constant string) modulePatch {
 // applies to versions that check with a read, because simulated sockets do not support MSG_PEEK.
 func idleConnCheckPatch(module, file string) modulePatch {
 	reads := locateFunc("connCheck").definitionOf("n").callOf("syscall.Read").requireMatch()
-	return modulePatch{path: module, ported: []string{path.Dir(file)}, edits: editsWithReason("the connection check works", file, reads)}
+	return modulePatch{path: module, ported: []string{path.Dir(file)}, edits: fileEditsWithReason("the connection check works", file, reads)}
 }

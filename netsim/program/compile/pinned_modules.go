@@ -35,12 +35,13 @@ const (
 	// each of bundledModules as a directory.
 	bundlePath = "netsim.invalid/bundled"
 
-	// safeLanguage is the newest Go version that a go.mod can declare without forcing the modules that import it to
-	// declare at least the same version.
-	safeLanguage = "1.20"
+	// unenforcedGoVersion is the newest Go version that a go.mod can declare without forcing the modules that import it
+	// to declare at least the same version.
+	unenforcedGoVersion = "1.20"
 
-	// addedLanguage is the Go language version of the source files that patches add to other modules (see modules/).
-	addedLanguage = "1.26"
+	// patchFilesGoVersion is the Go language version of the source files that patches add to other modules (see
+	// modules/).
+	patchFilesGoVersion = "1.26"
 )
 
 // bundledModules lists SQLite without cgo and its dependencies, which replace github.com/mattn/go-sqlite3. These
@@ -61,7 +62,7 @@ var bundledModules = []moduleVersion{
 // bundledEdits maps a module path to the edits that apply only to the copy of that module in the SQLite bundle (see
 // bundlePath).
 var bundledEdits = map[string][]fileEdit{
-	"modernc.org/sqlite": editsWithReason("the program can register its own driver named sqlite", "sqlite.go",
+	"modernc.org/sqlite": fileEditsWithReason("the program can register its own driver named sqlite", "sqlite.go",
 		locateFunc("init").callOf("sql.Register").argument(0).replace(`"`+bundlePath+`"`)),
 }
 
@@ -73,8 +74,9 @@ type moduleCopySource struct {
 
 var languageLine = regexp.MustCompile(`(?m)^(go|toolchain)[ \t]+(\S+).*$`)
 
-// choosePinnedVersion chooses the version of a module to patch: the version that the patch pins if the program's
-// version m is older, and otherwise m. It also keeps m if m is a fork, or if the pinned version cannot be downloaded.
+// choosePinnedVersion chooses the version of a module to patch. m is the version that the program uses. If m is older
+// than the version that the patch pins, the pinned version is chosen, unless m is a fork or the pinned version cannot
+// be downloaded. In all other cases m is chosen.
 func (g *buildEnv) choosePinnedVersion(ctx context.Context, h *modulePatch, m *listedModule) (*moduleCopySource, error) {
 	if h.pinned == "" || m.isReplacedByFork() || isNewerVersion(cmp.Or(m.Replace, m).Version, h.pinned) {
 		return &moduleCopySource{listedModule: m}, nil
@@ -84,7 +86,7 @@ func (g *buildEnv) choosePinnedVersion(ctx context.Context, h *modulePatch, m *l
 		return &moduleCopySource{listedModule: m}, nil
 	}
 	mod := bytes.TrimSpace(languageLine.ReplaceAll(g.goModForCopy(m), nil)) // keep its requirements, which affect the versions of other modules
-	return &moduleCopySource{listedModule: pinned, mod: append(mod, "\n\ngo "+safeLanguage+"\n"...)}, err
+	return &moduleCopySource{listedModule: pinned, mod: append(mod, "\n\ngo "+unenforcedGoVersion+"\n"...)}, err
 }
 
 // isNewerVersion reports whether version a is newer than b. A version that ends in +incompatible predates the module's
@@ -145,7 +147,7 @@ func (g *buildEnv) createSQLiteBundle(ctx context.Context, cache string) (string
 				return fmt.Errorf("compile: copying module %s, which the simulator needs to replace %s: %w", v.Path, sqlite3Path, err)
 			}
 		}
-		return os.WriteFile(filepath.Join(dir, "go.mod"), append(minimalGoMod(bundlePath, safeLanguage), "\nrequire "+sysPath+" "+sysVersion+"\n"...), 0o644)
+		return os.WriteFile(filepath.Join(dir, "go.mod"), append(minimalGoMod(bundlePath, unenforcedGoVersion), "\nrequire "+sysPath+" "+sysVersion+"\n"...), 0o644)
 	})
 }
 

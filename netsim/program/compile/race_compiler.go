@@ -20,7 +20,7 @@ import (
 	"strings"
 )
 
-// compilerEdit makes the compiler accept -race.
+// compilerEdit is the source edit that makes the Go compiler accept -race for WebAssembly.
 var compilerEdit = fileEdit{
 	file: "internal/platform/supported.go",
 	edit: locateFunc("RaceDetectorSupported").insertAtStart(`if goos == "wasip1" { return true }`),
@@ -43,7 +43,7 @@ func (g *buildEnv) removeNonWasmBackEnds(files map[string][]byte) error {
 	if err != nil {
 		return fmt.Errorf("compile: -race needs the source of the compiler of %s: %w", g.Version, err)
 	}
-	if err := g.applyStdlibEdits(files, editsWithReason("the compiler has only one back end", main, backEndRemovalEdits(file)...)); err != nil {
+	if err := g.applyStdlibEdits(files, fileEditsWithReason("the compiler has only one back end", main, backEndRemovalEdits(file)...)); err != nil {
 		return err
 	}
 	ssa := g.stdlibPath("cmd/compile/internal/ssa")

@@ -164,12 +164,12 @@ func TestChangesHaveDistinctDescriptions(t *testing.T) {
 
 func TestChangesOfModule(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"shop.go": sample})
-	h := modulePatch{edits: editsWithReason("it works", "shop.go", locateDecl("small").value().replace("5"), locateDecl("large").value().replace("6"))}
+	h := modulePatch{edits: fileEditsWithReason("it works", "shop.go", locateDecl("small").value().replace("5"), locateDecl("large").value().replace("6"))}
 	files, err := h.patchedFiles(dir)
 	if err != nil || !strings.Contains(string(files["shop.go"]), "small = 5\n\tlarge = 6") {
 		t.Errorf("two changes of one file: error %v, got:\n%s", err, files["shop.go"])
 	}
-	h.edits = editsWithReason("it works", "shop.go", locateDecl("medium").remove())
+	h.edits = fileEditsWithReason("it works", "shop.go", locateDecl("medium").remove())
 	if _, err := h.patchedFiles(dir); !errors.Is(err, errPatchMismatch) {
 		t.Errorf("a change for another version: got error %v, want %v", err, errPatchMismatch)
 	}

@@ -11,7 +11,7 @@ import (
 // defaultStart is the time at which runs start by default: an unremarkable moment on a Tuesday.
 var defaultStart = time.Date(2026, time.March, 17, 10, 22, 33, 450_000_000, time.UTC)
 
-// edgeDates are start times that break date-dependent tests that pass on most days.
+// edgeDates are unusual start times for a run. They expose tests that depend on the date but pass on most days.
 var edgeDates = []time.Time{
 	defaultStart.Add(540 * time.Millisecond),                              // just before a full second
 	time.Date(2026, time.March, 17, 23, 59, 59, 990_000_000, time.UTC),    // just before midnight
@@ -25,11 +25,11 @@ var edgeDates = []time.Time{
 // in such a run is caused by the change from one second to the next, not by the date.
 func (run *Run) SecondEnds() bool { return run.Clock.Equal(edgeDates[0]) }
 
-// tryEdgeDates runs the test at each of edgeDates, until it fails.
-func (x *Search) tryEdgeDates() {
+// tryEdgeCaseStartDates runs the test at each of edgeDates, until it fails.
+func (x *DelaySearch) tryEdgeCaseStartDates() {
 	for _, at := range edgeDates {
 		run := Run{Seed: 1, Clock: at}
-		if o := x.runAndCount(run, 0); o.failed() {
+		if o := x.runAndCountAttempt(run, 0); o.failed() {
 			x.found, x.finished = &Finding{Run: run, Outcome: o}, true
 			return
 		}

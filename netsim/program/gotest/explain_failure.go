@@ -13,29 +13,29 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// Late describes a goroutine that the simulator delayed to make a test fail: where, and for how long.
-type Late struct {
+// DelayedGoroutine describes a goroutine that the simulator delayed to make a test fail: where, and for how long.
+type DelayedGoroutine struct {
 	For      netsim.Time `json:"for_ns"`
 	Function string      `json:"function"`
 	Place    string      `json:"place"`
 	Started  string      `json:"started,omitempty"` // position of its go statement
 }
 
-// Wait describes where the test was blocked just before it failed.
-type Wait struct {
+// BlockedTestPosition describes where the test was blocked just before it failed.
+type BlockedTestPosition struct {
 	For   string `json:"for"` // Go's wait reason: "sleep", "chan receive"
 	Place string `json:"place"`
 }
 
 // explainFailure replays the failing run, and records in the finding which goroutines were delayed and where the test
 // was blocked just before it failed.
-func (x *Search) explainFailure() {
+func (x *DelaySearch) explainFailure() {
 	f := x.found
 	f.Outcome, f.Late = x.runOnce(f.Run, 0), nil
 	held, failed := x.path.Held, x.output.failedAt
 	for _, h := range held {
-		late := Late{For: h.For, Function: trimPackagePath(h.Function), Place: x.suite.formatPosition(h.Place)}
-		for _, g := range parseGoroutines(x.stacksAt(f.Run, h.At+h.For/2)) {
+		late := DelayedGoroutine{For: h.For, Function: trimPackagePath(h.Function), Place: x.suite.formatPosition(h.Place)}
+		for _, g := range parseGoroutines(x.goroutineStacksAt(f.Run, h.At+h.For/2)) {
 			if g.number == h.Goroutine && !strings.HasPrefix(g.started.File, "testing/") && !strings.HasPrefix(g.started.File, "sync/") {
 				late.Started = x.suite.formatPosition(g.started)
 			}
@@ -45,9 +45,9 @@ func (x *Search) explainFailure() {
 	if len(held) == 0 || failed <= held[0].At {
 		return
 	}
-	for _, g := range parseGoroutines(x.stacksAt(f.Run, failed-1)) {
+	for _, g := range parseGoroutines(x.goroutineStacksAt(f.Run, failed-1)) {
 		if at := g.innermostFrameIn(x.suite.Package.Module); g.isRunningTest() && at != nil && g.number != held[0].Goroutine {
-			f.Waits = &Wait{For: g.state, Place: x.suite.formatPosition(*at)}
+			f.Waits = &BlockedTestPosition{For: g.state, Place: x.suite.formatPosition(*at)}
 			return
 		}
 	}

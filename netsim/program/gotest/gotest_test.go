@@ -19,7 +19,7 @@ func built(t *testing.T) *Suite {
 	if testing.Short() {
 		t.Skip("skipped in short mode: compiles tests")
 	}
-	packages, err := List(t.Context(), "", "./testdata/late")
+	packages, err := ListPackages(t.Context(), "", "./testdata/late")
 	if err != nil || len(packages) != 1 {
 		t.Fatal(packages, err)
 	}
@@ -32,7 +32,7 @@ func built(t *testing.T) *Suite {
 
 func searched(t *testing.T, s *Suite, test string) Result {
 	t.Helper()
-	x, err := s.Search(test, "", Options{Latest: 500 * netsim.Millisecond})
+	x, err := s.NewDelaySearch(test, "", SearchOptions{Latest: 500 * netsim.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func searched(t *testing.T, s *Suite, test string) Result {
 // TestSearch checks the verdict and the reported position for each test, and that each failing run is reproducible.
 func TestSearch(t *testing.T) {
 	suite := built(t)
-	names, err := suite.Tests("")
+	names, err := suite.TestNames("")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,10 +111,10 @@ func TestSearch(t *testing.T) {
 func TestOrders(t *testing.T) {
 	suite := built(t)
 	hold := []string{"TestHolds", "TestBubble", "TestFiles", "TestAlone", "TestLeaves", "TestÄhnlich", "TestOther"}
-	if pass, err := suite.Needs(t.Context(), hold, []string{"TestNeeds", "TestBroken"}); err != nil || !slices.Equal(pass, []string{"TestNeeds"}) {
+	if pass, err := suite.FindTestsThatNeedOthers(t.Context(), hold, []string{"TestNeeds", "TestBroken"}); err != nil || !slices.Equal(pass, []string{"TestNeeds"}) {
 		t.Errorf("%q need others, %v", pass, err)
 	}
-	found, err := suite.Orders(t.Context(), hold)
+	found, err := suite.FindOrderDependentFailures(t.Context(), hold)
 	if err != nil || len(found) != 2 || found["TestAlone"] == nil || found["TestÄhnlich"] == nil {
 		t.Fatalf("%v, %v", found, err)
 	}

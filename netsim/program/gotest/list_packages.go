@@ -24,11 +24,13 @@ type Package struct {
 	Files      []string
 }
 
-// Rel returns the path of the package relative to its module.
-func (p *Package) Rel() string { return strings.Trim(strings.TrimPrefix(p.ImportPath, p.Module), "/") }
+// PathInModule returns the path of the package relative to its module.
+func (p *Package) PathInModule() string {
+	return strings.Trim(strings.TrimPrefix(p.ImportPath, p.Module), "/")
+}
 
-// List returns the packages that match the go test patterns and have tests.
-func List(ctx context.Context, tags string, patterns ...string) ([]Package, error) {
+// ListPackages returns the packages that match the go test patterns and have tests.
+func ListPackages(ctx context.Context, tags string, patterns ...string) ([]Package, error) {
 	args := append([]string{"list", "-e", "-tags", tags, "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Error"}, patterns...)
 	cmd := exec.CommandContext(ctx, "go", args...)
 	var errs bytes.Buffer

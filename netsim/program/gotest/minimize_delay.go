@@ -14,13 +14,13 @@ func (run *Run) maxDelay() (most netsim.Time) {
 
 // minimizeDelay finds the shortest goroutine delay that makes the run fail in the same way. The result is within one
 // sixteenth of the true minimum.
-func (x *Search) minimizeDelay(run Run, failed Outcome) *Finding {
+func (x *DelaySearch) minimizeDelay(run Run, failed Outcome) *Finding {
 	fails := func(late netsim.Time) bool {
 		other := Run{Seed: run.Seed, Clock: run.Clock}
 		if late > 0 {
-			other.Holds = []Hold{{Point: run.Holds[0].Point, For: late}}
+			other.Holds = []GoroutineDelay{{Point: run.Holds[0].Point, For: late}}
 		}
-		o := x.runAndCount(other, 0)
+		o := x.runAndCountAttempt(other, 0)
 		if o.isSameFailure(&failed) {
 			run, failed = other, o
 			return true
@@ -31,7 +31,7 @@ func (x *Search) minimizeDelay(run Run, failed Outcome) *Finding {
 		return &Finding{Run: run, Outcome: failed}
 	}
 	for seed := run.Seed + 1; seed < run.Seed+10; seed++ { // check whether another goroutine order fails without a delay
-		if o := x.runAndCount(Run{Seed: seed, Clock: run.Clock}, 0); o.isSameFailure(&failed) {
+		if o := x.runAndCountAttempt(Run{Seed: seed, Clock: run.Clock}, 0); o.isSameFailure(&failed) {
 			return &Finding{Run: Run{Seed: seed, Clock: run.Clock}, Outcome: o}
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Order lists the tests that must run before or alongside a test to make it fail.
-type Order struct {
+// OrderDependency lists the tests that must run before or alongside a test to make it fail.
+type OrderDependency struct {
 	After  []string `json:"after"`            // a minimal set of the other tests that cause the failure
 	Beside bool     `json:"beside,omitempty"` // those tests start after the failing test and run in parallel with it
 	// Shuffle is the value of go test -shuffle that produces the order: 0 for source order, -1 if unknown.
@@ -22,10 +22,10 @@ const (
 	maxShuffleSeeds  = 1000 // -shuffle values tried to reproduce a minimal order
 )
 
-// Orders finds tests that depend on the order of execution. It runs the named tests, each of which passes alone,
-// together in several orders, and returns a finding for each test that then fails.
-func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding, error) {
-	all, err := s.Tests("")
+// FindOrderDependentFailures finds tests that depend on the order of execution. It runs the named tests, each of which
+// passes alone, together in several orders, and returns a finding for each test that then fails.
+func (s *Suite) FindOrderDependentFailures(ctx context.Context, names []string) (map[string]*Finding, error) {
+	all, err := s.TestNames("")
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding
 				break
 			}
 			if found[test] == nil {
-				f := &Finding{Run: Run{Seed: 1}, Outcome: o, Order: &Order{After: slices.Clone(order[:at])}}
+				f := &Finding{Run: Run{Seed: 1}, Outcome: o, Order: &OrderDependency{After: slices.Clone(order[:at])}}
 				if alone, err := s.runInOrder(ctx, order[:at+1]); err != nil {
 					return nil, err
 				} else if !alone.isSameFailure(&o) { // later tests contribute to the failure
@@ -73,7 +73,7 @@ func (s *Suite) runInOrder(ctx context.Context, tests []string) (Outcome, error)
 }
 
 // testSequence returns the names of test and of the tests in others, in the order in which they run.
-func (o *Order) testSequence(test string, others []string) []string {
+func (o *OrderDependency) testSequence(test string, others []string) []string {
 	if o.Beside {
 		return append([]string{test}, others...)
 	}
@@ -105,10 +105,11 @@ func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) erro
 	return nil
 }
 
-// Needs finds tests that pass only after other tests have run. failing lists tests that fail on their own. Needs
-// returns those of them that pass when they run in source order together with the tests listed in passing.
-func (s *Suite) Needs(ctx context.Context, passing, failing []string) (pass []string, err error) {
-	all, err := s.Tests("")
+// FindTestsThatNeedOthers finds tests that pass only after other tests have run. failing lists tests that fail on their
+// own. The result lists those of them that pass when they run in source order together with the tests listed in
+// passing.
+func (s *Suite) FindTestsThatNeedOthers(ctx context.Context, passing, failing []string) (pass []string, err error) {
+	all, err := s.TestNames("")
 	for _, name := range failing {
 		if err != nil || ctx.Err() != nil {
 			break

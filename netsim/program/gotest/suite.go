@@ -50,13 +50,13 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 		return nil, fmt.Errorf("reading the module directory %s for the simulated disk: %w", p.Root, err)
 	}
 	made.Shuffles = true
-	made.Env = []string{"PWD=/" + p.Rel(), "TMPDIR=/tmp"}
+	made.Env = []string{"PWD=/" + p.PathInModule(), "TMPDIR=/tmp"}
 	return &Suite{Package: p, Limit: defaultLimit, program: made}, nil
 }
 
-// Hold describes one goroutine delay. The goroutine that reaches the Point-th interruption point of the run, counted
-// from 1, is delayed for the duration For.
-type Hold struct {
+// GoroutineDelay describes one goroutine delay. The goroutine that reaches the Point-th interruption point of the run,
+// counted from 1, is delayed for the duration For.
+type GoroutineDelay struct {
 	Point uint32      `json:"point"`
 	For   netsim.Time `json:"for_ns"`
 }
@@ -64,9 +64,9 @@ type Hold struct {
 // Run holds the inputs that determine one simulated execution of a test: the seed, the start time and the goroutine
 // delays.
 type Run struct {
-	Seed  uint64    `json:"seed"`
-	Clock time.Time `json:"clock,omitzero"` // start time; zero means the default
-	Holds []Hold    `json:"holds,omitempty"`
+	Seed  uint64           `json:"seed"`
+	Clock time.Time        `json:"clock,omitzero"` // start time; zero means the default
+	Holds []GoroutineDelay `json:"holds,omitempty"`
 }
 
 // testRunner runs a selection of a suite's tests repeatedly.
@@ -76,9 +76,9 @@ type testRunner struct {
 	system         lab.Runner
 	draw           func(seed uint64) lab.Case
 	output         testOutput
-	path           program.Path
+	path           program.ExecutionPath
 	node           *testNode
-	deadline       time.Time // of the current run, by the clock of timeExcludingCompilation
+	deadline       time.Time // of the current run, by the clock of nowMinusCompileTime
 	searchDeadline time.Time // of all runs; zero means none
 	first          bool      // nothing has run yet
 }
@@ -100,7 +100,7 @@ type testNode struct {
 
 // Inside implements lab.Inspectable.
 func (m *testNode) Inside() []string {
-	m.stacks = m.Stacks()
+	m.stacks = m.GoroutineStacks()
 	return nil
 }
 
@@ -128,8 +128,8 @@ func (s *Suite) newRunner(pattern string, environment ...string) (*testRunner, e
 			return nil
 		},
 		Eventually: func(*netsim.World[program.Message]) error {
-			if !r.node.Ended() {
-				r.node.stacks = r.node.Stacks()
+			if !r.node.HasExited() {
+				r.node.stacks = r.node.GoroutineStacks()
 				return errors.New("the test did not finish")
 			}
 			return nil
@@ -143,9 +143,9 @@ func (s *Suite) newRunner(pattern string, environment ...string) (*testRunner, e
 	return r, nil
 }
 
-// timeExcludingCompilation returns the real time, excluding time spent on generating machine code.
-func (r *testRunner) timeExcludingCompilation() time.Time {
-	return time.Now().Add(-r.suite.program.Compiling())
+// nowMinusCompileTime returns the current real time, minus the time spent so far on generating machine code.
+func (r *testRunner) nowMinusCompileTime() time.Time {
+	return time.Now().Add(-r.suite.program.CompileTime())
 }
 
 // timedOut reports whether the run has exceeded its real-time limit or was canceled.
@@ -154,7 +154,7 @@ func (r *testRunner) timedOut() bool {
 	case <-r.suite.Done:
 		return true
 	default:
-		return r.timeExcludingCompilation().After(r.deadline)
+		return r.nowMinusCompileTime().After(r.deadline)
 	}
 }
 
@@ -172,23 +172,23 @@ func (r *testRunner) toLabCase(run *Run) lab.Case {
 // runOnce runs the tests once. It records the first interruption points that they pass, up to the number given by
 // points.
 func (r *testRunner) runOnce(run Run, points int) Outcome {
-	r.output, r.path = testOutput{}, program.Path{Most: points}
+	r.output, r.path = testOutput{}, program.ExecutionPath{Most: points}
 	replay := r.toLabCase(&run)
-	if r.deadline = r.timeExcludingCompilation().Add(runTimeout); r.first {
-		r.deadline, r.first = r.timeExcludingCompilation().Add(firstRunTimeout), false
+	if r.deadline = r.nowMinusCompileTime().Add(runTimeout); r.first {
+		r.deadline, r.first = r.nowMinusCompileTime().Add(firstRunTimeout), false
 	}
-	if until := r.searchDeadline.Add(-r.suite.program.Compiling()); !r.searchDeadline.IsZero() && until.Before(r.deadline) {
+	if until := r.searchDeadline.Add(-r.suite.program.CompileTime()); !r.searchDeadline.IsZero() && until.Before(r.deadline) {
 		r.deadline = until
 	}
 	result := r.system.Replay(&replay, lab.Options{})
 	return r.classifyResult(&result)
 }
 
-// stacksAt runs the tests up to the given time, and returns the stacks of all goroutines.
-func (r *testRunner) stacksAt(run Run, at netsim.Time) string {
-	r.output, r.path = testOutput{}, program.Path{}
+// goroutineStacksAt runs the tests up to the given time, and returns the stacks of all goroutines.
+func (r *testRunner) goroutineStacksAt(run Run, at netsim.Time) string {
+	r.output, r.path = testOutput{}, program.ExecutionPath{}
 	replay := r.toLabCase(&run)
-	r.deadline = r.timeExcludingCompilation().Add(firstRunTimeout)
+	r.deadline = r.nowMinusCompileTime().Add(firstRunTimeout)
 	r.system.Replay(&replay, lab.Options{Look: &lab.Breakpoint{At: at}})
 	return r.node.stacks
 }
@@ -231,8 +231,8 @@ var (
 	digits         = regexp.MustCompile(`\d+`)
 )
 
-// failurePosition returns the position at which the failure is reported. If there is none, it returns the first line of
-// the message without digits.
+// failurePosition returns the source position at which the test reported its failure. If there is none, it returns the
+// first line of the failure message with its digits removed.
 func (o *Outcome) failurePosition() string {
 	first, _, _ := strings.Cut(o.Message, "\n")
 	if o.Race {
@@ -340,8 +340,8 @@ func singleTestPattern(test, pattern string) string {
 	return "^" + regexp.QuoteMeta(test) + "$" + below
 }
 
-// Tests returns the names of the package's tests and examples that match pattern, in source order.
-func (s *Suite) Tests(pattern string) ([]string, error) {
+// TestNames returns the names of the package's tests and examples that match pattern, in source order.
+func (s *Suite) TestNames(pattern string) ([]string, error) {
 	first, _, _ := strings.Cut(pattern, "/")
 	wanted, err := regexp.Compile(first)
 	if err != nil {
@@ -351,7 +351,7 @@ func (s *Suite) Tests(pattern string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.deadline = r.timeExcludingCompilation().Add(firstRunTimeout)
+	r.deadline = r.nowMinusCompileTime().Add(firstRunTimeout)
 	list := s.program.With(append([]string{"-test.list=."}, s.Args...)...)
 	var names []string
 	list.Prints = func(_ netsim.Time, line string) {

@@ -57,7 +57,7 @@ func (u usersServer) open(t *testing.T) (*Server, *testClient) {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Close)
-	s := must(server.Open(1))
+	s := must(server.OpenSession(1))
 	s.Pass(netsim.DefaultEpoch)
 	return server, connected(u.kind, s)
 }
@@ -130,11 +130,11 @@ func TestConnectMySQL(t *testing.T) {
 		}
 		dump := "-- dump\nCREATE DATABASE app; /* a */ create table t(a int); /* b */\n# c\nUSE app; insert into t values(41)"
 		must(0, server.Load(t.Context(), dump))
-		wantIn(t, connected(MySQL, must(server.Open(1))).replyText("select concat('a=', a) from t"), "a=41")
+		wantIn(t, connected(MySQL, must(server.OpenSession(1))).replyText("select concat('a=', a) from t"), "a=41")
 	})
 	u.unchanged(t, "similar name", func(t *testing.T) {
 		_, c := u.open(t)
-		similar := strings.Replace(c.session.(*session).database.(*mysqlDatabase).name, "_", "x", 1)
+		similar := strings.Replace(c.session.(*runSession).database.(*mysqlDatabase).name, "_", "x", 1)
 		exec("create database " + similar)
 		defer exec("drop database " + similar)
 		wantIn(t, c.replyText("create table "+similar+".t(a int)"), "denied")
@@ -170,8 +170,8 @@ func TestConnectMySQL(t *testing.T) {
 		server, _ := u.open(t)
 		exec("grant drop on test.* to public")
 		defer exec("revoke drop on test.* from public")
-		if _, err := server.Open(2); !errors.Is(err, ErrUnsafe) {
-			t.Errorf("Open returned %v, want ErrUnsafe", err)
+		if _, err := server.OpenSession(2); !errors.Is(err, ErrUnsafe) {
+			t.Errorf("OpenSession returned %v, want ErrUnsafe", err)
 		}
 	})
 	exec("set global sql_mode = 'ANSI_QUOTES'")
@@ -212,7 +212,7 @@ func TestConnectPostgres(t *testing.T) {
 	t.Parallel()
 	own := started(t, Postgres).driver.(*postgresDriver)
 	ask := func(database, sql string) (text string) {
-		conn := must(own.connectAsRole(t.Context(), database, nil))
+		conn := must(own.connectAsProgramRole(t.Context(), database, nil))
 		defer func() { _ = conn.Close(t.Context()) }()
 		for _, result := range must(conn.Exec(t.Context(), sql).ReadAll()) {
 			for _, row := range result.Rows {

@@ -34,6 +34,7 @@
 //	redis_key_prefix.go                adding that user's prefix to keys, and removing it from replies
 //	redis_clock.go, redis_script.go    expiry and absolute times; the script cache of a run
 //	sql_rewrite.go                     rewriting and splitting SQL without touching its literals
+//	deprecated.go                      former names, kept for compatibility
 //
 // The package has a build constraint because package program has one.
 package outside

@@ -44,7 +44,7 @@ func startMySQL(ctx context.Context) (server *Server, err error) {
 	settings := []string{"--no-defaults", "--datadir=" + h.path("data"), "--innodb-log-file-size=16M", "--innodb-buffer-pool-size=32M",
 		"--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync", "--innodb-doublewrite=0", "--innodb-file-per-table=0",
 		"--innodb-stats-persistent=0", "--innodb-use-native-aio=0", "--debug-no-sync"}
-	err = h.runInitializer(ctx, install, append(settings, "--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve")...)
+	err = h.runSetupCommand(ctx, install, append(settings, "--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve")...)
 	if err == nil {
 		config := mysql.NewConfig()
 		config.User, config.Net, config.Addr = "root", "unix", h.path("socket")
@@ -123,7 +123,7 @@ func (m *mysqlDriver) loadSchema(ctx context.Context, scripts []string) error {
 	return d.runScripts(ctx, scripts)
 }
 
-func (m *mysqlDriver) openDatabase(ctx context.Context, _ *session) (perRunDatabase, error) {
+func (m *mysqlDriver) openDatabase(ctx context.Context, _ *runSession) (perRunDatabase, error) {
 	d, err := m.createRunDatabase(ctx)
 	if err != nil {
 		return nil, err
@@ -174,15 +174,16 @@ func (d *mysqlDatabase) setDatabaseAlias(alias string) {
 	}
 }
 
-// mysqlGap matches the white space and comments between two SQL tokens, except for /*! comments, which MySQL executes.
-const mysqlGap = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*/)*`
+// mysqlTokenSeparator matches the white space and comments between two SQL tokens, except for /*! comments, which MySQL
+// executes.
+const mysqlTokenSeparator = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*/)*`
 
 // rewriteSQL rewrites a statement to use the run's database, whichever database it names. This is only a convenience:
 // the privileges of the account protect the other databases.
 func (d *mysqlDatabase) rewriteSQL(sql string) string {
 	if d.rewriter == nil {
 		alias := regexp.QuoteMeta(cmp.Or(d.alias, visibleDatabaseName))
-		words := newSQLRewriter(mysqlLiterals, `(?:^|;)`+mysqlGap+`(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
+		words := newSQLRewriter(mysqlLiterals, `(?:^|;)`+mysqlTokenSeparator+`(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
 			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`"+alias+"`|"+alias+`)\.`)
 		d.rewriter = &words
 	}

@@ -128,7 +128,7 @@ func (d *mysqlDatabase) verifyIsolation(ctx context.Context) error {
 			strings.NewReplacer(`\`, `\\`, "'", "''").Replace(pattern)))
 	}
 	if len(remedies) > 0 {
-		return fmt.Errorf("%w: every new account inherits grants outside its own database. If nothing needs them, remove them:\n  %s",
+		return fmt.Errorf("%w: every new MySQL account inherits grants outside its own database. If nothing needs these grants, remove them:\n  %s",
 			ErrUnsafe, strings.Join(remedies, "\n  "))
 	}
 	return nil
@@ -144,7 +144,7 @@ func (m *mysqlDriver) checkNoPreparedXA(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("%w: prepared transactions cannot be listed (%w); use an account with permission for XA RECOVER", ErrUnsafe, err)
 	}
-	return fmt.Errorf("%w: any account can end the prepared XA transaction %q; commit it or roll it back first", ErrUnsafe, id)
+	return fmt.Errorf("%w: any account could commit or roll back the prepared XA transaction %q; commit it or roll it back first", ErrUnsafe, id)
 }
 
 // queryColumn returns the rows of a query with one column.

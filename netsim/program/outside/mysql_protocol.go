@@ -263,8 +263,8 @@ func (c *mysqlProxy) isBlocked(ctx context.Context) (bool, error) {
 
 func (c *mysqlProxy) pollNotifications() {}
 
-// disconnect resets the MySQL session before it quits. Otherwise the server would close the connection before it has
-// rolled back the open transaction.
+// disconnect resets the MySQL session, and then sends the quit command. Without the reset, the server would close the
+// connection before it has rolled back the open transaction.
 func (c *mysqlProxy) disconnect() {
 	c.link.sendAndAwaitClose(append(encodeMySQLPacket(0, []byte{comReset}), encodeMySQLPacket(0, []byte{comQuit})...))
 }

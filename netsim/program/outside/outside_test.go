@@ -35,12 +35,12 @@ func started(t *testing.T, kind Kind) *Server {
 
 // testClient is a client that sends one request at a time and never blocks.
 type testClient struct {
-	session program.Session
-	link    program.Link
+	session program.ServerSession
+	link    program.ServerLink
 	kind    Kind
 }
 
-func connected(kind Kind, s program.Session) *testClient {
+func connected(kind Kind, s program.ServerSession) *testClient {
 	c := &testClient{s, must(s.Dial()), kind}
 	must(s.Settle())
 	switch kind {
@@ -55,12 +55,12 @@ func connected(kind Kind, s program.Session) *testClient {
 	return c
 }
 
-func (c *testClient) send(data []byte) (r program.Reply, waits bool) {
+func (c *testClient) send(data []byte) (r program.ServerOutput, waits bool) {
 	waits = must(true, c.link.Send(data)) && must(c.session.Settle())
 	return c.link.Take(), waits
 }
 
-func (c *testClient) query(text string) (r program.Reply, waits bool) {
+func (c *testClient) query(text string) (r program.ServerOutput, waits bool) {
 	switch c.kind {
 	case Postgres:
 		return c.send(must((&pgproto3.Query{String: text}).Encode(nil)))
@@ -94,7 +94,7 @@ func TestSQL(t *testing.T) {
 			}
 			var answers []string
 			for _, seed := range []uint64{1, 1, 2} {
-				s := must(server.Open(seed))
+				s := must(server.OpenSession(seed))
 				s.Pass(netsim.DefaultEpoch + int64(36*time.Hour))
 				answers = append(answers, connected(kind, s).replyText(moment))
 				locks(t, kind, s)
@@ -109,7 +109,7 @@ func TestSQL(t *testing.T) {
 }
 
 // locks checks lock waits and deadlocks between transactions. It also fails if an earlier run has left data behind.
-func locks(t *testing.T, kind Kind, s program.Session) {
+func locks(t *testing.T, kind Kind, s program.ServerSession) {
 	a, b := connected(kind, s), connected(kind, s)
 	wantIn(t, a.replyText("select concat('sum ', sum(sum)) from accounts"), "sum 0")
 	a.query("begin")
@@ -156,7 +156,7 @@ func locks(t *testing.T, kind Kind, s program.Session) {
 func TestOwnName(t *testing.T) {
 	server := started(t, MySQL)
 	must(0, server.Load(t.Context(), accounts))
-	s := must(server.Open(1))
+	s := must(server.OpenSession(1))
 	defer s.Close()
 	c := connected(MySQL, s)
 	wantIn(t, c.replyText("select database()"), visibleDatabaseName)
@@ -168,7 +168,7 @@ func TestOwnName(t *testing.T) {
 
 func TestRedis(t *testing.T) {
 	server := started(t, Redis)
-	s, other := must(server.Open(1)), must(server.Open(1))
+	s, other := must(server.OpenSession(1)), must(server.OpenSession(1))
 	defer s.Close()
 	defer other.Close()
 	a, b := connected(Redis, s), connected(Redis, s)

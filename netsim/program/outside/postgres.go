@@ -42,7 +42,7 @@ func startPostgres(ctx context.Context) (server *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = h.runInitializer(ctx, initdb, "--no-sync", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C", h.path("data"))
+	err = h.runSetupCommand(ctx, initdb, "--no-sync", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C", h.path("data"))
 	if err == nil {
 		arguments := []string{"-D", h.path("data"), "-k", h.dir}
 		for _, setting := range []string{"listen_addresses=", "fsync=off", "synchronous_commit=off", "full_page_writes=off", "autovacuum=off",
@@ -120,8 +120,8 @@ func (p *postgresDriver) execAsAdmin(ctx context.Context, sql string) error {
 	return p.admin.Exec(ctx, sql).Close()
 }
 
-// connectAsRole logs in to the named database as the role that simulated programs use.
-func (p *postgresDriver) connectAsRole(ctx context.Context, name string, parameters map[string]string) (*pgconn.PgConn, error) {
+// connectAsProgramRole logs in to the named database as the role that simulated programs use.
+func (p *postgresDriver) connectAsProgramRole(ctx context.Context, name string, parameters map[string]string) (*pgconn.PgConn, error) {
 	config := p.role.Copy()
 	config.Database, config.RuntimeParams = name, parameters
 	return pgconn.ConnectConfig(ctx, config)
@@ -174,7 +174,7 @@ func (p *postgresDriver) loadSchema(ctx context.Context, scripts []string) error
 	}
 	var first error
 	for i, script := range append([]string{simulatedFunctions}, scripts...) {
-		conn, err := p.connectAsRole(ctx, name, nil) // a script may change the settings of its connection
+		conn, err := p.connectAsProgramRole(ctx, name, nil) // a script may change the settings of its connection
 		if err != nil {
 			return err
 		}
@@ -222,13 +222,13 @@ func (p *postgresDriver) dropDatabase(ctx context.Context, name string) error {
 	return p.execAsAdmin(ctx, "drop database if exists "+name+" with (force)")
 }
 
-func (p *postgresDriver) openDatabase(ctx context.Context, s *session) (perRunDatabase, error) {
+func (p *postgresDriver) openDatabase(ctx context.Context, s *runSession) (perRunDatabase, error) {
 	d := &postgresDatabase{server: p, session: s, name: newRandomName(), usesClock: p.usesClock}
 	if err := p.execAsAdmin(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
 		return nil, err
 	}
 	var err error
-	if d.control, err = p.connectAsRole(ctx, d.name, nil); err != nil {
+	if d.control, err = p.connectAsProgramRole(ctx, d.name, nil); err != nil {
 		return nil, errors.Join(err, p.dropDatabase(ctx, d.name))
 	}
 	return d, nil
@@ -243,7 +243,7 @@ func (p *postgresDriver) close() {
 // postgresDatabase is the database of one run.
 type postgresDatabase struct {
 	server    *postgresDriver
-	session   *session
+	session   *runSession
 	name      string
 	control   *pgconn.PgConn // sets the clock and checks for blocked statements
 	idle      []*postgresBackend

@@ -31,7 +31,7 @@ func (d *postgresDatabase) acquireBackend(ctx context.Context, parameters map[st
 		d.idle = slices.Delete(d.idle, i, i+1)
 		return b, nil
 	}
-	conn, err := d.server.connectAsRole(ctx, d.name, parameters)
+	conn, err := d.server.connectAsProgramRole(ctx, d.name, parameters)
 	if err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ select format('REVOKE ALTER SYSTEM ON PARAMETER %s FROM PUBLIC;', parname) from 
 // verifyIsolation returns ErrUnsafe if the role for simulated programs could change anything outside the template
 // database. It must be called while that database is still empty.
 func (p *postgresDriver) verifyIsolation(ctx context.Context) error {
-	conn, err := p.connectAsRole(ctx, p.role.User, nil)
+	conn, err := p.connectAsProgramRole(ctx, p.role.User, nil)
 	if err != nil {
 		return err
 	}
@@ -76,6 +76,6 @@ func (p *postgresDriver) verifyIsolation(ctx context.Context) error {
 	if len(result.Rows) > most {
 		remedies = append(remedies, fmt.Sprintf("and %d more", len(result.Rows)-most))
 	}
-	return fmt.Errorf("%w: a new role can act outside its own database. If nothing needs these privileges, remove them:\n  %s",
+	return fmt.Errorf("%w: every new PostgreSQL role has privileges outside its own database. If nothing needs these privileges, remove them:\n  %s",
 		ErrUnsafe, strings.Join(remedies, "\n  "))
 }

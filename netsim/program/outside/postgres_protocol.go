@@ -36,8 +36,8 @@ type pendingMessage struct {
 
 const internalSync = 0
 
-// deadlockTimeout is how long a statement waits before the server checks for a deadlock. The simulation resumes only
-// after that check, so the statement that completes a cycle is the one that fails.
+// deadlockTimeout is how long a statement waits for a lock before the server checks for a deadlock. The simulation
+// resumes only after that check, so the statement that fails is always the one that caused the deadlock.
 const deadlockTimeout = 5 * time.Millisecond
 
 var be = binary.BigEndian
@@ -206,8 +206,8 @@ func clearTableOIDs(body []byte) {
 	}
 }
 
-// isBlocked reports whether the statement is waiting for a lock. A wait that the server will end as a deadlock does
-// not count.
+// isBlocked reports whether the connection's current statement is waiting for a lock. It returns false if the statement
+// is in a deadlock that the server is about to resolve.
 func (c *postgresProxy) isBlocked(ctx context.Context) (bool, error) {
 	answer, err := c.database.queryValue(ctx, `with recursive holders(pid) as (
 		select unnest(pg_blocking_pids(%d)) union select unnest(pg_blocking_pids(pid)) from holders)

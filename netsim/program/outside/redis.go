@@ -122,7 +122,7 @@ func rejectSQLScripts(scripts []string) error {
 	return nil
 }
 
-func (r *localRedisDriver) openDatabase(ctx context.Context, s *session) (perRunDatabase, error) {
+func (r *localRedisDriver) openDatabase(ctx context.Context, s *runSession) (perRunDatabase, error) {
 	p, err := r.acquireEndpoint(ctx)
 	if err != nil {
 		return nil, err
@@ -154,7 +154,7 @@ func (r *localRedisDriver) close() {
 
 // redisDatabase holds the Redis state of one simulated run.
 type redisDatabase struct {
-	session  *session
+	session  *runSession
 	endpoint redisEndpoint
 	control  net.Conn      // the administrator's connection; it runs nothing that comes from the program
 	account  *redisAccount // nil on a server that this package started

@@ -101,8 +101,9 @@ func (r *sharedRedisDriver) loadSchema(_ context.Context, scripts []string) erro
 
 func (r *sharedRedisDriver) close() {}
 
-// recordACLEffects notes, for Server.Restrictions, whether a program's command was a script or was denied by the ACL.
-func (r *sharedRedisDriver) recordACLEffects(words []string, reply []byte) {
+// recordScriptUseAndACLDenials notes, for Server.Restrictions, whether a program's command was a script or was denied
+// by the ACL.
+func (r *sharedRedisDriver) recordScriptUseAndACLDenials(words []string, reply []byte) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	name := words[0]
@@ -120,7 +121,7 @@ func (r *sharedRedisDriver) recordACLEffects(words []string, reply []byte) {
 	}
 }
 
-func (r *sharedRedisDriver) openDatabase(ctx context.Context, s *session) (perRunDatabase, error) {
+func (r *sharedRedisDriver) openDatabase(ctx context.Context, s *runSession) (perRunDatabase, error) {
 	control, err := r.admin.dial(ctx)
 	if err != nil {
 		return nil, err
@@ -170,7 +171,7 @@ func (a *redisAccount) verifyIsolation(ctx context.Context) error {
 	defer c.Close()
 	for _, words := range [][]string{{"EXISTS", newRandomName()}, {"DBSIZE"}} {
 		if _, err := runRedisCommand(c, words...); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
-			return fmt.Errorf("%w: the server does not enforce the ACL of a new user for %s; use Redis or Valkey without a proxy", ErrUnsafe, words[0])
+			return fmt.Errorf("%w: the Redis server did not deny the command %s to a user whose ACL forbids it; use Redis or Valkey without a proxy", ErrUnsafe, words[0])
 		}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 // redisClock maps simulated time to real time, in which the Redis server stores the expiry deadlines of keys. Each
 // stored deadline is the simulated deadline plus the offset between the two clocks. When the clocks drift apart,
-// shiftExpiryDeadlines updates the offset and all deadlines.
+// updateKeyExpiryTimes updates the offset and all deadlines.
 type redisClock struct {
 	simulated int64     // at the last change of the offset, in nanoseconds; 0 before the first command
 	real      time.Time // at the same moment
@@ -41,14 +41,14 @@ for _, key in ipairs(redis.call('KEYS', ARGV[1])) do
 	end
 end`
 
-// shiftExpiryDeadlines makes keys expire by the simulated clock. Once either clock has advanced by 100 ms, it moves all
+// updateKeyExpiryTimes makes keys expire by the simulated clock. Once either clock has advanced by 100 ms, it moves all
 // expiry deadlines of the run by the drift between real and simulated time.
-func (d *redisDatabase) shiftExpiryDeadlines() (err error) {
+func (d *redisDatabase) updateKeyExpiryTimes() (err error) {
 	const step = 100 * time.Millisecond
 	before, now := d.clock, redisClock{d.session.wall, time.Now()}
 	if before.simulated > 0 {
 		due := now.simulated-before.simulated >= int64(step) || now.real.Sub(before.real) >= step
-		if !due || slices.ContainsFunc(d.session.links, preventsExpiryShift) {
+		if !due || slices.ContainsFunc(d.session.links, blocksKeyExpiryUpdate) {
 			return nil
 		}
 		_, err = runRedisCommand(d.control, "EVAL", shiftDeadlinesScript, "0", d.keyPrefix()+"*", fmt.Sprint(now.offset()-before.offset()))
@@ -57,9 +57,9 @@ func (d *redisDatabase) shiftExpiryDeadlines() (err error) {
 	return err
 }
 
-// preventsExpiryShift reports whether the state of a connection forbids moving the expiry deadlines now. WATCH would
+// blocksKeyExpiryUpdate reports whether the state of a connection forbids moving the expiry deadlines now. WATCH would
 // treat the move as a write, and a command that is queued or in flight was translated with the current clock offset.
-func preventsExpiryShift(l *link) bool {
+func blocksKeyExpiryUpdate(l *link) bool {
 	c := l.wireProtocol.(*redisProxy)
 	return l.conn != nil && (c.watches || c.inMulti || c.hasPending() && !l.blocked)
 }

@@ -87,14 +87,14 @@ func (k redisKeySpec) keyIndexes(words []string) (indexes []int) {
 	return indexes
 }
 
-// addKeyPrefix returns the command with the account's prefix added to its keys and channels. If it overlooks a key, the
-// server's ACL rejects the command. Isolation depends on this function in one case only: it rejects RESET, which
-// ignores the ACL and would switch to the default user.
+// addKeyPrefix returns the Redis command with the account's prefix added to its keys and channels. If it misses a key,
+// the server's ACL rejects the command, so other data stays safe. The exception is RESET, which ignores the ACL and
+// would switch to the default user: this function must reject it.
 func (a *redisAccount) addKeyPrefix(words []string, admin net.Conn) []string {
 	name, prefix := strings.ToLower(words[0]), a.keyPrefix()
 	info, known := a.server.commands[name]
 	if !known || info.ignoresACL && name != "hello" && name != "quit" { // rewriteRequest has removed the credentials from HELLO
-		return unknownRedisCommand(words[0])
+		return commandRejectedAsUnknown(words[0])
 	}
 	if len(words) > 1 {
 		if subcommand, ok := a.server.commands[name+"|"+strings.ToLower(words[1])]; ok {

@@ -53,7 +53,7 @@ var (
 )
 
 func (c *redisProxy) forwardToServer(context.Context) error {
-	err := c.database.shiftExpiryDeadlines()
+	err := c.database.updateKeyExpiryTimes()
 	var out []byte
 	l := c.link
 	for length := respValueLength(l.fromClient); length > 0; length = respValueLength(l.fromClient) {
@@ -84,7 +84,7 @@ func (c *redisProxy) rewriteRequest(words []string) []byte {
 	case name == "HELLO":
 		words = words[:min(2, len(words))]
 	case name == "CLIENT" && (at("KILL") == 1 || at("PAUSE") == 1 || at("REPLY") == 1): // replies would never arrive
-		words = unknownRedisCommand(name)
+		words = commandRejectedAsUnknown(name)
 	case name == "MULTI":
 		c.inMulti = true
 	case name == "WATCH" || name == "UNWATCH":
@@ -97,7 +97,7 @@ func (c *redisProxy) rewriteRequest(words []string) []byte {
 		simulateTimeout(at("BLOCK")+1, time.Millisecond)
 	}
 	d := c.database
-	words = d.scripts.inlineScripts(words)
+	words = d.scripts.inlineCachedScripts(words)
 	if d.account != nil {
 		words = d.account.addKeyPrefix(words, d.control)
 	}
@@ -110,8 +110,8 @@ func (c *redisProxy) rewriteRequest(words []string) []byte {
 	return out
 }
 
-// unknownRedisCommand returns a command that the server rejects as unknown.
-func unknownRedisCommand(name string) []string { return []string{"NOT-IN-A-SIMULATION", name} }
+// commandRejectedAsUnknown returns a command that the server rejects as unknown.
+func commandRejectedAsUnknown(name string) []string { return []string{"NOT-IN-A-SIMULATION", name} }
 
 func (c *redisProxy) hasPending() bool { return len(c.pending) > 0 }
 
@@ -137,7 +137,7 @@ func (c *redisProxy) forwardToClient() {
 				value = clientID.ReplaceAll(value, fmt.Appendf(nil, "\r\nid\r\n:%d", l.number))
 			}
 			if account := c.database.account; account != nil {
-				account.server.recordACLEffects(c.pending[0].words, value)
+				account.server.recordScriptUseAndACLDenials(c.pending[0].words, value)
 			}
 			c.traceCommand(c.pending[0].words, value)
 			c.pending = c.pending[1:]

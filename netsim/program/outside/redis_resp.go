@@ -20,7 +20,8 @@ func encodeRedisCommand(words []string) []byte {
 	return out
 }
 
-// respValueLength returns the length of the first value in data, or 0 if it is incomplete.
+// respValueLength returns the length in bytes of the first Redis protocol (RESP) value in data, or 0 if that value is
+// incomplete.
 func respValueLength(data []byte) int {
 	line, _, complete := bytes.Cut(data, []byte("\r\n"))
 	if !complete {
@@ -51,7 +52,8 @@ func respValueLength(data []byte) int {
 	return length
 }
 
-// parseCommandWords returns the strings of a complete array or of an inline command.
+// parseCommandWords returns the name and the arguments of a Redis command. value is a complete RESP array or an inline
+// command.
 func parseCommandWords(value []byte) (words []string) {
 	if value[0] != '*' && value[0] != '>' {
 		return strings.Fields(string(value))

@@ -36,9 +36,9 @@ func (s luaScriptCache) add(script string) (hash string) {
 	return hash
 }
 
-// inlineScripts rewrites a command that would use the server's script cache, such as EVALSHA, into one that carries the
-// script's source or produces the expected reply.
-func (s luaScriptCache) inlineScripts(words []string) []string {
+// inlineCachedScripts rewrites a command that would use the server's script cache, such as EVALSHA, into one that
+// carries the script's source or produces the expected reply.
+func (s luaScriptCache) inlineCachedScripts(words []string) []string {
 	if len(words) < 2 {
 		return words
 	}

@@ -159,7 +159,7 @@ func TestRedisWithoutACLs(t *testing.T) {
 
 // onBothRedis runs a test with a client of a started server, and with one of the user's server.
 func onBothRedis(t *testing.T, test func(t *testing.T, c *testClient)) {
-	t.Run("started", func(t *testing.T) { test(t, connected(Redis, must(started(t, Redis).Open(1)))) })
+	t.Run("started", func(t *testing.T) { test(t, connected(Redis, must(started(t, Redis).OpenSession(1)))) })
 	t.Run("connected", func(t *testing.T) {
 		u, _ := usersRedis(t)
 		u.unchanged(t, "run", func(t *testing.T) {
@@ -256,7 +256,7 @@ func TestRedisAbsoluteTimes(t *testing.T) {
 func TestStartedRedis(t *testing.T) {
 	server := started(t, Redis)
 	for range 2 {
-		s := must(server.Open(1))
+		s := must(server.OpenSession(1))
 		c := connected(Redis, s)
 		wantIn(t, c.call("FUNCTION|LOAD|#!lua name=shop\nredis.register_function('total', function() return 42 end)"), "shop")
 		wantIn(t, c.call("EVAL|#!lua flags=no-writes\nreturn redis.call('TIME')[1]|0"), fmt.Sprint(netsim.DefaultEpoch/1e9))

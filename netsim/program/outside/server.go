@@ -36,8 +36,8 @@ func (k Kind) Port() int { return map[Kind]int{Postgres: 5432, MySQL: 3306, Redi
 type Server struct {
 	// Version is the product name and version, such as "PostgreSQL 15.18".
 	Version string
-	// Shared is set if concurrent runs on this server would delay each other. The caller should then perform one run at
-	// a time.
+	// Shared is set if concurrent simulated runs on this server would slow each other down. The caller should then
+	// execute one run at a time.
 	Shared bool
 
 	driver   serverDriver
@@ -45,15 +45,15 @@ type Server struct {
 	sessions sync.Map // the keys are the sessions that are still open
 }
 
-// ErrUnsafe means that a simulated run could not be isolated from the existing data on a server. Connect, Load and Open
-// wrap it in an error that names the cause and the remedy.
+// ErrUnsafe means that a simulated run could not be isolated from the existing data on a server. Connect, Load and
+// OpenSession wrap it in an error that names the cause and the remedy.
 var ErrUnsafe = errors.New("a simulated run could change existing data on this server")
 
 // serverDriver creates a separate database for each simulated run. Each kind of server has its own implementation.
 type serverDriver interface {
 	// loadSchema makes each new database start with the tables that the scripts create.
 	loadSchema(ctx context.Context, scripts []string) error
-	openDatabase(ctx context.Context, s *session) (perRunDatabase, error)
+	openDatabase(ctx context.Context, s *runSession) (perRunDatabase, error)
 	close()
 }
 
@@ -122,14 +122,14 @@ func (e *ScriptError) Error() string { return e.Err.Error() }
 
 // Boot boots a simulated machine that represents the server, as in lab.Nodes("db", 1, server.Boot).
 func (s *Server) Boot(boot netsim.Boot[program.Message]) *program.Gateway {
-	return program.NewGateway(boot, s.Open)
+	return program.NewGateway(boot, s.OpenSession)
 }
 
-// Open creates the database for a run. random seeds the server's random numbers.
-func (s *Server) Open(random uint64) (program.Session, error) {
+// OpenSession creates the database for a run. random seeds the server's random numbers.
+func (s *Server) OpenSession(random uint64) (program.ServerSession, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
-	opened := &session{server: s, random: random, wall: netsim.DefaultEpoch}
+	opened := &runSession{server: s, random: random, wall: netsim.DefaultEpoch}
 	var err error
 	if opened.database, err = s.driver.openDatabase(ctx, opened); err != nil {
 		return nil, fmt.Errorf("cannot create a database for a simulated run on %s: %w", s.Version, err)
@@ -161,7 +161,7 @@ func (s *Server) Restrictions() Restrictions {
 // the server if Start started it. No run may be in progress.
 func (s *Server) Close() {
 	for open := range s.sessions.Range {
-		open.(*session).Close()
+		open.(*runSession).Close()
 	}
 	s.driver.close()
 	if s.stop != nil {

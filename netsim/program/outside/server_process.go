@@ -66,8 +66,8 @@ func (h *serverProcess) command(ctx context.Context, path string, arguments ...s
 	return cmd
 }
 
-// runInitializer runs a program that initializes the server's files.
-func (h *serverProcess) runInitializer(ctx context.Context, path string, arguments ...string) error {
+// runSetupCommand runs a program that initializes the server's files.
+func (h *serverProcess) runSetupCommand(ctx context.Context, path string, arguments ...string) error {
 	if out, err := h.command(ctx, path, arguments...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", filepath.Base(path), err, lastLines(out))
 	}

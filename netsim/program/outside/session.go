@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// session is one run's database on a real server, and the connections to it. It implements program.Session.
-type session struct {
+// runSession is one run's database on a real server, and the connections to it. It implements program.ServerSession.
+type runSession struct {
 	server   *Server
 	database perRunDatabase
 	links    []*link
@@ -51,30 +51,30 @@ type wireProtocol interface {
 	disconnect()
 }
 
-// link is one proxied connection between a simulated client and the real server. It implements program.Link.
+// link is one proxied connection between a simulated client and the real server. It implements program.ServerLink.
 type link struct {
 	wireProtocol
-	session      *session
+	session      *runSession
 	number       int      // within the session, starting at 1
 	conn         net.Conn // nil before the client has logged in, and after the link has ended
 	fromClient   []byte   // not yet forwarded
 	fromServer   []byte   // not yet parsed
-	reply        program.Reply
+	reply        program.ServerOutput
 	blocked      bool // the last result of isBlocked
 	clientClosed bool // the client has called Close
 }
 
-// Tables returns the number of tables in the database of s. It returns 0 for Redis, and for a session that is not
+// CountTables returns the number of tables in the database of s. It returns 0 for Redis, and for a session that is not
 // from this package.
-func Tables(ctx context.Context, s program.Session) (int, error) {
-	own, ok := s.(*session)
+func CountTables(ctx context.Context, s program.ServerSession) (int, error) {
+	own, ok := s.(*runSession)
 	if !ok {
 		return 0, nil
 	}
 	return own.database.countTables(ctx)
 }
 
-func (s *session) Dial() (program.Link, error) {
+func (s *runSession) Dial() (program.ServerLink, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	s.dialed++
@@ -87,9 +87,9 @@ func (s *session) Dial() (program.Link, error) {
 	return l, nil
 }
 
-func (s *session) Pass(wall int64) { s.wall = wall }
+func (s *runSession) Pass(wall int64) { s.wall = wall }
 
-func (s *session) Settle() (waits bool, err error) {
+func (s *runSession) Settle() (waits bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	if err := s.readAllResponses(ctx); err != nil {
@@ -112,7 +112,7 @@ func (s *session) Settle() (waits bool, err error) {
 
 // readAllResponses reads from the server until every connection has received its responses or is blocked, for example
 // on a lock. A response on one connection may unblock another.
-func (s *session) readAllResponses(ctx context.Context) error {
+func (s *runSession) readAllResponses(ctx context.Context) error {
 	for again := true; again; {
 		again = false
 		for _, waited := range []bool{false, true} {
@@ -135,7 +135,7 @@ func (s *session) readAllResponses(ctx context.Context) error {
 	return nil
 }
 
-func (s *session) Close() {
+func (s *runSession) Close() {
 	if _, open := s.server.sessions.LoadAndDelete(s); !open {
 		return
 	}
@@ -164,9 +164,9 @@ func (l *link) Send(data []byte) error {
 	return l.forwardToServer(ctx)
 }
 
-func (l *link) Take() program.Reply {
+func (l *link) Take() program.ServerOutput {
 	r := l.reply
-	l.reply = program.Reply{Ended: r.Ended}
+	l.reply = program.ServerOutput{Ended: r.Ended}
 	return r
 }
 

@@ -55,11 +55,11 @@ func Files(t testing.TB, paths ...string) map[string]string {
 }
 
 // Folder reads a directory for use as Program.Tree. files adds or replaces files, by their paths within it.
-func Folder(t testing.TB, path string, files map[string]string) *program.Tree {
+func Folder(t testing.TB, path string, files map[string]string) *program.FileTree {
 	t.Helper()
 	tree, err := program.ReadTree(path, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return tree.With(files)
+	return tree.WithFiles(files)
 }

@@ -11,16 +11,16 @@ type callFrame struct {
 	pc    uint64 // PC
 }
 
-// popFrames pops all frames at the given depth or deeper. There can be several, because a call that ends in a panic
-// reports no exit.
-func (t *thread) popFrames(depth uint32) {
+// popFrames pops all call frames at the given depth or deeper. There can be several, because the program does not
+// report the exit from a function that ends in a panic.
+func (t *goroutineState) popFrames(depth uint32) {
 	for len(t.frames) > 0 && t.frames[len(t.frames)-1].depth >= depth {
 		t.frames = t.frames[:len(t.frames)-1]
 	}
 }
 
 // currentStackID returns the ID of the goroutine's current stack.
-func (t *thread) currentStackID(s *stackTable) uint32 {
+func (t *goroutineState) currentStackID(s *stackTable) uint32 {
 	i := len(t.frames)
 	for i > 0 && t.frames[i-1].stack == 0 {
 		i--
@@ -36,8 +36,8 @@ func (t *thread) currentStackID(s *stackTable) uint32 {
 	return stack
 }
 
-// stackTable interns call stacks. Each is a PC and a parent stack, so common prefixes are shared. The zero value is
-// empty.
+// stackTable stores each distinct call stack once, under an ID. A stack is stored as a program counter and the ID of
+// the caller's stack, so stacks share their common outer frames. The zero value is an empty table.
 type stackTable struct {
 	all   []stackNode
 	table []uint32 // hash table of indexes into all; zero means empty

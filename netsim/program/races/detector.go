@@ -36,8 +36,8 @@ const (
 	lengthBits, kindBits = 27, 5
 )
 
-// Append encodes one event as the runtime of a program built with -race does, and appends it to events.
-func Append(events []byte, kind int, at, length uint32, pc uint64) []byte {
+// AppendEvent encodes one event as the runtime of a program built with -race does, and appends it to events.
+func AppendEvent(events []byte, kind int, at, length uint32, pc uint64) []byte {
 	first := uint64(at) | uint64(length)<<32 | uint64(kind)<<(64-kindBits)
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(events, first), pc)
 }
@@ -46,18 +46,19 @@ func Append(events []byte, kind int, at, length uint32, pc uint64) []byte {
 type Detector struct {
 	memory   shadowMemory
 	stacks   stackTable
-	threads  map[uint32]*thread // live goroutines, by context
-	slots    []vectorClockSlot  // indexed like the vector clocks
-	ended    []uint16           // slots of ended goroutines, oldest first
-	current  *thread            // the running goroutine; nil if it is not tracked
-	disabled bool               // there were too many simultaneous goroutines
+	threads  map[uint32]*goroutineState // live goroutines, by context
+	slots    []vectorClockSlot          // indexed like the vector clocks
+	ended    []uint16                   // slots of ended goroutines, oldest first
+	current  *goroutineState            // the running goroutine; nil if it is not tracked
+	disabled bool                       // there were too many simultaneous goroutines
 
 	reported map[[2]uint64]bool // the pairs of PCs and the memory words for which a race was reported
 	found    []Report
 }
 
-// Take processes a batch of encoded memory access and synchronization events. Next returns the races that it finds.
-func (d *Detector) Take(events []byte) {
+// ProcessEvents processes a batch of encoded memory access and synchronization events. NextRace returns the races that
+// it finds.
+func (d *Detector) ProcessEvents(events []byte) {
 	for ; len(events) >= EventSize && !d.disabled; events = events[EventSize:] {
 		first, pc := binary.LittleEndian.Uint64(events), binary.LittleEndian.Uint64(events[8:])
 		at, length := uint32(first), uint32(first>>32)&(1<<lengthBits-1)
@@ -67,9 +68,9 @@ func (d *Detector) Take(events []byte) {
 				d.current.goroutineID = max(d.current.goroutineID, pc)
 			}
 		case Forget:
-			d.memory.forgetRange(at, length)
+			d.memory.forgetMemoryRange(at, length)
 		case Ignore:
-			d.memory.ignoreRange(at, length)
+			d.memory.ignoreMemoryRange(at, length)
 		case Start:
 			d.startGoroutine(at, pc)
 		default:
@@ -81,7 +82,7 @@ func (d *Detector) Take(events []byte) {
 }
 
 // handleEvent processes an event of the goroutine t.
-func (t *thread) handleEvent(d *Detector, kind int, at, length uint32, pc uint64) {
+func (t *goroutineState) handleEvent(d *Detector, kind int, at, length uint32, pc uint64) {
 	switch kind {
 	case Enter:
 		t.popFrames(at)
@@ -108,7 +109,7 @@ func (t *thread) handleEvent(d *Detector, kind int, at, length uint32, pc uint64
 	case Release:
 		t.release(d.memory.syncStateAt(at, true))
 	case Merge:
-		t.releaseMerge(d.memory.syncStateAt(at, true))
+		t.releaseAndMergeClock(d.memory.syncStateAt(at, true))
 	case Exchange:
 		t.releaseAndAcquire(d.memory.syncStateAt(at, true))
 	case End:
@@ -119,7 +120,7 @@ func (t *thread) handleEvent(d *Detector, kind int, at, length uint32, pc uint64
 }
 
 // recordAccess records a memory access and reports any race with an earlier one.
-func (d *Detector) recordAccess(t *thread, at, length uint32, kind uint8, pc uint64) {
+func (d *Detector) recordAccess(t *goroutineState, at, length uint32, kind uint8, pc uint64) {
 	a := wordAccess{slot: t.slot, epoch: t.clock[t.slot], kind: kind}
 	t.lastAccessEpoch = a.epoch
 	for length > 0 {

@@ -23,14 +23,14 @@ var verbs = map[string]int{
 
 func (s *script) play(text string) {
 	if s.events == nil {
-		s.events = Append(s.events, Start, 'a', 0, 0)
+		s.events = AppendEvent(s.events, Start, 'a', 0, 0)
 	}
 	for step := range strings.SplitSeq(text, ", ") {
 		words := append(strings.Fields(step), "")
 		s.steps++
-		s.events = Append(s.events, Run, uint32(words[0][0]), 0, uint64(words[0][0]))
+		s.events = AppendEvent(s.events, Run, uint32(words[0][0]), 0, uint64(words[0][0]))
 		if words[1] == "starts" {
-			s.events = Append(s.events, Start, uint32(words[2][0]), 0, s.steps)
+			s.events = AppendEvent(s.events, Start, uint32(words[2][0]), 0, s.steps)
 			continue
 		}
 		name, length, at, part := words[2], uint32(1), uint32(0), uint32(0)
@@ -45,15 +45,15 @@ func (s *script) play(text string) {
 		for _, c := range name {
 			at = at*32 + uint32(c-'a'+1)*8
 		}
-		s.events = Append(s.events, verbs[words[1]], at+part, length, s.steps)
+		s.events = AppendEvent(s.events, verbs[words[1]], at+part, length, s.steps)
 	}
-	s.detector.Take(s.events)
+	s.detector.ProcessEvents(s.events)
 	s.events = s.events[:0]
 }
 
 // races returns the step numbers of each race, the later access first.
 func (s *script) races() (all []string) {
-	for r, found := s.detector.Next(); found; r, found = s.detector.Next() {
+	for r, found := s.detector.NextRace(); found; r, found = s.detector.NextRace() {
 		all = append(all, fmt.Sprint(r.Now.Stack[0], r.Before.Stack[0]))
 	}
 	return all
@@ -111,7 +111,7 @@ func TestRaces(t *testing.T) {
 func TestReportSaysWho(t *testing.T) {
 	var s script
 	s.play("a calls y, a starts b, a calls z, a writes x, a returns z, b calls y, b calls z, b reads x")
-	r, found := s.detector.Next()
+	r, found := s.detector.NextRace()
 	if !found || r.Now.Writes || !r.Before.Writes || r.Now.Goroutine != 'b' || r.Before.Goroutine != 'a' || r.Now.Over {
 		t.Fatalf("%+v", r)
 	}
@@ -154,7 +154,7 @@ func TestReadersAreBounded(t *testing.T) {
 	if len(m.overflow) != maxPerWord {
 		t.Errorf("%d are kept", len(m.overflow))
 	}
-	if m.forgetRange(0, 8); m.accessListAt(0).epoch != 0 || m.free == 0 {
+	if m.forgetMemoryRange(0, 8); m.accessListAt(0).epoch != 0 || m.free == 0 {
 		t.Error("they are not forgotten")
 	}
 }

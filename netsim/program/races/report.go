@@ -15,9 +15,9 @@ type Access struct {
 	Created        []uint64 // stack of the goroutine's creation
 }
 
-// Words encodes the report in at most maxWords 64-bit words, for the simulated process to print. See
+// EncodeAsWords encodes the report in at most maxWords 64-bit words, for the simulated process to print. See
 // std/race-report.go.txt in package compile.
-func (r *Report) Words(maxWords int) []uint64 {
+func (r *Report) EncodeAsWords(maxWords int) []uint64 {
 	words, most := []uint64{uint64(r.Address)}, (maxWords-11)/4
 	for _, a := range []Access{r.Now, r.Before} {
 		words = append(words, boolToUint(a.Writes)|boolToUint(a.Atomic)<<1, a.Goroutine, boolToUint(a.Over))
@@ -36,8 +36,8 @@ func boolToUint(is bool) uint64 {
 	return 0
 }
 
-// Next returns the next race that has not been returned yet.
-func (d *Detector) Next() (r Report, found bool) {
+// NextRace returns the next race that has not been returned yet.
+func (d *Detector) NextRace() (r Report, found bool) {
 	if len(d.found) == 0 {
 		return r, false
 	}

@@ -78,7 +78,8 @@ func (m *shadowMemory) pageAt(at uint32) *shadowPage {
 	return m.last
 }
 
-// accessListAt returns the head of the access list for an address, or nil if the address is ignored.
+// accessListAt returns the head of the list of recorded accesses to the memory address at, or nil if race detection is
+// disabled for that address.
 func (m *shadowMemory) accessListAt(at uint32) *wordAccess {
 	p := m.pageAt(at)
 	if p.history == nil {
@@ -126,7 +127,7 @@ func (m *shadowMemory) addAccess(word, a *wordAccess, known vectorClock) (race *
 		last = c.next
 	}
 	if free == nil && count < maxPerWord {
-		if at := m.allocOverflowEntry(); at != 0 {
+		if at := m.allocExtraAccessEntry(); at != 0 {
 			if free = &m.overflow[at]; last == 0 {
 				word.next = at
 			} else {
@@ -146,9 +147,9 @@ func (m *shadowMemory) addAccess(word, a *wordAccess, known vectorClock) (race *
 	return race
 }
 
-// allocOverflowEntry allocates room in m.overflow for one more recorded access, and returns its index. It returns zero
-// if maxOverflowEntries is reached.
-func (m *shadowMemory) allocOverflowEntry() uint32 {
+// allocExtraAccessEntry allocates room in m.overflow for one more recorded access, and returns its index. It returns
+// zero if maxOverflowEntries is reached.
+func (m *shadowMemory) allocExtraAccessEntry() uint32 {
 	if at := m.free; at != 0 {
 		m.free = m.overflow[at].next
 		m.overflow[at] = wordAccess{}
@@ -176,8 +177,8 @@ func (m *shadowMemory) clearHistory(words []wordAccess) {
 	clear(words)
 }
 
-// forgetRange drops all state of a range of memory that is being reallocated.
-func (m *shadowMemory) forgetRange(at, length uint32) {
+// forgetMemoryRange drops all state of a range of memory that is being reallocated.
+func (m *shadowMemory) forgetMemoryRange(at, length uint32) {
 	for end := uint64(at) + uint64(length); uint64(at) < end; {
 		p, next := m.pageAt(at), min(uint64(at/pageSize+1)*pageSize, end)
 		if p.ignored = false; p.history != nil {
@@ -188,7 +189,7 @@ func (m *shadowMemory) forgetRange(at, length uint32) {
 	}
 }
 
-// forgetSyncStates drops the synchronization state in a range of the page.
+// forgetSyncStates discards the vector clocks of the synchronization objects, such as mutexes, in a range of the page.
 func (p *shadowPage) forgetSyncStates(first, last uint16) {
 	if int(last-first) < len(p.syncs) {
 		for i := first; i <= last; i++ {
@@ -199,10 +200,10 @@ func (p *shadowPage) forgetSyncStates(first, last uint16) {
 	maps.DeleteFunc(p.syncs, func(i uint16, _ *syncState) bool { return i >= first && i <= last })
 }
 
-// ignoreRange stops race detection for a range of memory that holds a mapped file, because its content can change
+// ignoreMemoryRange stops race detection for a range of memory that holds a mapped file, because its content can change
 // without synchronization. The range must start on a page boundary.
-func (m *shadowMemory) ignoreRange(at, length uint32) {
-	m.forgetRange(at, length)
+func (m *shadowMemory) ignoreMemoryRange(at, length uint32) {
+	m.forgetMemoryRange(at, length)
 	for end := uint64(at) + uint64(length); uint64(at) < end; at += pageSize {
 		m.pageAt(at).ignored = true
 	}

@@ -31,8 +31,8 @@ type syncState struct {
 	epoch uint32 // zero if several releases contributed
 }
 
-// thread is a goroutine, or another execution context of the runtime.
-type thread struct {
+// goroutineState is the race detector's state for a goroutine, or for another execution context of the Go runtime.
+type goroutineState struct {
 	context         uint32
 	slot            uint16
 	startEpoch      uint32      // its epoch when it started
@@ -46,39 +46,39 @@ type thread struct {
 
 // vectorClockSlot lists the goroutines that have owned one index of the vector clocks, oldest first. The index belongs
 // to one goroutine at a time.
-type vectorClockSlot struct{ owners []*thread }
+type vectorClockSlot struct{ owners []*goroutineState }
 
-// maxEndedSlots limits the number of vector clock slots that exited goroutines leave unused. At the limit, a new
-// goroutine reuses such a slot even if it did not start after that exit. The two goroutines are then treated as
-// ordered, so races between them are missed.
+// maxEndedSlots limits the number of vector clock indexes (slots) that belong to exited goroutines and have not been
+// reused. At the limit, a new goroutine reuses such a slot even if its start is not ordered after the exit of the
+// previous owner. The two goroutines are then treated as ordered, so races between them are missed.
 const maxEndedSlots = 256
 
 // maxGoroutines is the maximum number of simultaneous goroutines.
 const maxGoroutines = 1 << 16
 
-func (t *thread) isOrderedAfter(slot uint16, epoch uint32) bool {
+func (t *goroutineState) isOrderedAfter(slot uint16, epoch uint32) bool {
 	return t.clock.epochOf(slot) >= epoch
 }
 
-func (t *thread) acquire(s *syncState) {
+func (t *goroutineState) acquire(s *syncState) {
 	if s != nil && (s.epoch == 0 || !t.isOrderedAfter(s.slot, s.epoch)) {
 		t.clock.join(s.clock)
 	}
 }
 
-func (t *thread) release(s *syncState) {
+func (t *goroutineState) release(s *syncState) {
 	s.clock = append(s.clock[:0], t.clock...)
-	t.finishRelease(s)
+	t.finishReleaseOperation(s)
 }
 
-// finishRelease completes a release operation, after the goroutine t has copied its vector clock to the synchronization
-// object s. It records that this release alone set the clock of s, and advances the logical time of t.
-func (t *thread) finishRelease(s *syncState) {
+// finishReleaseOperation completes a release operation, after the goroutine t has copied its vector clock to the
+// synchronization object s. It records that this release alone set the clock of s, and advances the logical time of t.
+func (t *goroutineState) finishReleaseOperation(s *syncState) {
 	s.slot, s.epoch = t.slot, t.clock[t.slot]
 	t.clock[t.slot]++
 }
 
-func (t *thread) releaseMerge(s *syncState) {
+func (t *goroutineState) releaseAndMergeClock(s *syncState) {
 	if len(s.clock) == 0 || s.epoch != 0 && t.isOrderedAfter(s.slot, s.epoch) {
 		t.release(s)
 		return
@@ -88,16 +88,16 @@ func (t *thread) releaseMerge(s *syncState) {
 	t.clock[t.slot]++
 }
 
-func (t *thread) releaseAndAcquire(s *syncState) {
+func (t *goroutineState) releaseAndAcquire(s *syncState) {
 	before := *s
 	s.clock = append(vectorClock(nil), t.clock...)
-	t.finishRelease(s)
+	t.finishReleaseOperation(s)
 	t.acquire(&before)
 }
 
 // startGoroutine registers a new goroutine, which inherits the clock of the current one.
 func (d *Detector) startGoroutine(context uint32, pc uint64) {
-	t := &thread{context: context}
+	t := &goroutineState{context: context}
 	if d.current != nil {
 		t.clock = append(t.clock, d.current.clock...)
 		t.creationStack = d.stacks.intern(d.current.currentStackID(&d.stacks), pc)
@@ -107,14 +107,14 @@ func (d *Detector) startGoroutine(context uint32, pc uint64) {
 		return
 	}
 	if d.threads == nil {
-		d.threads = map[uint32]*thread{}
+		d.threads = map[uint32]*goroutineState{}
 	}
 	d.threads[context] = t
 }
 
 // assignClockSlot gives t an index in the vector clocks. It reuses the slot of a goroutine whose exit happened before
 // the start of t, or else adds a slot. If none is left, it disables the detector and returns false.
-func (d *Detector) assignClockSlot(t *thread) bool {
+func (d *Detector) assignClockSlot(t *goroutineState) bool {
 	found := -1
 	for i, s := range d.ended {
 		if last := d.slots[s].lastOwner(); last.lastAccessEpoch < last.clock[s] && t.isOrderedAfter(s, last.clock[s]-1) {
@@ -146,10 +146,10 @@ func (d *Detector) assignClockSlot(t *thread) bool {
 	return true
 }
 
-func (s *vectorClockSlot) lastOwner() *thread { return s.owners[len(s.owners)-1] }
+func (s *vectorClockSlot) lastOwner() *goroutineState { return s.owners[len(s.owners)-1] }
 
 // ownerAt returns the goroutine that owned this vector clock index at the given logical time.
-func (s *vectorClockSlot) ownerAt(time uint32) *thread {
+func (s *vectorClockSlot) ownerAt(time uint32) *goroutineState {
 	for i := len(s.owners) - 1; i > 0; i-- {
 		if s.owners[i].startEpoch <= time {
 			return s.owners[i]
@@ -158,7 +158,7 @@ func (s *vectorClockSlot) ownerAt(time uint32) *thread {
 	return s.owners[0]
 }
 
-func (d *Detector) endGoroutine(t *thread) {
+func (d *Detector) endGoroutine(t *goroutineState) {
 	t.ended, t.frames = true, nil
 	d.ended = append(d.ended, t.slot)
 	delete(d.threads, t.context)
@@ -166,7 +166,7 @@ func (d *Detector) endGoroutine(t *thread) {
 }
 
 // acquireAllClocks orders t after everything that any goroutine has done so far, as is needed for finalizers.
-func (d *Detector) acquireAllClocks(t *thread) {
+func (d *Detector) acquireAllClocks(t *goroutineState) {
 	for i := range d.slots {
 		if other := d.slots[i].lastOwner(); other != t {
 			t.clock.join(other.clock)

@@ -8,23 +8,23 @@ import "iter"
 // value is dropped so that only its bounds check remains. The memory is one page larger than the Go program sees, so
 // probing a valid address never fails.
 
-// Slack is the number of extra bytes at the end of a process's memory that the program does not see. They allow one
-// bounds check with a large offset to cover many accesses.
-const Slack = pageSize
+// MemoryPadding is the number of extra bytes at the end of a process's memory that the program does not see. They allow
+// one bounds check with a large offset to cover many accesses.
+const MemoryPadding = pageSize
 
 const probeLength = 3
 
-func boundsProbeCode(local, offset int64) []instruction {
+func boundsCheckCode(local, offset int64) []instruction {
 	return []instruction{{opGet, local}, {opLoad8, offset}, {opDrop, 0}}
 }
 
-// frameBoundsProbeCode returns one bounds check that covers the function's stack frame and arguments.
-// staticDataBoundsProbeCode returns one that covers all variables with a fixed address.
-func (t *segmentTranslator) frameBoundsProbeCode() []instruction {
-	return boundsProbeCode(t.frame, Slack-1)
+// frameBoundsCheckCode returns one bounds check that covers the function's stack frame and arguments.
+// staticDataBoundsCheckCode returns one that covers all variables with a fixed address.
+func (t *segmentTranslator) frameBoundsCheckCode() []instruction {
+	return boundsCheckCode(t.frame, MemoryPadding-1)
 }
-func (t *segmentTranslator) staticDataBoundsProbeCode() []instruction {
-	return boundsProbeCode(t.zero, int64(t.m.pages)*pageSize)
+func (t *segmentTranslator) staticDataBoundsCheckCode() []instruction {
+	return boundsCheckCode(t.zero, int64(t.m.pages)*pageSize)
 }
 
 // pushLow32Bits replaces the 64-bit local variable on top of the operand stack with its low 32 bits. It caches them in
@@ -53,26 +53,26 @@ func (t *segmentTranslator) invalidateLocal(local int64) {
 	}
 }
 
-// boundsCheckedBase splits an address on the operand stack, n values below the top, into a local variable and a
-// constant offset. It emits a bounds check for that variable unless one was already emitted. It returns false if the
+// splitAddressAndCheckBounds splits an address on the operand stack, n values below the top, into a local variable and
+// a constant offset. It emits a bounds check for that variable unless one was already emitted. It returns false if the
 // address cannot be split that way.
-func (t *segmentTranslator) boundsCheckedBase(n int) (local, offset int64, found bool) {
+func (t *segmentTranslator) splitAddressAndCheckBounds(n int) (local, offset int64, found bool) {
 	switch i := *t.operandProducer(n); {
 	case i.op == opFrame32 && i.a >= 0:
 		if !t.known.frame {
-			t.emit(t.frameBoundsProbeCode()...)
+			t.emit(t.frameBoundsCheckCode()...)
 		}
 		t.known.frame = true
 		return t.frame, i.a, true
 	case i.op == opConst32 && i.a >= 0:
 		if !t.known.zero {
-			t.emit(t.staticDataBoundsProbeCode()...)
+			t.emit(t.staticDataBoundsCheckCode()...)
 		}
 		t.known.zero = true
 		return t.zero, i.a, true
 	case i.op == opPointer:
 		if t.known.probed&(1<<i.a) == 0 {
-			t.emit(boundsProbeCode(t.low32Locals[i.a], Slack-1)...)
+			t.emit(boundsCheckCode(t.low32Locals[i.a], MemoryPadding-1)...)
 		}
 		t.known.probed |= 1 << i.a
 		return t.low32Locals[i.a], 0, true
@@ -87,7 +87,7 @@ func (t *segmentTranslator) translateLoadOrStore(i instruction) {
 		n = 1
 	}
 	if i.a < 1<<30 {
-		if local, offset, found := t.boundsCheckedBase(n); found {
+		if local, offset, found := t.splitAddressAndCheckBounds(n); found {
 			*t.operandProducer(n), i.a = instruction{opGet, local}, i.a+offset
 		}
 	}
@@ -106,7 +106,7 @@ const maxInlineCopy, maxInlineZero = 128, 256
 // calling Go's memmove, once for a copy and once per doubling of the size for a fill. A function that contains such a
 // call also saves eight more registers on each entry.
 func (t *segmentTranslator) translateCopyOrFill(op opcode) {
-	size := *t.adjacentOperandProducer(0)
+	size := *t.operandProducerAtEndOfCode(0)
 	zeros := op == opFill && *t.operandProducer(1) == instruction{opConst32, 0}
 	switch fixed := size.op == opConst32 && size.a > 0; {
 	case fixed && zeros && size.a <= maxInlineZero:
@@ -114,17 +114,17 @@ func (t *segmentTranslator) translateCopyOrFill(op opcode) {
 		t.operandProducer(0).op = opNop
 		t.pop(1)
 		to, at := t.popAddress(0)
-		for offset := range chunkOffsets(size.a) {
-			t.emit(instruction{opGet, to}, largestMemoryChunk(size.a).zero, instruction{largestMemoryChunk(size.a).store, at + offset})
+		for offset := range loadStoreOffsets(size.a) {
+			t.emit(instruction{opGet, to}, widestLoadStore(size.a).zero, instruction{widestLoadStore(size.a).store, at + offset})
 		}
 	case fixed && op == opCopy && size.a <= maxInlineCopy:
 		t.undoLastPush()
 		from, fromAt := t.popAddress(1)
 		to, at := t.popAddress(0)
 		var stores []instruction
-		for offset := range chunkOffsets(size.a) { // the ranges may overlap, so all loads come first
-			t.emit(instruction{opGet, to}, instruction{opGet, from}, instruction{largestMemoryChunk(size.a).load, fromAt + offset})
-			stores = append([]instruction{{largestMemoryChunk(size.a).store, at + offset}}, stores...)
+		for offset := range loadStoreOffsets(size.a) { // the ranges may overlap, so all loads come first
+			t.emit(instruction{opGet, to}, instruction{opGet, from}, instruction{widestLoadStore(size.a).load, fromAt + offset})
+			stores = append([]instruction{{widestLoadStore(size.a).store, at + offset}}, stores...)
 		}
 		t.emit(stores...)
 	case zeros:
@@ -143,28 +143,28 @@ func (t *segmentTranslator) translateCopyOrFill(op opcode) {
 // popAddress pops an address from the operand stack, and returns it as a local that has passed a bounds check, plus an
 // offset.
 func (t *segmentTranslator) popAddress(temporary int) (local, offset int64) {
-	local, offset, found := t.boundsCheckedBase(0)
+	local, offset, found := t.splitAddressAndCheckBounds(0)
 	if found {
 		*t.operandProducer(0) = instruction{op: opNop}
 	} else {
 		local = t.temporary[temporary]
 		t.emit(instruction{opSet, local})
-		t.emit(boundsProbeCode(local, Slack-1)...)
+		t.emit(boundsCheckCode(local, MemoryPadding-1)...)
 	}
 	t.pop(1)
 	return local, offset
 }
 
-// memoryChunk holds the instructions that move or zero one unit of memory.
-type memoryChunk struct {
+// loadStoreOpcodes holds the instructions that copy or zero a piece of memory of one width.
+type loadStoreOpcodes struct {
 	size        int64
 	load, store opcode
 	zero        instruction
 }
 
-// largestMemoryChunk returns the widest load and store instructions that access at most size bytes.
-func largestMemoryChunk(size int64) memoryChunk {
-	for _, c := range [...]memoryChunk{
+// widestLoadStore returns the widest load and store instructions that access at most size bytes.
+func widestLoadStore(size int64) loadStoreOpcodes {
+	for _, c := range [...]loadStoreOpcodes{
 		{16, opLoad128, opStore128, instruction{op: opZero128}},
 		{8, opLoad64, opStore64, instruction{op: opConst64}},
 		{4, opLoad32, opStore32, instruction{op: opConst32}},
@@ -174,14 +174,14 @@ func largestMemoryChunk(size int64) memoryChunk {
 			return c
 		}
 	}
-	return memoryChunk{1, opLoad8, opStore8, instruction{op: opConst32}}
+	return loadStoreOpcodes{1, opLoad8, opStore8, instruction{op: opConst32}}
 }
 
-// chunkOffsets yields the offsets of the equally wide loads or stores that together cover size bytes. The last one may
-// overlap the previous one.
-func chunkOffsets(size int64) iter.Seq[int64] {
+// loadStoreOffsets yields the offsets of the equally wide loads or stores that together cover size bytes. The last one
+// may overlap the previous one.
+func loadStoreOffsets(size int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
-		step := largestMemoryChunk(size).size
+		step := widestLoadStore(size).size
 		for offset := int64(0); offset < size; offset += step {
 			if !yield(min(offset, size-step)) {
 				return

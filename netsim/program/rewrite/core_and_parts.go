@@ -11,18 +11,18 @@ import (
 )
 
 // Import and export names that the generated modules and the host share. A core is the main module of a process (see
-// Module.Core), and a part is a module with one more function (see Module.Part).
+// Module.EncodeCoreModule), and a part is a module with one more function (see Module.EncodeSingleFunctionModule).
 const (
-	// Start is the name of the exported function of the core module that runs the program.
-	Start = "_start"
-	// Host is the name of the host module from which the core module imports Load.
-	Host = "netsim"
-	// Load is the name of the host call with which the core module requests a function that it does not contain.
-	// Module.Function converts the call's parameter to a function number.
-	Load = "load"
-	// Core is the module name under which a single-function module imports the memory, the table, the globals and the
-	// helpers of its process's core module.
-	Core = "core"
+	// StartFunctionName is the name of the exported function of the core module that runs the program.
+	StartFunctionName = "_start"
+	// HostModuleName is the name of the host module that provides the call named by LoadCallName.
+	HostModuleName = "netsim"
+	// LoadCallName is the name of the host call with which the core module requests a function that it does not
+	// contain. Module.FunctionAtTableSlot converts the call's parameter to a function number.
+	LoadCallName = "load"
+	// CoreModuleName is the module name under which a single-function module imports the memory, the table, the globals
+	// and the helpers of its process's core module.
+	CoreModuleName = "core"
 )
 
 // These are the WebAssembly codes for the kinds of imports and exports, and for funcref, the element type of the
@@ -42,7 +42,7 @@ func (m *Module) optimizeFunction(number int) *functionBody {
 	consumesFuel := m.mayRecurse(number, f)
 	if d.kind == goType {
 		if g := m.splitIntoSegments(f); g != nil {
-			checksDepth := consumesFuel && hasStackCheck(g)
+			checksDepth := consumesFuel && hasStackGrowthCheck(g)
 			if t := m.translateSegments(f, g); t != nil {
 				f.code = t.emitStructuredCode(m.firstSlot+number, consumesFuel, checksDepth)
 				return f
@@ -66,14 +66,14 @@ func (m *Module) linkFunction(f *functionBody, index func(call instruction) (int
 	for _, i := range f.code {
 		switch i.op {
 		case opMemorySize, opMemoryGrow: // the failure value -1 stays negative
-			code = append(code, i, instruction{opConst32, Slack / pageSize}, instruction{op: opSub32})
+			code = append(code, i, instruction{opConst32, MemoryPadding / pageSize}, instruction{op: opSub32})
 		case opHelper:
 			call(i)
 		case opCallIndirect:
 			call(instruction{opHelper, helperCallSlot})
 		case opCall:
 			if _, has := index(i); has {
-				if call(i); int(i.a) < len(m.imports) && m.imports[i.a].name != Races {
+				if call(i); int(i.a) < len(m.imports) && m.imports[i.a].name != RaceDetectorCallName {
 					code = append(code, m.refillFuelCode()...)
 				}
 				continue
@@ -92,10 +92,10 @@ func (m *Module) linkFunction(f *functionBody, index func(call instruction) (int
 	return f.encode()
 }
 
-// Core returns the main WebAssembly module of a process. It contains the memory, the globals, the table, the functions
-// for which wanted returns true, and the few functions that do not use Go's calling convention. It calls Load before
-// the first call of any other function.
-func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions int, err error) {
+// EncodeCoreModule returns the main WebAssembly module of a process. It contains the memory, the globals, the table,
+// the functions for which wanted returns true, and the few functions that do not use Go's calling convention. It calls
+// LoadCallName before the first call of any other function.
+func (m *Module) EncodeCoreModule(wanted func(function int) bool) (wasm []byte, functions int, err error) {
 	var numbers []int
 	indexes, first := make([]int, len(m.functions)), len(m.imports)+1+helperLoad
 	for f := range m.functions {
@@ -106,7 +106,7 @@ func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions in
 	index := func(call instruction) (int, bool) {
 		switch f := int(call.a) - len(m.imports); {
 		case call.op == opHelper:
-			return len(m.imports) + (int(call.a)+1)%len(helpers), true // Load is imported, so it comes first
+			return len(m.imports) + (int(call.a)+1)%len(helpers), true // the load call is imported, so it comes first
 		case f >= 0:
 			return indexes[f], indexes[f] > 0
 		}
@@ -116,7 +116,7 @@ func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions in
 	for i := range m.imports {
 		imports = append(imports, m.imports[i].encode())
 	}
-	imports = append(imports, importedFunction{Host, Load, len(m.types) + helperLoad}.encode())
+	imports = append(imports, importedFunction{HostModuleName, LoadCallName, len(m.types) + helperLoad}.encode())
 	for h := range helperLoad {
 		f := m.helperFunction(h)
 		for n, i := range f.code {
@@ -140,11 +140,11 @@ func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions in
 		globals = append(globals, append(appendSigned([]byte{g.kind, 1, byte(op)}, g.value), byte(opEnd)))
 		exports = append(exports, encodeExport(m.globalName(i), kindGlobal, i))
 	}
-	exports = append(exports, encodeExport(Start, kindFunction, indexes[m.start]), encodeExport("table", kindTable, 0), encodeExport("memory", kindMemory, 0))
+	exports = append(exports, encodeExport(StartFunctionName, kindFunction, indexes[m.start]), encodeExport("table", kindTable, 0), encodeExport("memory", kindMemory, 0))
 	wasm = appendSection(m.encodeHeader(), sectionImport, imports...)
 	wasm = appendSection(wasm, sectionFunction, kinds...)
 	wasm = appendSection(wasm, sectionTable, appendUnsigned([]byte{typeFunction, 0}, m.firstSlot+len(m.functions)))
-	wasm = appendSection(wasm, sectionMemory, appendUnsigned([]byte{0}, m.pages+Slack/pageSize))
+	wasm = appendSection(wasm, sectionMemory, appendUnsigned([]byte{0}, m.pages+MemoryPadding/pageSize))
 	wasm = appendSection(wasm, sectionGlobal, globals...)
 	wasm = appendSection(wasm, sectionExport, exports...)
 	wasm = appendSection(wasm, sectionElement, elements...)
@@ -168,17 +168,18 @@ func encodeInParallel(numbers []int, body func(int) []byte) ([][]byte, error) {
 	return bodies, errors.Join(slices.Compact(errs)...)
 }
 
-// Function returns the number of the function in a table slot. A module from Core passes the slot when it calls Load.
-func (m *Module) Function(slot uint32) (int, error) {
+// FunctionAtTableSlot returns the number of the function in a table slot. A module from EncodeCoreModule passes the
+// slot when it calls LoadCallName.
+func (m *Module) FunctionAtTableSlot(slot uint32) (int, error) {
 	if f := int64(slot) - int64(m.firstSlot); f >= 0 && f < int64(len(m.functions)) {
 		return int(f), nil
 	}
 	return 0, fmt.Errorf("the program called WebAssembly table slot %#x, which holds no function", slot)
 }
 
-// Part returns a WebAssembly module that contains only the function with the given number. Instantiating it puts the
-// function into the table of a module from Core.
-func (m *Module) Part(number int) (wasm []byte, err error) {
+// EncodeSingleFunctionModule returns a WebAssembly module that contains only the function with the given number.
+// Instantiating it puts the function into the table of a module from EncodeCoreModule.
+func (m *Module) EncodeSingleFunctionModule(number int) (wasm []byte, err error) {
 	defer recoverMalformedModule(&err)
 	f, self := m.optimizeFunction(number), instruction{opCall, int64(len(m.imports) + number)}
 	calls := []instruction{{opHelper, helperCallSlot}}
@@ -190,13 +191,13 @@ func (m *Module) Part(number int) (wasm []byte, err error) {
 	var imports [][]byte
 	for _, i := range calls {
 		if i.op == opHelper {
-			imports = append(imports, importedFunction{Core, helpers[i.a].name, len(m.types) + int(i.a)}.encode())
+			imports = append(imports, importedFunction{CoreModuleName, helpers[i.a].name, len(m.types) + int(i.a)}.encode())
 		} else {
 			imports = append(imports, m.imports[i.a].encode())
 		}
 	}
 	shared := func(name string, what ...byte) {
-		imports = append(imports, append(appendLengthPrefixed(appendLengthPrefixed(nil, Core), name), what...))
+		imports = append(imports, append(appendLengthPrefixed(appendLengthPrefixed(nil, CoreModuleName), name), what...))
 	}
 	shared("table", kindTable, typeFunction, 0, 0)
 	shared("memory", kindMemory, 0, 0)
@@ -231,13 +232,13 @@ func (m *Module) encodeHeader() []byte {
 
 // allGlobals returns the WebAssembly globals of the Go program, followed by the two that this package adds: the counter
 // that limits loop iterations (fuel.go), and the threshold for unwinding deep stacks (stack_depth.go).
-func (m *Module) allGlobals() []global {
-	return append(slices.Clip(m.globals), global{typeI64, fullFuel}, global{kind: typeI32})
+func (m *Module) allGlobals() []wasmGlobal {
+	return append(slices.Clip(m.globals), wasmGlobal{typeI64, fullFuel}, wasmGlobal{kind: typeI32})
 }
 
 func (m *Module) globalName(i int) string {
-	if int64(i) == m.fuelGlobal() {
-		return Fuel
+	if int64(i) == m.fuelGlobalIndex() {
+		return FuelGlobalName
 	}
 	return strconv.Itoa(i)
 }

@@ -5,8 +5,8 @@
 //
 //   - It is faster. Jumps become direct branches, stack addresses become constant offsets, and memory accesses share
 //     bounds checks. A function that this package does not understand keeps its structure.
-//   - It is split. Module.Core has the functions that are likely to run, and each Module.Part has one more, so unused
-//     functions are never compiled to machine code.
+//   - It is split. A core module has the functions that are likely to run, and every other function gets a module of
+//     its own (a "part"), so unused functions are never compiled to machine code.
 //   - It terminates. Loops and recursion consume fuel between host calls, and trap when it runs out. Stacks have a
 //     limit that is the same on every platform.
 //
@@ -21,4 +21,5 @@
 //	loops.go, emit_branches.go     sorting segments into nested loops; emitting them with branches
 //	unoptimized.go                 functions that keep their structure
 //	fuel.go, stack_depth.go        stopping endless loops and recursion; deep recursion, and its limit
+//	deprecated.go                  former names, kept for compatibility
 package rewrite

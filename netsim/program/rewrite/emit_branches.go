@@ -9,15 +9,16 @@ import (
 // between segments with branches.
 type branchWriter struct {
 	*segmentTranslator
-	regions []*region
+	regions []*codeRegion
 	code    []instruction
 	depth   int // number of open labels; each label is identified by its depth
 }
 
 // emitStructuredCode returns the final code of a function whose segments have been translated. slot is the function's
-// index in the table. consumesFuel and checksDepth add the checks for endless and for deep recursion.
+// index in the function table. consumesFuel adds a check that stops endless recursion, and checksDepth adds a check for
+// a very deep stack.
 func (t *segmentTranslator) emitStructuredCode(slot int, consumesFuel, checksDepth bool) []instruction {
-	whole, regions := sortIntoRegions(t.g)
+	whole, regions := sortSegmentsIntoLoops(t.g)
 	size := 0
 	for s := range t.g.segments {
 		size += len(t.g.segments[s].code) + 8
@@ -33,9 +34,9 @@ func (t *segmentTranslator) emitStructuredCode(slot int, consumesFuel, checksDep
 		w.write(instruction{opConst32, t.entry})
 	}
 	w.write(instruction{op: opSub32}, instruction{opSet, t.frame})
-	w.write(t.frameBoundsProbeCode()...)
+	w.write(t.frameBoundsCheckCode()...)
 	if t.zeroBaseUsers > 1 {
-		w.write(t.staticDataBoundsProbeCode()...)
+		w.write(t.staticDataBoundsCheckCode()...)
 	}
 	for range exitCount {
 		w.openBlock(opBlock)
@@ -48,7 +49,7 @@ func (t *segmentTranslator) emitStructuredCode(slot int, consumesFuel, checksDep
 		if whole.entries != nil {
 			w.write(resumed...)
 			w.openIf()
-			w.writeEntryDispatch(whole.entries)
+			w.writeBranchToEntryPoint(whole.entries)
 			w.writeJump(instruction{opJump, toTrap})
 			w.closeBlock()
 		}
@@ -99,7 +100,7 @@ func (w *branchWriter) writeFuelCheck() {
 
 // writeInnerRegions emits the body of the loop or function p: first the code that head writes, and then the segments
 // and loops nested in p. Each of those is preceded by the end of a block, so that a branch can jump to it.
-func (w *branchWriter) writeInnerRegions(p *region, head func()) {
+func (w *branchWriter) writeInnerRegions(p *codeRegion, head func()) {
 	for _, inner := range slices.Backward(p.inner) {
 		inner.label = w.openBlock(opBlock)
 	}
@@ -110,7 +111,7 @@ func (w *branchWriter) writeInnerRegions(p *region, head func()) {
 	}
 }
 
-func (w *branchWriter) writeRegion(p *region) {
+func (w *branchWriter) writeRegion(p *codeRegion) {
 	if !p.loop {
 		w.writeSegment(p)
 		return
@@ -121,7 +122,7 @@ func (w *branchWriter) writeRegion(p *region) {
 		if p.entries != nil {
 			w.write(instruction{opGet, localPC})
 			w.openIf()
-			w.writeEntryDispatch(p.entries)
+			w.writeBranchToEntryPoint(p.entries)
 			w.closeBlock()
 		}
 		w.writeSegment(p)
@@ -131,7 +132,7 @@ func (w *branchWriter) writeRegion(p *region) {
 	p.repeat = 0
 }
 
-func (w *branchWriter) writeSegment(p *region) {
+func (w *branchWriter) writeSegment(p *codeRegion) {
 	// Assign each local that holds a base address to itself, so that later accesses can share one bounds check. Where
 	// control flow merges, wazero recognizes an already checked value only in the first read of a local.
 	w.write(instruction{opGet, w.frame}, instruction{opSet, w.frame})
@@ -176,7 +177,7 @@ func (w *branchWriter) writeJump(i instruction) {
 	label := int(-i.a)
 	if i.a >= 0 {
 		to := w.regions[i.a]
-		entered := to.outermostUnopenedLoop()
+		entered := to.outermostLoopEnteredByJump()
 		label = cmp.Or(to.repeat, entered.label)
 		if entered != to {
 			w.write(instruction{opConst32, int64(w.g.segments[i.a].first)}, instruction{opSet, localPC})
@@ -187,36 +188,36 @@ func (w *branchWriter) writeJump(i instruction) {
 	w.write(instruction{opBr, int64(w.depth - label)})
 }
 
-// outermostUnopenedLoop returns the outermost loop that contains p but not the code that is currently being emitted. A
-// jump to p must go through the start of that loop. If there is no such loop, it returns p.
-func (p *region) outermostUnopenedLoop() *region {
+// outermostLoopEnteredByJump returns the outermost loop that contains p but not the code that is currently being
+// emitted. A jump to p must go through the start of that loop. If there is no such loop, it returns p.
+func (p *codeRegion) outermostLoopEnteredByJump() *codeRegion {
 	for p.outer.repeat == 0 {
 		p = p.outer
 	}
 	return p
 }
 
-// writeEntryDispatch emits code that compares the function's program counter variable with each of entries, and
+// writeBranchToEntryPoint emits code that compares the function's program counter variable with each of entries, and
 // branches to the one that matches. If none matches, control falls through.
-func (w *branchWriter) writeEntryDispatch(entries []loopEntry) {
-	slices.SortFunc(entries, func(a, b loopEntry) int { return a.pc - b.pc })
-	w.writeEntryBinarySearch(slices.Compact(entries))
+func (w *branchWriter) writeBranchToEntryPoint(entries []loopEntryPoint) {
+	slices.SortFunc(entries, func(a, b loopEntryPoint) int { return a.pc - b.pc })
+	w.writeEntryPointBinarySearch(slices.Compact(entries))
 }
 
-func (w *branchWriter) writeEntryBinarySearch(entries []loopEntry) {
+func (w *branchWriter) writeEntryPointBinarySearch(entries []loopEntryPoint) {
 	if half := len(entries) / 2; half > 2 {
 		w.write(instruction{opGet, localPC}, instruction{opConst32, int64(entries[half].pc)}, instruction{op: opLess32})
 		w.openBlock(opIf)
-		w.writeEntryBinarySearch(entries[:half])
+		w.writeEntryPointBinarySearch(entries[:half])
 		w.write(instruction{op: opElse})
-		w.writeEntryBinarySearch(entries[half:])
+		w.writeEntryPointBinarySearch(entries[half:])
 		w.closeBlock()
 		return
 	}
 	for _, d := range entries {
 		w.write(instruction{opGet, localPC}, instruction{opConst32, int64(d.pc)}, instruction{op: opEq32})
 		w.openIf()
-		w.write(instruction{opBr, int64(w.depth - d.to.outermostUnopenedLoop().label)})
+		w.write(instruction{opBr, int64(w.depth - d.to.outermostLoopEnteredByJump().label)})
 		w.closeBlock()
 	}
 }

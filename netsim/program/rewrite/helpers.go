@@ -20,7 +20,7 @@ var helpers = [...]struct {
 	helperCopy:     {"copy", signature{params: []byte{typeI32, typeI32, typeI32}}},
 	helperFill:     {"fill", signature{params: []byte{typeI32, typeI32}}},
 	helperUnwind:   {"unwind", signature{[]byte{typeI32}, []byte{typeI32}}},
-	helperLoad:     {Load, signature{params: []byte{typeI32}}},
+	helperLoad:     {LoadCallName, signature{params: []byte{typeI32}}},
 }
 
 // helperFunction returns the WebAssembly code of one of the functions that this package adds, such as helperZero.
@@ -55,7 +55,7 @@ func (m *Module) helperFunction(which int) *functionBody {
 func zeroMemoryLoopCode(step int64) []instruction {
 	const to, size, last = 0, 1, 2
 	zero := func(base int64) (code []instruction) {
-		c := largestMemoryChunk(step)
+		c := widestLoadStore(step)
 		for offset := step - c.size; offset >= 0; offset -= c.size { // highest first, so that one bounds check suffices
 			code = append(code, instruction{opGet, base}, c.zero, instruction{c.store, offset})
 		}

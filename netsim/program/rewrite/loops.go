@@ -7,41 +7,42 @@ import "slices"
 // can be entered only at its start. A jump into the middle of a loop sets the function's program counter variable, and
 // code at the start of the loop branches on its value.
 
-// region is a node in the tree of a function's nested loops. It is either a single code segment or a loop. For a loop,
-// the field segment is the loop's first segment, called its head.
-type region struct {
+// codeRegion is a node in the tree of a function's nested loops. It is either a single code segment or a loop. For a
+// loop, the field segment is the loop's first segment, called its head.
+type codeRegion struct {
 	segment int
-	outer   *region // the enclosing loop; nil for the function itself
+	outer   *codeRegion // the enclosing loop; nil for the function itself
 	loop    bool
-	inner   []*region   // the regions after the head, in topological order
-	entries []loopEntry // targets that the head dispatches to
+	inner   []*codeRegion    // the regions after the head, in topological order
+	entries []loopEntryPoint // targets that the head dispatches to
 
 	label  int // label of the block that ends just before the region, while that block is open
 	repeat int // label of the loop while it is open, otherwise 0
 }
 
-// loopEntry is an entry point in the middle of a loop or of the function.
-type loopEntry struct {
+// loopEntryPoint is a jump target inside a loop or a function that is reached from outside it, rather than through its
+// start.
+type loopEntryPoint struct {
 	pc int
-	to *region
+	to *codeRegion
 }
 
 // loopFinder finds the loops of a function, which are the strongly connected components of its jump graph, with
 // Tarjan's algorithm. It finds nested loops by searching each component again without its first segment.
 type loopFinder struct {
 	next    [][]int
-	regions []*region // by segment; nil if unreachable
-	within  []*region // the loop in which each segment is being sorted
-	index   []int     // 1-based position in stack; 0 if unvisited, -1 if done
+	regions []*codeRegion // by segment; nil if unreachable
+	within  []*codeRegion // the loop in which each segment is being sorted
+	index   []int         // 1-based position in stack; 0 if unvisited, -1 if done
 	stack   []int
 }
 
-// sortIntoRegions sorts the segments of a function into nested loops. It returns the outermost region, which stands for
-// the whole function, and the region of each segment.
-func sortIntoRegions(g *segmentGraph) (whole *region, regions []*region) {
+// sortSegmentsIntoLoops sorts the segments of a function into nested loops. It returns the outermost region, which
+// stands for the whole function, and the region of each segment.
+func sortSegmentsIntoLoops(g *segmentGraph) (whole *codeRegion, regions []*codeRegion) {
 	n := len(g.segments)
-	whole = &region{}
-	s := loopFinder{next: make([][]int, n), regions: make([]*region, n), within: slices.Repeat([]*region{whole}, n), index: make([]int, n)}
+	whole = &codeRegion{}
+	s := loopFinder{next: make([][]int, n), regions: make([]*codeRegion, n), within: slices.Repeat([]*codeRegion{whole}, n), index: make([]int, n)}
 	roots := []int{0}
 	for from := range g.segments {
 		for _, i := range g.segments[from].code {
@@ -59,16 +60,16 @@ func sortIntoRegions(g *segmentGraph) (whole *region, regions []*region) {
 			continue
 		}
 		for _, pc := range g.segments[from].resumes {
-			p.addLoopEntries(nil, pc)
+			p.addLoopEntryPoints(nil, pc)
 		}
 		for _, to := range s.next[from] {
-			s.regions[to].addLoopEntries(p, g.segments[to].first)
+			s.regions[to].addLoopEntryPoints(p, g.segments[to].first)
 		}
 	}
 	return whole, s.regions
 }
 
-func (s *loopFinder) sortLoopBody(outer *region, roots []int) {
+func (s *loopFinder) sortLoopBody(outer *codeRegion, roots []int) {
 	for _, root := range roots {
 		if s.within[root] == outer && s.index[root] == 0 {
 			s.visit(outer, root)
@@ -79,7 +80,7 @@ func (s *loopFinder) sortLoopBody(outer *region, roots []int) {
 
 // visit is the depth-first search of Tarjan's algorithm. It returns the lowest index in s.stack that is reachable from
 // the segment at.
-func (s *loopFinder) visit(outer *region, at int) int {
+func (s *loopFinder) visit(outer *codeRegion, at int) int {
 	s.stack = append(s.stack, at)
 	s.index[at] = len(s.stack)
 	low := len(s.stack)
@@ -96,7 +97,7 @@ func (s *loopFinder) visit(outer *region, at int) int {
 		return low
 	}
 	members := s.stack[low:] // without the head
-	p := &region{segment: at, outer: outer, loop: len(members) > 0 || slices.Contains(s.next[at], at)}
+	p := &codeRegion{segment: at, outer: outer, loop: len(members) > 0 || slices.Contains(s.next[at], at)}
 	for _, member := range members {
 		s.within[member], s.index[member] = p, 0
 	}
@@ -106,15 +107,15 @@ func (s *loopFinder) visit(outer *region, at int) int {
 	return len(s.next) + 1
 }
 
-// addLoopEntries records a jump from the region from to the region p. It adds p to the entry points of every loop that
-// the jump enters from outside. from is nil if a goroutine resumes the function at p.
-func (p *region) addLoopEntries(from *region, pc int) {
+// addLoopEntryPoints records a jump from the region from to the region p. It adds p to the entry points of every loop
+// that the jump enters from outside. from is nil if a goroutine resumes the function at p.
+func (p *codeRegion) addLoopEntryPoints(from *codeRegion, pc int) {
 	for loop := p.outer; loop != nil && !loop.contains(from); loop = loop.outer {
-		loop.entries = append(loop.entries, loopEntry{pc, p})
+		loop.entries = append(loop.entries, loopEntryPoint{pc, p})
 	}
 }
 
-func (p *region) contains(other *region) bool {
+func (p *codeRegion) contains(other *codeRegion) bool {
 	for other != nil && other != p {
 		other = other.outer
 	}

@@ -46,7 +46,7 @@ type Module struct {
 
 	types     []signature
 	imports   []importedFunction
-	globals   []global
+	globals   []wasmGlobal
 	functions []definedFunction
 	pages     int // initial memory size
 	firstSlot int // table slot of function 0
@@ -60,7 +60,7 @@ type importedFunction struct {
 	kind         int
 }
 
-type global struct {
+type wasmGlobal struct {
 	kind  byte
 	value int64
 }
@@ -69,7 +69,7 @@ type definedFunction struct {
 	kind    int
 	body    []byte
 	name    []byte
-	returns atomic.Int32 // cached result of canReturn: 1 for true, -1 for false, 0 until computed
+	returns atomic.Int32 // cached result of calleeCanReturn: 1 for true, -1 for false, 0 until computed
 }
 
 // Parse parses the sections of a module, but not the function bodies. The result retains wasm.
@@ -125,9 +125,9 @@ func (m *Module) parseSection(id byte, r *wasmReader) {
 			r.readByte()
 			m.pages = r.readUnsigned()
 		case sectionGlobal:
-			m.globals = append(m.globals, global{r.readBytes(2)[0], readConstantExpr(r)})
+			m.globals = append(m.globals, wasmGlobal{r.readBytes(2)[0], readConstantExpr(r)})
 		case sectionExport:
-			if name, _, index := r.readLengthPrefixed(), r.readByte(), r.readUnsigned(); string(name) == Start {
+			if name, _, index := r.readLengthPrefixed(), r.readByte(), r.readUnsigned(); string(name) == StartFunctionName {
 				m.start = index - len(m.imports)
 			}
 		case sectionElement: // lists all functions in order
@@ -180,12 +180,12 @@ func (m *Module) parseNameSection(r *wasmReader) {
 	}
 }
 
-// Functions returns the number of functions in the module.
-func (m *Module) Functions() int { return len(m.functions) }
+// NumFunctions returns the number of functions in the module.
+func (m *Module) NumFunctions() int { return len(m.functions) }
 
-// Key returns a hash of a function's name, which identifies it across programs. If names are stripped, as by
+// FunctionHash returns a hash of a function's name, which identifies it across programs. If names are stripped, as by
 // -ldflags=-s, it hashes the code.
-func (m *Module) Key(f int) uint64 {
+func (m *Module) FunctionHash(f int) uint64 {
 	hash, name := fnv.New64a(), m.functions[f].name
 	if name == nil {
 		name = m.functions[f].body
@@ -211,10 +211,10 @@ func (m *Module) isGoFunctionCall(i instruction) bool {
 	return i.op == opCallIndirect && i.a == goType || i.op == opCall && f >= 0 && m.functions[f].kind == goType
 }
 
-// canReturn reports whether the code after a call is reachable. That code is unreachable if the callee has no return
-// instruction and does not switch to another stack, from which the caller could be resumed. This is the case for
+// calleeCanReturn reports whether the code after a call is reachable. That code is unreachable if the callee has no
+// return instruction and does not switch to another stack, from which the caller could be resumed. This is the case for
 // functions that always panic.
-func (m *Module) canReturn(call instruction) bool {
+func (m *Module) calleeCanReturn(call instruction) bool {
 	if call.op != opCall {
 		return true
 	}

@@ -57,7 +57,7 @@ func TestRepetitionsCount(t *testing.T) {
 			}
 			counts := 0
 			for _, i := range m.optimizeFunction(f).code {
-				if i == (instruction{opGlobalSet, m.fuelGlobal()}) {
+				if i == (instruction{opGlobalSet, m.fuelGlobalIndex()}) {
 					counts++
 				}
 			}
@@ -81,14 +81,14 @@ func TestDamagedModule(t *testing.T) {
 	}
 	last := len(m.functions) - 1
 	m.functions[last].body = []byte{0, 0xfe, 0x0b}
-	if _, err := m.Part(last); !errors.Is(err, ErrModule) {
+	if _, err := m.EncodeSingleFunctionModule(last); !errors.Is(err, ErrModule) {
 		t.Errorf("a part with an unknown instruction: %v", err)
 	}
-	if _, _, err := m.Core(func(f int) bool { return f == last }); !errors.Is(err, ErrModule) {
+	if _, _, err := m.EncodeCoreModule(func(f int) bool { return f == last }); !errors.Is(err, ErrModule) {
 		t.Errorf("a core with an unknown instruction: %v", err)
 	}
 	for _, slot := range []int{0, m.firstSlot + len(m.functions)} {
-		if f, err := m.Function(uint32(slot)); err == nil {
+		if f, err := m.FunctionAtTableSlot(uint32(slot)); err == nil {
 			t.Errorf("slot %d has the function %d", slot, f)
 		}
 	}

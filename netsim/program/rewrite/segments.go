@@ -28,8 +28,9 @@ var (
 	writeSP = []instruction{{opTee, localSP}, {opGlobalSet, globalSP}}
 )
 
-// segment is code that is entered only at its start, and ends with a jump, a return or a trap.
-type segment struct {
+// codeSegment is a sequence of instructions that is entered only at its start, and ends with a jump, a return or a
+// trap.
+type codeSegment struct {
 	code         []instruction
 	first        int   // the lowest pc that selects it
 	last         int   // the highest pc that selects it
@@ -37,9 +38,9 @@ type segment struct {
 	isJumpTarget bool  // it is the target of a jump
 }
 
-// segmentGraph is a function split into segments.
+// segmentGraph is the control flow graph of a function: its code segments, which jumps connect.
 type segmentGraph struct {
-	segments []segment
+	segments []codeSegment
 	panics   []instruction // the code at toPanic
 }
 
@@ -70,7 +71,7 @@ func (m *Module) splitIntoSegments(f *functionBody) *segmentGraph {
 	if !found || table == nil || !slices.IsSorted(table) || table[0] != 0 || table[len(table)-1] != max(blocks, 1)-1 {
 		return nil
 	}
-	c := segmentSplitter{m: m, table: table, loops: loops, unwinds: unwinds, segments: make([]segment, max(blocks, 1))}
+	c := segmentSplitter{m: m, table: table, loops: loops, unwinds: unwinds, segments: make([]codeSegment, max(blocks, 1))}
 	for pc, s := range table {
 		if c.segments[s].last = pc; pc > 0 && table[pc-1] != s {
 			c.segments[s].first = pc
@@ -105,7 +106,7 @@ type segmentSplitter struct {
 	m              *Module
 	table          []int // the segment of each pc
 	loops, unwinds bool  // which labels enclose the segments
-	segments       []segment
+	segments       []codeSegment
 }
 
 // readSegment parses segment number s from the start of code, and returns the remaining instructions. It builds the
@@ -162,7 +163,7 @@ func (c *segmentSplitter) translateBranch(s int, out []instruction, i instructio
 		out, to = out[:n-2], c.table[min(int(out[n-2].a), len(c.table)-1)]
 	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.isGoFunctionCall(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
 		return nil, false
-	case depth > 0 || !c.m.canReturn(out[n-1]): // no segment follows a call inside an if: morestack, sigpanic
+	case depth > 0 || !c.m.calleeCanReturn(out[n-1]): // no segment follows a call inside an if: morestack, sigpanic
 		return append(out, instruction{op: opNoReturn}), true
 	default:
 		return append(out, instruction{opJumpIf, toUnwind}), true
@@ -192,7 +193,7 @@ func (c *segmentSplitter) finishSegment(s int, code []instruction) {
 
 // mergeFallthroughSegments merges a code segment into its predecessor if it is reached only by falling through. Before
 // every other segment, it replaces the fallthrough with an explicit jump.
-func mergeFallthroughSegments(segments []segment) []segment {
+func mergeFallthroughSegments(segments []codeSegment) []codeSegment {
 	open := &segments[0]
 	for s := 1; s < len(segments); s++ {
 		next := &segments[s]

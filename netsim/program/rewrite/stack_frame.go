@@ -31,14 +31,15 @@ type segmentTranslator struct {
 
 	out    []instruction
 	stack  []int // for each value, the index in out of its producer, or -1
-	known  segmentFacts
+	known  checkedAndConvertedValues
 	ifs    []stateBeforeIf
 	failed bool
 }
 
-// segmentFacts records which values have already been converted to 32 bits or bounds-checked in the current code
-// segment, so that the translator does not emit that code again. The uint64 fields have one bit per local variable.
-type segmentFacts struct {
+// checkedAndConvertedValues records which values have already been converted to 32 bits or bounds-checked in the
+// current code segment, so that the translator does not emit that code again. The uint64 fields have one bit per local
+// variable.
+type checkedAndConvertedValues struct {
 	low32Cached uint64 // locals whose low 32 bits are cached in segmentTranslator.low32Locals
 	probed      uint64 // locals whose cached low 32 bits have passed a bounds check as an address
 	frame       bool   // the frame's address has passed a bounds check
@@ -49,7 +50,7 @@ type segmentFacts struct {
 type stateBeforeIf struct {
 	at    int // index in out
 	sp    int64
-	known segmentFacts
+	known checkedAndConvertedValues
 }
 
 // addLocal adds a local to a function with Go's calling convention, and returns its index.
@@ -81,8 +82,8 @@ func (m *Module) translateSegments(f *functionBody, g *segmentGraph) *segmentTra
 	return t
 }
 
-// frameSize returns the size of a function's stack frame, excluding return addresses. It adds up how far code, the
-// function's first segment, moves the stack pointer.
+// frameSize returns the size of a function's stack frame, excluding return addresses. code is the first segment of the
+// function, and the size is the total distance by which it moves the stack pointer.
 func (m *Module) frameSize(code []instruction) (size int64) {
 	for n, i := range code {
 		switch {
@@ -98,7 +99,7 @@ func (m *Module) frameSize(code []instruction) (size int64) {
 }
 
 func (t *segmentTranslator) translateSegment(code []instruction) []instruction {
-	t.out, t.stack, t.known, t.ifs = make([]instruction, 0, len(code)), t.stack[:0], segmentFacts{}, t.ifs[:0]
+	t.out, t.stack, t.known, t.ifs = make([]instruction, 0, len(code)), t.stack[:0], checkedAndConvertedValues{}, t.ifs[:0]
 	for len(code) > 0 && !t.failed {
 		if rest, moves := cutPrefix(code, writeSP); moves {
 			t.translateSetStackPointer()
@@ -153,9 +154,9 @@ func (t *segmentTranslator) operandProducer(n int) *instruction {
 	return &t.out[t.stack[len(t.stack)-1-n]]
 }
 
-// adjacentOperandProducer returns the instruction that produced the value n below the top of the operand stack, if
+// operandProducerAtEndOfCode returns the instruction that produced the value n below the top of the operand stack, if
 // exactly n instructions were emitted after it. Otherwise it returns a nop.
-func (t *segmentTranslator) adjacentOperandProducer(n int) *instruction {
+func (t *segmentTranslator) operandProducerAtEndOfCode(n int) *instruction {
 	if n >= len(t.stack) || t.stack[len(t.stack)-1-n] != len(t.out)-1-n {
 		return &instruction{op: opNop}
 	}
@@ -170,7 +171,7 @@ func (t *segmentTranslator) undoLastPush() {
 
 // translateSetStackPointer translates an assignment to the stack pointer.
 func (t *segmentTranslator) translateSetStackPointer() {
-	if to := t.adjacentOperandProducer(0); to.op == opFrame32 {
+	if to := t.operandProducerAtEndOfCode(0); to.op == opFrame32 {
 		t.sp = to.a
 		t.undoLastPush()
 	} else {
@@ -266,15 +267,15 @@ func (t *segmentTranslator) endIf(ended bool) {
 		t.out = append(t.out[:before.at], instruction{opJumpIf, body[0].a})
 		return
 	case t.sp == t.body:
-		t.useSharedPanicCall(before.at + 1)
+		t.redirectNilCheckToSharedPanic(before.at + 1)
 	}
 	t.emit(instruction{op: opEnd})
 }
 
-// useSharedPanicCall lets all nil checks of a function share one call of the panic function. If the emitted code from
-// the index at onward only pushes a return address and makes the call in segmentGraph.panics, it is replaced with a
-// jump to that call (toPanic).
-func (t *segmentTranslator) useSharedPanicCall(at int) {
+// redirectNilCheckToSharedPanic lets all nil checks of a function share one call of the panic function. If the emitted
+// code from the index at onward only pushes a return address and makes the call in segmentGraph.panics, it is replaced
+// with a jump to that call (toPanic).
+func (t *segmentTranslator) redirectNilCheckToSharedPanic(at int) {
 	body := slices.DeleteFunc(slices.Clone(t.out[at:]), func(i instruction) bool { return i.op == opNop })
 	n := slices.IndexFunc(body, func(i instruction) bool { return i.op == opConst64 })
 	if n != 1 || len(body) < 7 || body[len(body)-2].op != opCall {
@@ -296,7 +297,7 @@ func (t *segmentTranslator) useSharedPanicCall(at int) {
 
 // translateComputation translates an instruction without side effects. It folds address arithmetic and negations.
 func (t *segmentTranslator) translateComputation(i instruction) {
-	top, below := t.adjacentOperandProducer(0), t.adjacentOperandProducer(1)
+	top, below := t.operandProducerAtEndOfCode(0), t.operandProducerAtEndOfCode(1)
 	small := (top.op == opConst32 || top.op == opConst64) && top.a > -1<<20 && top.a < 1<<20
 	switch {
 	case i == instruction{opGet, localSP}:

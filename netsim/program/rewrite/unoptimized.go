@@ -1,10 +1,10 @@
 package rewrite
 
-// unoptimizedCode returns the code of a function that keeps its structure, because it is written in assembly or has a
-// huge frame.
+// unoptimizedCode returns the code of a function whose control flow is not optimized, because the function is written
+// in assembly or has a huge stack frame.
 //
-// A few of these switch stacks, and may return on a stack that has moved in the meantime. Callers do not reload the
-// stack pointer (stack_frame.go), so such a return unwinds, and the callers resume with the new stack pointer.
+// A few such functions switch stacks, and may return on a stack that has moved in the meantime. Callers do not reload
+// the stack pointer (stack_frame.go), so such a return unwinds, and the callers resume with the new stack pointer.
 func (m *Module) unoptimizedCode(f *functionBody, isGoFunction, consumesFuel bool) []instruction {
 	var code, moved []instruction
 	burn := append(m.consumeFuelCode(), instruction{opIf, typeNone}, instruction{op: opUnreachable}, instruction{op: opEnd})
@@ -21,7 +21,7 @@ func (m *Module) unoptimizedCode(f *functionBody, isGoFunction, consumesFuel boo
 			code = append(code, moved...)
 		}
 		if i.op == opCallIndirect && !isGoFunction {
-			code = append(code, m.setUnwindWindowCode()...)
+			code = append(code, m.setUnwindThresholdCode()...)
 		}
 		if code = append(code, i); i.op == opLoop {
 			code = append(code, burn...)

@@ -3,7 +3,7 @@
 // Package servers provides the servers that services commonly depend on, as programs for the simulator: Kafka, Redis,
 // NATS, S3 and MySQL.
 //
-//	kafka, _ := servers.Named("kafka")
+//	kafka, _ := servers.Lookup("kafka")
 //	broker, err := kafka.Build(ctx)
 //	plan.Nodes = slices.Concat(plan.Nodes, lab.Nodes(kafka.Name, 1, broker.Boot)) // kafka1:9092
 //
@@ -22,6 +22,7 @@
 //	source/shared         in every module: a journal, a key-value store on top of it, and connections that wait for its sync
 //	source/NAME           the module of a server; its main file describes how it persists data
 //	source/NAME/_netsim   a file that the build adds to the library, to read and restore its state
+//	deprecated.go         former names, kept for compatibility
 //
 // # Limits
 //

@@ -102,7 +102,7 @@ func runWithCrashes(t *testing.T, name string, server, client *program.Program, 
 // TestBadSchema checks that MySQL names the file and the line of a statement that fails, also in UTF-16.
 func TestBadSchema(t *testing.T) {
 	needServers(t)
-	mysql, _ := Named("mysql")
+	mysql, _ := Lookup("mysql")
 	server, err := mysql.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -25,7 +25,7 @@ type Server struct {
 	Name string
 	// Port is the TCP port that the server listens on.
 	Port int
-	// Is names the Go library that implements the server.
+	// Is holds the name of the Go library that implements the server.
 	Is string
 	// Keeps is a description, for users, of the data that survives a power loss of the server.
 	Keeps string
@@ -42,8 +42,8 @@ func All() []Server {
 	}
 }
 
-// Named returns the server with the given name, ignoring case.
-func Named(name string) (Server, bool) {
+// Lookup returns the server with the given name, ignoring case.
+func Lookup(name string) (Server, bool) {
 	for _, s := range All() {
 		if strings.EqualFold(s.Name, name) {
 			return s, true
@@ -54,7 +54,7 @@ func Named(name string) (Server, bool) {
 
 // Build compiles the server. The first build downloads its libraries, and can take minutes.
 func (s Server) Build(ctx context.Context) (*program.Program, error) {
-	known, ok := Named(s.Name)
+	known, ok := Lookup(s.Name)
 	if !ok {
 		return nil, fmt.Errorf("servers: unknown server %q", s.Name)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestNamed(t *testing.T) {
-	if s, ok := Named("Kafka"); !ok || s.Name != "kafka" || s.Port != 9092 {
+	if s, ok := Lookup("Kafka"); !ok || s.Name != "kafka" || s.Port != 9092 {
 		t.Errorf("Kafka is %+v, %v", s, ok)
 	}
 	for _, name := range []string{"", "postgres", "shared"} {
