@@ -30,11 +30,12 @@ func (a *previousGuessResults) forbidCombination(picks []readWritePairing) bool 
 
 // readSourceGuesser guesses which write each ambiguous read returned, so that the history satisfies Causal, or
 // CausalConvergence if guessHeuristics.ordered is set. It replays the transactions with vector clocks and pairs each
-// read with the most plausible write. On a violation it forbids the combination
-// of pairings that caused it (a nogood, in constraint solving), and backtracks to the latest of them. The trail is the
-// sequence of replayed transactions, and a place is an index into it.
+// read with the most plausible write. On a violation it forbids the combination of pairings that caused it (a nogood,
+// in constraint solving), and backtracks to the latest of them. The field trail lists the replayed transactions in
+// order, and a variable named place is an index into that list.
 //
-// The guesser approximates and may give up on reads, so its result proves nothing until a graph has checked it.
+// The guesser approximates and may give up on reads, so its result proves nothing until it has been verified by
+// building and checking a causalGraph.
 type readSourceGuesser struct {
 	*replayPlan
 	guessHeuristics
@@ -62,7 +63,8 @@ type readSourceGuesser struct {
 	candidates []candidateWrite
 }
 
-// unpicked is the write of an ambiguous read that has not been assigned one yet.
+// unpicked is the placeholder for the write of an ambiguous read (one that matches several writes) until the guesser
+// has chosen one.
 const unpicked = -2
 
 // readWritePairing is a guess that an ambiguous read returned a certain write. choice is the index of the read in
@@ -226,8 +228,8 @@ func (g *readSourceGuesser) mergeDependencyClock(n, l int32) {
 func (g *readSourceGuesser) clockAt(n int32) vectorClock { return g.clocks[int(n)*g.width:][:g.width] }
 
 // isInCausalPast reports whether vector clock c includes the replayed transaction at index place, whose session uses
-// the clock component slot. An unacknowledged transaction has no component, and counts as included if a transaction
-// that read from it is.
+// the clock component slot. An unacknowledged transaction has no clock component. It counts as included if c includes a
+// transaction that read one of its writes.
 func (g *readSourceGuesser) isInCausalPast(c vectorClock, place, slot int32) bool {
 	if slot != None {
 		return c[slot] > place

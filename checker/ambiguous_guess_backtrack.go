@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// writeOrderConstraints holds the constraints on the order of writes that follow from the reads replayed so far. In its
-// fields, a place is an index into the list of replayed transactions.
+// writeOrderConstraints holds the constraints on the order of writes that follow from the reads replayed so far. In the
+// comments on its fields, "place" means an index into the list of replayed transactions.
 type writeOrderConstraints struct {
 	rank            []int32 // by place: at least the rank of each of its predecessors
 	constraints     []orderConstraint
@@ -24,8 +24,9 @@ type writeOrderConstraints struct {
 type orderConstraint struct{ from, to, link, next int32 }
 
 // cycleSearchEntry is a queue entry in the breadth-first cycle search of addOrderConstraint: a replayed transaction
-// that must precede the queue entry with index parent. If link is None, the reason is session order. Otherwise it is
-// that dependency link or, if demanded is set, the order constraint that the link caused.
+// that must precede the one in the queue entry with index parent. If link is None, the two are ordered by their
+// session. Otherwise they are ordered by that dependency link or, if the field demanded is set, by the order constraint
+// that the link caused.
 type cycleSearchEntry struct {
 	place, parent, link int32
 	demanded            bool

@@ -11,7 +11,8 @@ type candidateWrite struct {
 	cost  int64
 }
 
-// Penalties that are added to the cost of a candidate write. Each outweighs all smaller ones together.
+// These penalties are added to the cost of a write that an ambiguous read may have returned; the cheapest write is
+// tried first. Each penalty is greater than the sum of all smaller ones.
 const (
 	costChanged     = 1 << 43 // the last guess had another write
 	costBackward    = 1 << 44 // it must be reordered after a visible write
@@ -19,8 +20,8 @@ const (
 	costOverwritten = 1 << 46
 )
 
-// maxCandidateWrites limits the number of candidate writes that are considered for a read from outside that read's
-// causal past.
+// maxCandidateWrites limits how many writes that do not causally precede an ambiguous read are considered as the write
+// that it returned.
 const maxCandidateWrites = 12
 
 // findVisibleWrites sets g.visible to the causally latest writes of key that precede the n-th replayed transaction.

@@ -17,7 +17,8 @@ type replayPlan struct {
 	slot  []int32 // by session: its component of a clock
 	width int
 
-	// These fields group the ambiguous reads (choices) by class. A class is the set of writes that match a read.
+	// These fields group the ambiguous reads, which are also called choices. Reads that match the same set of writes
+	// form one class.
 	choiceOf []int32   // by link, or None
 	classOf  []int32   // by choice
 	class    []int32   // by operation: one that it is in, or None
@@ -51,8 +52,8 @@ func newReplayPlan(g *causalGraph, maxWidth int) *replayPlan {
 
 func (p *replayPlan) positionOf(operation int32) int32 { return p.position[p.transaction[operation]] }
 
-// orderTransactions orders the transactions by their times. Without times it keeps the order of the history,
-// unless that lists one session after the other.
+// orderTransactions orders the transactions by their times. If the history has no times, it keeps the order in which
+// the history lists the transactions, unless the history lists one whole session after the other.
 func (p *replayPlan) orderTransactions(g *causalGraph) {
 	n := len(p.head)
 	moment := make([]int64, n)

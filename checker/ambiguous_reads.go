@@ -58,7 +58,7 @@ func (c *ambiguousReadSolver) decide(level Level) Verdict {
 		}
 	}
 	if (!level.Implies(Causal) || level == CausalMemory) && c.retryGuessUntilLevelHolds(c.heuristicsForLevel()[1]) {
-		return holdsVerdict()
+		return newHoldsVerdict()
 	}
 	return c.newReadAssignmentSearch().searchAllAssignments()
 }
@@ -157,8 +157,8 @@ func (c *ambiguousReadSolver) retryGuessUntilLevelHolds(s guessHeuristics) bool 
 		if v.Status != Violated {
 			return v.OK()
 		}
-		if v.lacksWitness() {
-			if v = g.minimizeWitnessWithin(c.level, v, witnessEffort/64); v.lacksWitness() {
+		if v.isViolationWithoutWitness() {
+			if v = g.minimizeWitnessWithin(c.level, v, witnessEffort/64); v.isViolationWithoutWitness() {
 				return false
 			}
 		}
@@ -173,15 +173,16 @@ func (c *ambiguousReadSolver) retryGuessUntilLevelHolds(s guessHeuristics) bool 
 	return false
 }
 
-// lacksWitness reports whether v is a violation of PRAM or causal memory that has no edges yet, and names only the
-// operation at which the search for a session's order got stuck.
-func (v Verdict) lacksWitness() bool { return v.Edges == nil && v.Rule == CyclicHB }
+// isViolationWithoutWitness reports whether v is a violation of PRAM or causal memory that has no edges yet, and names
+// only the operation at which the search for a session's order got stuck.
+func (v Verdict) isViolationWithoutWitness() bool { return v.Edges == nil && v.Rule == CyclicHB }
 
-// guessBytes is the memory that a guess needs per transaction, excluding its vector clock.
+// guessBytes is the memory per transaction, excluding its vector clock, that is needed to guess which write each
+// ambiguous read returned.
 const guessBytes = 80
 
-// applyGuess points the link of each ambiguous read at the write that guess assigns to it. Reads without a write stay
-// unresolved; a nil guess leaves all of them unresolved.
+// applyGuess makes each ambiguous read depend on the write that guess lists for it. A read for which guess lists no
+// write stays unresolved, and a nil guess leaves all of them unresolved.
 func (x *historyIndex) applyGuess(guess []int32) {
 	for i, choice := range x.choices {
 		l := &x.links[choice.link]

@@ -117,7 +117,7 @@ func (s *readAssignmentSearch) mostConstrainedRead(v Verdict) int {
 	if len(free) == 0 {
 		return slices.Index(s.fixed, unpicked)
 	}
-	if v.lacksWitness() { // try the nearest read of the session that got stuck
+	if v.isViolationWithoutWitness() { // try the nearest read of the session that got stuck
 		stuck := int32(v.Witness[0])
 		distance := func(i int) int32 {
 			read := s.links[s.choices[i].link].operation
@@ -135,7 +135,7 @@ func (s *readAssignmentSearch) mostConstrainedRead(v Verdict) int {
 
 // ambiguousReadsInViolation returns the indices of the ambiguous reads that violation v may depend on, latest first.
 func (c *ambiguousReadSolver) ambiguousReadsInViolation(v Verdict) (choices []int) {
-	if v.lacksWitness() {
+	if v.isViolationWithoutWitness() {
 		for i := range c.choices {
 			choices = append(choices, len(c.choices)-1-i)
 		}
@@ -181,7 +181,7 @@ func (s *readAssignmentSearch) possibleWrites(i int) []int32 {
 }
 
 // impossibleWriteFilter returns a predicate for the writes that read cannot have returned at this level under any
-// assignment: writes in its causal future, and writes overwritten by one that it must see.
+// assignment: writes that causally follow the read, and writes overwritten by one that it must see.
 func (c *ambiguousReadSolver) impossibleWriteFilter(read int32) func(write int32) bool {
 	n := c.transaction[read]
 	if !c.isAcknowledged(n) { // its transaction may not have taken effect

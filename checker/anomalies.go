@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-// Names of the anomalies that are not cycles, as Elle uses them (Kingsbury and Alvaro, VLDB 2020). Elle has no name
-// for a garbage read.
+// These are the names of the anomalies that are not dependency cycles. They follow the Elle checker (Kingsbury and
+// Alvaro, VLDB 2020), except for "garbage-read", a read of a value that was never written, which Elle does not name.
 const (
 	anomalyGarbage      = "garbage-read"
 	anomalyAborted      = "G1a"
@@ -22,7 +22,8 @@ const (
 )
 
 const (
-	// The measured memory use of findAnomalies in an unfavorable case, in which most transactions lie on cycles.
+	// These constants give the memory use of findAnomalies. It was measured in an unfavorable case, in which most
+	// transactions lie on dependency cycles.
 	anomalyBytesPerOperation   = 200
 	anomalyBytesPerTransaction = 700
 	anomalyBytesPerElement     = 300 // per element that was read but never appended
@@ -215,8 +216,8 @@ func (x *anomalyFinder) findKeyAnomalies(ops []int) {
 	}
 }
 
-// markUndecidable records that no isolation level can be proved to hold, because of the key of operation i. why
-// completes the sentence "the key x ...".
+// markUndecidable records that no isolation level can be proved to hold, because of the key of operation i. The
+// argument why completes the sentence "the key x ...".
 func (x *anomalyFinder) markUndecidable(i int, why string) {
 	if x.result.undecidedReason == "" {
 		x.result.undecidedReason = "no violation was found, but the key " + quoteIfNeeded(x.ops[i].Key) + " " + why +
@@ -224,7 +225,7 @@ func (x *anomalyFinder) markUndecidable(i int, why string) {
 	}
 }
 
-// countAnomaly counts an anomaly that is not a cycle. Only the first one of each name is explained.
+// countAnomaly counts an anomaly that is not a cycle. It calls explain only for the first anomaly with the given name.
 func (x *anomalyFinder) countAnomaly(name string, explain func(*anomalyExplainer)) {
 	found, known := x.nonCycles[name]
 	if !known {
@@ -245,7 +246,7 @@ func (x *anomalyFinder) tookEffect(i int) bool {
 	return x.ops[i].Outcome == Acknowledged || x.seenBy[x.owner[i]] != None
 }
 
-// markWriteObserved records that read observed write.
+// markWriteObserved records that the operation with index read returned the data of the operation with index write.
 func (x *anomalyFinder) markWriteObserved(write, read int) {
 	if x.seenBy[x.owner[write]] == None {
 		x.seenBy[x.owner[write]] = read

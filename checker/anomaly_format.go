@@ -80,7 +80,8 @@ func (s *anomalyExplainer) buildAnomaly(name string) Anomaly {
 	b.WriteString(name + ": " + s.sentence + "\n")
 	for _, t := range s.involved {
 		ops := s.transactions[t]
-		b.WriteString("  " + s.transactionLabel(ops[0]) + "  " + s.transactionHeading(ops) + ": " + s.describeOps(ops) +
+		b.WriteString("  " + s.transactionLabel(ops[0]) + "  " + s.transactionHeading(ops) + ": " +
+			s.describeOperations(ops) +
 			"\n")
 		if read := s.seenBy[t]; s.ops[ops[0]].Outcome == Indeterminate && read != None {
 			s.addToWitness(read)
@@ -166,8 +167,8 @@ func abridgeItems(n int, isImportant func(int) bool, format func(int) string) []
 	return shown
 }
 
-// describeOps describes the operations of a transaction.
-func (s *anomalyExplainer) describeOps(ops []int) string {
+// describeOperations describes the operations of a transaction.
+func (s *anomalyExplainer) describeOperations(ops []int) string {
 	return strings.Join(abridgeItems(len(ops), func(i int) bool { return s.cited[ops[i]] }, func(at int) string {
 		i := ops[at]
 		switch s.ops[i].Kind {
@@ -236,13 +237,13 @@ func (s *anomalyExplainer) describeRead(i int) string {
 
 // writeCycleEdges writes the edges of a cycle, one per line.
 func (s *anomalyExplainer) writeCycleEdges(cycle []adya.Dependency) {
-	arrows := make([]explanationEdge, len(cycle))
+	arrows := make([]explanationArrow, len(cycle))
 	for i, step := range cycle {
-		arrows[i] = explanationEdge{from: s.transactionLabel(step.From), to: s.transactionLabel(step.To),
+		arrows[i] = explanationArrow{from: s.transactionLabel(step.From), to: s.transactionLabel(step.To),
 			why: s.edgeReason(step)}
 	}
 	var b strings.Builder
-	writeExplanationEdges(&b, arrows)
+	writeExplanationArrows(&b, arrows)
 	for line := range strings.Lines(b.String()) {
 		s.proof.WriteString("  " + strings.TrimLeft(line, " "))
 	}

@@ -12,8 +12,8 @@ type listElement struct {
 	appends int // number of its appends that did not fail
 	op      int // an append that did not fail, else one that failed, else None
 
-	// previous is the element that the same transaction appended before this one, and followed is that transaction's
-	// next append, or None.
+	// previous is the element that the same transaction appended just before this one. The field followed is the index
+	// of that transaction's next append operation, or None.
 	previous *listElement
 	followed int
 
@@ -65,14 +65,14 @@ func (x *anomalyFinder) findListAnomalies(ops []int) {
 		if x.ops[i].Kind != Append {
 			continue
 		}
-		if e := l.elementFor(x.ops[i].Version); e.isUnique() && e.op == i && e.lastRead == None {
+		if e := l.findOrAddElement(x.ops[i].Version); e.isUnique() && e.op == i && e.lastRead == None {
 			l.unobserved.writes = append(l.unobserved.writes, i)
 		}
 	}
 	x.unordered = append(x.unordered, l.unobserved)
 }
 
-func (l *listAnomalyFinder) elementFor(text string) *listElement {
+func (l *listAnomalyFinder) findOrAddElement(text string) *listElement {
 	e := l.elements[text]
 	if e == nil {
 		e = &listElement{text: text, op: None, followed: None, lastRead: None}
@@ -88,7 +88,7 @@ func (l *listAnomalyFinder) collectAppends(txOps []int) {
 		if l.ops[i].Kind != Append {
 			continue
 		}
-		e := l.elementFor(l.ops[i].Version)
+		e := l.findOrAddElement(l.ops[i].Version)
 		if l.hasFailed(i) {
 			if e.op == None {
 				e.op = i
@@ -109,7 +109,7 @@ func (l *listAnomalyFinder) collectAppends(txOps []int) {
 func (l *listAnomalyFinder) matchElementsToAppends(read int) listWithAppends {
 	s := listWithAppends{twice: None}
 	for text := range l.ops[read].List.All() {
-		e, op := l.elementFor(text), None
+		e, op := l.findOrAddElement(text), None
 		if e.lastRead != read {
 			e.lastRead, e.times = read, 0
 		}
@@ -204,8 +204,9 @@ func (l *listAnomalyFinder) checkTransactionReads(txOps []int) {
 	}
 }
 
-// checkRead finds the anomalies and edges of a read. own lists the earlier appends of the same transaction. It
-// returns the number of elements before those appends, and whether the read is consistent with its own transaction.
+// checkRead finds the anomalies and edges of a read. The argument own lists the earlier appends of the same
+// transaction. It returns the number of elements before those appends, and whether the read is consistent with its own
+// transaction.
 func (l *listAnomalyFinder) checkRead(read int, own []int) (seen int, sound bool) {
 	list, s := l.ops[read].List, l.order
 	fits := l.ops[l.longest].List.HasPrefix(list)

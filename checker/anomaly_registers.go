@@ -105,8 +105,8 @@ func observedVersion(op *Operation) string {
 	return op.Version
 }
 
-// checkReadOfOwnWrite counts an anomaly if read did not return write, an earlier write of the same key in the same
-// transaction.
+// checkReadOfOwnWrite counts an anomaly if a read did not return the given write, which is an earlier write of the same
+// key in the same transaction.
 func (r *registerAnomalyFinder) checkReadOfOwnWrite(read, write int) {
 	found, own := observedVersion(&r.ops[read]), &r.ops[write]
 	if found != own.Version && own.Version != "" && (found != "" || own.Kind != Delete) {

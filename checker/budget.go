@@ -2,7 +2,7 @@ package checker
 
 import "fmt"
 
-// Estimated memory per item of a check, in bytes, including spare slice capacity.
+// These constants estimate how many bytes a check needs for each item that it stores, including spare slice capacity.
 const (
 	operationBytes = 90
 	linkBytes      = 20

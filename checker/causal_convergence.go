@@ -23,7 +23,7 @@ func (g *causalGraph) checkConvergence() Verdict {
 	case !ok:
 		return g.budget.limits.outOfMemoryVerdict()
 	case spans == nil:
-		return holdsVerdict()
+		return newHoldsVerdict()
 	}
 	o := newConflictGraph(g)
 	defer o.releaseMemory()
@@ -33,7 +33,7 @@ func (g *causalGraph) checkConvergence() Verdict {
 	}
 	component, cyclic := o.findCyclicConflicts(spans)
 	if len(cyclic) == 0 {
-		return holdsVerdict()
+		return newHoldsVerdict()
 	}
 	if v := g.checkStaleReads(Causal); v.Status == Violated {
 		return v
@@ -67,7 +67,7 @@ func (s *vectorClockPass) eachNewerVisibleWrite(n int32, c vectorClock, found fu
 	links := s.incomingDependencies(n)
 	for i := range links {
 		if l := &links[i]; l.mayBeStale {
-			s.eachLastWriter(n, l.key, l.from+1, c, nil, func(t int32) { found(l, t) })
+			s.eachSessionLastWriter(n, l.key, l.from+1, c, nil, func(t int32) { found(l, t) })
 		}
 	}
 }
@@ -93,7 +93,8 @@ func (o *conflictGraph) collectConflicts(spans possibleCycleRanges) bool {
 		links := o.incomingDependencies(n)
 		for i := range links {
 			if l := &links[i]; start(l) != afterAllNodes {
-				s.eachLastWriter(n, l.key, start(l), past, s.clockOf(l.from), func(t int32) { o.addConflict(t, l) })
+				s.eachSessionLastWriter(n, l.key, start(l), past, s.clockOf(l.from),
+					func(t int32) { o.addConflict(t, l) })
 			}
 		}
 	})

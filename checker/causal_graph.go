@@ -3,8 +3,9 @@ package checker
 import "slices"
 
 // causalGraph is the dependency graph of the transactions that took effect, called nodes. They are numbered in
-// topological order. A node's causal past therefore contains only smaller numbers. The graph uses the links of its
-// index as they are currently assigned, so an index can have only one graph at a time.
+// topological order. A node's causal past therefore contains only smaller numbers. The graph shares the dependency
+// links of its historyIndex, with their current assignment of writes to reads, so an index can have only one graph at a
+// time.
 type causalGraph struct {
 	*historyIndex
 	budget *resourceBudget
@@ -34,7 +35,8 @@ type causalGraph struct {
 	scratch []int32            // reused by clock passes
 }
 
-// onPath marks a transaction in causalGraph.node while the depth-first search is still numbering its predecessors.
+// onPath is the placeholder in causalGraph.node for a transaction that has no node number yet, because the depth-first
+// search is still numbering its predecessors.
 const onPath = -2
 
 func newCausalGraph(x *historyIndex, b *resourceBudget) *causalGraph {
@@ -238,7 +240,7 @@ func (g *causalGraph) indexWriters() {
 	g.firstWriter = first[:len(first)-1]
 }
 
-// nodeCount returns the number of nodes.
+// nodeCount returns the number of nodes in the graph, which is the number of transactions that took effect.
 func (g *causalGraph) nodeCount() int32 { return int32(len(g.transactionAt)) }
 
 // incomingDependencies returns the dependency links that lead from other nodes into node n.
@@ -250,25 +252,25 @@ func (g *causalGraph) incomingDependencies(n int32) []dependencyLink {
 // effect.
 func (g *causalGraph) nodeOf(operation int32) int32 { return g.node[g.transaction[operation]] }
 
-// sessionOf returns the session of a node.
+// sessionOf returns the client session that ran the transaction of graph node n.
 func (g *causalGraph) sessionOf(n int32) int32 { return g.chainSession[g.chain[n]] }
 
-// isAcked reports whether the client received an acknowledgement for the transaction of graph node n.
-func (g *causalGraph) isAcked(n int32) bool { return int(g.chain[n]) < g.sessions }
+// isAcknowledgedNode reports whether the client received an acknowledgement for the transaction of graph node n.
+func (g *causalGraph) isAcknowledgedNode(n int32) bool { return int(g.chain[n]) < g.sessions }
 
-// writersOf returns the nodes that write a key, ascending.
+// writersOf returns the graph nodes (transactions) that write key, in ascending order.
 func (g *causalGraph) writersOf(key int32) []int32 {
 	return g.writers[g.firstWriter[key]:g.firstWriter[key+1]]
 }
 
-// writesKey reports whether a node writes a key.
+// writesKey reports whether the transaction of graph node n writes key.
 func (g *causalGraph) writesKey(n, key int32) bool {
 	_, found := slices.BinarySearch(g.writersOf(key), n)
 	return found
 }
 
-// writeOf returns the last operation that writes key in the transaction of graph node n. There must be one.
-func (g *causalGraph) writeOf(n, key int32) int32 {
+// lastWriteOfKey returns the last operation that writes key in the transaction of graph node n. There must be one.
+func (g *causalGraph) lastWriteOfKey(n, key int32) int32 {
 	if g.written == nil {
 		return g.head[g.transactionAt[n]]
 	}

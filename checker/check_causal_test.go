@@ -10,7 +10,7 @@ import (
 )
 
 func TestZeroValuesAreNoPass(t *testing.T) {
-	if (Verdict{}).OK() || (Agreement{}).OK() || (Losses{}).OK() {
+	if (Verdict{}).OK() || (AgreementResult{}).OK() || (LostWritesResult{}).OK() {
 		t.Error("a zero answer passes")
 	}
 	if (Verdict{Status: Violated}).OK() || !(Verdict{Status: Holds}).OK() {

@@ -2,7 +2,8 @@ package checker
 
 import "slices"
 
-// dependencyKind is the way in which a transaction depends on an operation of another one.
+// dependencyKind is the reason why a transaction depends on an operation of another transaction, for example because it
+// read that operation's write.
 type dependencyKind uint8
 
 const (
@@ -201,7 +202,7 @@ func (l *dependencyBuilder) withoutOverwrittenWrites(writes []int32) []int32 {
 	return usable
 }
 
-// dependenciesOf returns the links of a transaction, in the order of its operations.
+// dependenciesOf returns the dependency links of a transaction, in the order of its operations.
 func (x *historyIndex) dependenciesOf(transaction int32) []dependencyLink {
 	return x.links[x.firstLink[transaction]:x.firstLink[transaction+1]]
 }

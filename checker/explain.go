@@ -87,8 +87,9 @@ func (v Verdict) isForOtherHistory(h History) bool {
 		slices.ContainsFunc(v.mentionedOperations(), outside)
 }
 
-// explanationEdge is one line of an explanation, printed as an arrow: from precedes to, for the reason why.
-type explanationEdge struct {
+// explanationArrow is one line in the explanation of a violation. It is printed as an arrow between the operations
+// named in the fields from and to, followed by the reason why the first precedes the second.
+type explanationArrow struct {
 	from, to, why string
 	indent        int
 }
@@ -105,7 +106,7 @@ func (v Verdict) explainStandaloneOperations(b *strings.Builder, s operationForm
 	default:
 		b.WriteString("  " + v.staleReadSummary(s) + ":\n")
 	}
-	writeExplanationEdges(b, s.explainEdges(v.Edges, v.Read, 0))
+	writeExplanationArrows(b, s.explainEdges(v.Edges, v.Read, 0))
 }
 
 // staleReadSummary returns a one-sentence description of a stale read.
@@ -173,10 +174,10 @@ func explainThinAirRead(b *strings.Builder, s operationFormatter, r int) {
 
 // explainEdges converts the edges of a witness to lines of the explanation. A read and the write that follows it become
 // one line. last is the read at which the path ends, or None.
-func (s operationFormatter) explainEdges(edges []Edge, last, indent int) []explanationEdge {
-	var arrows []explanationEdge
+func (s operationFormatter) explainEdges(edges []Edge, last, indent int) []explanationArrow {
+	var arrows []explanationArrow
 	add := func(from, to, why string) {
-		arrows = append(arrows, explanationEdge{from: from, to: to, why: why, indent: indent})
+		arrows = append(arrows, explanationArrow{from: from, to: to, why: why, indent: indent})
 	}
 	for i := 0; i < len(edges); i++ {
 		e := edges[i]
@@ -214,7 +215,7 @@ func (s operationFormatter) explainEdges(edges []Edge, last, indent int) []expla
 	return arrows
 }
 
-// describeResponse describes the response to the final read r.
+// describeResponse describes what read r, the last operation on the path of a witness, returned.
 func (s operationFormatter) describeResponse(r int) string {
 	op := s.history.Operations[r]
 	who := "the read"
@@ -249,7 +250,7 @@ func (s operationFormatter) describeWriteWithPronoun(i int) string {
 	return "wrote it"
 }
 
-// atNodeSuffix returns " at " and the node of a write, or "" if the node is unknown.
+// atNodeSuffix returns " at " followed by the name of the server that handled write i, or "" if that is unknown.
 func (s operationFormatter) atNodeSuffix(i int) string {
 	if node := s.history.Operations[i].Node; node != "" {
 		return " at " + escapeUnprintable(node)
@@ -257,8 +258,8 @@ func (s operationFormatter) atNodeSuffix(i int) string {
 	return ""
 }
 
-// writeExplanationEdges writes one line for each edge, in aligned columns.
-func writeExplanationEdges(b *strings.Builder, arrows []explanationEdge) {
+// writeExplanationArrows writes one line for each edge, in aligned columns.
+func writeExplanationArrows(b *strings.Builder, arrows []explanationArrow) {
 	left, right := 0, 0
 	for _, a := range arrows {
 		left = max(left, a.indent+utf8.RuneCountInString(a.from))

@@ -16,7 +16,7 @@ const maxShown = 32
 
 func formatInt(n int64) string { return strconv.FormatInt(n, 10) }
 
-// formatCount formats a count with its noun.
+// formatCount formats a count and a noun in the singular or plural, as in "1 key" or "3 keys".
 func formatCount(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing

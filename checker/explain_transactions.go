@@ -64,7 +64,7 @@ func (v Verdict) explainTransactions(b *strings.Builder, h History) {
 		b.WriteString("    " + t.names[group[0]] + "  " + t.describeTransaction(group, mentioned) + "\n")
 	}
 	b.WriteString("\n")
-	writeExplanationEdges(b, t.explainEdges(v.Edges, 0))
+	writeExplanationArrows(b, t.explainEdges(v.Edges, 0))
 }
 
 func (t transactionExplainer) violationSummary(v Verdict) string {
@@ -105,13 +105,13 @@ func (t transactionExplainer) describeTransaction(group, mentioned []int) string
 	return text
 }
 
-func (t transactionExplainer) explainEdges(edges []Edge, indent int) (arrows []explanationEdge) {
+func (t transactionExplainer) explainEdges(edges []Edge, indent int) (arrows []explanationArrow) {
 	for _, e := range edges {
 		from := t.names[e.From]
 		if e.From == None {
 			from = "nothing"
 		}
-		arrows = append(arrows, explanationEdge{from: from, to: t.names[e.To], why: t.edgeReason(e), indent: indent})
+		arrows = append(arrows, explanationArrow{from: from, to: t.names[e.To], why: t.edgeReason(e), indent: indent})
 		arrows = append(arrows, t.explainEdges(e.Past, indent+2)...)
 	}
 	return arrows

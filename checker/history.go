@@ -65,8 +65,8 @@ func (o Outcome) String() string {
 	return "unknown outcome"
 }
 
-// Stamp is the position of a version in the arbitration order of its key: last writer wins means that
-// the greatest stamp wins. The zero value means unknown.
+// Stamp is the timestamp by which a last-writer-wins store orders the versions of a key: the version with the greatest
+// stamp wins. The zero value means unknown.
 type Stamp struct {
 	Clock uint64 // hybrid logical clock, in the store's own unit
 	Tie   uint64 // breaks ties between equal clocks; usually the replica's number
@@ -116,8 +116,9 @@ type Operation struct {
 	Transaction int
 
 	// Token is the causal token of the response, which covers the session's causal past at that point. After is the
-	// token sent with the request. The operation is ordered after the first operation in the history that received
-	// this token without having sent it. A store may therefore echo tokens, to operations and to transactions.
+	// token sent with the request. The operation is ordered after the first operation in the history that received this
+	// token without having sent it. A store may therefore respond with the same token that the operation, or another
+	// one in its transaction, was sent with.
 	Token, After string
 
 	Stamp    Stamp  // of the version written or read; zero = unknown
@@ -139,9 +140,9 @@ type History struct {
 	// Sessions names the sessions by their number, for explanations. Unnamed ones are called A, B, …
 	Sessions []string
 
-	// Exact promises that each write of a key has a unique version, and that a read of a deleted key returns the
-	// version of the deletion. A read with "" then returned the initial state, values are not compared, and a version
-	// that is written twice makes the history malformed.
+	// Exact declares that each write of a key has a unique version, and that a read of a deleted key returns the
+	// version of the deletion. If it is set, a read with an empty Version returned the initial state, values are not
+	// compared, and a version that is written twice makes the history malformed.
 	Exact bool
 
 	// Omitted is the number of operations that a Stream checked but that are not in Operations. It is used only in
@@ -159,7 +160,8 @@ func (h History) formatOperationCount() string {
 	return formatCount(len(h.Operations), "operation")
 }
 
-// SessionName returns the display name of a session: its entry in Sessions, a letter, or S and the number.
+// SessionName returns the display name of a session: its entry in Sessions if it has one, or else a generated name,
+// which is a letter or "S" followed by the session number.
 func (h History) SessionName(session int) string {
 	if session >= 0 && session < len(h.Sessions) && h.Sessions[session] != "" {
 		return h.Sessions[session]

@@ -91,7 +91,7 @@ func newHistoryIndex(history History) (*historyIndex, error) {
 	return x, nil
 }
 
-// validateOperation returns an error if operation i is malformed in itself.
+// validateOperation returns an error if operation i is malformed, regardless of the other operations.
 func (x *historyIndex) validateOperation(i int) error {
 	op := &x.history.Operations[i]
 	switch {
@@ -114,7 +114,8 @@ func (x *historyIndex) malformedError(operation int, format string, arguments ..
 	return fmt.Errorf("%w: %s: %s", ErrMalformed, x.operationLocation(operation), fmt.Sprintf(format, arguments...))
 }
 
-// operationLocation names an operation by its line, or else by its index.
+// operationLocation identifies an operation for a message: by its line in the input file if that is known, or else by
+// its index.
 func (x *historyIndex) operationLocation(operation int) string {
 	if line := x.history.Operations[operation].Line; line > 0 {
 		return "line " + formatInt(int64(line))

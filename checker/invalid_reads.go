@@ -9,19 +9,19 @@ import (
 func (g *causalGraph) invalidReadVerdict(l *dependencyLink) Verdict {
 	read, origin := int(l.operation), int(l.origin)
 	s := newOperationFormatter(g.history, nil)
-	v := newViolation(ThinAirRead, ThinAir)
+	v := newViolationVerdict(ThinAirRead, ThinAir)
 	description := "session " + s.sessionName(read) + " " + s.describeOperation(read) + s.locationSuffix(read)
 	switch l.kind {
 	case linkIntermediate:
 		final := int(g.lastWriteIn(g.transaction[origin], l.key))
-		v = newViolation(IntermediateRead, DirtyRead)
+		v = newViolationVerdict(IntermediateRead, DirtyRead)
 		v.Witness, v.Edges = []int{origin, final}, []Edge{l.toEdge()}
 		v.Story = description + ", which its writer never committed:\n  session " + s.sessionName(origin) + " " +
 			s.describeOperation(origin) +
 			s.locationSuffix(origin) + ", and in the same transaction " + s.describeOperation(final) +
 			s.locationSuffix(final)
 	case linkMissedOwnWrite:
-		v = newViolation(InternalRead, ReadYourWrites)
+		v = newViolationVerdict(InternalRead, ReadYourWrites)
 		v.Newer = origin
 		if g.history.Operations[origin].Version == "" { // its own write would match, but another write has the version
 			v.Stale = int(g.versions.firstWriteOf(g.historyIndex, l.key, g.history.Operations[read].readVersion()))
@@ -29,7 +29,7 @@ func (g *causalGraph) invalidReadVerdict(l *dependencyLink) Verdict {
 		v.Story = description + ", although earlier in the same transaction it " + s.describeOperation(origin) +
 			s.locationSuffix(origin)
 	case linkIncompatible:
-		v = newViolation(IncompatibleLists, NoListOrder)
+		v = newViolationVerdict(IncompatibleLists, NoListOrder)
 		v.Witness = []int{origin}
 		switch {
 		case origin == read:
@@ -80,7 +80,7 @@ func (g *causalGraph) explainReadWithoutWrite(v *Verdict, read int, description 
 // nonMonotonicReadVerdict returns the verdict on three reads in which a session sees one version, another, and the
 // first again.
 func (g *causalGraph) nonMonotonicReadVerdict(reads []*dependencyLink) Verdict {
-	v := newViolation(RevertedRead, MonotonicReads)
+	v := newViolationVerdict(RevertedRead, MonotonicReads)
 	v.Read, v.Stale, v.Newer = int(reads[2].operation), int(reads[2].origin), int(reads[1].origin)
 	s := newOperationFormatter(g.history, nil)
 	lines := []string{"session " + s.sessionName(v.Read) + " went back to a version that it had seen replaced:"}

@@ -78,7 +78,7 @@ func (j *levelChecker) violatedIsolationLevels() []Level {
 }
 
 func (j *levelChecker) decide(level Level) Verdict {
-	v := holdsVerdict()
+	v := newHoldsVerdict()
 	switch {
 	case slices.ContainsFunc(j.verdicts, func(other Verdict) bool { return other.OK() && other.Level.Implies(level) }):
 	case j.index == nil:
@@ -112,7 +112,7 @@ func (j *levelChecker) inferFromOtherLevels(v Verdict) Verdict {
 			j.linearized = &linearized
 		}
 		if j.linearized.OK() {
-			inferred := holdsVerdict()
+			inferred := newHoldsVerdict()
 			inferred.Level = v.Level
 			return inferred
 		}

@@ -1,6 +1,7 @@
 package checker
 
-// listOrders is the order of the appends to each list, as its longest read shows it.
+// listOrders holds the order of the appends to each list, which is taken from the longest result of any read of that
+// list.
 type listOrders struct {
 	longest  []int32   // by key: the read, or None
 	elements [][]int32 // by key: the append of each element of that read; None if there is none

@@ -19,7 +19,7 @@ func (g *causalGraph) findLostUpdates() []Anomaly {
 				!g.writesKey(n, l.key) {
 				continue
 			}
-			this, version := update{l.operation, g.writeOf(n, l.key)}, [2]int32{l.key, l.from}
+			this, version := update{l.operation, g.lastWriteOfKey(n, l.key)}, [2]int32{l.key, l.from}
 			other, known := first[version]
 			if !known {
 				first[version] = this

@@ -15,19 +15,20 @@ type Final struct {
 	_ struct{}
 }
 
-// Cause is the reason why a final state is wrong. The zero value is invalid.
-type Cause uint8
+// LossCause is the reason why the final state of a key contradicts the writes in the history. The zero value is
+// invalid.
+type LossCause uint8
 
 // The reasons why the final state of a key can contradict the writes in the history.
 const (
-	HoldsNothing   Cause = iota + 1 // a write happened, but the key is absent
-	UnknownVersion                  // no write that may have happened created the final version
-	CausallyOlder                   // a write that causally follows the final version was lost
-	LowerStamp                      // a write with a greater stamp was lost
+	HoldsNothing   LossCause = iota + 1 // a write happened, but the key is absent
+	UnknownVersion                      // no write that may have happened created the final version
+	CausallyOlder                       // a write that causally follows the final version was lost
+	LowerStamp                          // a write with a greater stamp was lost
 )
 
 // String returns a description of the cause.
-func (c Cause) String() string {
+func (c LossCause) String() string {
 	switch c {
 	case HoldsNothing:
 		return "the key is absent"
@@ -44,19 +45,19 @@ func (c Cause) String() string {
 // Loss is a key whose final state contradicts its writes.
 type Loss struct {
 	Key   string
-	Cause Cause
+	Cause LossCause
 	Final Final // the final version; zero if the key is absent
 
-	// Kept is the write that created the final version, and Lost is a write that should have won over it. If Lost was
-	// indeterminate, Observer is a read that proves that it happened. Each is an index into History.Operations, or
+	// Kept is the write that created the key's final version, and Lost is a write that should have replaced it. If Lost
+	// was indeterminate, Observer is a read that proves that it happened. Each is an index into History.Operations, or
 	// None.
 	Kept, Lost, Observer int
 
 	_ struct{}
 }
 
-// Losses is the result of CheckNothingLost. The zero value is undecided.
-type Losses struct {
+// LostWritesResult is the result of CheckNothingLost. The zero value is undecided.
+type LostWritesResult struct {
 	Status Status
 	Reason string // why it is Undecided
 	Losses []Loss // by key, in the order in which the history first names them; then keys it never names
@@ -65,7 +66,7 @@ type Losses struct {
 }
 
 // OK reports whether nothing was lost. It is false for an undecided result.
-func (l Losses) OK() bool { return l.Status == Holds }
+func (l LostWritesResult) OK() bool { return l.Status == Holds }
 
 // CheckNothingLost checks that the final state, sorted by key, reflects every write that happened: the acknowledged
 // writes, and the indeterminate ones that an acknowledged read returned. The final version of each key must come from
@@ -73,12 +74,12 @@ func (l Losses) OK() bool { return l.Status == Holds }
 // no such write may have a greater stamp, where stamps are known. A key may be absent only if no write of it
 // happened, or if a delete satisfies these conditions.
 //
-// The history is treated as Exact. If it has a cycle in co or a thin-air read, the result is undecided, and
-// CheckCausal explains why. The error wraps ErrMalformed.
-func CheckNothingLost(history History, final []Final) (Losses, error) {
+// The history is treated as Exact. If its causal order has a cycle, or a read returns a version that was never written,
+// the result is undecided, and CheckCausal explains why. The error wraps ErrMalformed.
+func CheckNothingLost(history History, final []Final) (LostWritesResult, error) {
 	for i := 1; i < len(final); i++ {
 		if final[i-1].Key >= final[i].Key {
-			return Losses{Reason: "the final state is malformed"}, fmt.Errorf(
+			return LostWritesResult{Reason: "the final state is malformed"}, fmt.Errorf(
 				"%w: final state: key %q follows %q; sort it by key and list each key once",
 				ErrMalformed, final[i].Key, final[i-1].Key)
 		}
@@ -87,20 +88,22 @@ func CheckNothingLost(history History, final []Final) (Losses, error) {
 	c, err := newHistoryCheck(history, Limits{})
 	switch {
 	case err != nil:
-		return Losses{Reason: "the history is malformed"}, err
+		return LostWritesResult{Reason: "the history is malformed"}, err
 	case c.graph == nil:
-		return Losses{Reason: c.refusal.Reason}, nil
+		return LostWritesResult{Reason: c.refusal.Reason}, nil
 	case c.graph.invalidRead != nil:
-		return Losses{Reason: "a read returned a version that was never written; see the verdict on causal consistency"}, nil
+		return LostWritesResult{
+			Reason: "a read returned a version that was never written; see the verdict on causal consistency",
+		}, nil
 	case len(c.graph.cycles) > 0:
-		return Losses{Reason: "the causal order has a cycle; see the verdict on causal consistency"}, nil
+		return LostWritesResult{Reason: "the causal order has a cycle; see the verdict on causal consistency"}, nil
 	}
 	c.graph.budget = newBudget(c.index, c.limits)
 	v := newLostWriteCheck(c.graph)
 	if !v.findOverwrittenFinalWrites(final) {
-		return Losses{Reason: c.limits.outOfMemoryVerdict().Reason}, nil
+		return LostWritesResult{Reason: c.limits.outOfMemoryVerdict().Reason}, nil
 	}
-	result := Losses{Status: Holds, Losses: v.collectLosses(final)}
+	result := LostWritesResult{Status: Holds, Losses: v.collectLosses(final)}
 	if len(result.Losses) > 0 {
 		result.Status = Violated
 	}
@@ -143,7 +146,7 @@ func (v *lostWriteCheck) indexWritesByKey() {
 	for i := range int32(len(v.key)) {
 		op, key := &v.history.Operations[i], v.key[i]
 		if v.hasFlag(i, flagOverwritten) && v.nodeOf(i) != None {
-			v.replacedBy[i] = v.writeOf(v.nodeOf(i), key)
+			v.replacedBy[i] = v.lastWriteOfKey(v.nodeOf(i), key)
 		}
 		if !v.isLastWrite(i) {
 			continue
@@ -164,7 +167,7 @@ func (v *lostWriteCheck) indexWritesByKey() {
 	last := filledWithNone(len(v.chainSession)) // by chain: its last write of the latest key that it writes
 	for key := range int32(len(v.keys)) {
 		for _, n := range slices.Backward(v.writersOf(key)) {
-			if w, later := v.writeOf(n, key), last[v.chain[n]]; later != None && v.key[later] == key {
+			if w, later := v.lastWriteOfKey(n, key), last[v.chain[n]]; later != None && v.key[later] == key {
 				v.replacedBy[w] = later
 			} else {
 				last[v.chain[n]], v.decisive[key] = w, append(v.decisive[key], w)
@@ -215,7 +218,7 @@ func (v *lostWriteCheck) findCausalSuccessors(unknown [][]int32) bool {
 				unknown[key] = slices.DeleteFunc(unknown[key], func(t int32) bool {
 					known := t < n && s.isInCausalPast(past, t)
 					if known {
-						v.replacedBy[v.writeOf(t, key)] = i
+						v.replacedBy[v.lastWriteOfKey(t, key)] = i
 					}
 					return known
 				})

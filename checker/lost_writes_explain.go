@@ -8,7 +8,7 @@ import (
 
 // Explain writes a description of the result: for each key, its final version and the write that should have won. h
 // must be the history that was checked. It returns the writer's error, if any.
-func (l Losses) Explain(w io.Writer, h History) error {
+func (l LostWritesResult) Explain(w io.Writer, h History) error {
 	var b strings.Builder
 	switch l.Status {
 	case Holds:
@@ -73,7 +73,7 @@ func (l Loss) explain(b *strings.Builder, h History) {
 	b.WriteString("\n")
 }
 
-// String returns the stamp as Clock.Tie.
+// String returns the fields Clock and Tie of the stamp, separated by a dot.
 func (s Stamp) String() string {
 	return strconv.FormatUint(s.Clock, 10) + "." + strconv.FormatUint(s.Tie, 10)
 }

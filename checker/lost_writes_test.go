@@ -110,8 +110,8 @@ func randomFinal(rng *rand.Rand, h History) []Final {
 }
 
 // compare looks for a key on which the result differs from the definition.
-func (c *closure) compare(l Losses, final []Final) error {
-	causes, left := make(map[string]Cause), make(map[string]Final)
+func (c *closure) compare(l LostWritesResult, final []Final) error {
+	causes, left := make(map[string]LossCause), make(map[string]Final)
 	for _, loss := range l.Losses {
 		causes[loss.Key] = loss.Cause
 	}
@@ -163,9 +163,9 @@ func TestFinalStatesAgainstClosure(t *testing.T) {
 		}
 	}
 	for cause, n := range found {
-		t.Logf("%-36v %6d of %d", Cause(cause), n, count)
+		t.Logf("%-36v %6d of %d", LossCause(cause), n, count)
 		if n < count/100 {
-			t.Errorf("%v: only %d of %d", Cause(cause), n, count)
+			t.Errorf("%v: only %d of %d", LossCause(cause), n, count)
 		}
 	}
 }

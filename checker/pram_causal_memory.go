@@ -5,9 +5,10 @@ import "slices"
 // sessionOrderSearch decides PRAM and CausalMemory. Both require a view for each session: an order of all transactions
 // in which each of the session's reads returns the last write before it.
 //
-// It builds the view backwards. Once a read is taken, no other write of its key may be taken until the read's source
-// is. Taking a node of another session can only lift such a block, so the builder greedily takes all that it can before
-// the session's next node. If that gets stuck, no view exists.
+// The search builds that order backwards. Once it has added a read, other writes of the same key are blocked until it
+// has added the write that the read returned. Adding a transaction of another session can only unblock writes, so the
+// search greedily adds all that it can before the session's own next transaction. If it then cannot continue, no valid
+// order exists.
 type sessionOrderSearch struct {
 	*causalGraph
 	level  Level
@@ -35,7 +36,7 @@ func (g *causalGraph) checkPerSessionOrders(level Level) Verdict {
 		spans[session].first = afterAllNodes
 	}
 	for n := range g.nodeCount() {
-		if !g.isAcked(n) {
+		if !g.isAcknowledgedNode(n) {
 			continue
 		}
 		span, links := &spans[g.chain[n]], g.incomingDependencies(n)
@@ -65,7 +66,7 @@ func (g *causalGraph) checkPerSessionOrders(level Level) Verdict {
 			return g.budget.limits.outOfStepsVerdict("the order that each session saw")
 		}
 	}
-	return holdsVerdict()
+	return newHoldsVerdict()
 }
 
 // sessionMustRespectDependency reports whether the order of transactions that session observes must respect dependency
@@ -74,7 +75,8 @@ func (g *causalGraph) sessionMustRespectDependency(level Level, session, n int32
 	return level == CausalMemory || l.kind == linkAppendOrder || g.chain[n] == session
 }
 
-// eachPredecessor calls visit for each node from v.first on that must come before n in the session's order.
+// eachPredecessor calls visit for each transaction that must come before transaction n in the session's order, skipping
+// those numbered below v.first.
 func (v *sessionOrderSearch) eachPredecessor(n int32, visit func(p int32)) {
 	if p := v.before[n]; p >= v.first {
 		visit(p)
@@ -184,7 +186,8 @@ func (g *causalGraph) noValidOrderVerdict(level Level, session, stuck int32) Ver
 			return v
 		}
 	}
-	v, s, at := newViolation(CyclicHB, NoView), newOperationFormatter(g.history, nil), int(g.head[g.transactionAt[stuck]])
+	v, s := newViolationVerdict(CyclicHB, NoView), newOperationFormatter(g.history, nil)
+	at := int(g.head[g.transactionAt[stuck]])
 	v.Witness = []int{at}
 	v.Story = "no order of the writes explains all reads of session " + s.sessionName(at) + " around its " +
 		g.history.Operations[at].Kind.String() + s.locationSuffix(at)
@@ -213,7 +216,7 @@ func (g *causalGraph) explainWhyNoOrderExists(level Level, session int32) Verdic
 				if path == nil {
 					continue
 				}
-				write := g.writeOf(t, l.key)
+				write := g.lastWriteOfKey(t, l.key)
 				past := withConflictPaths(g.pathToEdges(path, write, l.operation), pasts)
 				if l.from == None {
 					v := g.staleReadVerdict(l, write, nil, past)
@@ -228,7 +231,7 @@ func (g *causalGraph) explainWhyNoOrderExists(level Level, session int32) Verdic
 				back := f.shortestPath(pathQuery{start: t, target: l.from, follow: follow, conflicts: true})
 				if back != nil {
 					closing := writeConflictEdge{from: t, to: l.from, read: l.operation}
-					v := newViolation(CyclicHB, NoView)
+					v := newViolationVerdict(CyclicHB, NoView)
 					v.Edges = withConflictPaths(append(g.pathToEdges(back, l.origin, write), g.conflictEdge(closing)),
 						pasts)
 					return v

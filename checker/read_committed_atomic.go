@@ -2,8 +2,8 @@ package checker
 
 import "slices"
 
-// checkIsolation decides ReadCommitted or ReadAtomic. At these levels every visible write is one edge away from the
-// read, so no clocks are needed.
+// checkIsolation decides ReadCommitted or ReadAtomic. At these levels a write is visible to a read only through a
+// direct dependency, so no vector clocks are needed.
 func (g *causalGraph) checkIsolation(level Level) Verdict {
 	i := isolationChecker{
 		conflictGraph: newConflictGraph(g), level: level, met: filledWithNone(len(g.transactionAt)),
@@ -19,12 +19,12 @@ func (g *causalGraph) checkIsolation(level Level) Verdict {
 		return g.budget.limits.outOfMemoryVerdict()
 	}
 	if i.spans == nil {
-		return holdsVerdict()
+		return newHoldsVerdict()
 	}
 	i.spans.mergeOverlaps()
 	component, cyclic := i.findCyclicConflicts(i.spans)
 	if len(cyclic) == 0 {
-		return holdsVerdict()
+		return newHoldsVerdict()
 	}
 	return i.conflictCycleVerdict(level, component, cyclic)
 }
@@ -82,7 +82,7 @@ func (i *isolationChecker) markSessionWriteVisible(n int32, l *dependencyLink) {
 	}
 	chain, sorted := uint64(i.sessionOf(n)), i.writersSortedBySession(l.key)
 	if at, _ := slices.BinarySearch(sorted, chain<<32|uint64(i.before[n]+1)); at > 0 && sorted[at-1]>>32 == chain {
-		i.markWriterVisible(int32(uint32(sorted[at-1])), l)
+		i.markWriterVisibleToRead(int32(uint32(sorted[at-1])), l)
 	}
 }
 
@@ -92,7 +92,7 @@ func (i *isolationChecker) markSourceWritesVisible(links []dependencyLink, sourc
 	t := source.from
 	see := func(l *dependencyLink) {
 		if i.level == ReadAtomic || l.operation > source.operation {
-			i.markWriterVisible(t, l)
+			i.markWriterVisibleToRead(t, l)
 		}
 	}
 	left := 8 * len(links)
@@ -111,8 +111,8 @@ func (i *isolationChecker) markSourceWritesVisible(links []dependencyLink, sourc
 	}
 }
 
-// markWriterVisible records that node t, which writes the key of read l, is visible to that read.
-func (i *isolationChecker) markWriterVisible(t int32, l *dependencyLink) {
+// markWriterVisibleToRead records that node t, which writes the key of read l, is visible to that read.
+func (i *isolationChecker) markWriterVisibleToRead(t int32, l *dependencyLink) {
 	switch {
 	case t == l.from:
 	case l.from == None || t > l.from && i.hasFlag(l.operation, flagList):
@@ -140,6 +140,6 @@ func (g *causalGraph) directVisibilityPath(level Level, write, read int32) []Edg
 // missedWriteVerdict returns the verdict on a read that had to see the write of transaction t, but returned nothing or
 // a list without that element.
 func (i *isolationChecker) missedWriteVerdict(level Level, l *dependencyLink, t int32) Verdict {
-	newer := i.writeOf(t, l.key)
+	newer := i.lastWriteOfKey(t, l.key)
 	return i.staleReadVerdict(l, newer, nil, i.directVisibilityPath(level, newer, l.operation))
 }

@@ -26,48 +26,48 @@ type Replica struct {
 	_ struct{}
 }
 
-// Holding is a group of replicas of one shard that have the same state for a key.
-type Holding struct {
+// ReplicaGroup is a group of replicas of one shard that have the same state for a key.
+type ReplicaGroup struct {
 	Present  bool     // if false, the key is absent and Entry is zero
 	Entry    Entry    //
 	Replicas []string // names, in the order given
 }
 
-// Difference is a key for which the replicas of one shard have different states. Holdings groups the replicas by their
-// state; it has two or more groups, in the order of their first replica.
-type Difference struct {
+// ReplicaDifference is a key for which the replicas of one shard have different states. Holdings groups the replicas by
+// their state; it has two or more groups, in the order of their first replica.
+type ReplicaDifference struct {
 	Shard, Key string
-	Holdings   []Holding
+	Holdings   []ReplicaGroup
 }
 
-// Agreement is the result of CheckAgreement. The zero value is undecided.
-type Agreement struct {
+// AgreementResult is the result of CheckAgreement. The zero value is undecided.
+type AgreementResult struct {
 	Status      Status
-	Reason      string       // why it is Undecided
-	Differences []Difference // shard by shard in the order given, then by key
+	Reason      string              // why it is Undecided
+	Differences []ReplicaDifference // shard by shard in the order given, then by key
 
 	_ struct{}
 }
 
 // OK reports whether the replicas agree. It is false for an undecided result.
-func (a Agreement) OK() bool { return a.Status == Holds }
+func (a AgreementResult) OK() bool { return a.Status == Holds }
 
 // CheckAgreement checks that the replicas of each shard hold the same keys, versions, stamps and values, as they must
 // once no messages are in flight. The error wraps ErrMalformed.
-func CheckAgreement(replicas []Replica) (Agreement, error) {
+func CheckAgreement(replicas []Replica) (AgreementResult, error) {
 	if len(replicas) == 0 {
-		return Agreement{Reason: "there are no replicas to compare; list the contents of all replicas"}, nil
+		return AgreementResult{Reason: "there are no replicas to compare; list the contents of all replicas"}, nil
 	}
 	for _, r := range replicas {
 		for i := 1; i < len(r.Entries); i++ {
 			if r.Entries[i-1].Key >= r.Entries[i].Key {
-				return Agreement{Reason: "the contents are malformed"}, fmt.Errorf(
+				return AgreementResult{Reason: "the contents are malformed"}, fmt.Errorf(
 					"%w: replica %s: key %q follows %q; sort the entries by key and list each key once",
 					ErrMalformed, r.Name, r.Entries[i].Key, r.Entries[i-1].Key)
 			}
 		}
 	}
-	result := Agreement{Status: Holds}
+	result := AgreementResult{Status: Holds}
 	done := make([]bool, len(replicas))
 	for i := range replicas {
 		if done[i] {
@@ -89,8 +89,8 @@ func CheckAgreement(replicas []Replica) (Agreement, error) {
 }
 
 // findDifferences merges the sorted entries of a shard's replicas and returns the keys on which they differ.
-func findDifferences(shard []Replica) []Difference {
-	var found []Difference
+func findDifferences(shard []Replica) []ReplicaDifference {
+	var found []ReplicaDifference
 	at := make([]int, len(shard))
 	for {
 		key, some := "", false
@@ -107,7 +107,7 @@ func findDifferences(shard []Replica) []Difference {
 			same = same && equalEntries(first, entryForKey(r, at[i], key))
 		}
 		if !same {
-			found = append(found, Difference{Shard: shard[0].Shard, Key: key,
+			found = append(found, ReplicaDifference{Shard: shard[0].Shard, Key: key,
 				Holdings: groupReplicasByEntry(shard, at, key)})
 		}
 		for i, r := range shard {
@@ -135,8 +135,8 @@ func equalEntries(a, b *Entry) bool {
 }
 
 // groupReplicasByEntry groups the replicas by their state for key.
-func groupReplicasByEntry(shard []Replica, at []int, key string) []Holding {
-	var groups []Holding
+func groupReplicasByEntry(shard []Replica, at []int, key string) []ReplicaGroup {
+	var groups []ReplicaGroup
 	for i, r := range shard {
 		group, entry := -1, entryForKey(r, at[i], key)
 		for g := range groups {
@@ -146,7 +146,7 @@ func groupReplicasByEntry(shard []Replica, at []int, key string) []Holding {
 		}
 		if group < 0 {
 			group = len(groups)
-			groups = append(groups, Holding{Present: entry != nil})
+			groups = append(groups, ReplicaGroup{Present: entry != nil})
 			if entry != nil {
 				groups[group].Entry = *entry
 			}
@@ -158,7 +158,7 @@ func groupReplicasByEntry(shard []Replica, at []int, key string) []Holding {
 
 // Explain writes a description of the result: which keys differ, and on which replicas. It returns the writer's
 // error, if any.
-func (a Agreement) Explain(w io.Writer) error {
+func (a AgreementResult) Explain(w io.Writer) error {
 	var b strings.Builder
 	switch a.Status {
 	case Holds:
@@ -179,7 +179,7 @@ func (a Agreement) Explain(w io.Writer) error {
 	return err
 }
 
-func (d Difference) explain(b *strings.Builder) {
+func (d ReplicaDifference) explain(b *strings.Builder) {
 	b.WriteString("  ")
 	if d.Shard != "" {
 		b.WriteString("shard " + d.Shard + ", ")
@@ -194,7 +194,7 @@ func (d Difference) explain(b *strings.Builder) {
 	}
 }
 
-func (h Holding) describe() string {
+func (h ReplicaGroup) describe() string {
 	if !h.Present {
 		return "nothing"
 	}

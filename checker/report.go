@@ -43,7 +43,7 @@ func (r Report) Verdict(level Level) Verdict {
 	return v
 }
 
-// Status is Violated if a level is violated, else Undecided if one is undecided, else Holds.
+// Status returns Violated if any level is violated, otherwise Undecided if any level is undecided, and otherwise Holds.
 func (r Report) Status() Status {
 	has := func(status Status) bool {
 		return slices.ContainsFunc(r.Verdicts, func(v Verdict) bool { return v.Status == status })

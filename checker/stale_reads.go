@@ -89,7 +89,7 @@ func (g *causalGraph) checkStaleReads(level Level) Verdict {
 	case g.budget.isOutOfMemory():
 		return g.budget.limits.outOfMemoryVerdict()
 	}
-	return holdsVerdict()
+	return newHoldsVerdict()
 }
 
 // updateSessionGuaranteeClock updates and returns the second vector clock of transaction n. That clock includes the

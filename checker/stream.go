@@ -27,7 +27,8 @@ var ErrClosed = errors.New("checker: the stream is closed")
 // Lists are decided only while the history fits. The promise of History.Exact is checked only among the retained
 // operations.
 type Stream struct {
-	// Exact is History.Exact. Set it before the first Add. It lets the stream prove more violations.
+	// Exact has the same meaning as History.Exact: each write of a key has a unique version. Set it before the first
+	// Add. It lets the stream prove more violations.
 	Exact bool
 
 	options Options
@@ -47,8 +48,8 @@ type Stream struct {
 	claims        map[uint64]uint64 // see consistencyProofRound.bindUnknownVersionToWrite
 	proofFailure  string            // why the proof was abandoned, if it was
 
-	looked  int64            // the total at the last Look
-	seen    *streamViolation // the violation that Look has found; Close does not depend on it
+	looked  int64            // the total at the last CheckNow
+	seen    *streamViolation // the violation that CheckNow has found; Close does not depend on it
 	found   *streamViolation // a violation
 	orphan  *streamViolation // a read whose write has not arrived
 	stopped bool             // operations are no longer kept
@@ -88,14 +89,15 @@ func (s *Stream) add(op *Operation) error {
 		return err
 	}
 	if !s.stopped && !s.hasRoomFor(op) {
-		if err := s.makeRoom(op); err != nil {
+		if err := s.evictToMakeRoom(op); err != nil {
 			return err
 		}
 	}
 	s.retractResultsInvalidatedBy(op)
 	if c := s.sessions[op.Session]; c.isInLatestTransaction(op) && c.sealed {
 		s.seen, s.found, s.orphan, s.proofFailure = nil, nil, nil, ""
-		s.stopChecking(s.alreadyEvictedReason("the transaction of " + streamLocation(op, s.total) + " began"))
+		s.stopChecking(s.evictedTooLongAgoReason("the transaction of " +
+			streamOperationLocation(op, s.total) + " began"))
 	}
 	if !s.stopped {
 		s.appendOperation(op, s.total)
@@ -104,7 +106,7 @@ func (s *Stream) add(op *Operation) error {
 	return nil
 }
 
-// validate returns an error if op is malformed in itself or inconsistent with its transaction.
+// validate returns an error if op is malformed or is inconsistent with its transaction.
 func (s *Stream) validate(op *Operation) error {
 	alone := [1]Operation{*op}
 	alone[0].Session, alone[0].Line = 0, 0
@@ -121,38 +123,38 @@ func (s *Stream) validate(op *Operation) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w: %s: %s", ErrMalformed, streamLocation(op, s.total), problem)
+	return fmt.Errorf("%w: %s: %s", ErrMalformed, streamOperationLocation(op, s.total), problem)
 }
 
-// Name sets the name that explanations use for a session.
-func (s *Stream) Name(session int, name string) {
+// SetSessionName sets the name that explanations use for a session.
+func (s *Stream) SetSessionName(session int, name string) {
 	if !s.stopped {
 		s.setSessionName(session, name)
 	}
 }
 
-// End marks the current transaction of a session as complete, and allows the session's name to be evicted with its
-// operations. Call it when a session ends; otherwise both stay in memory forever.
-func (s *Stream) End(session int) {
+// EndSession marks the current transaction of a session as complete, and allows the session's name to be evicted with
+// its operations. Call it when a session ends; otherwise both stay in memory forever.
+func (s *Stream) EndSession(session int) {
 	if c := s.sessions[session]; c != nil {
 		c.transaction, c.ended = 0, true
 	}
 }
 
 // Violated reports whether a violation has been found. It does no work: the stream searches for violations only when
-// it must evict operations, and in Look.
+// it must evict operations, and in CheckNow.
 //
 // The violation concerns the operations added so far. A later write that matches one of its reads retracts it. That
 // requires a repeated version or a deletion, and cannot happen if Exact is set.
 func (s *Stream) Violated() bool { return s.found != nil || s.seen != nil }
 
-// Look searches for a violation now and returns Violated. It takes as long as Judge does for the retained operations,
-// so for a live store call it every few seconds. It skips reads whose write may still arrive. Unless Exact is set, an
-// empty read counts only from its second Look, and in a history with deletions only after half the maximum lag. Look
-// does not affect the report of Close.
-func (s *Stream) Look() bool {
+// CheckNow searches for a violation now and returns Violated. It takes as long as Judge does for the retained
+// operations, so for a live store call it every few seconds. It skips reads whose write may still arrive. Unless Exact
+// is set, a read that found no value is ignored by the first call that sees it. If the history has deletions, such a
+// read is also ignored until half of the stream's maximum lag has passed. CheckNow does not affect the report of Close.
+func (s *Stream) CheckNow() bool {
 	if s.err == nil && !s.Violated() && !s.stopped {
-		s.seen, s.err = s.findViolation(findOnLook)
+		s.seen, s.err = s.findViolation(findOnCheckNow)
 		s.looked = s.total
 	}
 	return s.Violated()
@@ -214,15 +216,15 @@ func (s *Stream) finishCheck() (err error) {
 	return err
 }
 
-// makeRoom evicts operations so that op fits in the window. It prefers those that the consistency proof no longer
-// needs.
-func (s *Stream) makeRoom(op *Operation) (err error) {
+// evictToMakeRoom evicts operations so that op fits in the window. It prefers those that the consistency proof no
+// longer needs.
+func (s *Stream) evictToMakeRoom(op *Operation) (err error) {
 	if !s.hasEvicted && s.isHalfFilledByStrings() { // so few operations fit that the default maxLag would evict none
 		s.maxLag = min(s.maxLag, int64(len(s.operations)/8))
 	}
 	s.hasEvicted = true
 	s.clearEchoedTokens()
-	roomy := func() bool { return s.hasHeadroom() && s.hasRoomFor(op) }
+	roomy := func() bool { return s.hasEnoughFreeSpace() && s.hasRoomFor(op) }
 	reason := ""
 	if s.found == nil && s.proofFailure == "" {
 		if reason, err = s.extendConsistencyProof(); err != nil || roomy() {
@@ -237,7 +239,7 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 	if reason == "" {
 		reason = s.outOfMemoryReason(op)
 	}
-	switch here := streamLocation(op, s.total); {
+	switch here := streamOperationLocation(op, s.total); {
 	case s.found != nil && s.Exact:
 		s.stopChecking("the check stopped at a violation before " + here + ", which a later write retracted; " +
 			s.raiseLimitHint())
@@ -254,7 +256,7 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 		}
 		s.orphan, err = s.findViolation(findOrphan)
 	}
-	if s.dropOldest(); !s.hasRoomFor(op) {
+	if s.evictOldestOperations(); !s.hasRoomFor(op) {
 		s.stopChecking(s.outOfMemoryReason(op))
 	}
 	return err
@@ -287,7 +289,8 @@ func (s *Stream) retractResultsInvalidatedBy(op *Operation) {
 			s.orphan = nil
 		}
 		if s.assumedAbsent[name] && s.proofFailure == "" {
-			s.proofFailure = s.alreadyEvictedReason("an operation that depends on " + streamLocation(op, s.total) +
+			s.proofFailure = s.evictedTooLongAgoReason("an operation that depends on " +
+				streamOperationLocation(op, s.total) +
 				" arrived")
 		}
 	}
@@ -301,23 +304,24 @@ func (s *Stream) raiseLimitHint() string {
 	return "raise Limits.Bytes"
 }
 
-func (s *Stream) alreadyEvictedReason(what string) string {
+func (s *Stream) evictedTooLongAgoReason(what string) string {
 	return what + " longer ago than the stream remembers; " + s.raiseLimitHint()
 }
 
 func (s *Stream) outOfMemoryReason(op *Operation) string {
 	what := "the keys and the sessions"
-	if s.isHalfFilledByStrings() || int64(op.textBytes()) > s.room/8 {
+	if s.isHalfFilledByStrings() || int64(op.totalStringBytes()) > s.room/8 {
 		what = "the large values"
 	}
-	return "at " + streamLocation(op, s.total) + " " + what + " exceed the stream's memory; " + s.raiseLimitHint()
+	return "at " + streamOperationLocation(op, s.total) + " " + what + " exceed the stream's memory; " +
+		s.raiseLimitHint()
 }
 
 // buildReport assembles the verdicts of a stream that has evicted operations.
 func (s *Stream) buildReport(found *streamViolation) Report {
 	var report Report
 	for _, level := range s.levelsToReport() {
-		v := holdsVerdict()
+		v := newHoldsVerdict()
 		switch {
 		case found != nil:
 			v = found.verdictFor(level)
@@ -348,8 +352,9 @@ func (s *Stream) levelsToReport() []Level {
 	})
 }
 
-// streamLocation names an operation of a stream by its line, or else by how many came before it.
-func streamLocation(op *Operation, ordinal int64) string {
+// streamOperationLocation identifies an operation of a stream for a message: by its line in the input file if that is
+// known, or else by its position in the stream.
+func streamOperationLocation(op *Operation, ordinal int64) string {
 	if op.Line > 0 {
 		return "line " + formatInt(int64(op.Line))
 	}

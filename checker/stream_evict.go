@@ -52,9 +52,9 @@ func (p *consistencyProofRound) saveProofAndEvict() {
 	s.used += arcBytes*int64(len(s.arcs)) + assumptionBytes*int64(len(s.assumedAbsent)+len(s.claims))
 }
 
-// countTransactionsBefore returns the number of verified transactions whose position in the order of the consistency
-// proof is less than place.
-func (p *consistencyProofRound) countTransactionsBefore(place int64) int32 {
+// countVerifiedTransactionsBefore returns the number of verified transactions whose position in the order of the
+// consistency proof is less than place.
+func (p *consistencyProofRound) countVerifiedTransactionsBefore(place int64) int32 {
 	n, _ := slices.BinarySearchFunc(p.nodes, place, func(n verifiedTransaction, place int64) int {
 		return int(max(-1, min(n.place-place, 1)))
 	})
@@ -66,8 +66,8 @@ func (p *consistencyProofRound) countTransactionsBefore(place int64) int32 {
 // write of its key that all later reads must see.
 func (p *consistencyProofRound) selectOperationsToKeep() (keep []bool, old int32) {
 	s := p.stream
-	keep, old = make([]bool, len(s.operations)), p.countTransactionsBefore(s.places-2*s.maxLag)
-	seen := p.countTransactionsBefore(s.places - s.maxLag)
+	keep, old = make([]bool, len(s.operations)), p.countVerifiedTransactionsBefore(s.places-2*s.maxLag)
+	seen := p.countVerifiedTransactionsBefore(s.places - s.maxLag)
 	last := make([]int64, len(p.keys)) // by key: the place of its last write that all later reads see
 	for key := range last {
 		writers := p.writersOf(int32(key))
@@ -132,7 +132,7 @@ func (p *consistencyProofRound) keepUnverifiedTransactions(keep []bool) {
 // isSuperseded reports whether another write of the same key arrived more than Stream.maxLag operations after write.
 func (p *consistencyProofRound) isSuperseded(write int32) bool {
 	writers, marks := p.writersOf(p.key[write]), p.stream.metadata
-	n, _ := slices.BinarySearch(writers, p.countTransactionsBefore(p.stream.places-p.stream.maxLag))
+	n, _ := slices.BinarySearch(writers, p.countVerifiedTransactionsBefore(p.stream.places-p.stream.maxLag))
 	return n > 0 && marks[p.nodes[writers[n-1]].head].ordinal > marks[write].ordinal+p.stream.maxLag
 }
 
@@ -186,7 +186,7 @@ func (p *consistencyProofRound) eachTransitiveEdge(linked []bool, found func(fro
 		if sources == nil {
 			return
 		}
-		end := p.countTransactionsBefore(p.nodes[slices.Max(sources)].place + p.stream.maxLag + 1)
+		end := p.countVerifiedTransactionsBefore(p.nodes[slices.Max(sources)].place + p.stream.maxLag + 1)
 		stretch := p.order[begin:p.ranked[end-1]]
 		for _, n := range stretch {
 			r := &reached[n]

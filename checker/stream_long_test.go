@@ -54,7 +54,7 @@ func TestStreamOfLongHistories(t *testing.T) {
 					t.Fatal(err)
 				}
 				if added++; op.Outcome == checker.Indeterminate && added%max(o.Transaction, 1) == 0 {
-					s.End(op.Session)
+					s.EndSession(op.Session)
 				}
 				if added%(length/5) == 0 {
 					most = max(most, liveHeap()-before)

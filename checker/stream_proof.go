@@ -13,11 +13,13 @@ import "slices"
 // the clocks of the last R places, and the order needs arcs only between nodes within R of each other. An order
 // exists if the arcs have no cycle and no path leads back by more than R.
 //
-// A node is verified when it has a place, its reads are matched to writes, and their conflicts are arcs.
+// A node is verified once it has a place, each of its reads is matched to a write, and the write-order constraints that
+// these reads imply have been added as arcs (ordering edges).
 //
 // A write of unknown outcome gets its place when it is first read, since it may take effect at any time. For a
-// transaction, that would also revive its other writes, which may have been overwritten long ago. So a transaction
-// gets its place when it arrives, and is dormant until it is read.
+// transaction, that would also make its other writes recent again, although they may have been overwritten long ago. So
+// a transaction gets its place when it arrives, but is dormant: reads need not see its writes until one of them has
+// been read.
 
 // verifiedTransaction is a transaction that the consistency proof already covers and that the stream still retains.
 type verifiedTransaction struct {
@@ -90,7 +92,8 @@ func (s *Stream) extendConsistencyProof() (reason string, err error) {
 func (s *Stream) provePrefixConsistent(n, tail int) (*consistencyProofRound, error) {
 	p := &consistencyProofRound{stream: s, first: int32(len(s.verified)), places: s.places}
 	if s.lists {
-		return p.fail("lists are decided only while the whole history fits in memory; " + s.raiseLimitHint()), nil
+		return p.fail("lists are decided only while the whole history fits in memory; " +
+			s.raiseLimitHint()), nil
 	}
 	for i := n; i < len(s.metadata); i++ {
 		if s.metadata[i].verified {
@@ -285,7 +288,7 @@ func (p *consistencyProofRound) assignOrderPositions(stuck map[int32]bool, tail 
 			return
 		}
 		p.nodes = append(p.nodes, verifiedTransaction{
-			head: head, place: p.places, latest: p.places, earliest: p.places, dormant: !p.isAcked(n),
+			head: head, place: p.places, latest: p.places, earliest: p.places, dormant: !p.isAcknowledgedNode(n),
 		})
 		p.places += length
 	}
@@ -347,7 +350,8 @@ func (p *consistencyProofRound) recordAbsenceAssumptions() {
 	for _, l := range loans {
 		if l.read != None && !s.assumedAbsent[l.name] &&
 			(names[l.name].count > 0 || s.evictions.bloomFilterMayContain(l.name)) {
-			p.fail(s.alreadyEvictedReason("a write that matches " + s.operationLocation(l.read) + " may have arrived"))
+			p.fail(s.evictedTooLongAgoReason("a write that matches " + s.operationLocation(l.read) +
+				" may have arrived"))
 			return
 		}
 		if l.read != None && !p.bindUnknownVersionToWrite(l.read, l.name) {

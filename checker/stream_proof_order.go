@@ -3,8 +3,9 @@ package checker
 import "slices"
 
 // limitDependenciesToMaxLag returns, for each transaction, the earliest transaction that is at most Stream.maxLag
-// operations before it. It also removes the dependencies on more distant transactions from the causal order. Such a
-// read gets the kind linkAppendOrder, which only orders the two transactions.
+// operations before it. It also removes the dependencies on more distant transactions from the causal order. The
+// dependency link of a read from such a transaction gets the kind linkAppendOrder, which only orders the two
+// transactions.
 func (p *consistencyProofRound) limitDependenciesToMaxLag(end int32) []int32 {
 	near := make([]int32, end)
 	for n, first := int32(0), int32(0); n < end; n++ {
@@ -26,7 +27,8 @@ func (p *consistencyProofRound) limitDependenciesToMaxLag(end int32) []int32 {
 	return near
 }
 
-// addWriteConflictEdges adds, for each new read, arcs from the writes visible to it to the write that it returned.
+// addWriteConflictEdges adds ordering edges for each newly arrived read: every write of its key that is visible to the
+// read must precede the write that it returned.
 func (p *consistencyProofRound) addWriteConflictEdges() {
 	end := int32(len(p.nodes))
 	near := p.limitDependenciesToMaxLag(end)
@@ -84,7 +86,7 @@ func (p *consistencyProofRound) addWriteConflictEdges() {
 			if l.kind == linkReadsFrom && l.from != None {
 				except = s.clockOf(l.from)
 			}
-			s.eachLastWriter(n, l.key, near[n], past, except, func(t int32) { add(t, l) })
+			s.eachSessionLastWriter(n, l.key, near[n], past, except, func(t int32) { add(t, l) })
 		}
 		if int64(len(p.arcs))*arcBytes > p.budget.bytes {
 			p.budget.chargeBytes(p.budget.bytes + 1)

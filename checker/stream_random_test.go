@@ -23,7 +23,7 @@ func (n narrow) check(t *testing.T, h checker.History, levels []checker.Level) (
 	s.Shrink(n.reach, n.evictions)
 	for i, op := range h.Operations {
 		if s.Add(op) == nil && n.lookEvery > 0 && i%n.lookEvery == 0 {
-			s.Look()
+			s.CheckNow()
 		}
 	}
 	forgot := s.Forgot()

@@ -45,9 +45,9 @@ func (s *Stream) recheckWithSmallerWindow(most int) (Report, History, error) {
 		last[s.operations[i].Session] = i
 	}
 	for i, op := range s.operations {
-		smaller.Name(op.Session, s.sessionName(s.numbered[op.Session].session))
+		smaller.SetSessionName(op.Session, s.sessionName(s.numbered[op.Session].session))
 		if smaller.Add(op) == nil && last[op.Session] == i {
-			smaller.End(op.Session)
+			smaller.EndSession(op.Session)
 		}
 	}
 	return smaller.Close()
@@ -63,7 +63,7 @@ func (s *Stream) freeBytes() int64 {
 func (w *operationWindow) isHalfFilledByStrings() bool {
 	texts := int64(0)
 	for i := range w.operations {
-		texts += int64(w.operations[i].textBytes())
+		texts += int64(w.operations[i].totalStringBytes())
 	}
 	return texts > w.room/2
 }

@@ -13,7 +13,7 @@ import (
 
 func ExampleStream() {
 	stream := checker.NewStream(checker.Options{Levels: []checker.Level{checker.CausalConvergence}})
-	stream.Name(0, "alice")
+	stream.SetSessionName(0, "alice")
 	for _, op := range []checker.Operation{
 		{Kind: checker.Write, Key: "x", Version: "1"},
 		{Kind: checker.Read, Key: "x", Version: "1"},
@@ -80,7 +80,7 @@ func TestStreamAcrossWhatItForgot(t *testing.T) {
 	}
 }
 
-// The verdict must not depend on when the caller calls Look. The stream may have to evict before the deletion.
+// The verdict must not depend on when the caller calls CheckNow. The stream may have to evict before the deletion.
 func TestStreamLooksChangeNoVerdict(t *testing.T) {
 	for n := 60; n < 90; n++ {
 		h := padded(strings.Repeat("Y read y -;", n)+"A write x 1; A read x -; Y read y -; B delete x -; …", 200)
@@ -130,7 +130,7 @@ func TestStreamPinsNoBuffer(t *testing.T) {
 	s := checker.NewStream(checker.Options{})
 	for range 20 {
 		buffer := strings.Repeat("x", 1<<20)
-		s.Name(0, buffer[:1])
+		s.SetSessionName(0, buffer[:1])
 		_ = s.Add(checker.Operation{Kind: checker.Read, Key: buffer[:1], Version: buffer[:0], Outcome: checker.Acknowledged})
 	}
 	if alive := liveHeap() - before; alive > 1<<19 || s.Violated() {
@@ -154,9 +154,9 @@ func TestStreamRefusesWhatIsMalformed(t *testing.T) {
 	}
 	s := checker.NewStream(checker.Options{})
 	_, _, _ = s.Close()
-	s.Name(0, "late")
-	s.End(0)
-	if err := s.Add(checker.Operation{}); !errors.Is(err, checker.ErrClosed) || s.Look() {
+	s.SetSessionName(0, "late")
+	s.EndSession(0)
+	if err := s.Add(checker.Operation{}); !errors.Is(err, checker.ErrClosed) || s.CheckNow() {
 		t.Errorf("after Close: %v", err)
 	}
 }

@@ -2,7 +2,7 @@ package checker
 
 import "slices"
 
-// streamViolation is a violation among some operations of a stream.
+// streamViolation is a consistency violation that a Stream has found, together with the operations that show it.
 type streamViolation struct {
 	report  Report
 	history History
@@ -23,10 +23,10 @@ func (f *streamViolation) verdictFor(level Level) Verdict {
 type violationSearchMode uint8
 
 const (
-	findOnEvict violationSearchMode = iota // more operations may come
-	findOnLook                             // likewise, and the last Look was a while ago
-	findOrphan                             // only the first read that matches no write
-	findOnClose                            // the history is complete
+	findOnEvict    violationSearchMode = iota // more operations may come
+	findOnCheckNow                            // likewise, and the last CheckNow was a while ago
+	findOrphan                                // only the first read that matches no write
+	findOnClose                               // the history is complete
 )
 
 // violationFinder looks for violations among the operations that a stream retains. It derives a history whose
@@ -123,7 +123,7 @@ func (h *violationFinder) mayBeEvicted(name uint64) bool {
 func (h *violationFinder) canCheckOperation(i int) bool {
 	op := &h.operations[i]
 	version, value, reads := op.matchingWriteHashes()
-	young := h.mode <= findOnLook && int64(len(h.operations)-i) <= h.deferredOperationCount()
+	young := h.mode <= findOnCheckNow && int64(len(h.operations)-i) <= h.deferredOperationCount()
 	switch r := h.evicted[version]; {
 	case op.Kind == ReadList:
 		return h.canCheckListRead(op)
@@ -145,7 +145,7 @@ func (h *violationFinder) canCheckOperation(i int) bool {
 		return true
 	}
 	return h.provided[version] > 0 ||
-		h.canCheckUnknownVersion(op, value) && (h.mode > findOnLook || h.provided[value] > 0)
+		h.canCheckUnknownVersion(op, value) && (h.mode > findOnCheckNow || h.provided[value] > 0)
 }
 
 // canCheckUnknownVersion reports whether the window suffices to check a read of a version that no write has: no write
@@ -196,7 +196,7 @@ func (h *violationFinder) checkableHistory() History {
 		if counted[i] = h.canCheckOperation(i); !counted[i] && h.operations[i].Kind != Swap {
 			lost[h.operations[i].Token] = true
 		}
-		if op := &h.operations[i]; h.mode <= findOnLook && h.isTransactionOpen(op) {
+		if op := &h.operations[i]; h.mode <= findOnCheckNow && h.isTransactionOpen(op) {
 			lost[op.Token] = true
 		}
 	}

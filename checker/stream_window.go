@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Estimated memory per item of a stream, in bytes.
+// These constants estimate how many bytes a Stream needs for each item that it retains.
 const (
 	retainedOperationBytes = 560 // an operation, its metadata, its copy in findViolation, and a check's tables
 	tableBytes             = 280 // the part of retainedOperationBytes that is used only during a check
@@ -69,26 +69,28 @@ func newOperationWindow(bytes int64, operations int) operationWindow {
 	return operationWindow{sessions: make(map[int]*streamSession), room: bytes, maxOperations: operations}
 }
 
-func (op *Operation) stringFields() [9]*string {
+func (op *Operation) stringFieldPointers() [9]*string {
 	return [...]*string{
 		&op.Key, &op.Value, &op.Version, &op.Expected, &op.List.encoded, &op.Token, &op.After, &op.Node, &op.Note,
 	}
 }
 
-func (op *Operation) textBytes() int {
+func (op *Operation) totalStringBytes() int {
 	return len(op.Key) + len(op.Value) + len(op.Version) + len(op.Expected) + len(op.List.encoded) +
 		len(op.Token) + len(op.After) + len(op.Node) + len(op.Note)
 }
 
-func (op *Operation) retainedBytes() int64 { return retainedOperationBytes + int64(op.textBytes()) }
+func (op *Operation) retainedBytes() int64 {
+	return retainedOperationBytes + int64(op.totalStringBytes())
+}
 
 func (w *operationWindow) hasRoomFor(op *Operation) bool {
 	return len(w.operations) < w.maxOperations && w.used+op.retainedBytes() <= w.room
 }
 
-// hasHeadroom reports whether at least an eighth of the space for retained operations is free. With less, the stream
-// would have to evict again too soon.
-func (w *operationWindow) hasHeadroom() bool {
+// hasEnoughFreeSpace reports whether at least an eighth of the space for retained operations is free. With less, the
+// stream would have to evict again too soon.
+func (w *operationWindow) hasEnoughFreeSpace() bool {
 	return len(w.operations) <= w.maxOperations-w.maxOperations/8 && w.used <= w.room-w.room/8
 }
 
@@ -139,8 +141,8 @@ func (w *operationWindow) appendOperation(op *Operation, ordinal int64) {
 	kept := &w.operations[len(w.operations)-1]
 	kept.Session, kept.Transaction = w.sessionNumber(c), c.renumbered
 	var b strings.Builder
-	b.Grow(op.textBytes())
-	for _, text := range kept.stringFields() {
+	b.Grow(op.totalStringBytes())
+	for _, text := range kept.stringFieldPointers() {
 		if start := b.Len(); *text == "" {
 			*text = "" // even an empty substring keeps its parent alive
 		} else {
@@ -156,8 +158,9 @@ func (w *operationWindow) isTransactionOpen(op *Operation) bool {
 	return c.transaction != 0 && op.Transaction == c.renumbered
 }
 
-// clearEchoedTokens clears the tokens that merely echo one sent by the same transaction. Otherwise, evicting part of
-// the transaction could make it look like the token's origin.
+// clearEchoedTokens removes the causal token from each response that only repeats a token that the same transaction
+// sent. Otherwise, after part of the transaction is evicted, the store might appear to have issued the token to that
+// transaction.
 func (w *operationWindow) clearEchoedTokens() {
 	for i, echo := range (History{Operations: w.operations}).echoedTokens() {
 		if echo {
@@ -168,7 +171,7 @@ func (w *operationWindow) clearEchoedTokens() {
 
 // operationLocation returns the line number or arrival number of retained operation i, for messages.
 func (w *operationWindow) operationLocation(i int32) string {
-	return streamLocation(&w.operations[i], w.metadata[i].ordinal)
+	return streamOperationLocation(&w.operations[i], w.metadata[i].ordinal)
 }
 
 // historyOf returns a History of the given window operations, with the names of their sessions.
@@ -233,9 +236,10 @@ func (op *Operation) convertSwapToWrite() {
 	}
 }
 
-// dropOldest evicts operations after the consistency proof has been abandoned. It keeps the newer half of the window
-// and, space permitting, the last earlier write of each key, which is the write that a stale read would contradict.
-func (s *Stream) dropOldest() {
+// evictOldestOperations evicts operations after the consistency proof has been abandoned. It keeps the newer half of
+// the window and, space permitting, the last earlier write of each key, which is the write that a stale read would
+// contradict.
+func (s *Stream) evictOldestOperations() {
 	s.verified, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 	half, spare := len(s.operations), s.room/2
 	for ; half > 0 && len(s.operations)-half < s.maxOperations/2 &&

@@ -16,8 +16,8 @@ func (h History) tokenOrigins() map[string]int32 {
 	return origins
 }
 
-// echoedTokens returns for each operation whether it got a token that it or its transaction was sent with.
-// It is nil if no operation was sent with a token.
+// echoedTokens reports for each operation whether the causal token in its response only repeats one that was sent with
+// the operation or its transaction. It returns nil if no operation was sent with a token.
 func (h History) echoedTokens() []bool {
 	all := h.Operations
 	if !slices.ContainsFunc(all, func(op Operation) bool { return op.After != "" }) {

@@ -8,9 +8,9 @@ import (
 // afterAllNodes is a node number that is greater than that of every real node.
 const afterAllNodes = math.MaxInt32
 
-// vectorClock represents a causal past. It has one component, or slot, for each active session (more exactly, each
-// session chain; see causalGraph). It includes transaction t if the component for t's session is greater than t's node
-// number.
+// vectorClock represents the set of transactions that causally precede some transaction (its causal past). It has one
+// component, or slot, for each active session (more exactly, each session chain; see causalGraph). It includes
+// transaction t if the component for t's session is greater than t's node number.
 type vectorClock []int32
 
 // vectorClockPass visits the nodes in order and computes their vector clocks. It keeps only live state:
@@ -36,7 +36,7 @@ type vectorClockPass struct {
 	spent  int64   // bytes of the rows
 
 	passed []int32 // by key: how many of its writers are before the node being visited
-	taken  []int32 // by slot: the last call of eachLastWriter that took a write of it
+	taken  []int32 // by slot: the last call of eachSessionLastWriter that took a write of it
 	calls  int32
 }
 
@@ -71,7 +71,7 @@ func (s *vectorClockPass) run(visit func(n int32, past vectorClock)) bool {
 	s.passed = make([]int32, len(s.keys))
 	defer func() { s.budget.releaseBytes(s.spent) }()
 	for n := range int32(end) {
-		past := s.inheritClock(n)
+		past := s.inheritSessionClock(n)
 		if s.budget.isOutOfMemory() {
 			return false
 		}
@@ -137,9 +137,9 @@ func (s *vectorClockPass) countClockReferences(end int32) {
 	}
 }
 
-// inheritClock initializes the clock of node n from that of its predecessor in the session. It reuses the predecessor's
-// memory unless another node still needs that clock.
-func (s *vectorClockPass) inheritClock(n int32) vectorClock {
+// inheritSessionClock initializes the clock of node n from that of its predecessor in the session. It reuses the
+// predecessor's memory unless another node still needs that clock.
+func (s *vectorClockPass) inheritSessionClock(n int32) vectorClock {
 	before := s.before[n]
 	switch {
 	case before == None:
@@ -199,16 +199,16 @@ func (s *vectorClockPass) isInCausalPast(c vectorClock, t int32) bool {
 }
 
 // isDefinitelyInCausalPast is like isInCausalPast, but accepts any node. It may return false for a node that is in the
-// past but is too early to be tracked.
+// causal past but is earlier than the nodes that this pass tracks.
 func (s *vectorClockPass) isDefinitelyInCausalPast(c vectorClock, t int32) bool {
 	slot := s.slot[s.chain[t]]
 	return slot != None && s.owner[slot] == s.chain[t] && c[slot] > t
 }
 
-// eachLastWriter calls found, for each session, with its last transaction that writes key and is included in vector
-// clock c. It skips transactions numbered below from and, if except is not nil, those that the clock except includes. n
-// is the transaction being visited.
-func (s *vectorClockPass) eachLastWriter(n, key, from int32, c, except vectorClock, found func(t int32)) {
+// eachSessionLastWriter calls found, for each session, with its last transaction that writes key and is included in
+// vector clock c. It skips transactions numbered below from and, if except is not nil, those that the clock except
+// includes. n is the transaction being visited.
+func (s *vectorClockPass) eachSessionLastWriter(n, key, from int32, c, except vectorClock, found func(t int32)) {
 	writers := s.writersOf(key)
 	passed := int(s.passed[key])
 	for passed < len(writers) && writers[passed] < n {
@@ -246,7 +246,7 @@ func (c vectorClock) countComponentsAheadOf(other vectorClock, from int32) (slot
 	return slots, max(from, earliest)
 }
 
-// binarySearchLastWriters implements eachLastWriter by binary search, for a key with too many writers to scan.
+// binarySearchLastWriters implements eachSessionLastWriter by binary search, for a key with too many writers to scan.
 func (s *vectorClockPass) binarySearchLastWriters(key, from int32, c, except vectorClock, found func(t int32)) {
 	sorted := s.writersSortedBySession(key)
 	for slot, chain := range s.owner {
@@ -264,11 +264,12 @@ func (s *vectorClockPass) binarySearchLastWriters(key, from int32, c, except vec
 	}
 }
 
-// causalPastQuery is a query whether the node earlier, which must contain a write, is in the causal past of the node
-// later.
+// causalPastQuery is a pair of graph nodes, for which evaluateCausalPastQueries determines whether the first causally
+// precedes the second. The first must contain a write.
 type causalPastQuery struct{ earlier, later int32 }
 
-// evaluateCausalPastQueries evaluates all queries in one clock pass. ok is false if it exceeds the budget.
+// evaluateCausalPastQueries evaluates all queries while computing the vector clocks only once. ok is false if it
+// exceeds the budget.
 func (g *causalGraph) evaluateCausalPastQueries(queries []causalPastQuery) (yes []bool, ok bool) {
 	yes = make([]bool, len(queries))
 	first, next := filledWithNone(len(g.transactionAt)), make([]int32, len(queries))

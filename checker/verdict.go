@@ -48,7 +48,7 @@ const (
 	NotLinearizable                              // no order that respects real time explains the results
 )
 
-// String returns the name of the pattern in the literature.
+// String returns the name that the research literature uses for this kind of violation.
 func (r Rule) String() string {
 	switch r {
 	case ThinAirRead:
@@ -81,8 +81,8 @@ func (r Rule) String() string {
 	return "none"
 }
 
-// Guarantee is the user-facing name of a violation: the promise to a session that was broken. The zero value means
-// none.
+// Guarantee is the user-facing name of a violation: the consistency guarantee that was broken, such as read your
+// writes. The zero value means none.
 type Guarantee uint8
 
 // The guarantees that a violation can break. The first four are the session guarantees; which of them a stale read
@@ -196,8 +196,9 @@ type Verdict struct {
 	Rule      Rule      // the pattern found, when Violated
 	Guarantee Guarantee // its user-facing name, when Violated
 
-	// Edges is the witness when Violated: for WriteCOInitRead and WriteCORead the path from Stale over
-	// Newer to Read; for CyclicCO and CyclicCF a cycle that ends where it starts; for ThinAirRead empty.
+	// Edges is the witness when Violated: for WriteCOInitRead and WriteCORead the path from the write Stale through the
+	// write Newer to the operation Read; for CyclicCO and CyclicCF a cycle that ends where it starts; for ThinAirRead
+	// empty.
 	Edges []Edge
 
 	// Read, Stale and Newer describe a stale read, as indices into History.Operations: Read returned the write Stale
@@ -227,8 +228,8 @@ type Limits struct {
 	Operations int   // maximum length of a history; 0 = 2³⁰, which is also the upper bound
 	Bytes      int64 // approximate maximum memory for the check's tables; 0 = 1 GiB
 
-	// Steps bounds each search that may take very long: for the writes that reads returned, for the
-	// orders of PRAM and causal memory, for a linearization. 0 allows some seconds of work.
+	// Steps limits the work of each search that may take very long: matching reads to writes, ordering the transactions
+	// for PRAM and causal memory, and finding a linearization. The default, 0, allows a few seconds of work.
 	Steps int64
 
 	_ struct{}

@@ -2,16 +2,17 @@ package checker
 
 import "slices"
 
-// witnessEffort limits how many nodes and links the search for a better witness visits after finding the first.
+// witnessEffort limits how many graph nodes and edges are visited in the search for a simpler proof of a violation (a
+// witness), once one has been found.
 const witnessEffort = 1 << 22
 
-func holdsVerdict() Verdict { return Verdict{Status: Holds, Read: None, Stale: None, Newer: None} }
+func newHoldsVerdict() Verdict { return Verdict{Status: Holds, Read: None, Stale: None, Newer: None} }
 
 func undecidedVerdict(reason string) Verdict {
 	return Verdict{Reason: reason, Read: None, Stale: None, Newer: None}
 }
 
-func newViolation(rule Rule, guarantee Guarantee) Verdict {
+func newViolationVerdict(rule Rule, guarantee Guarantee) Verdict {
 	return Verdict{Status: Violated, Rule: rule, Guarantee: guarantee, Read: None, Stale: None, Newer: None}
 }
 
@@ -44,14 +45,14 @@ func (f *pathFinder) explainStaleRead(l *dependencyLink) Verdict {
 		q.target = None
 	}
 	older, seen := f.shortestPath(q).splitAtWaypoint()
-	newer := f.writeOf(seen[0].from, l.key)
+	newer := f.lastWriteOfKey(seen[0].from, l.key)
 	return f.staleReadVerdict(l, newer, f.pathToEdges(older, l.origin, newer), f.pathToEdges(seen, newer, l.operation))
 }
 
 // explainBrokenGuarantee returns a verdict with the shortest witness that the read of s violates a session guarantee.
 func (f *pathFinder) explainBrokenGuarantee(level Level, s staleReadCandidate) Verdict {
 	l, t := s.read, s.writer
-	n, newer := f.nodeOf(l.operation), f.writeOf(t, l.key)
+	n, newer := f.nodeOf(l.operation), f.lastWriteOfKey(t, l.key)
 	var older witnessPath
 	if l.from != None && !f.hasFlag(l.operation, flagList) {
 		older = f.shortestPath(pathQuery{start: t, target: l.from, floor: l.from})
@@ -76,7 +77,7 @@ func (f *pathFinder) explainBrokenGuarantee(level Level, s staleReadCandidate) V
 // write that l returned to newer, and is empty for the initial state and for lists. seen is the path from newer to the
 // read.
 func (g *causalGraph) staleReadVerdict(l *dependencyLink, newer int32, older, seen []Edge) Verdict {
-	v := newViolation(WriteCORead, g.violatedGuarantee(seen, l.key))
+	v := newViolationVerdict(WriteCORead, g.violatedGuarantee(seen, l.key))
 	v.Read, v.Stale, v.Newer = int(l.operation), int(l.origin), int(newer)
 	switch {
 	case l.from == None:
@@ -120,7 +121,7 @@ func (g *causalGraph) violatedGuarantee(seen []Edge, key int32) Guarantee {
 
 // causalCycleVerdict returns a violation with the shortest cycle in the causal order that it finds.
 func (g *causalGraph) causalCycleVerdict() Verdict {
-	v := newViolation(CyclicCO, Cycle)
+	v := newViolationVerdict(CyclicCO, Cycle)
 	f := newPathFinder(&conflictGraph{causalGraph: g})
 	for _, n := range g.cycles {
 		if v.Edges != nil && f.visits > f.budget.effort {
@@ -141,7 +142,7 @@ func (g *causalGraph) causalCycleVerdict() Verdict {
 
 // conflictCycleVerdict returns a violation with the smallest cycle that one of the given conflicts closes.
 func (o *conflictGraph) conflictCycleVerdict(level Level, component []int32, cyclic []writeConflictEdge) Verdict {
-	best, size := newViolation(CyclicCF, Cycle), 0
+	best, size := newViolationVerdict(CyclicCF, Cycle), 0
 	f := newPathFinder(o)
 	for _, c := range cyclic {
 		if best.Edges != nil && f.visits > f.budget.effort {
@@ -218,7 +219,7 @@ func (g *causalGraph) withWitness(v Verdict) Verdict {
 	if v.Status != Violated {
 		return v
 	}
-	g.attachListReads(v.Edges)
+	g.attachReadsToListOrderEdges(v.Edges)
 	v.Witness = v.mentionedOperations()
 	if g.seenBy == nil {
 		return v
@@ -242,13 +243,13 @@ func (g *causalGraph) withWitness(v Verdict) Verdict {
 	return v
 }
 
-// attachListReads sets Read in each ListOrder edge that has none to the longest read of its list, which shows the
-// order.
-func (g *causalGraph) attachListReads(edges []Edge) {
+// attachReadsToListOrderEdges sets Read in each ListOrder edge that has none to the longest read of its list, which
+// shows the order.
+func (g *causalGraph) attachReadsToListOrderEdges(edges []Edge) {
 	for i, e := range edges {
 		if e.Kind == ListOrder && e.Read == None {
 			edges[i].Read = int(g.longest[g.key[e.To]])
 		}
-		g.attachListReads(e.Past)
+		g.attachReadsToListOrderEdges(e.Past)
 	}
 }

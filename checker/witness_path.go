@@ -34,13 +34,13 @@ type pathQuery struct {
 	start, target int32
 	floor         int32 // the path has no node before this one
 
-	// stale, if not nil, is a stale read in the transaction start. The path must then pass through a write that
-	// overwrites the version that was read, and this write is its waypoint. If target is None, the path ends at that
-	// write.
+	// The field stale, if not nil, is a stale read in the query's start transaction. The path must then pass through a
+	// write that overwrites the version that was read, and this write is its waypoint. If target is None, the path ends
+	// at that write.
 	stale *dependencyLink
 
-	// leave, if not nil, selects the dependency links by which the path may leave the session of the transaction start.
-	// The path must then take such a link, and this link is its waypoint.
+	// The function leave, if not nil, selects the dependency links by which the path may leave the session of the
+	// query's start transaction. The path must then take such a link, and this link is its waypoint.
 	leave func(l *dependencyLink) bool
 
 	follow    func(n int32, l *dependencyLink) bool // the links to follow; nil for the causal ones
@@ -52,7 +52,7 @@ type pathQuery struct {
 // merged, except at the write or link that the query requires the path to pass through.
 type witnessPath []pathStep
 
-// pathStep is an edge between two nodes.
+// pathStep is one edge of a witnessPath, from one transaction to another.
 type pathStep struct {
 	from, to       int32
 	link           *dependencyLink
@@ -124,26 +124,27 @@ func (h pathSearchEntry) stateIndex() int {
 // queuePredecessors queues the predecessors of the search entry with index at.
 func (f *pathFinder) queuePredecessors(q *pathQuery, at int32) {
 	n, passedWaypoint := f.hops[at].node, f.hops[at].passedWaypoint
-	f.queueIfAllowed(q, pathSearchEntry{node: f.before[n], parent: at, conflict: None, passedWaypoint: passedWaypoint})
+	f.enqueueIfQueryAllows(q,
+		pathSearchEntry{node: f.before[n], parent: at, conflict: None, passedWaypoint: passedWaypoint})
 	links := f.incomingDependencies(n)
 	for i := range links {
 		l := &links[i]
 		follows := l.from != None && (q.follow == nil && l.kind.isCausal() || q.follow != nil && q.follow(n, l))
 		if follows && (q.leave == nil || passedWaypoint || q.leave(l)) {
-			f.queueIfAllowed(q, pathSearchEntry{
+			f.enqueueIfQueryAllows(q, pathSearchEntry{
 				node: l.from, parent: at, link: l, conflict: None, passedWaypoint: passedWaypoint || q.leave != nil,
 			})
 		}
 	}
 	if q.conflicts {
 		for c := f.latest[n]; c != None; c = f.conflicts[c].next {
-			f.queueIfAllowed(q, pathSearchEntry{node: f.conflicts[c].from, parent: at, conflict: c,
+			f.enqueueIfQueryAllows(q, pathSearchEntry{node: f.conflicts[c].from, parent: at, conflict: c,
 				passedWaypoint: passedWaypoint})
 		}
 	}
 }
 
-func (f *pathFinder) queueIfAllowed(q *pathQuery, h pathSearchEntry) {
+func (f *pathFinder) enqueueIfQueryAllows(q *pathQuery, h pathSearchEntry) {
 	if h.node < q.floor || q.component != nil && q.component[h.node] != q.component[q.start] {
 		return
 	}
@@ -231,7 +232,7 @@ func (l *dependencyLink) toEdge() Edge {
 func (g *causalGraph) conflictEdge(c writeConflictEdge) Edge {
 	key := g.key[c.read]
 	return Edge{
-		From: int(g.writeOf(c.from, key)), To: int(g.writeOf(c.to, key)), Kind: Conflict,
+		From: int(g.lastWriteOfKey(c.from, key)), To: int(g.lastWriteOfKey(c.to, key)), Kind: Conflict,
 		Read: int(c.read), Key: g.history.Operations[c.read].Key,
 	}
 }

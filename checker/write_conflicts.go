@@ -8,8 +8,8 @@ type writeConflictEdge struct {
 	next     int32 // the next conflict into the same node, or None
 }
 
-// conflictGraph is a graph plus conflict edges, which together are the known constraints on the write order. Like
-// dependency links, conflicts are stored by target, since the reversed graph has the same cycles.
+// conflictGraph is a causalGraph extended with write conflict edges. Together they are the known constraints on the
+// order of writes. Like dependency links, conflicts are stored by target, since the reversed graph has the same cycles.
 type conflictGraph struct {
 	*causalGraph
 	conflicts []writeConflictEdge
@@ -147,8 +147,8 @@ func (t *tarjanSearch) searchFrom(root int32) {
 	}
 }
 
-// popNode pops the top node. If it is the root of its component, the component is complete; otherwise its low value
-// propagates to its parent.
+// popNode pops the top node. If it is the root of its component, the component is complete; otherwise its low-link
+// value propagates to its parent.
 func (t *tarjanSearch) popNode() {
 	f := t.frames[len(t.frames)-1]
 	t.frames = t.frames[:len(t.frames)-1]

@@ -33,7 +33,7 @@ func Verdict(w io.Writer, title string, h checker.History, v checker.Verdict) er
 	if v.Rule == checker.NotLinearizable && len(edges) == 0 {
 		edges = realTimeEdges(h, v.Witness)
 	}
-	return writePage(w, title, h, witness{headline, story, edges, v.Witness})
+	return writePage(w, title, h, violationWitness{headline, story, edges, v.Witness})
 }
 
 // realTimeEdges returns an edge to each operation from the last one that returned before it was sent.
@@ -60,10 +60,10 @@ func realTimeEdges(h checker.History, operations []int) []checker.Edge {
 
 // Anomaly is like Verdict, for an anomaly.
 func Anomaly(w io.Writer, title string, h checker.History, a checker.Anomaly) error {
-	return writePage(w, title, h, witness{"anomaly " + a.Name, a.Story, a.Edges, a.Witness})
+	return writePage(w, title, h, violationWitness{"anomaly " + a.Name, a.Story, a.Edges, a.Witness})
 }
 
-type witness struct {
+type violationWitness struct {
 	headline, story string
 	edges           []checker.Edge
 	operations      []int
@@ -71,7 +71,7 @@ type witness struct {
 
 // arrows returns one arrow for each distinct edge of the witness, including the nested edges in Edge.Past. The ends of
 // the arrows are indices into the history.
-func (w witness) arrows() []picture.Arrow {
+func (w violationWitness) arrows() []picture.Arrow {
 	var arrows []picture.Arrow
 	known := make(map[[2]int]bool)
 	var add func([]checker.Edge)
@@ -97,7 +97,7 @@ func (w witness) arrows() []picture.Arrow {
 
 // orderedOperations returns the operations of the witness: first those at the ends of the arrows, in that order, and
 // then the others.
-func (w witness) orderedOperations(arrows []picture.Arrow) []int {
+func (w violationWitness) orderedOperations(arrows []picture.Arrow) []int {
 	var steps []int
 	known := make(map[int]bool)
 	add := func(operations ...int) {
@@ -114,7 +114,7 @@ func (w witness) orderedOperations(arrows []picture.Arrow) []int {
 	return steps
 }
 
-func writePage(w io.Writer, title string, h checker.History, wit witness) error {
+func writePage(w io.Writer, title string, h checker.History, wit violationWitness) error {
 	d, err := buildDiagram(h, wit)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func writePage(w io.Writer, title string, h checker.History, wit witness) error 
 	return d.WriteHTML(w, title)
 }
 
-func buildDiagram(h checker.History, wit witness) (*picture.Diagram, error) {
+func buildDiagram(h checker.History, wit violationWitness) (*picture.Diagram, error) {
 	arrows := wit.arrows()
 	steps := wit.orderedOperations(arrows)
 	if len(steps) == 0 {

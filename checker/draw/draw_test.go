@@ -42,7 +42,9 @@ func TestDiagram(t *testing.T) {
 	}}
 	h.Operations[5].Transaction, h.Operations[6].Transaction = 9, 9
 	past := []checker.Edge{{From: 6, To: 4, Kind: checker.Handed}}
-	d, err := buildDiagram(h, witness{edges: []checker.Edge{{From: 6, To: 5, Kind: checker.Conflict, Read: 4, Past: past}}})
+	d, err := buildDiagram(h, violationWitness{
+		edges: []checker.Edge{{From: 6, To: 5, Kind: checker.Conflict, Read: 4, Past: past}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +95,7 @@ func TestPlaces(t *testing.T) {
 		if err != nil || v.Status != checker.Violated {
 			t.Fatal(seed, v.Status, err)
 		}
-		wit := witness{edges: v.Edges}
+		wit := violationWitness{edges: v.Edges}
 		d, err := buildDiagram(h, wit)
 		if err != nil || strings.Contains(d.Summary, "times") != timed {
 			t.Fatal(seed, d.Summary, err)

@@ -64,7 +64,8 @@ func labeledPoint(h checker.History, i int) picture.Point {
 	return p
 }
 
-// sessionName returns the label of a session's line. It prefixes a bare number, which would look like a step number.
+// sessionName returns the label of a session's line in the diagram. If the name is only a number, it adds a prefix, so
+// that the name is not mistaken for a step number.
 func sessionName(h checker.History, session int) string {
 	name := truncateLabel(h.SessionName(session))
 	if _, err := strconv.Atoi(name); err == nil {

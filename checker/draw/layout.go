@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// Horizontal distances, in units of one label's width.
+// These are the horizontal distances in a diagram, as multiples of the width of one label.
 const (
 	leftMargin    = 0.6  // before the first point
 	minArrowWidth = 0.7  // minimum from the start of an arrow to its end
@@ -30,8 +30,8 @@ func layOutPoints(d *picture.Diagram, h checker.History, shown []int) bool {
 	return true
 }
 
-// nextPositionOnLine returns the earliest position for a point that follows another one on its line.
-func nextPositionOnLine(previous float64, p *picture.Point) float64 {
+// nextPositionOnSessionLine returns the earliest position for a point that follows another one on its line.
+func nextPositionOnSessionLine(previous float64, p *picture.Point) float64 {
 	if p.Skipped > 0 {
 		return previous + 1.3
 	}
@@ -85,7 +85,7 @@ func positionByTimes(d *picture.Diagram, h checker.History, shown []int) {
 		p := &d.Points[m.point]
 		pointNow := m.what == point || m.what == request && h.Operations[shown[m.point]].Kind.Writes()
 		if previous, has := last[p.Line]; has && pointNow {
-			at = max(at, nextPositionOnLine(previous, p))
+			at = max(at, nextPositionOnSessionLine(previous, p))
 		}
 		switch m.what {
 		case request:
@@ -110,7 +110,7 @@ func positionByDependencies(d *picture.Diagram) {
 	last := make(map[int]int)                // by line
 	for p := range d.Points {
 		if previous, has := last[d.Points[p].Line]; has {
-			bounds[p] = append(bounds[p], bound{previous, nextPositionOnLine(0, &d.Points[p])})
+			bounds[p] = append(bounds[p], bound{previous, nextPositionOnSessionLine(0, &d.Points[p])})
 		}
 		last[d.Points[p].Line] = p
 	}
@@ -147,7 +147,7 @@ func shortenArrows(d *picture.Diagram) {
 			continue
 		}
 		if following := next[p.Line]; following != nil {
-			latest = following.At - nextPositionOnLine(0, following)
+			latest = following.At - nextPositionOnSessionLine(0, following)
 		}
 		for _, a := range d.Arrows {
 			if a.From == i {

@@ -34,7 +34,7 @@ func selectOperations(h checker.History, steps []int) *operationSelection {
 	for _, i := range steps {
 		s.chosen[i] = true
 	}
-	s.addNeighbours()
+	s.addAdjacentSessionOperations()
 	s.addSourceWrites()
 	s.shown = s.sortedIndices()
 	s.findTransactionsAndOmittedOperations()
@@ -59,7 +59,7 @@ func (s *operationSelection) sessions() map[int]bool {
 	return sessions
 }
 
-func (s *operationSelection) addNeighbours() {
+func (s *operationSelection) addAdjacentSessionOperations() {
 	reach := 1
 	if len(s.steps) <= fewSteps {
 		reach = 2

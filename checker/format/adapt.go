@@ -21,7 +21,7 @@ func capabilitiesOf(f Format) formatCapabilities {
 	byPlace := func(number int) string { return strconv.Itoa(number + 1) }
 	switch f {
 	case Text:
-		return formatCapabilities{details: true, kinds: true, failures: true, version: isTextVersion}
+		return formatCapabilities{details: true, kinds: true, failures: true, version: isVersionValidInTextFormat}
 	case EDN, JepsenJSON, JepsenLog:
 		return formatCapabilities{kinds: true, failures: true}
 	case Plume:
@@ -93,8 +93,8 @@ func (a *historyAdapter) adaptToFormat() bool {
 	return a.lost != ""
 }
 
-// recordUnsupportedFeature records that the format cannot represent something, and reports whether to change the
-// history.
+// recordUnsupportedFeature records a warning that the format cannot represent the feature named by what. It reports
+// whether the caller should change the history to remove that feature.
 func (a *historyAdapter) recordUnsupportedFeature(what, remedy string) bool {
 	if a.lost == "" {
 		a.lost = what
@@ -225,7 +225,7 @@ func (a *historyAdapter) transactionSpan(transaction []int) (span [2]int64) {
 }
 
 // setTimes sets the start and end time of each operation to those of its transaction in spans. If that changes a time,
-// it records a warning made of what and remedy.
+// it passes what and remedy to recordUnsupportedFeature, which records a warning.
 func (a *historyAdapter) setTimes(transactions [][]int, spans [][2]int64, what, remedy string) {
 	told := false
 	for _, transaction := range transactions {

@@ -52,7 +52,7 @@ func (p *awditParser) parseOperation(line []byte) error {
 			"or a separator line of dashes or equals signs", line)
 	}
 	if p.in.unterminated && !p.out.allowTruncated {
-		p.out.warnUnterminated(p.in.line)
+		p.out.warnMissingFinalNewline(p.in.line)
 	}
 	p.ops = append(p.ops, p.newOperation(verb == 'w', key, value, p.in.line))
 	return nil

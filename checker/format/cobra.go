@@ -18,8 +18,8 @@ const (
 	cobraNoFence = 0x66666666
 )
 
-// cobraParser reads the log of a session. A record is a letter and numbers of 8 bytes, the most
-// significant one first:
+// cobraParser reads the binary log of one session in the format of the Cobra checker. Each record is a letter followed
+// by 8-byte big-endian numbers:
 //
 //	S transaction                    it starts
 //	R transaction write key value    it reads a write of another transaction
@@ -73,7 +73,7 @@ func (p *cobraParser) parseNext() error {
 		p.addOperation(checker.Write, p.id, n[0], n[1], n[2])
 	case letter == 'S':
 		if p.open {
-			p.out.countWarning("transaction", "without an end, taken as aborted")
+			p.out.addCountedWarning("transaction", "without an end, taken as aborted")
 			p.endTransaction(checker.Failed)
 		}
 		p.open, p.id = true, n[0]
@@ -109,8 +109,8 @@ func (p *cobraParser) endTransaction(outcome checker.Outcome) {
 	p.open, p.ops = false, p.ops[:0]
 }
 
-// cobraWriters returns, for each key and version, the id of the first transaction that writes it.
-func cobraWriters(h checker.History, transactions [][]int) map[[2]string]uint64 {
+// cobraWriterIDsByVersion returns, for each key and version, the id of the first transaction that writes it.
+func cobraWriterIDsByVersion(h checker.History, transactions [][]int) map[[2]string]uint64 {
 	writers := make(map[[2]string]uint64)
 	for _, transaction := range transactions {
 		for _, i := range transaction {

@@ -62,7 +62,7 @@ func (p *bincodeParser) readHeader() (err error) {
 	return err
 }
 
-// readCount reads an 8-byte count. things names what is counted, for the error message.
+// readCount reads an 8-byte count. The argument things names what is counted, for the error message.
 func (p *bincodeParser) readCount(things string) (uint64, error) {
 	b, err := p.in.takeBytes(8, "a number")
 	if err != nil {
@@ -77,8 +77,8 @@ func (p *bincodeParser) readCount(things string) (uint64, error) {
 	return n, nil
 }
 
-// readFlag reads a byte that is 0 or 1.
-func (p *bincodeParser) readFlag(meaning string) (bool, error) {
+// readBoolByte reads a byte that is 0 or 1.
+func (p *bincodeParser) readBoolByte(meaning string) (bool, error) {
 	b, err := p.in.takeBytes(1, "a transaction")
 	if err == nil && b[0] > 1 {
 		err = &Error{Offset: p.in.offset() - 1, Err: fmt.Errorf("the flag byte for %s must be 0 or 1, found %d",
@@ -95,7 +95,7 @@ func (p *bincodeParser) readTransaction() error {
 	if err != nil {
 		return err
 	}
-	committed, err := p.readFlag("the success of a transaction")
+	committed, err := p.readBoolByte("the success of a transaction")
 	if err == nil {
 		addDBCopTransaction(p.out, p.ops, committed)
 	}
@@ -103,7 +103,7 @@ func (p *bincodeParser) readTransaction() error {
 }
 
 func (p *bincodeParser) readEvent() error {
-	write, err := p.readFlag("a read or a write")
+	write, err := p.readBoolByte("a read or a write")
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (p *bincodeParser) readEvent() error {
 	var key, value [20]byte
 	op := p.newOperation(write, strconv.AppendUint(key[:0], binary.LittleEndian.Uint64(b), 10),
 		strconv.AppendUint(value[:0], binary.LittleEndian.Uint64(b[8:]), 10), 0)
-	success, err := p.readFlag("the success of an event")
+	success, err := p.readBoolByte("the success of an event")
 	if !success {
 		op.Outcome = checker.Failed
 	}
@@ -134,7 +134,7 @@ func addDBCopTransaction(out *parserOutput, ops []checker.Operation, committed b
 	for i := range ops {
 		if ops[i].Outcome == checker.Failed {
 			out.addOperations(ops[i:i+1], session, checker.Failed)
-			out.countWarning("event", "without success in committed transactions, taken as failed")
+			out.addCountedWarning("event", "without success in committed transactions, taken as failed")
 		} else {
 			kept = append(kept, ops[i])
 		}

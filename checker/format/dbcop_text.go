@@ -58,7 +58,7 @@ func (p *dbcopTextParser) parseTransaction(text []byte) ([]byte, error) {
 		if p.out.allowTruncated {
 			return nil, errUnterminated
 		}
-		p.out.warnUnterminated(p.in.line)
+		p.out.warnMissingFinalNewline(p.in.line)
 	}
 	rest, aborted := bytes.CutPrefix(rest, []byte("!"))
 	addDBCopTransaction(p.out, p.ops, !aborted)

@@ -19,3 +19,8 @@ func (r *Reader) AcceptCut() { r.AllowTruncated() }
 //
 // Deprecated: use Warnings.
 func (r *Reader) Remarks() []string { return r.Warnings() }
+
+// Bound is the former name of SetMaxOperations.
+//
+// Deprecated: use SetMaxOperations.
+func (r *Reader) Bound(operations int) { r.SetMaxOperations(operations) }

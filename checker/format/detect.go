@@ -24,7 +24,7 @@ func openInput(source io.Reader, f Format) (*inputBuffer, Format, error) {
 		return nil, f, err
 	}
 	if f == Auto {
-		f = detectBinary(content)
+		f = detectBinaryFormat(content)
 	}
 	var decoded io.Reader = content
 	if f != DBCop && f != Cobra {
@@ -35,13 +35,13 @@ func openInput(source io.Reader, f Format) (*inputBuffer, Format, error) {
 	in := newInputBuffer(decoded)
 	in.verbatim = decoded == io.Reader(raw)
 	if f == Auto {
-		f = detectText(in)
+		f = detectTextFormat(in)
 	}
 	return in, f, nil
 }
 
-// detectBinary returns the binary format that the content has, or Auto.
-func detectBinary(content *bufio.Reader) Format {
+// detectBinaryFormat returns the binary format that the content has, or Auto.
+func detectBinaryFormat(content *bufio.Reader) Format {
 	// The error of Peek can be ignored here, because the parser gets it again when it reads the content.
 	start, _ := content.Peek(8)
 	switch {
@@ -58,9 +58,9 @@ func detectBinary(content *bufio.Reader) Format {
 	return Auto
 }
 
-// detectText detects the format of a text from its first significant line. The fallback is Text, whose errors
+// detectTextFormat detects the format of a text from its first significant line. The fallback is Text, whose errors
 // describe the expected syntax.
-func detectText(in *inputBuffer) Format {
+func detectTextFormat(in *inputBuffer) Format {
 	inLog := false
 	for start := 0; start < maxDetectBytes; {
 		line, end := peekLine(in, start)
@@ -69,7 +69,7 @@ func detectText(in *inputBuffer) Format {
 		}
 		text := strings.TrimSpace(strings.TrimPrefix(string(line), byteOrderMark))
 		row, _ := splitWords(nil, text)
-		_, isEvent := cutLogLine([]byte(text))
+		_, isEvent := parseJepsenLogLine([]byte(text))
 		switch {
 		case isEvent:
 			return JepsenLog
@@ -143,11 +143,11 @@ func detectBracketedFormat(in *inputBuffer, start int) Format {
 			break
 		}
 	}
-	return detectJSON(first)
+	return detectJSONFormat(first)
 }
 
-// detectJSON detects a JSON format from the field names in its first record.
-func detectJSON(first []byte) Format {
+// detectJSONFormat detects a JSON format from the field names in its first record.
+func detectJSONFormat(first []byte) Format {
 	first = bytes.ToLower(bytes.Join(bytes.Fields(first), nil))
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(names, func(name string) bool {

@@ -15,7 +15,7 @@ var (
 	// ErrEmpty is the error for an input without operations.
 	ErrEmpty = errors.New("the history has no operations")
 
-	// ErrTooMany is the error for a history with more operations than Reader.Bound allows.
+	// ErrTooMany is the error for a history with more operations than Reader.SetMaxOperations allows.
 	ErrTooMany = errors.New("the history has too many operations")
 )
 
@@ -57,7 +57,7 @@ func truncationError(what string) error {
 	return fmt.Errorf("%w in the middle of %s", ErrTruncated, what)
 }
 
-// withoutPath strips the path, which the caller knows, from an error.
+// withoutPath removes the file path from an error, because the caller already knows the path.
 func withoutPath(err error) error {
 	if cause := (*os.PathError)(nil); errors.As(err, &cause) {
 		return cause.Err

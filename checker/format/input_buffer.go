@@ -121,7 +121,7 @@ func (in *inputBuffer) lineError(err error) error {
 	return withLineNumber(in.line, err)
 }
 
-// takeBytes consumes the next n bytes of a binary format. what names the enclosing element, for errors.
+// takeBytes consumes the next n bytes of a binary format. The argument what names the enclosing element, for errors.
 func (in *inputBuffer) takeBytes(n int, what string) ([]byte, error) {
 	if !in.ensureBytes(n) {
 		return nil, &Error{Offset: in.total, Err: in.unexpectedEndError(what)}

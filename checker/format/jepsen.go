@@ -40,13 +40,13 @@ type jepsenConverter struct {
 	// or an absent value.
 	appends, writes bool
 	written         map[string]bool // keys that are registers
-	joined          concatenatedPartsByKey
+	joined          putAndAppendedStringsByKey
 }
 
 func newJepsenConverter(out *parserOutput) *jepsenConverter {
 	return &jepsenConverter{
 		out: out, pending: make(map[int]*jepsenInvocation), written: make(map[string]bool),
-		joined: concatenatedPartsByKey{},
+		joined: putAndAppendedStringsByKey{},
 	}
 }
 
@@ -55,7 +55,7 @@ func (j *jepsenConverter) addEvent(e *jepsenEvent) error {
 	outcome := checker.Acknowledged
 	switch {
 	case e.process.isWord("nemesis"):
-		j.out.countWarning("event", "of the nemesis ignored")
+		j.out.addCountedWarning("event", "of the nemesis ignored")
 		return nil
 	case e.kind.isWord("info"):
 		outcome = checker.Indeterminate
@@ -135,10 +135,10 @@ func (j *jepsenConverter) completeInvocation(
 	case outcome == checker.Failed && e.unmet && len(ops) == 1 && ops[0].Kind == checker.Swap:
 		outcome = checker.Unmet
 	case outcome == checker.Indeterminate:
-		j.out.countWarning("request", "with an unknown outcome, which may or may not have happened")
+		j.out.addCountedWarning("request", "with an unknown outcome, which may or may not have happened")
 	}
 	if r == nil {
-		j.out.countWarning("completion", "without an invocation, and so without times")
+		j.out.addCountedWarning("completion", "without an invocation, and so without times")
 	}
 	for i := range ops {
 		ops[i].Line = e.line
@@ -169,7 +169,7 @@ func (j *jepsenConverter) emitInvocationWithoutCompletion(session int) {
 	if r.timed {
 		j.setTimes(r.ops, r.time, max(r.time, j.latest))
 	}
-	j.out.countWarning("request", "without a completion, which may or may not have happened")
+	j.out.addCountedWarning("request", "without a completion, which may or may not have happened")
 	j.emitTransaction(r.ops, session, checker.Indeterminate)
 }
 
@@ -206,7 +206,8 @@ func (j *jepsenConverter) convertToListRead(op *checker.Operation) {
 	if parts := j.joined[op.Key]; parts != nil && parts.appended {
 		list, unique := parts.splitIntoParts(op.Version)
 		if !unique {
-			j.out.countWarning("get", "whose string can be split into the written values in several ways; one is chosen")
+			j.out.addCountedWarning("get",
+				"whose string can be split into the written values in several ways; one is chosen")
 		}
 		op.Kind, op.Version, op.List = checker.ReadList, "", list
 	} else if op.Version == "" && j.appends && !j.written[op.Key] {

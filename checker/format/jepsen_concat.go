@@ -6,25 +6,25 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// concatenatedPartsByKey tracks the strings written to each key in Jepsen workloads in which a get returns the value of
-// the last put concatenated with all later appends.
-type concatenatedPartsByKey map[string]*concatenatedParts
+// putAndAppendedStringsByKey tracks the strings written to each key in Jepsen workloads in which a get returns the
+// value of the last put concatenated with all later appends.
+type putAndAppendedStringsByKey map[string]*putAndAppendedStrings
 
-// concatenatedParts holds the strings that were put or appended to one key.
-type concatenatedParts struct {
+// putAndAppendedStrings holds the strings that were put or appended to one key.
+type putAndAppendedStrings struct {
 	appended bool
 	known    map[string]bool
 	lengths  []int // of the known ones, ascending
 }
 
 // recordWrite records the string that an operation put or appended.
-func (j concatenatedPartsByKey) recordWrite(op *checker.Operation) {
+func (j putAndAppendedStringsByKey) recordWrite(op *checker.Operation) {
 	if op.Kind == checker.Read || op.Version == "" {
 		return
 	}
 	p := j[op.Key]
 	if p == nil {
-		p = &concatenatedParts{known: make(map[string]bool)}
+		p = &putAndAppendedStrings{known: make(map[string]bool)}
 		j[op.Key] = p
 	}
 	p.appended, p.known[op.Version] = p.appended || op.Kind == checker.Append, true
@@ -34,8 +34,8 @@ func (j concatenatedPartsByKey) recordWrite(op *checker.Operation) {
 }
 
 // splitIntoParts splits text into known parts, and reports whether that split is unique. A remainder that was never
-// written becomes the last element, which the checker then reports as a thin-air read.
-func (p *concatenatedParts) splitIntoParts(text string) (list checker.List, unique bool) {
+// written becomes the last element, which the checker then reports as a read of a value that was never written.
+func (p *putAndAppendedStrings) splitIntoParts(text string) (list checker.List, unique bool) {
 	// For each prefix of the text: the length of its last part, and whether other splits exist.
 	type prefix struct {
 		last    int

@@ -53,7 +53,7 @@ func (j *jepsenConverter) parseMicroOperations(v *parsedValue) ([]checker.Operat
 		op.Key = j.out.internKey(step.item(1).canonicalText())
 		switch read := verb.isWord("r") || verb.isWord("read"); {
 		case read && content.isSequence():
-			op.Kind, op.List = checker.ReadList, listOf(content)
+			op.Kind, op.List = checker.ReadList, listFromSequence(content)
 		case read && content.shape == set:
 			return nil, unsupportedWorkloadError("a read returns a set", "set")
 		case read:
@@ -92,7 +92,7 @@ func (j *jepsenConverter) parseSingleOperation(op *checker.Operation, e *jepsenE
 	case "cas", "append", "delete":
 		op.Kind = kindNamed(f)
 	default:
-		return unsupportedWorkloadError("an event has the function "+e.f.String(), workloadOf(f))
+		return unsupportedWorkloadError("an event has the function "+e.f.String(), jepsenWorkloadName(f))
 	}
 	key, content := eventKeyAndValue(e, op.Kind)
 	if op.Key = defaultRegisterKey; key != nil {
@@ -109,7 +109,7 @@ func (j *jepsenConverter) parseSingleOperation(op *checker.Operation, e *jepsenE
 		op.Expected, op.Version = j.out.versionFromValue(content.item(0)), j.out.versionFromValue(content.item(1))
 		return nil
 	case op.Kind == checker.Read && content.isSequence() && key != nil && j.appends:
-		op.Kind, op.List = checker.ReadList, listOf(content)
+		op.Kind, op.List = checker.ReadList, listFromSequence(content)
 		return nil
 	case !content.isNil() && !content.isScalar():
 		if content.shape == mapping {
@@ -150,8 +150,8 @@ func eventKeyAndValue(e *jepsenEvent, kind checker.Kind) (key, content *parsedVa
 	return nil, v
 }
 
-// workloadOf returns the name of the Jepsen workload that uses the function f, or "".
-func workloadOf(f string) string {
+// jepsenWorkloadName returns the name of the Jepsen workload that uses the function f, or "".
+func jepsenWorkloadName(f string) string {
 	switch f {
 	case "transfer":
 		return "bank"

@@ -78,8 +78,8 @@ type jepsenLogLine struct {
 	rest             []byte
 }
 
-// cutLogLine splits a log line into the fields of a Jepsen event, and reports whether it contains one.
-func cutLogLine(line []byte) (l jepsenLogLine, ok bool) {
+// parseJepsenLogLine splits a log line into the fields of a Jepsen event, and reports whether it contains one.
+func parseJepsenLogLine(line []byte) (l jepsenLogLine, ok bool) {
 	rest := line
 	for n := 0; n < 16 && len(rest) > 0; n++ {
 		var field []byte
@@ -108,9 +108,9 @@ func cutField(text []byte) (field, rest []byte) {
 	return text[:end], skipSpace(text[end:])
 }
 
-// looksLikeEvent reports whether line comes from one of Jepsen's event loggers and its message starts with a process
-// number.
-func looksLikeEvent(line []byte) bool {
+// looksLikeJepsenEvent reports whether line comes from one of Jepsen's event loggers and its message starts with a
+// process number.
+func looksLikeJepsenEvent(line []byte) bool {
 	for _, logger := range []string{"jepsen.util", "jepsen.print"} {
 		if _, message, found := bytes.Cut(line, []byte(logger)); found {
 			process, _ := cutField(bytes.TrimLeft(message, " \t:-"))
@@ -132,20 +132,20 @@ func (p *jepsenLogParser) parseNext() error {
 }
 
 func (p *jepsenLogParser) parseLine(line []byte) error {
-	l, ok := cutLogLine(line)
+	l, ok := parseJepsenLogLine(line)
 	switch {
 	case isComment(line):
 		return nil
 	case p.in.unterminated && p.out.allowTruncated:
 		return errUnterminated
-	case !ok && !p.table && !looksLikeEvent(line):
-		p.out.countWarning("line", "of the log without an event ignored")
+	case !ok && !p.table && !looksLikeJepsenEvent(line):
+		p.out.addCountedWarning("line", "of the log without an event ignored")
 		return nil
 	case !ok, len(l.rest) == 0:
 		return fmt.Errorf("invalid Jepsen log line %.100q: expected 'PROCESS :TYPE :FUNCTION VALUE', "+
 			"such as '0 :ok :read 3'", line)
 	case p.in.unterminated:
-		p.out.warnUnterminated(p.in.line)
+		p.out.warnMissingFinalNewline(p.in.line)
 	}
 	p.table = !l.logged
 	e := jepsenEvent{
@@ -160,13 +160,13 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 	p.rest.rest, p.scanner.source, p.scanner.line = p.rest.buffer, &p.rest, p.in.line
 	var err error
 	if e.value, err = p.scanner.readRecord(); err != nil {
-		return fmt.Errorf("%.100q is not a valid EDN value", l.rest)
+		return fmt.Errorf("the value of the Jepsen event, %.100q, is not valid EDN", l.rest)
 	}
 	// A failed compare-and-set found an unexpected value only if its line has no error. If it failed for another
 	// reason, an error follows or replaces its value.
 	e.unmet = e.kind.isWord("fail") && e.f.isWord("cas") && e.value.isSequence() && len(skipSpace(p.rest.rest)) == 0
 	if e.unmet {
-		p.out.countWarning("failed cas operation", "without an error, taken to have found another value")
+		p.out.addCountedWarning("failed cas operation", "without an error, taken to have found another value")
 	}
 	return p.addEvent(&e)
 }

@@ -125,7 +125,8 @@ func (p *jsonLinesParser) assignTransactionNumber(op *checker.Operation, txn *pa
 	return nil
 }
 
-// parseOperation fills in op from a JSON object. read lists the fields that the caller has already handled.
+// parseOperation fills in op from a JSON object. The argument read lists the JSON fields that the caller has already
+// handled.
 func (p *jsonLinesParser) parseOperation(op *checker.Operation, record *parsedValue, read ...string) error {
 	verb, key := record.field("op"), record.field("key")
 	if !verb.isScalar() || kindNamed(string(verb.text)) == 0 {
@@ -140,7 +141,7 @@ func (p *jsonLinesParser) parseOperation(op *checker.Operation, record *parsedVa
 	}
 	var all [8]string
 	read = append(append(all[:0], "op", "key", "version", "value", "expected", "list"), read...)
-	return cmp.Or(p.parseOptionalFields(op, record, read...), checkOperation(op))
+	return cmp.Or(p.parseOptionalFields(op, record, read...), validateOperationFields(op))
 }
 
 // parseVersions fills in the versions that an operation wrote and read.
@@ -163,12 +164,12 @@ func (p *jsonLinesParser) parseVersions(op *checker.Operation, record *parsedVal
 	if !content.isNil() {
 		op.Value = p.out.copyString(content.canonicalText())
 	}
-	op.List = listOf(list)
+	op.List = listFromSequence(list)
 	return nil
 }
 
-// parseOptionalFields fills in the optional fields, and warns about fields that are neither optional nor listed in
-// read.
+// parseOptionalFields fills in the optional fields, and warns about fields that are neither optional nor listed in the
+// argument read.
 func (p *jsonLinesParser) parseOptionalFields(op *checker.Operation, record *parsedValue, read ...string) (err error) {
 	for i := 0; i < len(record.items) && err == nil; i += 2 {
 		name, v := &record.items[i], &record.items[i+1]
@@ -201,8 +202,8 @@ func (o *parserOutput) versionFromValue(v *parsedValue) string {
 	return cmp.Or(o.copyString(v.canonicalText()), `""`)
 }
 
-// listOf returns the items of a sequence as a list.
-func listOf(v *parsedValue) checker.List {
+// listFromSequence returns the items of a sequence as a list.
+func listFromSequence(v *parsedValue) checker.List {
 	if !v.isSequence() {
 		return checker.List{}
 	}

@@ -31,7 +31,7 @@ func specimen(random *rand.Rand) string {
 	var b strings.Builder
 	if f == Cobra {
 		w := bufferedPrinter{bufio.NewWriter(&b)}
-		writeCobra(w, h, h.Transactions(), cobraWriters(h, h.Transactions()), false)
+		writeCobra(w, h, h.Transactions(), cobraWriterIDsByVersion(h, h.Transactions()), false)
 		_ = w.Flush()
 	} else if err := Write(&b, f, h); err != nil {
 		panic(err)

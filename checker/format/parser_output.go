@@ -30,13 +30,14 @@ type parserOutput struct {
 	warnings       []countedWarning
 }
 
-// countedWarning is a warning for the user. If thing is set, the text is prefixed with a count, as in "3 events".
+// countedWarning is a warning for the user, with the number of times that it occurred. If the field noun is not empty,
+// the text is prefixed with the count and that noun, as in "3 events".
 type countedWarning struct {
-	thing, text string
-	count       int
+	noun, text string
+	count      int
 }
 
-// sessionNumber returns the number of the session with a name.
+// sessionNumber returns the number of the session with the given name, and assigns one if the name is new.
 func (o *parserOutput) sessionNumber(name []byte) int {
 	number, known := o.numbers[string(name)]
 	if !known {
@@ -98,13 +99,13 @@ func (o *parserOutput) addTransaction(ops []checker.Operation, session int, outc
 }
 
 // warn adds a warning, unless it is already present.
-func (o *parserOutput) warn(sentence string) { o.countWarning("", sentence) }
+func (o *parserOutput) warn(sentence string) { o.addCountedWarning("", sentence) }
 
-// countWarning increments the counter of a warning, adding the warning if needed.
-func (o *parserOutput) countWarning(thing, text string) {
-	i := slices.IndexFunc(o.warnings, func(r countedWarning) bool { return r.thing == thing && r.text == text })
+// addCountedWarning increments the counter of a warning, adding the warning if needed.
+func (o *parserOutput) addCountedWarning(noun, text string) {
+	i := slices.IndexFunc(o.warnings, func(r countedWarning) bool { return r.noun == noun && r.text == text })
 	if i < 0 {
-		i, o.warnings = len(o.warnings), append(o.warnings, countedWarning{thing: thing, text: text})
+		i, o.warnings = len(o.warnings), append(o.warnings, countedWarning{noun: noun, text: text})
 	}
 	o.warnings[i].count++
 }
@@ -112,8 +113,8 @@ func (o *parserOutput) countWarning(thing, text string) {
 func (o *parserOutput) formatWarnings() []string {
 	var all []string
 	for _, r := range o.warnings {
-		if r.thing != "" {
-			r.text = words.Counted(r.count, r.thing) + " " + r.text
+		if r.noun != "" {
+			r.text = words.Counted(r.count, r.noun) + " " + r.text
 		}
 		all = append(all, r.text)
 	}

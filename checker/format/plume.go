@@ -30,8 +30,9 @@ type plumeSession struct {
 
 	aborted []checker.Operation // held until it ends, since they would split it
 
-	// The ids of the session's earlier transactions, kept only if the history is not streamed. They are in the slice
-	// ascending as long as they arrive in ascending order, and in the map earlier after that.
+	// These fields hold the ids of the session's earlier transactions, and are used only if the history is not
+	// streamed. The slice holds the ids while they arrive in ascending order; once one is out of order, the map is
+	// used.
 	ascending []string
 	earlier   map[string]bool
 }
@@ -44,7 +45,7 @@ func (p *plumeParser) parseNext() error {
 	if line = skipSpace(line); isComment(line) {
 		return nil
 	}
-	kind, fields, ok := splitPlume(line)
+	kind, fields, ok := splitPlumeLine(line)
 	if !ok {
 		const expected = "r(KEY,VALUE,SESSION,TRANSACTION) or w(…) with four whole numbers"
 		return p.endInput(p.in.lineError(fmt.Errorf("%.100q is not %s", line, expected)))
@@ -52,8 +53,9 @@ func (p *plumeParser) parseNext() error {
 	return withLineNumber(p.in.line, p.addOperation(kind, &fields))
 }
 
-// splitPlume splits a line such as w(1,2,0,0) into its kind and its four fields: key, value, session and transaction.
-func splitPlume(line []byte) (kind checker.Kind, fields [4][]byte, ok bool) {
+// splitPlumeLine splits a line such as w(1,2,0,0) into its kind and its four fields: key, value, session and
+// transaction.
+func splitPlumeLine(line []byte) (kind checker.Kind, fields [4][]byte, ok bool) {
 	switch line[0] {
 	case 'r', 'R':
 		kind = checker.Read

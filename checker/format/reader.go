@@ -107,14 +107,14 @@ func NewReader(source io.Reader, f Format) (*Reader, error) {
 		return nil, err
 	}
 	if r.in.verbatim {
-		r.size = sizeOf(source)
+		r.size = inputSize(source)
 	}
 	r.parser = newParser(r.format, r.in, &r.out)
 	return r, nil
 }
 
-// sizeOf returns the size of a stream, or 0 if that is unknown.
-func sizeOf(source io.Reader) int64 {
+// inputSize returns the size of a stream, or 0 if that is unknown.
+func inputSize(source io.Reader) int64 {
 	switch source := source.(type) {
 	case interface{ Size() int64 }:
 		return source.Size()
@@ -126,9 +126,9 @@ func sizeOf(source io.Reader) int64 {
 	return 0
 }
 
-// Bound makes reading fail with ErrTooMany if it must keep more than the given number of operations in memory. The
-// reader allocates only a few hundred more than that.
-func (r *Reader) Bound(operations int) { r.bound = operations }
+// SetMaxOperations makes reading fail with ErrTooMany if it must keep more than the given number of operations in
+// memory. The reader allocates only a few hundred more than that.
+func (r *Reader) SetMaxOperations(operations int) { r.bound = operations }
 
 // AllowTruncated makes the reader accept truncated input. It returns the complete records, with a warning instead of
 // the error that wraps ErrTruncated. It also drops records that may be incomplete, such as a last line without a
@@ -162,11 +162,11 @@ func (r *Reader) Next() (checker.Operation, error) {
 	return r.out.ops[r.next-1], nil
 }
 
-// Buffered returns the number of operations that Next returns without reading. If it is 0, the
-// last transaction that Next returned is complete.
+// Buffered returns the number of operations that Next can return without reading more input. If it is 0, the last
+// transaction that Next returned is complete.
 func (r *Reader) Buffered() int { return len(r.out.ops) - r.out.held - r.next }
 
-// readRecord has the parser read one record, and saves any error in r.err.
+// readRecord parses one record, and saves any error in r.err.
 func (r *Reader) readRecord() {
 	err := r.parser.parseNext()
 	if len(r.out.ops)-r.next > r.bound {

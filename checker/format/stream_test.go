@@ -75,7 +75,7 @@ func TestBound(t *testing.T) {
 	content := long(Plume, 20_000)
 	for bound, want := range map[int]error{20_000: nil, 19_999: ErrTooMany} {
 		r, _ := NewReader(bytes.NewReader(content), Auto)
-		r.Bound(bound)
+		r.SetMaxOperations(bound)
 		if h, err := r.ReadAll(); !errors.Is(err, want) || cap(h.Operations) > bound+spareOperations {
 			t.Errorf("bound %d: %v, room for %d", bound, err, cap(h.Operations))
 		}

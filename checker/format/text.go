@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// textParser reads the format Text.
+// textParser reads a history in the Text format, which has one operation per line.
 type textParser struct {
 	in    *inputBuffer
 	out   *parserOutput
@@ -21,9 +21,9 @@ type textParser struct {
 	open  map[int]*openTransaction // by session
 	spare []checker.Operation      // memory for the next transaction
 
-	// appended and bracketed hold, by key, the number of the last line that appended to the key, and of the last line
-	// that read a value in brackets from it. A key in both indicates a list that was read with "read" instead of
-	// "list".
+	// The maps appended and bracketed hold, for each key, the number of the last line that appended to the key, and of
+	// the last line that read a value in brackets from it. A key in both indicates a list that was read with "read"
+	// instead of "list".
 	appended, bracketed map[string]int
 }
 
@@ -55,7 +55,7 @@ func (p *textParser) parseNext() error {
 		return withLineNumber(p.in.line, err)
 	}
 	if last := p.row[len(p.row)-1]; p.in.unterminated && outcomeNamed(last) == 0 {
-		p.out.warnUnterminated(p.in.line)
+		p.out.warnMissingFinalNewline(p.in.line)
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 	if err := setVersions(op, row[3:needed]); err != nil {
 		return err
 	}
-	return checkOperation(op)
+	return validateOperationFields(op)
 }
 
 // setVersions sets the version, expected version or list of op from the words that follow the key.
@@ -234,8 +234,8 @@ func setVersions(op *checker.Operation, versions []string) error {
 	return nil
 }
 
-// checkOperation rejects an operation whose fields are inconsistent.
-func checkOperation(op *checker.Operation) error {
+// validateOperationFields rejects an operation whose fields are inconsistent.
+func validateOperationFields(op *checker.Operation) error {
 	switch {
 	case op.Version == "" && op.Kind == checker.Append:
 		return errors.New("the append operation has no element to append")
@@ -288,7 +288,7 @@ func setOutcomeOrAttribute(op *checker.Operation, word string) (err error) {
 		op.Stamp, err = parseStamp(text)
 	default:
 		if op.Outcome != checker.Acknowledged {
-			return fmt.Errorf("unexpected outcome %.100q: the operation already has an outcome", word)
+			return fmt.Errorf("unexpected outcome %.100q: the line already gives an outcome; give only one", word)
 		}
 		op.Outcome = outcomeNamed(word)
 	}

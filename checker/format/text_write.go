@@ -60,8 +60,8 @@ func writeTextLine(w bufferedPrinter, session string, op *checker.Operation, out
 	w.print("\n")
 }
 
-// isTextVersion reports whether the text format can represent version. It reserves "-" and "unknown".
-func isTextVersion(version string) bool {
+// isVersionValidInTextFormat reports whether the text format can represent version. It reserves "-" and "unknown".
+func isVersionValidInTextFormat(version string) bool {
 	return version != "-" && !strings.EqualFold(version, "unknown")
 }
 

@@ -8,7 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// These errors are returned only with AllowTruncated, since a complete file may end in the same way.
+// These errors describe an input that may or may not be truncated. They are returned only if Reader.AllowTruncated was
+// called, since a complete file may end in the same way.
 var (
 	errUnterminated              = fmt.Errorf("%w, apparently: its last line has no newline", ErrTruncated)
 	errMaybeTruncatedTransaction = fmt.Errorf("%w, apparently: nothing marks the end of its last transaction",
@@ -23,14 +24,14 @@ func (o *parserOutput) tolerateTruncation(err error) bool {
 	o.cut = true
 	o.warn(err.Error() + "; only complete records are read")
 	if !o.whole {
-		o.warn("a read whose write was truncated will look like a read out of thin air")
+		o.warn("a read whose write was truncated will look like a read of a value that was never written")
 	}
 	return true
 }
 
-// warnUnterminated warns that the last line has no newline and may have been truncated, even though it parsed
+// warnMissingFinalNewline warns that the last line has no newline and may have been truncated, even though it parsed
 // successfully.
-func (o *parserOutput) warnUnterminated(line int) {
+func (o *parserOutput) warnMissingFinalNewline(line int) {
 	o.warn(fmt.Sprintf("line %d has no newline; if the file was truncated, that line may be incomplete", line))
 }
 
@@ -38,7 +39,7 @@ func (o *parserOutput) warnUnterminated(line int) {
 func (o *parserOutput) dropUnfinishedTransaction() { o.ops, o.held = o.ops[:len(o.ops)-o.held], 0 }
 
 // dropReadsWithoutWrites removes the reads whose writes may have been lost to truncation, since they would look like
-// thin-air reads.
+// reads of values that were never written.
 func (o *parserOutput) dropReadsWithoutWrites() {
 	written := make(map[[2]string]bool) // by key and version, or by key and value
 	for i := range o.ops {
@@ -54,7 +55,7 @@ func (o *parserOutput) dropReadsWithoutWrites() {
 	for i := range o.ops {
 		if op := &o.ops[i]; op.Kind == checker.Swap && op.Outcome != checker.Unmet && lost(op.Key, op.Expected) {
 			op.Kind, op.Expected = checker.Write, ""
-			o.countWarning("read", remark)
+			o.addCountedWarning("read", remark)
 		}
 	}
 	o.ops = slices.DeleteFunc(o.ops, func(op checker.Operation) bool {
@@ -63,7 +64,7 @@ func (o *parserOutput) dropReadsWithoutWrites() {
 			orphan = orphan || lost(op.Key, element)
 		}
 		if orphan {
-			o.countWarning("read", remark)
+			o.addCountedWarning("read", remark)
 		}
 		return orphan
 	})

@@ -71,7 +71,7 @@ func (s *valueScanner) peekOrTruncationError(what string) (byte, error) {
 // skipByte consumes the byte that peek returned.
 func (s *valueScanner) skipByte() { s.source.rest = s.source.rest[1:] }
 
-// expectByte consumes the next byte, which must be c. within names the enclosing element, for errors.
+// expectByte consumes the next byte, which must be c. The argument within names the enclosing element, for errors.
 func (s *valueScanner) expectByte(c byte, within string) error {
 	found, err := s.peekOrTruncationError(within)
 	if err != nil {
@@ -129,7 +129,7 @@ func (s *valueScanner) readValue(depth int) error {
 	case c == '#' && !s.json:
 		return s.readEDNDispatchForm(depth)
 	}
-	return s.readAtom()
+	return s.readUnquotedToken()
 }
 
 // readEDNDispatchForm reads an EDN form that begins with #. Tags are ignored.
@@ -142,11 +142,11 @@ func (s *valueScanner) readEDNDispatchForm(depth int) error {
 		s.skipByte()
 		return s.readCollection(set, '}', depth)
 	case '#', '\'': // ##Inf, and a variable of Clojure
-		return s.readAtom()
+		return s.readUnquotedToken()
 	case '_':
 		return s.skipDiscardedValue(depth)
 	}
-	if err := s.readAtom(); err != nil {
+	if err := s.readUnquotedToken(); err != nil {
 		return err
 	}
 	s.stack = s.stack[:len(s.stack)-1]
@@ -210,8 +210,8 @@ func (s *valueScanner) readCollection(shape valueKind, closer byte, depth int) e
 	return nil
 }
 
-// endsAtom reports whether c terminates an unquoted token, such as a number or a keyword.
-func (s *valueScanner) endsAtom(c byte) bool {
+// endsUnquotedToken reports whether c terminates an unquoted token, such as a number or a keyword.
+func (s *valueScanner) endsUnquotedToken(c byte) bool {
 	switch c {
 	case ',', '[', ']', '{', '}', '(', ')', '"', ';':
 		return true
@@ -219,12 +219,12 @@ func (s *valueScanner) endsAtom(c byte) bool {
 	return c <= ' ' || c == ':' && s.json
 }
 
-func (s *valueScanner) readAtom() error {
+func (s *valueScanner) readUnquotedToken() error {
 	in, n := s.source, 0
 	if in.rest[0] == '\\' && !s.json && in.ensureBytes(2) && in.rest[1] > ' ' { // a character, such as \]
 		n = 2
 	}
-	for (n < len(in.rest) || in.fill()) && !s.endsAtom(in.rest[n]) {
+	for (n < len(in.rest) || in.fill()) && !s.endsUnquotedToken(in.rest[n]) {
 		if n++; len(s.texts)+n > lines.MaxLength {
 			return withLineNumber(s.line, errTooLong)
 		}

@@ -65,7 +65,7 @@ func inferViperInitialValues(out *parserOutput, ops []checker.Operation) {
 		}
 		if initial[op.Key] == "" {
 			initial[op.Key] = op.Version
-			out.countWarning("value", "never written, treated as initial: one per key")
+			out.addCountedWarning("value", "never written, treated as initial: one per key")
 		}
 		if op.Version == initial[op.Key] {
 			op.Version = ""

@@ -50,14 +50,15 @@ func Write(w io.Writer, f Format, h checker.History) error {
 	return buffer.Flush()
 }
 
-// WriteDir is Write for the format Cobra, into a directory that is new or empty.
+// WriteDir is like Write for the Cobra format, which stores a history as a directory. The directory must be new or
+// empty.
 func WriteDir(path string, f Format, h checker.History) error {
 	f, transactions, err := validateForWriting(f, h)
 	if err != nil {
 		return err
 	}
 	if f != Cobra {
-		return fmt.Errorf("a history in the format %s is a file, not a directory", f)
+		return fmt.Errorf("a history in the format %s is a single file, so it cannot be written as a directory", f)
 	}
 	if err := os.MkdirAll(path, 0o750); err != nil {
 		return withoutPath(err)
@@ -68,7 +69,7 @@ func WriteDir(path string, f Format, h checker.History) error {
 		return errors.New("the output directory must be empty, " +
 			"because existing log files in it would be read as part of the history")
 	}
-	writers, writes := cobraWriters(h, transactions), 0
+	writers, writes := cobraWriterIDsByVersion(h, transactions), 0
 	for i := range h.Operations {
 		if h.Operations[i].Kind == checker.Write {
 			writes++
@@ -115,7 +116,7 @@ func validateForWriting(f Format, h checker.History) (Format, [][]int, error) {
 	for _, transaction := range transactions {
 		for _, i := range transaction {
 			op := &h.Operations[i]
-			if err := validateWrittenOperation(h, op, &h.Operations[transaction[0]]); err != nil {
+			if err := validateOperationForWriting(h, op, &h.Operations[transaction[0]]); err != nil {
 				return f, nil, fmt.Errorf("%s: %w", operationLocation(h, i), err)
 			}
 			if what := unsupportedFeature(f, op, len(transaction) > 1); what != "" {
@@ -142,9 +143,9 @@ func operationLocation(h checker.History, i int) string {
 	return "operation " + strconv.Itoa(i)
 }
 
-// validateWrittenOperation rejects an operation that no reader would accept. first is the first operation of its
+// validateOperationForWriting rejects an operation that no reader would accept. first is the first operation of its
 // transaction.
-func validateWrittenOperation(h checker.History, op, first *checker.Operation) error {
+func validateOperationForWriting(h checker.History, op, first *checker.Operation) error {
 	switch {
 	case op.Kind < checker.Read || op.Kind > checker.ReadList:
 		return errors.New("the operation's Kind field is unset or invalid")
@@ -164,7 +165,7 @@ func validateWrittenOperation(h checker.History, op, first *checker.Operation) e
 			return errors.New("the list that was read contains an empty string, which is not a valid element")
 		}
 	}
-	return checkOperation(op)
+	return validateOperationFields(op)
 }
 
 // isValidSessionNumber reports whether session is non-negative and small enough to index a table of all sessions.

@@ -73,7 +73,7 @@ func (in *violationDiagnoser) candidateReadResults(
 				}
 			case e.kind == add:
 				appends = append(appends, t)
-			case e.kind == findExactly && in.isInitial(list) && t != culprit && in.hasReturned(t, f.last):
+			case e.kind == findExactly && in.isInitial(list) && t != culprit && in.hasReturnedByResponse(t, f.last):
 				list = e.content
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// Defaults for limits that are 0.
+// These defaults apply to the fields of checker.Limits that are 0.
 const (
 	defaultBytes      = 1 << 30
 	defaultSteps      = 500_000_000
@@ -30,7 +30,7 @@ const (
 const transactionsPerWindow = 32
 
 // Judge decides whether a history is linearizable. It can be used as checker.Options.Linearizer. A history that is
-// malformed, has no times or exceeds the limits is Undecided, and Reason gives the remedy.
+// malformed, has no times or exceeds the limits is Undecided, and Verdict.Reason says how to fix that.
 func Judge(h checker.History, limits checker.Limits) checker.Verdict {
 	return checkHistory(h, limits, transactionsPerWindow)
 }
@@ -86,7 +86,7 @@ func checkHistory(h checker.History, limits checker.Limits, stride int) checker.
 
 // checkTimeline decides whether the whole history is linearizable. It checks independent keys separately.
 func (j *linearizabilityCheck) checkTimeline(t *timeline) checker.Verdict {
-	s := t.groupByKeys()
+	s := t.groupTransactionsBySharedKeys()
 	parts := t.splitIntoPartitions(s)
 	if v := j.checkPartitions(t, parts); !v.OK() || !t.mergeGroupsLinkedByEqualTimes(s) {
 		return v

@@ -18,7 +18,8 @@ const unobservedKeyState keyState = 0
 // initialKeyState returns the initial value of a key.
 func initialKeyState(key int32) keyState { return keyState(key + 1) }
 
-// version returns c itself, or for a deletion the version that the deletion created.
+// version returns the version that the key state c stands for. For a deletion, that is the version that the deletion
+// created; otherwise it is c itself.
 func (c keyState) version() keyState { return max(c, ^c) }
 
 type effectKind uint8
@@ -95,8 +96,8 @@ type partitionModel struct {
 	elementIndex                          // only while the transactions are made
 }
 
-// elementName identifies a written version or list element by its key and its text in the history.
-type elementName struct {
+// writtenElementID identifies a written version or list element by its key and its text in the history.
+type writtenElementID struct {
 	key     int32
 	byValue bool // the write had no version, and the text is its value
 	text    string
@@ -104,7 +105,7 @@ type elementName struct {
 
 // elementIndex maps the versions in reads to the writes that they may refer to.
 type elementIndex struct {
-	elements    map[elementName]keyState
+	elements    map[writtenElementID]keyState
 	writers     []int32 // by element: how many writes have its name
 	unversioned *unversionedWrites
 }
@@ -179,7 +180,7 @@ func (m *partitionModel) newKeyState(front, last keyState) keyState {
 	return keyState(len(m.last) - 1)
 }
 
-func (m *partitionModel) elementFor(n elementName) keyState {
+func (m *partitionModel) internElement(n writtenElementID) keyState {
 	c, known := m.elements[n]
 	if !known {
 		c = m.newKeyState(initialKeyState(n.key), keyState(len(m.last)))
@@ -217,9 +218,9 @@ func (m *partitionModel) internListAfterAppend(list, element keyState) keyState 
 func (m *partitionModel) writtenElement(key int32, op *checker.Operation) keyState {
 	switch {
 	case op.Version != "":
-		return m.elementFor(elementName{key: key, text: op.Version})
+		return m.internElement(writtenElementID{key: key, text: op.Version})
 	case op.Value != "" && op.Outcome == checker.Indeterminate && op.Kind != checker.Delete && !m.exact:
-		return m.elementFor(elementName{key: key, byValue: true, text: op.Value})
+		return m.internElement(writtenElementID{key: key, byValue: true, text: op.Value})
 	}
 	return unobservedKeyState
 }
@@ -227,7 +228,7 @@ func (m *partitionModel) writtenElement(key int32, op *checker.Operation) keySta
 // indexWrites gives each version or list element that is written in partition p a number, and counts how often each is
 // written.
 func (m *partitionModel) indexWrites(t *timeline, p historyPartition, keys map[string]int32) {
-	m.elements, m.unversioned = make(map[elementName]keyState), t.unversioned
+	m.elements, m.unversioned = make(map[writtenElementID]keyState), t.unversioned
 	for _, i := range p.nodes {
 		for _, op := range t.operations(t.nodes[i]) {
 			if op.Kind.Writes() && op.Outcome != checker.Unmet {
@@ -247,8 +248,9 @@ func (m *partitionModel) readEffect(e keyEffect, version, value string) (_ keyEf
 		}
 		return e, false
 	}
-	e.kind, e.content = findVersion, m.elementFor(elementName{key: e.key, text: version})
-	if c, fits := m.elements[elementName{key: e.key, byValue: true, text: value}]; fits && m.writers[e.content] == 0 {
+	e.kind, e.content = findVersion, m.internElement(writtenElementID{key: e.key, text: version})
+	byValue := writtenElementID{key: e.key, byValue: true, text: value}
+	if c, fits := m.elements[byValue]; fits && m.writers[e.content] == 0 {
 		e.content = c
 		return e, m.writers[c] > 1
 	}
@@ -268,7 +270,7 @@ func (m *partitionModel) appendEffects(effects []keyEffect, op *checker.Operatio
 		e.kind, e.content = findNothing, initialKeyState(e.key)
 		for text := range op.List.All() {
 			e.kind, e.content = findExactly, m.internListAfterAppend(e.content,
-				m.elementFor(elementName{key: e.key, text: text}))
+				m.internElement(writtenElementID{key: e.key, text: text}))
 		}
 	case checker.Swap:
 		found, ambiguous := m.readEffect(e, op.Expected, match.value)

@@ -28,8 +28,9 @@ func (s unionFind) join(a, b int32) {
 	s[max(a, b)] = min(a, b)
 }
 
-// groupByKeys groups the transactions into disjoint sets, so that any two that use the same key are in the same set.
-func (t *timeline) groupByKeys() unionFind {
+// groupTransactionsBySharedKeys groups the transactions into disjoint sets, so that any two that use the same key are
+// in the same set.
+func (t *timeline) groupTransactionsBySharedKeys() unionFind {
 	s := make(unionFind, len(t.nodes))
 	user := make(map[string]int32) // by key
 	for i, n := range t.nodes {
@@ -51,9 +52,10 @@ func (t *timeline) groupByKeys() unionFind {
 // mergeGroupsLinkedByEqualTimes merges the groups of transactions whose separate linearizations might contradict each
 // other, and reports whether it merged any.
 //
-// An order of a set assigns each transaction a time between its request and response. These times never decrease along
-// a tie (see equalTimeOrdering) and always increase along real time. So a cycle through the orders of several sets lies
-// within one instant, and needs two ties at that instant, to leave a set and to come back.
+// A linearization of a group assigns each transaction a time between its request and its response. These times never
+// decrease along an equalTimeOrdering, and always increase along real-time order. A cycle through the linearizations of
+// several groups therefore lies within one instant, and needs two equalTimeOrderings at that instant: one to leave a
+// group and one to return to it.
 func (t *timeline) mergeGroupsLinkedByEqualTimes(s unionFind) bool {
 	across := slices.DeleteFunc(slices.Clone(t.ties), func(e equalTimeOrdering) bool {
 		return s.find(e.from) == s.find(e.to)

@@ -16,8 +16,8 @@ type searchPlan struct {
 	uses  []keyUsage          // by key
 }
 
-// keyStateUsage summarizes when the transactions read and write one value of a key. In its fields, a transaction
-// demands the value if it reads it, and needs the value if it reads it and is certain to take effect.
+// keyStateUsage summarizes when the transactions read and write one value of a key. In the comments on its fields, a
+// transaction "demands" the value if it reads it, and "needs" the value if it reads it and is certain to take effect.
 type keyStateUsage struct {
 	// These fields cover the reads of this value and of every list that begins with it.
 	lastDemand int64    // the last ret of a transaction that demands one
@@ -56,7 +56,7 @@ func newSearchPlan(m *partitionModel, txns []searchTransaction, budget *bounded.
 		p.facts[initialKeyState(int32(key))].writers = 1
 	}
 	for i := range slices.Backward(p.todo) {
-		p.recordUsage(&p.todo[i])
+		p.recordKeyUsage(&p.todo[i])
 	}
 	p.markListPrefixesRequired()
 	p.markObservedWritesAsCertain()
@@ -87,7 +87,7 @@ func (p *searchPlan) keyStateIfObserved(c keyState, moment int64) keyState {
 	return unobservedKeyState
 }
 
-func (p *searchPlan) recordUsage(t *searchTransaction) {
+func (p *searchPlan) recordKeyUsage(t *searchTransaction) {
 	for _, e := range t.effects {
 		u, f := &p.uses[e.key], &p.facts[e.content.version()]
 		switch {

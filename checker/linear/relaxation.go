@@ -29,7 +29,9 @@ type relaxedHistory struct {
 	waived  []int32     // operations whose reads are ignored
 }
 
-func (q relaxedHistory) ignoresRead(e keyEffect) bool { return slices.Contains(q.waived, e.operation) }
+func (q relaxedHistory) omitsReadConstraint(e keyEffect) bool {
+	return slices.Contains(q.waived, e.operation)
+}
 
 func keepAllTransactions(*searchTransaction) bool { return true }
 
@@ -60,7 +62,7 @@ func (in *violationDiagnoser) transactionsSentBeforeResponse(last int) []searchT
 		func(i int) bool { return in.txns[i].call > in.transactionAtResponseIndex(last).ret })]
 }
 
-func (in *violationDiagnoser) hasReturned(t *searchTransaction, last int) bool {
+func (in *violationDiagnoser) hasReturnedByResponse(t *searchTransaction, last int) bool {
 	return int(in.rank[t.id]) <= last
 }
 
@@ -81,7 +83,7 @@ func (in *violationDiagnoser) checkRelaxedHistory(q relaxedHistory) checker.Stat
 	return status
 }
 
-func (in *violationDiagnoser) isViolated(q relaxedHistory) bool {
+func (in *violationDiagnoser) isNotLinearizable(q relaxedHistory) bool {
 	return in.checkRelaxedHistory(q) == checker.Violated
 }
 
@@ -98,7 +100,7 @@ func (in *violationDiagnoser) relaxedTransactions(q relaxedHistory) []searchTran
 	offered := make([]bool, 2*len(in.last))
 	txns := make([]searchTransaction, 0, len(known))
 	for i := range known {
-		t, kept, answered := known[i], q.kept(&known[i]), in.hasReturned(&known[i], q.last)
+		t, kept, answered := known[i], q.kept(&known[i]), in.hasReturnedByResponse(&known[i], q.last)
 		if (!kept || !answered) && !t.hasWrite() {
 			continue
 		}
@@ -111,7 +113,9 @@ func (in *violationDiagnoser) relaxedTransactions(q relaxedHistory) []searchTran
 		case t.id == in.responses[q.last] && q.effects != nil:
 			t.effects = q.effects
 		}
-		t.effects = copyWithout(t.effects, func(e keyEffect) bool { return !e.isWrite() && (!kept || q.ignoresRead(e)) })
+		t.effects = copyWithout(t.effects, func(e keyEffect) bool {
+			return !e.isWrite() && (!kept || q.omitsReadConstraint(e))
+		})
 		if len(t.effects) == 0 {
 			continue
 		}
@@ -136,7 +140,7 @@ func (in *violationDiagnoser) relaxedTransactions(q relaxedHistory) []searchTran
 // either directly or through omitted transactions of t's session.
 func (in *violationDiagnoser) predecessorsInRelaxedHistory(t *searchTransaction, q relaxedHistory) (before []int32) {
 	session := func(t *searchTransaction) int { return in.operationOf(t.effects[0]).Session }
-	lost := func(id int32) bool { return !in.hasReturned(&in.txns[id], q.last) || !q.kept(&in.txns[id]) }
+	lost := func(id int32) bool { return !in.hasReturnedByResponse(&in.txns[id], q.last) || !q.kept(&in.txns[id]) }
 	before = copyWithout(t.after, lost)
 	for {
 		at := slices.IndexFunc(t.after, func(id int32) bool {

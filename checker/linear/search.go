@@ -8,7 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// windowBoundaryState is one possible state of the search at a cut, which is the boundary between two search windows.
+// windowBoundaryState is one possible state of the search at the boundary between two consecutive time windows of the
+// linearizability search.
 type windowBoundaryState struct {
 	held []keyState // by key
 	done []int32    // the open transactions that have to take effect and did, ascending
@@ -27,9 +28,9 @@ type windowedSearch struct {
 	stride int // how many new transactions a window has
 
 	// There can be very many states at a window boundary that differ only in which optional transactions (those that
-	// may or may not have taken effect) they have applied. At most width of them are carried into the next window. The
-	// others are dropped, which may miss a linearization. If optimistic is set, they are merged instead by marking
-	// transactions as not applied, which may find a linearization that does not exist.
+	// may or may not have taken effect) they have applied. The field width limits how many of them are carried into the
+	// next window. The others are dropped, which may miss a linearization. If optimistic is set, they are merged
+	// instead by marking transactions as not applied, which may find a linearization that does not exist.
 	width      int
 	optimistic bool
 	lossy      bool // boundary states have been dropped
@@ -106,7 +107,8 @@ func (s *windowedSearch) findOrder() bool {
 	return len(s.boundaryStates) > 0
 }
 
-// dropFinishedTransactions removes from s.open the transactions that can no longer take effect after the time cut.
+// dropFinishedTransactions removes from s.open the transactions that can no longer take effect after cut, the end time
+// of the current search window.
 func (s *windowedSearch) dropFinishedTransactions(cut int64) {
 	s.open = slices.DeleteFunc(s.open, func(t searchTransaction) bool {
 		if t.ret <= cut || !t.isOptional() {
@@ -145,7 +147,7 @@ func (s *windowedSearch) pruneBoundaryStates(all []*windowBoundaryState) []*wind
 	alike := make(map[string][]*windowBoundaryState)
 	var key []byte
 	for _, st := range all {
-		key = appendNumbers(appendNumbers(key[:0], st.held), st.done)
+		key = appendLittleEndianUint32s(appendLittleEndianUint32s(key[:0], st.held), st.done)
 		others := alike[string(key)]
 		if s.budget.Steps -= int64(len(key)/16 + len(others)*(1+len(st.used))); s.budget.Spent() {
 			return nil
@@ -164,7 +166,7 @@ func (s *windowedSearch) pruneBoundaryStates(all []*windowBoundaryState) []*wind
 	return kept
 }
 
-// isSortedSubset reports whether one ascending list is within another.
+// isSortedSubset reports whether every element of a is also in b. Both must be sorted in ascending order.
 func isSortedSubset(a, b []int32) bool {
 	for _, id := range b {
 		if len(a) > 0 && a[0] == id {
@@ -174,7 +176,7 @@ func isSortedSubset(a, b []int32) bool {
 	return len(a) == 0
 }
 
-func appendNumbers[N ~int32](key []byte, numbers []N) []byte {
+func appendLittleEndianUint32s[N ~int32](key []byte, numbers []N) []byte {
 	for _, n := range numbers {
 		key = binary.LittleEndian.AppendUint32(key, uint32(n))
 	}

@@ -5,7 +5,7 @@ import mathbits "math/bits"
 // transactionSet is a bit set of the transactions in a search window.
 type transactionSet []uint64
 
-func bitsetWords(n int) int { return (n + 63) / 64 }
+func bitsetWordCount(n int) int { return (n + 63) / 64 }
 
 func (b transactionSet) has(i int) bool { return b[i>>6]&(1<<(i&63)) != 0 }
 

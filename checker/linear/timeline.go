@@ -20,9 +20,9 @@ type timedTransaction struct {
 	first     int32 // its first operation
 }
 
-// equalTimeOrdering, also called a tie, records that the transaction from precedes the transaction to because of
-// session order or a token. Their times do not show this, because the first returned at exactly the time at which the
-// second was sent.
+// equalTimeOrdering, also called a tie, records that one transaction (from) precedes another (to) because of session
+// order or a token. Their times do not show this, because the first returned at exactly the time at which the second
+// was sent.
 type equalTimeOrdering struct{ from, to int32 }
 
 // timeline holds the transactions of a history that observe or may change data, with their times and ordering.
@@ -44,10 +44,10 @@ func newTimeline(h checker.History) (*timeline, error) {
 	if err := t.assignTimes(); err != nil {
 		return nil, err
 	}
-	if err := t.orderSessions(); err != nil {
+	if err := t.addSessionOrderings(); err != nil {
 		return nil, err
 	}
-	return t, t.orderTokens()
+	return t, t.addTokenOrderings()
 }
 
 // operations returns the operations of a transaction with their indices.
@@ -151,7 +151,7 @@ func (t *timeline) addOrdering(from, to int32) bool {
 	return t.nodes[from].ret <= t.nodes[to].call
 }
 
-func (t *timeline) orderSessions() error {
+func (t *timeline) addSessionOrderings() error {
 	answered := make(map[int]int32) // by session: its latest transaction with a response
 	for i, n := range t.nodes {
 		session := t.firstOperation(n).Session
@@ -168,7 +168,7 @@ func (t *timeline) orderSessions() error {
 	return nil
 }
 
-func (t *timeline) orderTokens() error {
+func (t *timeline) addTokenOrderings() error {
 	type giver struct {
 		node, operation int32
 		taker           int32 // the latest transaction that was sent with the token, plus one

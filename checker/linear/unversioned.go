@@ -83,8 +83,8 @@ func (u *unversionedWrites) collectReads(all []checker.Operation) {
 	}
 }
 
-// readsUnknownVersion reports whether an operation found a version that no write names, of a key that has writes
-// without a version.
+// readsUnknownVersion reports whether op read a version that no write has, from a key that has writes whose version was
+// not recorded.
 func (u *unversionedWrites) readsUnknownVersion(op *checker.Operation) bool {
 	version, _ := versionAndValueRead(op)
 	return version != "" && u.writes[keyVersionOrValue{key: op.Key}] != nil &&

@@ -15,7 +15,7 @@ const (
 	stepsOfState = 24 // to make and keep a state
 )
 
-// searchWindow holds the transactions that are unfinished within one time window, which ends at the time cut. The
+// searchWindow holds the transactions that are unfinished within one time window, whose end time is the field cut. The
 // porcupine checker searches for their valid orders.
 type searchWindow struct {
 	*windowedSearch
@@ -47,7 +47,7 @@ type windowState struct {
 	number         uint64
 }
 
-// searchWindowUpTo searches the window that ends at the time cut, and returns all boundary states that are reachable
+// searchWindowUpTo searches the time window whose end time is cut, and returns all boundary states that are reachable
 // from the current ones. For the last window, one state is enough.
 func (s *windowedSearch) searchWindowUpTo(cut int64) []*windowBoundaryState {
 	w := newSearchWindow(s, cut)
@@ -81,7 +81,7 @@ func newSearchWindow(s *windowedSearch, cut int64) *searchWindow {
 				mode: expiry})
 		}
 	}
-	w.spare, w.marks = make(transactionSet, bitsetWords(len(w.txns))), make([]uint8, len(w.touched))
+	w.spare, w.marks = make(transactionSet, bitsetWordCount(len(w.txns))), make([]uint8, len(w.touched))
 	for i := range w.txns {
 		if t := &w.txns[i]; t.isOptional() {
 			w.spare.set(i)
@@ -115,7 +115,7 @@ func (w *searchWindow) stateFromBoundary(from *windowBoundaryState, kinds map[st
 	for slot, key := range w.touched {
 		st.held[slot], outside[key] = from.held[key], unobservedKeyState
 	}
-	w.key = appendNumbers(w.key[:0], outside)
+	w.key = appendLittleEndianUint32s(w.key[:0], outside)
 	if kinds[string(w.key)] == 0 {
 		kinds[string(w.key)] = int32(len(kinds) + 1)
 	}
@@ -227,7 +227,7 @@ func (w *searchWindow) applyTransaction(st *windowState, i int) bool {
 // the window, or if a state was already visited that differs only in having applied fewer transactions of uncertain
 // outcome.
 func (w *searchWindow) shouldExploreState(st *windowState) bool {
-	w.key = appendNumbers(binary.AppendVarint(w.key[:0], int64(st.kind)), st.held)
+	w.key = appendLittleEndianUint32s(binary.AppendVarint(w.key[:0], int64(st.kind)), st.held)
 	for i, word := range st.done {
 		w.key = binary.LittleEndian.AppendUint64(w.key, word&^w.spare[i])
 	}

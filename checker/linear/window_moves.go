@@ -43,7 +43,8 @@ func (w *searchWindow) selectNextTransactions(st *windowState, urgent int) bool 
 		switch t := &w.txns[i]; {
 		case !t.hasWrite(), st.needsDependent && isBlindWrite(t), t.mode == unknown && !wanted:
 		case isSingleWrite(t) && w.marks[w.keySlot[t.effects[0].key]] != 0:
-			// Skip this write for now: a write of the same key that is never read is best linearized just before it.
+			// Skip this write for now. Another pending write of the same key is never read, so it is best to linearize
+			// that one first and let this one overwrite it.
 		default:
 			st.moves.set(i)
 			found = true
@@ -78,9 +79,9 @@ func (w *searchWindow) isUnobservedWrite(t *searchTransaction) bool {
 		w.uses[e.key].lastUnmet == beforeAllTimes
 }
 
-// keepConflictingTransactions reduces the candidates for the next step, w.near, to the transaction urgent and,
-// transitively, those that conflict with or must precede a kept one. The others can just as well be linearized after
-// urgent, which is the transaction with the earliest response.
+// keepConflictingTransactions reduces the candidates for the next step, w.near, to the pending transaction with the
+// earliest response (the argument urgent) and, transitively, those that conflict with or must precede a kept one. The
+// others can just as well be linearized after that transaction.
 func (w *searchWindow) keepConflictingTransactions(urgent int) {
 	const read, written = 1, 2
 	clear(w.marks)
@@ -113,8 +114,8 @@ func (w *searchWindow) keepConflictingTransactions(urgent int) {
 	w.near = w.near[:kept]
 }
 
-// writeBreaksLaterRead reports whether write e of transaction i, which changes its key from the value held to the value
-// next, makes it impossible for a later read to return its recorded result.
+// writeBreaksLaterRead reports whether write e of transaction i, which changes its key from one value (held) to another
+// (next), makes it impossible for a later read to return its recorded result.
 func (w *searchWindow) writeBreaksLaterRead(st *windowState, i int, e keyEffect, held, next keyState) bool {
 	if element := &w.facts[e.content.version()]; element.writers == 1 && element.home != unobservedKeyState &&
 		element.home != next.version() {

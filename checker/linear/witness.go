@@ -48,7 +48,7 @@ func (in *violationDiagnoser) findFirstFailingResponse(reached int64) relaxedHis
 	from := exponentialSearch(0, n-1, func(rank int) bool { return in.transactionAtResponseIndex(rank).ret > reached })
 	first := func(to int, kept func(*searchTransaction) bool) int {
 		return exponentialSearch(from, to, func(last int) bool {
-			return in.isViolated(relaxedHistory{last: last, kept: kept})
+			return in.isNotLinearizable(relaxedHistory{last: last, kept: kept})
 		})
 	}
 	if from <= recent {
@@ -58,7 +58,7 @@ func (in *violationDiagnoser) findFirstFailingResponse(reached int64) relaxedHis
 	since := in.transactionAtResponseIndex(from - recent).ret
 	lately := func(t *searchTransaction) bool { return t.ret >= since && (t.mode != unknown || t.call >= since) }
 	last := first(n, lately)
-	if last < n && (last == from || !in.isViolated(relaxedHistory{last: last - 1, kept: keepAllTransactions})) {
+	if last < n && (last == from || !in.isNotLinearizable(relaxedHistory{last: last - 1, kept: keepAllTransactions})) {
 		return relaxedHistory{last: last, kept: lately}
 	}
 	return relaxedHistory{last: first(last-1, keepAllTransactions), kept: keepAllTransactions}
@@ -84,7 +84,7 @@ func (in *violationDiagnoser) findFailingRead(f *violationDiagnosis) {
 		f.demand = demands[0]
 	default:
 		f.demand = demands[exponentialSearch(0, len(demands)-1, func(i int) bool {
-			return in.isViolated(relaxedHistory{last: f.last, kept: f.kept, effects: upTo(demands[i])})
+			return in.isNotLinearizable(relaxedHistory{last: f.last, kept: f.kept, effects: upTo(demands[i])})
 		})]
 		f.effects = upTo(f.demand)
 	}
@@ -118,10 +118,10 @@ func (in *violationDiagnoser) dropIrrelevantReads(f *violationDiagnosis) {
 	q.kept = func(t *searchTransaction) bool { return slices.Contains(f.shown, t.id) }
 	for _, id := range f.shown {
 		for _, e := range in.effectsOf(*f, id) {
-			if t := &in.txns[id]; e.isWrite() || t.mode == unmet || len(t.effects) == 1 || f.ignoresRead(e) {
+			if t := &in.txns[id]; e.isWrite() || t.mode == unmet || len(t.effects) == 1 || f.omitsReadConstraint(e) {
 				continue
 			}
-			if q.waived = append(slices.Clip(f.waived), e.operation); in.isViolated(q) {
+			if q.waived = append(slices.Clip(f.waived), e.operation); in.isNotLinearizable(q) {
 				f.waived = q.waived
 			}
 		}
@@ -143,7 +143,7 @@ func (in *violationDiagnoser) witnessCandidates(f violationDiagnosis) []int32 {
 		}
 	}
 	moment := func(id int32) int64 {
-		if t := &in.txns[id]; in.hasReturned(t, f.last) {
+		if t := &in.txns[id]; in.hasReturnedByResponse(t, f.last) {
 			return t.ret
 		}
 		return in.txns[id].call
@@ -166,7 +166,7 @@ func (in *violationDiagnoser) minimalViolatingTransactions(q relaxedHistory, oth
 			for _, id := range slices.Concat(needed, others[:n]) {
 				kept[id] = true
 			}
-			return in.isViolated(q)
+			return in.isNotLinearizable(q)
 		})
 		if n == 0 {
 			return needed
@@ -188,7 +188,7 @@ func (in *violationDiagnoser) writersOfVersionsRead(f violationDiagnosis) []int3
 	for _, id := range f.shown {
 		t := &in.txns[id]
 		for _, e := range in.effectsOf(f, id) {
-			if !e.isWrite() && t.mode == certain && in.hasReturned(t, f.last) {
+			if !e.isWrite() && t.mode == certain && in.hasReturnedByResponse(t, f.last) {
 				finds, writers[in.last[e.content]] = append(finds, find{in.last[e.content], t.ret}), nil
 			}
 		}
@@ -227,5 +227,5 @@ func (in *violationDiagnoser) effectsOf(f violationDiagnosis, id int32) []keyEff
 	if id == in.responses[f.last] && f.effects != nil {
 		effects = f.effects
 	}
-	return copyWithout(effects, func(e keyEffect) bool { return !e.isWrite() && f.ignoresRead(e) })
+	return copyWithout(effects, func(e keyEffect) bool { return !e.isWrite() && f.omitsReadConstraint(e) })
 }

@@ -83,11 +83,12 @@ func (r *Recorder) Flush() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.sessions {
-		s.endGroup(s.open, checker.Indeterminate)
+		s.endRequestGroup(s.open, checker.Indeterminate)
 	}
 }
 
-// now returns the nanoseconds since the first request. It increases with each call, however coarse the clock is.
+// now returns the nanoseconds since the first request. Each call returns a greater value than the previous one, even if
+// the system clock has not advanced.
 //
 //nolint:forbidigo // the recorder must read the real clock
 func (r *Recorder) now() int64 {

@@ -231,7 +231,7 @@ func TestRepeated(t *testing.T) {
 		{Session: 1, Kind: checker.Write, Key: "x", Version: "7", Value: "v", Outcome: ok},
 	}}
 	before := brief(h.Operations)
-	got := record.Repeated(h, 2)
+	got := record.WithPossibleRetries(h, 2)
 	want := "0 write x 1 T5 indeterminate; 0 read x T4; 1 append l e indeterminate; 0 write x 1 T4; " +
 		"1 write x value=v indeterminate; 1 write x 7 value=v"
 	if brief(got.Operations) != want || got.Exact || brief(h.Operations) != before {

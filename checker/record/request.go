@@ -10,10 +10,10 @@ type Request struct {
 	ended bool
 }
 
-// After records the token sent with the request.
+// After records the causal token sent with the request.
 func (q *Request) After(token string) *Request { return q.updateIfOpen(func() { q.op.After = token }) }
 
-// Token records the token received with the response.
+// Token records the causal token received with the response.
 func (q *Request) Token(token string) *Request { return q.updateIfOpen(func() { q.op.Token = token }) }
 
 // Node records the node that responded, for explanations.
@@ -44,7 +44,7 @@ func (q *Request) Done(err error) error {
 // panics if the request is of another kind, or if [Recorder.Versions] is set and a value comes without
 // [Request.Version].
 func (q *Request) Got(value string, err error) (string, error) {
-	q.mustBeKind(checker.Read, "Got")
+	q.panicUnlessKind(checker.Read, "Got")
 	q.updateIfOpen(func() {
 		if q.group.session.recorder.Versions && err == nil && value != "" && q.op.Version == "" {
 			panic("record: Recorder.Versions is set, so Request.Version must be called before Request.Got " +
@@ -57,7 +57,7 @@ func (q *Request) Got(value string, err error) (string, error) {
 
 // GotList records the response to a list read, and returns its arguments. It panics if the request is of another kind.
 func (q *Request) GotList(elements []string, err error) ([]string, error) {
-	q.mustBeKind(checker.ReadList, "GotList")
+	q.panicUnlessKind(checker.ReadList, "GotList")
 	q.recordResponse(err, func() { q.op.List = checker.NewList(elements...) })
 	return elements, err
 }
@@ -65,7 +65,7 @@ func (q *Request) GotList(elements []string, err error) ([]string, error) {
 // Swapped records the response to a compare-and-set, and returns its arguments. swapped is true if the key had the
 // expected value. It panics if the request is of another kind.
 func (q *Request) Swapped(swapped bool, err error) (bool, error) {
-	q.mustBeKind(checker.Swap, "Swapped")
+	q.panicUnlessKind(checker.Swap, "Swapped")
 	q.recordResponse(err, func() {
 		if !swapped {
 			q.op.Outcome = checker.Unmet
@@ -74,9 +74,10 @@ func (q *Request) Swapped(swapped bool, err error) (bool, error) {
 	return swapped, err
 }
 
-func (q *Request) mustBeKind(kind checker.Kind, method string) {
+func (q *Request) panicUnlessKind(kind checker.Kind, method string) {
 	if q.op.Kind != kind {
-		panic("record: " + method + " ends a " + kind.String() + ", and this request is a " + q.op.Kind.String())
+		panic("record: " + method + " records the response to a " + kind.String() + ", but this request is a " +
+			q.op.Kind.String())
 	}
 }
 
@@ -108,7 +109,7 @@ func (q *Request) recordResponse(err error, result func()) {
 			q.op.Version = "" // results that accompany an error are meaningless
 		}
 		if q.group.transaction == 0 {
-			s.endGroup(q.group, q.op.Outcome)
+			s.endRequestGroup(q.group, q.op.Outcome)
 		}
 	})
 }

@@ -6,13 +6,13 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Repeated returns a copy of h that accounts for a client library that silently retries, and may have sent each write
-// or transaction up to attempts times. Each earlier attempt becomes an indeterminate write before the recorded one. It
-// has the same version, or none if the write has both a Value and a version.
+// WithPossibleRetries returns a copy of h that accounts for a client library that silently retries, and may have sent
+// each write or transaction up to attempts times. Each earlier attempt becomes an indeterminate write before the
+// recorded one. It has the same version, or none if the write has both a Value and a version.
 //
 // Appends, and transactions that contain one, are not repeated: a list that contains an element twice is always a
 // violation.
-func Repeated(h checker.History, attempts int) checker.History {
+func WithPossibleRetries(h checker.History, attempts int) checker.History {
 	if attempts <= 1 {
 		return h
 	}

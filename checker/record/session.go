@@ -12,56 +12,60 @@ type Session struct {
 }
 
 // Read begins a read, which ends with [Request.Got].
-func (s *Session) Read(key string) *Request { return s.beginStandalone(checker.Read, key, "", "") }
+func (s *Session) Read(key string) *Request {
+	return s.beginStandaloneRequest(checker.Read, key, "", "")
+}
 
 // Write begins a write, which ends with [Request.Done]. Without [Recorder.Versions] a read cannot distinguish an
 // empty value from none, so writing "" is recorded as a deletion.
 func (s *Session) Write(key, value string) *Request {
-	return s.beginStandalone(checker.Write, key, "", value)
+	return s.beginStandaloneRequest(checker.Write, key, "", value)
 }
 
 // Delete begins a deletion, which ends with [Request.Done].
-func (s *Session) Delete(key string) *Request { return s.beginStandalone(checker.Delete, key, "", "") }
+func (s *Session) Delete(key string) *Request {
+	return s.beginStandaloneRequest(checker.Delete, key, "", "")
+}
 
-// Swap begins a compare-and-set, which ends with [Request.Swapped]. It writes the value if it finds
-// the expected version; "" expects none.
+// Swap begins a compare-and-set, which ends with [Request.Swapped]. It writes value if the key has the expected
+// version. An empty expected version means that the key must be absent.
 func (s *Session) Swap(key, expected, value string) *Request {
-	return s.beginStandalone(checker.Swap, key, expected, value)
+	return s.beginStandaloneRequest(checker.Swap, key, expected, value)
 }
 
 // Append begins an append to a list, which ends with [Request.Done]. The element must be unique within that list.
 func (s *Session) Append(key, element string) *Request {
-	return s.beginStandalone(checker.Append, key, "", element)
+	return s.beginStandaloneRequest(checker.Append, key, "", element)
 }
 
 // ReadList begins a read of a whole list, which ends with [Request.GotList].
 func (s *Session) ReadList(key string) *Request {
-	return s.beginStandalone(checker.ReadList, key, "", "")
+	return s.beginStandaloneRequest(checker.ReadList, key, "", "")
 }
 
 // Begin begins a transaction, which ends with Commit or Abort.
 func (s *Session) Begin() *Transaction {
 	s.recorder.mu.Lock()
 	defer s.recorder.mu.Unlock()
-	u := s.beginGroup()
+	u := s.beginRequestGroup()
 	u.transaction = s.recorder.nextTransactionNumber()
 	return &Transaction{u}
 }
 
-func (s *Session) beginStandalone(kind checker.Kind, key, expected, value string) *Request {
+func (s *Session) beginStandaloneRequest(kind checker.Kind, key, expected, value string) *Request {
 	s.recorder.mu.Lock()
 	defer s.recorder.mu.Unlock()
-	return s.beginGroup().addRequest(kind, key, expected, value)
+	return s.beginRequestGroup().addRequest(kind, key, expected, value)
 }
 
-func (s *Session) beginGroup() *requestGroup {
-	s.endGroup(s.open, checker.Indeterminate)
+func (s *Session) beginRequestGroup() *requestGroup {
+	s.endRequestGroup(s.open, checker.Indeterminate)
 	s.open = &requestGroup{session: s, invoked: s.recorder.now(), sent: s.recorder.Attempts}
 	return s.open
 }
 
-// endGroup records the operations of u with the given outcome, unless u was already completed or abandoned.
-func (s *Session) endGroup(u *requestGroup, outcome checker.Outcome) {
+// endRequestGroup records the operations of u with the given outcome, unless u was already completed or abandoned.
+func (s *Session) endRequestGroup(u *requestGroup, outcome checker.Outcome) {
 	if u == nil || u != s.open {
 		return
 	}
@@ -126,7 +130,7 @@ func (t *Transaction) end(outcome checker.Outcome) {
 	s := t.group.session
 	s.recorder.mu.Lock()
 	defer s.recorder.mu.Unlock()
-	s.endGroup(t.group, outcome)
+	s.endRequestGroup(t.group, outcome)
 }
 
 // requestGroup is a transaction or a standalone request. The recorder's mu guards it.
@@ -173,7 +177,8 @@ func (u *requestGroup) operationsByAttempt(outcome checker.Outcome) (all [][]che
 	return all
 }
 
-// indeterminateKeys returns the keys of the writes in a transaction whose error leaves their outcome open.
+// indeterminateKeys returns the keys of the transaction's writes that ended with an error and may or may not have taken
+// effect.
 func (u *requestGroup) indeterminateKeys() map[string]bool {
 	if u.transaction == 0 {
 		return nil

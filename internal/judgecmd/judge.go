@@ -181,10 +181,10 @@ func (j *judgeCommand) addPossibleWriteRetries(h checker.History) (checker.Histo
 			total += j.attempts.value - 1
 		}
 	}
-	if m := &j.source.memory; 2*total*operationBytes > m.availableBytes() { // record.Repeated holds two copies
+	if m := &j.source.memory; 2*total*operationBytes > m.availableBytes() { // adding retries needs two copies
 		return h, fmt.Errorf("%w %s with --attempts %d; raise the memory limit", errMemoryLimit, m.text, j.attempts.value)
 	}
-	return record.Repeated(h, int(j.attempts.value)), nil
+	return record.WithPossibleRetries(h, int(j.attempts.value)), nil
 }
 
 // levelsFor returns the consistency levels to check for h. A nil result means all levels that apply to h.

@@ -34,7 +34,7 @@ func (j *judgeCommand) checkMultipleHistories(paths []string) (int, error) {
 	var s batchSummary
 	var err error
 	for i := 0; i < len(histories) && err == nil; i++ {
-		err = j.checkAndTally(&s, histories[i])
+		err = j.checkAndAddToSummary(&s, histories[i])
 	}
 	if err == nil && j.json {
 		err = printJSON(j.out, s)
@@ -55,9 +55,9 @@ func (j *judgeCommand) checkMultipleHistories(paths []string) (int, error) {
 	return ExitHolds, nil
 }
 
-// checkAndTally checks the history at path, prints or stores its verdict, and counts it in s. An unreadable history is
-// counted too; an error is returned only if the output cannot be written.
-func (j *judgeCommand) checkAndTally(s *batchSummary, path string) error {
+// checkAndAddToSummary checks the history at path, prints or stores its verdict, and counts it in s. An unreadable
+// history is counted too; an error is returned only if the output cannot be written.
+func (j *judgeCommand) checkAndAddToSummary(s *batchSummary, path string) error {
 	r, problem := j.checkHistory(path)
 	if problem != nil {
 		s.Errors++

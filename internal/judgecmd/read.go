@@ -112,7 +112,7 @@ func (s *inputOptions) load(path string, stdin io.Reader) (l loadedHistory, err 
 		if in.stream == nil || !in.stream.sized {
 			most = most * 2 / 5 // a slice that doubles briefly exists twice, in addition to the strings
 		}
-		in.Bound(int(max(1, min(most, math.MaxInt32))))
+		in.SetMaxOperations(int(max(1, min(most, math.MaxInt32))))
 		l.history, err = in.ReadAll()
 		l.format, l.remarks = in.Format(), in.Warnings()
 		if err == nil && s.memory.availableBytes() < 0 {

@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// violationPollInterval is the minimum time between two searches for a violation (Stream.Look) while a history is being
-// read from a pipe.
+// violationPollInterval is the minimum time between two searches for a violation (Stream.CheckNow) while a history is
+// being read from a pipe.
 const violationPollInterval = 500 * time.Millisecond
 
 // sessionBytes is the approximate memory that the history reader uses for each client session in the history.
@@ -49,8 +49,8 @@ type interruptSignalHandler struct {
 	detach  func() bool
 }
 
-// commandContext returns the context that ends the command. It is canceled when the context signal is canceled, unless
-// takeOverInterrupt has taken over the handling of the interrupt before that.
+// commandContext returns the context that ends the command. It is canceled when the parent context (the argument
+// signal) is canceled, unless takeOverInterrupt has taken over the handling of the interrupt before that.
 func (i *interruptSignalHandler) commandContext(signal context.Context) context.Context {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(signal))
 	if i.signal, i.detach = signal, context.AfterFunc(signal, cancel); signal.Err() != nil {
@@ -86,7 +86,7 @@ func (j *judgeCommand) checkStream(path string) (*checkResult, error) {
 	in, err := j.source.open(path, j.in)
 	if err == nil {
 		f.result.format = in.Format()
-		err = f.readAndPoll(j, in)
+		err = f.readAndPollForViolations(j, in)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -104,7 +104,7 @@ func (j *judgeCommand) checkStream(path string) (*checkResult, error) {
 		r.report, r.history = f.stream.Violation()
 		r.partial, r.remarks = true, append(r.remarks, f.stoppedEarlyWarning())
 	case errors.Is(err, errInterrupted):
-		if err := f.finishInterrupted(); err != nil {
+		if err := f.finishAfterInterrupt(); err != nil {
 			return nil, errors.New(replaceAPINamesWithFlags(err.Error()))
 		}
 	case errors.Is(err, io.EOF):
@@ -126,16 +126,16 @@ func (j *judgeCommand) checkStream(path string) (*checkResult, error) {
 	return r, nil
 }
 
-// finishInterrupted computes the verdict on the operations read before an interrupt. A read of a value with no matching
-// write does not count as a violation, because the write may be in the unread input.
-func (f *streamChecker) finishInterrupted() (err error) {
+// finishAfterInterrupt computes the verdict on the operations read before an interrupt. A read of a value with no
+// matching write does not count as a violation, because the write may be in the unread input.
+func (f *streamChecker) finishAfterInterrupt() (err error) {
 	r := &f.result
 	if f.stream == nil {
 		r.unread = "interrupted before the first operation"
 		return nil
 	}
 	r.partial, r.unfinished, r.remarks = true, true, append(r.remarks, "interrupted: "+f.stoppedEarlyWarning())
-	if f.stream.Look(); f.stream.Look() { // some reads count only at their second look
+	if f.stream.CheckNow(); f.stream.CheckNow() { // some reads count only in the second call
 		r.report, r.history = f.stream.Violation()
 		return nil
 	}
@@ -145,9 +145,9 @@ func (f *streamChecker) finishInterrupted() (err error) {
 	return err
 }
 
-// hasFinalViolation reports whether the checker has found a violation that no later operation can explain. If later
+// hasDefiniteViolation reports whether the checker has found a violation that no later operation can explain. If later
 // operations might explain a violation, it only prints a warning, and prints another one if they do.
-func (f *streamChecker) hasFinalViolation(j *judgeCommand) bool {
+func (f *streamChecker) hasDefiniteViolation(j *judgeCommand) bool {
 	violated := f.stream.Violated()
 	switch {
 	case f.stream.Exact:
@@ -187,10 +187,10 @@ func (f *streamChecker) stoppedEarlyWarning() string {
 	return text + "; the verdict covers only these"
 }
 
-// readAndPoll reads the input and periodically searches it for violations. It returns the error that ended the input,
-// or nil if it stopped at a violation that no later operation can explain. It skips the periodic search for a regular
-// file, so that the output for a file does not depend on timing.
-func (f *streamChecker) readAndPoll(j *judgeCommand, in *historyReader) error {
+// readAndPollForViolations reads the input and periodically searches it for violations. It returns the error that ended
+// the input, or nil if it stopped at a violation that no later operation can explain. It skips the periodic search for
+// a regular file, so that the output for a file does not depend on timing.
+func (f *streamChecker) readAndPollForViolations(j *judgeCommand, in *historyReader) error {
 	var looks <-chan time.Time
 	if in.stream != nil {
 		if info := statIfFile(in.stream.Reader); info == nil || !info.Mode().IsRegular() {
@@ -217,9 +217,9 @@ func (f *streamChecker) readAndPoll(j *judgeCommand, in *historyReader) error {
 		begin := time.Now()
 		f.mu.Lock()
 		news := f.result.operations > looked
-		// Look once more after the input pauses, because Look ignores a read that returned no value the first time it
-		// sees it.
-		f.done = (news || again) && f.stream.Look() && f.hasFinalViolation(j)
+		// Check once more after the input pauses, because CheckNow ignores a read that returned no value the first time
+		// it sees it.
+		f.done = (news || again) && f.stream.CheckNow() && f.hasDefiniteViolation(j)
 		looked, again = f.result.operations, news
 		over := f.done
 		f.mu.Unlock()
@@ -233,14 +233,14 @@ func (f *streamChecker) readAndPoll(j *judgeCommand, in *historyReader) error {
 // readOperations passes operations from in to the checker until reading returns an error, including io.EOF, or the
 // checker finds a violation that no later operation can explain.
 func (f *streamChecker) readOperations(j *judgeCommand, in *historyReader) error {
-	in.Bound(int(min(j.source.memory.heapLimit()/4/operationBytes, math.MaxInt32)))
+	in.SetMaxOperations(int(min(j.source.memory.heapLimit()/4/operationBytes, math.MaxInt32)))
 	for {
 		op, err := in.Next()
 		f.mu.Lock()
 		if !f.done && err == nil {
 			err = f.addOperation(j, in, op)
 		}
-		over := f.done || err != nil || f.hasFinalViolation(j)
+		over := f.done || err != nil || f.hasDefiniteViolation(j)
 		if over && !f.done {
 			f.result.remarks = in.Warnings()
 		}
@@ -267,10 +267,10 @@ func (f *streamChecker) addOperation(j *judgeCommand, in *historyReader, op chec
 	f.acknowledged = f.acknowledged || op.Outcome == checker.Acknowledged
 	err := f.stream.Add(op)
 	if op.Session < len(names) {
-		f.stream.Name(op.Session, names[op.Session])
+		f.stream.SetSessionName(op.Session, names[op.Session])
 	}
 	if in.Buffered() == 0 { // a history does not mark the last operation of a session
-		f.stream.End(op.Session)
+		f.stream.EndSession(op.Session)
 	}
 	return err
 }

@@ -13,7 +13,8 @@ const (
 	G2                            // two RW in a row
 )
 
-// EdgeScope specifies which kinds of edges a cycle needs in addition to reads and writes.
+// EdgeScope specifies which kinds of edges, such as session order or real-time order, a cycle needs in addition to the
+// dependencies between reads and writes.
 type EdgeScope uint8
 
 // The sets of edge kinds that a cycle may use. Each set includes the ones before it.
@@ -82,7 +83,7 @@ func (c CycleClass) subsumes(other CycleClass) bool {
 // which has no outgoing RW edge.
 func (t CyclicSubgraph) adjacencyForClass(c CycleClass) adjacencyList {
 	apart := c.Shape == GSingle || c.Shape == GNonadjacent
-	return t.buildWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
+	return t.adjacencyWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
 		odd := vertex % 2
 		if odd == 1 && !apart {
 			return links
@@ -104,9 +105,9 @@ func (t CyclicSubgraph) adjacencyForClass(c CycleClass) adjacencyList {
 	})
 }
 
-// buildWithTwoVerticesPerNode builds an adjacency list with two vertices for each node. add appends the outgoing edges
-// of one vertex.
-func (t CyclicSubgraph) buildWithTwoVerticesPerNode(
+// adjacencyWithTwoVerticesPerNode builds an adjacency list with two vertices for each node. add appends the outgoing
+// edges of one vertex.
+func (t CyclicSubgraph) adjacencyWithTwoVerticesPerNode(
 	add func(links []adjacencyEntry, vertex int32) []adjacencyEntry,
 ) adjacencyList {
 	n := adjacencyList{make([]int32, 2*t.graph.nodes+1), make([]adjacencyEntry, 0, len(t.network.links))}

@@ -26,11 +26,11 @@ type Dependency struct {
 	Kind     DependencyKind
 }
 
-// none stands for no operation, vertex or arc.
+// none is the index that represents a missing operation, vertex or arc.
 const none = -1
 
-// arc is an edge between two nodes. from and to are the operations at its ends, or none at an end that is an auxiliary
-// relay node.
+// arc is an edge between two nodes. The fields from and to are the operations at its ends. They are none at an end that
+// is an auxiliary node rather than a transaction.
 type arc struct {
 	tail, head int32
 	from, to   int32

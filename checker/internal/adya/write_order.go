@@ -100,7 +100,7 @@ func (a *writeOrderSearch) groupByComponent(writes []int, component []int32) {
 // buildInitialOrder builds the graph of starts and commits, and a topological order of it in which each component is
 // contiguous.
 func (a *writeOrderSearch) buildInitialOrder(t CyclicSubgraph, component []int32) {
-	a.network = t.buildWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
+	a.network = t.adjacencyWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
 		starts := vertex%2 == 0
 		if starts {
 			links = append(links, adjacencyEntry{vertex + 1, none})

@@ -38,7 +38,7 @@ func decide(h *indexedHistory, levels []checker.Level) LevelSet {
 	w := readAssignment{indexedHistory: h}
 	w.source = slices.Repeat([]int{unassigned}, len(w.reads))
 	var held LevelSet
-	w.anyAssignment(w.acknowledged, func() bool {
+	w.anyAssignmentSatisfies(w.acknowledged, func() bool {
 		if !w.computeCausalOrder() {
 			return false
 		}
@@ -53,7 +53,8 @@ func decide(h *indexedHistory, levels []checker.Level) LevelSet {
 	return held
 }
 
-// unassigned is the source of a read that has not been assigned a write yet, or whose transaction did not take effect.
+// unassigned is the placeholder for the write that a read returned, if the read has not been assigned one yet. It is
+// also used for a read whose transaction did not take effect.
 const unassigned = -2
 
 // readAssignment is a history together with an assignment of the write that each read returned.
@@ -65,10 +66,10 @@ type readAssignment struct {
 	co       precedenceRelation
 }
 
-// anyAssignment tries every assignment of writes to the unassigned reads of the transactions in the set happened, and
-// reports whether the callback enough returns true for one of them. A transaction that is read from is added to the
-// set.
-func (w *readAssignment) anyAssignment(happened nodeSet, enough func() bool) bool {
+// anyAssignmentSatisfies tries every assignment of writes to the unassigned reads, and reports whether the callback
+// returns true for one of them. It considers only the reads of transactions that took effect: those in the set
+// happened, and those that an assigned read has read from.
+func (w *readAssignment) anyAssignmentSatisfies(happened nodeSet, enough func() bool) bool {
 	if happened&w.faulty != 0 {
 		return false
 	}
@@ -77,7 +78,7 @@ func (w *readAssignment) anyAssignment(happened nodeSet, enough func() bool) boo
 			continue
 		}
 		for _, w.source[i] = range r.fits {
-			if w.anyAssignment(happened|w.sourcesOfRead(i), enough) {
+			if w.anyAssignmentSatisfies(happened|w.sourcesOfRead(i), enough) {
 				return true
 			}
 		}

@@ -86,7 +86,7 @@ func Features(h checker.History) FeatureSet {
 }
 
 func (s *FeatureSet) addOperationFeatures(op *checker.Operation, before []checker.Operation) {
-	s.addIf(ReadsOfNothing, op.Kind == checker.Read && op.Version == "" && !isIgnored(op))
+	s.addIf(ReadsOfNothing, op.Kind == checker.Read && op.Version == "" && !isIgnoredOperation(op))
 	s.addIf(NamedDeletions, op.Kind == checker.Delete && op.Version != "")
 	s.addIf(NamelessDeletions, op.Kind == checker.Delete && op.Version == "")
 	s.addIf(Swaps, op.Kind == checker.Swap && op.Outcome == checker.Acknowledged)

@@ -93,8 +93,8 @@ func (w *readAssignment) multiKeyWriters(nodes nodeSet) (several nodeSet) {
 	return several
 }
 
-// causalPasts returns the nodes that causally precede one of the given nodes: own has those from the same session as
-// that node, and foreign those from other sessions.
+// causalPasts returns the nodes that causally precede one of the given nodes: the first result has those from the same
+// session as that node, and the second has those from other sessions.
 func (w *readAssignment) causalPasts(nodes nodeSet) (own, foreign nodeSet) {
 	for u := range nodes.all() {
 		own |= w.co[u] & w.nodes[u].session
@@ -187,8 +187,8 @@ func (w *readAssignment) existsOrderForEachSession(level checker.Level) bool {
 	return true
 }
 
-// wouldOverwriteVersionRead reports whether placing transaction t directly after the set before would overwrite a
-// version that one of the remaining transactions in readers has read.
+// wouldOverwriteVersionRead reports whether placing transaction t directly after the transactions that are already
+// ordered (the argument before) would overwrite a version that one of the remaining transactions in readers has read.
 func (w *readAssignment) wouldOverwriteVersionRead(t int, before, readers nodeSet) bool {
 	for i := range w.reads {
 		r := &w.reads[i]

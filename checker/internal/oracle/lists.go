@@ -14,7 +14,7 @@ func (h *indexedHistory) addListRead(n int, op *checker.Operation, own []*checke
 		h.faulty |= singletonSet(n)
 		return
 	}
-	r := externalRead{node: n, key: op.Key, writers: h.writers(op.Key, anyWrite) &^ singletonSet(n), list: true}
+	r := externalRead{node: n, key: op.Key, writers: h.writers(op.Key, acceptAnyWrite) &^ singletonSet(n), list: true}
 	last := initialState
 	for rest := list[:external]; len(rest) > 0; {
 		w, length := h.findAppendingTransaction(rest, op.Key, r.writers&^r.elements)
@@ -35,7 +35,7 @@ func (h *indexedHistory) addListRead(n int, op *checker.Operation, own []*checke
 		h.nodes[n].listed |= shown
 		shown |= singletonSet(n)
 	}
-	for t := range (h.writers(op.Key, anyWrite) &^ shown).all() {
+	for t := range (h.writers(op.Key, acceptAnyWrite) &^ shown).all() {
 		h.nodes[t].listed |= shown
 	}
 }

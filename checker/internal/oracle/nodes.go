@@ -36,7 +36,7 @@ type indexedHistory struct {
 	exact        bool
 }
 
-func isIgnored(op *checker.Operation) bool {
+func isIgnoredOperation(op *checker.Operation) bool {
 	return op.Outcome != checker.Acknowledged && (op.Outcome != checker.Indeterminate || !op.Kind.Writes())
 }
 
@@ -45,7 +45,7 @@ func newIndexedHistory(from checker.History) *indexedHistory {
 	for _, transaction := range from.Transactions() {
 		var n transactionNode
 		for _, i := range transaction {
-			if op := &from.Operations[i]; !isIgnored(op) {
+			if op := &from.Operations[i]; !isIgnoredOperation(op) {
 				n.operations = append(n.operations, op)
 			}
 		}
@@ -90,7 +90,7 @@ func (h *indexedHistory) computeSessionOrder() {
 func (h *indexedHistory) computeTokenOrder(operations []checker.Operation) {
 	for n := range h.nodes {
 		for _, op := range h.nodes[n].operations {
-			first := firstWithToken(operations, op.After)
+			first := firstRecipientOfToken(operations, op.After)
 			if first == checker.None {
 				continue
 			}
@@ -103,9 +103,9 @@ func (h *indexedHistory) computeTokenOrder(operations []checker.Operation) {
 	}
 }
 
-// firstWithToken returns the index of the first acknowledged operation that received token, or checker.None. It ignores
-// transactions that were themselves sent with that token.
-func firstWithToken(operations []checker.Operation, token string) int {
+// firstRecipientOfToken returns the index of the first acknowledged operation that received token, or checker.None. It
+// ignores transactions that were themselves sent with that token.
+func firstRecipientOfToken(operations []checker.Operation, token string) int {
 	for i := 0; token != "" && i < len(operations); i++ {
 		if operations[i].Token == token && operations[i].Outcome == checker.Acknowledged &&
 			!isEchoedToken(operations, i) {
@@ -115,7 +115,8 @@ func firstWithToken(operations []checker.Operation, token string) int {
 	return checker.None
 }
 
-// isEchoedToken reports whether the transaction of an operation was sent with the token that the operation got.
+// isEchoedToken reports whether the causal token in the response to operation i only repeats one that its transaction
+// sent.
 func isEchoedToken(operations []checker.Operation, i int) bool {
 	sent := func(j int) bool { return operations[j].After == operations[i].Token }
 	return slices.ContainsFunc(checker.History{Operations: operations}.Transactions(), func(t []int) bool {
@@ -147,7 +148,7 @@ func (h *indexedHistory) writers(key string, test func(write *checker.Operation)
 	return found
 }
 
-func anyWrite(*checker.Operation) bool { return true }
+func acceptAnyWrite(*checker.Operation) bool { return true }
 
 // versionAndValueRead returns the version and value that a Read or a Swap found.
 func versionAndValueRead(op *checker.Operation) (version, value string) {
@@ -186,7 +187,7 @@ func (h *indexedHistory) addRead(n int, op *checker.Operation, own []*checker.Op
 		}
 		return
 	}
-	r := externalRead{node: n, key: op.Key, writers: h.writers(op.Key, anyWrite) &^ singletonSet(n)}
+	r := externalRead{node: n, key: op.Key, writers: h.writers(op.Key, acceptAnyWrite) &^ singletonSet(n)}
 	if version, _ := versionAndValueRead(op); version == "" {
 		r.fits = append(r.fits, initialState)
 	}

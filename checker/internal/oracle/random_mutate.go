@@ -17,7 +17,7 @@ func templateHistories() []string {
 		"A write z a; A write x b; A write y c; B write x d; B read z -; B read y c; B read x d",
 		"A write z e; A write z a; A write x b; A write y c; B write x d; B read z e; B read y c; B read x d",
 		"A write z a; A write x b; C read x b; C write y c; B write x d; B read z -; B read y c; B read x d",
-		// As above, but in a chain: each order that a read reveals makes another order necessary.
+		// In these histories, a read reveals the order of two writes, which in turn forces the order of further writes.
 		"A write z a; A write x b; A write y c; A write v d; " +
 			"B write x e; B read z -; B write y f; B read x e; B read v d; B read y f",
 		"A write x a; B write x b; C read x a; C read x b; C read x a",
@@ -28,7 +28,7 @@ func templateHistories() []string {
 		"A write x a; B read x a; B write x b; C read x b; C read x a",
 		"A write x a; B read x a; B write x b; B write y c; C read y c; C read x a",
 		"A write x a; B read x a token=t; C read x - after=t",
-		// Transactions are seen in part, or out of order.
+		// A reader sees only some writes of a transaction, or sees two transactions in the wrong order.
 		"A write x a tx=1; A write y b tx=1; B write x c tx=1; B write y d tx=1; C read x a tx=1; C read y d tx=1",
 		"A write x a; B write x b; C read x a tx=1; C read x b tx=1; D read x b tx=1; D read x a tx=1",
 		"A write x a tx=1; A write y b tx=1; B write x c tx=1; B write z d tx=1; " +

@@ -89,7 +89,7 @@ func TestInterleavingDoesNotMatter(t *testing.T) {
 	for range histories / 4 {
 		h := Random(rng)
 		for i := range h.Operations { // the slice order decides among equal tokens
-			if op := &h.Operations[i]; firstWithToken(h.Operations, op.Token) != i {
+			if op := &h.Operations[i]; firstRecipientOfToken(h.Operations, op.Token) != i {
 				op.Token = ""
 			}
 		}

@@ -15,8 +15,8 @@ func Subhistory(h checker.History, operations []int) checker.History {
 	return buildSubhistory(h, operations, false)
 }
 
-// StrictSubhistory is like Subhistory, but leaves out a read as soon as one write that fits it is gone. The result
-// satisfies each level that the whole history satisfies.
+// StrictSubhistory is like Subhistory, but drops a read if any write that matches it was removed. The result satisfies
+// each level that the whole history satisfies.
 func StrictSubhistory(h checker.History, operations []int) checker.History {
 	return buildSubhistory(h, operations, true)
 }
@@ -42,10 +42,10 @@ func buildSubhistory(h checker.History, operations []int, strictly bool) checker
 		if op.Transaction != 0 {
 			op.Transaction = number[i] // equal numbers must not become neighbours
 		}
-		if first := firstWithToken(h.Operations, op.After); first == checker.None || number[first] == 0 {
+		if first := firstRecipientOfToken(h.Operations, op.After); first == checker.None || number[first] == 0 {
 			op.After = ""
 		}
-		if firstWithToken(h.Operations, op.Token) != i {
+		if firstRecipientOfToken(h.Operations, op.Token) != i {
 			op.Token = ""
 		}
 		switch {
@@ -78,7 +78,7 @@ func (h *indexedHistory) nodeOf(op *checker.Operation) nodeSet {
 
 // isSourceWriteRemoved reports whether the write that a Read or a Swap observed has been removed from the history.
 func (c *subhistoryBuilder) isSourceWriteRemoved(op *checker.Operation) bool {
-	if isIgnored(op) {
+	if isIgnoredOperation(op) {
 		return false
 	}
 	for n := range c.whole.nodeOf(op).all() {

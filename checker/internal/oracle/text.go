@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Format writes a history with one operation a line, so that Parse reads it:
+// Format returns a history as text with one operation per line, in the syntax that Parse reads:
 //
 //	exact
 //	A write x 1 value=a tx=1 token=t
@@ -18,7 +18,7 @@ import (
 //	B swap x 1 2 indeterminate
 //	C list l [1,2]
 //
-// A swap expects the first version and writes the second. A dash is no version. Texts are not quoted.
+// A swap expects the first version and writes the second. A dash stands for an empty version. Strings are not quoted.
 func Format(h checker.History) string {
 	var b strings.Builder
 	if h.Exact {

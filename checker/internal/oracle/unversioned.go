@@ -10,7 +10,8 @@ func isUnversioned(write *checker.Operation) bool {
 	return write.Kind.Writes() && write.Version == "" && write.Kind != checker.Delete
 }
 
-// readsUnknownVersion reports whether an operation found a version that a write without one might have created.
+// readsUnknownVersion reports whether op read a version that may have been created by a write whose version was not
+// recorded.
 func (h *indexedHistory) readsUnknownVersion(op *checker.Operation) bool {
 	version, _ := versionAndValueRead(op)
 	return !h.exact && (op.Kind == checker.Read || op.Kind == checker.Swap) && version != "" &&
@@ -75,7 +76,7 @@ func withAllWritesVersioned(h checker.History) checker.History {
 	whole, operations := newIndexedHistory(h), slices.Clone(h.Operations)
 	for i := range operations {
 		op, original := &operations[i], &h.Operations[i]
-		if h.Exact || isIgnored(op) {
+		if h.Exact || isIgnoredOperation(op) {
 			continue
 		}
 		if isUnversioned(op) {

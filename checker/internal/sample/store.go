@@ -15,19 +15,19 @@ type keyState struct {
 	elements   []string // of a list; never changed in place
 }
 
-type write struct {
+type keyWrite struct {
 	key int
 	keyState
 }
 
 // replicatedTransaction is a transaction in flight to the other replicas.
 type replicatedTransaction struct {
-	writes []write
+	writes []keyWrite
 	needs  versionVector
 	due    int64
 }
 
-// versionVector counts updates by their origin.
+// versionVector holds, for each replica, a count of the updates that originated at that replica.
 type versionVector []int64
 
 type replica struct {
@@ -86,7 +86,7 @@ func (s *store) advanceTime(operations int) {
 
 func (s *store) areConnected(a, b int) bool { return a == b || a != s.cutOff && b != s.cutOff }
 
-// applyDueUpdates applies at a replica the updates that are due.
+// applyDueUpdates applies the updates whose delivery time has come to the replica with index at.
 func (s *store) applyDueUpdates(at int) {
 	for origin := range s.replicas {
 		from := &s.replicas[origin]
@@ -113,7 +113,7 @@ func (s *store) applyUpdatesFrom(at, origin int, count int64) {
 	}
 }
 
-func (r *replica) apply(origin int, writes []write) {
+func (r *replica) apply(origin int, writes []keyWrite) {
 	for _, w := range writes {
 		if w.stamp.Compare(r.cells[w.key].stamp) >= 0 {
 			r.cells[w.key] = w.keyState
@@ -124,7 +124,7 @@ func (r *replica) apply(origin int, writes []write) {
 }
 
 // commit applies writes at a replica, and sends them to the others.
-func (s *store) commit(at int, writes []write) {
+func (s *store) commit(at int, writes []keyWrite) {
 	r := &s.replicas[at]
 	stamp := checker.Stamp{Clock: max(r.clock+1, uint64(s.now)+r.skew), Tie: uint64(at)}
 	for i := range writes {

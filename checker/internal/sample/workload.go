@@ -155,7 +155,7 @@ func (c *workloadGenerator) fetchListsToAppendTo(at int) bool {
 }
 
 // executeOperations serves the reads from a replica and from the transaction's own writes, and returns those writes.
-func (c *workloadGenerator) executeOperations(at int) (writes []write) {
+func (c *workloadGenerator) executeOperations(at int) (writes []keyWrite) {
 	for i, key := range c.keys {
 		op := &c.operations[i]
 		current := c.store.replicas[at].cells[key]
@@ -183,14 +183,14 @@ func (c *workloadGenerator) executeOperations(at int) (writes []write) {
 		}
 		if op.Kind.Writes() {
 			current.version = op.Version
-			writes = append(writes, write{key, current})
+			writes = append(writes, keyWrite{key, current})
 		}
 	}
 	return writes
 }
 
-// recordResponse completes the operations as their client saw them. Its request may have been in flight since its last
-// response, so the transactions of different clients overlap.
+// recordResponse sets the session, outcome and times of the current transaction's operations. The start time is a
+// random time after the client's previous response, so the transactions of different clients overlap.
 func (c *workloadGenerator) recordResponse(by *client, outcome checker.Outcome) {
 	now := c.store.now * nanosPerOperation
 	invoked := by.returned + 1 + c.rng.Int64N(now-by.returned)

@@ -10,7 +10,8 @@ const (
 	second = 1_000_000_000
 	day    = 24 * 60 * 60 * second
 
-	// minUnixTime is about three years. No run is that long, so a greater time is taken to be Unix time.
+	// minUnixTime is the threshold, about three years, beyond which a time is treated as a Unix timestamp rather than
+	// as the time since the start of a run. No run is that long.
 	minUnixTime = 100_000_000 * second
 )
 
