@@ -39,14 +39,14 @@ func splitAddress(text string) (host string, port uint16, err error) {
 		return inner, uint16(n), nil
 	}
 	for i := range len(host) {
-		if !isHostByte(host[i]) {
+		if !isValidHostNameByte(host[i]) {
 			return "", 0, ErrAddress
 		}
 	}
 	return host, uint16(n), nil
 }
 
-func isHostByte(c byte) bool {
+func isValidHostNameByte(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '-' || c == '_'
 }
 
@@ -55,7 +55,7 @@ func isHostByte(c byte) bool {
 // exactly that IP address, so that several nodes on one host can use the same port. The address must be valid.
 func DefaultListenAddress(address string) string {
 	host, port, err := splitAddress(address)
-	if err != nil || OnLoopback(address) {
+	if err != nil || IsLoopbackAddress(address) {
 		return address
 	}
 	interfaces := "0.0.0.0"
@@ -67,8 +67,8 @@ func DefaultListenAddress(address string) string {
 	return net.JoinHostPort(interfaces, strconv.Itoa(int(port)))
 }
 
-// OnLoopback reports whether the host of address is a loopback IP address.
-func OnLoopback(address string) bool {
+// IsLoopbackAddress reports whether the host of address is a loopback IP address.
+func IsLoopbackAddress(address string) bool {
 	host, _, err := splitAddress(address)
 	if err != nil {
 		return false

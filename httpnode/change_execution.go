@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// replayedHeader marks the response to a retry of an idempotent write.
+// replayedHeader is the HTTP header that marks a response as the stored result of an earlier request with the same
+// idempotency key.
 const replayedHeader = "Idempotent-Replayed"
 
 var replayedHeaderValue = []string{"true"}
@@ -26,7 +27,7 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 	response := &c.response
 	if response.Status.RevealsState() {
 		var err error
-		if outcome, err = wire.ReadOutcome(response.Value); err != nil || !outcomeMatches(&outcome, req.Changes) {
+		if outcome, err = wire.ReadOutcome(response.Value); err != nil || !hasExpectedResultCount(&outcome, req.Changes) {
 			outcome, response.Status = wire.Outcome{}, wire.StatusUnknown
 		}
 	}
@@ -45,10 +46,10 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 	return c, outcome
 }
 
-// outcomeMatches reports whether the write outcome o has the right number of results for changes. A mismatch is
+// hasExpectedResultCount reports whether the write outcome o has the right number of results for changes. A mismatch is
 // possible because idempotency keys are compared by hash: after a collision, o is the stored outcome of a different
 // write.
-func outcomeMatches(o *wire.Outcome, changes []wire.Change) bool {
+func hasExpectedResultCount(o *wire.Outcome, changes []wire.Change) bool {
 	if len(o.Effects) == 1 && o.Effects[0].Failed() {
 		return o.Failed < len(changes)
 	}
@@ -68,7 +69,7 @@ func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *
 		return
 	}
 	if outcome.Effects[0].Failed() {
-		k.writeFailedChange(w, r, &req.Changes[0], &c.response, false)
+		k.writeFailedChangeResponse(w, r, &req.Changes[0], &c.response, false)
 		return
 	}
 	if value := valueAfterChange(&req.Changes[0], &outcome.Effects[0]); value != nil {
@@ -99,7 +100,7 @@ func (k *keyHandler) executeTransaction(w http.ResponseWriter, r *http.Request, 
 		return
 	}
 	if outcome.Effects[0].Failed() {
-		k.writeFailedChange(w, r, &req.Changes[outcome.Failed], response, true)
+		k.writeFailedChangeResponse(w, r, &req.Changes[outcome.Failed], response, true)
 		return
 	}
 	buf := getBuffer()
@@ -116,7 +117,7 @@ func (k *keyHandler) executeTransaction(w http.ResponseWriter, r *http.Request, 
 		out = appendChangeResult(out, &req.Changes[i], &outcome.Effects[i])
 	}
 	*buf = append(appendCausalTokenField(append(out, ']'), response), '}')
-	setTokenHeader(w, response)
+	setCausalTokenHeader(w, response)
 	writeJSON(w, status, *buf)
 }
 
@@ -133,7 +134,7 @@ func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect) []
 	return append(buf, '}')
 }
 
-// setTooLargeMessage is the text with which the machine rejects a set that grows beyond its limit.
+// setTooLargeMessage is the error message with which the state machine rejects a set that grows beyond its limit.
 const setTooLargeMessage = "Cannot change the set: the current value must be an array without a time to live, and the result must not exceed the size limit. Nothing was written"
 
 // rejectOversizedInsert rejects a request that inserts more elements into a set than any set can hold. The write is
@@ -162,12 +163,12 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 		k.writeRejection(w, r, wire.OpGet, c)
 		return
 	}
-	k.writeFailedChange(w, r, req.oversized, response, req.request.Key == "")
+	k.writeFailedChangeResponse(w, r, req.oversized, response, req.request.Key == "")
 }
 
-// writeFailedChange writes the 409 or 412 response to a change that could not be applied, including the key's current
-// value.
-func (k *keyHandler) writeFailedChange(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, inTransaction bool) {
+// writeFailedChangeResponse writes the 409 or 412 response to a change that could not be applied, including the key's
+// current value.
+func (k *keyHandler) writeFailedChangeResponse(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, inTransaction bool) {
 	buf := getBuffer()
 	defer putBuffer(buf)
 	status, code, text := http.StatusConflict, codeInvalid, response.Reason
@@ -188,7 +189,7 @@ func (k *keyHandler) writeFailedChange(w http.ResponseWriter, r *http.Request, c
 		setETag(w, response.Value)
 	}
 	*buf = append(out, '}')
-	setTokenHeader(w, response)
+	setCausalTokenHeader(w, response)
 	k.writeJSONWithValue(w, r, status, *buf, response, true)
 }
 

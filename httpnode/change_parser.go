@@ -278,7 +278,8 @@ func (d *parsedChange) copyValues(maxSetSize int) (fits bool) {
 
 // copyElements returns copies of the elements of a JSON array. ok is false if a set of these elements would exceed
 // limit bytes; limit is at least maxSetBytes. Duplicates are removed only from arrays longer than maxSetBytes. Shorter
-// arrays stay as they were sent, because the fingerprint of an idempotent write must be the same in every release.
+// arrays stay as they were sent, because a retried write is recognized by a hash of its contents, and that hash must be
+// the same in every release.
 func copyElements(list jsonSpan, limit int) (elements [][]byte, ok bool) {
 	switch size := list.compactSize(); {
 	case size <= len("[]"):

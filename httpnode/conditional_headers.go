@@ -20,8 +20,8 @@ const (
 	tagLength   = 16 // base64 characters for 12 bytes
 )
 
-// isConditional reports whether a request has If-Match or If-None-Match. The response to such a write may reveal the
-// value.
+// isConditional reports whether a request has If-Match or If-None-Match. The response to a write with such a header may
+// reveal the stored value.
 func isConditional(header http.Header) bool { return len(header[ifMatch])+len(header[ifNoneMatch]) > 0 }
 
 // entityTag returns the tag of a value, quoted for use in a header.
@@ -123,8 +123,8 @@ func evaluateReadPreconditions(r *http.Request, value []byte) (status int, faile
 	return http.StatusNotModified, fails(ifNoneMatch)
 }
 
-// writeFailedReadCondition writes the response to a read whose condition does not hold.
-func (k *keyHandler) writeFailedReadCondition(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
+// writeFailedReadConditionResponse writes the response to a read whose condition does not hold.
+func (k *keyHandler) writeFailedReadConditionResponse(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
 	if status == http.StatusNotModified {
 		setNoStore(w.Header())
 		w.WriteHeader(status)

@@ -49,7 +49,7 @@ type Dialer interface {
 // Config configures a node.
 type Config struct {
 	// Machine configures the state machine. Address is required. If Entropy is zero, it is read from the operating
-	// system. Volatile is derived from Log.
+	// system. Volatile, which means that the node keeps no data on disk, is set according to Log.
 	Machine core.Config
 
 	// ListenAddress is the address on which Run listens. If empty, it is DefaultListenAddress of the node's address.
@@ -74,8 +74,8 @@ type Config struct {
 	// NoPage disables the web page that browsers get at the node's root URL.
 	NoPage bool
 
-	Recording Recording
-	Stop      Stop
+	Recording RecordingConfig
+	Stop      ShutdownConfig
 	Doors     Security // TLS and authentication
 
 	// Logger, if not nil, receives the node's log. Logging never blocks the node: if the handler is too slow or

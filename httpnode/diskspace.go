@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Bounded is a Log with limited space. The node becomes read-only while the free space is below the log's minimum,
-// which leaves room for the writes in progress.
-type Bounded interface {
+// SpaceLimitedLog is a Log with limited space. The node becomes read-only while the free space is below the log's
+// minimum, which leaves room for the writes in progress.
+type SpaceLimitedLog interface {
 	Log
 	// Space returns the free bytes and the minimum that must stay free. It is called several times a second after
 	// Restore, from one goroutine at a time. It may block.
@@ -25,7 +25,7 @@ const recordOverhead = 32
 
 // diskSpace tracks the free disk space.
 type diskSpace struct {
-	log           Bounded // nil if the log is unbounded
+	log           SpaceLimitedLog // nil if the log is unbounded
 	free, minFree uint64
 	left          int64 // bytes that may be appended before the next check
 	full          bool

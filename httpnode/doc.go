@@ -1,6 +1,7 @@
-// Package httpnode is the production shell: it runs a core.Machine as a network node. It provides HTTP for clients
-// and peers, clocks, one timer, and a log that reports what is durable. All decisions about data are made by the
-// machine. This package validates the syntax, limits and deadline of a request, and encodes the response as JSON.
+// Package httpnode runs the state machine of the store (core.Machine) as a network server. It provides the machine with
+// HTTP for clients and peers, clocks, one timer, and a log that reports what is durable. All decisions about data are
+// made by the machine. This package validates the syntax, limits and deadline of a request, and encodes the response as
+// JSON.
 //
 // A node has one machine. Whichever goroutine has an input (a request handler, a peer handler, the timer or the log)
 // steps it under a mutex. That is measurably faster than handing inputs to a dedicated goroutine.

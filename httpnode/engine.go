@@ -20,8 +20,8 @@ import (
 )
 
 // engine runs the state machine. It passes inputs to the machine one at a time, supplies the clock readings, and sets
-// the timer. It delays each response and peer message until the log records that it depends on (up to the position in
-// its After field) are durable.
+// the timer. It holds back each response and peer message until the log is durable up to the position in that output's
+// After field.
 type engine struct {
 	log           Log
 	logger        *slog.Logger
@@ -68,9 +68,9 @@ type engine struct {
 	wasReady    bool
 	exitAllowed chan struct{} // closed when a stopping node may exit
 	mayExit     bool
-	// unreplicated is the warning about unreplicated data (Machine.UnreplicatedWarning), saved when the stopping node
-	// was allowed to exit (mayExit). Later writes need no warning: they are replicated, although the confirmation may
-	// not have arrived yet.
+	// unreplicated is the warning to log at shutdown if only this node has some data (Machine.UnreplicatedWarning). It
+	// is saved at the moment when the stopping node is allowed to exit (mayExit). Writes after that moment need no
+	// warning: they are replicated, although the confirmation may not have arrived yet.
 	unreplicated string
 	stopping     bool
 	halted       chan struct{} // closed when fault is set
@@ -90,7 +90,7 @@ func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *
 // start begins to run the state machine m, whose state was restored from the log up to position.
 func (e *engine) start(m stateMachine, position core.Position) {
 	e.log.Start(e.onDurable)
-	if log, bounded := e.log.(Bounded); bounded {
+	if log, bounded := e.log.(SpaceLimitedLog); bounded {
 		e.space.log = log
 	}
 	if e.space.log != nil || e.memory.softLimit > 0 {
@@ -241,7 +241,7 @@ func (e *engine) errLocked() error {
 	}
 }
 
-// notStartedError returns errNotStarted, with the progress of recovery if the log reports it.
+// notStartedError returns errNotStarted, with the number of records loaded from disk so far if the log reports it.
 func (e *engine) notStartedError() error {
 	if log, ok := e.log.(interface{ Restored() uint64 }); ok {
 		if n := log.Restored(); n > 0 {
@@ -296,7 +296,7 @@ func (e *engine) stepMachine(input core.Input) {
 	if out.Position != e.position {
 		e.position = out.Position
 		e.space.subtractRecordSizes(out.Records)
-		e.memory.addRecords(out.Records)
+		e.memory.addRecordSizes(out.Records)
 		e.releaseDurableOutputs(e.appendRecords(input.Message, out))
 	}
 	e.stats.countOutput(out)
@@ -322,7 +322,7 @@ func (e *engine) stepMachine(input core.Input) {
 	for _, line := range out.Logs {
 		e.logger.Info(line)
 	}
-	e.signalReadyOrExitAllowed()
+	e.signalLifecycleChanges()
 	e.armTimer(input.Mono, out.WakeAt)
 	if e.space.log != nil && e.space.left < 0 {
 		e.setDiskFull(true)

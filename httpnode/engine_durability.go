@@ -12,7 +12,7 @@ import (
 // delay the sync, because no client waits for those records. If a later output does depend on them, requestSync ends
 // the delay.
 func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Position {
-	if log, ok := e.log.(Lazy); ok && isReplicationBatch(cause) && !out.Forget {
+	if log, ok := e.log.(DelayedSyncLog); ok && isReplicationBatch(cause) && !out.Forget {
 		log.Postpone()
 	} else {
 		e.syncRequested = out.Position
@@ -27,10 +27,10 @@ func isReplicationBatch(message *wire.Message) (ok bool) {
 	return ok
 }
 
-// requestSync makes a log that postpones syncs (see Lazy) sync now, because a response or message is waiting for the
-// log to be durable up to position.
+// requestSync ends any delay of the next disk sync (see DelayedSyncLog), because a response or message is waiting for
+// the log to be durable up to position.
 func (e *engine) requestSync(position core.Position) {
-	if log, ok := e.log.(Lazy); ok && position > e.syncRequested {
+	if log, ok := e.log.(DelayedSyncLog); ok && position > e.syncRequested {
 		e.syncRequested = e.position
 		log.Hurry()
 	}

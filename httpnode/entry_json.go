@@ -34,11 +34,11 @@ func AppendEntry(buf []byte, e *Entry) []byte {
 	return append(buf, '}')
 }
 
-// appendOrWriteEntry appends an entry to buf as JSON, like AppendEntry. To avoid copying a large value, it writes buf
-// and the value directly to w instead; see appendOrWrite.
-func appendOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
+// bufferOrWriteEntry appends an entry to buf as JSON, like AppendEntry. To avoid copying a large value, it writes buf
+// and the value directly to w instead; see bufferOrWriteValue.
+func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
 	buf = append(appendKey(append(buf, `{"key":`...), e.Key), `,"value":`...)
-	if buf = appendOrWrite(w, buf, e.Value); e.Expires != 0 {
+	if buf = bufferOrWriteValue(w, buf, e.Value); e.Expires != 0 {
 		buf = appendExpires(buf, hybridToWallTime(e.Expires).Truncate(time.Second))
 	}
 	return append(buf, '}')
@@ -72,7 +72,7 @@ const expiryHint = `use "ttl":60 for a time to live in seconds, or "expires":"20
 
 // ReadEntry parses an entry by the rules for a PUT body: unknown fields are ignored, and insignificant white space
 // is removed from the value. The expiry may be given in the formats of other stores. An expiry that cannot be parsed
-// is an error, because ignoring it would keep a key such as a session forever.
+// is an error, because ignoring it would make a temporary key, such as a login session, permanent.
 func ReadEntry(text []byte) (e Entry, err error) {
 	var key, value jsonSpan
 	var wrong error // the first invalid expiry
@@ -115,7 +115,7 @@ func (e *Entry) parseKey(name jsonSpan) (err error) {
 		}
 	default:
 		var escaped jsonSpan
-		if scanJSONObject(name.text, memberFinder("url", &escaped)) != nil || !escaped.isString() {
+		if scanJSONObject(name.text, captureJSONMember("url", &escaped)) != nil || !escaped.isString() {
 			return errKeyType
 		}
 		if e.Key, err = url.PathUnescape(escaped.stringValue()); err != nil {

@@ -14,7 +14,7 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	case wire.StatusBadToken:
 		writeErrorWithCode(w, r, http.StatusBadRequest, codeDropMetadata, response.Reason)
 	case wire.StatusNoShard:
-		writeError(w, r, http.StatusNotFound, noShardMessage(op))
+		writeError(w, r, http.StatusNotFound, shardNotFoundMessage(op))
 	case wire.StatusUnsatisfied:
 		writeUnavailable(w, r, "Causal dependencies not satisfied; try again later")
 	case wire.StatusOverloaded:
@@ -28,13 +28,13 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	case wire.StatusRefused:
 		writeError(w, r, http.StatusServiceUnavailable, response.Reason)
 	case wire.StatusDeclined:
-		writeDeclinedChange(w, r, response)
+		writeDeclinedChangeResponse(w, r, response)
 	case wire.StatusNoMajority, wire.StatusRolledBack, wire.StatusUnfinished:
 		if !op.Administers() {
 			writeUnmetRequirementError(w, r, "quorum", response.Reason)
 			return
 		}
-		writeIncompleteChange(w, r, op, response)
+		writeIncompleteChangeResponse(w, r, op, response)
 	case wire.StatusTooOld:
 		writeUnmetRequirementError(w, r, "release", response.Reason)
 	case wire.StatusReused:
@@ -43,7 +43,7 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 		writeError(w, r, http.StatusBadRequest, response.Reason)
 	case wire.StatusUnknown:
 		if op.Administers() {
-			writeIncompleteChange(w, r, op, response)
+			writeIncompleteChangeResponse(w, r, op, response)
 			return
 		}
 		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcomeMessage)
@@ -70,7 +70,7 @@ func overloadedMessage(op wire.Op) string {
 	return "Too many requests wait for their dependencies; try again later"
 }
 
-func noShardMessage(op wire.Op) string {
+func shardNotFoundMessage(op wire.Op) string {
 	if op == wire.OpNodeShard {
 		return "Node is not assigned to a shard"
 	}
@@ -97,21 +97,21 @@ func (a *clientAPI) writeNoResultError(w http.ResponseWriter, r *http.Request, o
 
 const panickedMessage = "This node has failed and serves nothing more; its log says why; use another node"
 
-// stoppedReason returns the client-facing reason why the engine is not running. The details of a panic go only to the
-// log.
-func stoppedReason(err error) string {
+// notRunningMessage returns the client-facing reason why the engine is not running. The details of a panic go only to
+// the log.
+func notRunningMessage(err error) string {
 	if errors.Is(err, ErrPanic) {
 		return panickedMessage
 	}
 	return errorTextForClient(err)
 }
 
-// rejectWhileNotRunning rejects a request because the node is not running. After a permanent failure it omits
-// Retry-After.
+// rejectWhileNotRunning writes the error response for a request that arrives while the node is not running. If the node
+// has failed permanently, the response has no Retry-After header.
 func rejectWhileNotRunning(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errNotStarted) || errors.Is(err, errClosed) {
 		writeUnavailable(w, r, errorTextForClient(err))
 		return
 	}
-	writeError(w, r, http.StatusServiceUnavailable, stoppedReason(err))
+	writeError(w, r, http.StatusServiceUnavailable, notRunningMessage(err))
 }

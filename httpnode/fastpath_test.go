@@ -169,9 +169,9 @@ func TestLoneChangesAtOnce(t *testing.T) {
 				t.Fatalf("write %d: %d events", i, events)
 			}
 		}
-		n.hub.publish(&watchUpdate{known: n.hub.now.known, entries: make([]wire.Entry, 2*hubBusyEntries)})
-		if rest := n.hub.batchDelay(); rest != hubBatchDelay+hubWakeDelay {
-			t.Errorf("after many changes the hub rests for %v", rest)
+		n.broadcaster.publish(&watchUpdate{known: n.broadcaster.now.known, entries: make([]wire.Entry, 2*broadcasterBusyEntries)})
+		if rest := n.broadcaster.batchDelay(); rest != broadcasterBatchDelay+broadcasterWakeDelay {
+			t.Errorf("after many changes the broadcaster rests for %v", rest)
 		}
 	})
 }

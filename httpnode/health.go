@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// Paths of the operational endpoints, which are served in every state of the cluster.
+// Paths of the monitoring endpoints, which are served in every state of the cluster.
 const (
 	healthPath  = "/healthz"
 	readyPath   = "/readyz"
@@ -39,10 +39,11 @@ func (n *Node) serveStartup(w http.ResponseWriter, r *http.Request, params httpr
 }
 
 // notReadyReason returns the reason why the node is not ready, or "" if it is. A node is not ready if it is not
-// serving, lacks data of its replicas, is still restoring a backup, is rejected by its peers or is stopping.
+// serving, has not yet copied the data from the other replicas of its shard, is still restoring a backup, is rejected
+// by its peers or is stopping.
 func (n *Node) notReadyReason() (text string) {
 	if err := n.engine.err(); err != nil {
-		return stoppedReason(err)
+		return notRunningMessage(err)
 	}
 	if n.leaving.Load() {
 		return errorTextForClient(errClosed)
@@ -78,7 +79,7 @@ func (n *Node) restoreProgressMessage() (text string) {
 // notServingReason returns the reason why the node is not serving, or "" if it is.
 func (e *engine) notServingReason() (text string) {
 	if err := e.err(); err != nil {
-		return stoppedReason(err)
+		return notRunningMessage(err)
 	}
 	e.inspectMachine(func(m stateMachine) { text = m.NotServingReason() })
 	return text

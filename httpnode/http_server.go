@@ -25,19 +25,19 @@ const (
 	maxHTTP2Frame      = 16 << 10
 )
 
-// runningServer is an http.Server with the context of its requests.
-type runningServer struct {
+// httpServer bundles an http.Server with its fast path and with the cancellation of its requests at shutdown.
+type httpServer struct {
 	*http.Server
 	fast           *fastpath.Server   // the fast path for key requests
 	cancelRequests context.CancelFunc // cancels the contexts of all requests
 }
 
-func (n *Node) newServer() runningServer {
+func (n *Node) newServer() httpServer {
 	ctx, cancel := context.WithCancel(context.Background())
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(n.config.Doors.CertFile != "") // package auth terminates TLS, so the server sees plaintext
-	s := runningServer{
+	s := httpServer{
 		Server: &http.Server{
 			Handler:                      n.handler,
 			DisableGeneralOptionsHandler: true, // the router handles OPTIONS *
@@ -62,12 +62,12 @@ func (n *Node) newServer() runningServer {
 }
 
 // Serve serves the connections of a listener.
-func (s runningServer) Serve(listener net.Listener) error { return s.fast.Serve(listener) }
+func (s httpServer) Serve(listener net.Listener) error { return s.fast.Serve(listener) }
 
 // shutdownServer shuts the HTTP server down in two phases. First it rejects new client requests but still accepts peer
 // messages, which the requests in flight need in order to complete. Then it cancels the remaining requests and closes
 // the server.
-func (n *Node) shutdownServer(server runningServer) {
+func (n *Node) shutdownServer(server httpServer) {
 	n.startDraining()
 	n.waitForRequests(server, drainTime)
 	server.cancelRequests()
@@ -80,7 +80,7 @@ func (n *Node) shutdownServer(server runningServer) {
 }
 
 // waitForRequests waits until no client request is in flight, or until the timeout.
-func (n *Node) waitForRequests(server runningServer, timeout time.Duration) {
+func (n *Node) waitForRequests(server httpServer, timeout time.Duration) {
 	const interval = 2 * time.Millisecond
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()

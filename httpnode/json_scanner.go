@@ -57,18 +57,18 @@ func (s *jsonScanner) release() {
 	}
 }
 
-// appendDoubling is like append, but doubles the capacity when it grows the slice. append grows large slices by only a
-// quarter, which leaves four times their final size as garbage.
-func appendDoubling[T any](list []T, item T) []T {
+// appendWithDoubledCapacity is like append, but doubles the capacity when it grows the slice. append grows large slices
+// by only a quarter, which leaves four times their final size as garbage.
+func appendWithDoubledCapacity[T any](list []T, item T) []T {
 	if len(list) == cap(list) {
 		list = slices.Grow(list, len(list)+1)
 	}
 	return append(list, item)
 }
 
-// memberFinder returns a callback for scanJSONObject that looks for the object member named wanted and stores its value
-// in *found.
-func memberFinder(wanted string, found *jsonSpan) func(name []byte, value jsonSpan) {
+// captureJSONMember returns a callback for scanJSONObject that looks for the object member named wanted and stores its
+// value in *found.
+func captureJSONMember(wanted string, found *jsonSpan) func(name []byte, value jsonSpan) {
 	return func(name []byte, value jsonSpan) {
 		if string(name) == wanted {
 			*found = value
@@ -211,7 +211,7 @@ func (s *jsonScanner) enterContainer(end byte) error {
 	if s.at++; len(s.open) > maxNesting { // the outermost object does not count
 		return errNesting
 	}
-	s.open = appendDoubling(s.open, openContainer{end: end, names: int32(len(s.names))})
+	s.open = appendWithDoubledCapacity(s.open, openContainer{end: end, names: int32(len(s.names))})
 	return nil
 }
 
@@ -270,7 +270,7 @@ func (s *jsonScanner) addName(object *openContainer, offset uint32, name []byte)
 	if object.many == nil {
 		few := s.names[object.names:]
 		if len(few) < maxPairwiseNames {
-			s.names = appendDoubling(s.names, memberName{offset, hash})
+			s.names = appendWithDoubledCapacity(s.names, memberName{offset, hash})
 			return !slices.ContainsFunc(few, func(n memberName) bool { return n.hash == hash && same(n.offset) })
 		}
 		object.many, s.names = new(offsetSet), s.names[:object.names]

@@ -178,7 +178,7 @@ func FuzzScanner(f *testing.F) {
 func scanMembers(text []byte, wanted []string, found []jsonSpan) error {
 	return scanJSONObject(text, func(name []byte, value jsonSpan) {
 		for i := range wanted {
-			memberFinder(wanted[i], &found[i])(name, value)
+			captureJSONMember(wanted[i], &found[i])(name, value)
 		}
 	})
 }

@@ -85,8 +85,8 @@ func checkKey(w http.ResponseWriter, r *http.Request, key string) bool {
 	return false
 }
 
-// bodyLimit returns the size limit for a body with one value. It allows twice the value limit, because white space
-// does not count toward the size of a value.
+// bodyLimit returns the size limit in bytes for a request body that holds one value. It allows twice the value limit,
+// because white space does not count toward the size of a value.
 func (k *keyHandler) bodyLimit() int64 { return 2*int64(k.maxValueSize) + bodyOverhead }
 
 // parseKeyRequest parses the body, query and headers into req. If they are invalid, it writes the error response and
@@ -140,12 +140,12 @@ func hybridToWallTime(t hlc.Time) time.Time {
 	return time.UnixMilli(t.Millis())
 }
 
-// writeKeyResponse writes the response to a request on one key, for any status.
+// writeKeyResponse writes the HTTP response to a request on one key, whether the request succeeded or failed.
 func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
 	response := &c.response
 	buf := getBuffer()
 	defer putBuffer(buf)
-	setTokenHeader(w, response)
+	setCausalTokenHeader(w, response)
 	var made []byte // the value of a counter or a lease
 	if op == wire.OpChange {
 		made = response.Value
@@ -156,7 +156,7 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 	case wire.StatusFound:
 		setETag(w, response.Value)
 		if status, ok := evaluateReadPreconditions(r, response.Value); ok {
-			k.writeFailedReadCondition(w, r, status, response)
+			k.writeFailedReadConditionResponse(w, r, status, response)
 			return
 		}
 		out = append(out, `{"message":"Retrieved successfully","doesExist":true,"value":`...)
@@ -194,7 +194,7 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 	*buf = out
 }
 
-func setTokenHeader(w http.ResponseWriter, response *core.Response) {
+func setCausalTokenHeader(w http.ResponseWriter, response *core.Response) {
 	if len(response.Token) > 0 {
 		w.Header()[tokenHeader] = []string{string(response.Token)}
 	}

@@ -58,10 +58,10 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 	w.Write(body[at+1:])
 }
 
-// appendOrWrite adds value to a response that is buffered in buf, and returns the buffer. If the buffer would grow too
-// large, it is first flushed to w, and a large value is written directly to w as well. Write errors are ignored here,
-// because the final write of the response will fail too.
-func appendOrWrite(w io.Writer, buf, value []byte) []byte {
+// bufferOrWriteValue adds value to a response that is buffered in buf, and returns the buffer. If the buffer would grow
+// too large, it is first flushed to w, and a large value is written directly to w as well. Write errors are ignored
+// here, because the final write of the response will fail too.
+func bufferOrWriteValue(w io.Writer, buf, value []byte) []byte {
 	if len(buf)+len(value) <= maxBufferedBytes {
 		return append(buf, value...)
 	}

@@ -30,8 +30,8 @@ const (
 	maxSnapshotBytes   = 32 << 20         // total size of the keys and values in one multi-key read
 )
 
-// requestedPrefix returns the longest common prefix of all keys that a listing request can return.
-func requestedPrefix(r *http.Request, _ httprouter.Params) string {
+// listingKeyPrefix returns the longest common prefix of all keys that a listing request can return.
+func listingKeyPrefix(r *http.Request, _ httprouter.Params) string {
 	query := r.URL.Query()
 	keys := query["key"]
 	if len(keys) == 0 {
@@ -48,14 +48,14 @@ func requestedPrefix(r *http.Request, _ httprouter.Params) string {
 // listHandler serves listings, multi-key reads and watches.
 type listHandler struct {
 	*clientAPI
-	busy       chan struct{} // semaphore for pages being built
-	guard      *auth.Guard
-	hub        *watchHub     // shared source of watch events
-	catchingUp chan struct{} // semaphore for watchers that are catching up
+	busy        chan struct{} // semaphore for pages being built
+	guard       *auth.Guard
+	broadcaster *watchBroadcaster // shared source of watch events
+	catchingUp  chan struct{}     // semaphore for watchers that are catching up
 }
 
-func newListHandler(a *clientAPI, h *watchHub, guard *auth.Guard) *listHandler {
-	return &listHandler{clientAPI: a, busy: make(chan struct{}, maxConcurrentPages), guard: guard, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
+func newListHandler(a *clientAPI, h *watchBroadcaster, guard *auth.Guard) *listHandler {
+	return &listHandler{clientAPI: a, busy: make(chan struct{}, maxConcurrentPages), guard: guard, broadcaster: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
 }
 
 // pageQuery holds the parameters of a listing request.
@@ -200,7 +200,7 @@ func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request,
 	if !ok {
 		return "", false
 	}
-	if texts, ok = requestTokens(r, member); !ok {
+	if texts, ok = causalTokensOfRequest(r, member); !ok {
 		writeError(w, r, http.StatusBadRequest, wrongMetadataMessage)
 	}
 	session.readCookies(h.engine, r, member.text != nil)
@@ -226,9 +226,9 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 			out = append(out, ',')
 		}
 		if e := &b.page.Entries()[i]; b.query.Values {
-			out = appendOrWriteEntry(body, out, e)
+			out = bufferOrWriteEntry(body, out, e)
 		} else {
-			out = appendOrWrite(body, appendKey(out, e.Key), nil)
+			out = bufferOrWriteValue(body, appendKey(out, e.Key), nil)
 		}
 	}
 	out = append(out, ']')

@@ -59,9 +59,9 @@ func (b *pageBuilder) build(ctx context.Context) (problem string, c *machineCall
 		case b.busy:
 			return errorTextForClient(errBodyBusy), c
 		case status == wire.StatusShardDown:
-			return fmt.Sprintf("Shard %v is down: %s", c.response.Shard, b.describeUnresponsiveOwners(c.response.Shard)), c
+			return fmt.Sprintf("Shard %v is down: %s", c.response.Shard, b.describeUnresponsiveReplicas(c.response.Shard)), c
 		case status == wire.StatusNoAnswer:
-			return fmt.Sprintf("Shard %v does not answer; try again later: %s", c.response.Shard, b.describeUnresponsiveOwners(c.response.Shard)), c
+			return fmt.Sprintf("Shard %v does not answer; try again later: %s", c.response.Shard, b.describeUnresponsiveReplicas(c.response.Shard)), c
 		case status != wire.StatusMoved && status != wire.StatusNoShard:
 			return "", c
 		case time.Now().After(b.deadline):
@@ -93,15 +93,16 @@ func (b *pageBuilder) reserveResponseMemory(c *machineCall, f *shardFetch) bool 
 	return !b.busy
 }
 
-// shouldEndEarly reports whether the deadline has passed and the page may be returned with the keys fetched so far.
-func (b *pageBuilder) shouldEndEarly(now time.Time) bool {
+// shouldReturnPartialPage reports whether the deadline has passed and the page may be returned with the keys fetched so
+// far.
+func (b *pageBuilder) shouldReturnPartialPage(now time.Time) bool {
 	return !now.Before(b.deadline) && b.page.MayEndEarly()
 }
 
 // fetchUntilComplete fetches keys from the shards until the page is complete. If a request to a shard fails, it returns
 // that request. Otherwise it returns an empty machineCall with a successful status.
 func (b *pageBuilder) fetchUntilComplete(ctx context.Context) *machineCall {
-	for waits := true; waits; waits = b.page.Proceed(b.shouldEndEarly(time.Now())) {
+	for waits := true; waits; waits = b.page.Proceed(b.shouldReturnPartialPage(time.Now())) {
 		if failed := b.fetchRound(ctx); failed != nil {
 			return failed
 		}
@@ -145,7 +146,7 @@ func (b *pageBuilder) fetchRound(ctx context.Context) (failed *machineCall) {
 func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *shardFetch) {
 	for s.Lacks() {
 		begin := time.Now()
-		if b.shouldEndEarly(begin) {
+		if b.shouldReturnPartialPage(begin) {
 			return
 		}
 		request := b.page.Question(s)
@@ -173,7 +174,7 @@ func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *sha
 		f.tokens = append(f.tokens, string(c.response.Token)) // even a response without keys may reflect deletions
 		c.release()
 		if b.query.Keys == nil {
-			pauseAfterFetch(ctx, time.Since(begin))
+			throttleListing(ctx, time.Since(begin))
 		}
 	}
 }
@@ -182,9 +183,9 @@ func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *sha
 // writes are usually present, or arrive within milliseconds.
 const dependencyTimeout = 2 * time.Second
 
-// fetchWritesSinceListing requests the writes that a shard has applied since it listed its keys, because values from
-// other shards may depend on them. If the shard does not respond in time, the page is marked as possibly missing such
-// causal dependencies (torn).
+// fetchWritesSinceListing updates the keys that one shard has already contributed to the page, by requesting the writes
+// that the shard has applied since then. This is needed because values from other shards may causally depend on those
+// writes. If the shard does not respond in time, the page is marked as torn, which means that it may lack such writes.
 func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, s *page.Source, f *shardFetch, request wire.Listing) {
 	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
@@ -208,16 +209,16 @@ const (
 	maxThrottle    = 15 * time.Millisecond
 )
 
-func pauseAfterFetch(ctx context.Context, took time.Duration) {
+func throttleListing(ctx context.Context, took time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(min(throttleFactor*took, maxThrottle)):
 	}
 }
 
-// describeUnresponsiveOwners returns the part of an error message that names the nodes of a shard that does not
+// describeUnresponsiveReplicas returns the part of an error message that names the nodes of a shard that does not
 // respond.
-func (b *pageBuilder) describeUnresponsiveOwners(id shard.ID) string {
+func (b *pageBuilder) describeUnresponsiveReplicas(id shard.ID) string {
 	if b.configuration == nil || b.configuration.Shard(id) == nil {
 		return "it has no nodes"
 	}

@@ -25,9 +25,9 @@ type Log interface {
 	Close() error
 }
 
-// Lazy is a Log that can delay writing records while no response or message depends on them, so that one sync covers
-// more records.
-type Lazy interface {
+// DelayedSyncLog is a Log that can delay writing records while no response or message depends on them, so that one sync
+// covers more records.
+type DelayedSyncLog interface {
 	Log
 	// Postpone declares that no response or message depends on the records of the next Append. The log may keep them in
 	// memory for a few milliseconds, until Hurry is called or Append is called without Postpone. It must not block.
@@ -37,8 +37,8 @@ type Lazy interface {
 	Hurry()
 }
 
-// Replaceable is a Log that can discard damaged contents and start empty.
-type Replaceable interface {
+// ReplaceableLog is a Log that can discard damaged contents and start empty.
+type ReplaceableLog interface {
 	Log
 	// Replace is called instead of Start if the records that Restore returned are corrupt. If the log is configured to
 	// replace corrupt data, it moves the records aside and the node starts empty. Otherwise it returns an error that

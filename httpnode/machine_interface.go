@@ -19,7 +19,7 @@ type stateMachine interface {
 	UnreplicatedWarning() string
 	RejoinWarning() string
 
-	// These methods supply the metrics and the status.
+	// The following methods supply the data for the /metrics and /sequitur/status endpoints.
 	Incarnation() view.IncarnationID
 	Replica() causal.ReplicaID
 	Shard() shard.ID

@@ -42,8 +42,9 @@ func (a *clientAPI) submitClusterChange(w http.ResponseWriter, r *http.Request, 
 	return false
 }
 
-// writeDeclinedChange writes the response to a membership change that the cluster declined. The change had no effect.
-func writeDeclinedChange(w http.ResponseWriter, r *http.Request, response *core.Response) {
+// writeDeclinedChangeResponse writes the response to a membership change that the cluster declined. The change had no
+// effect.
+func writeDeclinedChangeResponse(w http.ResponseWriter, r *http.Request, response *core.Response) {
 	text := response.Outcome.Result.String()
 	switch response.Outcome.Result {
 	case view.Exists:
@@ -61,17 +62,17 @@ func writeDeclinedChange(w http.ResponseWriter, r *http.Request, response *core.
 	}
 }
 
-// writeIncompleteChange writes the error response for a membership change that the cluster has not agreed on, or has
-// agreed on but not completed.
-func writeIncompleteChange(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
+// writeIncompleteChangeResponse writes the error response for a membership change that the cluster has not agreed on,
+// or has agreed on but not completed.
+func writeIncompleteChangeResponse(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
 	switch response.Status {
 	case wire.StatusUnknown:
-		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, withReason(unknownChangeMessage, response.Reason))
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, joinMessageAndReason(unknownChangeMessage, response.Reason))
 	case wire.StatusRolledBack:
-		writeUnavailable(w, r, withReason(rolledBackMessage(op), response.Reason))
+		writeUnavailable(w, r, joinMessageAndReason(changeRolledBackMessage(op), response.Reason))
 	case wire.StatusUnfinished:
 		w.Header()["Retry-After"] = retryAfter
-		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeTookEffect, withReason(unfinishedMessage(op), response.Reason))
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeTookEffect, joinMessageAndReason(changeInProgressMessage(op), response.Reason))
 	default: // no majority
 		writeUnavailable(w, r, response.Reason)
 	}
@@ -79,24 +80,24 @@ func writeIncompleteChange(w http.ResponseWriter, r *http.Request, op wire.Op, r
 
 const unknownChangeMessage = "Outcome unknown: the change may have taken effect, or may yet"
 
-// withReason returns "text: reason", or text alone if reason is empty.
-func withReason(text, reason string) string {
+// joinMessageAndReason returns "text: reason", or text alone if reason is empty.
+func joinMessageAndReason(text, reason string) string {
 	if reason == "" {
 		return text
 	}
 	return text + ": " + reason
 }
 
-// rolledBackMessage returns the error text for a cluster change that was committed but later undone.
-func rolledBackMessage(op wire.Op) string {
+// changeRolledBackMessage returns the error text for a cluster change that was committed but later undone.
+func changeRolledBackMessage(op wire.Op) string {
 	if op == wire.OpAddMember {
 		return "The node has not come to serve the shard: a reshard placed it anew, or it was deleted or lost its memory"
 	}
 	return "Resharding made no progress or lost a node that it needs; it is rolled back, every shard is as it was"
 }
 
-// unfinishedMessage returns the error text for a cluster change that is committed but still in progress.
-func unfinishedMessage(op wire.Op) string {
+// changeInProgressMessage returns the error text for a cluster change that is committed but still in progress.
+func changeInProgressMessage(op wire.Op) string {
 	switch op {
 	case wire.OpRemove:
 		return "The node is leaving: it hands over what only it holds, and is gone from the view when that is done"

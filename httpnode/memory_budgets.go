@@ -25,9 +25,9 @@ type memoryBudgets struct {
 }
 
 const (
-	// maxBodiesBytes bounds the memory of all bodies that are being read, in bytes.
+	// maxBodiesBytes limits the total memory, in bytes, of all request bodies that are being read.
 	maxBodiesBytes = 256 << 20
-	// memoryTimeout is how long a request waits for a budget before it gets a 503.
+	// memoryTimeout is how long a request waits for free memory in a budget before it gets a 503.
 	memoryTimeout = 5 * time.Second
 )
 

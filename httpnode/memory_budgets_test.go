@@ -107,7 +107,7 @@ func TestResponseBudget(t *testing.T) {
 				strings.Contains(w.Body.String(), `"value":`+value) != (want == test.status) {
 				t.Errorf("%s %s, budget full %t: %d with length %s, want %d: %.200s", test.method, test.target, full, w.Code, length, want, w.Body)
 			}
-			n.clients.responses.ReleaseHeld(&held)
+			n.clients.responses.ReleaseReserved(&held)
 			wantNothingReserved(t, n)
 		}
 	}

@@ -50,10 +50,10 @@ func readLiveHeap() (live, cycle uint64) {
 	return sample[0].Value.Uint64(), sample[1].Value.Uint64()
 }
 
-// addRecords adds the size of newly written log records to the estimate of the live heap. It skips records with
+// addRecordSizes adds the size of newly written log records to the estimate of the live heap. It skips records with
 // one-byte keys, which hold node metadata that is overwritten and does not accumulate. An in-memory node writes no
 // records.
-func (m *memoryMonitor) addRecords(records []core.Record) {
+func (m *memoryMonitor) addRecordSizes(records []core.Record) {
 	if m.softLimit == 0 {
 		return
 	}
@@ -89,10 +89,10 @@ func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 	return m.estimated || m.live+m.added > m.softLimit && m.added > m.softLimit/10
 }
 
-// nextState returns the memory state for the current size of the live heap: free, short (above the soft limit) or full
-// (above the hard limit). To avoid flapping, the state improves only when the heap is 10% below the limit that it had
-// exceeded.
-func (m *memoryMonitor) nextState() core.Memory {
+// computeMemoryState returns the memory state for the current size of the live heap: free, short (above the soft limit)
+// or full (above the hard limit). To avoid flapping, the state improves only when the heap is 10% below the limit that
+// it had exceeded.
+func (m *memoryMonitor) computeMemoryState() core.Memory {
 	before := m.state
 	if m.estimated {
 		before = core.MemoryFree
@@ -136,7 +136,7 @@ func (e *engine) checkMemory() {
 		m.recordLiveHeap(live, cycle)
 		m.nextGC = end.Add(max(time.Second, 50*end.Sub(begin)))
 	}
-	reported, before, state := m.state, m.state, m.nextState()
+	reported, before, state := m.state, m.state, m.computeMemoryState()
 	if m.estimated {
 		before = core.MemoryFree
 	}

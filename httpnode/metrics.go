@@ -62,7 +62,7 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// operationLabel returns the Prometheus label value for a class of requests; see metricsClassOf.
+// operationLabel returns the Prometheus label value for a class of requests; see operationClassOf.
 func operationLabel(class int) string {
 	switch class {
 	case classOther:
@@ -92,7 +92,7 @@ func outcomeLabel(class int, o requestOutcome) string {
 	case wire.StatusWaiting, wire.StatusUncovered, wire.StatusMoved:
 		return "" // these statuses are never returned to clients
 	case wire.StatusNoMajority:
-		if class != classAdministration && !isWriteClass(class) {
+		if class != classAdministration && !isWriteOperationClass(class) {
 			return ""
 		}
 	case wire.StatusDeclined, wire.StatusRolledBack, wire.StatusUnfinished:
@@ -100,7 +100,7 @@ func outcomeLabel(class int, o requestOutcome) string {
 			return ""
 		}
 	case wire.StatusUnconfirmed, wire.StatusUnmet, wire.StatusReused, wire.StatusTooOld, wire.StatusBusy:
-		if !isWriteClass(class) {
+		if !isWriteOperationClass(class) {
 			return ""
 		}
 	case wire.StatusUnfit:
@@ -123,7 +123,7 @@ func (m metricsCollector) collectRequestMetrics(out metricSink) {
 			count := ended[o].Load()
 			if wire.Status(o) == wire.StatusUnknown { // also count writes that this package abandoned
 				count += ended[outcomeUnknown].Load()
-				if isWriteClass(class) {
+				if isWriteOperationClass(class) {
 					indeterminate += count
 				}
 			}

@@ -20,19 +20,19 @@ import (
 
 // Node is one member of a cluster. Create one with New.
 type Node struct {
-	config    Config
-	created   time.Time
-	logger    *slog.Logger
-	engine    *engine
-	transport *peers.Transport
-	clients   *clientAPI
-	hub       *watchHub
-	receiver  *peers.Receiver
-	handler   http.Handler
-	listener  atomic.Pointer[limitListener] // nil until Run
-	guard     *auth.Guard                   // nil if the node is not secured
-	denied    [denialReasonCount]atomic.Uint64
-	start     func() error // boots the machine; tests replace it
+	config      Config
+	created     time.Time
+	logger      *slog.Logger
+	engine      *engine
+	transport   *peers.Transport
+	clients     *clientAPI
+	broadcaster *watchBroadcaster
+	receiver    *peers.Receiver
+	handler     http.Handler
+	listener    atomic.Pointer[limitListener] // nil until Run
+	guard       *auth.Guard                   // nil if the node is not secured
+	denied      [denialReasonCount]atomic.Uint64
+	start       func() error // boots the machine; tests replace it
 
 	inFlight atomic.Int64 // number of client requests in progress
 	leaving  atomic.Bool  // shutdown has begun; the node reports not ready
@@ -53,7 +53,7 @@ func New(config Config) (*Node, error) {
 	}
 	n.connectEngineAndTransport()
 	n.engine.memory = newMemoryMonitor(config.MaxMemory)
-	n.hub = newWatchHub(n.engine, config.MaxConnections)
+	n.broadcaster = newWatchBroadcaster(n.engine, config.MaxConnections)
 	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests}
 	n.clients.setLimits(&config)
 	n.handler = n.requirePeerAuthAndTLS(n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients)))))
@@ -87,7 +87,7 @@ func (n *Node) bootMachine() error {
 		return err
 	}
 	machine, err := core.New(n.config.Machine, records, position)
-	if log, ok := n.config.Log.(Replaceable); ok && errors.Is(err, core.ErrDamaged) {
+	if log, ok := n.config.Log.(ReplaceableLog); ok && errors.Is(err, core.ErrDamaged) {
 		if err = log.Replace(err); err == nil {
 			records, position = nil, 0
 			n.engine.stopRecording()
@@ -108,7 +108,7 @@ func (n *Node) bootMachine() error {
 }
 
 // Ready returns a channel that is closed when the node first becomes ready: the cluster has bootstrapped, and the
-// node is serving and holds the data of its replicas.
+// node is serving and has copied the data from the other replicas of its shard.
 func (n *Node) Ready() <-chan struct{} { return n.engine.ready }
 
 // NotServingReason returns the reason why the node is not serving, or "" if it is.
@@ -117,7 +117,7 @@ func (n *Node) NotServingReason() string { return n.engine.notServingReason() }
 // Close stops the machine, tries to deliver queued peer messages, and closes the log.
 func (n *Node) Close() error {
 	defer logbuf.Drain(n.logger)
-	n.hub.endStreams()
+	n.broadcaster.endStreams()
 	n.guard.Close()
 	n.engine.close()
 	n.transport.Close(flushTime)
@@ -134,8 +134,8 @@ func (n *Node) Close() error {
 // garbage.
 const heapBallastBytes = 32 << 20
 
-// Run listens, boots the machine and serves until ctx is done. It then shuts down gracefully (see Stop) and returns
-// nil. It returns an error if it cannot listen, the log fails or the machine panics.
+// Run listens, boots the machine and serves until ctx is done. It then shuts down gracefully (see ShutdownConfig) and
+// returns nil. It returns an error if it cannot listen, the log fails or the machine panics.
 func (n *Node) Run(ctx context.Context) (err error) {
 	listener := n.config.Listener
 	if listener == nil {

@@ -21,7 +21,8 @@ func (n *Node) connectEngineAndTransport() {
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }
 
-// servePeerMessages feeds a peer's messages to the machine, and responds with 204 after the last one.
+// servePeerMessages handles an HTTP request from a peer. It passes the messages in the body to the state machine, and
+// responds with 204 after the last one.
 func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	err := n.receiver.Receive(w, r)
 	switch stopped := n.engine.err(); {

@@ -12,9 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// keyRequest is a parsed HTTP request on one key, or a parsed transaction. For a POST, a transaction or an idempotent
-// write, the state machine is given the changes in the embedded Write. For any other request, it is given the field
-// named request.
+// keyRequest is a parsed HTTP request on one key, or a parsed transaction. The embedded Write holds the changes of a
+// POST, a transaction or an idempotent write. Any other request is held in the request field.
 type keyRequest struct {
 	wire.Write
 	request core.Request // Op follows the HTTP method; a transaction has no Key

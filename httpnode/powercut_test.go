@@ -61,7 +61,7 @@ type host struct {
 
 	log    *powerCutLog
 	node   *Node
-	server runningServer
+	server httpServer
 	past   *sync.WaitGroup // goroutines of earlier runs, which no longer have any effect
 }
 

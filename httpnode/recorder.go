@@ -12,8 +12,8 @@ import (
 // DefaultMaxRecording is the default limit, in bytes, for the total size of a node's recordings.
 const DefaultMaxRecording = 1 << 30
 
-// Recording configures the recording of the machine's inputs and outputs for later replay.
-type Recording struct {
+// RecordingConfig configures the recording of the state machine's inputs and outputs for later replay.
+type RecordingConfig struct {
 	Dir string // if empty, nothing is recorded
 	// MaxBytes limits the total size of this node's recordings; one recording may use half. If 0, it is
 	// DefaultMaxRecording.
@@ -26,7 +26,7 @@ type Recording struct {
 	Program string // version of the program, shown on replay
 }
 
-// ErrRecordingEnded is returned by Run if Recording.Again is set and the recording is full or its file is gone.
+// ErrRecordingEnded is returned by Run if RecordingConfig.Again is set and the recording is full or its file is gone.
 var ErrRecordingEnded = errors.New("httpnode: the recording has ended")
 
 // These limits prevent a restart loop when the size limit for recordings is very small.

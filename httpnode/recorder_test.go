@@ -22,7 +22,7 @@ import (
 func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byte) {
 	t.Helper()
 	dir := t.TempDir()
-	nodes := newCluster(t, 4, Config{Machine: core.Config{ShardCount: 2}, Recording: Recording{Dir: dir, HideValues: hide}})
+	nodes := newCluster(t, 4, Config{Machine: core.Config{ShardCount: 2}, Recording: RecordingConfig{Dir: dir, HideValues: hide}})
 	stop := run(t, nodes...)
 	for i, n := range nodes {
 		for _, r := range requests {
@@ -56,7 +56,7 @@ func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byt
 
 // replays replays a recording and returns the error that ends it.
 func replays(data []byte) error {
-	p, err := recording.NewPlayer(bytes.NewReader(data))
+	p, err := recording.NewReplayer(bytes.NewReader(data))
 	for err == nil {
 		if err = p.Next(); err == nil {
 			err = p.Step()

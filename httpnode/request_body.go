@@ -125,7 +125,7 @@ func (a *clientAPI) readBodyField(w http.ResponseWriter, r *http.Request, limit 
 	defer decoded.Release()
 	b := a.newBodyBuffer()
 	defer b.release()
-	err := b.readJSONObject(r, limit, &decoded, plainRequestEstimator, memberFinder(name, &found))
+	err := b.readJSONObject(r, limit, &decoded, plainRequestEstimator, captureJSONMember(name, &found))
 	if err != nil {
 		writeBodyError(w, r, err)
 	}
@@ -178,10 +178,10 @@ func writeBodyError(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// requestTokens returns the causal consistency tokens that a client sent with a request. field is the
+// causalTokensOfRequest returns the causal consistency tokens that a client sent with a request. field is the
 // "causal-metadata" field of the JSON body. If it is present, even as "" or null, it overrides the X-Causal-Metadata
 // header. ok is false if the field is neither a string nor null.
-func requestTokens(r *http.Request, field jsonSpan) (text string, ok bool) {
+func causalTokensOfRequest(r *http.Request, field jsonSpan) (text string, ok bool) {
 	switch {
 	case field.isString():
 		return field.stringValue(), true

@@ -176,7 +176,7 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 	}
 	opts.parseHeaders(r.Header)
 	var ok bool
-	if request.Tokens, ok = requestTokens(r, opts.token); !ok {
+	if request.Tokens, ok = causalTokensOfRequest(r, opts.token); !ok {
 		opts.recordError(wrongMetadataMessage)
 	}
 	session.wanted = opts.cookie
@@ -188,8 +188,8 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 }
 
 // applyToWrite copies the idempotency key and the write concern w=1 (one replica suffices) from the options to write.
-// w=1 sets write.Alone, unless the write needs a quorum. In that case w=1 is an error if the request has an idempotency
-// key, and is otherwise treated as a minimum, as for a conditional PUT.
+// Normally w=1 sets write.Alone. A write that needs a quorum, such as a conditional PUT, uses one despite w=1. If such
+// a write also has an idempotency key, w=1 is an error.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
 	write.ID = opts.id
 	if !opts.hasCopies || opts.copies != core.CopiesOne || opts.problem != "" {

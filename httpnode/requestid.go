@@ -26,7 +26,7 @@ func newRequestIDGenerator() *requestIDGenerator {
 	return &requestIDGenerator{prefix: hex.EncodeToString(random[:]) + "-"}
 }
 
-// next returns the header value for a request that has no id.
+// next generates a new request id, and returns it as a value for the X-Request-Id header.
 func (ids *requestIDGenerator) next() []string {
 	var text [32]byte
 	return []string{string(strconv.AppendUint(append(text[:0], ids.prefix...), ids.last.Add(1), 10))}
@@ -40,7 +40,8 @@ func clientRequestID(r *http.Request) []string {
 	return nil
 }
 
-// isValidRequestID accepts printable ASCII without spaces, quotes and backslashes.
+// isValidRequestID reports whether text can be used as a request id: it must be printable ASCII without spaces, quotes
+// and backslashes.
 func isValidRequestID(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; c <= ' ' || c >= 0x7F || c == '"' || c == '\\' {

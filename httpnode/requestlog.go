@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
-// isOpsPath reports whether path is the peer route or an operational endpoint. These are served in every node state
-// and do not count as client requests.
-func isOpsPath(path string) bool {
+// isPeerOrMonitoringPath reports whether path is the endpoint for peer messages or a monitoring endpoint, such as
+// /healthz. These are served in every node state and do not count as client requests.
+func isPeerOrMonitoringPath(path string) bool {
 	switch path {
 	case peers.Path, healthPath, readyPath, startupPath, metricsPath, statusPath, nodesPath, backupPath, openAPIPath:
 		return true
@@ -29,7 +29,7 @@ func (n *Node) trackRequests(next http.Handler) http.Handler {
 	debug, recorded := n.logger.Enabled(context.Background(), slog.LevelDebug), n.config.Recording.Dir != ""
 	ids := newRequestIDGenerator()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isOpsPath(r.URL.Path) {
+		if isPeerOrMonitoringPath(r.URL.Path) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -132,8 +132,8 @@ func truncateForLog(text string) string {
 	return text[:longest] + "…"
 }
 
-// logAcceptedWrite logs a new write at debug level: its unique ID ("dot"), the ID of the request that caused it, and
-// the incarnation ("life") of the node that received the request.
+// logAcceptedWrite logs a new write at debug level: the unique ID of the write (under the log key "dot"), the ID of the
+// request that caused it, and the incarnation ID of the node that received the request (under the log key "life").
 func logAcceptedWrite(logger *slog.Logger, accepted *core.Accepted) {
 	logger.Debug("write accepted", "dot", accepted.Dot.String(), "life", accepted.Life.String(), "request", uint64(accepted.Request))
 }

@@ -74,7 +74,8 @@ func writeUnavailable(w http.ResponseWriter, r *http.Request, text string) {
 	writeError(w, r, http.StatusServiceUnavailable, text)
 }
 
-// appendError appends an error object without its closing brace.
+// appendError appends the JSON object of an error response without its closing brace, so that the caller can add
+// fields.
 func appendError(buf []byte, method string, code errorCode, text string) []byte {
 	buf = append(buf, `{"error":`...)
 	buf = appendJSONString(buf, text)

@@ -40,7 +40,7 @@ func (n *Node) routes(a *clientAPI) []route {
 		{del, keyPathPrefix + "*key", auth.Write, one, false, k.serveDelete},
 		{post, keyPathPrefix + "*key", auth.Write, one, false, k.servePost},
 		{post, listingPath, auth.Write, nil, false, k.serveTransaction}, // authorizeChanges checks each key
-		{get, listingPath, auth.Read, requestedPrefix, false, newListHandler(a, n.hub, n.guard).serveListing},
+		{get, listingPath, auth.Read, listingKeyPrefix, false, newListHandler(a, n.broadcaster, n.guard).serveListing},
 
 		{get, "/key-value-store-view", auth.Observe, nil, false, a.serveGetView},
 		{put, "/key-value-store-view", auth.Administer, nil, true, a.serveAddNode},

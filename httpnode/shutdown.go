@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Stop configures graceful shutdown.
-type Stop struct {
+// ShutdownConfig configures graceful shutdown.
+type ShutdownConfig struct {
 	// After is how long a stopping node keeps serving requests while /readyz already reports that it is not ready. It
 	// gives load balancers time to notice.
 	After time.Duration
@@ -19,7 +19,7 @@ type Stop struct {
 	Together bool
 }
 
-// DefaultStopWithin is the default for Stop.Within. It is below the 10 s after which containers are killed.
+// DefaultStopWithin is the default for ShutdownConfig.Within. It is below the 10 s after which containers are killed.
 const DefaultStopWithin = 8 * time.Second
 
 // minDrainNotice is the minimum time for which a stopping node responds with "Connection: close" before it closes
@@ -58,7 +58,7 @@ func (n *Node) stopGracefully() {
 // startDraining makes the node reject new requests, and ends all watch streams.
 func (n *Node) startDraining() {
 	n.draining.Store(true)
-	n.hub.endStreams()
+	n.broadcaster.endStreams()
 }
 
 // notifyShutdown notifies the machine that the process is shutting down.
@@ -80,9 +80,9 @@ func (e *engine) waitUnlessHalted(done <-chan struct{}, timeout time.Duration) {
 	}
 }
 
-// signalReadyOrExitAllowed closes the channel e.ready when the node first becomes ready, and the channel e.exitAllowed
+// signalLifecycleChanges closes the channel e.ready when the node first becomes ready, and the channel e.exitAllowed
 // when a node that is shutting down may exit.
-func (e *engine) signalReadyOrExitAllowed() {
+func (e *engine) signalLifecycleChanges() {
 	if !e.wasReady && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
 		close(e.ready)

@@ -59,8 +59,8 @@ type requestStats struct {
 	duration [classCount]durationHistogram // latencies of the requests that reached the state machine
 }
 
-// metricsClassOf returns the class of requests under which the metrics count the operation op.
-func metricsClassOf(op wire.Op) int {
+// operationClassOf returns the class of requests under which the metrics count the operation op.
+func operationClassOf(op wire.Op) int {
 	switch {
 	case op.OnKey():
 		return int(op)
@@ -73,12 +73,12 @@ func metricsClassOf(op wire.Op) int {
 	}
 }
 
-// isWriteClass reports whether the operations of a class write keys.
-func isWriteClass(class int) bool {
+// isWriteOperationClass reports whether the operations of a class write keys.
+func isWriteOperationClass(class int) bool {
 	return class == classPost || class < classAdministration && wire.Op(class).Writes()
 }
 
-// recordCompleted counts a request that was submitted to the machine.
+// recordCompleted counts a finished client request that was submitted to the state machine.
 func (stats *requestStats) recordCompleted(op wire.Op, c *machineCall, took time.Duration) {
 	result := requestOutcome(c.response.Status)
 	if result == 0 {
@@ -90,14 +90,14 @@ func (stats *requestStats) recordCompleted(op wire.Op, c *machineCall, took time
 	if c.response.Status == wire.StatusInvalid {
 		result = outcomeInvalid
 	}
-	class := metricsClassOf(op)
+	class := operationClassOf(op)
 	stats.ended[class][result].Add(1)
 	stats.duration[class].observe(took)
 }
 
-// recordInvalid counts a request that was rejected before reaching the machine.
+// recordInvalid counts a client request that was rejected before it reached the state machine.
 func (stats *requestStats) recordInvalid(op wire.Op) {
-	stats.ended[metricsClassOf(op)][outcomeInvalid].Add(1)
+	stats.ended[operationClassOf(op)][outcomeInvalid].Add(1)
 }
 
 // engineStats holds the counters that are guarded by the engine's mutex.
@@ -107,8 +107,8 @@ type engineStats struct {
 	proxied   uint64                // reads waiting for dependencies that were also sent to another replica
 }
 
-// newEngineStats returns stats in which the counter of every rare event in the state machine (coverage probe) already
-// exists with the value zero. Otherwise Prometheus's rate() would miss the first occurrence of each event.
+// newEngineStats returns stats with a zero counter for each coverage probe, which is a rare event that the state
+// machine reports. Otherwise Prometheus's rate() would miss the first occurrence of each event.
 func newEngineStats() (stats engineStats) {
 	stats.probes = map[core.Probe]uint64{}
 	for _, probe := range core.Probes() {

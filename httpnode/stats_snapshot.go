@@ -48,7 +48,7 @@ type memberStats struct {
 // snapshotStats collects all stats under one lock. If the engine is not running, only notServing is set.
 func (e *engine) snapshotStats() statsSnapshot {
 	if err := e.err(); err != nil {
-		return statsSnapshot{notServing: stoppedReason(err)}
+		return statsSnapshot{notServing: notRunningMessage(err)}
 	}
 	var s statsSnapshot
 	e.inspectMachine(func(m stateMachine) {
@@ -89,7 +89,7 @@ func minAppliedVector(applied causal.Coverage) (result causal.Vector) {
 	return result
 }
 
-// memberState is the role of a member in the configuration.
+// memberState is the role of a node in the cluster configuration.
 type memberState string
 
 const (

@@ -61,7 +61,7 @@ func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRoun
 		case fetchDone:
 			answered = time.Now()
 		case fetchSkipped:
-			if _, shardSilence := f.engine.timeSincePeerContact(); shardSilence < 3*hubPollInterval {
+			if _, shardSilence := f.engine.timeSincePeerContact(); shardSilence < 3*broadcasterPollInterval {
 				return nil, fetchFailed // no shard is down; its owners are only behind, so retry
 			}
 			f.skipped = true
@@ -71,17 +71,17 @@ func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRoun
 		if !p.Proceed(false) {
 			return p, fetchDone
 		}
-		if time.Since(answered) > hubShardTimeout+hubRetryDelay || afterRound != nil && !afterRound(p) {
+		if time.Since(answered) > broadcasterShardTimeout+broadcasterRetryDelay || afterRound != nil && !afterRound(p) {
 			return nil, fetchFailed
 		}
 	}
 }
 
-// allWritesSeenUntil returns a time such that the last fetchWrites, together with earlier fetches, has seen every write
-// in the cluster before that time. before is the result for the previous fetch. If other members have been silent, the
-// result is no later than the last contact with them, because this node and the replicas that responded may be
-// partitioned from the rest of the cluster.
-func (f *watchFetcher) allWritesSeenUntil(before time.Time) time.Time {
+// fetchedUpToTime returns the time up to which the fetches so far are complete: they have seen every earlier write in
+// the cluster. before is the result for the previous fetch. If other members have been silent, the result is no later
+// than the last contact with them, because this node and the replicas that responded may be partitioned from the rest
+// of the cluster.
+func (f *watchFetcher) fetchedUpToTime(before time.Time) time.Time {
 	if !f.skipped {
 		before = f.began
 	}
@@ -143,7 +143,7 @@ func (f *watchFetcher) fetchRound(ctx context.Context, p *page.Page) fetchResult
 func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *page.Source) (fetchResult, string) {
 	request := p.Question(s)
 	began := time.Now()
-	callCtx, cancel := context.WithTimeout(ctx, hubShardTimeout)
+	callCtx, cancel := context.WithTimeout(ctx, broadcasterShardTimeout)
 	defer cancel()
 	c := f.engine.pool.newCall()
 	defer c.release()
@@ -158,13 +158,13 @@ func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *p
 			return fetchFailed, "" // the initial state must include every shard
 		}
 		p.Skip(s)
-		pauseAfterFetch(ctx, time.Since(began)) // the shard is retried if other writes depend on it
+		throttleListing(ctx, time.Since(began)) // the shard is retried if other writes depend on it
 		return fetchSkipped, ""
 	case s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil:
 		return fetchFailed, ""
 	}
 	if len(request.After) > 0 {
-		pauseAfterFetch(ctx, time.Since(began)) // leave time for other requests
+		throttleListing(ctx, time.Since(began)) // leave time for other requests
 	}
 	return fetchDone, string(c.response.Token)
 }

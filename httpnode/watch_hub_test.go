@@ -15,10 +15,10 @@ import (
 // no other update wakes it.
 func TestTopics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := newWatchHub(nil, 0)
+		h := newWatchBroadcaster(nil, 0)
 		h.tryMarkRunning(watchUpdate{})
 		type reader struct {
-			topic *watchTopic
+			topic *prefixWatchers
 			next  int
 			more  <-chan struct{}
 			due   []string // keys written since its last read
@@ -26,7 +26,7 @@ func TestTopics(t *testing.T) {
 		var readers []*reader
 		join := func(prefix string) {
 			topic, _ := h.subscribe(prefix)
-			next, _, _ := h.currentState()
+			next, _, _ := h.streamPosition()
 			readers = append(readers, &reader{topic: topic, next: next})
 		}
 		key := rapid.StringMatching(`[ab]{0,3}`)
@@ -41,7 +41,7 @@ func TestTopics(t *testing.T) {
 				readers = slices.Delete(readers, i, i+1)
 			},
 			"publish": func(t *rapid.T) {
-				m := &watchUpdate{size: rapid.SampledFrom([]int{1, hubBufferBytes}).Draw(t, "size")}
+				m := &watchUpdate{size: rapid.SampledFrom([]int{1, broadcasterBufferBytes}).Draw(t, "size")}
 				for _, key := range rapid.SliceOfNDistinct(key, 0, 3, rapid.ID[string]).Draw(t, "keys") {
 					m.entries = append(m.entries, wire.Entry{Key: []byte(key)})
 				}
@@ -84,7 +84,7 @@ func TestTopics(t *testing.T) {
 					if len(r.due) == 0 {
 						t.Fatalf("who watches %q has missed nothing", r.topic.prefix)
 					}
-					r.next, _, _ = h.currentState()
+					r.next, _, _ = h.streamPosition()
 					r.due, r.more = nil, nil
 					return
 				}

@@ -10,16 +10,15 @@ import (
 )
 
 // A watch event stays in memory until the client has read it. The entries that a watcher fetches to catch up are
-// private copies, so they count against the memory budget for events. The updates that the watchHub buffers are shared
-// by all watchers, and count only if they are still being sent after they were evicted from that buffer.
+// private copies, so they count against the memory budget for events. The updates that the watchBroadcaster buffers are
+// shared by all watchers, and count only if they are still being sent after they were evicted from that buffer.
 
 const (
 	// entryOverhead is the approximate memory of an entry apart from its key and value, in bytes.
 	entryOverhead = 100
-	// batchMemory is the minimum memory, in bytes, that a watcher reserves when fetching its missed writes takes
-	// several requests to the shards. It has room for a full page of entries, plus the response that overflows the
-	// page.
-	batchMemory = 2 * maxPageBytes
+	// minCatchUpMemory is the minimum memory, in bytes, that a watcher reserves when fetching its missed writes takes
+	// several requests to the shards. It is enough for a full page of entries, plus one more response from a shard.
+	minCatchUpMemory = 2 * maxPageBytes
 	// stallTimeout is how long a client may stop reading a large event while other watchers wait for memory.
 	stallTimeout = 2 * time.Second
 )
@@ -41,9 +40,9 @@ func (w *watcher) releaseMemory() {
 // reservePageMemory reserves memory for the fetched entries in p, and reports whether there was enough. A small page
 // needs no reservation; for any other it reserves at least minSize bytes.
 //
-// If there was not enough memory, the caller checks w.lacking. If it is zero, the watcher already holds batchMemory
-// bytes and should send the entries immediately, so that a long catch-up never starts over. Otherwise the caller must
-// discard p and call awaitMemory.
+// If there was not enough memory, the caller checks w.lacking. If it is zero, the watcher already holds
+// minCatchUpMemory bytes and should send the entries immediately, so that a long catch-up never starts over. Otherwise
+// the caller must discard p and call awaitMemory.
 func (w *watcher) reservePageMemory(p *page.Page, minSize int64) bool {
 	size := bytesToReserve(p.Size() + entryOverhead*len(p.Entries()))
 	if size == 0 {
@@ -51,7 +50,7 @@ func (w *watcher) reservePageMemory(p *page.Page, minSize int64) bool {
 	}
 	size = max(size, minSize)
 	fits := w.tryReserveMemory(size)
-	if !fits && w.reserved < batchMemory {
+	if !fits && w.reserved < minCatchUpMemory {
 		w.lacking = size
 	}
 	return fits
@@ -71,21 +70,22 @@ func (w *watcher) awaitMemory(ctx context.Context) bool {
 	return true
 }
 
-// retainUpdate charges the memory budget for a batch of writes that the watcher is about to send. If it returns true,
-// the caller must call unpinUpdate afterwards. If it returns false, the watcher cannot use the batch, and must fetch
-// the writes from the shards instead.
-func (w *watcher) retainUpdate(update *watchUpdate) bool {
+// reserveMemoryForUpdate charges the memory budget for a batch of writes that the watcher is about to send. If it
+// returns true, the caller must call unpinUpdate afterwards. If it returns false, the watcher cannot use the batch, and
+// must fetch the writes from the shards instead.
+func (w *watcher) reserveMemoryForUpdate(update *watchUpdate) bool {
 	if !w.ahead.IsZero() { // the entries will be added to w.held
 		if w.heldSize += update.size; !w.tryReserveMemory(bytesToReserve(w.heldSize)) {
 			return false
 		}
 	}
-	return w.handler.hub.pinUpdate(update, &w.handler.events)
+	return w.handler.broadcaster.pinUpdate(update, &w.handler.events)
 }
 
 // sendOrAbortIfStalled calls send to send a watch event, and reports whether it succeeded. To free the memory of a
-// large event, it aborts the stream if the client stops reading while other watchers wait for memory, or if the channel
-// revoked is closed. revoked is the field of a large watchUpdate, and nil for other events.
+// large event, it aborts the stream in two cases: if the client stops reading while other watchers wait for memory, or
+// if the revoked channel is closed because the memory budget has no room for the event. That channel is
+// watchUpdate.revoked for a large update, and nil for other events.
 func (w *watcher) sendOrAbortIfStalled(revoked <-chan struct{}, send func() bool) bool {
 	if w.reserved == 0 && revoked == nil {
 		return send()
@@ -124,14 +124,14 @@ func (w *watcher) waitForStallOrRevocation(revoked, done <-chan struct{}) bool {
 }
 
 // pinUpdate records that a watcher is sending update, which keeps it in memory. If update is evicted from the
-// watchHub's buffer before unpinUpdate is called, its memory is charged to the budget b. pinUpdate returns false if
-// update has already been evicted. Small updates are not tracked.
-func (h *watchHub) pinUpdate(update *watchUpdate, b *budget.Budget) bool {
+// watchBroadcaster's buffer before unpinUpdate is called, its memory is charged to the budget b. pinUpdate returns
+// false if update has already been evicted. Small updates are not tracked.
+func (wb *watchBroadcaster) pinUpdate(update *watchUpdate, b *budget.Budget) bool {
 	if bytesToReserve(update.size) == 0 {
 		return true
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	wb.mu.Lock()
+	defer wb.mu.Unlock()
 	if update.dropped {
 		return false
 	}
@@ -143,20 +143,20 @@ func (h *watchHub) pinUpdate(update *watchUpdate, b *budget.Budget) bool {
 }
 
 // unpinUpdate records that a watcher has finished sending an update that it had pinned.
-func (h *watchHub) unpinUpdate(update *watchUpdate) {
+func (wb *watchBroadcaster) unpinUpdate(update *watchUpdate) {
 	if bytesToReserve(update.size) == 0 {
 		return
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	wb.mu.Lock()
+	defer wb.mu.Unlock()
 	if update.senders--; update.senders == 0 {
 		update.memory.Release()
 	}
 }
 
-// markDropped records that the update was evicted from the watchHub's buffer. If watchers are still sending it, it
-// reserves memory for the update, or aborts them if there is none. The caller holds watchHub.mu.
-func (update *watchUpdate) markDropped() {
+// markEvicted records that the update was evicted from the watchBroadcaster's buffer. If watchers are still sending it,
+// it reserves memory for the update, or aborts them if there is none. The caller holds watchBroadcaster.mu.
+func (update *watchUpdate) markEvicted() {
 	if update.dropped = true; update.senders > 0 && !update.memory.TryGrow(int64(update.size)) {
 		close(update.revoked)
 	}

@@ -69,7 +69,7 @@ func withWatchers(t *testing.T, test func(*watchScene)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, hangUp := context.WithCancel(t.Context())
 		s := &watchScene{t: t, node: realNode(t, Config{}), ctx: ctx}
-		s.node.clients.events.Limit = 2 * batchMemory
+		s.node.clients.events.Limit = 2 * minCatchUpMemory
 		test(s)
 		hangUp()
 		s.clients.Wait()
@@ -77,7 +77,7 @@ func withWatchers(t *testing.T, test func(*watchScene)) {
 	})
 }
 
-// settle lets the hub and the watchers get through their pauses.
+// settle lets the broadcaster and the watchers get through their pauses.
 func (*watchScene) settle() {
 	time.Sleep(stallTimeout / 10)
 	synctest.Wait()
@@ -144,18 +144,18 @@ func TestSnapshotWithoutMemory(t *testing.T) {
 		var held int64
 		events := &s.node.clients.events
 		events.TryAcquire(&held, events.Limit)
-		defer events.ReleaseHeld(&held)
+		defer events.ReleaseReserved(&held)
 		rejected := s.watch("large", true)
 		<-rejected.ended
 		wantJSON(s.t, rejected.ResponseRecorder, 503, `{"error":"Too many large requests are under way; try again later","message":"Error in GET"}`)
 	})
 }
 
-// TestStalledUpdates checks that an update that has left the hub's buffer is charged once for all its watchers, and
-// that they are disconnected if it does not fit.
+// TestStalledUpdates checks that an update that has left the broadcaster's buffer is charged once for all its watchers,
+// and that they are disconnected if it does not fit.
 func TestStalledUpdates(t *testing.T) {
 	withWatchers(t, func(s *watchScene) {
-		const fit, updates = 2 * batchMemory / sceneValue, 2*batchMemory/sceneValue + 2 + hubBufferBytes/sceneValue
+		const fit, updates = 2 * minCatchUpMemory / sceneValue, 2*minCatchUpMemory/sceneValue + 2 + broadcasterBufferBytes/sceneValue
 		reader := s.watch("", true)
 		var stalled [fit + 2][2]*watchClient
 		for i := range updates {
@@ -174,12 +174,12 @@ func TestStalledUpdates(t *testing.T) {
 	})
 }
 
-// TestBacklogIsSmall checks that a watcher takes large updates from the hub one at a time, and misses none.
+// TestBacklogIsSmall checks that a watcher takes large updates from the broadcaster one at a time, and misses none.
 func TestBacklogIsSmall(t *testing.T) {
-	h := newWatchHub(nil, 1)
+	h := newWatchBroadcaster(nil, 1)
 	h.tryMarkRunning(watchUpdate{})
 	topic, _ := h.subscribe("")
-	next, _, _ := h.currentState()
+	next, _, _ := h.streamPosition()
 	for _, size := range []int{1, 1, sceneValue, sceneValue, 1} {
 		h.publish(&watchUpdate{size: size, entries: make([]wire.Entry, 1)})
 	}

@@ -130,8 +130,9 @@ func (s *eventStream) sendEventOrKeepAlive(entries []wire.Entry, token string) b
 	return s.writeAndFlush(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), token))
 }
 
-// sendEvent sends entries as one server-sent event. more means that further entries follow, on which these may causally
-// depend. Such an event has no ID or causal token, because the client must not resume from it.
+// sendEvent sends entries as one server-sent event. If more is true, the entries are only part of a batch, and may
+// causally depend on entries in the next events. Such an event has no ID or causal token, because the client must not
+// resume from it.
 func (s *eventStream) sendEvent(entries []wire.Entry, token string, more bool) bool {
 	out := s.buffer[:0]
 	if s.more = more; !more {
@@ -146,7 +147,7 @@ func (s *eventStream) sendEvent(entries []wire.Entry, token string, more bool) b
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = appendOrWrite(s, s.appendEntry(out, &entries[i]), nil)
+		out = bufferOrWriteValue(s, s.appendEntry(out, &entries[i]), nil)
 	}
 	if out = append(out, ']'); s.more {
 		out = append(out, `,"more":true`...)
@@ -167,7 +168,7 @@ func (s *eventStream) appendEntry(out []byte, e *wire.Entry) []byte {
 	case !s.values:
 		return append(appendKey(append(out, `{"key":`...), e.Key), '}')
 	}
-	return appendOrWriteEntry(s, out, e)
+	return bufferOrWriteEntry(s, out, e)
 }
 
 // writeHeader sends the response header.

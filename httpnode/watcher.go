@@ -20,14 +20,14 @@ import (
 // Limits of watchers.
 const (
 	watchRetryDelay       = 250 * time.Millisecond
-	maxJoinLag            = time.Second // if a catch-up takes longer, repeat it before joining the hub
+	maxJoinLag            = time.Second // if a catch-up takes longer, repeat it before joining the broadcaster
 	maxConcurrentCatchUps = 16          // further watchers wait, for at most catchUpWait
 	catchUpWait           = 10 * time.Second
 	partitionGrace        = 3 * time.Second // how long a stream continues on a partitioned node
 )
 
-// watcher streams the writes under a key prefix to one client. After each event that has an ID, the client has also
-// received all watched writes on which the earlier events causally depend.
+// watcher streams the writes under a key prefix to one client. An event that has an ID marks a causally consistent
+// point: by then, the client has received every watched write on which the events so far depend.
 type watcher struct {
 	*eventStream
 	handler *listHandler
@@ -41,18 +41,18 @@ type watcher struct {
 	reserved int64              // bytes requested from memory, whose reservation may be capped lower
 	lacking  int64              // bytes that the last attempt failed to reserve; zero if it succeeded
 
-	topic *watchTopic
-	next  int // sequence number of the next update to read from the hub
-	// newest holds, by key, the timestamps of entries that this watcher fetched and sent before the shared watchHub had
-	// them. It is used to skip older entries that the watchHub publishes later, and is nil once the watchHub has caught
-	// up.
+	topic *prefixWatchers
+	next  int // sequence number of the next update to read from the broadcaster
+	// newest prevents sending an older value of a key after a newer one. It holds, by key, the timestamps of the
+	// entries that this watcher fetched and sent before the shared watchBroadcaster had them. It is nil once the
+	// watchBroadcaster has caught up.
 	newest map[string]wire.Entry
 
-	// These fields are used while the client has seen more writes than the shared watchHub. If the cluster has
+	// These fields are used while the client has seen more writes than the shared watchBroadcaster. If the cluster has
 	// counters, sets or transactions, timestamps cannot show which version of a key is newer. The client then gets no
-	// events until the watchHub has caught up.
-	ahead    time.Time    // when the client got ahead of the hub; zero if it is not ahead
-	held     []wire.Entry // entries from the hub, held back while the client is ahead
+	// events until the watchBroadcaster has caught up.
+	ahead    time.Time    // when the client got ahead of the broadcaster; zero if it is not ahead
+	held     []wire.Entry // entries from the broadcaster, held back while the client is ahead
 	heldSize int          // total bytes of the updates that those entries come from
 }
 
@@ -70,11 +70,11 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, end := h.guard.ContextWhileAuthorized(r, auth.Read, q.prefix)
 	defer end()
-	defer context.AfterFunc(h.hub.streamsCtx, end)()
+	defer context.AfterFunc(h.broadcaster.streamsCtx, end)()
 	watch := &watcher{eventStream: newEventStream(ctx, w, q), handler: h, memory: h.events.NewReservation()}
 	defer watch.releaseMemory()
-	watch.topic, ok = h.hub.subscribe(q.prefix)
-	defer h.hub.unsubscribe(watch.topic)
+	watch.topic, ok = h.broadcaster.subscribe(q.prefix)
+	defer h.broadcaster.unsubscribe(watch.topic)
 	switch notServing := h.notServingReason(); {
 	case notServing != "":
 		watch.reject(r, notServing)
@@ -96,7 +96,7 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
 
 // notServingReason returns the reason why the node cannot serve watches, or "" if it can.
 func (h *listHandler) notServingReason() string {
-	if h.hub.streamsCtx.Err() != nil {
+	if h.broadcaster.streamsCtx.Err() != nil {
 		return "This node is shutting down; watch at another node"
 	}
 	return h.engine.notServingReason()
@@ -124,25 +124,25 @@ func (w *watcher) resetToFullSnapshot() {
 	w.known, w.token, w.all = page.Known{}, "", true
 }
 
-// catchUp fetches the writes that the client has missed from the shards and sends them, until the watcher can continue
-// from the buffer of the shared watchHub. It returns false if the client has disconnected or the writes cannot be
-// fetched.
+// catchUp queries the shards for the writes that the client has missed, and sends them to the client, until the watcher
+// can continue from the buffer of the shared watchBroadcaster. It returns false if the client has disconnected or the
+// writes cannot be fetched.
 func (w *watcher) catchUp(ctx context.Context) bool {
 	defer w.releaseCatchUpSlot()
 	w.held, w.heldSize = nil, 0
 	w.releaseMemory()
-	for wasted := time.Duration(0); wasted < hubShardTimeout; {
+	for wasted := time.Duration(0); wasted < broadcasterShardTimeout; {
 		if ctx.Err() != nil || w.handler.notServingReason() != "" || !w.awaitMemory(ctx) || !w.acquireCatchUpSlot(ctx) {
 			return false
 		}
-		next, hub, running := w.handler.hub.currentState()
+		next, published, running := w.handler.broadcaster.streamPosition()
 		began, f := time.Now(), watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values, Since: &w.known}}
 		if running {
-			f.query.Least, w.asOf = &hub.known.Context, hub.asOf
+			f.query.Least, w.asOf = &published.known.Context, published.asOf
 		}
 		w.newest = make(map[string]wire.Entry)
 		p, outcome := f.fetchWrites(ctx, w.tokens, func(p *page.Page) bool {
-			fits := w.reservePageMemory(p, batchMemory)
+			fits := w.reservePageMemory(p, minCatchUpMemory)
 			if w.lacking > 0 {
 				return false
 			}
@@ -150,7 +150,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 				return true
 			}
 			w.releaseCatchUpSlot() // a slow client must not block other watchers
-			entries := w.takeEntries(p, hub.known.Vector, running)
+			entries := w.takeEntries(p, published.known.Vector, running)
 			return w.sendOrAbortIfStalled(nil, func() bool { return w.sendEvent(entries, "", true) }) && w.acquireCatchUpSlot(ctx)
 		})
 		if outcome == fetchDone {
@@ -170,19 +170,19 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 			}
 			continue
 		}
-		entries := w.takeEntries(p, hub.known.Vector, running)
+		entries := w.takeEntries(p, published.known.Vector, running)
 		slices.SortFunc(entries, compareEntriesByTime)
 		_, _, token := p.End()
-		w.known, w.token, w.asOf = p.Known(), string(token), f.allWritesSeenUntil(w.asOf)
+		w.known, w.token, w.asOf = p.Known(), string(token), f.fetchedUpToTime(w.asOf)
 		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.token) })
 		w.releaseMemory()
 		switch {
 		case !sent:
 			return false
 		case !running:
-			w.handler.hub.start(watchUpdate{known: w.known, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
+			w.handler.broadcaster.start(watchUpdate{known: w.known, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
-			if w.next, w.ahead = next, (time.Time{}); p.Traces() != 0 && !w.sentWritesIncludedIn(&hub) {
+			if w.next, w.ahead = next, (time.Time{}); p.Traces() != 0 && !w.broadcasterHasCaughtUp(&published) {
 				w.ahead, w.newest = time.Now(), nil
 			}
 			return true
@@ -191,12 +191,13 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 	return false
 }
 
-// takeEntries removes and returns the entries of p. hub is the version vector of the writes that the shared watchHub
-// has fetched. If the watchHub is running, entries that it has not fetched yet are recorded in w.newest.
-func (w *watcher) takeEntries(p *page.Page, hub causal.Vector, running bool) []wire.Entry {
+// takeEntries removes and returns the key-value entries that were fetched into the page p. published is the version
+// vector of the writes that the shared watchBroadcaster has fetched. If the watchBroadcaster is running, entries that
+// it has not fetched yet are recorded in w.newest.
+func (w *watcher) takeEntries(p *page.Page, published causal.Vector, running bool) []wire.Entry {
 	entries := p.Drain()
 	for _, e := range entries {
-		if running && !hub.Covers(e.Dot) {
+		if running && !published.Covers(e.Dot) {
 			// Store only the timestamp and the write ID. Storing e.Key would keep the shard's whole response in memory.
 			w.newest[string(e.Key)] = wire.Entry{Clock: e.Clock, Dot: e.Dot}
 		}
@@ -232,22 +233,22 @@ func sleepUnlessDone(ctx context.Context, d time.Duration) {
 	}
 }
 
-// streamPublishedUpdates streams to the client the new writes under its key prefix, as the shared watchHub publishes
-// them. It returns true if the client has fallen behind and must catch up, and false if the stream must end.
+// streamPublishedUpdates streams to the client the new writes under its key prefix, as the shared watchBroadcaster
+// publishes them. It returns true if the client has fallen behind and must catch up, and false if the stream must end.
 func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 	heartbeat := time.NewTimer(rand.N(w.heartbeat)) // jitter, since thousands of watchers may start together
 	defer heartbeat.Stop()
 	for quiet := false; ; {
-		backlog, late := w.handler.hub.updatesSince(w.topic, w.next)
+		backlog, late := w.handler.broadcaster.updatesSince(w.topic, w.next)
 		if late {
 			return true
 		}
 		for _, m := range backlog.updates {
-			if !w.retainUpdate(m) {
+			if !w.reserveMemoryForUpdate(m) {
 				return true
 			}
 			sent := w.sendPublishedEntries(w.applyUpdate(m), m.revoked)
-			if w.handler.hub.unpinUpdate(m); !sent {
+			if w.handler.broadcaster.unpinUpdate(m); !sent {
 				return false
 			}
 		}
@@ -259,10 +260,10 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 			if !w.sendPublishedEntries(w.bufferWhileClientIsAhead(&backlog.now), nil) {
 				return false
 			}
-			if !w.ahead.IsZero() && time.Since(w.ahead) > hubStallTimeout {
+			if !w.ahead.IsZero() && time.Since(w.ahead) > broadcasterStallTimeout {
 				return true
 			}
-			poll = time.After(hubRetryDelay / 8)
+			poll = time.After(broadcasterRetryDelay / 8)
 		}
 		if quiet {
 			w.applyUpdate(&backlog.now)
@@ -283,8 +284,8 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 	}
 }
 
-// sendPublishedEntries sends the client one event with entries that the watchHub has published, unless there are none.
-// It returns false if the stream must end.
+// sendPublishedEntries sends the client one event with entries that the watchBroadcaster has published, unless there
+// are none. It returns false if the stream must end.
 func (w *watcher) sendPublishedEntries(entries []wire.Entry, revoked <-chan struct{}) bool {
 	sent := len(entries) == 0 || w.sendOrAbortIfStalled(revoked, func() bool { return w.sendEvent(entries, w.token, false) })
 	if w.ahead.IsZero() {
@@ -294,20 +295,20 @@ func (w *watcher) sendPublishedEntries(entries []wire.Entry, revoked <-chan stru
 	return sent
 }
 
-// sentWritesIncludedIn reports whether update and the updates before it include every write that the client has been
-// sent.
-func (w *watcher) sentWritesIncludedIn(update *watchUpdate) bool {
+// broadcasterHasCaughtUp reports whether the watchBroadcaster has caught up with the client: every write that the
+// client has been sent is in update or in an earlier one.
+func (w *watcher) broadcasterHasCaughtUp(update *watchUpdate) bool {
 	c := w.handler.engine.currentConfiguration()
 	known := causal.Context{Epoch: w.known.Epoch, Vector: w.known.Vector}
 	return c != nil && hidden.Includes(c, &update.known.Context, &known)
 }
 
-// bufferWhileClientIsAhead handles an update while the client has seen more writes than the shared watchHub has
+// bufferWhileClientIsAhead handles an update while the client has seen more writes than the shared watchBroadcaster has
 // fetched. It buffers the update's entries and returns nil, until an update includes all writes that the client has
 // seen. It then returns the latest buffered entry of each key.
 func (w *watcher) bufferWhileClientIsAhead(update *watchUpdate) (entries []wire.Entry) {
 	w.held = append(w.held, update.entries...)
-	if !w.sentWritesIncludedIn(update) {
+	if !w.broadcasterHasCaughtUp(update) {
 		return nil
 	}
 	seen := make(map[string]bool)
@@ -324,7 +325,7 @@ func (w *watcher) bufferWhileClientIsAhead(update *watchUpdate) (entries []wire.
 // shouldReconnectElsewhere reports whether the node is partitioned, so that the client should reconnect to another
 // node.
 func (w *watcher) shouldReconnectElsewhere() bool {
-	return time.Since(w.asOf) >= partitionGrace && time.Since(w.opened) >= partitionGrace && w.handler.hub.isPartitioned()
+	return time.Since(w.asOf) >= partitionGrace && time.Since(w.opened) >= partitionGrace && w.handler.broadcaster.isPartitioned()
 }
 
 // applyUpdate records that the client has seen update, and returns those of its entries that must be sent to the

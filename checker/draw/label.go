@@ -119,7 +119,7 @@ func truncate(text string, most int) string {
 // formatTime formats a time to the microsecond, or exactly if it is less than a millisecond.
 func formatTime(ns int64) string {
 	if d := time.Duration(ns); d.Abs() < time.Millisecond {
-		return words.Seconds(d)
+		return words.FormatDuration(d)
 	}
 	return strings.TrimSuffix(strconv.FormatFloat(float64(ns)/1e9, 'f', 6, 64), "000") + " s"
 }

@@ -28,7 +28,7 @@ func openInput(source io.Reader, f Format) (*inputBuffer, Format, error) {
 	}
 	var decoded io.Reader = content
 	if f != DBCop && f != Cobra {
-		if decoded, err = lines.Decode(content); err != nil {
+		if decoded, err = lines.NewUTF8Reader(content); err != nil {
 			return nil, f, withLineNumber(1, withoutPath(err))
 		}
 	}

@@ -21,7 +21,7 @@ func TestWrong(t *testing.T) {
 	for _, test := range []struct{ content, want string }{
 		{"", "the history has no operations"},
 		{"# nothing\n,,,\n", "the history has no operations"},
-		{"PK\x03\x04 and so on", "line 1: it is compressed with zip; decompress it first"},
+		{"PK\x03\x04 and so on", "line 1: the input is compressed with zip; decompress it first"},
 		{"\x1f\x8b and no gzip at all", "byte 0: the gzip stream is damaged: gzip: invalid header"},
 		{"\x28\xb5\x2f\xfd\x00\xa8\x01\x00\x00",
 			"line 1: the zstd stream needs a window of more than 128 MiB; decompress it first"},

@@ -200,7 +200,7 @@ func (p *searchPlan) trimOptionalTransactions(budget *bounded.Budget) {
 			optional = append(optional, &p.todo[i])
 		}
 	}
-	for changed := true; changed && !budget.Spent(); {
+	for changed := true; changed && !budget.IsExceeded(); {
 		changed = false
 		budget.Steps -= int64(len(optional))
 		for _, t := range optional {

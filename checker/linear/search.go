@@ -51,14 +51,14 @@ func (m *partitionModel) searchForOrder(
 	for width := 1; ; width *= 4 {
 		s := windowedSearch{searchPlan: p, budget: budget, stride: stride, width: width}
 		found := s.findOrder()
-		if !found && s.lossy && !budget.Spent() {
+		if !found && s.lossy && !budget.IsExceeded() {
 			g := windowedSearch{searchPlan: p, budget: budget, stride: stride, width: width, optimistic: true}
 			if g.findOrder() {
 				continue
 			}
 		}
 		switch {
-		case budget.Spent():
+		case budget.IsExceeded():
 			return checker.Undecided, s.reached
 		case found:
 			return checker.Holds, afterAllTimes
@@ -91,7 +91,7 @@ func (s *windowedSearch) findOrder() bool {
 		}
 		s.open, rest = append(s.open, rest[:n]...), rest[n:]
 		s.boundaryStates = s.pruneBoundaryStates(s.searchWindowUpTo(cut))
-		if s.budget.Spent() {
+		if s.budget.IsExceeded() {
 			return false
 		}
 		s.budget.Bytes = room
@@ -149,7 +149,7 @@ func (s *windowedSearch) pruneBoundaryStates(all []*windowBoundaryState) []*wind
 	for _, st := range all {
 		key = appendLittleEndianUint32s(appendLittleEndianUint32s(key[:0], st.held), st.done)
 		others := alike[string(key)]
-		if s.budget.Steps -= int64(len(key)/16 + len(others)*(1+len(st.used))); s.budget.Spent() {
+		if s.budget.Steps -= int64(len(key)/16 + len(others)*(1+len(st.used))); s.budget.IsExceeded() {
 			return nil
 		}
 		switch {

@@ -54,7 +54,7 @@ func (s *windowedSearch) searchWindowUpTo(cut int64) []*windowBoundaryState {
 	defer w.resetIndexTables()
 	kinds := make(map[string]int32)
 	for _, from := range s.boundaryStates {
-		if s.budget.Spent() || w.foundCompleteOrder() {
+		if s.budget.IsExceeded() || w.foundCompleteOrder() {
 			break
 		}
 		if first := w.stateFromBoundary(from, kinds); w.shouldExploreState(first) {
@@ -161,7 +161,7 @@ func (w *searchWindow) exploreOrdersFrom(first *windowState) {
 		}
 	}
 	w.budget.Steps -= stepsToEnter * int64(len(history))
-	w.budget.Search(porcupine.Model{
+	w.budget.CheckLinearizable(porcupine.Model{
 		Init: func() any { return first },
 		Hash: func(st any) uint64 { return st.(*windowState).number },
 		Step: func(st, i, _ any) (bool, any) {

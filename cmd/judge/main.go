@@ -18,7 +18,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := judgecmd.Run(ctx, version.FlagOutput("judge"), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	code := judgecmd.Run(ctx, version.FormatVersionLine("judge"), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)
 }

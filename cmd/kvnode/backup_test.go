@@ -271,7 +271,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 // testHalfRestore checks that no node starts from an interrupted restore, and that the next restore starts over.
 func testHalfRestore(t *testing.T, good string) {
 	dir := filepath.Join(t.TempDir(), "half")
-	half, err := disk.Fill(dir, disk.Options{})
+	half, err := disk.NewRestoreWriter(dir, disk.Options{})
 	if err == nil {
 		err = errors.Join(half.Add(core.ImportRecord(1, &core.Saved{Key: "other", Deleted: true, Time: 1})), half.Close())
 	}
@@ -279,7 +279,7 @@ func testHalfRestore(t *testing.T, good string) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"--data-dir", dir}, {"--data-dir", dir, "--replace-corrupt"}} {
-		if _, say := command(t, exitUsage, args...); !strings.HasPrefix(say, "kvnode: incomplete restore: ") || !strings.Contains(say, dir) ||
+		if _, say := command(t, exitUsage, args...); !strings.HasPrefix(say, "kvnode: the data directory holds an incomplete restore: ") || !strings.Contains(say, dir) ||
 			!strings.Contains(say, "run kvnode restore again") {
 			t.Errorf("%v: %s", args, say)
 		}

@@ -213,8 +213,8 @@ func testBadLines(t *testing.T, c *cluster) {
 		{"half an array", "[" + good, "line 1: the file ends inside an array; it may be truncated\nkvnode: skipped 1 line of FILE; see above\n"},
 		{"no end that is known", good + `{"key":"k","value":1,"ttl":0}`, `line 2: invalid ttl 0; use "ttl":60 for a time to live in seconds, or ` +
 			`"expires":"2026-01-31T12:00:00Z" for an expiry time` + "\nkvnode: skipped 1 line of FILE; see above\n"},
-		{"packed", "\x1f\x8b\x08" + good, "kvnode: FILE cannot be imported: it is compressed with gzip; decompress it first\n"},
-		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "kvnode: FILE cannot be imported: it is encoded as UTF-32; convert it to UTF-8\n"},
+		{"packed", "\x1f\x8b\x08" + good, "kvnode: FILE cannot be imported: the input is compressed with gzip; decompress it first\n"},
+		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "kvnode: FILE cannot be imported: the input is encoded as UTF-32; convert it to UTF-8\n"},
 	} {
 		path := file(t, "lines", test.text)
 		code, _, stderr := execute(context.Background(), nil, "import", c.url(0), path)

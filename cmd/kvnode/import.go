@@ -108,7 +108,7 @@ type importEntry struct {
 }
 
 func (imp *importer) run(ctx context.Context, file io.Reader) error {
-	text, err := lines.New(file)
+	text, err := lines.NewScanner(file)
 	if err != nil {
 		return fmt.Errorf("%s cannot be imported: %w", imp.name, err)
 	}

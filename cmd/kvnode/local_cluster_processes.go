@@ -177,7 +177,7 @@ func (c *childProcess) exitError() error {
 func (c *childProcess) commandLine() string {
 	line := make([]string, len(c.command.Args))
 	for i, arg := range c.command.Args {
-		line[i] = words.ForShell(arg)
+		line[i] = words.QuoteForShell(arg)
 	}
 	return strings.Join(line, " ")
 }

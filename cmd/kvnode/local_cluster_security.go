@@ -32,11 +32,11 @@ func (s settingSource) curlCommand(security *httpnode.Security) (command, scheme
 	if security.CertFile != "" {
 		scheme = "https"
 		if security.CAFile != "" {
-			command += " --cacert " + words.ForShell(security.CAFile)
+			command += " --cacert " + words.QuoteForShell(security.CAFile)
 		}
 	}
 	if file, err := s.securityFilePath(clientSecretFile, clientSecretName); err == nil && file != "" && security.ClientsFile != "" {
-		command += ` -H "Authorization: Bearer $(cat ` + words.ForShell(file) + `)"`
+		command += ` -H "Authorization: Bearer $(cat ` + words.QuoteForShell(file) + `)"`
 	}
 	return command, scheme
 }

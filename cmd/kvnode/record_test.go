@@ -67,7 +67,7 @@ func replayFile(path string) (requests int, digests uint64, err error) {
 		return 0, 0, err
 	}
 	defer file.Close()
-	p, err := recording.NewPlayer(file)
+	p, err := recording.NewReplayer(file)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -121,7 +121,7 @@ func restoreToDir(ctx context.Context, env environment, files []string, dir stri
 	if err != nil {
 		return nil, usageError{err}
 	}
-	if err := disk.Vacant(nil, dir); err != nil {
+	if err := disk.CheckRestoreTarget(nil, dir); err != nil {
 		return nil, classifyDiskError(err)
 	}
 	for _, path := range files {
@@ -134,7 +134,7 @@ func restoreToDir(ctx context.Context, env environment, files []string, dir stri
 		return nil, err
 	}
 	report.Directory = dir
-	filling, err := disk.Fill(dir, disk.Options{})
+	filling, err := disk.NewRestoreWriter(dir, disk.Options{})
 	if err != nil {
 		return nil, classifyDiskError(err)
 	}
@@ -150,7 +150,7 @@ func restoreToDir(ctx context.Context, env environment, files []string, dir stri
 
 // writeImportRecords writes every entry of the backup files to the data directory, as records that the node imports
 // when it starts. It returns the number of entries.
-func writeImportRecords(ctx context.Context, env environment, filling *disk.Filling, files []string) (entries uint64, err error) {
+func writeImportRecords(ctx context.Context, env environment, filling *disk.RestoreWriter, files []string) (entries uint64, err error) {
 	end := core.ImportsEnd
 	for _, path := range files {
 		_, err := readBackup(ctx, env, path, func(s *core.Saved) error {

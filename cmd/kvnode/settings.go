@@ -120,7 +120,7 @@ func (s settingSource) readNodeOptions() (*nodeOptions, error) {
 	if o.Recording.Again && o.Recording.Dir == "" {
 		return nil, usagef("--record-rotate requires --record DIR")
 	}
-	o.Recording.Program = version.Text()
+	o.Recording.Program = version.String()
 	o.MaxMemory = cmp.Or(o.MaxMemory, containerMemoryLimit())
 	o.storage.maxMemory = o.MaxMemory
 	return o, s.resolveSecuritySettings(o)
@@ -154,7 +154,7 @@ func (s settingSource) resolveListenAddress(address string) (string, error) {
 		return "", s.invalidValueError(listenAddress, "host:port or a host is expected")
 	}
 	_, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" || httpnode.OnLoopback(address) {
+	if err != nil || host == "" || httpnode.IsLoopbackAddress(address) {
 		return httpnode.DefaultListenAddress(address), nil
 	}
 	return net.JoinHostPort(host, port), nil

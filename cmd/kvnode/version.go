@@ -23,5 +23,5 @@ func newVersionCommand(env environment) *cobra.Command {
 
 // versionText returns the output of kvnode version and kvnode --version.
 func versionText() string {
-	return version.FlagOutput("kvnode", fmt.Sprint("peer protocol ", wire.Version))
+	return version.FormatVersionLine("kvnode", fmt.Sprint("peer protocol ", wire.Version))
 }

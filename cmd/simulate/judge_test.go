@@ -141,7 +141,7 @@ func TestJudgeWrongly(t *testing.T) {
 	for _, test := range []struct{ history, want string }{
 		{"", "the history has no operations"},
 		{"# nothing\n,,,\n", "the history has no operations"},
-		{"PK\x03\x04 and so on", "it is compressed with zip; decompress it first"},
+		{"PK\x03\x04 and so on", "the input is compressed with zip; decompress it first"},
 		{first + "bob write caf\xe9 c1", "line 2: invalid UTF-8; save the file as UTF-8"},
 		{first + "bob\x00 read photo p1", `line 2: "bob\x00 read photo p1" has a control character; remove it`},
 		{"Session,Kind,Key,Version\n" + first, `line 1: the second word of "Session,Kind,Key,Version" is not read, write or delete; if this is a header or a comment, start the line with #`},

@@ -202,7 +202,7 @@ func describeScenario(c *cobra.Command, name string) error {
 		}
 	}
 	p, probes := system.Draw(0).Phases, system.Cast().Sometimes
-	heals, settles, ends := words.Seconds(p.ChaosEnd.Duration()), words.Seconds(p.Settled.Duration()), words.Seconds(p.End.Duration())
+	heals, settles, ends := words.FormatDuration(p.ChaosEnd.Duration()), words.FormatDuration(p.Settled.Duration()), words.FormatDuration(p.End.Duration())
 	about := map[string]any{"name": name, "heals": heals, "settles": settles, "ends": ends, "sampled": sampledSeeds, "faults": drawn, "situations": probes}
 	return printJSONOrText(c, about, func(w io.Writer) {
 		var kinds []string

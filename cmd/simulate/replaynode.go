@@ -165,7 +165,7 @@ type nodeReplay struct {
 	Told    []*requestTrace `json:"told"` // selected by --request or --key
 	State   *nodeSnapshot   `json:"state,omitempty"`
 
-	player       *recording.Player
+	player       *recording.Replayer
 	key          string
 	wanted       map[core.RequestID]bool
 	until        time.Duration // time since the start at which to stop; 0 to replay everything
@@ -202,7 +202,7 @@ func (r *nodeReplay) openRecording(until, request string) error {
 			return err
 		}
 	}
-	if r.player, err = recording.NewPlayer(file); err != nil {
+	if r.player, err = recording.NewReplayer(file); err != nil {
 		return err
 	}
 	h := &r.player.Header

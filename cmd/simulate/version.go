@@ -14,7 +14,7 @@ func newVersionCommand() *cobra.Command {
 		Short: "Print the version (replay-node needs the version that made the recording)",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			_, err := fmt.Fprint(c.OutOrStdout(), version.FlagOutput("simulate"))
+			_, err := fmt.Fprint(c.OutOrStdout(), version.FormatVersionLine("simulate"))
 			return err
 		},
 	}

@@ -40,7 +40,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 	}
 	first, err := r.from.ReadSlice('\n')
 	if err != nil {
-		return nil, r.readError(err)
+		return nil, r.wrapUnexpectedEOF(err)
 	}
 	_, _ = r.sum.Write(first)
 	format, err := strconv.Atoi(strings.TrimSpace(string(first[len(magic):])))
@@ -104,7 +104,7 @@ func (r *Reader) checkSummary(payload []byte) error {
 func (r *Reader) readBlock() (kind byte, payload []byte, err error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r.from, length[:]); err != nil {
-		return 0, nil, r.readError(err)
+		return 0, nil, r.wrapUnexpectedEOF(err)
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size == 0 || size > maxBlockSize {
@@ -112,7 +112,7 @@ func (r *Reader) readBlock() (kind byte, payload []byte, err error) {
 	}
 	r.block.Reset()
 	if _, err := io.CopyN(&r.block, r.from, int64(size)+8); err != nil {
-		return 0, nil, r.readError(err)
+		return 0, nil, r.wrapUnexpectedEOF(err)
 	}
 	text := r.block.Bytes()
 	_, _ = r.sum.Write(length[:])
@@ -124,8 +124,8 @@ func (r *Reader) readBlock() (kind byte, payload []byte, err error) {
 	return text[0], text[1:size], nil
 }
 
-// readError returns an ErrDamaged error if err is an unexpected end of file, and otherwise returns err.
-func (r *Reader) readError(err error) error {
+// wrapUnexpectedEOF returns an ErrDamaged error if err is an unexpected end of file, and otherwise returns err.
+func (r *Reader) wrapUnexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return damagedErrorf("the file ends after %d entries", r.Summary.Keys+r.Summary.Deletions)
 	}

@@ -48,7 +48,7 @@ func (l *Log) Hurry() {
 	l.wakeWriterLocked()
 }
 
-// wakeWriterLocked wakes the writer. The caller holds the mutex.
+// wakeWriterLocked wakes the goroutine that commits and syncs records. The caller holds the mutex.
 func (l *Log) wakeWriterLocked() {
 	l.wanted = true
 	l.work.Signal()

@@ -30,17 +30,17 @@ func (l *Log) Snapshot(ctx context.Context, begin func(core.Position) error, rec
 	select {
 	case l.committing <- struct{}{}: // no unsynced commit is in progress
 	case <-l.store.failed: // the commit in progress may never finish
-		return l.explainError(l.store.err())
+		return l.wrapErrorForOperator(l.store.err())
 	}
 	snapshot := l.store.db.NewSnapshot()
 	<-l.committing
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
 	if err := l.store.err(); err != nil {
-		return l.explainError(err)
+		return l.wrapErrorForOperator(err)
 	}
 	position, err := readPosition(snapshot)
 	if err != nil {
-		return l.explainError(err)
+		return l.wrapErrorForOperator(err)
 	}
 	if err := begin(position); err != nil {
 		return err
@@ -84,11 +84,11 @@ func readPosition(snapshot *pebble.Snapshot) (position core.Position, err error)
 func (l *Log) forEachRecord(ctx context.Context, snapshot *pebble.Snapshot, record func(core.Record) error) (err error) {
 	iterator, err := snapshot.NewIter(&pebble.IterOptions{LowerBound: firstRecord, UpperBound: recordsEnd})
 	if err != nil {
-		return l.explainError(err)
+		return l.wrapErrorForOperator(err)
 	}
 	defer func() {
 		if closing := iterator.Close(); err == nil {
-			err = l.explainError(closing)
+			err = l.wrapErrorForOperator(closing)
 		}
 	}()
 	n := 0
@@ -103,7 +103,7 @@ func (l *Log) forEachRecord(ctx context.Context, snapshot *pebble.Snapshot, reco
 		}
 		value, err := iterator.ValueAndErr()
 		if err != nil {
-			return l.explainError(err)
+			return l.wrapErrorForOperator(err)
 		}
 		if err := record(core.Record{Key: iterator.Key(), Value: value}); err != nil {
 			return err

@@ -39,7 +39,7 @@ var (
 	ErrForeign  = errors.New("disk: not the data directory of a node")
 	ErrNewer    = errors.New("disk: the data directory was written by a newer release")
 	ErrInUse    = errors.New("disk: the data directory is in use by another process")
-	ErrPartial  = errors.New("disk: incomplete restore")
+	ErrPartial  = errors.New("disk: the data directory holds an incomplete restore")
 	ErrOccupied = errors.New("disk: directory not empty")
 	ErrCorrupt  = errors.New("disk: corrupt data")
 )
@@ -55,7 +55,7 @@ func (l *Log) lockDirectory() (err error) {
 	}
 	begun := slices.Contains(names, markerName)
 	if l.filling {
-		if err := Vacant(l.fs, l.dir); err != nil {
+		if err := CheckRestoreTarget(l.fs, l.dir); err != nil {
 			return err
 		}
 	} else if !begun {
@@ -64,8 +64,8 @@ func (l *Log) lockDirectory() (err error) {
 		}
 	}
 	if l.lock, err = l.fs.Lock(l.path(lockName)); err != nil {
-		// If the lock is already taken, the error is EAGAIN, or is not a syscall.Errno if this process holds the lock.
-		// Any other error is an IO failure.
+		// If another process holds the lock, the error is EAGAIN. If this process holds it, the error is not a
+		// syscall.Errno. Any other error is an IO failure.
 		if reason := syscall.Errno(0); errors.As(err, &reason) && reason != syscall.EAGAIN {
 			return l.dirError("cannot be written", err)
 		}

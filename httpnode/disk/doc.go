@@ -15,4 +15,5 @@
 //	compaction_errors.go  failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
 //	backup_snapshot.go    reading all records for a backup
 //	fill_from_backup.go   filling a new data directory for a restore
+//	deprecated.go         older names
 package disk

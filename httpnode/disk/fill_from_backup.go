@@ -15,13 +15,13 @@ import (
 // number, so that older releases also refuse to open the directory.
 const partialMarker = "Data directory of a Sequitur node, not whole: a restore is under way or was interrupted\n"
 
-// fillBatchBytes is how many bytes of records a restore (see Filling) collects before it writes and syncs them.
+// fillBatchBytes is how many bytes of records a restore (see RestoreWriter) collects before it writes and syncs them.
 const fillBatchBytes = 1 << 20
 
-// Filling is a data directory that is being filled with records, for example by a restore. Until Complete succeeds,
-// Open rejects the directory with ErrPartial, even after a crash or a power failure. A Filling is not safe for
+// RestoreWriter writes records into a new data directory, for example to restore a backup. Until Complete succeeds,
+// Open rejects the directory with ErrPartial, even after a crash or a power failure. A RestoreWriter is not safe for
 // concurrent use.
-type Filling struct {
+type RestoreWriter struct {
 	log       *Log
 	position  core.Position
 	batch     []core.Record
@@ -30,10 +30,10 @@ type Filling struct {
 	reached   chan error // receives nil for each durable position, or one final error
 }
 
-// Vacant checks that a backup can be restored into dir with Fill. It returns nil if dir does not exist, is empty, or
-// holds only the files of an interrupted restore. Otherwise it returns ErrOccupied or an operating system error. If fs
-// is nil, the operating system's file system is used.
-func Vacant(fs vfs.FS, dir string) error {
+// CheckRestoreTarget checks that a backup can be restored into dir with NewRestoreWriter. It returns nil if dir does
+// not exist, is empty, or holds only the files of an interrupted restore. Otherwise it returns ErrOccupied or an
+// operating system error. If fs is nil, the operating system's file system is used.
+func CheckRestoreTarget(fs vfs.FS, dir string) error {
 	if fs == nil {
 		fs = vfs.Default
 	}
@@ -61,16 +61,16 @@ func isPartialRestore(fs vfs.FS, dir string) bool {
 	return err == nil && string(text) == partialMarker
 }
 
-// Fill prepares dir as a new data directory, creating it if necessary, and returns a Filling to which the caller adds
-// records, for example from a backup. It returns the same errors as Vacant, or ErrInUse. The caller must close the
-// Filling.
-func Fill(dir string, options Options) (*Filling, error) {
+// NewRestoreWriter prepares dir as a new data directory, creating it if necessary, and returns a RestoreWriter to which
+// the caller adds records, for example from a backup. It returns the same errors as CheckRestoreTarget, or ErrInUse.
+// The caller must close the RestoreWriter.
+func NewRestoreWriter(dir string, options Options) (*RestoreWriter, error) {
 	l := newLog(dir, options)
 	l.filling = true
 	if err := l.open(); err != nil {
 		return nil, err
 	}
-	f := &Filling{log: l, flushSize: fillBatchBytes, reached: make(chan error, 1)}
+	f := &RestoreWriter{log: l, flushSize: fillBatchBytes, reached: make(chan error, 1)}
 	if _, _, err := l.Restore(); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -79,10 +79,10 @@ func Fill(dir string, options Options) (*Filling, error) {
 }
 
 // prepareDirectoryForRestore marks the directory as incomplete before any data is written, and removes the files of an
-// interrupted restore. It checks again, now under the directory lock, that the directory is unused (Vacant), because
-// another process may have used it since the first check.
+// interrupted restore. It checks again, now under the directory lock, that the directory is unused (see
+// CheckRestoreTarget), because another process may have used it since the first check.
 func (l *Log) prepareDirectoryForRestore() error {
-	if err := Vacant(l.fs, l.dir); err != nil {
+	if err := CheckRestoreTarget(l.fs, l.dir); err != nil {
 		return err
 	}
 	err := l.writeMarkerFile(partialMarker)
@@ -94,11 +94,11 @@ func (l *Log) prepareDirectoryForRestore() error {
 			err = nil
 		}
 	}
-	return l.explainError(err)
+	return l.wrapErrorForOperator(err)
 }
 
 // Add adds a record. It may block until earlier records are durable. Each key may be added only once.
-func (f *Filling) Add(r core.Record) error {
+func (f *RestoreWriter) Add(r core.Record) error {
 	f.batch = append(f.batch, r)
 	if f.size += len(r.Key) + len(r.Value); f.size < f.flushSize {
 		return nil
@@ -107,7 +107,7 @@ func (f *Filling) Add(r core.Record) error {
 }
 
 // flush writes the collected records and waits until they are durable.
-func (f *Filling) flush() error {
+func (f *RestoreWriter) flush() error {
 	f.position++
 	f.log.Append(false, f.batch, f.position)
 	f.batch, f.size = f.batch[:0], 0
@@ -115,15 +115,15 @@ func (f *Filling) flush() error {
 }
 
 // Complete makes all records durable and marks the directory as complete, so that Open accepts it.
-func (f *Filling) Complete() error {
+func (f *RestoreWriter) Complete() error {
 	if err := f.flush(); err != nil {
 		return err
 	}
 	if err := errors.Join(f.log.closeStore(), f.log.store.err()); err != nil {
-		return f.log.explainError(err)
+		return f.log.wrapErrorForOperator(err)
 	}
 	return f.log.writeMarkerFile(completeMarker)
 }
 
 // Close releases the directory and all other resources.
-func (f *Filling) Close() error { return f.log.Close() }
+func (f *RestoreWriter) Close() error { return f.log.Close() }

@@ -32,7 +32,7 @@ func toFill() (records []core.Record, want map[string]string) {
 
 // fill runs a complete restore.
 func fill(fs vfs.FS, records []core.Record) error {
-	f, err := Fill(dir, Options{FS: fs})
+	f, err := NewRestoreWriter(dir, Options{FS: fs})
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func TestFillInterrupted(t *testing.T) {
 		default:
 			t.Errorf("moment %d: a node starts with %d of %d records: %v; something is there: %t", i, len(got), len(want), err, something)
 		}
-		if err := Vacant(fs, dir); err != nil {
+		if err := CheckRestoreTarget(fs, dir); err != nil {
 			t.Errorf("moment %d: %v", i, err)
 		}
 		if err := fill(fs, records[:3]); err != nil {
@@ -142,11 +142,11 @@ func TestFillFails(t *testing.T) {
 	}
 }
 
-// TestVacant checks which directories Fill accepts, and that rejected ones stay unchanged.
+// TestVacant checks which directories NewRestoreWriter accepts, and that rejected ones stay unchanged.
 func TestVacant(t *testing.T) {
 	records, _ := toFill()
 	half := vfs.NewCrashableMem()
-	f, err := Fill(dir, Options{FS: half})
+	f, err := NewRestoreWriter(dir, Options{FS: half})
 	must(t, err)
 	must(t, errors.Join(f.Add(records[0]), f.Close()))
 	other := cloneFS(half)
@@ -167,7 +167,7 @@ func TestVacant(t *testing.T) {
 		{"none", vfs.NewMem(), ""},
 	} {
 		before := tt.fs.String()
-		err := Vacant(tt.fs, dir)
+		err := CheckRestoreTarget(tt.fs, dir)
 		if tt.explain == "" && err != nil || tt.explain != "" && (!errors.Is(err, ErrOccupied) || !strings.Contains(err.Error(), tt.explain)) {
 			t.Errorf("%s: %v", tt.name, err)
 		}
@@ -185,10 +185,10 @@ func TestVacant(t *testing.T) {
 // TestFillInUse checks that a restore excludes both nodes and other restores from the directory.
 func TestFillInUse(t *testing.T) {
 	dir := t.TempDir()
-	first, err := Fill(dir, Options{})
+	first, err := NewRestoreWriter(dir, Options{})
 	must(t, err)
 	for name, begin := range map[string]func() (io.Closer, error){
-		"restore": func() (io.Closer, error) { return Fill(dir, Options{}) },
+		"restore": func() (io.Closer, error) { return NewRestoreWriter(dir, Options{}) },
 		"node":    func() (io.Closer, error) { return Open(dir, Options{}) },
 	} {
 		if _, err := begin(); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), dir) {
@@ -196,7 +196,7 @@ func TestFillInUse(t *testing.T) {
 		}
 	}
 	must(t, errors.Join(first.Complete(), first.Close()))
-	if _, err := Fill(dir, Options{}); !errors.Is(err, ErrOccupied) {
+	if _, err := NewRestoreWriter(dir, Options{}); !errors.Is(err, ErrOccupied) {
 		t.Errorf("%v", err)
 	}
 	l, err := Open(dir, Options{})

@@ -27,7 +27,7 @@ var (
 	recordsEnd  = []byte{0xFF}
 )
 
-// Options configures Open and Fill. The zero value is ready to use.
+// Options configures Open and NewRestoreWriter. The zero value is ready to use.
 type Options struct {
 	// SetAside selects what happens if the stored data is corrupt. If it is true, the data is moved into a subdirectory
 	// and the node starts empty. Otherwise loading the data fails.
@@ -50,7 +50,7 @@ type Log struct {
 	fs        vfs.FS
 	logger    *slog.Logger
 	setsAside bool
-	filling   bool // the log belongs to a Filling
+	filling   bool // the log belongs to a RestoreWriter
 	minFree   uint64
 	maxMemory uint64
 	lock      io.Closer // the lock on the data directory
@@ -108,13 +108,13 @@ func (l *Log) open() (err error) {
 		return err
 	}
 	if l.watermark, l.known, err = openWatermark(l.fs, l.path(watermarkName)); err != nil {
-		return errors.Join(l.explainError(err), l.lock.Close())
+		return errors.Join(l.wrapErrorForOperator(err), l.lock.Close())
 	}
 	return nil
 }
 
-// Restore reads all records, before anything in the store is modified. It returns ErrCorrupt or an operating system
-// error.
+// Restore reads all stored records when the node starts, before anything in the database is modified. It returns
+// ErrCorrupt or an operating system error.
 func (l *Log) Restore() ([]core.Record, core.Position, error) {
 	records, position, err := l.readRecords()
 	if errors.Is(err, ErrCorrupt) && l.setsAside {
@@ -132,22 +132,22 @@ func (l *Log) Restore() ([]core.Record, core.Position, error) {
 
 func (l *Log) openStore(readOnly bool) (*pebbleStore, error) {
 	s, err := openPebbleStore(l, readOnly)
-	return s, l.explainError(err)
+	return s, l.wrapErrorForOperator(err)
 }
 
 // readRecords opens the database read-only, and returns all records and the log position after them. It returns
-// ErrCorrupt if data is missing that was synced according to the watermarkFile.
+// ErrCorrupt if the database holds less data than the watermarkFile records as synced.
 func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	switch info, err := l.fs.Stat(l.path(storeName)); {
 	case errors.Is(err, os.ErrNotExist) && l.known.position == 0:
 		return nil, 0, nil
 	case err != nil:
-		return nil, 0, l.explainError(err)
+		return nil, 0, l.wrapErrorForOperator(err)
 	case !info.IsDir():
-		return nil, 0, l.explainError(fmt.Errorf("%s is not a directory", l.path(storeName)))
+		return nil, 0, l.wrapErrorForOperator(fmt.Errorf("%s is not a directory", l.path(storeName)))
 	}
 	if whole, err := l.known.isManifestIntact(l.fs, l.path(storeName)); err != nil || !whole {
-		return nil, 0, l.explainError(cmp.Or(err, fmt.Errorf("the manifest %s does not match its recorded length or checksum", l.known.manifest)))
+		return nil, 0, l.wrapErrorForOperator(cmp.Or(err, fmt.Errorf("the manifest %s does not match its recorded length or checksum", l.known.manifest)))
 	}
 	s, err := l.openStore(forReading)
 	switch {
@@ -160,16 +160,16 @@ func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	if err == nil && position < l.known.position {
 		err = fmt.Errorf("synced data is missing: the log ends at position %d, but was synced up to position %d", position, l.known.position)
 	}
-	return records, position, l.explainError(errors.Join(err, s.close()))
+	return records, position, l.wrapErrorForOperator(errors.Join(err, s.close()))
 }
 
-// checkNoDataWithoutManifest is called if Pebble's directory has no manifest and the watermark records no synced data.
-// That is legitimate only if the first start crashed before Pebble had created the database. It therefore returns
-// ErrCorrupt if any sstable or write-ahead log file has contents.
+// checkNoDataWithoutManifest is called if Pebble's directory has no manifest and the watermarkFile shows that no data
+// was ever synced. That is legitimate only if the first start crashed before Pebble had created the database. It
+// therefore returns ErrCorrupt if any sstable or write-ahead log file has contents.
 func (l *Log) checkNoDataWithoutManifest() error {
 	names, err := l.fs.List(l.path(storeName))
 	if err != nil {
-		return l.explainError(err)
+		return l.wrapErrorForOperator(err)
 	}
 	for _, name := range names {
 		if !strings.HasSuffix(name, ".sst") && !strings.HasSuffix(name, ".log") {
@@ -177,10 +177,10 @@ func (l *Log) checkNoDataWithoutManifest() error {
 		}
 		info, err := l.fs.Stat(l.fs.PathJoin(l.path(storeName), name))
 		if err != nil {
-			return l.explainError(err)
+			return l.wrapErrorForOperator(err)
 		}
 		if info.Size() > 0 { // Pebble creates its first log before the manifest is valid, but writes to it only afterwards
-			return l.explainError(fmt.Errorf("the Pebble database has the data file %s but no manifest file", name))
+			return l.wrapErrorForOperator(fmt.Errorf("the Pebble database has the data file %s but no manifest file", name))
 		}
 	}
 	return nil
@@ -212,13 +212,14 @@ func (l *Log) discardDamagedStore(damage error) error {
 		return errors.Join(damage, err)
 	}
 	l.logger.Warn("corrupt data moved aside; the node starts empty", "directory", aside, "damage", damage)
-	return l.explainError(l.watermark.clear())
+	return l.wrapErrorForOperator(l.watermark.clear())
 }
 
-// Replace is called if the machine finds the restored records damaged. If Options.SetAside is set, it moves the store
-// aside and opens an empty one. Otherwise it returns ErrCorrupt. It may also return an operating system error.
+// Replace is called if the state machine finds that the records loaded from disk are corrupt. If Options.SetAside is
+// set, it moves the store aside and opens an empty one. Otherwise it returns ErrCorrupt. It may also return an
+// operating system error.
 func (l *Log) Replace(damage error) error {
-	damage = l.explainError(damage)
+	damage = l.wrapErrorForOperator(damage)
 	if !l.setsAside {
 		return damage
 	}
@@ -272,7 +273,7 @@ func (l *Log) reportFailure() {
 	case <-l.written:
 	}
 	if err := l.store.err(); err != nil {
-		l.advanced(0, l.explainError(err))
+		l.advanced(0, l.wrapErrorForOperator(err))
 	}
 }
 

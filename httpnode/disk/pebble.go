@@ -206,19 +206,19 @@ func (s *pebbleStore) Fatalf(format string, args ...any) {
 			err = cause
 		}
 	}
-	s.abandonGoroutine(err)
+	s.failAndBlockForever(err)
 }
 
-// abandonGoroutine records a fatal error and blocks the calling Pebble goroutine forever. The goroutine must not even
-// exit: its deferred calls would unlock an unlocked mutex, which crashes the process.
-func (s *pebbleStore) abandonGoroutine(err error) {
+// failAndBlockForever records a fatal error and blocks the calling Pebble goroutine forever. The goroutine must not
+// even exit: its deferred calls would unlock an unlocked mutex, which crashes the process.
+func (s *pebbleStore) failAndBlockForever(err error) {
 	s.stuck.Store(true)
 	s.fail(err)
 	select {}
 }
 
-// explainError turns an error from Pebble into a message for the operator.
-func (l *Log) explainError(err error) error {
+// wrapErrorForOperator turns an error from Pebble into a message for the operator.
+func (l *Log) wrapErrorForOperator(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrCorrupt):
 		return err

@@ -41,7 +41,7 @@ func (fs monitoredFS) Create(name string, category vfs.DiskWriteCategory) (vfs.F
 }
 
 func (fs monitoredFS) createManifest(name, base string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if err := fs.store.watermark.forgetManifest(base); err != nil {
+	if err := fs.store.watermark.clearManifestChecksum(base); err != nil {
 		return nil, err
 	}
 	f, err := fs.FS.Create(name, category)
@@ -51,7 +51,7 @@ func (fs monitoredFS) createManifest(name, base string, category vfs.DiskWriteCa
 	return &manifestFile{File: f, watermark: fs.store.watermark, name: base, sum: xxhash.New()}, nil
 }
 
-// ReuseForWrite recycles an obsolete file.
+// ReuseForWrite renames an obsolete file and opens it for writing. Pebble uses it to recycle write-ahead log files.
 func (fs monitoredFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := fs.FS.ReuseForWrite(old, name, category)
 	return fs.wrapWAL(name, f, err)
@@ -74,7 +74,7 @@ func (fs monitoredFS) wrapWAL(name string, f vfs.File, err error) (vfs.File, err
 // because, during a log rotation, it would cause a panic that cannot be recovered.
 func (s *pebbleStore) blockOnWALError(err error) error {
 	if err != nil && s.open.Load() {
-		s.abandonGoroutine(err)
+		s.failAndBlockForever(err)
 	}
 	return err
 }
@@ -112,7 +112,7 @@ type monitoredDir struct {
 func (d monitoredDir) Sync() error {
 	err := d.File.Sync()
 	if err != nil {
-		d.store.abandonGoroutine(err)
+		d.store.failAndBlockForever(err)
 	}
 	return nil
 }

@@ -71,10 +71,11 @@ func (w *watermarkFile) clear() error {
 	return w.file.Sync()
 }
 
-// forgetManifest removes the size and checksum of the named Pebble manifest from the watermark, before Pebble creates a
-// new file with the same name. Pebble reuses a name if a process crashed between creating a manifest and activating it.
-// The change is synced, because after a power failure the new file could otherwise be checked against the old checksum.
-func (w *watermarkFile) forgetManifest(manifest string) error {
+// clearManifestChecksum removes the size and checksum of the named Pebble manifest from the watermark, before Pebble
+// creates a new file with the same name. Pebble reuses a name if a process crashed between creating a manifest and
+// activating it. The change is synced, because after a power failure the new file could otherwise be checked against
+// the old checksum.
+func (w *watermarkFile) clearManifestChecksum(manifest string) error {
 	w.mu.Lock()
 	named := w.mark.manifest == manifest
 	w.mu.Unlock()
@@ -89,12 +90,12 @@ func (w *watermarkFile) forgetManifest(manifest string) error {
 
 func (w *watermarkFile) close() error { return w.file.Close() }
 
-// markSize is the size in bytes of an encoded syncWatermark: its own checksum, the log position, and the manifest's
-// size, checksum and zero-padded name. It fits into one disk sector, so a write cannot be torn.
-const markSize = 4*8 + 32
+// encodedWatermarkSize is the size in bytes of an encoded syncWatermark: its own checksum, the log position, and the
+// manifest's size, checksum and zero-padded name. It fits into one disk sector, so a write cannot be torn.
+const encodedWatermarkSize = 4*8 + 32
 
 func (m *syncWatermark) encode() []byte {
-	text := make([]byte, markSize)
+	text := make([]byte, encodedWatermarkSize)
 	binary.BigEndian.PutUint64(text[8:], uint64(m.position))
 	binary.BigEndian.PutUint64(text[16:], uint64(m.size))
 	binary.BigEndian.PutUint64(text[24:], m.sum)
@@ -104,7 +105,7 @@ func (m *syncWatermark) encode() []byte {
 }
 
 func decodeWatermark(text []byte) (m syncWatermark) {
-	if len(text) != markSize || binary.BigEndian.Uint64(text) != xxhash.Sum64(text[8:]) {
+	if len(text) != encodedWatermarkSize || binary.BigEndian.Uint64(text) != xxhash.Sum64(text[8:]) {
 		return syncWatermark{}
 	}
 	name := text[32:]

@@ -10,7 +10,7 @@ const day = 24 * time.Hour
 
 // Thresholds for the remaining validity of a certificate.
 const (
-	// ExpiryWarningPeriod is how long before expiry the warnings start.
+	// ExpiryWarningPeriod is how long before its certificate expires a node starts to log warnings.
 	ExpiryWarningPeriod = 30 * day
 	// expiryErrorThreshold is how long before a certificate expires the log messages about it change from warnings to
 	// errors.
@@ -27,9 +27,9 @@ func (g *Guard) CertificateExpiry() (end time.Time) {
 	return end
 }
 
-// warnExpiry logs once a day that the certificate is about to expire or has expired. The certificate stays in use,
-// because some clients may still accept it.
-func (g *Guard) warnExpiry(now time.Time) {
+// logCertificateExpiry logs once a day that the certificate is about to expire or has expired. The certificate stays in
+// use, because some clients may still accept it.
+func (g *Guard) logCertificateExpiry(now time.Time) {
 	end := g.CertificateExpiry()
 	left := end.Sub(now)
 	if end.IsZero() || left > ExpiryWarningPeriod || now.Before(g.nextExpiryWarning) {

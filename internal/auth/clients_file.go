@@ -29,7 +29,7 @@ var permissionNames = [permissionCount]string{"", "read", "write", "administer",
 
 func (p Permission) String() string { return permissionNames[p] }
 
-// Anonymous is the value of the secret hash field in a line of the clients file that applies to unauthenticated
+// Anonymous is written in place of the secret hash in the clients file, to grant permissions to unauthenticated
 // clients.
 const Anonymous = "-"
 
@@ -48,11 +48,11 @@ const hashIndexLen = 8
 type Client struct {
 	Name   string
 	hash   [sha256.Size]byte
-	grants []grant
+	grants []permissionGrant
 }
 
-// grant holds the permissions from one line of the clients file.
-type grant struct {
+// permissionGrant holds the permissions from one line of the clients file.
+type permissionGrant struct {
 	permissions [permissionCount]bool
 	prefixes    []string // key prefixes; empty means all keys
 }
@@ -84,7 +84,7 @@ func (c *Clients) addLine(fields []string) error {
 	if err != nil {
 		return err
 	}
-	var g grant
+	var g permissionGrant
 	for name := range strings.SplitSeq(fields[2], ",") {
 		permission := slices.Index(permissionNames[1:ListNodes], name) + 1
 		if permission == 0 {
@@ -116,7 +116,7 @@ func (c *Clients) findOrAddClient(name, hash string) (*Client, error) {
 	}
 	sum, err := base64.RawURLEncoding.DecodeString(hash)
 	if err != nil || len(sum) != sha256.Size {
-		return nil, errors.New("the second field is not a secret hash; run \"kvnode client\" to generate a line for the clients file")
+		return nil, errors.New("the field after the client's name is not a secret hash; run \"kvnode client\" to generate a line for the clients file")
 	}
 	index := [hashIndexLen]byte(sum)
 	client := c.byHash[index]
@@ -170,5 +170,5 @@ func (c *Client) HasPermission(permission Permission, prefix string) bool {
 
 // HasPermissionForSomeKeys reports whether the client has the permission for at least some keys.
 func (c *Client) HasPermissionForSomeKeys(permission Permission) bool {
-	return slices.ContainsFunc(c.grants, func(g grant) bool { return g.permissions[permission] })
+	return slices.ContainsFunc(c.grants, func(g permissionGrant) bool { return g.permissions[permission] })
 }

@@ -28,7 +28,7 @@ type Guard struct {
 	audit   *auditFile    // nil means the node's log
 }
 
-// loadedConfig is the configuration parsed from one version of the files.
+// loadedConfig is the configuration parsed from one version of the certificate, secret and clients files.
 type loadedConfig struct {
 	peers   peerAuth
 	server  *serverTLS // nil if clients have no TLS
@@ -37,7 +37,7 @@ type loadedConfig struct {
 	replaced chan struct{} // closed when a reload replaces this configuration
 }
 
-// reloadInterval is how often the files are checked for changes.
+// reloadInterval is how often the certificate, secret and clients files are checked for changes.
 const reloadInterval = time.Second
 
 // New returns a Guard for config, and loads the files that config names. It returns a nil *Guard if config enables no
@@ -94,7 +94,7 @@ func (g *Guard) StartReloading() {
 		ticker := time.NewTicker(reloadInterval)
 		defer ticker.Stop()
 		for {
-			g.warnExpiry(time.Now())
+			g.logCertificateExpiry(time.Now())
 			select {
 			case <-ticker.C:
 				g.reload()
@@ -120,8 +120,9 @@ func (g *Guard) Close() {
 	}
 }
 
-// reload applies changes to the files. An error is logged only if the next reload finds it too, because a certificate
-// and its key may be written one after the other, and a file is briefly empty while it is rewritten.
+// reload loads the certificate, secret and clients files again if they have changed. An error is logged only if the
+// next reload finds it too, because a certificate and its key may be written one after the other, and a file is briefly
+// empty while it is rewritten.
 func (g *Guard) reload() {
 	files, s, err := g.loadIfChanged()
 	switch {

@@ -136,7 +136,8 @@ func (cred *peerCredential) baseTLSConfig() *tls.Config {
 	}
 }
 
-// clientConfig returns the TLS configuration for dialing a peer. The peer chooses the credential.
+// clientConfig returns the TLS configuration for dialing a peer. It offers all of this node's credentials, and the peer
+// chooses one.
 func (p *peerAuth) clientConfig() *tls.Config {
 	chosen := func(protocol string) *peerCredential {
 		for i := range p.credentials {
@@ -205,7 +206,7 @@ func (g *Guard) DialPeer(ctx context.Context, dial func(context.Context) (net.Co
 		return &PeerConn{secured}, nil
 	}
 	conn.Close()
-	reason := handshakeRejection(err)
+	reason := explainHandshakeFailure(err)
 	if reason == "" {
 		return nil, err
 	}
@@ -215,9 +216,9 @@ func (g *Guard) DialPeer(ctx context.Context, dial func(context.Context) (net.Co
 	return nil, &RejectedError{reason}
 }
 
-// handshakeRejection returns an explanation if err means that the TLS handshake with a peer failed because of
+// explainHandshakeFailure returns an explanation if err means that the TLS handshake with a peer failed because of
 // credentials. It returns "" for an error that may be temporary.
-func handshakeRejection(err error) string {
+func explainHandshakeFailure(err error) string {
 	var plain tls.RecordHeaderError
 	var opErr *net.OpError
 	var wrong *tls.CertificateVerificationError
@@ -245,7 +246,7 @@ func RejectionReason(err error) string {
 	}
 	var opErr *net.OpError
 	if errors.As(err, &opErr) && opErr.Op == "remote error" {
-		return handshakeRejection(err)
+		return explainHandshakeFailure(err)
 	}
 	return ""
 }

@@ -44,7 +44,7 @@ func TestWarnsDailyBeforeExpiry(t *testing.T) {
 		t.Errorf("Apple systems reject a certificate that expires at %v", g.CertificateExpiry())
 	}
 	for now := time.Now(); now.Before(g.CertificateExpiry().Add(2 * day)); now = now.Add(time.Hour) {
-		g.warnExpiry(now)
+		g.logCertificateExpiry(now)
 	}
 	if text := logged.String(); strings.Count(text, "level=WARN") != 23 || strings.Count(text, "level=ERROR") != 9 {
 		t.Errorf("want 23 days of warnings, then 9 of errors:\n%s", text)

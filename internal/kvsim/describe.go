@@ -144,4 +144,4 @@ func reasonSuffix(reason string) string {
 }
 
 // formatSeconds formats a duration for display, such as "2 s" or "150 ms".
-func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
+func formatSeconds(t netsim.Time) string { return words.FormatDuration(t.Duration()) }

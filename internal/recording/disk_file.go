@@ -192,7 +192,7 @@ func (f *File) writeFile(file *os.File) {
 			if counted.n > f.maxBytes {
 				return ErrSizeLimit
 			}
-			return f.checkExists(file)
+			return f.checkFileNotRemoved(file)
 		})
 	}
 	if err != nil {
@@ -208,8 +208,8 @@ func (f *File) writeFile(file *os.File) {
 	}
 }
 
-// checkExists returns ErrFileRemoved if the file is no longer at its path.
-func (f *File) checkExists(file *os.File) error {
+// checkFileNotRemoved returns ErrFileRemoved if the file is no longer at its path.
+func (f *File) checkFileNotRemoved(file *os.File) error {
 	own, err := file.Stat()
 	if err != nil {
 		return err

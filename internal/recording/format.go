@@ -95,9 +95,9 @@ func (d *outputDigest) addOutput(out *core.Output) {
 	}
 }
 
-// withAppliedVector returns a hash of the output digest d and of applied, the version vectors of the writes that the
-// state machine has applied.
-func (d outputDigest) withAppliedVector(applied causal.Coverage) uint64 {
+// hashWithVersionVectors combines the hash d of the state machine's outputs with the version vectors of the writes that
+// it has applied, and returns the result.
+func (d outputDigest) hashWithVersionVectors(applied causal.Coverage) uint64 {
 	for i := range applied {
 		for _, dot := range applied[i].Vector {
 			d.add(uint64(dot.Replica)<<40 ^ dot.Seq)

@@ -87,9 +87,9 @@ func (n *recordedNode) close() {
 }
 
 // replay replays data to the end, and returns the player and the final error.
-func replay(t *testing.T, data []byte) (*recording.Player, error) {
+func replay(t *testing.T, data []byte) (*recording.Replayer, error) {
 	t.Helper()
-	p, err := recording.NewPlayer(bytes.NewReader(data))
+	p, err := recording.NewReplayer(bytes.NewReader(data))
 	for err == nil {
 		if err = p.Next(); err == nil {
 			err = p.Step()

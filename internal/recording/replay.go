@@ -24,8 +24,8 @@ import (
 // make the reader allocate. Messages between nodes are smaller.
 const maxItemBytes = 128 << 20
 
-// Player replays a recording.
-type Player struct {
+// Replayer replays a recording: it passes the recorded inputs of a node to a new state machine.
+type Replayer struct {
 	Header  Header
 	Machine *core.Machine
 	Number  uint64 // sequence number of the last input read, starting at 1
@@ -41,14 +41,14 @@ type Player struct {
 	digest outputDigest
 }
 
-// NewPlayer reads the initial state of a recording and creates the machine. It returns ErrNotRecording, ErrDamaged, or
-// an error from core.New.
-func NewPlayer(r io.Reader) (*Player, error) {
+// NewReplayer reads the initial state of a recording and creates the machine. It returns ErrNotRecording, ErrDamaged,
+// or an error from core.New.
+func NewReplayer(r io.Reader) (*Replayer, error) {
 	items, header, err := readHeader(r)
 	if err != nil {
 		return nil, err
 	}
-	p := &Player{items: items, Header: header}
+	p := &Replayer{items: items, Header: header}
 	records := make([]core.Record, 0, min(header.Records, 1<<20))
 	for range header.Records {
 		kind, payload, err := p.items.next()
@@ -95,7 +95,7 @@ func (p *PanicError) Error() string { return fmt.Sprintf("the state machine pani
 
 // Next reads the next input into p.Input. It returns io.EOF at the end, or an error that wraps ErrDamaged or
 // ErrDiverged.
-func (p *Player) Next() (err error) {
+func (p *Replayer) Next() (err error) {
 	for {
 		kind, payload, err := p.items.next()
 		switch {
@@ -114,7 +114,7 @@ func (p *Player) Next() (err error) {
 			return io.EOF
 		case digestItem:
 			r := codec.NewReader(payload)
-			if r.Fixed64() != p.digest.withAppliedVector(p.Machine.Applied()) {
+			if r.Fixed64() != p.digest.hashWithVersionVectors(p.Machine.Applied()) {
 				return fmt.Errorf("%w: the outputs differ before input %d; the file was recorded by %s, so replay it with that version", ErrDiverged, p.Number+1, p.Header.Program)
 			}
 			p.Digests++
@@ -130,7 +130,7 @@ func (p *Player) Next() (err error) {
 
 // Step passes p.Input to the state machine. If the state machine panics, Step returns a *PanicError; it returns no
 // other errors.
-func (p *Player) Step() (err error) {
+func (p *Replayer) Step() (err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = &PanicError{value, debug.Stack()}
@@ -142,7 +142,7 @@ func (p *Player) Step() (err error) {
 }
 
 // decodeInput decodes an input that Writer.RecordInput encoded, into p.Input.
-func (p *Player) decodeInput(payload []byte) error {
+func (p *Replayer) decodeInput(payload []byte) error {
 	r := codec.NewReader(payload)
 	first := r.Byte()
 	p.last.mono += time.Duration(r.Uint())

@@ -62,14 +62,15 @@ func NewWriter(header Header, records []core.Record, emit func(block []byte) (ne
 	return w, nil
 }
 
-// appendItem adds an item to the block. payload may alias w.item.
+// appendItem adds one item of the recording, such as an input or a digest, to the block of bytes that is emitted next.
+// payload may alias w.item.
 func (w *Writer) appendItem(kind byte, payload []byte) {
 	w.block = codec.AppendUint(w.block, uint64(len(payload)))
 	w.block = append(append(w.block, kind), payload...)
 	w.item = payload[:0]
 }
 
-// Flush emits the current block, unless it is empty.
+// Flush passes the buffered items, if there are any, to the emit function as one block.
 func (w *Writer) Flush() {
 	if len(w.block) > 0 {
 		w.block = w.emit(w.block)[:0]
@@ -137,8 +138,8 @@ func appendRequest(b []byte, r *core.Request) []byte {
 	return b
 }
 
-// conditionalFlag is a bit in the byte that encodes a request's Copies field. It is set if the request is followed by
-// its write condition. Releases without conditional writes reject a recording that has it.
+// conditionalFlag marks a recorded request as a conditional write, whose condition follows it. The flag shares a byte
+// with the request's Copies field. Releases without conditional writes reject a recording that has it.
 const conditionalFlag = 0x80
 
 // zigzag maps integers near zero, of either sign, to small unsigned ones.
@@ -164,7 +165,7 @@ func (w *Writer) writeDigest() {
 	if w.last.mono == 0 {
 		return // no input yet
 	}
-	w.appendItem(digestItem, codec.AppendFixed64(w.item[:0], w.digest.withAppliedVector(w.applied)))
+	w.appendItem(digestItem, codec.AppendFixed64(w.item[:0], w.digest.hashWithVersionVectors(w.applied)))
 }
 
 // RecordRequestName records that the state machine request with the given id belongs to the client request called name

@@ -108,7 +108,7 @@ func (c console) collectFileSecrets(root string, named ...string) {
 // collectMessageSecrets collects the tokens and cookies in a request to the service or in its response, so that they
 // are masked in the output.
 func (c console) collectMessageSecrets(m program.Message) {
-	c.secrets.AddTraffic(m.Path, m.Header, m.Body)
+	c.secrets.AddFromHTTPTraffic(m.Path, m.Header, m.Body)
 }
 
 // collectHistorySecrets collects the tokens and cookies in all requests and responses of a run. It must be called

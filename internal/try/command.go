@@ -73,7 +73,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 		return runTests(ctx, args[1:], c)
 	}
 	if len(args) == 1 && (args[0] == "version" || args[0] == "--version") {
-		_, err := io.WriteString(c.out, version.FlagOutput("try"))
+		_, err := io.WriteString(c.out, version.FormatVersionLine("try"))
 		return err
 	}
 	t := serviceCommand{console: c}

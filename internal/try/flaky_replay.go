@@ -60,7 +60,7 @@ func (a *replayRunFlag) Set(text string) error {
 
 // reproCommand returns the command that reproduces a failure.
 func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
-	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + words.ForShell("^"+test+"$")
+	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + words.QuoteForShell("^"+test+"$")
 	if _, below, more := strings.Cut(t.runPattern, "/"); more {
 		line = strings.TrimSuffix(line, "'") + "/" + below + "'"
 	}
@@ -69,7 +69,7 @@ func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 
 // goTestCommand returns a go test command that reproduces a failure that depends on the order of tests.
 func (t *testCommand) goTestCommand(test, pkg string, order *gotest.OrderDependency) string {
-	line := "go test -run " + words.ForShell("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
+	line := "go test -run " + words.QuoteForShell("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
 	switch order.Shuffle {
 	case 0:
 	case -1:
@@ -85,7 +85,7 @@ func (t *testCommand) goTestFlags() (line string) {
 	for _, f := range []struct {
 		name string
 		set  bool
-	}{{"-race", t.race}, {"-short", t.short}, {"-tags " + words.ForShell(t.tags), t.tags != ""}} {
+	}{{"-race", t.race}, {"-short", t.short}, {"-tags " + words.QuoteForShell(t.tags), t.tags != ""}} {
 		if f.set {
 			line += " " + f.name
 		}

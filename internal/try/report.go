@@ -143,7 +143,7 @@ func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
 	add := func(name, usual string, values ...string) {
 		for _, value := range values {
 			if value != usual {
-				line = append(line, name, words.ForShell(value))
+				line = append(line, name, words.QuoteForShell(value))
 			}
 		}
 	}
@@ -163,7 +163,7 @@ func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
 	add("--faults", "", faults)
 	add("--seed", "", fmt.Sprint(seed))
 	for _, a := range append([]string{t.pkg}, t.arguments...) {
-		line = append(line, words.ForShell(a))
+		line = append(line, words.QuoteForShell(a))
 	}
 	return strings.Join(line, " ")
 }

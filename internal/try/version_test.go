@@ -10,7 +10,7 @@ import (
 func TestVersion(t *testing.T) {
 	for _, arg := range []string{"version", "--version"} {
 		var out strings.Builder
-		if code := Run(t.Context(), []string{arg}, &out, &out); code != exitHolds || !strings.HasPrefix(out.String(), "try "+version.Text()+", go") {
+		if code := Run(t.Context(), []string{arg}, &out, &out); code != exitHolds || !strings.HasPrefix(out.String(), "try "+version.String()+", go") {
 			t.Errorf("%s: exit code %d, %s", arg, code, &out)
 		}
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// Text returns the release number. If the program was built from a commit other than the release's tag, that commit
+// String returns the release number. If the program was built from a commit other than the release's tag, that commit
 // follows in parentheses: "0.4.0 (e2f9b66d01aa+dirty)".
-func Text() string {
+func String() string {
 	stamp := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		stamp = info.Main.Version
@@ -28,8 +28,8 @@ func formatVersion(moduleVersion string) string {
 	return number + " (" + moduleVersion[strings.LastIndexByte(moduleVersion, '-')+1:] + ")" // a pseudo-version ends with the commit
 }
 
-// FlagOutput returns the line that a program prints for --version.
-func FlagOutput(program string, details ...string) string {
-	facts := append([]string{Text()}, details...)
+// FormatVersionLine returns the line that a program prints for --version.
+func FormatVersionLine(program string, details ...string) string {
+	facts := append([]string{String()}, details...)
 	return fmt.Sprintf("%s %s, %s %s/%s\n", program, strings.Join(facts, ", "), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

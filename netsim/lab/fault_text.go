@@ -26,7 +26,7 @@ func DescribeFault(f *netsim.FaultReport, names []string) string {
 	return fmt.Sprintf("when %s, %s", trigger, text)
 }
 
-func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
+func formatSeconds(t netsim.Time) string { return words.FormatDuration(t.Duration()) }
 
 // describeTimedFault describes a timed fault, as in "n3 is cut off from n1 and n2 for 2 s".
 func describeTimedFault(f *netsim.Fault, names []string) string {

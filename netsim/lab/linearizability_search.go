@@ -19,8 +19,8 @@ func Search(model porcupine.Model, history []porcupine.Operation, budget int) Ve
 		model.Partition = nil // porcupine would search them all at the same time
 	}
 	for _, part := range parts {
-		switch found := left.Search(model, part); {
-		case left.Spent():
+		switch found := left.CheckLinearizable(model, part); {
+		case left.IsExceeded():
 			return Undecided
 		case !found:
 			return Violated

@@ -123,7 +123,7 @@ func describeWrite(r *web.Request) string {
 		text += ", once for each id"
 	}
 	if r.Lasts > 0 {
-		text += ", for " + words.Seconds(r.Lasts.Duration()) + " or more"
+		text += ", for " + words.FormatDuration(r.Lasts.Duration()) + " or more"
 	}
 	if r.Most > 0 {
 		text += fmt.Sprintf(", %s a client: the list has pages", words.Counted(r.Most, "time"))

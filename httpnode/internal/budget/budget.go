@@ -43,10 +43,11 @@ func (b *Budget) TryAcquire(held *int64, size int64) bool {
 	return true
 }
 
-// ReleaseHeld returns *held bytes to the budget and sets *held to zero.
-func (b *Budget) ReleaseHeld(held *int64) { b.shrinkHeld(held, 0) }
+// ReleaseReserved returns all of a caller's reserved memory to the budget. *held is the number of reserved bytes, and
+// is set to zero.
+func (b *Budget) ReleaseReserved(held *int64) { b.shrinkReservation(held, 0) }
 
-func (b *Budget) shrinkHeld(held *int64, size int64) {
+func (b *Budget) shrinkReservation(held *int64, size int64) {
 	if size >= *held {
 		return
 	}
@@ -132,15 +133,17 @@ type Reservation struct {
 // NewReservation returns an empty reservation.
 func (b *Budget) NewReservation() Reservation { return Reservation{budget: b} }
 
-func (r *Reservation) capSize(size int64) int64 { return min(size, r.budget.Limit/4*3) }
+func (r *Reservation) capReservationSize(size int64) int64 { return min(size, r.budget.Limit/4*3) }
 
 // TryGrow raises the reservation to at least size without waiting, and reports whether it could.
-func (r *Reservation) TryGrow(size int64) bool { return r.budget.TryAcquire(&r.held, r.capSize(size)) }
+func (r *Reservation) TryGrow(size int64) bool {
+	return r.budget.TryAcquire(&r.held, r.capReservationSize(size))
+}
 
 // GrowOrWait is like TryGrow, but if the reservation is empty, it waits up to timeout for the memory. A reservation
 // that already holds memory never waits, so two reservations cannot wait for each other.
 func (r *Reservation) GrowOrWait(ctx context.Context, size int64, timeout time.Duration) bool {
-	if size = r.capSize(size); r.held > 0 || size <= maxExemptBytes {
+	if size = r.capReservationSize(size); r.held > 0 || size <= maxExemptBytes {
 		return r.TryGrow(size)
 	}
 	if r.budget.waitAndAcquire(ctx, size, timeout) {
@@ -150,7 +153,7 @@ func (r *Reservation) GrowOrWait(ctx context.Context, size int64, timeout time.D
 }
 
 // Shrink lowers the reservation to at most size.
-func (r *Reservation) Shrink(size int64) { r.budget.shrinkHeld(&r.held, size) }
+func (r *Reservation) Shrink(size int64) { r.budget.shrinkReservation(&r.held, size) }
 
 // Release returns all of the reserved memory to the budget.
 func (r *Reservation) Release() { r.Shrink(0) }

@@ -48,7 +48,7 @@ type connBuffers struct {
 	renewed  time.Time // when the fast path last set the deadlines; zero if other code has changed them
 }
 
-// onConnState handles a state change reported by the server.
+// onConnState handles a change of the connection's state, which http.Server reports through its ConnState hook.
 func (c *conn) onConnState(state http.ConnState) {
 	switch {
 	case state == http.StateClosed:

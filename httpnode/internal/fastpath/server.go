@@ -7,7 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// Server serves some requests on behalf of an http.Server. Create one with Attach.
+// Server serves simple HTTP/1.1 requests on behalf of an http.Server, with less overhead than net/http. Create one with
+// Attach.
 type Server struct {
 	server *http.Server
 	prefix string

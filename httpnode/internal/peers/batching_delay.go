@@ -14,9 +14,9 @@ const (
 	busyBatch         = 16                   // a sender is busy if its last send had this many messages
 )
 
-// canDelay reports whether sending the message may be delayed. Only replication batches may, because a write is
+// canDelaySending reports whether sending the message may be delayed. Only replication batches may, because a write is
 // acknowledged to the client before other replicas receive it.
-func canDelay(message *wire.Message) bool {
+func canDelaySending(message *wire.Message) bool {
 	_, ok := message.Body.(*wire.Batch)
 	return ok
 }

@@ -77,7 +77,7 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 	switch {
 	case err == nil:
 		if l.guard != nil && l.conn != nil && !l.open && time.Since(l.dialled) >= auth.ConnLifetime {
-			l.renewConn(timeout)
+			l.redialWithNewCredentials(timeout)
 		}
 		return nil
 	case l.responded && !errors.As(err, new(*rejectionError)) && !errors.Is(err, errNoResponse) && !isTimeout(err):
@@ -180,9 +180,9 @@ func (l *peerLink) takeDeliveryCounts() (arrived, lost trafficCount) {
 	return arrived, lost
 }
 
-// renewConn switches to a new connection, which is authenticated with the newest credentials. If dialing fails, the old
-// connection is used for another renewRetryDelay.
-func (l *peerLink) renewConn(timeout time.Duration) {
+// redialWithNewCredentials switches to a new connection, which is authenticated with the newest credentials. If dialing
+// fails, the old connection is used for another renewRetryDelay.
+func (l *peerLink) redialWithNewCredentials(timeout time.Duration) {
 	conn, err := l.dialAndAuthenticate(nil)
 	if err != nil {
 		l.dialled = l.dialled.Add(renewRetryDelay)

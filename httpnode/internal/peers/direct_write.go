@@ -13,10 +13,12 @@ import (
 // next messages itself. It never blocks on the network: bytes that the kernel does not accept immediately are left for
 // the sender.
 
-// maxDirectBytes is the largest estimated size of a queue that is written directly.
+// maxDirectBytes is the largest estimated size, in bytes, of the queued messages that a goroutine writes to a peer
+// itself instead of waking the sender goroutine.
 const maxDirectBytes = 64 << 10
 
-// FlushDirectly is like Flush, but writes small queues from the calling goroutine if it can do so without blocking.
+// FlushDirectly sends the queued messages, like Flush. If few bytes are queued for a peer, it writes them from the
+// calling goroutine, provided that this does not block.
 func (t *Transport) FlushDirectly() {
 	for p := t.claimPeerForDirectWrite(); p != nil; p = t.claimPeerForDirectWrite() {
 		n := t.encodeBody(p, p.batch) // encodes the whole batch, which is far below maxBodyBytes

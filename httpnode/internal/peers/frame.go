@@ -50,17 +50,17 @@ type frameReader struct {
 	held   int64         // bytes reserved from the frame budget
 }
 
-// frameBuffer is the size of a frameReader's read buffer. It is small because every open request holds one.
-const frameBuffer = 4 << 10
+// frameBufferSize is the size of a frameReader's read buffer. It is small because every open request holds one.
+const frameBufferSize = 4 << 10
 
 var (
-	frameReaderPool = sync.Pool{New: func() any { return &frameReader{reader: bufio.NewReaderSize(nil, frameBuffer)} }}
+	frameReaderPool = sync.Pool{New: func() any { return &frameReader{reader: bufio.NewReaderSize(nil, frameBufferSize)} }}
 	largePool       = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 )
 
 // releaseMemory returns the memory of the frames read so far to the budget b, and the large-frame buffer to its pool.
 func (f *frameReader) releaseMemory(b *budget.Budget) {
-	b.ReleaseHeld(&f.held)
+	b.ReleaseReserved(&f.held)
 	if f.large != nil && f.large.Cap() <= maxBodyBytes {
 		largePool.Put(f.large)
 	}
@@ -84,7 +84,7 @@ func (f *frameReader) readFrame(allow func(size int64) bool) ([]byte, error) {
 	case err == io.EOF && len(header) == 0:
 		return nil, io.EOF
 	case err != nil:
-		return nil, truncationError(err)
+		return nil, incompleteFrameError(err)
 	}
 	size := int64(binary.BigEndian.Uint32(header))
 	if size > maxFrame {
@@ -106,13 +106,13 @@ func (f *frameReader) readFrame(allow func(size int64) bool) ([]byte, error) {
 	f.large.Reset()
 	// Copying grows the buffer only as bytes arrive, so a large length prefix alone allocates nothing.
 	if _, err := io.CopyN(f.large, f.reader, size); err != nil {
-		return nil, truncationError(err)
+		return nil, incompleteFrameError(err)
 	}
 	return f.large.Bytes(), nil
 }
 
-// truncationError returns the error that readFrame reports when the reader fails in the middle of a frame.
-func truncationError(err error) error {
+// incompleteFrameError returns the error that readFrame reports when the reader fails in the middle of a frame.
+func incompleteFrameError(err error) error {
 	if isTimeout(err) {
 		return err
 	}

@@ -28,8 +28,9 @@ type peerConn struct {
 	responded     bool           // a response has arrived on conn
 	deferredErr   error          // error from recordResponse, returned by drainResponses
 	pending       []trafficCount // requests awaiting a response
-	// overdue is closed when the peer becomes reachable after an outage while requests on this connection still await a
-	// response. Only an event after the last response, or after the start of the oldest pending request, counts.
+	// overdue signals that this connection should be replaced. It is closed if the peer becomes reachable after an
+	// outage while requests on the connection still await a response. It is renewed at each response, and when a
+	// request starts while no other is pending.
 	overdue       <-chan struct{}
 	open          bool      // the body of the last request is still open for more chunks
 	begun         time.Time // when the last request began
@@ -95,7 +96,7 @@ func (c *peerConn) finishRequests(timeout time.Duration) (err error) {
 	return err
 }
 
-// endRequest writes the final chunk of the last request.
+// endRequest ends the open HTTP request by writing the final chunk of its body.
 func (c *peerConn) endRequest(timeout time.Duration) error {
 	c.open = false
 	return c.write(timeout, []byte(endOfRequest))

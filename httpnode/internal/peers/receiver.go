@@ -20,7 +20,8 @@ import (
 type Receiver struct {
 	Frames budget.Budget // memory budget for frames being read
 
-	// Unknown counts skipped messages of unknown kinds, which newer releases send.
+	// Unknown counts the messages that were skipped because their kind is unknown. Nodes of a newer release may send
+	// such messages.
 	Unknown atomic.Uint64
 
 	feed      func([]*wire.Message) error
@@ -47,9 +48,9 @@ func NewReceiver(transport *Transport, feed func([]*wire.Message) error) *Receiv
 // client requests are blocked during the call.
 const maxFeedBatch = 64
 
-// maxWarned limits how many peer addresses the Receiver remembers in order to warn only once per peer about a protocol
-// version mismatch.
-const maxWarned = 1024
+// maxWarnedPeers limits how many peer addresses the Receiver remembers in order to warn only once per peer about a
+// protocol version mismatch.
+const maxWarnedPeers = 1024
 
 // Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
 // response, which is 204 if there is no error. The error is ErrBusy, an error from feed, or the reason why a message
@@ -126,16 +127,16 @@ func (rc *Receiver) logRejectedRequest(r *http.Request, err error) {
 	from, logger := r.Header.Get(FromHeader), rc.transport.logger
 	if version := (*wire.VersionError)(nil); !errors.As(err, &version) {
 		logger.Debug("rejected messages from a peer", "peer", from, "remote", r.RemoteAddr, "error", err)
-	} else if rc.shouldWarn(from) {
+	} else if rc.isFirstWarningForPeer(from) {
 		logger.Warn(strings.TrimPrefix(err.Error(), "wire: "), "peer", from, "remote", r.RemoteAddr)
 	}
 }
 
-func (rc *Receiver) shouldWarn(from string) bool {
+func (rc *Receiver) isFirstWarningForPeer(from string) bool {
 	rc.mu.Lock()
 	defer rc.mu.Unlock()
 	_, known := rc.warned[from]
-	if known || len(rc.warned) >= maxWarned {
+	if known || len(rc.warned) >= maxWarnedPeers {
 		return false
 	}
 	if rc.warned == nil {

@@ -51,8 +51,8 @@ func (p *peer) lastRejectReason() string {
 
 // RejectedByPeersReason returns a message that explains that this node is rejected by the cluster, or "" if it is not.
 // The node counts as rejected if the members that reject its messages outnumber the other members that are up. In a
-// tie, it counts as rejected only if it has never received a message from a rejecting member, which shows that this
-// node's group of members started later.
+// tie, the group of nodes that started later counts as rejected: this node belongs to it if it has never received a
+// message from a rejecting member.
 func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member int) bool) string {
 	if c == nil {
 		return ""

@@ -85,7 +85,7 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	defer p.mu.Unlock()
 	p.queue = append(p.queue, q)
 	p.bytes += q.size
-	if !canDelay(message) {
+	if !canDelaySending(message) {
 		p.urgent++
 	}
 	if isForwardedRead(message) {
@@ -158,7 +158,7 @@ func (p *peer) stopSenderIfQueueEmpty() bool {
 	return true
 }
 
-// takeQueue moves the queue into p.batch. It returns false if the queue is empty.
+// takeQueue moves all queued messages into p.batch, from which they are sent. It returns false if the queue is empty.
 func (p *peer) takeQueue() (ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -21,7 +21,8 @@ const (
 	Path       = "/sequitur/peer"
 	FromHeader = "Sequitur-Node" // address of the sending node; see Transport.RecordMessageFrom
 
-	// ReleaseHeader carries a node's release in its requests and responses, since 0.4.0.
+	// ReleaseHeader is the HTTP header that carries a node's software version in its requests and responses. Nodes send
+	// it since release 0.4.0.
 	ReleaseHeader = "Sequitur-Release"
 )
 
@@ -68,7 +69,7 @@ func NewTransport(self string, logger *slog.Logger, guard *auth.Guard, network D
 	return t
 }
 
-// dialerFor returns the dialer to use for the peer at address to.
+// dialerFor returns the dialer to use for the peer at the given address.
 func (t *Transport) dialerFor(to string) Dialer {
 	if t.network != nil {
 		return t.network
@@ -91,7 +92,7 @@ func loopbackIPv4(address string) net.IP {
 }
 
 // Queue queues a message and never blocks on the network. The message may wait until the next Flush, so that messages
-// queued together share a body.
+// queued together are sent in one HTTP chunk.
 func (t *Transport) Queue(to string, message *wire.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -163,7 +164,7 @@ func (t *Transport) removeIdleNonMember(p *peer) {
 	}
 }
 
-// Flush starts or wakes the senders of all queued messages.
+// Flush starts or wakes the sender goroutine of every peer that has queued messages.
 func (t *Transport) Flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -236,7 +237,7 @@ func (t *Transport) runSender(p *peer) {
 		if p.updateStats(unsent) {
 			delay = minBackoff
 		}
-		t.logLosses(p)
+		t.logDroppedMessages(p)
 		if err != nil {
 			t.logFailure(p, err)
 			t.sleepBeforeRetry(delay, p.link.reachable.whenReachableAgain())
@@ -264,7 +265,8 @@ func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 	return unsent + len(rest), err
 }
 
-// encodeBody encodes as many messages as fit into p.body, and returns their number.
+// encodeBody encodes as many messages as fit into one HTTP chunk, stores the result in p.body, and returns their
+// number.
 func (t *Transport) encodeBody(p *peer, messages []queuedMessage) (n int) {
 	p.body = p.body[:0]
 	for n < len(messages) && len(p.body) < maxBodyBytes {
@@ -293,7 +295,8 @@ func (t *Transport) logFailure(p *peer, err error) {
 }
 
 // isLocalDialError reports whether dialing failed for a local reason, such as a name that does not resolve or an
-// address family without a route. It excludes peers that are down or not yet started, which the machine reports.
+// address family without a route. It excludes peers that are down or not yet started, because the state machine reports
+// those.
 func isLocalDialError(err error) bool {
 	dial := (*net.OpError)(nil)
 	return errors.As(err, &dial) && dial.Op == "dial" && !dial.Timeout() && !errors.Is(err, context.Canceled) &&
@@ -312,9 +315,9 @@ func (t *Transport) sleepBeforeRetry(pause time.Duration, reachable <-chan struc
 	}
 }
 
-// logLosses logs how many messages to a peer were dropped, at most once per warningInterval. It logs nothing for a peer
-// that was never reached: that peer has not started yet, which the state machine reports more clearly.
-func (t *Transport) logLosses(p *peer) {
+// logDroppedMessages logs how many messages to a peer were dropped, at most once per warningInterval. It logs nothing
+// for a peer that was never reached: that peer has not started yet, which the state machine reports more clearly.
+func (t *Transport) logDroppedMessages(p *peer) {
 	if !p.wasEverReached() {
 		return
 	}

@@ -18,7 +18,7 @@ type NonBlockingWriter interface {
 }
 
 // WithRawSyscalls returns a connection that behaves like conn but uses raw system calls where possible. For a TCP
-// connection on Linux, the result is an NonBlockingWriter.
+// connection on Linux, the result is a NonBlockingWriter.
 func WithRawSyscalls(conn net.Conn) net.Conn {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		return wrapTCPConn(tcp)

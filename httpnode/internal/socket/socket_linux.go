@@ -25,11 +25,11 @@ const maxConsecutiveRawReads = 16
 type rawSyscallConn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
-	in, out transferState
+	in, out syscallState
 }
 
-// transferState holds the state of the raw system calls for one direction of a connection, reading or writing.
-type transferState struct {
+// syscallState holds the state of the raw system calls for one direction of a connection, reading or writing.
+type syscallState struct {
 	mu       sync.Mutex
 	trap     uintptr
 	try      func(fd uintptr) (done bool) // d.trySyscall, bound once because a method value allocates
@@ -45,12 +45,12 @@ func wrapTCPConn(tcp *net.TCPConn) net.Conn {
 	if err != nil {
 		return tcp
 	}
-	c := &rawSyscallConn{TCPConn: tcp, raw: raw, in: transferState{trap: unix.SYS_RECVFROM}, out: transferState{trap: unix.SYS_SENDTO}}
+	c := &rawSyscallConn{TCPConn: tcp, raw: raw, in: syscallState{trap: unix.SYS_RECVFROM}, out: syscallState{trap: unix.SYS_SENDTO}}
 	c.in.try, c.out.try = c.in.trySyscall, c.out.trySyscall
 	return c
 }
 
-func (d *transferState) trySyscall(fd uintptr) (done bool) {
+func (d *syscallState) trySyscall(fd uintptr) (done bool) {
 	for {
 		n, _, errno := syscall.RawSyscall6(d.trap, fd, uintptr(unsafe.Pointer(&d.p[0])), uintptr(min(len(d.p), maxSyscallBytes)), 0, 0, 0)
 		if d.errno = errno; errno == 0 {
@@ -67,7 +67,7 @@ func (d *transferState) trySyscall(fd uintptr) (done bool) {
 }
 
 // transfer reads or writes some bytes of p, which must not be empty. The caller holds d.mu.
-func (c *rawSyscallConn) transfer(d *transferState, p []byte, blocking bool) (n int, err error) {
+func (c *rawSyscallConn) transfer(d *syscallState, p []byte, blocking bool) (n int, err error) {
 	d.p, d.blocking, d.n, d.errno = p, blocking, 0, 0
 	op := "read"
 	if d == &c.in {

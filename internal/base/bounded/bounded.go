@@ -16,24 +16,24 @@ type Budget struct {
 	Steps, Bytes int64
 }
 
-// Spent reports whether the budget has been exceeded.
-func (b *Budget) Spent() bool { return b.Steps < 0 || b.Bytes < 0 }
+// IsExceeded reports whether the budget has been exceeded.
+func (b *Budget) IsExceeded() bool { return b.Steps < 0 || b.Bytes < 0 }
 
-// Search reports whether history is linearizable under model. The result is meaningless if b.Spent() is true
-// afterwards. The model must have no Partition, since porcupine would search all parts concurrently.
+// CheckLinearizable reports whether history is linearizable under model. The result is meaningless if b.IsExceeded() is
+// true afterwards. The model must have no Partition, since porcupine would search all parts concurrently.
 //
 // Each call of Model.Step costs one step of the budget. Each successful call also costs memory, because porcupine may
 // keep a bit set with one bit per operation. That memory is returned to the budget when the search ends, unless the
 // memory limit was exceeded.
-func (b *Budget) Search(model porcupine.Model, history []porcupine.Operation) bool {
+func (b *Budget) CheckLinearizable(model porcupine.Model, history []porcupine.Operation) bool {
 	held := int64(len(history)) * bytesPerOperation
-	if b.Bytes -= held; b.Spent() {
+	if b.Bytes -= held; b.IsExceeded() {
 		return false
 	}
 	set := int64(len(history)+63) / 64 * 9 // the allocator rounds up by at most an eighth
 	step := model.Step
 	model.Step = func(state, input, output any) (bool, any) {
-		if b.Steps--; b.Spent() {
+		if b.Steps--; b.IsExceeded() {
 			return false, state
 		}
 		ok, next := step(state, input, output)

@@ -17,10 +17,10 @@ func TestMemory(t *testing.T) {
 	for i := range history {
 		history[i].Call, history[i].Return = int64(2*i), int64(2*i+1)
 	}
-	if b := (Budget{Steps: n, Bytes: 100e6}); !b.Search(model, history) || b != (Budget{Bytes: 100e6}) {
+	if b := (Budget{Steps: n, Bytes: 100e6}); !b.CheckLinearizable(model, history) || b != (Budget{Bytes: 100e6}) {
 		t.Errorf("with enough memory, %+v is left", b)
 	}
-	if b := (Budget{Steps: 10 * n, Bytes: 50e6}); b.Search(model, history) || b.Bytes >= 0 || b.Steps < 0 {
+	if b := (Budget{Steps: 10 * n, Bytes: 50e6}); b.CheckLinearizable(model, history) || b.Bytes >= 0 || b.Steps < 0 {
 		t.Errorf("with too little memory, %+v is left", b)
 	}
 }

@@ -22,9 +22,9 @@ const (
 	// MaxTokenLength is the length in bytes of the longest token that fits into a cookie. Browsers keep up to 4,096
 	// bytes of a cookie, including its attributes.
 	MaxTokenLength = 4000
-	// maxDeleted limits how many cookies one response deletes; each takes 54 bytes of header. By default nginx fails
-	// with 502 if the headers of a response exceed 4 KiB, and the client would then never get rid of its cookies.
-	maxDeleted = 32
+	// maxDeletedCookies limits how many cookies one response deletes; each takes 54 bytes of header. By default nginx
+	// fails with 502 if the headers of a response exceed 4 KiB, and the client would then never get rid of its cookies.
+	maxDeletedCookies = 32
 )
 
 // RequestTokens returns the tokens that came with a request as cookies.
@@ -33,7 +33,7 @@ func RequestTokens(r *http.Request) (tokens []string) {
 		return nil
 	}
 	for _, cookie := range r.Cookies() {
-		if strings.HasPrefix(cookie.Name, namePrefix) && cookie.Name == nameForToken(cookie.Value) {
+		if strings.HasPrefix(cookie.Name, namePrefix) && cookie.Name == cookieNameForToken(cookie.Value) {
 			tokens = append(tokens, cookie.Value)
 		}
 	}
@@ -65,28 +65,30 @@ func cookieAttributes(r *http.Request) string {
 	return always
 }
 
-// ReplaceTokens adds Set-Cookie headers that store each of tokens in a cookie, and that delete the cookies of sent, the
-// tokens that came with the request. The new tokens must include all causal dependencies of the sent ones. If a token
-// is too long for a cookie, ReplaceTokens leaves all cookies unchanged.
+// ReplaceTokens adds Set-Cookie headers that store each of tokens in a cookie, and that delete the cookies that came
+// with the request, whose tokens are listed in sent. The new tokens must include all causal dependencies of the sent
+// ones. If a token is too long for a cookie, ReplaceTokens leaves all cookies unchanged.
 func ReplaceTokens(header http.Header, r *http.Request, tokens, sent []string) {
 	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) > MaxTokenLength }) {
 		return
 	}
 	for _, token := range tokens {
 		if !slices.Contains(sent, token) {
-			header.Add("Set-Cookie", nameForToken(token)+"="+token+cookieAttributes(r))
+			header.Add("Set-Cookie", cookieNameForToken(token)+"="+token+cookieAttributes(r))
 		}
 	}
 	covered := slices.DeleteFunc(slices.Clone(sent), func(old string) bool { return slices.Contains(tokens, old) })
-	if len(covered) > maxDeleted {
-		// Only maxDeleted cookies can be deleted. Choose them by a hash of the new tokens, so that concurrent responses
-		// delete different ones.
+	if len(covered) > maxDeletedCookies {
+		// Only maxDeletedCookies cookies can be deleted. Choose them by a hash of the new tokens, so that concurrent
+		// responses delete different ones.
 		first := int(crc32.ChecksumIEEE([]byte(strings.Join(tokens, ",")))>>1) % len(covered)
-		covered = slices.Concat(covered[first:], covered[:first])[:maxDeleted]
+		covered = slices.Concat(covered[first:], covered[:first])[:maxDeletedCookies]
 	}
 	for _, old := range covered {
-		header.Add("Set-Cookie", nameForToken(old)+"=; Path=/; Max-Age=0")
+		header.Add("Set-Cookie", cookieNameForToken(old)+"=; Path=/; Max-Age=0")
 	}
 }
 
-func nameForToken(token string) string { return namePrefix + token[max(0, len(token)-nameSuffixLen):] }
+func cookieNameForToken(token string) string {
+	return namePrefix + token[max(0, len(token)-nameSuffixLen):]
+}

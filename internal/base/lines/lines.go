@@ -14,10 +14,10 @@ import (
 // and white space.
 const MaxLength = 80 << 20
 
-// New returns a scanner for the lines of a file, which may end in LF, CR or CRLF. UTF-16 is converted to UTF-8.
+// NewScanner returns a scanner for the lines of a file, which may end in LF, CR or CRLF. UTF-16 is converted to UTF-8.
 // Compressed and UTF-32 input is rejected with an error that names its type.
-func New(file io.Reader) (*bufio.Scanner, error) {
-	text, err := Decode(bufio.NewReaderSize(file, 64<<10))
+func NewScanner(file io.Reader) (*bufio.Scanner, error) {
+	text, err := NewUTF8Reader(bufio.NewReaderSize(file, 64<<10))
 	if err != nil {
 		return nil, err
 	}
@@ -27,18 +27,18 @@ func New(file io.Reader) (*bufio.Scanner, error) {
 	return lines, nil
 }
 
-// Decode returns a reader that yields the text as UTF-8. It converts UTF-16, and otherwise returns in unchanged.
-// Compressed and UTF-32 input is rejected with an error that names its type.
-func Decode(in *bufio.Reader) (io.Reader, error) {
+// NewUTF8Reader returns a reader that yields the text as UTF-8. It converts UTF-16, and otherwise returns the given
+// reader unchanged. Compressed and UTF-32 input is rejected with an error that names its type.
+func NewUTF8Reader(in *bufio.Reader) (io.Reader, error) {
 	start, err := in.Peek(8)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	switch littleEndian, bigEndian := detectUTF16(start); {
 	case detectCompression(start) != "":
-		return nil, errors.New("it is compressed with " + detectCompression(start) + "; decompress it first")
+		return nil, errors.New("the input is compressed with " + detectCompression(start) + "; decompress it first")
 	case bytes.HasPrefix(start, []byte("\xff\xfe\x00\x00")), bytes.HasPrefix(start, []byte("\x00\x00")):
-		return nil, errors.New("it is encoded as UTF-32; convert it to UTF-8")
+		return nil, errors.New("the input is encoded as UTF-32; convert it to UTF-8")
 	case littleEndian || bigEndian:
 		return &utf16Reader{in: in, bigEndian: bigEndian}, nil
 	}
@@ -88,7 +88,7 @@ func (u *utf16Reader) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// decodeRune reads one character.
+// decodeRune reads one UTF-16 character and appends it to the output as UTF-8.
 func (u *utf16Reader) decodeRune() {
 	r, err := u.readCodeUnit()
 	if err == nil && utf16.IsSurrogate(r) {

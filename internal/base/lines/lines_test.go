@@ -10,7 +10,7 @@ import (
 func TestLongLine(t *testing.T) {
 	for length, end := range map[int64]string{MaxLength + 100: "\r\n", MaxLength - 1: "\r"} { // the second ends exactly at the buffer's limit
 		long := io.LimitReader(letters{}, length)
-		lines, err := New(io.MultiReader(strings.NewReader("first\n"), long, strings.NewReader(end+end+"last")))
+		lines, err := NewScanner(io.MultiReader(strings.NewReader("first\n"), long, strings.NewReader(end+end+"last")))
 		if err != nil {
 			t.Fatal(err)
 		}

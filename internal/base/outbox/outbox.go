@@ -12,7 +12,7 @@ type Item[P ~uint64, T any] struct {
 	What  T
 }
 
-// Add queues value until the log is durable up to the position after.
+// Add queues a value, which is released once the log is durable up to the given position.
 func (q *Queue[P, T]) Add(after P, value T) { *q = append(*q, Item[P, T]{after, value}) }
 
 // Release removes the items whose log position After is at most durable, and calls deliver for each. The positions in

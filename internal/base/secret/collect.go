@@ -27,8 +27,9 @@ type secretSource struct {
 
 func (from secretSource) isUserSupplied() bool { return from.kind <= userInput }
 
-// nestedIn returns the source for secrets that are found inside the value with the given name.
-func (from secretSource) nestedIn(name string) secretSource {
+// withinNamedValue returns the source to record for a secret that is only part of a named value, such as the password
+// in a URL setting.
+func (from secretSource) withinNamedValue(name string) secretSource {
 	return secretSource{max(from.kind, userInput), from.origin, from.prefix + name + "_"}
 }
 
@@ -38,21 +39,21 @@ func (s *Set) Add(origin, name, value string) {
 }
 
 // AddSetting collects secrets from an environment variable that the user set. The value is treated as a secret unless
-// it is known to be harmless. Its Secret.Variable is set to name, unless an earlier call had the same name or the same
-// value.
+// it is known to be harmless. The secret keeps name as its environment variable name (Secret.Variable), unless an
+// earlier call had the same name or the same value.
 func (s *Set) AddSetting(origin, name, value string) {
 	from := secretSource{kind: userSettings, origin: origin}
 	s.collectSetting(from, name, value)
 	defer s.setUserVariableName(origin, name, value)
-	// Regardless of the setting's name and format, mask every part of the value that could be a key.
+	// Regardless of the setting's name and format, mask every part of the value that could be an API key.
 	rest := s.Mask(value)
 	for _, part := range keyText.FindAllString(rest, -1) {
 		if len(part) >= minSuppliedKeyLength && !isWordsAndNumbers(part) && strings.Contains(value, part) {
-			s.addSecret(from.nestedIn(name), "key", candidate{value: part}, true)
+			s.addSecret(from.withinNamedValue(name), "key", candidate{value: part}, true)
 		}
 	}
 	if m := userAndPassword.FindStringSubmatch(rest); m != nil {
-		s.addSecret(from.nestedIn(name), "password", candidate{before: m[1], value: m[2]}, false)
+		s.addSecret(from.withinNamedValue(name), "password", candidate{before: m[1], value: m[2]}, false)
 	}
 }
 
@@ -79,7 +80,7 @@ func (s *Set) AddEnvironment(variables []string) {
 
 func (s *Set) collectSetting(from secretSource, name, value string) {
 	s.collectField(from, name, candidate{before: name + "=", value: value})
-	s.scanText(from.nestedIn(name), value)
+	s.scanText(from.withinNamedValue(name), value)
 }
 
 // AddArguments collects secrets from command-line arguments. It recognizes -name=value and -name value, and also scans
@@ -113,8 +114,9 @@ func (s *Set) AddRequest(origin, path, header, body string) {
 	s.collectHTTPMessage(secretSource{kind: userInput, origin: origin}, path, header, body)
 }
 
-// AddTraffic collects the tokens and cookies that a running service issues, from one of its requests or responses.
-func (s *Set) AddTraffic(path, header, body string) {
+// AddFromHTTPTraffic collects the tokens and cookies that a running service issues, from one of its requests or
+// responses.
+func (s *Set) AddFromHTTPTraffic(path, header, body string) {
 	const most = 16 << 10 // reports show only the start of a body
 	s.collectHTTPMessage(secretSource{kind: serviceTraffic}, path, header, body[:min(most, len(body))])
 }
@@ -124,7 +126,7 @@ func (s *Set) collectHTTPMessage(from secretSource, path, header, body string) {
 		name, value, _ := strings.Cut(line, ":")
 		s.collectHeader(from, strings.TrimSpace(name), strings.TrimSpace(value))
 	}
-	s.collectPathKeys(from, path)
+	s.collectAPIKeysInPath(from, path)
 	s.scanText(from, path)
 	s.scanText(from, body)
 	if whole := strings.Trim(body, "\" \r\n"); !from.isUserSupplied() && looksRandom(whole, minKeyLength) {
@@ -132,8 +134,8 @@ func (s *Set) collectHTTPMessage(from secretSource, path, header, body string) {
 	}
 }
 
-// collectPathKeys collects path segments that look like keys, as in the URL of a webhook.
-func (s *Set) collectPathKeys(from secretSource, path string) {
+// collectAPIKeysInPath collects the segments of a URL path that look like API keys, as in the URL of a webhook.
+func (s *Set) collectAPIKeysInPath(from secretSource, path string) {
 	path, _, _ = strings.Cut(path, "?")
 	for segment := range strings.SplitSeq(path, "/") {
 		if from.isUserSupplied() && looksRandom(segment, minKeyLength) {
@@ -145,7 +147,7 @@ func (s *Set) collectPathKeys(from secretSource, path string) {
 var authScheme = regexp.MustCompile(`(?i)^(?:bearer|basic|token|api-?key|jwt|bot) +`)
 
 func (s *Set) collectHeader(from secretSource, name, value string) {
-	s.scanText(from.nestedIn(name), value)
+	s.scanText(from.withinNamedValue(name), value)
 	scheme := authScheme.FindString(value)
 	switch lower := strings.ToLower(name); {
 	case harmlessHeader.MatchString(name):

@@ -84,7 +84,7 @@ func (s *Set) scanCommand(from secretSource, text string) {
 		if looksRandom(m[1], minSuppliedKeyLength) {
 			s.addSecret(from, "key", candidate{value: m[1]}, true)
 		}
-		s.collectPathKeys(from, m[2])
+		s.collectAPIKeysInPath(from, m[2])
 	}
 	for _, m := range curlOption.FindAllStringSubmatch(text, -1) {
 		option, value := strings.TrimRight(m[1], " ="), strings.TrimSuffix(m[2]+m[3]+m[4], "^")

@@ -53,8 +53,8 @@ func TestSources(t *testing.T) {
 			s.AddText("", "-----BEGIN PRIVATE KEY-----\nAAAAB3Nz\n"+key+"\n-----END PRIVATE KEY-----")
 		},
 		"SQL":            func(s *Set) { s.AddSQL("", "create user a with password '"+key+"';") },
-		"issued token":   func(s *Set) { s.AddTraffic("", "", `{"access_token":"`+key+`"}`) },
-		"issued cookie":  func(s *Set) { s.AddTraffic("", "Set-Cookie: s="+key+"; Path=/\n", "") },
+		"issued token":   func(s *Set) { s.AddFromHTTPTraffic("", "", `{"access_token":"`+key+`"}`) },
+		"issued cookie":  func(s *Set) { s.AddFromHTTPTraffic("", "Set-Cookie: s="+key+"; Path=/\n", "") },
 		"earlier output": func(s *Set) { s.Mask("created the account, password: " + key) },
 	}
 	for name, collect := range sources {
@@ -138,9 +138,9 @@ func TestMask(t *testing.T) {
 	s.AddEnvironment([]string{"PWD=/home/me/work", "HOME=/home/me"})
 	s.AddRequest("", "/notes?sort=created_at", "Content-Type: application/json\nX-Action: a\nAuthorization: Bearer $token\n", `{"password":"y","key":"color"}`)
 	s.AddRequest("", "/", "Authorization: Basic YTpi\n", `{"password":"$value","email":"a@example.com","user_id":"550e8400-e29b-41d4-a716-446655440000"}`)
-	s.AddTraffic("/login", "", `{"password":"v50014"}`)
-	s.AddTraffic("", "", `{"error":"bad token: missing header","errors":{"password":"required"},"total_tokens":123456}`)
-	s.AddTraffic("", "Set-Cookie: s=1; Domain=example.com\n", `{"id":"3bff05ad-e29b-41d4-a716-446655440000","token_type":"Bearer"}`)
+	s.AddFromHTTPTraffic("/login", "", `{"password":"v50014"}`)
+	s.AddFromHTTPTraffic("", "", `{"error":"bad token: missing header","errors":{"password":"required"},"total_tokens":123456}`)
+	s.AddFromHTTPTraffic("", "Set-Cookie: s=1; Domain=example.com\n", `{"id":"3bff05ad-e29b-41d4-a716-446655440000","token_type":"Bearer"}`)
 	for _, text := range []string{
 		"postgres1: a real postgres, 1 run, true", "GET /orders/1 at database.internal in /var/uploads for 3600s until midnight", "/home/me/work",
 		"GET /notes?sort=created_at (Content-Type: application/json; X-Action: a; Authorization: Bearer $token)", `{"password":"yes","key":"color"}`,
@@ -200,7 +200,7 @@ func TestSplit(t *testing.T) {
 	s.AddSetting(".env", "DB_URL", "postgres://app:hunter2@db")
 	s.AddSetting("--env", "KEY", `"quoted1"`)
 	s.AddRequest("a.har", "/", "", `[{"password":"first-one"},{"password":"second-one"}]`)
-	s.AddTraffic("", "", `{"token":"issued123"}`)
+	s.AddFromHTTPTraffic("", "", `{"token":"issued123"}`)
 	got := ""
 	for _, part := range s.Split(`hunter2 "quoted1" first-one second-one issued123`) {
 		if part.Secret == nil {

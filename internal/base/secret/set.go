@@ -89,7 +89,7 @@ func (s *Set) addSecret(from secretSource, name string, c candidate, everywhere 
 	if from.isUserSupplied() {
 		if secret = s.supplied[c.value]; secret == nil {
 			secret = &Secret{Value: c.value, Origin: from.origin}
-			s.assignVariable(secret, from.prefix+name)
+			s.assignEnvVariableName(secret, from.prefix+name)
 			s.supplied[c.value] = secret
 		}
 	}
@@ -100,7 +100,7 @@ func (s *Set) addSecret(from secretSource, name string, c candidate, everywhere 
 		}
 	}
 	if everywhere {
-		for _, text := range slices.Concat(escapedForms(c.value), distinctiveLines(c.value)) {
+		for _, text := range slices.Concat(escapedForms(c.value), linesSafeToMaskEverywhere(c.value)) {
 			s.addPattern(candidate{value: text}, secret, isWordsAndNumbers(c.value))
 		}
 		for _, text := range binaryEncodings(c.value) {
@@ -121,9 +121,8 @@ func (s *Set) addPattern(c candidate, secret *Secret, word bool) {
 	}
 }
 
-// setUserVariableName makes name, which the user chose, the environment variable name (Secret.Variable) of the secret
-// with the given value. If that name was already generated for another secret, for example from a flag, the other
-// secret is renamed.
+// setUserVariableName assigns a user-chosen environment variable name (Secret.Variable) to the secret with the given
+// value. If that name was already generated for another secret, for example from a flag, the other secret is renamed.
 func (s *Set) setUserVariableName(origin, name, value string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -135,12 +134,12 @@ func (s *Set) setUserVariableName(origin, name, value string) {
 	secret.Variable, secret.Origin, secret.userNamed = name, origin, true
 	s.variables[name] = secret
 	if other != nil && other != secret {
-		s.assignVariable(other, name)
+		s.assignEnvVariableName(other, name)
 	}
 }
 
-// assignVariable gives a secret an unused name for an environment variable, derived from name.
-func (s *Set) assignVariable(secret *Secret, name string) {
+// assignEnvVariableName gives a secret an unused name for an environment variable, derived from name.
+func (s *Set) assignEnvVariableName(secret *Secret, name string) {
 	if !variableName.MatchString(name) {
 		name = strings.Join(splitName(name), "_")
 	}
@@ -167,9 +166,9 @@ func escapedForms(value string) []string {
 	}
 }
 
-// distinctiveLines returns those lines of a multi-line secret, such as a private key, that are unusual enough to be
-// masked wherever they occur. Each needs its own search pattern, because output is masked line by line.
-func distinctiveLines(value string) (lines []string) {
+// linesSafeToMaskEverywhere returns those lines of a multi-line secret, such as a private key, that are unusual enough
+// to be masked wherever they occur. Each needs its own search pattern, because output is masked line by line.
+func linesSafeToMaskEverywhere(value string) (lines []string) {
 	for line := range strings.Lines(value) {
 		if line = strings.TrimSpace(line); line != value && isSafeToMaskEverywhere(line) {
 			lines = append(lines, line)

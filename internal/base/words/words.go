@@ -32,8 +32,8 @@ func List(items []string) string {
 	return strings.Join(items[:len(items)-1], ", ") + " and " + items[len(items)-1]
 }
 
-// Seconds formats a duration like "2 s" or "150 ms". Durations above a second are truncated to milliseconds.
-func Seconds(d time.Duration) string {
+// FormatDuration formats a duration like "2 s" or "150 ms". Durations above a second are truncated to milliseconds.
+func FormatDuration(d time.Duration) string {
 	if d > time.Second || d < -time.Second {
 		d -= d % time.Millisecond
 	}
@@ -55,8 +55,8 @@ func Seconds(d time.Duration) string {
 	return sign + strconv.FormatInt(int64(d), 10) + " ns"
 }
 
-// ForShell quotes a word for a shell, if necessary.
-func ForShell(word string) string {
+// QuoteForShell quotes a word for a shell, if necessary.
+func QuoteForShell(word string) string {
 	if word != "" && !strings.ContainsAny(word, " \t\n'\"\\$`&|;<>()*?[]#~!{}") {
 		return word
 	}

@@ -10,9 +10,9 @@ func TestWords(t *testing.T) {
 		{Grouped(0), "0"}, {Grouped(999), "999"}, {Grouped(1000), "1,000"}, {Grouped(1234567), "1,234,567"},
 		{Counted(1, "fault"), "1 fault"}, {Counted(0, "fault"), "0 faults"}, {Counted(uint64(2000), "fault"), "2,000 faults"},
 		{List(nil), ""}, {List([]string{"a"}), "a"}, {List([]string{"a", "b"}), "a and b"}, {List([]string{"a", "b", "c"}), "a, b and c"},
-		{Seconds(0), "0 s"}, {Seconds(2 * time.Second), "2 s"}, {Seconds(1500 * time.Millisecond), "1.5 s"},
-		{Seconds(1500400 * time.Microsecond), "1.5 s"}, {Seconds(-250 * time.Millisecond), "-250 ms"},
-		{Seconds(1234567), "1.234567 ms"}, {Seconds(1500), "1.5 us"}, {Seconds(7), "7 ns"},
+		{FormatDuration(0), "0 s"}, {FormatDuration(2 * time.Second), "2 s"}, {FormatDuration(1500 * time.Millisecond), "1.5 s"},
+		{FormatDuration(1500400 * time.Microsecond), "1.5 s"}, {FormatDuration(-250 * time.Millisecond), "-250 ms"},
+		{FormatDuration(1234567), "1.234567 ms"}, {FormatDuration(1500), "1.5 us"}, {FormatDuration(7), "7 ns"},
 	} {
 		if test.got != test.want {
 			t.Errorf("%q, want %q", test.got, test.want)

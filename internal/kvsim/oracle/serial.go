@@ -179,7 +179,7 @@ func (m *serialModel) searchSerialOrder(ops []serialOp, moment Time) (ok, decide
 	ended := &serialState{}
 	initial := &serialState{keys: slices.Repeat([]keyState{{updates: newBitset(m.total)}}, len(m.keys)), used: newBitset(m.total)}
 	budget := bounded.Budget{Steps: searchBudget, Bytes: math.MaxInt64}
-	ok = budget.Search(porcupine.Model{
+	ok = budget.CheckLinearizable(porcupine.Model{
 		Init: func() any { return initial },
 		Step: func(state, input, _ any) (bool, any) {
 			s, o := state.(*serialState), input.(*serialOp)
@@ -191,7 +191,7 @@ func (m *serialModel) searchSerialOrder(ops []serialOp, moment Time) (ok, decide
 		},
 		Equal: func(x, y any) bool { return x.(*serialState).equal(y.(*serialState)) },
 	}, history)
-	return ok, !budget.Spent()
+	return ok, !budget.IsExceeded()
 }
 
 func (s *serialState) equal(other *serialState) bool {

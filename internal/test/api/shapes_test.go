@@ -173,7 +173,7 @@ func playRows(t *testing.T) []core.Request {
 	for _, address := range addresses {
 		node, err := httpnode.New(httpnode.Config{
 			Machine: core.Config{Address: address, View: addresses, ShardCount: 2}, Listener: listeners[address], Dialer: allowlistDialer(addresses),
-			Recording: httpnode.Recording{Dir: dir},
+			Recording: httpnode.RecordingConfig{Dir: dir},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -209,7 +209,7 @@ func recorded(t *testing.T, dir string) (requests []core.Request) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		player, err := recording.NewPlayer(bytes.NewReader(data))
+		player, err := recording.NewReplayer(bytes.NewReader(data))
 		for err == nil {
 			if err = player.Next(); err != nil {
 				break

@@ -210,7 +210,9 @@ func reproduceSeedCommand(c *commandState, seed uint64) string {
 	return text
 }
 
-func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration().Round(time.Millisecond)) }
+func formatSeconds(t netsim.Time) string {
+	return words.FormatDuration(t.Duration().Round(time.Millisecond))
+}
 
 // formatSparkline formats points as a sparkline followed by the last values.
 func formatSparkline(points []int) string {

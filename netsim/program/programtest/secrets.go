@@ -62,7 +62,7 @@ func (s *Secrets) Protect(plan *lab.Plan[program.Message]) {
 		return m
 	}
 	plan.Describe = func(m program.Message) string {
-		s.set.AddTraffic(m.Path, m.Header, m.Body)
+		s.set.AddFromHTTPTraffic(m.Path, m.Header, m.Body)
 		return s.set.Mask(describe(m))
 	}
 }
