@@ -1,9 +1,9 @@
 package netsim
 
-// Buggify occasionally returns true, so that the machine can deliberately take a rare path such as a full buffer, a
-// very short timeout or a batch of one. The seed decides which names are active in a run (one in four). An active
-// name returns true on one call in four. After the chaos phase Buggify always returns false, so that the machine can
-// recover. Each true result is counted as the probe "buggify." + name.
+// Buggify occasionally returns true, so that a node can deliberately take a rare path such as a full buffer, a very
+// short timeout or a batch of one. The seed decides which names are active in a run (one in four). An active name
+// returns true on one call in four. Once fault injection has ended (Config.ChaosEnd), Buggify always returns false, so
+// that the node can recover. Each true result is counted as the probe "buggify." + name.
 //
 // The idea and the name come from FoundationDB.
 func (o *Outbox[M]) Buggify(name string) bool {

@@ -28,8 +28,8 @@ type Config[M any] struct {
 	// StartWithin staggers the first starts: each node starts at a random time in [0, StartWithin]. Messages that
 	// arrive earlier are lost.
 	StartWithin Time
-	// StartAt holds fixed start times, by node. A zero or missing entry selects a random time. A late node joins a
-	// running world; it has no process before then, so earlier crashes do not affect it.
+	// StartAt holds fixed start times, by node. A zero or missing entry selects a random time. Use it to add a node to
+	// a running simulation. The node has no process before its start time, so earlier crashes do not affect it.
 	StartAt []Time
 	// Stored holds the initial records on each node's disk. A missing entry means an empty disk.
 	Stored [][][]byte
@@ -39,8 +39,8 @@ type Config[M any] struct {
 	ChaosEnd Time
 	// End is when the run stops; events at exactly that time still happen.
 	End Time
-	// Epoch is the wall clock at the start of the world, in nanoseconds since the
-	// Unix epoch; zero means DefaultEpoch.
+	// Epoch is the wall clock at the start of the simulation, in nanoseconds since the Unix epoch; zero means
+	// DefaultEpoch.
 	Epoch int64
 
 	// Encode appends the encoding of a message to buf. The bytes are added to the hash of the run (World.Digest) and
@@ -49,8 +49,8 @@ type Config[M any] struct {
 	// Clone returns a deep copy of a message. It is called for each Send and each duplicate, so that nodes never
 	// share memory. It may be nil if messages are immutable.
 	Clone func(M) M
-	// Frozen declares that nodes cannot modify a message after sending it, and skips the check for such
-	// modifications.
+	// Frozen declares that messages are immutable. The simulator then skips its check that a message has not changed
+	// between send and delivery.
 	Frozen bool
 	// Describe formats a message for traces and violations. If it is nil, the message's type name is used.
 	Describe func(M) string
@@ -137,7 +137,7 @@ func (c *Config[M]) validate() error {
 	case !c.Network.Loss.valid() || !c.Network.Duplicate.valid():
 		return fmt.Errorf("netsim: the probabilities Config.Network.Loss and Duplicate must be at most 1, got %v and %v", c.Network.Loss, c.Network.Duplicate)
 	case !c.Disk.Sync.valid() || !c.Disk.Write.valid():
-		return errors.New("netsim: Config.Disk needs 0 <= Sync.Min <= Sync.Max, and likewise for Write")
+		return errors.New("netsim: the latency ranges Config.Disk.Sync and Config.Disk.Write must each satisfy 0 <= Min <= Max")
 	}
 	if !slices.IsSortedFunc(c.Branches, func(a, b Branch) int { return cmp.Compare(a.At, b.At) }) {
 		return errors.New("netsim: Config.Branches must be sorted by time")

@@ -68,14 +68,14 @@ func (w *World[M]) flushDigestBuffer() {
 }
 
 // Digest returns a hash that identifies the run so far. It covers the time, node, kind and contents of every event and
-// output, the number of events, and the current state of each node that implements Stater. The same configuration gives
-// the same digest on every platform.
+// output, the number of events, and the current state of each node that implements StateEncoder. The same configuration
+// gives the same digest on every platform.
 func (w *World[M]) Digest() uint64 {
 	hash := w.hash
 	buf := binary.LittleEndian.AppendUint64(nil, w.count)
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(w.now))
 	for i := range w.nodes {
-		if stater, ok := w.nodes[i].node.(Stater); ok {
+		if stater, ok := w.nodes[i].node.(StateEncoder); ok {
 			start := len(buf)
 			buf = stater.AppendState(buf)
 			buf = binary.LittleEndian.AppendUint64(buf, uint64(len(buf)-start))

@@ -21,8 +21,8 @@ type disk struct {
 	written Position
 	// syncing is true from the time a sync is scheduled until the process is notified of its completion.
 	syncing bool
-	// syncs counts the syncs started, and tears counts the crashes with a torn write. The counts seed the random
-	// choices for the next sync and the next torn write.
+	// syncs is the number of syncs started, and tears is the number of crashes that left a partly written record (a
+	// torn write). These counters are inputs to the random choices for the next sync and the next torn write.
 	syncs, tears uint64
 	// torn is the partial record that a crash left after the last complete one. reportedDurable is the value of
 	// durable before that crash.
@@ -295,8 +295,8 @@ func (w *World[M]) sendHeldMessages(p *process[M]) bool {
 	return whole
 }
 
-// Disk points name the stages that a record passes on its way to the disk. A Trigger can start a fault at one of these
-// stages, as it does at a coverage probe, but the stages are not counted as probes.
+// These constants name the stages that a log record passes on its way to the disk. A Trigger can start a fault at one
+// of these stages, as it does at a coverage probe, but the stages are not counted as probes.
 const (
 	PointAppended = "disk.appended" // a record is appended
 	PointWriting  = "disk.writing"  // a sync begins
@@ -305,14 +305,14 @@ const (
 	PointSynced   = "disk.synced"   // the process has been notified of a sync
 )
 
-// DiskPoints returns the names of the stages of a disk write at which a Trigger can start a fault, in the order in
+// DiskWriteStages returns the names of the stages of a disk write at which a Trigger can start a fault, in the order in
 // which a record passes them.
-func DiskPoints() []string {
+func DiskWriteStages() []string {
 	return []string{PointAppended, PointWriting, PointDurable, PointReleased, PointSynced}
 }
 
 // fireDiskStageTriggers fires the fault triggers that wait for this stage of a disk write on the given node (see
-// DiskPoints), and reports whether any fired.
+// DiskWriteStages), and reports whether any fired.
 func (w *World[M]) fireDiskStageTriggers(point string, id NodeID) bool {
 	waiting := len(w.waitingFaults)
 	if waiting > 0 {
@@ -321,7 +321,7 @@ func (w *World[M]) fireDiskStageTriggers(point string, id NodeID) bool {
 	return len(w.waitingFaults) < waiting
 }
 
-// traceSurvivingRecords traces how many unsynced records survived a torn crash.
+// traceSurvivingRecords traces how many unsynced records survived a crash during a disk write.
 func (w *World[M]) traceSurvivingRecords(id NodeID, surviving, persisted, written Position) {
 	if w.tracing && written > persisted {
 		w.traceText(fmt.Sprintf("%s keeps %d of %d unsynced records", w.config.Names[id], surviving-persisted, written-persisted))

@@ -242,7 +242,7 @@ func TestDiskPoints(t *testing.T) {
 			t.Errorf("%s: %d messages left, want %d; the crash was at %v, want %v; %d records are left, want %d", test.when,
 				len(w.got), test.sent, report.Began, test.at, w.world.Appended(0), test.left)
 		}
-		if w.world.Met(test.when) != 0 || len(w.world.Probes()) != 0 {
+		if w.world.ProbeHits(test.when) != 0 || len(w.world.Probes()) != 0 {
 			t.Errorf("%s counts as a situation of the machine", test.when)
 		}
 		// A pause at the same point loses nothing.
@@ -260,7 +260,7 @@ func TestDiskGuarantees(t *testing.T) {
 		swarm := Swarm{
 			Targets: 1, End: 90 * Millisecond, Count: rapid.IntRange(1, 12).Draw(rt, "count"), Longest: 20 * Millisecond,
 			Kinds:      []FaultKind{Crash, Tear, FailDisk, FillDisk, SlowSync, Pause},
-			Situations: DiskPoints(), Triggered: Ratio{2, 3},
+			Situations: DiskWriteStages(), Triggered: Ratio{2, 3},
 		}
 		w := newWriters(t, "")
 		w.config.Seed = Seed(rapid.Uint64().Draw(rt, "seed"))

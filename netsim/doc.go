@@ -43,13 +43,13 @@
 // Memory use is not simulated. ShortMemory and FillMemory signal memory pressure to the machine (Outbox.MemoryShort,
 // Outbox.MemoryFull).
 //
-// A crash can be triggered at each stage of a disk's work; see DiskPoints. "when 17th disk.durable at n1 then crash
-// met for 2s" crashes the node after a sync completes and before the process is notified.
+// A crash can be triggered at each stage of a disk's work; see DiskWriteStages. "when 17th disk.durable at n1 then
+// crash met for 2s" crashes the node after a sync completes and before the process is notified.
 //
 // # Exhaustive exploration
 //
 // A small world can be run through every order of events instead of a random one. Choices lists the events that can
-// run next, Take runs one, and Disturb injects a fault. Package explore implements the search.
+// run next, RunChoice runs one, and InjectFault injects a fault. Package explore implements the search.
 //
 // # Checks
 //
@@ -93,4 +93,5 @@
 //	trace.go, observe.go       text traces; structured observations with causes
 //	inspect.go                 listing pending events and held messages
 //	time.go, nodeset.go        virtual time and its format; node sets such as n1,n4..n6
+//	deprecated.go              former names
 package netsim

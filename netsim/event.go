@@ -27,16 +27,17 @@ const (
 // Slots are reused, so a run allocates only as many as are pending at one time.
 type event[M any] struct {
 	kind eventKind
-	// arrived marks an event that is partly processed: a message that has crossed its link and is waiting for the node
-	// to handle it, or a sync whose process has been notified but has not yet sent all messages that waited for the
-	// sync.
+	// arrived is true if the event is partly processed. For a message, it has crossed its link and is waiting for the
+	// node to handle it. For a disk sync, the process has been notified but has not yet sent all messages that waited
+	// for the sync.
 	arrived bool
 	node    NodeID
 	from    NodeID
 	// boot is the node's boot count when the event was created. The event is dropped if that process has since died.
 	boot uint64
-	// Faults are numbered in the order in which they begin. seen is the number of the newest link or disk fault that
-	// was applied to this event, and slowed is that of the newest Slow fault. They keep a fault from applying twice.
+	// seen and slowed keep a fault from being applied to this event twice. Faults are numbered in the order in which
+	// they begin. seen is the number of the newest link or disk fault already applied, and slowed is the number of the
+	// newest Slow fault already applied.
 	seen, slowed uint64
 	// The meaning of index depends on the event's kind. It is a message's sequence number on its link, the log position
 	// that a sync makes durable, or a fault's index in World.faults.
@@ -78,7 +79,8 @@ const (
 	requeued                // back in the queue
 )
 
-// dispatch runs the event in a slot. The caller frees the slot unless the event was requeued.
+// dispatch runs the event stored at index slot of World.events. The caller frees the slot unless the event was
+// requeued.
 func (w *World[M]) dispatch(slot int32) dispatchResult {
 	w.observer.restoreCause(slot)
 	switch w.events[slot].kind {

@@ -23,8 +23,8 @@ const (
 // Choice is an event that can run next when the caller, rather than the seed, decides the order of events.
 type Choice struct {
 	Kind ChoiceKind
-	// Nodes holds the affected nodes: exactly one, except for the end of a fault. Simultaneous choices that affect
-	// different nodes commute.
+	// Nodes holds the affected nodes: exactly one, except for the end of a fault. Two simultaneous events that affect
+	// different nodes have the same result in either order.
 	Nodes NodeSet
 	// From is the sender of a message.
 	From NodeID
@@ -41,10 +41,10 @@ type Choice struct {
 	slot int32
 }
 
-// Choices appends the events that can run next to into, in the order in which Step would run them. They are the oldest
-// message of each link (all messages with Network.Reorder), each pending sync, process start and end of a fault, and
-// each timer that is due before Config.ChaosEnd. The beginning of a scheduled fault is not included; use Disturb to
-// inject a fault. If the result is empty, only Step can advance the simulation.
+// Choices finds the events that can run next and appends them to the slice into, in the order in which Step would run
+// them. They are the oldest message of each link (all messages with Network.Reorder), each pending sync, process start
+// and end of a fault, and each timer that is due before Config.ChaosEnd. The beginning of a scheduled fault is not
+// included; use InjectFault to inject a fault. If the result is empty, only Step can advance the simulation.
 func (w *World[M]) Choices(into []Choice) []Choice {
 	first := len(into)
 	into = w.appendChoices(into)
@@ -116,13 +116,13 @@ func (w *World[M]) choiceForEntry(e queueEntry) (Choice, bool) {
 	}
 }
 
-// Take runs the event c instead of the one that Step would run. c must come from the latest call of Choices. Like Step,
-// Take returns false when the run is over. Messages and syncs complete immediately; only a timer advances the time, to
-// its deadline. Skipped events stay queued, and run late if their time has passed.
-func (w *World[M]) Take(c Choice) bool {
+// RunChoice runs the event c instead of the one that Step would run. c must come from the latest call of Choices. Like
+// Step, RunChoice returns false when the run is over. Messages and syncs complete immediately; only a timer advances
+// the time, to its deadline. Skipped events stay queued, and run late if their time has passed.
+func (w *World[M]) RunChoice(c Choice) bool {
 	at := slices.IndexFunc(w.queue.all(), func(e queueEntry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
 	if at < 0 || w.over {
-		panic("netsim: Take was called with an event that is no longer pending; call Choices again after each Take")
+		panic("netsim: RunChoice was called with an event that is no longer pending; call Choices again after each RunChoice")
 	}
 	w.queue.remove(at)
 	if c.Kind == Wakes && c.Due > w.now {
@@ -135,15 +135,15 @@ func (w *World[M]) Take(c Choice) bool {
 // DescribeChoice returns a description of c.
 func (w *World[M]) DescribeChoice(c Choice) string { return w.describeEventSafely(c.slot) }
 
-// Disturb injects the fault f now, ignoring f.At. The fault ends at Config.ChaosEnd at the latest. Disturb returns an
-// error if f is invalid or has a trigger, or if Config.ChaosEnd has passed.
-func (w *World[M]) Disturb(f Fault) error {
+// InjectFault injects the fault f now, ignoring f.At. The fault ends at Config.ChaosEnd at the latest. InjectFault
+// returns an error if f is invalid or has a trigger, or if Config.ChaosEnd has passed.
+func (w *World[M]) InjectFault(f Fault) error {
 	f.At = 0
 	if err := f.validate(len(w.nodes)); err != nil {
-		return fmt.Errorf("netsim: Disturb: %w", err)
+		return fmt.Errorf("netsim: InjectFault: %w", err)
 	}
 	if f.hasTrigger() || w.over || w.now >= w.chaosEnd {
-		return errors.New("netsim: Disturb requires a fault without a trigger, and a run that has not ended or reached Config.ChaosEnd")
+		return errors.New("netsim: InjectFault requires a fault without a trigger, and a run that has not ended or reached Config.ChaosEnd")
 	}
 	f.At = w.now
 	index := len(w.faults)

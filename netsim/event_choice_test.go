@@ -53,7 +53,7 @@ func take(t *testing.T, w *World[uint64], kind ChoiceKind, node NodeID) {
 	if text := w.DescribeChoice(list[at]); !strings.Contains(text, w.Name(node)) {
 		t.Errorf("the choice is described as %q", text)
 	}
-	if !w.Take(list[at]) {
+	if !w.RunChoice(list[at]) {
 		t.Fatal("the world is over")
 	}
 }
@@ -113,7 +113,7 @@ func TestDisturb(t *testing.T) {
 	r := newRig(t, 2, "").logging()
 	w := r.stepUntil(10 * Millisecond)
 	take(t, w, Syncs, 0)
-	if err := w.Disturb(Fault{Kind: Crash, Nodes: Nodes(1), For: Second}); err != nil {
+	if err := w.InjectFault(Fault{Kind: Crash, Nodes: Nodes(1), For: Second}); err != nil {
 		t.Fatal(err)
 	}
 	if w.Up(1) {
@@ -131,14 +131,14 @@ func TestDisturb(t *testing.T) {
 		{Kind: Crash, For: Second}, {Kind: Crash, Nodes: Nodes(1)},
 		{Kind: Crash, Nodes: Nodes(1), For: Second, When: Trigger{Probe: "odd"}},
 	} {
-		if err := w.Disturb(f); err == nil {
+		if err := w.InjectFault(f); err == nil {
 			t.Errorf("%+v begins", f)
 		}
 	}
 	if err := w.Run(); err != nil || len(r.got(1, 0)) < 90 {
 		t.Errorf("after it: %v, n2 got %d messages", err, len(r.got(1, 0)))
 	}
-	if err := w.Disturb(Fault{Kind: Crash, Nodes: Nodes(1), For: Second}); err == nil || len(w.Choices(nil)) != 0 {
+	if err := w.InjectFault(Fault{Kind: Crash, Nodes: Nodes(1), For: Second}); err == nil || len(w.Choices(nil)) != 0 {
 		t.Error("something happens after the end")
 	}
 }
@@ -146,18 +146,18 @@ func TestDisturb(t *testing.T) {
 func TestTakeStaleChoice(t *testing.T) {
 	w := newRig(t, 2, "").stepUntil(10 * Millisecond)
 	c := w.Choices(nil)[0]
-	w.Take(c)
+	w.RunChoice(c)
 	defer func() {
 		if cause := recover(); cause == nil {
 			t.Error("what has happened is taken again")
 		}
 	}()
-	w.Take(c)
+	w.RunChoice(c)
 }
 
 func TestMet(t *testing.T) {
 	w := newRig(t, 2, "").withProbes(oddAt(1, 2)).run().world
-	if w.Met("odd") != 1 || w.Met("even") != 0 {
-		t.Errorf("odd was met %d times, even %d times", w.Met("odd"), w.Met("even"))
+	if w.ProbeHits("odd") != 1 || w.ProbeHits("even") != 0 {
+		t.Errorf("odd was met %d times, even %d times", w.ProbeHits("odd"), w.ProbeHits("even"))
 	}
 }

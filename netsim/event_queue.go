@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// queueEntry is an element of the queue. The sequence breaks ties in time, so that the order is total and
+// queueEntry is an element of the event queue. Its sequence number breaks ties in time, so that the order is total and
 // deterministic: urgent entries first, then the others, each in the order of insertion.
 type queueEntry struct {
 	at       Time
@@ -101,7 +101,7 @@ func (q *eventQueue) pop(next queueEntry) {
 // all returns the entries in no particular order.
 func (q *eventQueue) all() []queueEntry { return slices.Concat(q.soon, q.later) }
 
-// remove removes the entry at index i of the result of all.
+// remove removes the entry that has index i in the slice returned by q.all().
 func (q *eventQueue) remove(i int) {
 	if i < len(q.soon) {
 		q.soon = slices.Delete(q.soon, i, i+1)

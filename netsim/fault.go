@@ -48,12 +48,12 @@ const (
 	// Wipe is a crash that also erases the disk: "wipe n1". It can destroy the only copy of some data, so random
 	// schedules include it only if it is listed in Swarm.Kinds.
 	Wipe
-	// Skew offsets a wall clock until the fault ends: "skew -250ms n1".
+	// Skew offsets a node's wall clock until the fault ends: "skew -250ms n1".
 	Skew
-	// Jump offsets a wall clock and slews it back evenly over the duration of the fault, as a time daemon would:
-	// "jump +2s n1".
+	// Jump offsets a node's wall clock and then gradually corrects it, at a constant rate over the duration of the
+	// fault, as a time daemon would: "jump +2s n1".
 	Jump
-	// Freeze stops a wall clock: "freeze n1".
+	// Freeze stops a node's wall clock: "freeze n1".
 	Freeze
 	// SlowSync delays each sync of a disk, at most until the fault ends: "slow-sync 30ms n1". If the delay is as long
 	// as the fault, the disk hangs until then.
@@ -61,13 +61,13 @@ const (
 	// Kill is a permanent crash: "kill n3". The process does not restart, even after all other faults have ended.
 	// Random schedules include it only on request; see Swarm.Kills.
 	Kill
-	// Tear is a crash with a torn write: "tear n1". A random prefix of the records in the sync in flight survives,
-	// from none to all.
+	// Tear is a crash with a torn write: "tear n1". Of the records that were being synced, a random prefix survives,
+	// which may be none or all of them.
 	Tear
 	// FailDisk makes the next sync of a disk fail: "fail-disk n1". The process crashes as in a Tear, and restarts
 	// when the fault ends.
 	FailDisk
-	// FillDisk makes Outbox.DiskFull report true: "fill-disk n1".
+	// FillDisk simulates a nearly full disk by making Outbox.DiskFull report true: "fill-disk n1".
 	FillDisk
 	// FalseSync makes syncs report success without persisting anything: "false-sync n1". A crash loses those records
 	// unless a real sync has followed. No store can guarantee durability under it, so random schedules include it only
@@ -76,7 +76,8 @@ const (
 	// ShortMemory simulates low memory by making Outbox.MemoryShort report true: "short-memory n1". Many state machines
 	// ignore memory pressure, so random schedules include memory faults only if they are listed in Swarm.Kinds.
 	ShortMemory
-	// FillMemory makes both Outbox.MemoryFull and Outbox.MemoryShort report true: "fill-memory n1".
+	// FillMemory simulates exhausted memory by making both Outbox.MemoryFull and Outbox.MemoryShort report true:
+	// "fill-memory n1".
 	FillMemory
 	// Stop asks processes to shut down gracefully (see Stopper): "stop n1". When the fault ends, any that are still
 	// running are killed as in a Crash, and all restart. A state machine may handle an announced shutdown differently
@@ -102,15 +103,16 @@ const (
 	// restart, both locations have the wrong contents.
 	MisplaceWrite
 	// Interrupt delays one goroutine of a program while the others continue. "interrupt 12 n1" suspends the goroutine
-	// that reaches the 12th preemption point from now, for the duration of the fault. See Outbox.Pass. Random schedules
-	// include it only if it is listed in Swarm.Kinds.
+	// that reaches the 12th preemption point from now, for the duration of the fault. See Outbox.PassPreemptionPoints.
+	// Random schedules include it only if it is listed in Swarm.Kinds.
 	Interrupt
 	// Echo delivers a copy of a message again, with a probability and after a delay of up to the given time:
 	// "echo 1/20 8s all". By then the sender or receiver may have restarted, or their shared state may have changed.
 	// Random schedules include it only if it is listed in Swarm.Kinds.
 	Echo
 	// Break breaks a connection to a server during a request or its response, with a probability: "break 1/5 db1". It
-	// applies to nodes that call Outbox.Breaks. Random schedules include it only if it is listed in Swarm.Kinds.
+	// applies to nodes that call Outbox.BreaksConnection. Random schedules include it only if it is listed in
+	// Swarm.Kinds.
 	Break
 	lastKind = Break
 )
@@ -133,7 +135,7 @@ type Fault struct {
 	// empty, to the links to and from Nodes; and if both are empty, to all links. Isolate cuts both directions
 	// between Nodes and Peers.
 	Nodes, Peers NodeSet
-	// Chance is the probability of Loss, Duplicate and Echo, per message.
+	// Chance is the probability that a Loss, Duplicate or Echo fault affects a message.
 	Chance Ratio
 	// Points is the number of the preemption point at which an Interrupt fault suspends a goroutine, counted from 1
 	// since the fault began.

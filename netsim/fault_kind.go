@@ -32,8 +32,8 @@ type faultKindInfo struct {
 	scale  Ratio // takes an amount; the maximum, relative to Swarm.Strongest
 	signed bool  // the amount may be negative
 	optIn  bool  // generated only on request: it may lose data, or not apply to the system
-	// prose is the template for failure traces. {nodes} is the affected nodes, {is} the verb that agrees with them,
-	// {peers} the other nodes, {links} the affected links, and {sides} the groups.
+	// prose is the sentence template that describes the fault in failure traces. {nodes} is the affected nodes, {is}
+	// the verb that agrees with them, {peers} the other nodes, {links} the affected links, and {sides} the groups.
 	prose string
 }
 
@@ -126,8 +126,8 @@ func (k FaultKind) programFaultKindInfo() faultKindInfo {
 // String returns the kind's keyword in a schedule.
 func (k FaultKind) String() string { return k.info().word }
 
-// Prose returns the template that describes the fault in a failure trace. It may contain the placeholders {nodes},
-// {is}, {peers}, {links}, {sides}, {via}, {chance} and {amount}.
-func (k FaultKind) Prose() string { return k.info().prose }
+// DescriptionTemplate returns the template that describes the fault in a failure trace. It may contain the placeholders
+// {nodes}, {is}, {peers}, {links}, {sides}, {via}, {chance} and {amount}.
+func (k FaultKind) DescriptionTemplate() string { return k.info().prose }
 
 func (k FaultKind) hasDelayOrOffset() bool { return k.info().scale.Num > 0 }

@@ -21,8 +21,9 @@ type runningFault struct {
 	// crashed holds the nodes that this fault, if it is a FailDisk, has crashed by failing their sync.
 	crashed NodeSet
 	touched uint64
-	// checks counts the operations for which a probabilistic fault has decided whether to fire. For an Interrupt, it
-	// counts the preemption points in the last event that had any.
+	// checks counts the operations for which a probabilistic fault has randomly decided whether to fail them. For an
+	// Interrupt fault, it instead counts the preemption points that the program passed in the most recent event that
+	// passed any.
 	checks    uint64
 	countedAt Time // time of that event
 }

@@ -143,8 +143,8 @@ func TestBuggify(t *testing.T) {
 		if taken > before {
 			active++
 		}
-		if uint64(taken-before) != w.Met("buggify.short buffer") {
-			t.Errorf("%d times, but counted %d", taken-before, w.Met("buggify.short buffer"))
+		if uint64(taken-before) != w.ProbeHits("buggify.short buffer") {
+			t.Errorf("%d times, but counted %d", taken-before, w.ProbeHits("buggify.short buffer"))
 		}
 	}
 	if active < 30 || active > 70 || late > 0 || taken < 30*active || taken > 45*active {
@@ -175,8 +175,8 @@ func TestForget(t *testing.T) {
 					return
 				}
 				if upTo == 4 {
-					out.Forget(2)
-					out.Forget(1) // already forgotten
+					out.ForgetRecords(2)
+					out.ForgetRecords(1) // already forgotten
 					if last := out.Append([]byte("e")); last != 5 {
 						t.Errorf("the fifth record is at %d", last)
 					}
@@ -188,7 +188,7 @@ func TestForget(t *testing.T) {
 		t.Errorf("%q, position %d", after.Records, after.Position)
 	}
 	w, err := New(Config[string]{Names: names(1), End: Second, Boot: func(Boot[string]) Node[string] {
-		return &actor{start: func(_ Clock, out *Outbox[string]) { out.Forget(out.Append([]byte("a"))) }}
+		return &actor{start: func(_ Clock, out *Outbox[string]) { out.ForgetRecords(out.Append([]byte("a"))) }}
 	}})
 	if err != nil || w.Run() == nil {
 		t.Errorf("what is not durable is forgotten, %v", err)

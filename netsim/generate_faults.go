@@ -1,15 +1,15 @@
 package netsim
 
-// Swarm generates random schedules by swarm testing (Groce et al., ISSTA 2012). For each run it first chooses a
-// subset of the fault kinds and their strengths, then the faults themselves. A run with three kinds reaches states
-// that a mix of all kinds would never reach.
+// Swarm generates random fault schedules by swarm testing (Groce et al., ISSTA 2012). For each run it first chooses a
+// subset of the fault kinds and their strengths, then the faults themselves. A run with three kinds reaches states that
+// a mix of all kinds would never reach.
 type Swarm struct {
 	// Targets are the nodes that faults may hit. Link faults apply only to links between targets, so other nodes see
 	// nothing but latency.
 	Targets NodeSet
-	// Kinds lists the allowed fault kinds. Nil means Recoverable().
+	// Kinds lists the allowed fault kinds. Nil means RecoverableFaultKinds().
 	Kinds []FaultKind
-	// Count is the usual number of faults, give or take a third; zero means 12.
+	// Count is the average number of faults in a schedule. The actual number varies by up to a third. Zero means 12.
 	Count int
 	// Begin and End delimit the period in which faults are generated. The schedule is empty unless End is after Begin.
 	Begin, End Time
@@ -20,9 +20,9 @@ type Swarm struct {
 	// probe, or all other targets. It may begin before Begin or after End, and ends at Config.ChaosEnd at the latest.
 	Situations []string
 	Triggered  Ratio
-	// AtSyncs is the fraction of crashes that are triggered by a sync instead of a time: when it begins, when it
-	// completes, or right after the process is notified. A store's work between two syncs takes no virtual time, so a
-	// random crash time would hardly ever hit it.
+	// AtSyncs is the fraction of crashes that are triggered by a disk sync instead of starting at a fixed time. They
+	// happen when the sync begins, when it completes, or right after the process is notified. A store's work between
+	// two syncs takes no virtual time, so a random crash time would hardly ever hit it.
 	AtSyncs Ratio
 	// Kills is the maximum number of nodes killed in a run. Zero disables Kill.
 	Kills int
@@ -31,10 +31,10 @@ type Swarm struct {
 	Strongest Time
 }
 
-// Recoverable returns the fault kinds that Swarm uses by default, all of which a correct store survives without
-// losing an acknowledged write. It omits Wipe, Kill and FalseSync, and the kinds that need support from the machine,
-// such as memory faults.
-func Recoverable() []FaultKind {
+// RecoverableFaultKinds returns the fault kinds that Swarm uses by default, all of which a correct store survives
+// without losing an acknowledged write. It omits Wipe, Kill and FalseSync, and the kinds that need support from the
+// node's code, such as memory faults.
+func RecoverableFaultKinds() []FaultKind {
 	var recoverable []FaultKind
 	for kind := Partition; kind <= lastKind; kind++ {
 		if !kind.info().optIn {
@@ -112,7 +112,7 @@ func (l *killedNodeBudget) tryReserve(nodes NodeSet) bool {
 func (s Swarm) chooseFaultKinds(seed Seed) []FaultKind {
 	kinds := s.Kinds
 	if kinds == nil {
-		kinds = Recoverable()
+		kinds = RecoverableFaultKinds()
 	}
 	var possible, drawn []FaultKind
 	for _, kind := range kinds {
@@ -145,8 +145,8 @@ func (s Swarm) canGenerate(kind FaultKind) bool {
 	return true
 }
 
-// pickFaultKind chooses the kind of a fault by rendezvous hashing, so that an additional kind takes over some faults
-// and leaves the rest unchanged.
+// pickFaultKind chooses the kind of a fault by rendezvous hashing, so that adding a kind to the list changes only the
+// faults that now choose it.
 func pickFaultKind(seed Seed, kinds []FaultKind, index uint64) FaultKind {
 	key := seed.Key("swarm winner")
 	best := kinds[0]
@@ -196,7 +196,7 @@ func (s Swarm) generateFault(seed Seed, kind FaultKind, index uint64) Fault {
 }
 
 // chooseDelayOrOffset returns a random delay or clock offset for Fault.Amount. Its order of magnitude comes from the
-// strength stream, which is the same for all faults of this kind in a run.
+// random stream strength, which is the same for all faults of this kind in a run.
 func (s Swarm) chooseDelayOrOffset(draw, strength *Stream, kind FaultKind) Time {
 	scale := kind.info().scale
 	most := max(s.Strongest*Time(scale.Num)/Time(scale.Den), Millisecond)

@@ -105,7 +105,7 @@ func TestSwarmVaries(t *testing.T) {
 func TestSwarmIsKeyed(t *testing.T) {
 	all := Swarm{Targets: FirstNodes(6), End: 30 * Second}
 	without := all
-	without.Kinds = slices.DeleteFunc(Recoverable(), func(kind FaultKind) bool { return kind == Crash })
+	without.Kinds = slices.DeleteFunc(RecoverableFaultKinds(), func(kind FaultKind) bool { return kind == Crash })
 	for seed := range Seed(100) {
 		text := without.Draw(seed).Format(names(6))
 		lines := make(map[string]bool)

@@ -8,13 +8,14 @@ func (s Swarm) addRandomTrigger(draw Stream, seed Seed, index uint64, f *Fault) 
 	f.At = 0
 	f.When = Trigger{Probe: s.pickProbe(seed, index), By: s.Targets}
 	if draw.Below(3) == 0 {
-		// Skip a random number of hits, of varying magnitude: some probes are hit once in a run, others constantly.
+		// Let the trigger ignore a random number of probe hits. The number varies in magnitude, because some probes are
+		// hit once in a run and others constantly.
 		f.When.Skip = uint32(draw.Below(1 << (1 + draw.Below(6))))
 	}
 	if draw.Below(2) == 0 {
 		f.When.After = logUniform(&draw, Microsecond, max(s.Strongest, Millisecond))
 	}
-	if slices.Contains(DiskPoints(), f.When.Probe) {
+	if slices.Contains(DiskWriteStages(), f.When.Probe) {
 		// The stages of a disk write are reached constantly. Pick one occurrence anywhere in the run, and start the
 		// fault there without a delay.
 		f.When.Skip, f.When.After = uint32(draw.Below(1<<(1+draw.Below(10)))), 0

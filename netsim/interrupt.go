@@ -2,10 +2,11 @@ package netsim
 
 import "math"
 
-// Pass reports that a node's program has passed the given number of preemption points since the last call, so that an
-// Interrupt fault can suspend a goroutine; see package netsim/program. It returns the number of points after which it
-// must be called again, and the time until which the goroutine at the current point is suspended, or zero if it is not.
-func (o *Outbox[M]) Pass(points uint32) (next uint32, until Time) {
+// PassPreemptionPoints reports that a node's program has passed the given number of preemption points since the last
+// call, so that an Interrupt fault can suspend a goroutine; see package netsim/program. It returns the number of points
+// after which it must be called again, and the time until which the goroutine at the current point is suspended, or
+// zero if it is not.
+func (o *Outbox[M]) PassPreemptionPoints(points uint32) (next uint32, until Time) {
 	w, _ := o.mustBeInCallback("Pass")
 	next = math.MaxUint32
 	for _, index := range w.active[ofPrograms] {

@@ -11,15 +11,15 @@ func TestInterrupt(t *testing.T) {
 	type hit struct{ at, point, until Time }
 	var hits []hit
 	work := func(now Clock, out *Outbox[[]byte]) {
-		next, _ := out.Pass(0)
+		next, _ := out.PassPreemptionPoints(0)
 		for passed := range Time(4) {
 			if next--; next == 0 {
 				var until Time
-				if next, until = out.Pass(1); until > 0 {
+				if next, until = out.PassPreemptionPoints(1); until > 0 {
 					hits = append(hits, hit{now.Mono, passed + 1, until})
 				}
 			} else {
-				out.Pass(1)
+				out.PassPreemptionPoints(1)
 			}
 		}
 		out.WakeAt(now.Mono + 10*Millisecond)

@@ -57,7 +57,7 @@ func (n *driven) check(now Clock) {
 		m.expect(now.Mono >= startAt[n.id], "n%d is called before it starts", n.id+1)
 	}
 	truth := DefaultEpoch + int64(now.Mono)
-	if m.world.Healed() {
+	if m.world.FaultsEnded() {
 		m.expect(now.Wall == truth, "a wrong clock after the chaos")
 	}
 	for _, index := range m.world.active[ofHandling] {

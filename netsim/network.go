@@ -21,7 +21,7 @@ type link struct {
 	changes uint64
 }
 
-// Keys that select an independent random value for each decision about a link or one of its messages.
+// Each random decision about a link or one of its messages has its own key, so that the decisions are independent.
 const (
 	keyBaseLatency uint64 = iota
 	keyJitter
@@ -224,8 +224,8 @@ func (w *World[M]) handleArrival(slot int32) dispatchResult {
 	return handled
 }
 
-// applyLinkFaults applies the active faults to a message at the end of its link. It returns the result handled if the
-// message can be delivered now, that is, if it was neither dropped nor delayed.
+// applyLinkFaults applies the active faults to a message at the end of its link. If the message was neither dropped nor
+// delayed, so that it can be delivered now, the result is the constant "handled".
 func (w *World[M]) applyLinkFaults(slot int32) dispatchResult {
 	e := w.events[slot]
 	l := w.linkBetween(e.from, e.node)
@@ -255,8 +255,8 @@ func (w *World[M]) applyLinkFaults(slot int32) dispatchResult {
 	return requeued
 }
 
-// countMessageLostToCrash records a message that was lost because its receiver is down as an effect of the fault that
-// crashed the receiver (FaultReport.Touched).
+// countMessageLostToCrash is called when a message is lost because its receiver is down. It counts the loss as an
+// effect of the fault that crashed the receiver (FaultReport.Touched).
 func (w *World[M]) countMessageLostToCrash(id NodeID) {
 	for _, i := range w.active[ofProcesses] {
 		if w.faults[i].Nodes.Has(id) {

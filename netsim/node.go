@@ -4,10 +4,10 @@ package netsim
 // log, and is always durable.
 type Position uint64
 
-// Node is a deterministic state machine. The world calls it with one event at a time, and it acts through the outbox.
-// It must not retain the outbox, read any other clock, or use randomness other than Boot.Random.
+// Node is a deterministic state machine. The simulator calls it with one event at a time, and it acts through the
+// outbox. It must not retain the outbox, read any other clock, or use randomness other than Boot.Random.
 type Node[M any] interface {
-	// Start is called once per boot, before anything else.
+	// Start is called each time the node's process starts, before any other method.
 	Start(now Clock, out *Outbox[M])
 	// Receive handles a message from another node. The receiver may keep or modify the message.
 	Receive(now Clock, from NodeID, message M, out *Outbox[M])
@@ -30,24 +30,24 @@ type Stopper[M any] interface {
 	Stop(now Clock, out *Outbox[M])
 }
 
-// Stater is implemented by nodes whose state should be included in the hash of the run (World.Digest).
-type Stater interface {
-	// AppendState appends an encoding of the state to buf and returns it. Equal
-	// states give equal bytes; nothing in the node changes.
+// StateEncoder is implemented by nodes whose state should be included in the hash of the run (World.Digest).
+type StateEncoder interface {
+	// AppendState appends an encoding of the state to buf and returns it. It must produce equal bytes for equal states,
+	// and must not modify the node.
 	AppendState(buf []byte) []byte
 }
 
-// Ender is implemented by nodes that hold resources which the garbage collector does not free, such as a running
-// program.
-type Ender interface {
+// ProcessEndHandler is implemented by nodes that hold resources which the garbage collector does not free, such as a
+// running program.
+type ProcessEndHandler interface {
 	// End is called when the process ends, through a graceful shutdown, a fault or World.Close. The node receives no
 	// more events but may still be inspected.
 	End()
 }
 
-// Releaser is implemented by nodes that hold an external resource across restarts, such as a database on a real
-// server. Each new process takes it over from Boot.Crashed.
-type Releaser interface {
+// ResourceReleaser is implemented by nodes that hold an external resource across restarts, such as a database on a real
+// server. After a restart, the new state machine takes the resource over from the previous one (Boot.Crashed).
+type ResourceReleaser interface {
 	// Release is called by World.Close, even if the node is down.
 	Release()
 }
@@ -62,12 +62,14 @@ type Boot[M any] struct {
 	// Records is the log in Append order: all durable records, plus any unsynced ones that survived the crash. It is
 	// nil after a wipe, and on the first boot unless Config.Stored is set. The node owns it.
 	Records [][]byte
-	// Position is the position of the last record: len(Records) plus the number of records dropped by Outbox.Forget.
+	// Position is the position of the last record: len(Records) plus the number of records dropped by
+	// Outbox.ForgetRecords.
 	Position Position
 	// Synced is the log position that the disk had reported durable when the previous process died. It exceeds Position
 	// only if a FalseSync fault has lost synced records.
 	Synced Position
-	// Torn is a prefix of the record after the last complete one, left by a crash. A log with checksums ignores it.
+	// Torn holds the first bytes of a record that a crash left partly written, after the last complete record. A log
+	// with checksums ignores it.
 	Torn []byte
 	// Wiped is true if the disk was erased since the previous process ran.
 	Wiped bool

@@ -20,7 +20,7 @@ const (
 	Crashed                               // a process has crashed or shut down; Text has the cause
 	FaultBegan                            // a fault begins
 	FaultEnded                            // a fault ends
-	Told                                  // a node describes its activity with Outbox.Tell
+	Told                                  // a node describes its activity with Outbox.ReportActivity
 	Became                                // the result of a node's String method has changed
 )
 
@@ -74,14 +74,14 @@ func (o Observation) Text() string {
 }
 
 // observer numbers observations and tracks their causes. It exists only if Config.Observe is set, and keeps its data
-// outside the world's tables so that other runs do not pay for it.
+// separate from the World's event table so that runs without it are not slowed down.
 type observer struct {
 	emit func(Observation)
 	last uint64
 	// current is the Number of the observation for the event that is being handled. It becomes the Cause of the
 	// observations that this event produces.
 	current uint64
-	// message identifies the observation in which the current message was sent.
+	// message identifies the observation that reported the sending of the message now being processed.
 	message eventOrigin
 	// These slices track causes. origins holds the observation that created each event in World.events, timers the one
 	// that set each node's timer, and begun the one that began each fault.
@@ -119,8 +119,8 @@ func (o *observer) storeOrigin(slot int32, kind eventKind, now Time) {
 	}
 }
 
-// restoreCause sets the current cause to the observation that created the event in the given slot. If that event has no
-// observation of its own, its effects are thereby attributed to the earlier one.
+// restoreCause makes the observation that created the event in the given slot the Cause of subsequent observations.
+// This gives the effects of an event a cause even if the event itself is not reported to Config.Observe.
 func (o *observer) restoreCause(slot int32) {
 	if o != nil {
 		o.message = o.origins[slot]

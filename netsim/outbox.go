@@ -11,8 +11,8 @@ type Outbox[M any] struct {
 	open  bool
 }
 
-// Send sends m to a node once the sender's log is durable up to position after, or immediately if after is zero. A
-// crash before then loses the message.
+// Send sends m to a node. The message is held back until the sender's log is durable up to the position given by the
+// argument "after", or is sent immediately if that is zero. A crash before then loses the message.
 func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 	w, p := o.mustBeInCallback("Send")
 	if to < 0 || int(to) >= len(w.nodes) {
@@ -44,9 +44,9 @@ func (o *Outbox[M]) Append(record []byte) Position {
 	return position
 }
 
-// Forget permanently drops the records up to upTo, because a later snapshot supersedes them. Both the records and the
-// snapshot must be durable first. Positions do not change.
-func (o *Outbox[M]) Forget(upTo Position) {
+// ForgetRecords permanently drops the records up to upTo, because a later snapshot supersedes them. Both the records
+// and the snapshot must be durable first. Positions do not change.
+func (o *Outbox[M]) ForgetRecords(upTo Position) {
 	w, p := o.mustBeInCallback("Forget")
 	if upTo > p.disk.persisted {
 		panic(fmt.Sprintf("netsim: Forget up to position %d; only %d records are durable", upTo, p.disk.persisted))
@@ -70,9 +70,9 @@ func (o *Outbox[M]) DiskFails(kind FaultKind) bool {
 	return o.chanceFaultHits(w, kind)
 }
 
-// Breaks reports whether a Break fault should sever the connection that the node is currently serving. The node must
-// break the connection itself.
-func (o *Outbox[M]) Breaks() bool {
+// BreaksConnection reports whether a Break fault should sever the connection that the node is currently serving. The
+// node must break the connection itself.
+func (o *Outbox[M]) BreaksConnection() bool {
 	w, _ := o.mustBeInCallback("Breaks")
 	return o.chanceFaultHits(w, Break)
 }
@@ -164,10 +164,10 @@ func (o *Outbox[M]) Log(line string) {
 	}
 }
 
-// Tell records a short description of what the node is doing, such as "wrote log (3 bytes)", for failure traces and
-// timeline diagrams. A failure trace joins these texts into one entry until the next client request, or until one ends
-// with a newline. The text does not affect World.Digest.
-func (o *Outbox[M]) Tell(text string) {
+// ReportActivity records a short description of what the node is doing, such as "wrote log (3 bytes)", for failure
+// traces and timeline diagrams. A failure trace joins these texts into one entry until the next client request, or
+// until one ends with a newline. The text does not affect World.Digest.
+func (o *Outbox[M]) ReportActivity(text string) {
 	w, _ := o.mustBeInCallback("Tell")
 	if w.observer != nil {
 		w.observe(Observation{Kind: Told, Node: o.id, Peer: NoNode, Fault: NoFault, text: func() string { return text }})
@@ -177,14 +177,15 @@ func (o *Outbox[M]) Tell(text string) {
 	}
 }
 
-// Heard reports whether text passed to Tell is recorded, which is the case if Config.Trace or Config.Observe is set.
-func (o *Outbox[M]) Heard() bool {
+// TracingEnabled reports whether text passed to ReportActivity is recorded, which is the case if Config.Trace or
+// Config.Observe is set.
+func (o *Outbox[M]) TracingEnabled() bool {
 	w, _ := o.mustBeInCallback("Heard")
 	return w.tracing
 }
 
 // mustBeInCallback returns the outbox's world and process. It panics if the outbox is used outside the call that it was
-// passed to.
+// passed to. Saved capsules match the panic text, so a renamed method still passes its former name.
 func (o *Outbox[M]) mustBeInCallback(method string) (*World[M], *process[M]) {
 	if !o.open {
 		panic("netsim: Outbox." + method + " outside of the call that the outbox was passed to")

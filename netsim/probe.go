@@ -30,8 +30,8 @@ func (w *World[M]) Probes() []ProbeCount {
 	return sorted
 }
 
-// Met returns the number of times that the named coverage probe has been hit so far.
-func (w *World[M]) Met(name string) uint64 {
+// ProbeHits returns the number of times that the named coverage probe has been hit so far.
+func (w *World[M]) ProbeHits(name string) uint64 {
 	index, known := w.probeIndex[name]
 	if !known {
 		return 0

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/outbox"
 )
 
-// process holds a node's state in the world: its machine, disk, timer and clock.
+// process holds a node's state in the simulation: its state machine, disk, timer and clock.
 type process[M any] struct {
 	id     NodeID
 	node   Node[M]
@@ -31,8 +31,8 @@ type process[M any] struct {
 	held outbox.Queue[Position, messageAwaitingSync[M]]
 
 	// wakeAt is the deadline of the node's timer, or zero. The event queue holds at most one valid entry for the timer;
-	// wakeNumber identifies that entry, and it is due at wakeQueued or later. Postponing the timer, the common case,
-	// leaves the queue unchanged: the entry fires early and is then requeued.
+	// wakeNumber identifies that entry, which is due at the time wakeQueued or later. Most changes postpone the timer.
+	// They leave the queue unchanged, so the entry fires early and is then queued again for the new deadline.
 	wakeAt, wakeQueued Time
 	wakeNumber         uint64
 
@@ -46,7 +46,7 @@ type messageAwaitingSync[M any] struct {
 	to      NodeID
 	sum     uint64
 	message M
-	// cause is the observation that the node was handling when it called Send.
+	// cause is the Observation.Number of the event that the node was handling when it called Send.
 	cause uint64
 }
 
@@ -127,9 +127,10 @@ func (w *World[M]) endProcess(p *process[M], kind FaultKind) {
 	}
 }
 
-// notifyProcessEnded calls the node's End method, if it implements Ender, so that it can free its resources.
+// notifyProcessEnded calls the node's End method, if it implements ProcessEndHandler, so that it can free its
+// resources.
 func (w *World[M]) notifyProcessEnded(p *process[M]) {
-	if node, ok := p.node.(Ender); ok {
+	if node, ok := p.node.(ProcessEndHandler); ok {
 		node.End()
 	}
 }

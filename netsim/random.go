@@ -8,13 +8,14 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Seed is the root of all randomness. Random values (draws) are keyed rather than sequential: each is a pure function
-// of the seed, a domain and some indices, such as (seed, "latency", link, index on that link). One part of a run
-// therefore never shifts the values that another part gets, and a fault can be removed from a failing run without
-// changing everything else.
+// Seed determines all random choices of a run. Random values do not come from one shared sequence. Instead, each is a
+// pure function of the seed, a name for its purpose (the domain) and some indices, such as (seed, "latency", link,
+// index on that link). One part of a run therefore never shifts the values that another part gets, and a fault can be
+// removed from a failing run without changing everything else.
 type Seed uint64
 
-// Draw returns a uniform random 64-bit value that is determined by the seed, the domain and the indices.
+// Draw returns a uniform random 64-bit value that is determined by the seed, the domain (a name for the purpose of the
+// value, such as "latency") and the indices.
 func (s Seed) Draw(domain string, indices ...uint64) uint64 {
 	return s.Key(domain).At(indices...)
 }

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// Schedule is the list of faults of a run, in any order of time. The zero value
-// is a run without faults.
+// Schedule is the list of faults of a run, which need not be sorted by time. The zero value is a run without faults.
 type Schedule []Fault
 
 // Format returns the schedule as text with one fault per line. ParseSchedule, given the same node names, parses the
@@ -22,7 +21,7 @@ func (s Schedule) Format(names []string) string {
 	return b.String()
 }
 
-// Validate checks every fault against a world of n nodes.
+// Validate returns an error if a fault is malformed or names a node that does not exist in a simulation of n nodes.
 func (s Schedule) Validate(n int) error {
 	for i := range s {
 		if err := s[i].validate(n); err != nil {

@@ -11,8 +11,8 @@ type Branch struct {
 	Seed Seed
 }
 
-// Redrawer is implemented by nodes that keep deriving randomness from Boot.Random while they run and can be reseeded.
-type Redrawer interface {
+// Reseedable is implemented by nodes that keep deriving randomness from Boot.Random while they run and can be reseeded.
+type Reseedable interface {
 	// Redraw gives the node a new random value when the run switches to another seed (see Branch). It is called between
 	// two events.
 	Redraw(random uint64)
@@ -33,7 +33,7 @@ func (w *World[M]) switchToNextSeed() {
 	w.reseed(b.Seed)
 	for i := range w.nodes {
 		p := &w.nodes[i]
-		if node, ok := p.node.(Redrawer); ok && p.booted {
+		if node, ok := p.node.(Reseedable); ok && p.booted {
 			node.Redraw(w.keys.boot.At(uint64(p.id)))
 		}
 	}

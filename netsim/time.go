@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// Time is an instant or a duration of virtual time, in nanoseconds. Instants count from the start of the world, which
-// is zero.
+// Time is an instant or a duration of virtual time, in nanoseconds. Instants count from the start of the simulation,
+// which is zero.
 type Time int64
 
-// Units of Time, to be multiplied: 250 * Millisecond.
+// Common units of Time. Multiply them to get a duration, as in 250 * Millisecond.
 const (
 	Nanosecond  Time = 1
 	Microsecond      = 1000 * Nanosecond
@@ -20,7 +20,7 @@ const (
 	Second           = 1000 * Millisecond
 )
 
-// Duration converts t to the standard library's type of the same unit.
+// Duration returns t as a time.Duration.
 func (t Time) Duration() time.Duration { return time.Duration(t) }
 
 // String formats t exactly and compactly: "3.2s", "50ms", "12.5us", "7ns", "0s". ParseTime accepts the result.
@@ -123,11 +123,11 @@ func splitUnit(text string) (string, uint64) {
 
 // Clock is a node's only source of time.
 type Clock struct {
-	// Mono counts nanoseconds since the start of the world. It is monotonic, is not affected by clock faults, and
+	// Mono counts nanoseconds since the start of the simulation. It is monotonic, is not affected by clock faults, and
 	// keeps running during pauses and restarts.
 	Mono Time
-	// Wall is the node's wall clock in nanoseconds since the Unix epoch: the world's time, distorted by the active
-	// clock faults.
+	// Wall is the node's wall clock in nanoseconds since the Unix epoch: the true simulated time, distorted by the
+	// active clock faults.
 	Wall int64
 }
 

@@ -50,8 +50,8 @@ type World[M any] struct {
 	violation *Violation
 }
 
-// New returns a world at time zero, with all nodes booted and none started. It returns an error if the configuration
-// is invalid.
+// New returns a world at time zero, in which each node's state machine has been created but its Start method has not
+// been called yet. It returns an error if the configuration is invalid.
 func New[M any](c Config[M]) (*World[M], error) {
 	if err := c.validate(); err != nil {
 		return nil, err
@@ -157,14 +157,14 @@ func (w *World[M]) RunUntil(t Time) {
 // runQueueEntry pops and runs the first entry of the queue. It reports whether an event occurred.
 func (w *World[M]) runQueueEntry(next queueEntry) bool {
 	w.queue.pop(next)
-	if next.at > w.now { // otherwise Take has skipped it, and it runs late
+	if next.at > w.now { // otherwise RunChoice has skipped it, and it runs late
 		w.now, w.spin = next.at, 0
 	}
 	return w.runEvent(next.slot)
 }
 
-// runEvent runs the event in a slot and checks the invariant, recovering from panics in the machine. It returns false
-// if the event was dropped or requeued.
+// runEvent runs the event stored at index slot of w.events and checks the invariant, recovering from panics in the
+// node's code. It returns false if the event was dropped or requeued.
 func (w *World[M]) runEvent(slot int32) bool {
 	defer w.recoverPanic(slot)
 	for w.branched < len(w.config.Branches) && w.now >= w.config.Branches[w.branched].At {
@@ -214,15 +214,15 @@ func (w *World[M]) Violation() error {
 // Stop ends the run; Step returns false from now on.
 func (w *World[M]) Stop() { w.over = true }
 
-// Close ends the run and notifies the nodes that implement Ender or Releaser. The results of the run can still be
-// read.
+// Close ends the run and notifies the nodes that implement ProcessEndHandler or ResourceReleaser. The results of the
+// run can still be read.
 func (w *World[M]) Close() {
 	w.over = true
 	for i := range w.nodes {
 		if p := &w.nodes[i]; p.up {
 			w.notifyProcessEnded(p)
 		}
-		if node, ok := w.nodes[i].node.(Releaser); ok {
+		if node, ok := w.nodes[i].node.(ResourceReleaser); ok {
 			node.Release()
 		}
 	}
@@ -256,8 +256,8 @@ func (w *World[M]) Appended(id NodeID) Position { return w.nodes[id].disk.append
 // Log returns the records in a node's log, including those that are not yet durable.
 func (w *World[M]) Log(id NodeID) [][]byte { return w.nodes[id].disk.records() }
 
-// Healed reports whether fault injection has ended, that is, whether the run has reached Config.ChaosEnd.
-func (w *World[M]) Healed() bool { return w.healed }
+// FaultsEnded reports whether fault injection has ended, that is, whether the run has reached Config.ChaosEnd.
+func (w *World[M]) FaultsEnded() bool { return w.healed }
 
 // Events returns the number of events so far.
 func (w *World[M]) Events() uint64 { return w.count }

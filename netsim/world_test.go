@@ -75,7 +75,7 @@ func TestHealReallyHeals(t *testing.T) {
 	r := stormRig(t)
 	healedAt := Time(-1)
 	r.config.Invariant = func(w *World[uint64]) error {
-		if w.Healed() && healedAt < 0 {
+		if w.FaultsEnded() && healedAt < 0 {
 			healedAt = w.Now()
 		}
 		return nil
@@ -236,7 +236,7 @@ func TestStop(t *testing.T) {
 
 func TestRunEndsAtEnd(t *testing.T) {
 	r := newRig(t, 2, "").run()
-	if r.world.Now() != 2*Second || !r.world.Healed() || r.world.Len() != 2 || r.world.Name(1) != "n2" {
+	if r.world.Now() != 2*Second || !r.world.FaultsEnded() || r.world.Len() != 2 || r.world.Name(1) != "n2" {
 		t.Errorf("ended at %v", r.world.Now())
 	}
 	// Two starts, two times 100 beats and 100 messages, one heal.

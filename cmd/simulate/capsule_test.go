@@ -57,7 +57,7 @@ func TestFailureIsReplayedAndShrunk(t *testing.T) {
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d for two capsules as expected", code)
 	}
-	expect(t, stdout, `^2 capsules: 2 as expected, 0 not$`, `← violates `)
+	expect(t, stdout, `^replayed 2 capsules: 2 had the expected result, 0 did not$`, `← violates `)
 
 	stdout, _, code = start(t, binary, "replay", small, "--verdict-only")
 	if code != command.ExitViolated {
@@ -175,7 +175,7 @@ func TestUnrecoverableIsReported(t *testing.T) {
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	expect(t, stdout, `: holds$`, `^  unrecoverable, so some checks were skipped: every node that knew of the cluster was dead or had lost its data at 10 s`)
+	expect(t, stdout, `: holds$`, `^  unrecoverable damage from the faults, so some checks were skipped: every node that knew of the cluster was dead or had lost its data at 10 s`)
 	stdout, _, _ = start(t, binary, "replay", "--json", file)
 	expect(t, stdout, `"ruin": "every node that knew`)
 }

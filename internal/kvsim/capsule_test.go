@@ -22,7 +22,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 		runner := NewRunner(scenario)
 		for seed := range seeds(5) {
 			result := runner.Run(seed)
-			recorded := lab.Record(scenario.System(), &result)
+			recorded := lab.NewCapsule(scenario.System(), &result)
 			text := recorded.Format()
 			parsed, err := ParseCapsule(text)
 			if err != nil {
@@ -32,7 +32,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 				t.Errorf("%s, seed %d: it reads back differently: %s", name, seed, diff)
 			}
 			again := parsed.Run(nil)
-			if again.Digest != result.Digest || parsed.Differs(&again, false) != "" {
+			if again.Digest != result.Digest || parsed.DescribeMismatch(&again, false) != "" {
 				t.Errorf("%s, seed %d: %016x becomes %016x", name, seed, result.Digest, again.Digest)
 			}
 		}
@@ -42,7 +42,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 // TestBranchIsInTheCapsule checks that a capsule with a branch is reproducible and differs from the run without it.
 func TestBranchIsInTheCapsule(t *testing.T) {
 	result := NewRunner(Standard()).Run(3)
-	c := lab.Record(Standard().System(), &result)
+	c := lab.NewCapsule(Standard().System(), &result)
 	digests := map[uint64]bool{result.Digest: true}
 	for seed := range netsim.Seed(5) {
 		c.Branches = []netsim.Branch{{At: 30 * netsim.Second, Seed: 10 + seed}}
@@ -52,8 +52,8 @@ func TestBranchIsInTheCapsule(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again := parsed.Run(nil); parsed.Differs(&again, false) != "" || digests[again.Digest] {
-			t.Errorf("branch %d: %s, digest %016x", seed, parsed.Differs(&again, false), again.Digest)
+		if again := parsed.Run(nil); parsed.DescribeMismatch(&again, false) != "" || digests[again.Digest] {
+			t.Errorf("branch %d: %s, digest %016x", seed, parsed.DescribeMismatch(&again, false), again.Digest)
 		}
 		digests[future.Digest] = true
 	}
@@ -92,7 +92,7 @@ func TestCapsuleIsEasyToWrite(t *testing.T) {
 	if result.Verdict != lab.Holds || result.Operations != 3 {
 		t.Errorf("%+v", result)
 	}
-	if differs := c.Differs(&result, false); differs != "expected \"violated monotonic reads\", got \"holds\"" {
+	if differs := c.DescribeMismatch(&result, false); differs != "expected \"violated monotonic reads\", got \"holds\"" {
 		t.Error(differs)
 	}
 }

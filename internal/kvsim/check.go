@@ -198,7 +198,7 @@ func (r *run) failureWithLocation(violation error) *lab.Failure {
 		return f
 	}
 	if stopped.Panic {
-		f = lab.Panicked(stopped.Err, stopped.Stack)
+		f = lab.NewPanicFailure(stopped.Err, stopped.Stack)
 		if _, place, in := strings.Cut(f.Explanation, "/kvsim/rules_"); in && !strings.Contains(f.Explanation, "/core.") {
 			place, _, _ = strings.Cut(place, " ")
 			f.Explanation = "the rule at rules_" + place + " panicked; rule.go lists the fields that are set at each hook\n" + f.Explanation

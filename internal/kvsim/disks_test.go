@@ -38,7 +38,7 @@ func TestDiskFaultsAreEffective(t *testing.T) {
 		}
 	}
 	runs := int(seeds(60))
-	for _, point := range netsim.DiskPoints() {
+	for _, point := range netsim.DiskWriteStages() {
 		if met[point] < runs/2 {
 			t.Errorf("%d of %d ends of a process were at %s", met[point], ended, point)
 		}

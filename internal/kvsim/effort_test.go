@@ -96,7 +96,7 @@ func TestDoubledMetricFails(t *testing.T) {
 		var tally lab.Tally
 		tally.Add(swept.Tally)
 		tally.Count(effortPrefix+figure, more(tally[effortPrefix+figure]))
-		costly := lab.Swept{Progress: swept.Progress, Review: lab.ReviewOf(system, 1000, tally)}
+		costly := lab.SweepResult{Progress: swept.Progress, Review: lab.ReviewOf(system, 1000, tally)}
 		if broken := costly.Review[2].Broken; costly.Verdict() != lab.Violated || len(broken) != 1 || !strings.HasPrefix(broken[0], figure) {
 			t.Errorf("%s: %v, %q", figure, costly.Verdict(), broken)
 		}

@@ -74,7 +74,7 @@ func TestCapsuleOfRemovedRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	result := capsule.Run(nil)
-	if got := capsule.Differs(&result, true); !strings.Contains(got, "answer.is_prompt has been removed") {
+	if got := capsule.DescribeMismatch(&result, true); !strings.Contains(got, "answer.is_prompt has been removed") {
 		t.Errorf("got %q", got)
 	}
 }

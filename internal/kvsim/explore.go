@@ -76,7 +76,7 @@ func (x reshardExploration) Explore(from string, depth, departures int) lab.Expl
 	plan := x.sharedOperations()
 	orders.Walker = func() lab.Walk {
 		runner := NewRunner(x.Scenario)
-		return func(e *explore.Explorer, path explore.Path, o lab.Options) lab.Walked {
+		return func(e *explore.Explorer, path explore.Path, o lab.Options) lab.PathResult {
 			return x.runPath(runner, e, plan, path, o)
 		}
 	}
@@ -114,7 +114,7 @@ func (x *reshardExploration) sharedOperations() []Operation {
 	r := NewRunner(x.Scenario)
 	r.RunWith(exploredSeed, Options{Plan: x.operationsStartingAt(begins), Schedule: netsim.Schedule{}, walk: func(w *netsim.World[Packet]) bool {
 		x.advanceToStartProbe(w)
-		if w.Met(x.from) > 0 {
+		if w.ProbeHits(x.from) > 0 {
 			begins = w.Now()
 		}
 		w.Stop()
@@ -125,11 +125,11 @@ func (x *reshardExploration) sharedOperations() []Operation {
 
 // advanceToStartProbe advances the simulation to the probe at which the exploration starts.
 func (x *reshardExploration) advanceToStartProbe(w *netsim.World[Packet]) {
-	for w.Met(x.from) == 0 && w.Step() {
+	for w.ProbeHits(x.from) == 0 && w.Step() {
 	}
 }
 
-func (x *reshardExploration) runPath(r *Runner, e *explore.Explorer, plan []Operation, path explore.Path, o lab.Options) (done lab.Walked) {
+func (x *reshardExploration) runPath(r *Runner, e *explore.Explorer, plan []Operation, path explore.Path, o lab.Options) (done lab.PathResult) {
 	done.Result = r.RunWith(exploredSeed, Options{Options: o, Plan: plan, Schedule: netsim.Schedule{}, walk: func(w *netsim.World[Packet]) bool {
 		x.advanceToStartProbe(w)
 		done.Trail = explore.Walk(w, e, path)

@@ -48,7 +48,7 @@ var modifiers = []Modifier{
 	}},
 	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly during a write or sync", false, 2, func(s *Scenario) {
 		s.setFaults(netsim.Swarm{
-			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskPoints(), Triggered: ratio(2, 3),
+			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskWriteStages(), Triggered: ratio(2, 3),
 			Kinds: kinds{
 				netsim.Crash, netsim.Tear, netsim.FailDisk, netsim.FillDisk, netsim.SlowSync, netsim.Pause,
 				netsim.Duplicate, netsim.Delay, netsim.Isolate, netsim.Jump,
@@ -111,7 +111,7 @@ var modifiers = []Modifier{
 	}},
 	{"lying-disk", "the disk of one node reports syncs that it has not performed, and the node crashes", false, 1, func(s *Scenario) {
 		s.FalseSyncs = netsim.Swarm{
-			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskPoints(), Triggered: ratio(1, 4),
+			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskWriteStages(), Triggered: ratio(1, 4),
 		}
 		s.requireProbes(probeDiskLied, core.ProbeRollback, core.ProbeStartedOver)
 	}},

@@ -71,7 +71,7 @@ func TestPairsAreRequired(t *testing.T) {
 // gets picked.
 func TestSwarmDrawsMixes(t *testing.T) {
 	result := Swarm().Runner().Run(7)
-	written := lab.Record(Swarm(), &result)
+	written := lab.NewCapsule(Swarm(), &result)
 	capsule, err := ParseCapsule(written.Format())
 	if err != nil || capsule.System.Name() != result.Scenario || result.Scenario == SwarmName {
 		t.Fatalf("%v, %s", err, result.Scenario)

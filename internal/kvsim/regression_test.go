@@ -25,7 +25,7 @@ func TestHolds(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 		result := capsule.Run(nil)
-		if differs := capsule.Differs(&result, true); differs != "" {
+		if differs := capsule.DescribeMismatch(&result, true); differs != "" {
 			t.Errorf("%s: %s", file, differs)
 		}
 	}

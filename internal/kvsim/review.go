@@ -12,12 +12,12 @@ func (r *run) addSweepCounters(result *lab.Result) {
 	r.tallyEffort(result)
 }
 
-// Review implements lab.Reviewed.
+// Review implements lab.SweepReviewer.
 func (s scenarioSystem) Review(seeds uint64, t lab.Tally) lab.Review {
 	return lab.Review{reviewPairs(t, s.requiredPairs(), seeds >= scenarioPairSeeds), reviewExemptions(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
 }
 
-// Review implements lab.Reviewed. A swarm with fixed modifiers requires the same pairs as a scenario with those
+// Review implements lab.SweepReviewer. A swarm with fixed modifiers requires the same pairs as a scenario with those
 // modifiers.
 func (w swarmSystem) Review(seeds uint64, t lab.Tally) lab.Review {
 	seeds -= t.At(mixedRunsCounter, 0) // runs of package mixed have no counters to review

@@ -156,7 +156,7 @@ func Standard() Scenario {
 
 // standardFaultKinds returns all recoverable fault kinds except disk faults, which have their own scenario.
 func standardFaultKinds() []netsim.FaultKind {
-	return slices.DeleteFunc(netsim.Recoverable(), func(k netsim.FaultKind) bool {
+	return slices.DeleteFunc(netsim.RecoverableFaultKinds(), func(k netsim.FaultKind) bool {
 		return k == netsim.Tear || k == netsim.FailDisk || k == netsim.FillDisk
 	})
 }

@@ -62,7 +62,7 @@ var rows = []Row{
 	}},
 	{"membership", "standard+administration+turns", 150, "joins, permanent node failures and reshards", nil},
 	{"disks-membership", "standard+administration+disk-faults", 0, "durability of the configuration log", func(s *Scenario) {
-		s.Faults.Count, s.Faults.Situations, s.Losses = 40, slices.Concat(netsim.DiskPoints(), configurationTriggers()), Losses{}
+		s.Faults.Count, s.Faults.Situations, s.Losses = 40, slices.Concat(netsim.DiskWriteStages(), configurationTriggers()), Losses{}
 		s.RequiredProbes = []core.Probe{
 			probeCrashUnsynced, probeTailKept, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
 			probeMemberLeft, probeLearns, probeServes, probeRetired,

@@ -65,7 +65,7 @@ var (
 	_ netsim.Node[Packet]    = (*server)(nil)
 	_ netsim.Syncer[Packet]  = (*server)(nil)
 	_ netsim.Stopper[Packet] = (*server)(nil)
-	_ netsim.Stater          = (*server)(nil)
+	_ netsim.StateEncoder    = (*server)(nil)
 )
 
 // bootServer creates a node's process from the contents of its disk.
@@ -302,7 +302,7 @@ func (s *server) id() netsim.NodeID { return netsim.NodeID(s.index) }
 // isWiped reports whether the disk was lost since the process last ran.
 func (s *server) isWiped() bool { return s.durable > 0 && s.run.world.Appended(s.id()) == 0 }
 
-// AppendState implements netsim.Stater.
+// AppendState implements netsim.StateEncoder.
 func (s *server) AppendState(buf []byte) []byte { return s.machine.AppendState(buf) }
 
 func floorDivide(a, b int64) int64 {

@@ -34,13 +34,13 @@ func failing(t *testing.T) lab.Capsule {
 	if len(swept.Failures) == 0 || swept.Failures[0].Failure.Kind != lab.KindLinearizability {
 		t.Fatalf("no history of 50 seeds is found not to be linearizable: %+v", swept.Failures)
 	}
-	return lab.Record(scenario.System(), &swept.Failures[0])
+	return lab.NewCapsule(scenario.System(), &swept.Failures[0])
 }
 
 // least returns the shrunk form of that capsule.
-var least = sync.OnceValues(func() (lab.Shrunk, error) {
+var least = sync.OnceValues(func() (lab.ShrinkResult, error) {
 	scenario := linearizable()
-	return lab.Shrink(lab.Record(scenario.System(), &found().Failures[0]), lab.ShrinkOptions{})
+	return lab.Shrink(lab.NewCapsule(scenario.System(), &found().Failures[0]), lab.ShrinkOptions{})
 })
 
 // TestShrunkIsMinimal checks that the shrunk capsule violates the same rule, and no longer does if any element is
@@ -63,8 +63,8 @@ func TestShrunkIsMinimal(t *testing.T) {
 		t.Errorf("%d elements are left:\n%s", n, small.Format())
 	}
 	result := small.Run(nil)
-	if small.Differs(&result, false) != "" {
-		t.Errorf("it replays differently: %s", small.Differs(&result, false))
+	if small.DescribeMismatch(&result, false) != "" {
+		t.Errorf("it replays differently: %s", small.DescribeMismatch(&result, false))
 	}
 	cast := small.System.Cast()
 	for i := range small.Operations {
@@ -189,10 +189,10 @@ func TestShrinkTriggeredFault(t *testing.T) {
 func TestNothingToShrink(t *testing.T) {
 	scenario := Standard()
 	result := NewRunner(scenario).Run(1)
-	if _, err := lab.Shrink(lab.Record(scenario.System(), &result), lab.ShrinkOptions{}); !errors.Is(err, lab.ErrNothingToShrink) {
+	if _, err := lab.Shrink(lab.NewCapsule(scenario.System(), &result), lab.ShrinkOptions{}); !errors.Is(err, lab.ErrNothingToShrink) {
 		t.Errorf("what holds shrinks: %v", err)
 	}
-	fails, holds := failing(t), lab.Record(scenario.System(), &result)
+	fails, holds := failing(t), lab.NewCapsule(scenario.System(), &result)
 	for _, test := range []struct {
 		capsule lab.Capsule
 		verdict lab.Verdict

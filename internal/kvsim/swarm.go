@@ -23,13 +23,13 @@ const SwarmSeeds = 900
 type swarmSystem struct {
 	always []string // modifiers in every mix, in table order
 	bases  []string // the rows that are compatible with all of them
-	judge  string   // see lab.Judged
+	judge  string   // see lab.OptionalChecker
 }
 
 var (
-	_ lab.Swarm    = swarmSystem{}
-	_ lab.Reviewed = swarmSystem{}
-	_ lab.Judged   = swarmSystem{}
+	_ lab.Swarm           = swarmSystem{}
+	_ lab.SweepReviewer   = swarmSystem{}
+	_ lab.OptionalChecker = swarmSystem{}
 )
 
 // Swarm returns the swarm with no fixed modifiers.
@@ -137,7 +137,7 @@ func (swarmSystem) ParseRequest(*lab.Operation, []string, []string) (lab.Request
 	return nil, errors.New(`a capsule must name a specific scenario, not swarm; "simulate run --scenario swarm --seed N" prints the scenario of a seed`)
 }
 
-// With implements lab.Judged.
+// With implements lab.OptionalChecker.
 func (w swarmSystem) With(judge string) (lab.System, error) {
 	if _, err := (scenarioSystem{}).With(judge); err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (w swarmSystem) With(judge string) (lab.System, error) {
 	return w, nil
 }
 
-// Judge implements lab.Judged.
+// Judge implements lab.OptionalChecker.
 func (w swarmSystem) Judge() string { return w.judge }
 
 // swarmRunner runs each seed in the scenario that the seed selects.

@@ -131,7 +131,7 @@ func TestOverlap(t *testing.T) {
 
 // Sweep is the result of a sweep, with the store's statistics.
 type Sweep struct {
-	lab.Swept
+	lab.SweepResult
 	Stats Stats
 }
 
@@ -139,6 +139,6 @@ type Sweep struct {
 func RunSweep(ctx context.Context, s Scenario, options lab.SweepOptions) Sweep {
 	total := Sweep{}
 	options.Each = func(r *lab.Result) { total.Stats.Add(StatsOf(r)) }
-	total.Swept = lab.Sweep(ctx, s.System(), options)
+	total.SweepResult = lab.Sweep(ctx, s.System(), options)
 	return total
 }

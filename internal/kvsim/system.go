@@ -88,7 +88,7 @@ func (s scenarioSystem) Runner() lab.Runner { return NewRunner(s.Scenario) }
 // Linearizability names the optional check that a capsule can request. It goes beyond the store's guarantees.
 const Linearizability = "linearizability"
 
-// With implements lab.Judged.
+// With implements lab.OptionalChecker.
 func (s scenarioSystem) With(judge string) (lab.System, error) {
 	if judge != Linearizability {
 		return nil, fmt.Errorf("unknown check %q (known: linearizability)", judge)
@@ -97,7 +97,7 @@ func (s scenarioSystem) With(judge string) (lab.System, error) {
 	return s, nil
 }
 
-// Judge implements lab.Judged.
+// Judge implements lab.OptionalChecker.
 func (s scenarioSystem) Judge() string {
 	if named, err := ScenarioNamed(s.Scenario.Name); err == nil && s.Linearizable && !named.Linearizable {
 		return Linearizability

@@ -53,7 +53,7 @@ func (r *run) reasonsFor(opIndex int32) *[]lab.TraceEntry {
 // emitReasons writes the reasons recorded during the current step to the node's outbox.
 func (r *run) emitReasons(outbox *netsim.Outbox[Packet]) {
 	for ; r.trace.emitted < len(r.trace.reasons); r.trace.emitted++ {
-		outbox.Tell(r.trace.reasons[r.trace.emitted].text)
+		outbox.ReportActivity(r.trace.reasons[r.trace.emitted].text)
 	}
 }
 

@@ -215,7 +215,7 @@ func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
 // handleNonHTTPProgram handles a program that does not serve HTTP. The only checks for such a program are that it
 // starts again after a crash, and the durability checks that the program itself makes with package netsim/program/keep.
 func (t *serviceCommand) handleNonHTTPProgram(s *surveyWorld) error {
-	kept := s.world.Met(keep.Committed)
+	kept := s.world.ProbeHits(keep.Committed)
 	if text := s.first.Output(); kept == 0 && len(s.first.ListeningPorts()) == 0 && len(t.routes) > 0 {
 		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
 	}

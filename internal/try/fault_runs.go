@@ -118,7 +118,7 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	if keepsNothing || t.isAlreadyExplained(system.Name(), r.Failure.Rule()) {
 		runs = 1
 	}
-	capsule := lab.Record(system, r)
+	capsule := lab.NewCapsule(system, r)
 	result := *r
 	options := lab.ShrinkOptions{Workers: t.workerCount(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
 		step.setText("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))

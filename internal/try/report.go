@@ -62,7 +62,7 @@ type traceEvent struct {
 }
 
 // addSweepCounts adds the response and probe counts of a sweep to r.
-func (r *serviceReport) addSweepCounts(s *lab.Swept) {
+func (r *serviceReport) addSweepCounts(s *lab.SweepResult) {
 	if r.Answers == nil {
 		r.Answers, r.Reached = map[string]int{}, map[string]int{}
 	}

@@ -47,7 +47,7 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *surveyWorld, port
 			first = err
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
-		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
+		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
 			again = st.addMissingDir(s) || st.prepareNextAttempt(s)
 		}
 		if !again && failed == nil && err == nil {

@@ -164,7 +164,7 @@ func (s *surveyWorld) Wait(d netsim.Time) error {
 // Restart implements survey.World.
 func (s *surveyWorld) Restart() error {
 	before := s.first
-	if err := s.world.Disturb(netsim.Fault{Kind: netsim.Stop, For: surveyPollInterval, Nodes: netsim.Nodes(0)}); err != nil {
+	if err := s.world.InjectFault(netsim.Fault{Kind: netsim.Stop, For: surveyPollInterval, Nodes: netsim.Nodes(0)}); err != nil {
 		return err
 	}
 	return s.runUntil(netsim.Second+2*s.trial.report.StartsWithin, func() bool { return s.first != before && slices.Contains(s.listeningPorts(), s.trial.report.Port) })

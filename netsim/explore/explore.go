@@ -8,9 +8,9 @@
 //  2. Walk it along a Path, which chooses the next events.
 //  3. Finish the run with World.Run, and check the result.
 //
-// Machines cannot be copied, so every path runs in a new world from the start. An Explorer tracks the remaining
-// paths. It also merges equivalent states: events on different nodes commute, so the search continues from their
-// common result only once.
+// State machines cannot be copied, so every path runs in a new world from the start. An Explorer tracks the remaining
+// paths. It also merges equivalent states: events on different nodes commute, so the search continues from their common
+// result only once.
 //
 //	e := explore.New(bounds)
 //	for paths := e.Next(64); len(paths) > 0; paths = e.Next(64) {
@@ -38,9 +38,10 @@ type Bounds struct {
 	// Depth is the number of consecutive steps at which the search chooses the next event. After them, events run in
 	// time order again.
 	Depth int
-	// Departures is the maximum number of reorderings in a path: steps that run another event than the default one.
-	// Skipped events are postponed until nothing else can run without advancing the time, so one reordering can delay a
-	// message as much as possible. If Departures >= Depth, every order is tried.
+	// Departures is the maximum number of reorderings in one explored order of events. A reordering is a step that runs
+	// an event other than the earliest one. The events that it skips are postponed until nothing else can run without
+	// advancing the time, so a single reordering is enough to give a message its longest possible delay. If Departures
+	// >= Depth, every order is tried.
 	Departures int
 	// Faults lists the faults to inject. Each explored order contains at most one of them, at any step, and it does not
 	// count toward the limit on reorderings (Departures). Their start times are ignored.
@@ -115,8 +116,9 @@ func New(b Bounds) *Explorer {
 	return e
 }
 
-// Next removes and returns up to count of the pending paths with the fewest reorderings. It returns none when the
-// exploration is complete. Run each path with Walk and pass the result to Add before calling Next again.
+// Next removes and returns up to count of the event orders (paths) that remain to be run, taking those with the fewest
+// reorderings. It returns none when the exploration is complete. Run each path with Walk and pass the result to Add
+// before calling Next again.
 func (e *Explorer) Next(count int) (paths []Path) {
 	for departures := range e.pending {
 		left := e.pending[departures]
@@ -145,7 +147,7 @@ func (e *Explorer) isStateKnown(state uint64, departures int) bool {
 
 // Add records the result of Walk and queues the alternative paths that it found. Call Add in the order in which Next
 // returned the paths, so that the remaining paths do not depend on the timing of concurrent Walk calls.
-func (e *Explorer) Add(t *Trail) {
+func (e *Explorer) Add(t *PathTrace) {
 	e.walked++
 	if t.Joined {
 		e.joined++

@@ -104,7 +104,7 @@ func explored(b Bounds, batch int, begin func() *netsim.World[hop]) (map[string]
 		if len(paths) == 0 {
 			return ends, e.Progress()
 		}
-		var trails []*Trail
+		var trails []*PathTrace
 		for _, path := range paths {
 			w := begin()
 			trail := Walk(w, e, path)

@@ -21,15 +21,15 @@ type alternative struct {
 	state      uint64
 }
 
-// Trail is the result of Walk: the states that a path passed through, and the alternative events that could have run in
-// them.
-type Trail struct {
+// PathTrace is the result of Walk: the states that a path passed through, and the alternative events that could have
+// run in them.
+type PathTrace struct {
 	path       Path
 	departures int      // choices in the path that deviate from the default order
 	states     []uint64 // state hashes at the end of the path, and after each later choice
 	branches   []alternative
-	// Joined is true if the path reached a state that another path already explores. The simulation was stopped there,
-	// since it would show nothing new.
+	// Joined is true if this order of events reached a state that another explored order also reaches. The simulation
+	// was stopped there, since it would show nothing new.
 	Joined bool
 	// Struck is the index in Bounds.Faults of the fault that the path injected, or -1 if it injected none.
 	Struck int
@@ -39,7 +39,7 @@ type Trail struct {
 type pathRunner[M any] struct {
 	world       *netsim.World[M]
 	bounds      *Bounds
-	trail       *Trail
+	trail       *PathTrace
 	choices     []netsim.Choice
 	history     []uint64 // hash of each node's events so far
 	departures  int
@@ -49,8 +49,8 @@ type pathRunner[M any] struct {
 
 // Walk runs the events of w in the order given by path, and records the alternative events that could have run instead.
 // The world must start in the same state each time, and its nodes must be deterministic.
-func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
-	k := pathRunner[M]{world: w, bounds: &e.bounds, history: make([]uint64, w.Len()), trail: &Trail{path: path, Struck: -1}}
+func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *PathTrace {
+	k := pathRunner[M]{world: w, bounds: &e.bounds, history: make([]uint64, w.Len()), trail: &PathTrace{path: path, Struck: -1}}
 	if len(path) == 0 {
 		k.trail.states = append(k.trail.states, k.stateHash())
 	}
@@ -158,7 +158,7 @@ func (k *pathRunner[M]) takeChoice(choice int) {
 		}
 		k.skipChoicesBefore(choice)
 		k.addToNodeHistories(c.Nodes, k.eventKey(&c))
-		k.world.Take(c)
+		k.world.RunChoice(c)
 		return
 	}
 	fault := choice - len(k.choices)
@@ -167,7 +167,7 @@ func (k *pathRunner[M]) takeChoice(choice int) {
 	}
 	k.trail.Struck = fault
 	k.addToNodeHistories(k.faultNodes(fault), k.faultKey(fault))
-	if err := k.world.Disturb(k.bounds.Faults[fault]); err != nil {
+	if err := k.world.InjectFault(k.bounds.Faults[fault]); err != nil {
 		panic(err)
 	}
 }

@@ -17,9 +17,9 @@ type Capsule struct {
 	Digest  uint64  // expected digest; zero accepts any
 }
 
-// Record returns a capsule (replay file) that reproduces the run with the result r.
-func Record(system System, r *Result) Capsule {
-	system = Drawn(system, r.Seed)
+// NewCapsule returns a capsule (replay file) that reproduces the run with the result r.
+func NewCapsule(system System, r *Result) Capsule {
+	system = SystemForSeed(system, r.Seed)
 	c := Capsule{System: system, Case: system.Draw(r.Seed)}
 	c.Expect(r)
 	return c
@@ -42,8 +42,8 @@ type RuleRemover interface {
 	HasRemoved(rule string) bool
 }
 
-// Differs describes how r differs from the expected result. It returns "" if they match.
-func (c *Capsule) Differs(r *Result, verdictOnly bool) string {
+// DescribeMismatch describes how r differs from the result that the capsule expects. It returns "" if they match.
+func (c *Capsule) DescribeMismatch(r *Result, verdictOnly bool) string {
 	rule := r.Failure.Rule()
 	remover, _ := c.System.(RuleRemover)
 	switch {
@@ -102,7 +102,7 @@ func (o *Operation) Name(cast *Cast) string {
 }
 
 func enabledCheckName(s System) string {
-	if judged, ok := s.(Judged); ok {
+	if judged, ok := s.(OptionalChecker); ok {
 		return judged.Judge()
 	}
 	return ""

@@ -217,7 +217,7 @@ func (p *capsuleParser) parseExpectLine(words []string) error {
 		if c.Rule == "" {
 			return nil
 		}
-		return fmt.Errorf("\"expect holds\" takes no rule; remove %q", c.Rule)
+		return fmt.Errorf("\"expect holds\" takes no rule name, because it expects no violation; remove %q", c.Rule)
 	case Violated.String():
 		c.Verdict = Violated
 	case Undecided.String():
@@ -355,7 +355,7 @@ func (p *capsuleParser) enableExtraCheck() (err error) {
 	if p.judge == "" || p.capsule.System == nil {
 		return nil
 	}
-	judged, ok := p.capsule.System.(Judged)
+	judged, ok := p.capsule.System.(OptionalChecker)
 	if !ok {
 		return fmt.Errorf("the check %q is not supported by scenario %s", p.judge, p.capsule.System.Name())
 	}

@@ -15,7 +15,7 @@ type Case struct {
 	Operations []Operation
 }
 
-// Phases holds the end times of the phases of a run.
+// Phases holds the times at which the phases of a run end: fault injection, recovery, and the run itself.
 type Phases struct {
 	ChaosEnd netsim.Time // all faults end
 	Settled  netsim.Time // all work must be finished
@@ -33,7 +33,7 @@ type Operation struct {
 	Request Request
 }
 
-// Request is the content of an operation. It is immutable.
+// Request is what a client sends in an Operation. It is immutable.
 type Request interface {
 	// Text formats the request for a line of a replay file. It returns the request itself, and flags for the end of the
 	// line ("" for none).

@@ -6,9 +6,10 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Causal returns a Judge that checks causal convergence, the guarantee of stores whose replicas accept writes
-// independently. The access function returns a call's key and value, and whether it is a write. Each value must be
-// written only once per key, and "" means no value.
+// Causal returns a Judge that checks a history for causal convergence (causal consistency in which replicas agree on
+// the order of concurrent writes). Stores whose replicas accept writes independently give this guarantee. The access
+// function returns a call's key and value, and whether it is a write. Each value must be written only once per key, and
+// "" means no value.
 func Causal(access func(c *Call) Access) Judge {
 	return func(h *History) *Failure {
 		history := checker.History{Sessions: h.Clients}

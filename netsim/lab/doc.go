@@ -3,12 +3,12 @@
 // A Plan describes a system: its nodes, its clients' requests, and the properties that must hold always, eventually,
 // and for the history that the clients observe. All tools work from that description:
 //
-//	system, err := lab.New(plan)         // validate the plan
-//	swept := lab.Sweep(ctx, system, …)   // run many seeds in parallel
-//	capsule := lab.Record(system, &r)    // save a failed run as editable text
-//	shrunk, err := lab.Shrink(capsule,…) // reduce it to the faults and requests that matter
-//	decided := lab.Decided(&capsule, …)  // find when the failure became inevitable
-//	explored := lab.Explore(ctx, …)      // try every order of a few events
+//	system, err := lab.New(plan)                    // validate the plan
+//	summary := lab.Sweep(ctx, system, …)            // run many seeds in parallel
+//	capsule := lab.NewCapsule(system, &r)           // save a failed run as editable text
+//	shrunk, err := lab.Shrink(capsule,…)            // reduce it to the faults and requests that matter
+//	entries := lab.FindInevitablePoint(&capsule, …) // find when the failure became inevitable
+//	explored := lab.Explore(ctx, …)                 // try every order of a few events
 //
 // Package netsimtest automates this in a Go test.
 //

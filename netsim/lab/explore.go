@@ -43,11 +43,11 @@ func (x *Exploration) String() string {
 
 // Walk is a function that runs one order of events (a path). It advances a new simulation to the starting probe, calls
 // explore.Walk, finishes the run unless the path has reached a state that another path covers, and checks the result.
-type Walk func(e *explore.Explorer, path explore.Path, o Options) Walked
+type Walk func(e *explore.Explorer, path explore.Path, o Options) PathResult
 
-// Walked is the result of running one order of events (a path) in an exploration.
-type Walked struct {
-	Trail  *explore.Trail // nil if the path is invalid or the harness panicked
+// PathResult is the result of running one order of events (a path) in an exploration.
+type PathResult struct {
+	Trail  *explore.PathTrace // nil if the path is invalid or the harness panicked
 	Result Result
 	Met    []string // names of further probes that the path hit, besides Result.Probes
 }
@@ -56,35 +56,38 @@ type Walked struct {
 type ExploreOptions struct {
 	Workers int    // goroutines; zero or less means one
 	Budget  uint64 // maximum number of paths to run; zero means no limit
-	// FirstFailure stops at the first failing path, which is among those that deviate least from the default order.
+	// FirstFailure stops the search at the first order of events that fails. Orders with fewer reorderings are tried
+	// first.
 	FirstFailure bool
-	Progress     func(now *Explored) // called periodically; may be nil
+	Progress     func(now *ExploreResult) // called periodically; may be nil
 }
 
-// Explored is the result of an exploration. Except for Interrupted, it does not depend on the number of workers.
-type Explored struct {
+// ExploreResult is the result of Explore, the exhaustive search of event orders. Except for Interrupted, it does not
+// depend on the number of workers.
+type ExploreResult struct {
 	From string
 	explore.Progress
 	Judged      uint64 // paths that were run to their end
 	Events      uint64
 	Failed      uint64
 	Probes      []ProbeStats // counted over completed paths, sorted by name
-	Failures    []ExploredPath
+	Failures    []FailedPath
 	Interrupted bool // stopped early by the context, the budget or FirstFailure
 }
 
-// ExploredPath is an order of events that failed in an exploration, with the result of its run.
-type ExploredPath struct {
+// FailedPath is an order of events that failed in an exploration, with the result of its run.
+type FailedPath struct {
 	Path   explore.Path
 	Result Result
 }
 
-// maxFailures is the number of failures that an exploration keeps. All are counted.
+// maxFailures is the maximum number of failed runs whose results an exploration keeps. Further failures are only
+// counted.
 const maxFailures = 20
 
 // Verdict returns the verdict of the whole exploration: Violated if any path failed, Undecided if the search is
 // incomplete or the starting probe was not hit, and otherwise Holds.
-func (x *Explored) Verdict() Verdict {
+func (x *ExploreResult) Verdict() Verdict {
 	switch {
 	case x.Failed > 0:
 		return Violated
@@ -95,20 +98,20 @@ func (x *Explored) Verdict() Verdict {
 }
 
 // Reached returns how often the named coverage probe was hit in the exploration.
-func (x *Explored) Reached(name string) ProbeStats { return findProbeStats(x.Probes, name) }
+func (x *ExploreResult) Reached(name string) ProbeStats { return findProbeStats(x.Probes, name) }
 
-// explorationBatch is the number of paths that are run before their results are added to the explorer. It is a constant
-// so that the set of explored paths does not depend on the number of workers.
+// explorationBatch is the number of event orders (paths) that are run before their results are added to the explorer.
+// It is a constant so that the set of explored paths does not depend on the number of workers.
 const explorationBatch = 64
 
 // Explore runs every order of events within x.Bounds. It stops early after options.Budget paths, or when ctx is done.
-func Explore(ctx context.Context, x Exploration, options ExploreOptions) Explored {
+func Explore(ctx context.Context, x Exploration, options ExploreOptions) ExploreResult {
 	explorer := explore.New(x.Bounds)
 	walkers := make([]Walk, max(1, options.Workers))
 	for i := range walkers {
 		walkers[i] = x.Walker()
 	}
-	total := Explored{From: x.From, Progress: explorer.Progress()}
+	total := ExploreResult{From: x.From, Progress: explorer.Progress()}
 	for {
 		count := explorationBatch
 		if options.Budget > 0 {
@@ -122,7 +125,7 @@ func Explore(ctx context.Context, x Exploration, options ExploreOptions) Explore
 		if len(paths) == 0 {
 			break
 		}
-		walked := make([]Walked, len(paths))
+		walked := make([]PathResult, len(paths))
 		var group sync.WaitGroup
 		for i, walk := range walkers {
 			group.Go(func() {
@@ -155,13 +158,13 @@ func (x *Exploration) RunPath(path explore.Path, options Options) (Result, error
 	return w.Result, nil
 }
 
-// addPath adds the result of one path to the totals.
-func (x *Explored) addPath(path explore.Path, w *Walked) {
+// addPath adds the result of running one order of events to the totals.
+func (x *ExploreResult) addPath(path explore.Path, w *PathResult) {
 	x.Events += w.Result.Events
 	if w.Result.Verdict != Holds {
 		x.Failed++
 		if len(x.Failures) < maxFailures {
-			x.Failures = append(x.Failures, ExploredPath{path, w.Result})
+			x.Failures = append(x.Failures, FailedPath{path, w.Result})
 		}
 	} else if w.Trail.Joined {
 		return

@@ -36,7 +36,8 @@ func describeTimedFault(f *netsim.Fault, names []string) string {
 	return describeFaultEffect(f, names) + " for " + formatSeconds(f.For)
 }
 
-// describeFaultEffect describes what a fault does, by filling in the template from netsim.FaultKind.Prose.
+// describeFaultEffect describes what a fault does, by filling in the template from
+// netsim.FaultKind.DescriptionTemplate.
 func describeFaultEffect(f *netsim.Fault, names []string) string {
 	is, peers := "is", "all other nodes"
 	if f.Nodes.Len() > 1 {
@@ -56,7 +57,7 @@ func describeFaultEffect(f *netsim.Fault, names []string) string {
 	return strings.NewReplacer(
 		"{nodes}", describeNodes(f.Nodes, names), "{is}", is, "{peers}", peers, "{links}", describeLinks(f, names),
 		"{sides}", strings.Join(sides, " | "), "{via}", via, "{chance}", f.Chance.String(), "{amount}", formatSeconds(f.Amount),
-	).Replace(f.Kind.Prose())
+	).Replace(f.Kind.DescriptionTemplate())
 }
 
 // describeLinks describes the links that a fault affects, as in "from n1 to n2", "to and from n1" or "on all links".

@@ -2,14 +2,14 @@ package lab
 
 import "github.com/sequitur-kv/sequitur/netsim"
 
-// Composer is a system that can build a case from a list of numbers, for fuzzers and property tests. Each fault and
+// CaseComposer is a system that can build a case from a list of numbers, for fuzzers and property tests. Each fault and
 // each request is generated from one number, so changing a number changes only that fault or request.
-type Composer interface {
+type CaseComposer interface {
 	System
 	Compose(seed uint64, faults, requests []uint64) Case
 }
 
-// Compose implements Composer.
+// Compose implements CaseComposer.
 func (s *planSystem[M]) Compose(seed uint64, faults, requests []uint64) Case {
 	c := Case{Seed: seed, Phases: s.phases()}
 	swarm := s.Faults

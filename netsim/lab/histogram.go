@@ -29,8 +29,8 @@ func (s *Histogram) add(t netsim.Time, seed uint64) {
 	s.total++
 }
 
-// Within returns the duration that the given percentage of the samples does not exceed.
-func (s *Histogram) Within(percent uint64) netsim.Time {
+// Percentile returns the duration that the given percentage of the samples does not exceed.
+func (s *Histogram) Percentile(percent uint64) netsim.Time {
 	lengths := make([]netsim.Time, 0, len(s.counts))
 	for t := range s.counts {
 		lengths = append(lengths, t)

@@ -15,13 +15,13 @@ import (
 // failure counts as inevitable from that point if at most maxPassing of the reruns pass.
 const numReruns, maxPassing = 20, 1
 
-// Decided finds the time from which the run of a capsule was bound to fail, and returns trace entries that give this
-// time and how certain the failure was. It returns nil if the run does not fail.
+// FindInevitablePoint finds the time from which the run of a capsule was bound to fail, and returns trace entries that
+// give this time and how certain the failure was. It returns nil if the run does not fail.
 //
 // It reruns the case from selected points in time. Up to that point, a rerun is identical to the original. After it,
 // clients send the same requests, no further faults begin, and random choices come from another seed. This takes about
 // fifty runs, or a few hundred if the failure depends on chance. The result does not depend on the number of workers.
-func Decided(c *Capsule, workers int) []TraceEntry {
+func FindInevitablePoint(c *Capsule, workers int) []TraceEntry {
 	d := inevitabilitySearch{runCase: &c.Case, tried: make(map[int]*rerunCounts)}
 	for range max(1, workers) {
 		d.runners = append(d.runners, c.System.Runner())
@@ -40,9 +40,9 @@ func Decided(c *Capsule, workers int) []TraceEntry {
 	return entries
 }
 
-// firstInevitablePoint returns the index of the first point from which the failure is inevitable. It uses bisection,
-// assuming that the same holds for all later points. A fault is usually decisive, so it first tries the start of each
-// fault and the point before it.
+// firstInevitablePoint returns the index in d.points of the earliest point in time from which reruns with other seeds
+// still fail. It uses bisection, assuming that reruns from all later points fail too. A fault is usually decisive, so
+// it first tries the start of each fault and the point before it.
 func (d *inevitabilitySearch) firstInevitablePoint() int {
 	last := len(d.points) - 1 // the run has failed by the last point
 	steps := []int{0, last}
@@ -61,8 +61,8 @@ func (d *inevitabilitySearch) firstInevitablePoint() int {
 	return from + sort.Search(steps[step]-from, func(i int) bool { return d.isInevitableFrom(from + i) })
 }
 
-// describeRerunPoint returns a trace entry that compares the number of failing reruns from a point with the number from
-// the previous point.
+// describeRerunPoint returns a trace entry that says how many reruns with other seeds fail when they start at the time
+// d.points[at], and how many when they start at the previous point in time.
 func (d *inevitabilitySearch) describeRerunPoint(likelihood string, at int) TraceEntry {
 	if at == 0 {
 		return TraceEntry{Text: fmt.Sprintf("failure %s from the start: %d of %d reruns without faults fail", likelihood, d.countFailingReruns(0), numReruns)}
@@ -71,9 +71,9 @@ func (d *inevitabilitySearch) describeRerunPoint(likelihood string, at int) Trac
 	return TraceEntry{At: m.at, Text: fmt.Sprintf("failure %s%s: %d of %d reruns from here fail (%d from just before)", likelihood, m.text, d.countFailingReruns(at), numReruns, d.countFailingReruns(at-1))}
 }
 
-// WithDecided adds the entries returned by Decided, which say when the failure became inevitable, to the failure trace
-// story, in time order.
-func WithDecided(story, decided []TraceEntry) []TraceEntry {
+// WithInevitablePoint adds the entries returned by FindInevitablePoint, which say when the failure became inevitable,
+// to a failure trace (story), in time order.
+func WithInevitablePoint(story, decided []TraceEntry) []TraceEntry {
 	story = append(slices.Clone(story), decided...)
 	slices.SortStableFunc(story, func(a, b TraceEntry) int { // at equal times, the violation comes last
 		return cmp.Or(cmp.Compare(a.At, b.At), min(1, len(a.Mark))-min(1, len(b.Mark)))
@@ -90,7 +90,7 @@ type inevitabilitySearch struct {
 	tried    map[int]*rerunCounts // rerun results, by index into points
 }
 
-// rerunCounts holds the results of the reruns from one point so far.
+// rerunCounts counts the reruns with other seeds that were started from one point in time, and how many of them failed.
 type rerunCounts struct{ runs, failed int }
 
 // rerunPoint is a time from which a run can be continued with another seed. Its text describes the event at that time,

@@ -15,19 +15,19 @@ import (
 // not earlier.
 func TestDecidedByACrash(t *testing.T) {
 	s, found := hasty(t)
-	shrunk, err := Shrink(Record(s, &found), ShrinkOptions{})
+	shrunk, err := Shrink(NewCapsule(s, &found), ShrinkOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &shrunk.Capsule
-	entries := Decided(c, 1)
+	entries := FindInevitablePoint(c, 1)
 	if len(entries) != 1 || entries[0].At != c.Faults[0].At || entries[0].Text != "failure inevitable: 20 of 20 reruns from here fail (0 from just before)" {
 		t.Errorf("%+v of\n%s", entries, c.Format())
 	}
-	if again := Decided(c, 3); !cmp.Equal(entries, again) {
+	if again := FindInevitablePoint(c, 3); !cmp.Equal(entries, again) {
 		t.Errorf("with three workers: %+v", again)
 	}
-	story := WithDecided(shrunk.Result.Story, entries)
+	story := WithInevitablePoint(shrunk.Result.Story, entries)
 	at := slices.Index(story, entries[0])
 	if len(story) != len(shrunk.Result.Story)+1 || !strings.Contains(story[at-1].Text, "crash") || story[len(story)-1].Mark == "" {
 		t.Errorf("%+v", story)
@@ -39,11 +39,11 @@ func TestDecidedFromTheStart(t *testing.T) {
 	p.Eventually = func(*netsim.World[note]) error { return fmt.Errorf("never right") }
 	s := system(t, p)
 	c := Capsule{System: s, Case: s.Draw(1)}
-	if entries := Decided(&c, 2); len(entries) != 1 || entries[0].Text != "failure inevitable from the start: 20 of 20 reruns without faults fail" {
+	if entries := FindInevitablePoint(&c, 2); len(entries) != 1 || entries[0].Text != "failure inevitable from the start: 20 of 20 reruns without faults fail" {
 		t.Errorf("%+v", entries)
 	}
 	c.System = system(t, sums(false))
-	if entries := Decided(&c, 2); entries != nil {
+	if entries := FindInevitablePoint(&c, 2); entries != nil {
 		t.Errorf("of a run that holds: %+v", entries)
 	}
 }
@@ -70,7 +70,7 @@ func TestDecidedByChance(t *testing.T) {
 		if r := c.Run(nil); r.Failure == nil {
 			continue
 		}
-		entries := Decided(&c, 2)
+		entries := FindInevitablePoint(&c, 2)
 		if len(entries) != 2 || entries[0].At != netsim.Second || !strings.HasPrefix(entries[0].Text, "failure inevitable: 20 of 20 reruns") || !strings.HasPrefix(entries[1].Text, "failure likely from the start: 1") {
 			t.Errorf("%+v", entries)
 		}

@@ -49,7 +49,7 @@ func inspectAtBreakpoint[M any](w *netsim.World[M], l *Breakpoint, trace *func(l
 	if l.Situation == "" {
 		w.RunUntil(l.At)
 	}
-	for l.Situation != "" && w.Met(l.Situation) == 0 {
+	for l.Situation != "" && w.ProbeHits(l.Situation) == 0 {
 		if !w.Step() {
 			return fmt.Sprintf("no node reaches the probe %s in this run\n", l.Situation)
 		}
@@ -60,13 +60,13 @@ func inspectAtBreakpoint[M any](w *netsim.World[M], l *Breakpoint, trace *func(l
 		w.Step()
 	}
 	*trace = nil
-	fmt.Fprintf(&b, "after %s, the last one at %.6f s\n", words.Counted(w.Events(), "event"), w.Now().Duration().Seconds())
+	fmt.Fprintf(&b, "state of the simulation after %s, the last one at %.6f s\n", words.Counted(w.Events(), "event"), w.Now().Duration().Seconds())
 	for id := range netsim.NodeID(w.Len()) {
 		describeNodeState(&b, w, id)
 	}
 	b.WriteString("\nnext events\n")
 	const most = 40
-	upcoming := w.Upcoming()
+	upcoming := w.DescribePendingEvents()
 	for _, line := range upcoming[:min(most, len(upcoming))] {
 		fmt.Fprintf(&b, "  %s\n", line)
 	}
@@ -88,7 +88,7 @@ func describeNodeState[M any](b *strings.Builder, w *netsim.World[M], id netsim.
 		text := fmt.Sprintf("%+v", w.Node(id))
 		lines = []string{strings.ToValidUTF8(text[:min(longest, len(text))], "")}
 	}
-	lines = append(lines, w.Held(id)...)
+	lines = append(lines, w.DescribeHeldMessages(id)...)
 	appended := w.Appended(id)
 	if len(lines) == 0 && appended == 0 && w.Up(id) {
 		return // a client that is idle

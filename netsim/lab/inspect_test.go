@@ -29,7 +29,7 @@ func TestBreakpoint(t *testing.T) {
 	if strings.Count(later, "then  ") != 3 || !strings.HasPrefix(later, "then  ") {
 		t.Errorf("three events later:\n%s", later)
 	}
-	if text := at("1s"); !strings.HasPrefix(text, "after 5 events, the last one at 0.") {
+	if text := at("1s"); !strings.HasPrefix(text, "state of the simulation after 5 events, the last one at 0.") {
 		t.Errorf("at one second:\n%s", text)
 	}
 	if text := at("add.eleventh"); text != "no node reaches the probe add.eleventh in this run\n" {

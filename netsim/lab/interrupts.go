@@ -10,8 +10,8 @@ import (
 // to the other faults. The fraction comes from the Interrupted method of the message type M, because that type
 // determines whether nodes have goroutines. A plan that lists its fault kinds gets no Interrupt faults.
 //
-// Half of these runs get only a few, as in probabilistic concurrency testing (PCT): most races need one or two
-// interruptions, and more only disturb them. The other half get many, to hit code that runs only once.
+// Half of these runs get only a few Interrupt faults, as in probabilistic concurrency testing (PCT): most races need
+// one or two, and additional ones tend to hide the race. The other half get many, to hit code that runs only once.
 func (s *planSystem[M]) generateInterrupts(seed netsim.Seed) netsim.Schedule {
 	var m M
 	source, known := any(m).(interface{ Interrupted() netsim.Ratio })
@@ -63,8 +63,8 @@ func (s *shrinker) dropInterrupts() {
 	}
 }
 
-// trySingleInterrupt tries to replace several interruptions with a single one, at each of the first preemption points
-// after each scheduled operation or fault.
+// trySingleInterrupt tries to replace all timed Interrupt faults of the failing case with a single one. It tries that
+// fault at the start time of each operation and fault, and at each of the first preemption points after that time.
 func (s *shrinker) trySingleInterrupt() {
 	var longest netsim.Fault
 	count := 0

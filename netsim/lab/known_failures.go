@@ -15,7 +15,7 @@ type KnownFailure struct {
 // KnownFailures holds the number of failed runs for each known defect, sorted by the defect's name.
 type KnownFailures []KnownFailure
 
-// Add adds counts to the list.
+// Add adds the given numbers of failed runs to the totals of their known defects.
 func (k *KnownFailures) Add(counts ...KnownFailure) {
 	for _, c := range counts {
 		i, found := slices.BinarySearchFunc(*k, c.Name, func(f KnownFailure, name string) int { return cmp.Compare(f.Name, name) })

@@ -122,11 +122,11 @@ func TestSweepHolds(t *testing.T) {
 	if one.Verdict() != Holds || one.Passed != 100 || one.Operations != 6000 || one.Reached("add.tenth").Seeds != 100 {
 		t.Errorf("%s: %+v", one.Verdict(), one)
 	}
-	if one.Progress != three.Progress || !slices.Equal(one.Probes, three.Probes) || !slices.Equal(one.Ground.Curve(), three.Ground.Curve()) ||
-		one.Recovery.Longest != three.Recovery.Longest || one.Recovery.Seed != three.Recovery.Seed || one.Recovery.Within(50) != three.Recovery.Within(50) {
+	if one.Progress != three.Progress || !slices.Equal(one.Probes, three.Probes) || !slices.Equal(one.Ground.NewPairsPerBlock(), three.Ground.NewPairsPerBlock()) ||
+		one.Recovery.Longest != three.Recovery.Longest || one.Recovery.Seed != three.Recovery.Seed || one.Recovery.Percentile(50) != three.Recovery.Percentile(50) {
 		t.Error("a sweep depends on its workers")
 	}
-	if one.Recovery.Longest == 0 || one.Recovery.Within(100) != one.Recovery.Longest || one.Recovery.Within(50) > one.Recovery.Within(99) {
+	if one.Recovery.Longest == 0 || one.Recovery.Percentile(100) != one.Recovery.Longest || one.Recovery.Percentile(50) > one.Recovery.Percentile(99) {
 		t.Errorf("recovery: %+v", one.Recovery)
 	}
 }
@@ -137,11 +137,11 @@ func TestFailureShrinks(t *testing.T) {
 	if found.Failure.Kind != KindHistory || found.Failure.Rule() != "history" {
 		t.Errorf("%+v", found.Failure)
 	}
-	one, err := Shrink(Record(s, &found), ShrinkOptions{Workers: 1})
+	one, err := Shrink(NewCapsule(s, &found), ShrinkOptions{Workers: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	two, err := Shrink(Record(s, &found), ShrinkOptions{Workers: 2})
+	two, err := Shrink(NewCapsule(s, &found), ShrinkOptions{Workers: 2})
 	if err != nil || one.Capsule.Format() != two.Capsule.Format() {
 		t.Errorf("two workers shrink it to something else: %v", err)
 	}
@@ -158,7 +158,7 @@ func TestFailureShrinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	result := again.Run(nil)
-	if differs := again.Differs(&result, false); differs != "" {
+	if differs := again.DescribeMismatch(&result, false); differs != "" {
 		t.Errorf("%s\n%s", differs, small.Format())
 	}
 	sound := system(t, sums(false))
@@ -171,7 +171,7 @@ func TestFailureShrinks(t *testing.T) {
 // TestWeakenShortens checks that an irrelevant fault is shortened as far as possible.
 func TestWeakenShortens(t *testing.T) {
 	s, found := hasty(t)
-	c := Record(s, &found)
+	c := NewCapsule(s, &found)
 	c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Slow, At: netsim.Second, For: 8 * netsim.Second, Amount: 200 * netsim.Microsecond, Nodes: 1})
 	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, budget: 1 << 40, runners: []Runner{s.Runner()}}
 	x.simplifyFault(len(c.Faults) - 1)
@@ -183,7 +183,7 @@ func TestWeakenShortens(t *testing.T) {
 // TestOnlyTheSameRuleCounts checks that the shrinker rejects candidates that fail for another reason.
 func TestOnlyTheSameRuleCounts(t *testing.T) {
 	s, found := hasty(t)
-	c := Record(s, &found)
+	c := NewCapsule(s, &found)
 	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, budget: 1 << 40, runners: []Runner{s.Runner()}}
 	same := func(*Case) bool { return true }
 	if !x.tryCandidate(same) {
@@ -395,7 +395,7 @@ func TestExplore(t *testing.T) {
 
 // TestCompose checks that changing one number changes one fault or one request.
 func TestCompose(t *testing.T) {
-	s := system(t, sums(false)).(Composer)
+	s := system(t, sums(false)).(CaseComposer)
 	a := s.Compose(1, []uint64{5, 6}, []uint64{1, 2, 3, 4})
 	b := s.Compose(1, []uint64{5, 7}, []uint64{1, 2, 9, 4})
 	if len(a.Faults) != 2 || len(a.Operations) != 4 || !cmp.Equal(a.Faults[0], b.Faults[0]) || cmp.Equal(a.Faults[1], b.Faults[1]) {

@@ -22,8 +22,8 @@ type linearizabilityCheck struct {
 	clients []string
 	model   porcupine.Model
 	end     int64 // end time of the run
-	// operationsAsOf returns the history as of a time. Operations pending at that time may take effect at any later
-	// time, or never.
+	// operationsAsOf returns the history as it was known at the given time. Operations pending at that time may take
+	// effect at any later time, or never.
 	operationsAsOf func(moment int64) []porcupine.Operation
 }
 
@@ -31,7 +31,7 @@ type linearizabilityCheck struct {
 func (s *linearizabilityCheck) verdictAsOf(moment int64) Verdict {
 	model := s.model
 	model.Partition = nil // the history is already partitioned
-	return Search(model, s.operationsAsOf(moment), linearizabilityBudget)
+	return SearchLinearization(model, s.operationsAsOf(moment), linearizabilityBudget)
 }
 
 // check checks the whole history and returns nil if it is linearizable. Otherwise culprit is the operation with the
@@ -141,7 +141,7 @@ type History struct {
 	End     netsim.Time
 }
 
-// Call is a request and its outcome.
+// Call is one request of a client, with its response if there was one.
 type Call struct {
 	Client    int
 	Operation int    // index in Case.Operations, plus one

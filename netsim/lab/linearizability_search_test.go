@@ -25,13 +25,13 @@ func TestSearchOfParts(t *testing.T) {
 	}
 	for budget, want := range map[int]Verdict{800: Holds, 799: Undecided} {
 		for range 20 {
-			if got := Search(model, history, budget); got != want {
+			if got := SearchLinearization(model, history, budget); got != want {
 				t.Fatalf("with %d steps it %v, want %v", budget, got, want)
 			}
 		}
 	}
 	history[100].Output = "what no order explains"
-	if got := Search(model, history, 1<<20); got != Violated {
+	if got := SearchLinearization(model, history, 1<<20); got != Violated {
 		t.Errorf("a bad history %v", got)
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// activityLog groups the texts from netsim.Outbox.Tell into activities. An activity lasts until the node receives the
-// next client request, or its process ends.
+// activityLog collects the texts in which nodes describe what they are doing (netsim.Outbox.ReportActivity), and groups
+// them into activities, each of which becomes one entry of a failure trace. An activity lasts until the node receives
+// the next client request, or its process ends.
 type activityLog struct {
 	all  []activity
 	last map[netsim.NodeID]int // index of each node's open activity
@@ -19,8 +20,8 @@ type activity struct {
 	steps []string
 }
 
-// observe adds a text from Outbox.Tell to its node's current activity, or ends that activity when the node starts,
-// crashes or receives a client request. Every node with an ID >= nodes is a client.
+// observe adds a text from Outbox.ReportActivity to its node's current activity, or ends that activity when the node
+// starts, crashes or receives a client request. Every node with an ID >= nodes is a client.
 func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 	switch o.Kind {
 	case netsim.Started, netsim.Crashed:

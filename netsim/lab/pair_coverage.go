@@ -12,13 +12,14 @@ import (
 // PairCoverage measures whether more seeds still add coverage. It records the pairs of probes that were hit in the same
 // run, with hit counts bucketed by powers of two, and the first seed that showed each pair. The zero value is empty.
 //
-// It counts pairs because new pairs become rare, whereas nearly every run has a new set of probes.
+// It counts pairs rather than whole sets of probes because the number of pairs levels off as seeds are added, whereas
+// nearly every run hits a new set.
 type PairCoverage struct {
 	first map[uint64]uint64 // for each pair, the offset in the sweep of the first seed that hit it
 	met   []uint64          // scratch space
 }
 
-// seedsPerPoint is the number of seeds that each element of PairCoverage.Curve covers.
+// seedsPerPoint is the number of seeds that each element of PairCoverage.NewPairsPerBlock covers.
 const seedsPerPoint = 1000
 
 // add records each pair of coverage probes that one run hit. offset is the position of the run's seed in the range of
@@ -44,9 +45,9 @@ func (g *PairCoverage) add(offset uint64, probes []netsim.ProbeCount) {
 // Pairs returns the number of distinct pairs of coverage probes that were hit in the same run.
 func (g *PairCoverage) Pairs() int { return len(g.first) }
 
-// Curve returns the number of probe pairs that were first seen in each block of 1,000 seeds, up to the last block that
-// had any. It does not depend on the order in which the seeds ran.
-func (g *PairCoverage) Curve() []int {
+// NewPairsPerBlock returns the number of probe pairs that were first seen in each block of 1,000 seeds, up to the last
+// block that had any. It does not depend on the order in which the seeds ran.
+func (g *PairCoverage) NewPairsPerBlock() []int {
 	latest := uint64(0)
 	for _, offset := range g.first {
 		latest = max(latest, offset)

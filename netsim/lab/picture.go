@@ -8,12 +8,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// maxMarks is the maximum length of a failure trace whose entries are all annotated in a picture. More annotations
-// would not be readable.
+// maxMarks is the largest number of entries that a failure trace may have for all of them to be shown as annotations in
+// the timeline diagram. More annotations would not be readable.
 const maxMarks = 25
 
-// Draw runs a capsule and returns its result and its timeline picture, annotated with the failure trace.
-func Draw(c *Capsule) (Result, *picture.Picture) {
+// DrawTimeline runs a capsule and returns its result and its timeline picture, annotated with the failure trace.
+func DrawTimeline(c *Capsule) (Result, *picture.Picture) {
 	var drawn *picture.Picture
 	var names []string
 	result := c.System.Runner().Replay(&c.Case, Options{Tell: true, Observe: func(all []string) func(netsim.Observation) {

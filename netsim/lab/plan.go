@@ -12,13 +12,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Plan describes a system of machines that exchange messages of type M. Nodes is required. For other fields, the zero
-// value selects the documented default or disables the feature.
+// Plan describes a system under test, whose nodes exchange messages of type M. Nodes is required. For other fields, the
+// zero value selects the documented default or disables the feature.
 type Plan[M any] struct {
 	// Name identifies the system in replay files (capsules). It must be one word.
 	Name string
 	// Nodes are the system under test. Faults hit them, and clients send requests to them.
-	Nodes []Machines[M]
+	Nodes []NodeGroup[M]
 	// Clients are outside the system and are not affected by faults.
 	Clients Clients[M]
 
@@ -33,8 +33,8 @@ type Plan[M any] struct {
 	// History checks the requests and responses that the clients observed.
 	History Judge
 
-	// Faults configures the generation of faults. It defaults to the defaults of netsim.Swarm, with a quarter of the
-	// faults triggered by probes. Targets, Begin and End are filled in.
+	// Faults configures the generation of random faults. Unset fields have the defaults of netsim.Swarm, except that a
+	// quarter of the faults are triggered by coverage probes. Its fields Targets, Begin and End are set automatically.
 	Faults netsim.Swarm
 	// Hit restricts generated faults to these nodes. The default is all nodes.
 	Hit netsim.NodeSet
@@ -59,36 +59,37 @@ type Plan[M any] struct {
 	Describe func(M) string
 }
 
-// Machines describes a group of nodes that run the same state machine.
-type Machines[M any] struct {
+// NodeGroup describes a group of nodes that run the same state machine.
+type NodeGroup[M any] struct {
 	Prefix string // prefix of the node names; "r" gives r1, r2, …
 	Count  int
 	Boot   func(boot netsim.Boot[M]) netsim.Node[M]
 }
 
 // Nodes describes count nodes of one kind, each created by boot. To combine several kinds, use slices.Concat.
-func Nodes[M any, N netsim.Node[M]](prefix string, count int, boot func(boot netsim.Boot[M]) N) []Machines[M] {
-	return []Machines[M]{{Prefix: prefix, Count: count, Boot: func(b netsim.Boot[M]) netsim.Node[M] { return boot(b) }}}
+func Nodes[M any, N netsim.Node[M]](prefix string, count int, boot func(boot netsim.Boot[M]) N) []NodeGroup[M] {
+	return []NodeGroup[M]{{Prefix: prefix, Count: count, Boot: func(b netsim.Boot[M]) netsim.Node[M] { return boot(b) }}}
 }
 
 // Clients describes the clients of a plan. Each client sends one request at a time.
 type Clients[M any] struct {
 	Count    int
 	Requests int // per client; default 50
-	// Next generates a request. It must depend only on its arguments. Responses must be sent to the node ID client.
+	// Next generates a request. It must depend only on its arguments. The argument client is the node ID to which the
+	// response must be sent.
 	Next func(draw *netsim.Stream, client netsim.NodeID, number int) M
 	// Fill, if not nil, completes a request from the client's earlier calls, for example with the ID of an object
 	// that it created. It must depend only on its arguments.
 	Fill func(request M, earlier []Call) M
 	// Answers reports whether message is the response to request. Messages can arrive late or twice.
 	Answers func(request, message M) bool
-	// Ask restricts requests to the first Ask nodes. The default is all nodes.
+	// Ask is the number of nodes that receive client requests, counted from the first node. The default is all nodes.
 	Ask int
 	// Patience is the request timeout. The default is 500 ms.
 	Patience netsim.Time
-	// Last is the number of requests that each client saves for the end. It sends them only after being idle for the
-	// duration Rest, when all other activity is long over. The idle period is taken from the time before the midpoint
-	// between Plan.Heals and Plan.Ends.
+	// Last is the number of requests that each client sends only after an idle period of length Rest, when all other
+	// activity is long over. The idle period does not extend the run: all requests still start by the midpoint between
+	// Plan.Heals and Plan.Ends.
 	Last int
 	Rest netsim.Time
 	// Insist makes a client retry a timed-out request on the next node until it gets a response, so the system must
@@ -210,8 +211,8 @@ func (s *planSystem[M]) applyDefaults() {
 	}
 }
 
-// phases returns the end times of the phases of a run. After the faults end, clients get half of the remaining time to
-// finish their requests.
+// phases returns the times at which fault injection, recovery and the whole run end. After the faults end, clients get
+// half of the remaining time to finish their requests.
 func (s *planSystem[M]) phases() Phases {
 	return Phases{ChaosEnd: s.Heals, Settled: s.Heals + (s.Ends-s.Heals)/2, End: s.Ends}
 }

@@ -11,8 +11,8 @@ import (
 // Situations implements Explorable.
 func (s *planSystem[M]) Situations() []string { return s.Sometimes }
 
-// Explore implements Explorable. It searches the event orders of the run of seed 1, without that seed's faults, and
-// tries a single crash of each node before each step.
+// Explore implements Explorable. It takes the client requests of seed 1, without that seed's faults, and searches the
+// possible orders of events. It also tries crashing each node before each step, with at most one crash per run.
 func (s *planSystem[M]) Explore(from string, depth, departures int) Exploration {
 	x := Exploration{
 		Text: fmt.Sprintf("%s with %s", s.Name(), words.Counted(s.cast.Nodes, "node")), Strikes: "one crash",
@@ -24,10 +24,10 @@ func (s *planSystem[M]) Explore(from string, depth, departures int) Exploration 
 	scene := s.Draw(1)
 	scene.Faults = nil
 	x.Walker = func() Walk {
-		return func(e *explore.Explorer, path explore.Path, o Options) (done Walked) {
+		return func(e *explore.Explorer, path explore.Path, o Options) (done PathResult) {
 			p := &planRun[M]{planSystem: s, runCase: &scene}
 			done.Result = p.run(o, func(w *netsim.World[M]) bool {
-				for w.Met(from) == 0 && w.Step() {
+				for w.ProbeHits(from) == 0 && w.Step() {
 				}
 				done.Trail = explore.Walk(w, e, path)
 				return done.Trail.Joined && w.Violation() == nil

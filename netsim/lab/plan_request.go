@@ -50,7 +50,7 @@ func (r messageRequest[M]) checkRoundTrip() error {
 	text, _ := r.Text()
 	again, err := parseRequest[M](text)
 	if err == nil && !r.equals(again) {
-		err = fmt.Errorf("the request's text form %s omits some of its content", text)
+		err = fmt.Errorf("the request changes when it is formatted as %s and parsed again", text)
 	}
 	if err != nil {
 		return fmt.Errorf("lab: a request of type %T cannot be saved in a capsule and parsed again (%w); export its fields, or give it MarshalText and UnmarshalText", r.M, trimPackagePrefix(err))

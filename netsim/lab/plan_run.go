@@ -33,14 +33,14 @@ type planRun[M any] struct {
 	runCase    *Case
 	clients    []*planClient[M]
 	probes     []TraceEntry // probe hits, for the failure trace
-	activities activityLog  // texts from Outbox.Tell, for the failure trace
+	activities activityLog  // texts from Outbox.ReportActivity, for the failure trace
 }
 
 func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 	if o.Tell {
 		o.Observe = p.observeForTrace(o.Observe)
 	}
-	result := Play(Setup[M]{
+	result := RunSimulation(SimulationHooks[M]{
 		Config: func() netsim.Config[M] {
 			config := p.worldConfig(p.runCase, p.newClient)
 			config.Invariant = p.checkInvariant
@@ -127,7 +127,7 @@ func (p *planRun[M]) checkFinishedRun(w *netsim.World[M], violation error) *Fail
 	if errors.As(violation, &stopped) {
 		f := newRuleFailure(KindInvariant, "always", stopped.Err)
 		if stopped.Panic && f.Name == "always" { // a panic with an error that names its rule is deliberate
-			f = Panicked(stopped.Err, stopped.Stack)
+			f = NewPanicFailure(stopped.Err, stopped.Stack)
 		}
 		f.At, f.Event = stopped.At, stopped.Event
 		if stopped.Node != netsim.NoNode {

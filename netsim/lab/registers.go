@@ -16,7 +16,8 @@ type Access struct {
 	Key   string
 	Value string // the value written or read; "" means no value
 	Write bool
-	// If makes a write conditional: it takes effect only if the register holds Expects, where "" means no value.
+	// The field If is true for a conditional write (compare-and-set), which takes effect only if the register holds the
+	// value in Expects. An empty Expects means that the register must have no value.
 	If      bool
 	Expects string
 	// Condition, if not nil, decides which current values a conditional write may replace. Expects is then ignored.

@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Verdict is the outcome of a run or a sweep. The zero value is Undecided, which
-// is never a pass.
+// Verdict is the outcome of a run, or of the runs of a range of seeds (a sweep). The zero value is Undecided, which is
+// never a pass.
 type Verdict uint8
 
 // The verdicts.
@@ -63,7 +63,7 @@ type Failure struct {
 	Known bool `json:"known,omitempty"`
 }
 
-// Error implements error, so that an invariant can return a Failure to stop a world.
+// Error implements error, so that an invariant can return a Failure to end a simulation.
 func (f *Failure) Error() string { return f.Headline() }
 
 // Rule returns the name of the violated guarantee, rule or panic, so that the failures of different runs can be
@@ -90,23 +90,23 @@ func dropDigitOrUnprintable(c rune) rune {
 	return c
 }
 
-// Sentence reports whether the first line of f.Explanation can be shown on its own, without the name of the violated
-// rule as a prefix.
-func (f *Failure) Sentence() bool {
+// IsSelfExplanatory reports whether the first line of f.Explanation can be shown on its own, without the name of the
+// violated rule as a prefix.
+func (f *Failure) IsSelfExplanatory() bool {
 	return f.Plain || f.Kind != KindInvariant && f.Kind != KindPromise && f.Kind != KindPanic
 }
 
 // Headline returns a one-line summary of the failure.
 func (f *Failure) Headline() string {
 	first, _, _ := strings.Cut(f.Explanation, "\n")
-	if f.Sentence() {
+	if f.IsSelfExplanatory() {
 		return first
 	}
 	return f.Name + ": " + first
 }
 
-// Panicked returns the failure for a run that ended in a panic.
-func Panicked(cause any, stack []byte) *Failure {
+// NewPanicFailure returns the failure for a run that ended in a panic.
+func NewPanicFailure(cause any, stack []byte) *Failure {
 	return &Failure{Kind: KindPanic, Name: "panic", Explanation: fmt.Sprintf("%v\n\n%s", cause, stack)}
 }
 
@@ -120,8 +120,8 @@ type Result struct {
 	Operations int                 // number of operations in the case
 	Answered   int                 // operations that got a response
 	Outcomes   []netsim.ProbeCount // operations by the response's Outcome method or Unanswered, sorted by name
-	// Conditions describes the problems that the nodes serving clients report at the end of the run through their
-	// optional Condition method, such as "s1 has ended, …".
+	// Conditions lists problems that nodes report about themselves at the end of the run, such as "s1 has ended, …".
+	// They come from the optional Condition method of each node that serves clients.
 	Conditions []string
 	Virtual    netsim.Time          // simulated time that the run covered
 	Probes     []netsim.ProbeCount  // the probes that were hit, sorted by name
@@ -130,13 +130,13 @@ type Result struct {
 	// Recovery is the time from the end of all faults until the last response to a request that was sent before they
 	// ended.
 	Recovery netsim.Time
-	// Ruin describes unrecoverable damage that exceeds the system's fault tolerance, for which checks were waived. It
-	// is "" if there was none.
+	// Ruin describes unrecoverable damage that exceeded the system's fault tolerance, and that caused some checks to be
+	// skipped. It is "" if there was none.
 	Ruin    string
 	Story   []TraceEntry // the failure trace; only with Options.Tell
 	Inside  string       // the state where the run stopped; only with Options.Look
 	Details any          // system-specific data
-	Tally   Tally        // counters for checks of a whole sweep; see Reviewed
+	Tally   Tally        // counters for checks of a whole sweep; see SweepReviewer
 	// Excused lists the checks that were waived in this run because an injected fault justifies it. Each line names the
 	// rule and the fault.
 	Excused []string

@@ -31,18 +31,18 @@ type ShrinkProgress struct {
 	Step               string // the current pass
 }
 
-// Shrunk is the result of Shrink.
-type Shrunk struct {
+// ShrinkResult is the result of Shrink: the smallest failing run that it found.
+type ShrinkResult struct {
 	Capsule  Capsule
 	Result   Result // result of running Capsule, with the failure trace
 	Runs     int
 	Complete bool // false if the budget ran out
 }
 
-// Shrink searches for the smallest capsule that still violates the rule that c expects. It removes faults and
-// operations (delta debugging; Zeller, Hildebrandt 2002), weakens the rest, shortens the gaps between them, and
-// repeats while that helps.
-func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
+// Shrink searches for the smallest capsule (replay file) that still violates the rule that c expects. It removes faults
+// and operations (delta debugging; Zeller, Hildebrandt 2002), simplifies the remaining ones, shortens the gaps between
+// them, and repeats while that helps.
+func Shrink(c Capsule, options ShrinkOptions) (ShrinkResult, error) {
 	s := shrinker{best: c, options: options, budget: options.Events}
 	if s.budget == 0 {
 		s.budget = 12_000_000
@@ -52,7 +52,7 @@ func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 	}
 	first := s.runners[0].Replay(&c.Case, Options{})
 	if err := c.checkShrinkable(&first); err != nil {
-		return Shrunk{}, err
+		return ShrinkResult{}, err
 	}
 	s.kind, s.rule, s.eventsPerRun = first.Failure.Kind, c.Rule, first.Events
 	s.dropIrrelevantInputs(&first)
@@ -70,7 +70,7 @@ func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 	c = s.best
 	result := s.runners[0].Replay(&c.Case, Options{Tell: true})
 	c.Expect(&result)
-	return Shrunk{Capsule: c, Result: result, Runs: s.runs, Complete: !s.isBudgetSpent()}, nil
+	return ShrinkResult{Capsule: c, Result: result, Runs: s.runs, Complete: !s.isBudgetSpent()}, nil
 }
 
 // checkShrinkable returns an error wrapping ErrNothingToShrink unless r violates the expected rule and is fast enough
@@ -221,8 +221,9 @@ func (s *shrinker) dropIrrelevantInputs(first *Result) {
 	})
 }
 
-// dropFaultsAndOperations removes faults and operations: first all of either, then whole clients, then smaller and
-// smaller pieces of the combined list.
+// dropFaultsAndOperations removes as many faults and operations from the failing case as it can. It first tries to
+// remove all faults, all operations or both, then all operations of each client, and then smaller and smaller chunks of
+// the combined list.
 func (s *shrinker) dropFaultsAndOperations() {
 	s.step = "dropping"
 	s.acceptFirstFailing([]shrinkCandidate{

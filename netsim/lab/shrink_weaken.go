@@ -92,7 +92,7 @@ func (s *shrinker) simplifyFault(fault int) {
 	})
 }
 
-// repeatWhileFailing applies a change for as long as the rule is still violated.
+// repeatWhileFailing applies a simplification to the failing case repeatedly, for as long as the run still fails.
 func (s *shrinker) repeatWhileFailing(change shrinkCandidate) {
 	for s.tryCandidate(change) {
 	}
@@ -209,7 +209,8 @@ func (c *Case) startTimes() []netsim.Time {
 	return slices.Compact(moments)
 }
 
-// shiftEarlier moves everything scheduled at or after from earlier by the given amount.
+// shiftEarlier subtracts the duration "earlier" from the time of everything that is scheduled at or after the time
+// "from".
 func (c *Case) shiftEarlier(from, earlier netsim.Time) {
 	for i := range c.Faults {
 		if c.Faults[i].At >= from {
@@ -240,8 +241,8 @@ func (c *Case) lastScheduledTime() netsim.Time {
 	return latest
 }
 
-// moveEarlier moves the ends of all phases earlier by adding the negative duration by, but keeps p.ChaosEnd at least a
-// second after the time latest. It reports whether anything changed.
+// moveEarlier adds the negative duration "by" to the end time of each phase. It limits the shift so that p.ChaosEnd
+// stays at least a second after the time "latest". It reports whether anything changed.
 func (p *Phases) moveEarlier(by, latest netsim.Time) bool {
 	by = max(by, latest+netsim.Second-p.ChaosEnd)
 	by -= by % netsim.Second

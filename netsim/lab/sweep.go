@@ -26,7 +26,7 @@ type SweepOptions struct {
 	Progress     func(p Progress) // called periodically, never concurrently; may be nil
 }
 
-// Progress holds the running totals of a sweep.
+// Progress holds the running totals of Sweep, which runs a range of seeds.
 type Progress struct {
 	Seeds, Failed, Events uint64
 	Virtual               netsim.Time
@@ -39,9 +39,9 @@ type ProbeStats struct {
 	Seeds uint64 // runs with at least one hit
 }
 
-// Swept is the result of Sweep, which runs a range of seeds. Except for Interrupted, it does not depend on the number
-// of workers.
-type Swept struct {
+// SweepResult is the result of Sweep, which runs a range of seeds. Except for Interrupted, it does not depend on the
+// number of workers.
+type SweepResult struct {
 	Scenario    string
 	First, Last uint64
 	Progress
@@ -63,7 +63,7 @@ type Swept struct {
 
 // Verdict returns the verdict for the whole range of seeds. A violation (Violated) takes precedence over an
 // inconclusive result (Undecided), and that over a pass (Holds).
-func (s *Swept) Verdict() Verdict {
+func (s *SweepResult) Verdict() Verdict {
 	switch {
 	case s.Failed > 0 || s.Review.Verdict() == Violated:
 		return Violated
@@ -76,8 +76,8 @@ func (s *Swept) Verdict() Verdict {
 }
 
 // Sweep runs a range of seeds in parallel. It stops early when ctx is done, but runs at least one seed per worker.
-func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
-	total := Swept{Scenario: system.Name(), First: options.First, Last: options.Last}
+func Sweep(ctx context.Context, system System, options SweepOptions) SweepResult {
+	total := SweepResult{Scenario: system.Name(), First: options.First, Last: options.Last}
 	var (
 		mutex sync.Mutex
 		group sync.WaitGroup
@@ -124,7 +124,7 @@ func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 }
 
 // addRun adds the result of one run to the totals.
-func (s *Swept) addRun(r *Result) {
+func (s *SweepResult) addRun(r *Result) {
 	s.Seeds++
 	s.Events += r.Events
 	s.Virtual += r.Virtual
@@ -156,7 +156,7 @@ func (s *Swept) addRun(r *Result) {
 }
 
 // Reached returns how often the named coverage probe was hit, over all seeds.
-func (s *Swept) Reached(name string) ProbeStats { return findProbeStats(s.Probes, name) }
+func (s *SweepResult) Reached(name string) ProbeStats { return findProbeStats(s.Probes, name) }
 
 func findProbeStats(probes []ProbeStats, name string) ProbeStats {
 	for _, p := range probes {

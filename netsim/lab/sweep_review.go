@@ -34,9 +34,9 @@ func (t Tally) At(name string, column int) uint64 {
 	return 0
 }
 
-// Reviewed is implemented by systems that also check statistics summed over many seeds (a sweep). Some defects show in
-// no single run, such as a tenfold increase in messages.
-type Reviewed interface {
+// SweepReviewer is implemented by systems that also check statistics summed over many seeds (a sweep). Some defects
+// show in no single run, such as a tenfold increase in messages.
+type SweepReviewer interface {
 	// Review checks the summed counters of a sweep with the given number of seeds. It must return the same sections for
 	// every tally.
 	Review(seeds uint64, t Tally) Review
@@ -52,8 +52,8 @@ type ReviewSection struct {
 	Table   string   // full statistics, printed on request
 	Broken  []string // exceeded bounds, a sentence each; the sweep is violated
 	Missed  []string // missed coverage goals; the sweep is undecided
-	// Unsteered is true if this section's limits hold only when seeds select the systems of a Swarm without bias. They
-	// are then not checked for runs of Swarm.Toward, which favors rarely covered systems.
+	// Unsteered is true if this section's limits assume that seeds select system configurations (see Swarm) without
+	// bias. Such limits are not checked when Swarm.Toward biases the selection toward rarely covered configurations.
 	Unsteered bool
 }
 
@@ -72,9 +72,9 @@ func (r Review) Verdict() Verdict {
 }
 
 // ReviewOf checks t, the counters summed over the given number of seeds, with the system's Review method. It returns
-// nil if the system does not implement Reviewed.
+// nil if the system does not implement SweepReviewer.
 func ReviewOf(system System, seeds uint64, t Tally) Review {
-	if reviewed, ok := system.(Reviewed); ok {
+	if reviewed, ok := system.(SweepReviewer); ok {
 		return reviewed.Review(seeds, t)
 	}
 	return nil

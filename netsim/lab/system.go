@@ -17,8 +17,8 @@ type System interface {
 	ParseRequest(o *Operation, words, flags []string) (Request, error)
 }
 
-// Judged is implemented by systems that offer optional checks beyond their own guarantees.
-type Judged interface {
+// OptionalChecker is implemented by systems that offer optional checks beyond their own guarantees.
+type OptionalChecker interface {
 	// With returns the system with the named check enabled. The error lists the available checks.
 	With(judge string) (System, error)
 	// Judge returns the name of the enabled check, or "".
@@ -30,14 +30,14 @@ type Judged interface {
 type Swarm interface {
 	// Of returns the system that a seed selects.
 	Of(seed uint64) System
-	// Toward returns a variant of the swarm that more often selects the systems which have the least coverage according
-	// to the counters in t.
+	// Toward returns a biased copy of the family, whose seeds more often select the configurations that have been
+	// tested least according to the counters in t.
 	Toward(t Tally) System
 }
 
-// Drawn returns the system that a seed runs. If system is a Swarm, that is the member which the seed selects, and
-// otherwise it is system itself.
-func Drawn(system System, seed uint64) System {
+// SystemForSeed returns the system that is run for a seed. If system is a family of configurations (a Swarm), it
+// returns the one that the seed selects. Otherwise it returns system unchanged.
+func SystemForSeed(system System, seed uint64) System {
 	if swarm, ok := system.(Swarm); ok {
 		return swarm.Of(seed)
 	}

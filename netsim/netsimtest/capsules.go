@@ -75,7 +75,7 @@ func inspectIfRequested(t testing.TB, system lab.System, c *lab.Case) bool {
 		t.Fatalf("netsim: -%s: %s", inspectFlag, strings.TrimPrefix(err.Error(), "lab: "))
 	}
 	result := system.Runner().Replay(c, lab.Options{Look: &moment})
-	t.Fatalf("netsim: -%s only prints the state, so the run was not checked\n%s", inspectFlag, result.Inside)
+	t.Fatalf("netsim: -%s stops the run to print its state, so the test fails without checking the run\n%s", inspectFlag, result.Inside)
 	return true
 }
 

@@ -86,7 +86,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	}
 	t.Logf("netsim: %s, %s events, %s of %s faults had an effect, %s of coverage probes (new per 1,000 seeds: %v)",
 		words.Counted(swept.Seeds, "seed"), words.Grouped(swept.Events), words.Grouped(uint64(effective)), words.Grouped(uint64(faults)),
-		words.Counted(swept.Ground.Pairs(), "pair"), swept.Ground.Curve())
+		words.Counted(swept.Ground.Pairs(), "pair"), swept.Ground.NewPairsPerBlock())
 	if swept.Operations > 0 {
 		t.Logf("netsim: %s%s", summarizeOutcomes(&swept), lowResponseRateWarning(&swept))
 	}
@@ -101,7 +101,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 
 // unusedProbesAndFaults describes the required probes that were never hit and the scripted faults that never had an
 // effect.
-func unusedProbesAndFaults(script string, system lab.System, swept *lab.Swept, faults netsim.Schedule, touched []bool) (untested []string) {
+func unusedProbesAndFaults(script string, system lab.System, swept *lab.SweepResult, faults netsim.Schedule, touched []bool) (untested []string) {
 	if len(swept.Unreached) > 0 {
 		untested = append(untested, "coverage probes never reached: "+words.List(swept.Unreached))
 	}
@@ -116,7 +116,7 @@ func unusedProbesAndFaults(script string, system lab.System, swept *lab.Swept, f
 const noResponsesMessage = "no request got a response that Plan.Clients.Answers accepts; do the nodes listen at the address that the clients use?"
 
 // summarizeOutcomes summarizes the responses, as in "300 requests: 200 × 290, no answer × 10".
-func summarizeOutcomes(s *lab.Swept) string {
+func summarizeOutcomes(s *lab.SweepResult) string {
 	each := make([]string, len(s.Outcomes))
 	for i, o := range s.Outcomes {
 		each[i] = fmt.Sprintf("%s × %s", o.Name, words.Grouped(o.Count))
@@ -125,7 +125,7 @@ func summarizeOutcomes(s *lab.Swept) string {
 }
 
 // lowResponseRateWarning returns a warning if most requests got no response.
-func lowResponseRateWarning(s *lab.Swept) string {
+func lowResponseRateWarning(s *lab.SweepResult) string {
 	if s.Answered*2 >= s.Operations {
 		return ""
 	}
@@ -198,7 +198,7 @@ func shrinkAndReportFailure(t testing.TB, system lab.System, r *lab.Result) {
 	if r.Failure.Slow {
 		t.Fatalf("netsim: seed %d: %s", r.Seed, failureHeadline(r))
 	}
-	capsule := lab.Record(system, r)
+	capsule := lab.NewCapsule(system, r)
 	all := capsule.Case
 	result := *r
 	end := time.Now().Add(2 * time.Minute) // runs of a program with a database are slow
@@ -207,7 +207,7 @@ func shrinkAndReportFailure(t testing.TB, system lab.System, r *lab.Result) {
 		capsule, result = shrunk.Capsule, shrunk.Result
 	}
 	if !late() {
-		result.Story = lab.WithDecided(result.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
+		result.Story = lab.WithInevitablePoint(result.Story, lab.FindInevitablePoint(&capsule, runtime.GOMAXPROCS(0)))
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "netsim: seed %d: %s\n", r.Seed, failureHeadline(&result))
@@ -237,7 +237,7 @@ func writePictureIfRequested(c *lab.Capsule) string {
 	if file == "" {
 		return ""
 	}
-	result, drawn := lab.Draw(c)
+	result, drawn := lab.DrawTimeline(c)
 	out, err := os.Create(file)
 	if err == nil {
 		err = errors.Join(drawn.WriteHTML(out, c.System.Name()+": "+failureHeadline(&result)), out.Close())
@@ -289,7 +289,7 @@ func saveCapsule(c *lab.Capsule, seed uint64) (file string, err error) {
 // bytes of input.
 func Fuzz[M any](f *testing.F, plan lab.Plan[M]) {
 	f.Helper()
-	system := newSystem(f, plan).(lab.Composer)
+	system := newSystem(f, plan).(lab.CaseComposer)
 	f.Add(uint64(1), []byte("\x01\x02\x03\x04\x05\x06\x07\x08"), []byte("\x08\x07\x06\x05\x04\x03\x02\x01"))
 	f.Fuzz(func(t *testing.T, seed uint64, faults, requests []byte) {
 		c := system.Compose(seed, splitUint64s(faults, 40), splitUint64s(requests, 400))

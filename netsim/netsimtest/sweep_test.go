@@ -189,7 +189,7 @@ func TestRapid(t *testing.T) {
 	runner := system.Runner()
 	rapid.Check(t, func(t *rapid.T) {
 		genes := rapid.SliceOfN(rapid.Uint64(), 0, 10)
-		c := system.(lab.Composer).Compose(rapid.Uint64().Draw(t, "seed"), genes.Draw(t, "faults"), genes.Draw(t, "requests"))
+		c := system.(lab.CaseComposer).Compose(rapid.Uint64().Draw(t, "seed"), genes.Draw(t, "faults"), genes.Draw(t, "requests"))
 		if r := runner.Replay(&c, lab.Options{}); r.Verdict != lab.Holds {
 			t.Fatal(r.Failure.Headline())
 		}

@@ -23,8 +23,9 @@ func (p *Picture) eventAtAnnotation(m annotation) int {
 	return -1
 }
 
-// causalChain returns the causal chain that ends at an event, earliest first. It stops at a timer that was set by the
-// previous timer; otherwise every heartbeat would lead back to the start of its node.
+// causalChain returns the indexes of the chain of events that caused the event with index last, earliest first. It does
+// not follow a timer event back to an earlier timer event that set it, because a periodic timer would extend the chain
+// to the node's start.
 func (p *Picture) causalChain(last int) []int {
 	var chain []int
 	for i := last; i >= 0; {

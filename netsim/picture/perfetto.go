@@ -36,7 +36,7 @@ type traceEvent struct {
 // rounding.
 type traceMicroseconds netsim.Time
 
-// MarshalJSON writes the nanoseconds as decimal places.
+// MarshalJSON encodes t in microseconds, with any remaining nanoseconds after the decimal point.
 func (t traceMicroseconds) MarshalJSON() ([]byte, error) {
 	text := strconv.AppendInt(nil, int64(t)/1000, 10)
 	if fraction := int64(t) % 1000; fraction != 0 {

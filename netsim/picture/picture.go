@@ -44,8 +44,9 @@ const maxEventTextBytes = 2000
 type Picture struct {
 	// Limit is the maximum number of events shown; zero means DefaultLimit. For a longer run, the picture keeps the
 	// causes of the annotations added by Mark and the events around annotations and faults (or the end of the run, if
-	// there is no annotation yet), and shows the gaps. After a much longer run, the events around a new annotation may
-	// already be gone. In that case, call Mark first and repeat the run with the same seed.
+	// there is no annotation yet), and shows the gaps. If the run is much longer than Limit, the events around an
+	// annotation that is added afterward may already have been discarded. In that case, call Mark first and repeat the
+	// run with the same seed.
 	Limit int
 	// Holds is true if the run passed. The last annotation added by Mark is then not shown as a violation.
 	Holds bool

@@ -19,7 +19,7 @@ type fileEvent struct {
 // traceFile records a file operation for the failure trace. The operation stays pending until the next one is recorded
 // or flushFileEvent is called.
 func (n *Node) traceFile(what string, i *inode, rest string) {
-	if !n.out.Heard() {
+	if !n.out.TracingEnabled() {
 		return
 	}
 	last := n.lastEvent.file
@@ -59,10 +59,10 @@ func (n *Node) flushFileEvent() {
 		d.rest = " " + d.rest
 	}
 	if n.currentRequest != "" {
-		n.out.Tell(n.currentRequest)
+		n.out.ReportActivity(n.currentRequest)
 		n.currentRequest = ""
 	}
-	n.out.Tell(d.what + d.rest)
+	n.out.ReportActivity(d.what + d.rest)
 }
 
 // quoteUnprintable quotes text if necessary so that it prints on one line.
@@ -77,5 +77,5 @@ func quoteUnprintable(text string) string {
 func (n *Node) traceText(what string) {
 	n.flushFileEvent()
 	n.lastEvent = fileEvent{}
-	n.out.Tell(what)
+	n.out.ReportActivity(what)
 }

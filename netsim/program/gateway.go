@@ -57,9 +57,9 @@ type proxiedConn struct {
 }
 
 var (
-	_ netsim.Stopper[Message] = (*Gateway)(nil)
-	_ netsim.Ender            = (*Gateway)(nil)
-	_ netsim.Releaser         = (*Gateway)(nil)
+	_ netsim.Stopper[Message]  = (*Gateway)(nil)
+	_ netsim.ProcessEndHandler = (*Gateway)(nil)
+	_ netsim.ResourceReleaser  = (*Gateway)(nil)
 )
 
 // OutsideRule is the rule name that Failure.Rule returns if a run fails because of an error of the real database
@@ -105,7 +105,7 @@ func (g *Gateway) Stop(now netsim.Clock, out *netsim.Outbox[Message]) {
 	out.Exit()
 }
 
-// End implements netsim.Ender.
+// End implements netsim.ProcessEndHandler.
 func (g *Gateway) End() {
 	for _, l := range g.conns {
 		l.link.Close()
@@ -113,7 +113,7 @@ func (g *Gateway) End() {
 	g.conns = nil
 }
 
-// Release implements netsim.Releaser.
+// Release implements netsim.ResourceReleaser.
 func (g *Gateway) Release() {
 	if g.session != nil {
 		g.session.Close()
@@ -170,7 +170,7 @@ func (g *Gateway) forwardRequests() (active bool) {
 	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		if data := make([]byte, len(l.conn.in)); len(data) > 0 {
 			active = true
-			if g.host.out.Breaks() {
+			if g.host.out.BreaksConnection() {
 				g.breakConn(l, nil, "a connection broke before the server received the request")
 				return true
 			}
@@ -193,7 +193,7 @@ func (g *Gateway) forwardRequests() (active bool) {
 func (g *Gateway) forwardResponses() (ended bool) {
 	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		r := l.link.Take()
-		if r.Committed && g.host.out.Breaks() {
+		if r.Committed && g.host.out.BreaksConnection() {
 			g.breakConn(l, r.Steps, "the connection broke before the response")
 			ended = true
 			return true
@@ -222,8 +222,8 @@ func (g *Gateway) breakConn(l *proxiedConn, steps []string, how string) {
 }
 
 func (g *Gateway) traceServerOperations(steps []string) {
-	if len(steps) > 0 && g.host.out.Heard() {
-		g.host.out.Tell(quoteUnprintable(strings.Join(steps, " → ")) + "\n")
+	if len(steps) > 0 && g.host.out.TracingEnabled() {
+		g.host.out.ReportActivity(quoteUnprintable(strings.Join(steps, " → ")) + "\n")
 	}
 }
 

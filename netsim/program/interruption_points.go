@@ -49,7 +49,7 @@ const requestVisitReport = math.MaxInt64
 // Interrupt fault may have started while it was suspended.
 func (c *interruptionPointCounter) resetCountdown(out *netsim.Outbox[Message]) {
 	if c.countdownAddr != 0 {
-		next, _ := out.Pass(0)
+		next, _ := out.PassPreemptionPoints(0)
 		c.setCountdown(next)
 	}
 }
@@ -59,7 +59,7 @@ func (c *interruptionPointCounter) resetCountdown(out *netsim.Outbox[Message]) {
 func (c *interruptionPointCounter) reportPassedPoints(out *netsim.Outbox[Message]) {
 	if c.countdownAddr != 0 {
 		left, _ := c.memory.ReadUint32Le(c.countdownAddr)
-		out.Pass(c.budget - left)
+		out.PassPreemptionPoints(c.budget - left)
 		c.passedSinceBlocked += uint64(c.budget - left)
 		c.budget = left
 	}
@@ -106,7 +106,7 @@ func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 	if enough := p.node.program.Enough; enough != nil && c.budget > 1 && enough() {
 		panic(sys.NewExitError(exitStatusBusyLoop))
 	}
-	next, until := p.node.out.Pass(c.budget)
+	next, until := p.node.out.PassPreemptionPoints(c.budget)
 	c.setCountdown(next)
 	switch {
 	case until > p.clock:

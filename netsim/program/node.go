@@ -45,10 +45,10 @@ type Node struct {
 }
 
 var (
-	_ netsim.Syncer[Message] = (*Node)(nil)
-	_ netsim.Stater          = (*Node)(nil)
-	_ netsim.Ender           = (*Node)(nil)
-	_ netsim.Redrawer        = (*Node)(nil)
+	_ netsim.Syncer[Message]   = (*Node)(nil)
+	_ netsim.StateEncoder      = (*Node)(nil)
+	_ netsim.ProcessEndHandler = (*Node)(nil)
+	_ netsim.Reseedable        = (*Node)(nil)
 )
 
 // Boot creates a host that runs the program, as in lab.Nodes("s", 3, program.Boot).
@@ -110,7 +110,7 @@ func (n *Node) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outbox
 	n.runUntilBlocked()
 }
 
-// End implements netsim.Ender.
+// End implements netsim.ProcessEndHandler.
 func (n *Node) End() {
 	if n.process != nil {
 		if !n.process.exited {
@@ -121,7 +121,7 @@ func (n *Node) End() {
 	}
 }
 
-// Redraw implements netsim.Redrawer. It reseeds the random numbers of the disk, the process and its goroutine
+// Redraw implements netsim.Reseedable. It reseeds the random numbers of the disk, the process and its goroutine
 // scheduler.
 func (n *Node) Redraw(random uint64) {
 	n.random, n.faultRand = netsim.Seed(random).Stream("program"), netsim.Seed(random).Stream("disk")
@@ -130,7 +130,7 @@ func (n *Node) Redraw(random uint64) {
 	}
 }
 
-// AppendState implements netsim.Stater. The state is a hash of all host calls of the process.
+// AppendState implements netsim.StateEncoder. The state is a hash of all host calls of the process.
 func (n *Node) AppendState(buf []byte) []byte {
 	if n.process == nil {
 		return buf

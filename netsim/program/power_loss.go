@@ -46,7 +46,7 @@ func (n *Node) recordsSurvivingCrash(boot *netsim.Boot[Message]) (records [][]by
 // tracePowerLoss adds the changes lost in a power loss, and the remaining files, to the trace.
 func (n *Node) tracePowerLoss() {
 	const most = 6 // keep the line readable
-	if len(n.lost) == 0 || !n.out.Heard() {
+	if len(n.lost) == 0 || !n.out.TracingEnabled() {
 		return
 	}
 	text := fmt.Sprintf("recovered its %s disk. Lost: %s", n.program.Disk, joinLastElements(n.lost, most))
@@ -59,7 +59,7 @@ func (n *Node) tracePowerLoss() {
 	if len(there) == 0 {
 		there = []string{"nothing"}
 	}
-	n.out.Tell(text + ". Remaining: " + joinLastElements(there, most))
+	n.out.ReportActivity(text + ". Remaining: " + joinLastElements(there, most))
 	n.lost = nil
 }
 

@@ -33,7 +33,7 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 		schedule = failovers(&draw, s, lastBurst, rotates)
 	default:
 		swarm.Count = 3 << draw.Below(4)
-		swarm.Kinds = append(netsim.Recoverable(), netsim.Stop, netsim.Echo, netsim.ShortMemory)
+		swarm.Kinds = append(netsim.RecoverableFaultKinds(), netsim.Stop, netsim.Echo, netsim.ShortMemory)
 		swarm.Triggered = netsim.Ratio{Num: uint32(draw.Below(2)), Den: 2}
 		for _, probe := range []core.Probe{
 			core.ProbeForwardRetried, core.ProbeParked, core.ProbeStreamGap, core.ProbePeerDown, core.ProbePeerReturned,

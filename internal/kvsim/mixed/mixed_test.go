@@ -45,7 +45,7 @@ func TestKnownDefects(t *testing.T) {
 			t.Fatal(err)
 		}
 		c := parse(t, string(text))
-		if r := c.Run(nil); c.Differs(&r, true) != "" || r.Failure == nil || !r.Failure.Known {
+		if r := c.Run(nil); c.DescribeMismatch(&r, true) != "" || r.Failure == nil || !r.Failure.Known {
 			t.Errorf("%s: got %v %q, want the known defect %q", file, r.Verdict, r.Failure.Rule(), c.Rule)
 		}
 		missing = slices.DeleteFunc(missing, func(d oracle.Rule) bool { return d.Name == c.Rule })
@@ -60,10 +60,10 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 	s, _ := find("mixed-three")
 	for seed := range uint64(5) {
 		first := s.Runner().Run(seed)
-		recorded := lab.Record(s, &first)
+		recorded := lab.NewCapsule(s, &first)
 		c := parse(t, recorded.Format())
-		if again := c.Run(func(string) {}); c.Differs(&again, false) != "" {
-			t.Errorf("seed %d: %s", seed, c.Differs(&again, false))
+		if again := c.Run(func(string) {}); c.DescribeMismatch(&again, false) != "" {
+			t.Errorf("seed %d: %s", seed, c.DescribeMismatch(&again, false))
 		}
 		if stats := first.Details.(Stats); stats.Writes < 20 {
 			t.Errorf("seed %d: only %d writes were acknowledged", seed, stats.Writes)

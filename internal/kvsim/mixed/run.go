@@ -58,7 +58,7 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 		return lab.Result{Seed: c.Seed, Scenario: s.ID, Operations: len(c.Operations), Failure: failure}
 	}
 	r := &run{Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c), disks: make([]diskSummary, s.Nodes)}
-	result := lab.Play(lab.Setup[shell.Packet]{
+	result := lab.RunSimulation(lab.SimulationHooks[shell.Packet]{
 		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
 		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
 		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },
@@ -172,7 +172,7 @@ func (r *run) check(violation error) *lab.Failure {
 	if stopped := (*netsim.Violation)(nil); errors.As(violation, &stopped) {
 		f := &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: stopped.Err.Error()}
 		if stopped.Panic {
-			f = lab.Panicked(stopped.Err, stopped.Stack)
+			f = lab.NewPanicFailure(stopped.Err, stopped.Stack)
 		}
 		f.At, f.Event = stopped.At, stopped.Event
 		return f

@@ -97,7 +97,7 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 func faults() netsim.Swarm {
 	return netsim.Swarm{
 		Kinds:      []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Partition, netsim.Pause, netsim.Loss, netsim.SlowSync},
-		Situations: netsim.DiskPoints(), Triggered: netsim.Ratio{Num: 2, Den: 3},
+		Situations: netsim.DiskWriteStages(), Triggered: netsim.Ratio{Num: 2, Den: 3},
 	}
 }
 

@@ -102,7 +102,7 @@ func (c *Counter) Receive(_ netsim.Clock, _ netsim.NodeID, counts Counts, out *n
 	}
 }
 
-// AppendState implements netsim.Stater, so that the counts are included in the hash of the run.
+// AppendState implements netsim.StateEncoder, so that the counts are included in the hash of the run.
 func (c *Counter) AppendState(buf []byte) []byte { return Encode(buf, c.counts) }
 
 // Total returns the sum of all counts known to this node.

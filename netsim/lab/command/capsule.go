@@ -8,7 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// writeFailureCapsules writes a replay file (capsule) for each of the first failed runs, and records the file names.
+// writeFailureCapsules writes a replay file (capsule) for each failed run, up to maxDetailedFailures of them, and
+// records the file names.
 func (c *commandState) writeFailureCapsules(system lab.System, results []lab.Result) error {
 	c.written = make(map[uint64]string)
 	for i := range results {
@@ -19,7 +20,7 @@ func (c *commandState) writeFailureCapsules(system lab.System, results []lab.Res
 		if r.Failure == nil {
 			continue
 		}
-		capsule := lab.Record(system, r)
+		capsule := lab.NewCapsule(system, r)
 		name, err := writeNewCapsule(filepath.Join(c.capsules, fmt.Sprintf("seed-%d", r.Seed)), &capsule)
 		if err != nil {
 			return err

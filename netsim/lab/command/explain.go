@@ -32,7 +32,7 @@ Shrink the capsule first: a full run has thousands of irrelevant events.`,
 			if files.html == "" && files.shiviz == "" && files.perfetto == "" {
 				files.html = strings.TrimSuffix(args[0], ".capsule") + ".html"
 			}
-			result, drawn := lab.Draw(&capsule)
+			result, drawn := lab.DrawTimeline(&capsule)
 			title := fmt.Sprintf("%s, seed %d: %s", capsule.System.Name(), capsule.Seed, result.Verdict)
 			for _, out := range []struct {
 				file  string
@@ -46,7 +46,7 @@ Shrink the capsule first: a full run has thousands of irrelevant events.`,
 					return err
 				}
 			}
-			result.Story = lab.WithDecided(result.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
+			result.Story = lab.WithInevitablePoint(result.Story, lab.FindInevitablePoint(&capsule, runtime.GOMAXPROCS(0)))
 			return c.printExplanation(&result, files.html, files.shiviz, files.perfetto)
 		},
 	}

@@ -89,7 +89,7 @@ func newExploreCommand(c *commandState, all []lab.Explorable) *cobra.Command {
 			}
 			line := newStatusLine(c)
 			begin := time.Now()
-			options.Progress = func(now *lab.Explored) {
+			options.Progress = func(now *lab.ExploreResult) {
 				line.show("%s paths, %s left, %s states, %s paths/s", words.Grouped(now.Walked), words.Grouped(now.Left), words.Grouped(now.States),
 					words.Grouped(uint64(float64(now.Walked)/time.Since(begin).Seconds())))
 			}
@@ -150,7 +150,7 @@ func (x *exploreCommand) runPath(text, trace string) error {
 }
 
 // report prints the result of an exploration. The error carries the exit code.
-func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
+func (x *exploreCommand) report(e *lab.ExploreResult, elapsed time.Duration) error {
 	if x.json {
 		return exitWithVerdict(e.Verdict(), writeJSON(x.stdout, x.resultJSON(e)))
 	}
@@ -195,7 +195,7 @@ func (x *exploreCommand) reproduceCommand(path explore.Path) string {
 
 // resultJSON returns the result of an exploration for --json. The system's name is stored under the name of the flag
 // that selects it (Program.ExploreFlag).
-func (x *exploreCommand) resultJSON(e *lab.Explored) map[string]any {
+func (x *exploreCommand) resultJSON(e *lab.ExploreResult) map[string]any {
 	reached := make(map[string]uint64)
 	for _, p := range e.Probes {
 		reached[p.Name] = p.Seeds

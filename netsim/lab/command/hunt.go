@@ -57,8 +57,8 @@ combinations with the least recent coverage. The exit codes are the same as for 
 	return command
 }
 
-// huntResult accumulates the results of one scenario in the hunt command, which runs each scenario repeatedly for a
-// short time slice.
+// huntResult accumulates the results of one scenario in the hunt command, which searches for failures by running random
+// seeds of each scenario in turn.
 type huntResult struct {
 	Scenario   string            `json:"scenario"`
 	Seeds      uint64            `json:"seeds"`
@@ -114,7 +114,7 @@ func runHunt(ctx context.Context, c *commandState, systems []lab.System, duratio
 
 // finishHunt checks the summed counters of each scenario at the end of the hunt command, and prints the results.
 func (c *commandState) finishHunt(all []*huntResult, duration time.Duration) error {
-	var whole lab.Swept
+	var whole lab.SweepResult
 	var reviews strings.Builder
 	for _, x := range all {
 		review, own := lab.ReviewOf(x.system, x.Seeds, x.Tally), lab.ReviewOf(x.system, x.unbiasedSeeds, x.unbiasedTally)

@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// sweepJSON is the result of one sweep, or of several merged ones.
+// sweepJSON is the JSON result of running a range of seeds (a sweep), or of merging several such results.
 type sweepJSON struct {
 	Scenario        string            `json:"scenario"`
 	First           uint64            `json:"first"`
@@ -60,7 +60,7 @@ func (s *sweepJSON) missingSeedsBeforeAndAfter() (before, after []string) {
 	return before, after
 }
 
-func newSweepJSON(c *commandState, s *lab.Swept, whole *seedRange, elapsed time.Duration) sweepJSON {
+func newSweepJSON(c *commandState, s *lab.SweepResult, whole *seedRange, elapsed time.Duration) sweepJSON {
 	seconds := max(elapsed.Seconds(), 1e-9)
 	j := sweepJSON{
 		Scenario: s.Scenario, First: s.First, Last: s.Last, Verdict: s.Verdict().String(),
@@ -198,16 +198,16 @@ func (c *commandState) mergeSweeps(parts []sweepJSON) (whole sweepJSON, err erro
 	before, after := whole.missingSeedsBeforeAndAfter()
 	whole.Missing = append(slices.Insert(whole.Missing, 0, before...), after...)
 	if _, err := c.findSystem(whole.Scenario); err != nil && whole.Tallied > 0 {
-		return whole, fmt.Errorf("cannot check the results: %w", err)
+		return whole, fmt.Errorf("cannot check the merged statistics against the limits of their scenario: %w", err)
 	}
 	swept := whole.toSweepResult(c)
 	whole.Verdict, whole.Complaints = swept.Verdict().String(), reviewProblems(swept.Review)
 	return whole, nil
 }
 
-// toSweepResult converts a JSON sweep result to a lab.Swept. It sets only the fields that determine the verdict.
-func (s *sweepJSON) toSweepResult(c *commandState) lab.Swept {
-	swept := lab.Swept{Passed: s.Passed, Undecided: s.Undecided, Interrupted: len(s.Missing) > 0}
+// toSweepResult converts a JSON sweep result to a lab.SweepResult. It sets only the fields that determine the verdict.
+func (s *sweepJSON) toSweepResult(c *commandState) lab.SweepResult {
+	swept := lab.SweepResult{Passed: s.Passed, Undecided: s.Undecided, Interrupted: len(s.Missing) > 0}
 	swept.Seeds, swept.Failed = s.Seeds, s.Failed
 	if system, err := c.findSystem(s.Scenario); err == nil {
 		swept.Unreached = slices.DeleteFunc(slices.Clone(system.Cast().Sometimes), func(name string) bool { return s.Reached[name] > 0 })

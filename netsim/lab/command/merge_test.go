@@ -34,7 +34,7 @@ func run(t *testing.T, bad bool, args ...string) (stdout string, code int) {
 		Name:  "coin",
 		Nodes: lab.Nodes("n", 1, func(b netsim.Boot[int]) *coin { return &coin{b.Random} }),
 		Eventually: func(w *netsim.World[int]) error {
-			if bad && w.Met("coin.bad") > 0 {
+			if bad && w.ProbeHits("coin.bad") > 0 {
 				return errors.New("a bad coin")
 			}
 			return nil

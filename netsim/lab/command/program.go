@@ -58,8 +58,8 @@ type Program struct {
 	// ExploreFlag is the name of the explore command's flag that selects a system from Explorable. The default is
 	// "scenario".
 	ExploreFlag string
-	// Judge names an optional extra check and the flag that enables it; see lab.Judged. JudgeHelp is the flag's help
-	// text.
+	// Judge names an optional extra check and the flag that enables it; see lab.OptionalChecker. JudgeHelp is the
+	// flag's help text.
 	Judge, JudgeHelp string
 	// Figures, if not nil, returns a collector of system-specific statistics.
 	Figures func() Stats

@@ -92,7 +92,7 @@ func finishReplay(c *commandState, replays []replayJSON) error {
 			return fmt.Errorf("cannot write the result: %w", err)
 		}
 	} else if len(replays) > 1 {
-		_, _ = fmt.Fprintf(c.stdout, "\n%d capsules: %d as expected, %d not\n", len(replays), len(replays)-different, different)
+		_, _ = fmt.Fprintf(c.stdout, "\nreplayed %d capsules: %d had the expected result, %d did not\n", len(replays), len(replays)-different, different)
 	}
 	if different > 0 {
 		return exitError{ExitViolated}
@@ -112,6 +112,6 @@ type replayJSON struct {
 func newReplayJSON(file string, capsule *lab.Capsule, r *lab.Result, verdictOnly bool) replayJSON {
 	return replayJSON{
 		File: file, Verdict: r.Verdict.String(), Rule: r.Failure.Rule(), Ruin: r.Ruin, Digest: fmt.Sprintf("%016x", r.Digest),
-		Differs: capsule.Differs(r, verdictOnly),
+		Differs: capsule.DescribeMismatch(r, verdictOnly),
 	}
 }

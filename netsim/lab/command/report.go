@@ -15,7 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxDetailedFailures is the number of failures that a sweep explains. The others are only listed.
+// maxDetailedFailures is the number of failures that the sweep command reports in detail. For the others, it prints
+// only seeds.
 const maxDetailedFailures = 3
 
 // printSweepHeader prints the seed range and the system before a sweep starts, so that it can be reproduced even after
@@ -67,7 +68,7 @@ func (c *commandState) describeRun(b *strings.Builder, r *lab.Result) {
 }
 
 // reportSweep prints the result of a sweep. The error carries the exit code.
-func (c *commandState) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, stats Figures, elapsed time.Duration) error {
+func (c *commandState) reportSweep(system lab.System, s *lab.SweepResult, whole *seedRange, stats Figures, elapsed time.Duration) error {
 	if err := c.writeFailureCapsules(system, s.Failures); err != nil {
 		return err
 	}
@@ -95,9 +96,9 @@ func (c *commandState) reportSweep(system lab.System, s *lab.Swept, whole *seedR
 	describeKnownFailures(&b, s.Known)
 	b.WriteString(stats.Lines())
 	describeProbes(&b, system, s)
-	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), formatSparkline(s.Ground.Curve()))
+	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), formatSparkline(s.Ground.NewPairsPerBlock()))
 	fmt.Fprintf(&b, "  recovery     time from the end of faults to the last delayed response: p99 %s, max %s%s\n",
-		formatSeconds(s.Recovery.Within(99)), formatSeconds(s.Recovery.Longest), slowestSeedSuffix(s))
+		formatSeconds(s.Recovery.Percentile(99)), formatSeconds(s.Recovery.Longest), slowestSeedSuffix(s))
 	c.describeReview(&b, s.Review)
 	_, err := io.WriteString(c.stdout, b.String())
 	return exitWithVerdict(s.Verdict(), err)
@@ -105,7 +106,7 @@ func (c *commandState) reportSweep(system lab.System, s *lab.Swept, whole *seedR
 
 // slowestSeedSuffix returns text such as " (seed 7)" for the seed that took longest to respond after the faults ended.
 // It returns "" if no response was delayed.
-func slowestSeedSuffix(s *lab.Swept) string {
+func slowestSeedSuffix(s *lab.SweepResult) string {
 	if s.Recovery.Longest == 0 {
 		return ""
 	}
@@ -113,7 +114,7 @@ func slowestSeedSuffix(s *lab.Swept) string {
 }
 
 // sweepHeadline returns the verdict line of a sweep.
-func sweepHeadline(s *lab.Swept) string {
+func sweepHeadline(s *lab.SweepResult) string {
 	text := words.Counted(s.Seeds, "seed") + ": "
 	if s.Stopped {
 		text = fmt.Sprintf("stopped after %s of %s: ", words.Grouped(s.Seeds), words.Counted(s.Last-s.First+1, "seed"))
@@ -158,11 +159,12 @@ func describeKnownFailures(b *strings.Builder, known lab.KnownFailures) {
 // describeUnrecoverable prints any damage that exceeds the system's fault tolerance.
 func describeUnrecoverable(b *strings.Builder, r *lab.Result) {
 	if r.Ruin != "" {
-		fmt.Fprintf(b, "  unrecoverable, so some checks were skipped: %s\n", r.Ruin)
+		fmt.Fprintf(b, "  unrecoverable damage from the faults, so some checks were skipped: %s\n", r.Ruin)
 	}
 }
 
-// describeExemptions prints the checks that were waived in a run because an injected fault justifies it.
+// describeExemptions prints the checks that were waived in a run because an injected fault makes their violation
+// legitimate.
 func describeExemptions(b *strings.Builder, r *lab.Result) {
 	head := "exemptions"
 	for _, line := range r.Excused {
@@ -174,7 +176,7 @@ func describeExemptions(b *strings.Builder, r *lab.Result) {
 func describeFailure(b *strings.Builder, c *commandState, r *lab.Result) {
 	f := r.Failure
 	first, rest, _ := strings.Cut(f.Explanation, "\n")
-	if !f.Sentence() {
+	if !f.IsSelfExplanatory() {
 		first = f.Name + ": " + first
 	}
 	fmt.Fprintf(b, "seed %d: %s\n", r.Seed, inBoldRed(first))
@@ -214,7 +216,7 @@ func formatSeconds(t netsim.Time) string {
 	return words.FormatDuration(t.Duration().Round(time.Millisecond))
 }
 
-// formatSparkline formats points as a sparkline followed by the last values.
+// formatSparkline formats points as a one-line bar chart, followed by the last five values as numbers.
 func formatSparkline(points []int) string {
 	const bars, most = "▁▂▃▄▅▆▇█", 60
 	if len(points) == 0 {
@@ -244,7 +246,7 @@ func describeSystem(system lab.System) string {
 	return system.Name()
 }
 
-func describeProbes(b *strings.Builder, system lab.System, s *lab.Swept) {
+func describeProbes(b *strings.Builder, system lab.System, s *lab.SweepResult) {
 	required := system.Cast().Sometimes
 	fmt.Fprintf(b, "  coverage     %d of %d required probes (rare events) reached", len(required)-len(s.Unreached), len(required))
 	if len(s.Unreached) > 0 {

@@ -15,7 +15,8 @@ import (
 // section of a lab.Review.
 const maxProblemsPerSection = 8
 
-// addShowFlag adds the --show flag, which prints tables of statistics, if the systems provide any (see lab.Reviewed).
+// addShowFlag adds the --show flag, which prints tables of statistics, if the systems provide any (see
+// lab.SweepReviewer).
 func (c *commandState) addShowFlag(command *cobra.Command) {
 	var known []string
 	for _, section := range lab.ReviewOf(c.Systems[0], 0, nil) {

@@ -32,7 +32,7 @@ func (c *commandState) selectedSystem() (lab.System, error) {
 	if err != nil || !c.judged {
 		return s, err
 	}
-	judged, ok := s.(lab.Judged)
+	judged, ok := s.(lab.OptionalChecker)
 	if !ok {
 		return nil, fmt.Errorf("scenario %q does not support --%s", s.Name(), c.Judge)
 	}

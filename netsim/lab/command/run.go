@@ -25,7 +25,7 @@ func newRunCommand(c *commandState) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			system = lab.Drawn(system, seed)
+			system = lab.SystemForSeed(system, seed)
 			result, err := runSeed(system, seed, trace)
 			if err == nil && html != "" {
 				err = c.writeSeedHTML(system, seed, html)

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxTraceLines is the length of the longest failure trace that is worth printing.
+// maxTraceLines is the number of lines above which a failure trace is too long to be worth printing.
 const maxTraceLines = 60
 
 func newShrinkCommand(c *commandState) *cobra.Command {
@@ -59,7 +59,7 @@ failure trace. The result is deterministic.`,
 	return command
 }
 
-func reportShrinkResult(c *commandState, file string, from *lab.Capsule, s *lab.Shrunk, elapsed time.Duration) error {
+func reportShrinkResult(c *commandState, file string, from *lab.Capsule, s *lab.ShrinkResult, elapsed time.Duration) error {
 	to := &s.Capsule
 	if c.json {
 		err := writeJSON(c.stdout, shrinkResultJSON{
@@ -75,7 +75,7 @@ func reportShrinkResult(c *commandState, file string, from *lab.Capsule, s *lab.
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s, %s (from %d and %d), same violation\n\n", file, words.Counted(len(to.Faults), "fault"),
 		words.Counted(len(to.Operations), "operation"), len(from.Faults), len(from.Operations))
-	writeTrace(&b, lab.WithDecided(s.Result.Story, lab.Decided(to, runtime.GOMAXPROCS(0))))
+	writeTrace(&b, lab.WithInevitablePoint(s.Result.Story, lab.FindInevitablePoint(to, runtime.GOMAXPROCS(0))))
 	if !s.Complete {
 		b.WriteString("\nThe search budget ran out. Shrink the result again to reduce it further.\n")
 	}

@@ -96,7 +96,7 @@ func ParseSeeds(text string) (first, last uint64, err error) {
 		return 0, 0, fmt.Errorf("invalid --seeds %q: the first seed must not be greater than the last", text)
 	}
 	if last-first == math.MaxUint64 {
-		return 0, 0, fmt.Errorf("invalid --seeds %q: the range must not include every possible seed", text)
+		return 0, 0, fmt.Errorf("invalid --seeds %q: the range is too large; it must have fewer than 2^64 seeds", text)
 	}
 	return first, last, nil
 }
@@ -114,7 +114,7 @@ func selectSeedPart(text string, first, last uint64) (from, to uint64, err error
 	}
 	size := last - first + 1
 	if size < count {
-		return 0, 0, fmt.Errorf("invalid --part %s: the range has only %d seeds", text, size)
+		return 0, 0, fmt.Errorf("invalid --part %s: there are more parts than the %d seeds in --seeds", text, size)
 	}
 	each, more := size/count, size%count // the first parts get one extra seed each
 	from = first + index*each + min(index, more)

@@ -25,8 +25,9 @@ type Lab struct {
 	// Find looks up the system that a capsule names. Set it if there are systems besides those in Systems.
 	Find    func(name string) (lab.System, error)
 	Lessons []Lesson // example runs with explanations; may be empty
-	// Requests optionally lists client requests, in capsule syntax, that the page offers to add. A comment, if
-	// present, is shown instead of the request: "get k0 fresh # get k0 without a token".
+	// Requests optionally lists client requests that the user can add to a run, written as in a replay file (capsule).
+	// If an entry has a comment, the page shows the comment as its label, as in
+	// "get k0 fresh # get k0 without a token".
 	Requests []string
 
 	drawn *picture.Picture // picture of the latest run
@@ -88,8 +89,8 @@ func toTraceJSON(story []lab.TraceEntry) (all []traceEntryJSON) {
 	return all
 }
 
-// Ask handles a JSON request from the page and returns the JSON response.
-func (l *Lab) Ask(text string) string {
+// HandleJSON handles a JSON request from the page and returns the JSON response.
+func (l *Lab) HandleJSON(text string) string {
 	var q pageRequest
 	a := pageResponse{}
 	err := json.Unmarshal([]byte(text), &q)
@@ -166,7 +167,7 @@ func (l *Lab) findSystem(name string) (lab.System, error) {
 
 // runCapsule runs a capsule and returns its failure trace and picture.
 func (l *Lab) runCapsule(c *lab.Capsule) (a pageResponse, err error) {
-	result, drawn := lab.Draw(c)
+	result, drawn := lab.DrawTimeline(c)
 	c.Expect(&result)
 	a = pageResponse{Capsule: c.Format(), Holds: result.Verdict == lab.Holds, Headline: "no violation", Digest: fmt.Sprintf("%016x", result.Digest)}
 	if result.Failure != nil {
@@ -187,7 +188,7 @@ func (l *Lab) findFailingSeed(q *pageRequest) (a pageResponse, err error) {
 	runner := system.Runner()
 	for seed := q.Seed; seed < q.Seed+q.Seeds; seed++ {
 		if result := runner.Run(seed); result.Failure != nil {
-			c := lab.Record(system, &result)
+			c := lab.NewCapsule(system, &result)
 			return l.runCapsule(&c)
 		}
 	}

@@ -56,7 +56,7 @@ func TestAsk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := json.Unmarshal([]byte(l.Ask(string(text))), &a); err != nil {
+		if err := json.Unmarshal([]byte(l.HandleJSON(string(text))), &a); err != nil {
 			t.Fatal(err)
 		}
 		return a

@@ -55,7 +55,7 @@ func TestRaces(t *testing.T) {
 			t.Errorf("%s is not found", bug)
 			continue
 		}
-		shrunk, err := lab.Shrink(lab.Record(system, found), lab.ShrinkOptions{Workers: 1})
+		shrunk, err := lab.Shrink(lab.NewCapsule(system, found), lab.ShrinkOptions{Workers: 1})
 		if err != nil {
 			t.Fatal(err)
 		}

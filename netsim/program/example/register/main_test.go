@@ -57,7 +57,7 @@ func TestLazy(t *testing.T) {
 	if len(swept.Failures) == 0 {
 		t.Fatal("no lost write in 200 seeds")
 	}
-	small, err := lab.Shrink(lab.Record(system, &swept.Failures[0]), lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0)})
+	small, err := lab.Shrink(lab.NewCapsule(system, &swept.Failures[0]), lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0)})
 	if err != nil {
 		t.Fatal(err)
 	}

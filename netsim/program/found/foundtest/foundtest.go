@@ -41,7 +41,7 @@ func Check(t *testing.T, f Finding) {
 	}
 	capsule := f.capsule(t, system)
 	result := capsule.Run(nil)
-	if difference := capsule.Differs(&result, true); difference != "" {
+	if difference := capsule.DescribeMismatch(&result, true); difference != "" {
 		t.Fatalf("%s no longer reproduces the failure: %s", file, difference)
 	}
 	if text := result.Failure.Headline(); !strings.Contains(text, f.Text) {
@@ -88,7 +88,7 @@ func (f *Finding) search(t *testing.T, system lab.System) {
 			t.Logf("seed %d fails with another message: %s", r.Seed, r.Failure.Headline())
 			continue
 		}
-		capsule := lab.Record(system, r)
+		capsule := lab.NewCapsule(system, r)
 		if shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: 1, Events: 60 * r.Events}); err == nil {
 			capsule = shrunk.Capsule
 		}

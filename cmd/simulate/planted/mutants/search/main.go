@@ -113,7 +113,7 @@ func newMutantSearcher(mutants int, file string) (*mutantSearcher, error) {
 		s.scenarios = append(s.scenarios, simulationScenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]baselineRun, baselineSeeds)})
 	}
 	for seed := uint64(1); seed <= randomScenarios; seed++ {
-		system := lab.Drawn(kvsim.Swarm(), seed)
+		system := lab.SystemForSeed(kvsim.Swarm(), seed)
 		s.scenarios = append(s.scenarios, simulationScenario{system, system.Runner(), seed, false, make([]baselineRun, 1)})
 	}
 	text, err := os.ReadFile(file)
