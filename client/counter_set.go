@@ -28,13 +28,13 @@ func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option)
 // Every change stores the whole set, so limit sets to a few thousand elements. Use [Store.Write] to change many
 // elements at once.
 func (s *Store) Insert(ctx context.Context, key string, element any, options ...Option) error {
-	_, err := s.sendWrite(ctx, newSingleKeyWrite(insertChange(key, element), options))
+	_, err := s.sendWrite(ctx, newSingleKeyWrite(newSetInsertChange(key, element), options))
 	return err
 }
 
 // Remove removes an element from a set, if it is present. A concurrent insertion of the same element wins over the
 // removal.
 func (s *Store) Remove(ctx context.Context, key string, element any, options ...Option) error {
-	_, err := s.sendWrite(ctx, newSingleKeyWrite(removeChange(key, element), options))
+	_, err := s.sendWrite(ctx, newSingleKeyWrite(newSetRemoveChange(key, element), options))
 	return err
 }

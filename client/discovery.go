@@ -30,8 +30,8 @@ type clusterMember struct {
 	Up      bool
 }
 
-// discoverIfDue refreshes the list of cluster members in the background, if it is time for the next refresh.
-func (s *Store) discoverIfDue() {
+// discoverMembersIfDue refreshes the list of cluster members in the background, if it is time for the next refresh.
+func (s *Store) discoverMembersIfDue() {
 	if s.nodes.tryStartDiscovery() {
 		s.discovery.Go(s.discoverMembers)
 	}
@@ -75,7 +75,7 @@ func (s *Store) discoverMembers() {
 			known, found = append(known, others[i]), append(found, st)
 		}
 	}
-	s.nodes.applyDiscovery(known, found, members)
+	s.nodes.updateFromMemberLists(known, found, members)
 }
 
 // fetchStatuses fetches the status of all nodes concurrently. The element for a node that returns no status is nil.

@@ -16,7 +16,7 @@
 //
 // To propagate a session between HTTP services, use [Transport] in the caller and [Handler] in the callee.
 // [CookieHandler] keeps the session in a browser's cookies. For other channels, such as a message queue, send the
-// result of [Seen] with the message, and pass it to WithSession in the receiver.
+// result of [SessionState] with the message, and pass it to WithSession in the receiver.
 //
 // A session stays small however many calls run concurrently: the client drops redundant tokens, and asks a
 // node to merge the rest.

@@ -50,7 +50,7 @@ func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse
 		outcomes: make(chan attemptOutcome), done: make(chan struct{}), retryState: s.newRetryState(r),
 	}
 	defer close(c.done)
-	c.startRound()
+	c.startFailoverRound()
 	for {
 		if reason := c.giveUpReason(ctx); reason != "" {
 			return nil, c.unknownOutcomeError(ctx, reason)
@@ -91,14 +91,14 @@ type callState struct {
 	lastErr     *Error
 }
 
-// startRound starts a new round, in which the call tries each known node once. It chooses the order of the nodes and
-// the tokens to send.
-func (c *callState) startRound() {
-	c.store.discoverIfDue()
+// startFailoverRound starts a new round, in which the call tries each known node once. It chooses the order of the
+// nodes and the tokens to send.
+func (c *callState) startFailoverRound() {
+	c.store.discoverMembersIfDue()
 	c.resetNoQuorumTimer()
 	c.nodes, c.tried, c.roundTokens = c.store.nodes.nodesByPreference(c.request.slot), 0, c.store.prefix.filterTokens(slices.Clone(c.tokens))
 	if c.oneCluster {
-		c.roundTokens = tokensOfFirstCluster(c.roundTokens)
+		c.roundTokens = tokensFromSameClusterAsFirst(c.roundTokens)
 	}
 }
 
@@ -156,7 +156,7 @@ func (c *callState) waitForOutcome(ctx context.Context) (resp *nodeResponse, don
 			c.backoff = min(2*c.backoff, maxBackoff)
 		}
 		if len(c.inFlight) == 0 || c.tried == len(c.nodes) {
-			c.startRound()
+			c.startFailoverRound()
 		}
 		c.hedgeDelay *= 2
 		return nil, false, nil
@@ -197,7 +197,7 @@ func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	switch o.err.Code {
 	case codeDropMetadata:
 		c.dropRejectedTokens(o.seen)
-		c.startRound()
+		c.startFailoverRound()
 		return nil, false, nil
 	case Unavailable:
 	case Unknown:
@@ -224,19 +224,19 @@ func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 // later attempts send one cluster's tokens at a time, to find out which ones this cluster accepts.
 func (c *callState) dropRejectedTokens(sent []string) {
 	c.oneCluster = true
-	if len(sent) == 0 || len(tokensOfFirstCluster(sent)) < len(sent) {
+	if len(sent) == 0 || len(tokensFromSameClusterAsFirst(sent)) < len(sent) {
 		return
 	}
-	c.tokens = slices.DeleteFunc(c.tokens, func(token string) bool { return clusterPrefixOf(token) == clusterPrefixOf(sent[0]) })
+	c.tokens = slices.DeleteFunc(c.tokens, func(token string) bool { return clusterPrefixOfToken(token) == clusterPrefixOfToken(sent[0]) })
 	if c.store.prefix.clearIfMatches(sent[0]) { // the cluster was replaced or a token is corrupt, so reset the session
 		c.session.replaceTokens(sent)
 	}
 }
 
-// finishWithError ends the call with the error of o. If a condition failed, the returned response holds the current
-// value of the key.
+// finishWithError ends the call with the error of the failed attempt o. If a condition failed, the returned response
+// holds the current value of the key.
 func (c *callState) finishWithError(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
-	if !c.failureEndsWrite(o) {
+	if !c.isFinalWriteFailure(o) {
 		return nil, true, c.unknownOutcomeError(ctx, "the retry was rejected: "+o.err.Reason)
 	}
 	return o.response, true, o.err

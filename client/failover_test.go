@@ -91,7 +91,7 @@ func TestWrites(t *testing.T) {
 		{"a proxy has no answer", []string{"502 <html>", done}, false, nil, 1, client.Unknown, 3 * time.Second},
 		{"no tag", []string{done}, false, []client.Option{client.IfMatch("\n")}, 0, client.Invalid, 0},
 		{"broken off", []string{"broken", done}, false, nil, 1, client.Unknown, 3 * time.Second},
-		{"made, with fewer replicas", []string{tookEffect, done}, false, []client.Option{client.OnAll()}, 1, client.TookEffect, 0},
+		{"made, with fewer replicas", []string{tookEffect, done}, false, []client.Option{client.WaitForAllReplicas()}, 1, client.TookEffect, 0},
 		{"wrong", []string{invalid, done}, false, nil, 1, client.Invalid, 0},
 		{"no HTML of a proxy is a success", []string{"200 <html>"}, false, nil, 1, client.Unknown, 3 * time.Second},
 		{"a node that is paused", []string{"silence", done}, true, nil, 1, client.Unknown, 3 * time.Second},
@@ -210,8 +210,8 @@ func TestOtherStores(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			if !slices.Equal(s.requests, test.asked) || client.Seen(ctx) != test.after {
-				t.Errorf("asked %q\nwant  %q\nseen %q, want %q", s.requests, test.asked, client.Seen(ctx), test.after)
+			if !slices.Equal(s.requests, test.asked) || client.SessionState(ctx) != test.after {
+				t.Errorf("asked %q\nwant  %q\nseen %q, want %q", s.requests, test.asked, client.SessionState(ctx), test.after)
 			}
 		})
 	}

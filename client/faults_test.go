@@ -134,7 +134,7 @@ func TestStreamAheadOfNode(t *testing.T) {
 	for _, test := range []struct {
 		last   string
 		status int
-	}{{client.Seen(ctx), 503}, {"", 200}} {
+	}{{client.SessionState(ctx), 503}, {"", 200}} {
 		r, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+store.Nodes[1].Address+"/key-value-store-keys", http.NoBody)
 		r.Header = http.Header{"Accept": {"text/event-stream"}, "Last-Event-Id": {test.last}}
 		response, err := http.DefaultClient.Do(r)
@@ -214,7 +214,7 @@ func TestLateResponseKeepsSession(t *testing.T) {
 		synctest.Wait()
 		err := store.Put(ctx, "x", 1)
 		time.Sleep(3 * time.Second)
-		if seen := client.Seen(ctx); seen != "store-one-xy-PUT,store-one-xy-GET" {
+		if seen := client.SessionState(ctx); seen != "store-one-xy-PUT,store-one-xy-GET" {
 			t.Errorf("the session has seen %q: %v", seen, err)
 		}
 	})

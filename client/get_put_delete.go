@@ -15,8 +15,9 @@ const (
 	emptyKeyReason = "the key must not be empty"
 )
 
-// Get reads a key and reports whether it exists. If it does, Get decodes the value into the pointer into, as
-// json.Unmarshal does. Pass a *json.RawMessage to receive the value undecoded, or nil to test only for existence.
+// Get reads a key and reports whether it exists. If it does, Get decodes the value as json.Unmarshal does, and stores
+// it in the variable that the last argument points to. Pass a *json.RawMessage to receive the value undecoded, or nil
+// to test only for existence.
 func (s *Store) Get(ctx context.Context, key string, into any) (exists bool, err error) {
 	a, err := s.get(ctx, key)
 	if err != nil || !a.Exists || into == nil {
@@ -30,11 +31,11 @@ func (s *Store) get(ctx context.Context, key string) (*nodeResponse, error) {
 	if key == "" {
 		return nil, &Error{Code: Invalid, Reason: emptyKeyReason}
 	}
-	return s.callWithFailover(ctx, keyRequest(http.MethodGet, key))
+	return s.callWithFailover(ctx, newSingleKeyRequest(http.MethodGet, key))
 }
 
-// decodeValue decodes the JSON value of key into the pointer into. On failure it returns an Error with the code
-// Invalid.
+// decodeValue decodes the JSON value of key, and stores it in the variable that the last argument points to. On failure
+// it returns an Error with the code Invalid.
 func decodeValue(key string, value json.RawMessage, into any) error {
 	if err := json.Unmarshal(value, into); err != nil {
 		return &Error{Code: Invalid, Key: key, Reason: fmt.Sprintf("cannot decode the value into %T: %v", into, err), Cause: err}
@@ -54,18 +55,18 @@ func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists b
 
 // Put sets a key to the JSON encoding of value.
 func (s *Store) Put(ctx context.Context, key string, value any, options ...Option) error {
-	_, err := s.sendWrite(ctx, newSingleKeyWrite(putChange(key, value), options))
+	_, err := s.sendWrite(ctx, newSingleKeyWrite(newPutChange(key, value), options))
 	return err
 }
 
 // Delete deletes a key and reports whether it existed.
 func (s *Store) Delete(ctx context.Context, key string, options ...Option) (existed bool, err error) {
-	a, err := s.sendWrite(ctx, newSingleKeyWrite(deleteChange(key), options))
+	a, err := s.sendWrite(ctx, newSingleKeyWrite(newDeleteChange(key), options))
 	return err == nil && a.Exists, err
 }
 
-// escapeKeyPath encodes a key as a URL path. Slashes are left unescaped, because Apache rejects %2F by default, unless
-// a proxy would normalize the resulting path.
+// escapeKeyPath encodes a key as a URL path. It normally leaves slashes unescaped, because Apache rejects %2F by
+// default. It escapes them only if a proxy would otherwise normalize the path, and so change the key.
 func escapeKeyPath(key string) string {
 	if path.Clean("/"+key) != "/"+key {
 		return url.PathEscape(key)

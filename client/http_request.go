@@ -100,7 +100,7 @@ func (s *Store) sendHTTP(ctx context.Context, method, url string, body []byte, t
 	return s.http.Do(r)
 }
 
-// attemptAtNode makes one attempt of r at node n.
+// attemptAtNode sends the request r to the node n once, and returns the outcome.
 func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens []string, attempt writeAttempt) attemptOutcome {
 	if !r.isWrite() {
 		// If the causal tokens are too long for a header, have the node merge them by repeating this read with batches
@@ -111,7 +111,7 @@ func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens [
 		}
 		return s.roundTrip(ctx, n, r, r.path, merged)
 	}
-	if countFittingTokens(tokens, maxHeaderTokenBytes) < len(tokens) {
+	if countTokensWithinByteLimit(tokens, maxHeaderTokenBytes) < len(tokens) {
 		r, tokens = r.withTokensInBody(tokens), nil
 	}
 	ctx, abort := context.WithCancelCause(ctx)
@@ -176,7 +176,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	if parseErr := json.Unmarshal(text, resp); parseErr != nil && resp.status < http.StatusBadRequest {
 		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
 	}
-	s.nodes.recordResponse(r.slot, resp.Shard, time.Since(begin))
+	s.nodes.recordSlotOwnerAndLatency(r.slot, resp.Shard, time.Since(begin))
 	code := resp.errorCode(r)
 	if code == "" || code == codeNotFound && r.key != "" {
 		return attemptOutcome{node: n, response: resp}

@@ -11,8 +11,8 @@ import (
 // unknown outcome can therefore be retried, but only at nodes that have reported how long they keep idempotency keys.
 // Older releases ignore the header.
 
-// idempotencyKeyHeader is deliberately not in canonical form. Otherwise net/http would retry the request itself, and
-// hide that an attempt may have been applied.
+// idempotencyKeyHeader is deliberately in lower case. With the canonical spelling, Idempotency-Key, net/http would
+// retry the request itself, and hide that an attempt may have been applied.
 const idempotencyKeyHeader = "idempotency-key"
 
 const (
@@ -148,8 +148,8 @@ func (c *callState) tryDropIdempotencyKey(ctx context.Context) bool {
 	return true
 }
 
-// resetNoQuorumTimer is called before the client tries all nodes again. It resets the time since which the write has
-// been failing for lack of a quorum, unless the previous pass over the nodes also failed for that reason.
+// resetNoQuorumTimer is called before the client tries all nodes again. It resets the timer that measures how long the
+// write has been failing for lack of a quorum, unless the previous pass over the nodes also failed for that reason.
 func (o *retryState) resetNoQuorumTimer() {
 	if !o.missedQuorum {
 		o.noQuorumSince = time.Time{}
@@ -168,9 +168,9 @@ func (c *callState) giveUpReason(ctx context.Context) string {
 	return ""
 }
 
-// failureEndsWrite reports whether the failed attempt o determines the result of the whole write. It may not if an
-// earlier attempt could have been applied.
-func (c *callState) failureEndsWrite(o *attemptOutcome) bool {
+// isFinalWriteFailure reports whether the failed attempt o determines the result of the whole write. If an earlier
+// attempt could have been applied, most failures leave the result unknown.
+func (c *callState) isFinalWriteFailure(o *attemptOutcome) bool {
 	if !c.maybeApplied || o.err.Code == TookEffect {
 		return true
 	}

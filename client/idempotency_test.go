@@ -112,7 +112,7 @@ func TestWriteRetries(t *testing.T) {
 		{"its repetition waits for until", put(), nil, []string{"broken", done}, "id1 w=1 0s, id1 3s", nil, 3 * time.Second},
 		{"or for the node's second", put(), nil, []string{outcomeUnknown, outcomeUnknown, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
 		{"a conditional one is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
-		{"so is one with copies", put(client.OnAll()), nil, []string{"502 <html>", tookEffect}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
+		{"so is one with copies", put(client.WaitForAllReplicas()), nil, []string{"502 <html>", tookEffect}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
 		{"the first answer was 412", put(absent), nil, []string{outcomeUnknown, unmet}, "id1 0s, id1 0s", client.NotMet, 0},
 		{"the first answer was 409", add(), nil, []string{outcomeUnknown, typeConflict}, "id1 0s, id1 0s", client.Invalid, 0},
 		{"a refusal is no first answer", put(absent), nil, []string{"broken", invalid}, "id1 0s, id1 0s", client.Unknown, 3 * time.Second},
@@ -126,7 +126,7 @@ func TestWriteRetries(t *testing.T) {
 		{"one with a bound does not", add(client.AtLeast(0)), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
 		{"values go on", write(client.Put("a", 1), client.Delete("b")), nil, []string{noQuorum, written}, "id1 0s, 0s", nil, 0},
 		{"a counter beside them does not", write(client.Put("a", 1), client.Add("b", 1)), nil, []string{noQuorum, written}, "id1 0s, id1 0s", nil, 0},
-		{"copies go on", put(client.OnMajority()), nil, []string{noQuorum, tookEffect}, "id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
+		{"copies go on", put(client.WaitForMajority()), nil, []string{noQuorum, tookEffect}, "id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
 		{"a repeatable write goes on after a doubt", put(repeatable), nil, []string{"broken", noQuorum, done}, "id1 w=1 0s, id1 3s, 3s", nil, 3 * time.Second},
 		{"once the doubt is settled", add(repeatable), nil, []string{"broken", noQuorum, done}, "id1 0s, id1 0s, 3s", nil, 3 * time.Second},
 

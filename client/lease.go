@@ -100,10 +100,10 @@ func (l *Lease) keepAlive(since time.Time) {
 	}
 }
 
-// renew makes one attempt to renew the lease. It returns the time at which the new time to live started, or since if
-// the attempt failed. The attempt times out early enough to leave time for another, because a partitioned node can
-// block a write for a long time. It uses a new session, so that it does not wait for the holder's causal dependencies
-// or queued calls.
+// renew makes one attempt to renew the lease. It returns the time at which the new time to live started, or the
+// previous start time (since) if the attempt failed. The attempt times out early enough to leave time for another,
+// because a partitioned node can block a write for a long time. It uses a new session, so that it does not wait for the
+// holder's causal dependencies or queued calls.
 func (l *Lease) renew(since time.Time) time.Time {
 	ctx, cancel := context.WithTimeout(context.WithValue(l.ctx, sessionContextKey{}, &session{skipsQueue: true}), max(l.ttl/4, time.Second))
 	defer cancel()
@@ -126,8 +126,8 @@ func (l *Lease) Context() context.Context { return l.ctx }
 // FencingToken returns the fencing token of the lease, which is greater than that of every earlier holder of the key.
 func (l *Lease) FencingToken() int64 { return l.number }
 
-// Holding makes a write conditional on l still being held. Otherwise the write fails with [NotMet], and the error's
-// Key is the key of the lease.
+// Holding makes a write conditional on the caller still holding the lease l. If it does not, the write fails with
+// [NotMet], and the error's Key is the key of the lease.
 //
 // If you need to know the outcome of the write, do not use [Lease.Context] for it: that context may be canceled while
 // the write is in flight.

@@ -20,7 +20,7 @@ type Entry struct {
 	Expires time.Time // zero if the key does not expire
 }
 
-// Decode decodes the value into the pointer into, as json.Unmarshal does.
+// Decode decodes the entry's value as json.Unmarshal does, and stores it in the variable that the argument points to.
 func (e *Entry) Decode(into any) error { return json.Unmarshal(e.Value, into) }
 
 // Tag returns the ETag of the value, including its quotes, for use with [IfMatch].
@@ -118,7 +118,7 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 	// Use a watch to get the snapshot: the first batch of a watch is a consistent snapshot of any size.
 	w := &watchIteration{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)}
 	for step, err := range w.steps(ctx) {
-		return step.remainingEntries(), err
+		return step.entriesAfterChanges(), err
 	}
 	return nil, &Error{Code: Unavailable, Reason: "no node returned a consistent snapshot in time" + w.lastFailure, Cause: ctx.Err()}
 }

@@ -89,9 +89,9 @@ func (s *nodeSet) nodesByPreference(slot int) []*node {
 	return ordered
 }
 
-// recordResponse records that the shard owner holds the given hash slot, and adds the response time to the average
-// latency.
-func (s *nodeSet) recordResponse(slot int, owner string, took time.Duration) {
+// recordSlotOwnerAndLatency records which shard (owner) holds the given hash slot, and adds the response time to the
+// average latency.
+func (s *nodeSet) recordSlotOwnerAndLatency(slot int, owner string, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if slot >= 0 && owner != "" {
@@ -122,7 +122,7 @@ func (s *nodeSet) markResponsive(n *node, header http.Header) {
 }
 
 // recordFailure records that a request to n failed, so that calls prefer other nodes for a while. If unresponsive is
-// set, n is tried last until it responds again.
+// true, n is tried last until it responds again.
 func (s *nodeSet) recordFailure(n *node, unresponsive bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -182,10 +182,10 @@ func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
 	}
 }
 
-// applyDiscovery updates the set of known nodes from the member lists that the nodes reported. statuses[i] is the
-// status of nodes[i], or nil if that node did not respond. A discovered node that did not respond is dropped, unless no
-// node reported any members: the whole cluster may then be down, and any node may be the first to come back.
-func (s *nodeSet) applyDiscovery(nodes []*node, statuses []*clusterStatus, shardByAddress map[string]string) {
+// updateFromMemberLists updates the set of known nodes from the member lists that the nodes reported. statuses[i] is
+// the status of nodes[i], or nil if that node did not respond. A discovered node that did not respond is dropped,
+// unless no node reported any members: the whole cluster may then be down, and any node may be the first to come back.
+func (s *nodeSet) updateFromMemberLists(nodes []*node, statuses []*clusterStatus, shardByAddress map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all = s.all[:0]

@@ -26,18 +26,18 @@ type sessionContextKey struct{}
 // WithSession returns a copy of ctx that carries a new session. A call that uses this context, or one derived from
 // it, observes everything that the session has written or read before.
 //
-// To continue another session, pass its state in the argument seen. The state is a string returned by [Seen], or the
-// causal-metadata of an HTTP response.
+// To continue another session, pass its state in the argument seen. The state is a string returned by [SessionState],
+// or the causal-metadata of an HTTP response.
 func WithSession(ctx context.Context, seen ...string) context.Context {
 	s := new(session)
 	s.replaceTokens(nil, splitTokens(strings.Join(seen, ","))...)
 	return context.WithValue(ctx, sessionContextKey{}, s)
 }
 
-// Seen returns the state of the session in ctx as an opaque string that covers everything the session has read and
-// written. It returns "" if ctx has no session or the session is empty. Save the string or send it to another
+// SessionState returns the state of the session in ctx as an opaque string that covers everything the session has read
+// and written. It returns "" if ctx has no session or the session is empty. Save the string or send it to another
 // process, and pass it to [WithSession] to continue the session.
-func Seen(ctx context.Context) string {
+func SessionState(ctx context.Context) string {
 	if s, ok := ctx.Value(sessionContextKey{}).(*session); ok {
 		return strings.Join(s.currentTokens(), ",")
 	}
@@ -72,7 +72,7 @@ func (s *session) beginCall(store *Store, scope string) []string {
 }
 
 // endCall records that a call of the session has ended. If no other call is in flight and the session's causal tokens
-// are long, it asks a node to merge them, so that Seen returns a short string.
+// are long, it asks a node to merge them, so that SessionState returns a short string.
 func (s *session) endCall(ctx context.Context) {
 	s.mu.Lock()
 	s.calls--
@@ -87,7 +87,7 @@ func (s *session) endCall(ctx context.Context) {
 // the session's latest call.
 func (s *session) compactTokens(ctx context.Context, limit int) {
 	s.mu.Lock()
-	store, scope, long := s.store, s.scope, needsMerging(s.tokens, limit)
+	store, scope, long := s.store, s.scope, tokensNeedMerging(s.tokens, limit)
 	s.mu.Unlock()
 	if long && store != nil {
 		store.compactSession(ctx, s, scope, limit)

@@ -32,13 +32,13 @@ func sessionHandler(next http.Handler, useCookies bool) http.Handler {
 			if sess, ok := ctx.Value(sessionContextKey{}).(*session); ok {
 				sess.compactTokens(ctx, maxIdleTokenBytes)
 			}
-			if seen := Seen(ctx); seen != "" {
+			if seen := SessionState(ctx); seen != "" {
 				w.Header().Set(tokenHeader, seen)
 			}
 			w.Header().Add("Vary", tokenHeader) // a cached response is valid only for this session state
 			if useCookies {
 				w.Header().Add("Vary", "Cookie")
-				cookie.ReplaceTokens(w.Header(), r, splitTokens(Seen(ctx)), cookieTokens)
+				cookie.ReplaceTokens(w.Header(), r, splitTokens(SessionState(ctx)), cookieTokens)
 			}
 		}}
 		defer p.setHeadersOnce()

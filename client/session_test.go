@@ -66,7 +66,7 @@ func TestPruning(t *testing.T) {
 		unions := func(tokens []string) [2]string {
 			return [2]string{stores[0].union(tokens...), stores[1].union(tokens...)}
 		}
-		kept := strings.Split(client.Seen(client.WithSession(context.Background(), tokens...)), ",")
+		kept := strings.Split(client.SessionState(client.WithSession(context.Background(), tokens...)), ",")
 		if unions(kept) != unions(tokens) || kept[0] != opaque {
 			t.Fatalf("%q does not cover %q", kept, tokens)
 		}

@@ -33,7 +33,7 @@ type Store struct {
 	timeout        time.Duration
 	defaultSession *session // used by calls whose context has no session
 	nodes          nodeSet
-	prefix         clusterPrefix
+	prefix         clusterTokenPrefix
 	inFlight       chan struct{} // holds an element for each call in flight
 
 	ctx       context.Context // canceled by Close

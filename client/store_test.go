@@ -36,7 +36,7 @@ func TestStore(t *testing.T) {
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address}})
 	ctx := client.WithSession(t.Context())
 	want := map[string]any{"user/ada": user{"Ada", 36}, "user/bo": user{"Bo", 4}, "user/a b/%2F?": user{"C", 1}, "other": nil}
-	if err := store.PutAll(ctx, want, client.OnMajority()); err != nil {
+	if err := store.PutAll(ctx, want, client.WaitForMajority()); err != nil {
 		t.Fatal(err)
 	}
 	var got user
@@ -93,7 +93,7 @@ func TestSessions(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got int
-		if exists, err := reader.Get(client.WithSession(t.Context(), client.Seen(writing)), key, &got); !exists || err != nil || got != i {
+		if exists, err := reader.Get(client.WithSession(t.Context(), client.SessionState(writing)), key, &got); !exists || err != nil || got != i {
 			t.Fatalf("%s is %d %t %v, want %d", key, got, exists, err, i)
 		}
 	}

@@ -25,7 +25,7 @@ const (
 // tokenMergeRequest returns a read request whose only purpose is to have a node merge several causal tokens into one.
 // The client needs permission to read scope, which is a key or a prefix.
 func tokenMergeRequest(scope string) *request {
-	return keyRequest(http.MethodGet, scope+mergeKeySuffix)
+	return newSingleKeyRequest(http.MethodGet, scope+mergeKeySuffix)
 }
 
 // mergeTokensAtNode shortens a list of tokens to limit bytes, or to one token. It repeatedly sends the read r to the
@@ -33,8 +33,8 @@ func tokenMergeRequest(scope string) *request {
 // causal dependencies of all the original tokens. If a read fails, its outcome is returned instead.
 func (s *Store) mergeTokensAtNode(ctx context.Context, n *node, r *request, tokens []string, limit int) ([]string, *attemptOutcome) {
 	tokens = slices.Clip(tokens) // the caller keeps its slice
-	for needsMerging(tokens, limit) {
-		batch := max(2, countFittingTokens(tokens, maxHeaderTokenBytes))
+	for tokensNeedMerging(tokens, limit) {
+		batch := max(2, countTokensWithinByteLimit(tokens, maxHeaderTokenBytes))
 		o := s.roundTrip(ctx, n, r, r.path, tokens[:batch])
 		if o.err == nil && o.response.Token == "" {
 			o.err = &Error{Code: Unavailable, Key: r.key, Node: n.baseURL, Reason: "the response has no causal-metadata"}
@@ -53,7 +53,7 @@ func (s *Store) mergeTokensAtNode(ctx context.Context, n *node, r *request, toke
 // compactSession asks a node to merge the session's tokens if they exceed limit. On failure the session is unchanged.
 func (s *Store) compactSession(ctx context.Context, sess *session, scope string, limit int) {
 	tokens := s.prefix.filterTokens(sess.currentTokens())
-	if !needsMerging(tokens, limit) {
+	if !tokensNeedMerging(tokens, limit) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, compactTimeout)

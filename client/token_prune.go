@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// splitTokens parses a comma-separated list of tokens. It skips text that cannot be a token.
+// splitTokens parses a comma-separated list of causal tokens. It skips text that cannot be a token.
 func splitTokens(text string) []string {
 	tokens := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
 	return slices.DeleteFunc(tokens, func(token string) bool {
@@ -100,8 +100,9 @@ func pruneRedundantTokens(tokens []string) []string {
 	return kept
 }
 
-// countFittingTokens returns how many of the first tokens fit into a comma-separated list of at most limit bytes.
-func countFittingTokens(tokens []string, limit int) int {
+// countTokensWithinByteLimit returns how many of the first tokens fit into a comma-separated list of at most limit
+// bytes.
+func countTokensWithinByteLimit(tokens []string, limit int) int {
 	for i, token := range tokens {
 		if limit -= len(token); limit < 0 {
 			return i
@@ -111,7 +112,7 @@ func countFittingTokens(tokens []string, limit int) int {
 	return len(tokens)
 }
 
-// needsMerging reports whether a list of tokens is longer than limit, and merging could shorten it.
-func needsMerging(tokens []string, limit int) bool {
-	return len(tokens) > 1 && countFittingTokens(tokens, limit) < len(tokens)
+// tokensNeedMerging reports whether a list of tokens is longer than limit, and merging could shorten it.
+func tokensNeedMerging(tokens []string, limit int) bool {
+	return len(tokens) > 1 && countTokensWithinByteLimit(tokens, limit) < len(tokens)
 }

@@ -76,7 +76,7 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 		if err == nil {
 			return w.resultsByKey(a), nil
 		}
-		if key, failed := keyOfFailedCondition(err); !failed || !slices.Contains(keys, key) || !w.changeOf(key).failedOnCondition(a) {
+		if key, failed := keyOfFailedCondition(err); !failed || !slices.Contains(keys, key) || !w.changeForKey(key).failedOnCondition(a) {
 			return nil, err
 		}
 		sleepContext(ctx, rand.N(pause)) // jitter keeps two callers from conflicting forever

@@ -25,7 +25,7 @@ import (
 // After an [Unknown] error, Get may return the new value even though it is later rolled back. To learn the committed
 // value, call Update again with a function that returns its input.
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
-	template := newSingleKeyWrite(putChange(key, nil), options)
+	template := newSingleKeyWrite(newPutChange(key, nil), options)
 	if template.rejectCallerIdempotencyKey("Update"); template.changes[0].condition[0] != "" {
 		template.markInvalid(key, "Update sets its own condition; use IfAbsent, IfExists and IfMatch with Put or Delete instead")
 	}
@@ -40,10 +40,10 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		if changeErr != nil {
 			return changeErr
 		}
-		next, readOnly := putChange(key, value), false
+		next, readOnly := newPutChange(key, value), false
 		switch raw, isRaw := value.(json.RawMessage); {
 		case value == nil, isRaw && raw == nil:
-			next = deleteChange(key)
+			next = newDeleteChange(key)
 		case template.changes[0].TTL == "" && !a.Expires.IsZero() && equalJSON(value, old):
 			// The new value equals the old one, and writing it again would remove its expiry time. Send the write with
 			// a condition that is always false instead: nothing is written, and the response still contains the

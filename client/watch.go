@@ -36,8 +36,8 @@ type Step struct {
 	Changes []Change
 }
 
-// remainingEntries returns the entries that remain after the changes are applied, sorted by key.
-func (s Step) remainingEntries() []Entry {
+// entriesAfterChanges returns the entries that remain after the changes are applied, sorted by key.
+func (s Step) entriesAfterChanges() []Entry {
 	left := make(map[string]Entry, len(s.Changes))
 	for _, c := range s.Changes {
 		if left[c.Key] = c.Entry; c.Deleted {
@@ -104,7 +104,7 @@ type watchIteration struct {
 func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		for w.yield = yield; ; {
-			w.store.discoverIfDue()
+			w.store.discoverMembersIfDue()
 			if reason := w.store.nodes.configError(); reason != "" {
 				w.yieldError(&Error{Code: Invalid, Reason: reason})
 			}
@@ -167,5 +167,5 @@ func (w *watchIteration) deliverStep(ctx context.Context, step Step, token strin
 	}
 	w.lastEventID, w.backoff = token, 0
 	w.asOf.Store(&asOf)
-	w.store.discoverIfDue()
+	w.store.discoverMembersIfDue()
 }

@@ -114,8 +114,8 @@ func (w *writeBuilder) rejectCallerIdempotencyKey(call string) {
 	}
 }
 
-// changeOf returns the change to key, or nil if the write has none.
-func (w *writeBuilder) changeOf(key string) *keyChange {
+// changeForKey returns the operation that the write performs on key, or nil if the write does not involve that key.
+func (w *writeBuilder) changeForKey(key string) *keyChange {
 	if i := slices.IndexFunc(w.changes, func(c keyChange) bool { return c.key == key }); i >= 0 {
 		return &w.changes[i]
 	}
@@ -137,7 +137,7 @@ func (s *Store) sendWrite(ctx context.Context, w *writeBuilder) (*nodeResponse, 
 	r := w.buildRequest()
 	resp, err := s.callWithFailover(ctx, r)
 	if key, failed := keyOfFailedCondition(err); failed {
-		if c := w.changeOf(key); c != nil && c.lease != nil && (!resp.Exists || etagOf(resp.Value) != etagOf(c.lease.value)) {
+		if c := w.changeForKey(key); c != nil && c.lease != nil && (!resp.Exists || etagOf(resp.Value) != etagOf(c.lease.value)) {
 			c.lease.cancel(ErrLeaseLost)
 		}
 	}
@@ -169,7 +169,7 @@ func keyOfFailedCondition(err error) (key string, failed bool) {
 // otherwise.
 func (w *writeBuilder) buildRequest() *request {
 	first := &w.changes[0]
-	r := keyRequest(http.MethodPost, first.key)
+	r := newSingleKeyRequest(http.MethodPost, first.key)
 	r.replicas, r.repeatable, r.idSource, r.id = w.replicas, w.repeatable, w.idSource, w.id
 	r.needsQuorum = slices.ContainsFunc(w.changes, func(c keyChange) bool { return c.isConditional() || len(w.changes) > 1 && !c.isPutOrDelete() })
 	if w.asTransaction || len(w.changes) > 1 || first.lease != nil {
@@ -195,7 +195,7 @@ func (w *writeBuilder) buildRequest() *request {
 	return r
 }
 
-// keyRequest returns an HTTP request with the given method for a single key.
-func keyRequest(method, key string) *request {
+// newSingleKeyRequest returns an HTTP request with the given method for a single key.
+func newSingleKeyRequest(method, key string) *request {
 	return &request{method: method, path: keyPath + escapeKeyPath(key), key: key, scope: key, slot: int(shard.SlotOf(key))}
 }

@@ -53,11 +53,11 @@ func conditionOption(header, value string) Option {
 	return Option{applyKey: func(c *keyChange) { c.condition = [2]string{header, value} }}
 }
 
-// OnMajority makes a write wait until a majority of the replicas have it.
-func OnMajority() Option { return writeConcernOption("majority") }
+// WaitForMajority makes a write wait until a majority of the replicas have stored it.
+func WaitForMajority() Option { return writeConcernOption("majority") }
 
-// OnAll makes a write wait until all replicas have it, including replicas that are currently down.
-func OnAll() Option { return writeConcernOption("all") }
+// WaitForAllReplicas makes a write wait until all replicas have stored it, including replicas that are currently down.
+func WaitForAllReplicas() Option { return writeConcernOption("all") }
 
 // writeConcernOption returns an Option that makes a write wait for the given replicas: "majority" or "all".
 func writeConcernOption(replicas string) Option {

@@ -17,11 +17,11 @@ type Part interface{ addToWrite(*writeBuilder) }
 
 // Put returns a [Part] that sets a key to the JSON encoding of value.
 func Put(key string, value any, options ...Option) Part {
-	return putChange(key, value).withOptions(options)
+	return newPutChange(key, value).withOptions(options)
 }
 
 // Delete returns a [Part] that deletes a key, if it exists.
-func Delete(key string, options ...Option) Part { return deleteChange(key).withOptions(options) }
+func Delete(key string, options ...Option) Part { return newDeleteChange(key).withOptions(options) }
 
 // Add returns a [Part] that adds n to a counter, like [Store.Add].
 func Add(key string, n int64, options ...Option) Part {
@@ -31,12 +31,12 @@ func Add(key string, n int64, options ...Option) Part {
 // Insert returns a [Part] that adds an element to a set. A write may contain many insertions and removals for the
 // same key. Removals are applied first.
 func Insert(key string, element any, options ...Option) Part {
-	return insertChange(key, element).withOptions(options)
+	return newSetInsertChange(key, element).withOptions(options)
 }
 
 // Remove returns a [Part] that removes an element from a set.
 func Remove(key string, element any, options ...Option) Part {
-	return removeChange(key, element).withOptions(options)
+	return newSetRemoveChange(key, element).withOptions(options)
 }
 
 // Check returns a [Part] that requires a key to meet a condition, such as [IfExists], without changing the key.
@@ -63,21 +63,21 @@ type keyChange struct {
 	err       *Error    // set if the change is invalid
 }
 
-func putChange(key string, value any) keyChange {
+func newPutChange(key string, value any) keyChange {
 	c := keyChange{key: key}
 	c.Value = c.encodeOrRecordError(json.Marshal, value)
 	return c
 }
 
-func deleteChange(key string) keyChange { return keyChange{key: key, Delete: true} }
+func newDeleteChange(key string) keyChange { return keyChange{key: key, Delete: true} }
 
-func insertChange(key string, element any) keyChange {
+func newSetInsertChange(key string, element any) keyChange {
 	c := keyChange{key: key}
 	c.Insert = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
 	return c
 }
 
-func removeChange(key string, element any) keyChange {
+func newSetRemoveChange(key string, element any) keyChange {
 	c := keyChange{key: key}
 	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
 	// Also remove the element in the encoding that Put uses, which escapes more characters, because a Put may have
@@ -174,7 +174,7 @@ func (c keyChange) addToWrite(w *writeBuilder) {
 	if c.Delete {
 		c.TTL = "" // a deletion has no TTL, but Update passes the same options to puts and deletions
 	}
-	other := w.changeOf(c.key)
+	other := w.changeForKey(c.key)
 	switch {
 	case other == nil:
 		w.changes = append(w.changes, c)

@@ -75,7 +75,7 @@ func TestBothSidesWrite(t *testing.T) {
 		wantErr(t, errOf(store.Add(ctx, "count", 1)), nil)
 		wantErr(t, store.Insert(ctx, "set", name), nil)
 		wantErr(t, errOf(store.Write(ctx, client.Put(name+"/1", 1), client.Put(name+"/2", 2))), nil)
-		seen = append(seen, client.Seen(ctx))
+		seen = append(seen, client.SessionState(ctx))
 	}
 	nodes.Heal()
 	wantValues(client.WithSession(t.Context(), seen...), t, nodes.Client(), map[string]string{"count": "2", "set": `["few","many"]`, "few/2": "2", "many/2": "2"})
@@ -85,7 +85,7 @@ func TestWrite(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.Start(t, 4, 2).Client(), t.Context()
 	const odd = "\xff/a b"
-	results, err := store.Write(ctx, client.Put("a", "<1>", client.TTL(time.Hour)), client.Add("b", 7), client.Put(odd, nil), client.Delete("c"), client.OnAll())
+	results, err := store.Write(ctx, client.Put("a", "<1>", client.TTL(time.Hour)), client.Add("b", 7), client.Put(odd, nil), client.Delete("c"), client.WaitForAllReplicas())
 	wantErr(t, err, nil)
 	if a, b := results["a"], results["b"]; len(results) != 4 || a.Existed || a.Expires.IsZero() || b.Count != 7 || !b.Expires.IsZero() {
 		t.Errorf("%+v", results)
@@ -111,14 +111,14 @@ func TestInvalidWrites(t *testing.T) {
 		return 400, "{}"
 	})})
 	for why, call := range map[string]call{
-		"must have at least one change":   write(client.OnAll()),
+		"must have at least one change":   write(client.WaitForAllReplicas()),
 		"key must not be empty":           write(client.Put("a", 1), client.Delete("")),
 		"cannot encode the value as JSON": write(client.Insert("a", func() {})),
 		"changes this key twice":          write(client.Put("a", 1), client.Add("a", 1)),
 		"two different conditions":        write(client.Delete("a", client.IfExists()), client.Check("a", client.IfAbsent())),
 		"requires a condition":            write(client.Check("a", client.Option{})),
 		"apply to one key":                write(client.Put("a", 1), client.IfAbsent()),
-		"applies to the whole write":      write(client.Put("a", 1, client.OnAll())),
+		"applies to the whole write":      write(client.Put("a", 1, client.WaitForAllReplicas())),
 		"apply only to Add":               put(client.AtLeast(0)),
 		"TTL applies only to Put":         add(client.TTL(time.Second)),
 		"idempotency key must have 1 to":  put(client.IdempotencyKey("")),

@@ -146,7 +146,7 @@ func (w *world) repeat(pause time.Duration, do func(context.Context) error) {
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.seen = append(w.seen, client.Seen(ctx))
+		w.seen = append(w.seen, client.SessionState(ctx))
 	})
 }
 

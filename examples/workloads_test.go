@@ -85,14 +85,14 @@ func runBank(w *world) (check func(context.Context)) {
 	for range 2 {
 		bank := examples.Bank{Store: w.client()}
 		w.repeat(50*time.Millisecond, func(context.Context) error {
-			balances, err := bank.List(client.WithSession(w.t.Context(), client.Seen(opened))) // a session that has seen no transfer
+			balances, err := bank.List(client.WithSession(w.t.Context(), client.SessionState(opened))) // a session that has seen no transfer
 			if err == nil {
 				audit("listings", balances)
 			}
 			return err
 		})
 		w.repeat(time.Millisecond, func(context.Context) error {
-			return bank.Watch(client.WithSession(watching, client.Seen(opened)), func(b examples.Balances) { audit("watch steps", b) })
+			return bank.Watch(client.WithSession(watching, client.SessionState(opened)), func(b examples.Balances) { audit("watch steps", b) })
 		})
 	}
 	return func(ctx context.Context) {

@@ -54,8 +54,8 @@ func TestPartition(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t), client.WithSession(t.Context())
 	store.Partition(store.Nodes[0])
-	put(ctx, t, store.Nodes[1], nil, client.OnMajority())
-	if _, err := store.Nodes[0].Client().Get(client.WithSession(briefly(t), client.Seen(ctx)), "x", nil); !errors.Is(err, client.Unavailable) {
+	put(ctx, t, store.Nodes[1], nil, client.WaitForMajority())
+	if _, err := store.Nodes[0].Client().Get(client.WithSession(briefly(t), client.SessionState(ctx)), "x", nil); !errors.Is(err, client.Unavailable) {
 		t.Errorf("a read of the session behind the cut: %v", err)
 	}
 	has(t.Context(), t, store.Nodes[0], false)

@@ -144,8 +144,8 @@ func (n *Node) startProcess(listener net.Listener) {
 	n.process = p
 }
 
-// waitForStatus waits until the node's status meets condition or the node is down. On timeout it fails the test with
-// the text failure.
+// waitForStatus waits until the node's status meets condition or the node is down. On timeout it fails the test, and
+// uses the argument failure as the message.
 func (n *Node) waitForStatus(failure string, condition func(httpnode.Status) bool) {
 	for begin, tick := time.Now(), time.Tick(5*time.Millisecond); ; <-tick {
 		p := n.currentProcess()

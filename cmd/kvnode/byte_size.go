@@ -20,8 +20,8 @@ var bytesPerUnit = map[string]uint64{
 
 const sizeHint = "a number of bytes is expected, such as 100000000, 96MiB or 1.5G (M is a million, Mi is 2^20)"
 
-// parseSize parses a number of bytes with an optional unit. It drops fractions of a byte.
-func parseSize(text string) (bytes uint64, ok bool) {
+// parseByteSize parses a number of bytes with an optional unit. It drops fractions of a byte.
+func parseByteSize(text string) (bytes uint64, ok bool) {
 	number := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
 	unit, known := bytesPerUnit[strings.ToLower(text[len(number):])]
 	number = strings.TrimSpace(number)

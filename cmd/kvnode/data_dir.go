@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 )
 
-// dataRoot is the parent of the default data directories.
+// dataRoot is the directory in which each node's data directory is created by default.
 const dataRoot = "sequitur-data"
 
 // storageOptions holds the settings for a node's data directory.

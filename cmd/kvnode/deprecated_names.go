@@ -36,9 +36,9 @@ func flagNameOnCommandLine(cmd *cobra.Command, flag string) string {
 	return ""
 }
 
-// checkAliasConflicts returns an error if a renamed setting has different values under its current and its deprecated
-// name, either as flags or as environment variables. An empty variable counts as unset.
-func (s settingSource) checkAliasConflicts() error {
+// checkDeprecatedNameConflicts returns an error if a renamed setting has different values under its current and its
+// deprecated name, either as flags or as environment variables. An empty variable counts as unset.
+func (s settingSource) checkDeprecatedNameConflicts() error {
 	flags := s.cmd.Flags()
 	for _, flag := range slices.Sorted(maps.Keys(deprecatedFlagNames)) {
 		older := deprecatedFlagNames[flag]
@@ -46,10 +46,10 @@ func (s settingSource) checkAliasConflicts() error {
 			continue
 		}
 		if a, b := s.flagValue(flag), s.flagValue(older); flags.Changed(flag) && flags.Changed(older) && a != b {
-			return aliasConflictError("--"+flag, a, "--"+older, b)
+			return deprecatedNameConflictError("--"+flag, a, "--"+older, b)
 		}
 		if a, b := trimQuotesAndSpace(s.getenv(envVarName(flag))), trimQuotesAndSpace(s.getenv(envVarName(older))); a != "" && b != "" && a != b {
-			return aliasConflictError(envVarName(flag), a, envVarName(older), b)
+			return deprecatedNameConflictError(envVarName(flag), a, envVarName(older), b)
 		}
 	}
 	return nil
@@ -62,19 +62,19 @@ func applyDeprecatedListFlag(cmd *cobra.Command, flag, deprecatedFlag string, va
 		return nil
 	}
 	if cmd.Flags().Changed(flag) && !slices.Equal(*value, deprecatedValue) {
-		return aliasConflictError("--"+flag, strings.Join(*value, ","), "--"+deprecatedFlag, strings.Join(deprecatedValue, ","))
+		return deprecatedNameConflictError("--"+flag, strings.Join(*value, ","), "--"+deprecatedFlag, strings.Join(deprecatedValue, ","))
 	}
 	*value = deprecatedValue
 	return nil
 }
 
-func aliasConflictError(name, value, older, olderValue string) error {
+func deprecatedNameConflictError(name, value, older, olderValue string) error {
 	return usagef("%s is %q, but its older name %s is %q; remove %[3]s", name, value, older, olderValue)
 }
 
-// asHiddenAlias renames command to deprecatedName and hides it from the help. Cobra's own aliases are not used, because
-// they would appear in the help.
-func asHiddenAlias(command *cobra.Command, deprecatedName string) *cobra.Command {
+// hideUnderDeprecatedName renames command to deprecatedName and hides it from the help. Cobra's own aliases are not
+// used, because they would appear in the help.
+func hideUnderDeprecatedName(command *cobra.Command, deprecatedName string) *cobra.Command {
 	command.Use = deprecatedName + strings.TrimPrefix(command.Use, command.Name())
 	command.Hidden = true
 	return command

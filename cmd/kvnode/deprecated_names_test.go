@@ -33,10 +33,10 @@ func TestOlderSettings(t *testing.T) {
 		}
 		variables := parseVariables(test.variables)
 		source := settingSource{root, func(name string) string { return variables[name] }}
-		if err := source.checkAliasConflicts(); err != nil {
+		if err := source.checkDeprecatedNameConflicts(); err != nil {
 			t.Errorf("%s %s: %v", test.variables, test.flags, err)
 		}
-		if err := source.parseInto(got.settings()); err != nil {
+		if err := source.parseIntoFields(got.settings()); err != nil {
 			t.Fatal(err)
 		}
 		if got.securityDir != test.want.securityDir || got.Machine.RepeatWindow != test.want.Machine.RepeatWindow || got.Recording != test.want.Recording {

@@ -148,7 +148,7 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 	if len(line) > 0 {
 		last, err := httpnode.ReadEntry(line)
 		if err != nil {
-			return "", usagef("%s is not an export file: its last line is invalid: %s", path, userMessage(err))
+			return "", usagef("%s is not an export file: its last line is invalid: %s", path, userFacingErrorText(err))
 		}
 		after = last.Key
 		if !strings.HasPrefix(after, prefix) {

@@ -64,7 +64,8 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 	return command
 }
 
-// formatClientsFileLine formats one line of the clients file.
+// formatClientsFileLine formats the line for one client in the file that lists the authorized clients and their
+// permissions.
 func formatClientsFileLine(name, secret string, permissions, prefixes []string) string {
 	line := name + " " + auth.HashSecret(secret) + " " + strings.Join(permissions, ",")
 	for _, prefix := range prefixes {

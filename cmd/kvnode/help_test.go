@@ -37,7 +37,7 @@ func TestBooleanFlags(t *testing.T) {
 			variables["IN_MEMORY"] = "false"
 		}
 		o := new(nodeOptions)
-		err := settingSource{root, func(name string) string { return variables[name] }}.parseInto(o.settings())
+		err := settingSource{root, func(name string) string { return variables[name] }}.parseIntoFields(o.settings())
 		if err != nil || o.inMemory != want {
 			t.Errorf("--in-memory%s: got %t, %v; want %t", suffix, o.inMemory, err, want)
 		}

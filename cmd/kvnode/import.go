@@ -119,7 +119,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 		}
 		imp.done = imp.objects.lastFinishedLine(imp.line)
 		if imp.written+imp.expired == 0 && imp.skipped >= maxLeadingBadLines {
-			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.allLinesFailedHint())
+			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.explainWhyNoLineWasImported())
 		}
 		if time.Since(imp.lastProgress) > importProgressInterval {
 			imp.lastProgress = time.Now()
@@ -137,21 +137,21 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 		fmt.Fprintf(imp.env.stdout, "%s: %s deleted\n", imp.name, formatLineCountWithVerb(imp.expired, "had expired, so its key was", "had expired, so their keys were"))
 	}
 	if n := imp.store.unknownOutcomes.Load(); n > 0 {
-		fmt.Fprintf(imp.env.stderr, "%s: %s again, because the outcome of the first attempt was unknown. A paused node may apply that attempt late, "+
+		fmt.Fprintf(imp.env.stderr, "%s: %s again, because the outcome of the first write request was unknown. A paused node may apply that request late,  "+
 			"over newer values; in that case, import the file again\n", imp.name, formatLineCountWithVerb(uint64(n), "was written", "were written"))
 	}
 	switch {
 	case imp.skipped > 0 && imp.written+imp.expired == 0:
-		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.allLinesFailedHint())
+		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.explainWhyNoLineWasImported())
 	case imp.skipped > 0:
 		return fmt.Errorf("skipped %s of %s; see above", words.Counted(imp.skipped, "line"), imp.name)
 	}
 	return nil
 }
 
-// allLinesFailedHint explains why no line could be imported: either the cluster rejected every line, or the input has
-// the wrong format.
-func (imp *importer) allLinesFailedHint() string {
+// explainWhyNoLineWasImported explains why no line could be imported: either the cluster rejected every line, or the
+// input has the wrong format.
+func (imp *importer) explainWhyNoLineWasImported() string {
 	if imp.rejected == imp.skipped {
 		return "the cluster rejected them; see above"
 	}
@@ -224,7 +224,7 @@ func (imp *importer) reportUnterminatedInput() {
 func (imp *importer) assignToWorker(line uint64, text []byte) {
 	read, err := httpnode.ReadEntry(text)
 	if err != nil {
-		reason := userMessage(err)
+		reason := userFacingErrorText(err)
 		if !utf8.Valid(text) {
 			reason += "; save the file as UTF-8"
 		}

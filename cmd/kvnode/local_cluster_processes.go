@@ -65,7 +65,7 @@ func runNodesAsProcesses(ctx context.Context, settings settingSource, env enviro
 	c := &childProcessGroup{ready: make(chan []httpnode.Shard, len(addresses)), ended: make(chan *childProcess, len(addresses))}
 	defer func() { err = cmp.Or(err, c.stopAll()) }()
 	for i, address := range addresses {
-		if err := c.startNode(address, settings.childArgs(root, addresses, i), env.stderr); err != nil {
+		if err := c.startNode(address, settings.childProcessArgs(root, addresses, i), env.stderr); err != nil {
 			return err
 		}
 	}
@@ -89,9 +89,9 @@ func runNodesAsProcesses(ctx context.Context, settings settingSource, env enviro
 	}
 }
 
-// childArgs returns the arguments for node i: the settings of the cluster, and the node's own addresses and data
+// childProcessArgs returns the arguments for node i: the settings of the cluster, and the node's own addresses and data
 // directory.
-func (s settingSource) childArgs(root storageOptions, addresses []string, i int) (args []string) {
+func (s settingSource) childProcessArgs(root storageOptions, addresses []string, i int) (args []string) {
 	own := map[string]string{
 		socketAddress: addresses[i], listenAddress: addresses[i], viewFlag: strings.Join(addresses, ","),
 		dataDir: root.forNode(addresses[i]).dir, recordRotate: "",

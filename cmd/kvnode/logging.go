@@ -14,7 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
-// outputTimeout is how long to wait for a write to standard output or standard error, whose reader may be paused.
+// outputTimeout is how long to wait for a write to standard output or standard error, which can block if the process
+// that reads the output is paused.
 const outputTimeout = 500 * time.Millisecond
 
 // writeWithTimeout calls write in a new goroutine, and waits for at most outputTimeout.

@@ -44,7 +44,7 @@ func run(ctx context.Context, args []string, env environment) int {
 	if err == nil {
 		return exitOK
 	}
-	writeWithTimeout(func() { fmt.Fprintf(env.stderr, "kvnode: %s\n", userMessage(err)) })
+	writeWithTimeout(func() { fmt.Fprintf(env.stderr, "kvnode: %s\n", userFacingErrorText(err)) })
 	switch {
 	case errors.As(err, new(usageError)):
 		return exitUsage

@@ -187,8 +187,9 @@ func (nc *nodeClient) newHTTPClient(transport *http.Transport) *http.Client {
 	}
 }
 
-// dialTLS connects to a node. It accepts the pinned certificate without verification, so that a node can still be
-// reached after its certificate has expired, or by a name that the certificate does not list.
+// dialTLS connects to a node. If the node presents the pinned certificate (the one in the configured node certificate
+// file), it is accepted without further verification, so that a node can still be reached after its certificate has
+// expired, or by a name that the certificate does not list.
 func (nc *nodeClient) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(address)                          // the transport passes a valid address
 	config := &tls.Config{ServerName: host, InsecureSkipVerify: true} // VerifyConnection verifies instead

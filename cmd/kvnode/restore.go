@@ -101,7 +101,7 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 // restoreToConfiguredDir restores into the data directory that the settings select.
 func restoreToConfiguredDir(ctx context.Context, env environment, settings settingSource, files []string) (*restoreReport, error) {
 	o := new(nodeOptions)
-	if err := settings.parseInto(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
+	if err := settings.parseIntoFields(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
 		return nil, err
 	}
 	address := cmp.Or(o.Machine.Address, defaultAddress)

@@ -27,7 +27,7 @@ separate process with its own data directory, which you can kill and restart.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			return settingSource{cmd, env.getenv}.checkAliasConflicts()
+			return settingSource{cmd, env.getenv}.checkDeprecatedNameConflicts()
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if version { // cobra's own --version would link in its templates, which add 4 MB to the binary
@@ -50,7 +50,7 @@ separate process with its own data directory, which you can kill and restart.`,
 	flags.IntVar(&local.nodes, "local", 0, "run a cluster of `N` nodes on 127.0.0.1: in this process, or one process each with --data-dir")
 	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
 	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
-		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), asHiddenAlias(newCertsCommand(env), "doors"))
+		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), hideUnderDeprecatedName(newCertsCommand(env), "doors"))
 	groupFlagsInHelp(root)
 	return root
 }
@@ -62,8 +62,8 @@ func checkNoArguments(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// exactArgs returns a validator that requires exactly count command-line arguments. Its error message is the text
-// usage, followed by the actual number of arguments.
+// exactArgs returns a validator that requires exactly count command-line arguments. Its error message is the given
+// usage text, followed by the actual number of arguments.
 func exactArgs(count int, usage string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != count {
@@ -73,8 +73,8 @@ func exactArgs(count int, usage string) cobra.PositionalArgs {
 	}
 }
 
-// userMessage returns the text of err without package prefixes, which mean nothing to a user.
-func userMessage(err error) string {
+// userFacingErrorText returns the text of err without package prefixes, which mean nothing to a user.
+func userFacingErrorText(err error) string {
 	text := err.Error()
 	for _, prefix := range []string{"httpnode: ", "disk: ", "core: "} {
 		text = strings.TrimPrefix(text, prefix)

@@ -23,10 +23,10 @@ const (
 // security directory, or "" if there is no such file.
 func (s settingSource) securityFilePath(flag, name string) (string, error) {
 	file, _ := s.lookup(flag)
-	return s.pathOrSecurityDirDefault(file, name)
+	return s.pathOrFileInSecurityDir(file, name)
 }
 
-func (s settingSource) pathOrSecurityDirDefault(file, name string) (string, error) {
+func (s settingSource) pathOrFileInSecurityDir(file, name string) (string, error) {
 	dir, _ := s.lookup(certsDir)
 	if file != "" || dir == "" {
 		return file, nil
@@ -50,7 +50,7 @@ func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 		files[clusterSecretName] = &d.SecretFile
 	}
 	for name, file := range files {
-		if *file, err = s.pathOrSecurityDirDefault(*file, name); err != nil {
+		if *file, err = s.pathOrFileInSecurityDir(*file, name); err != nil {
 			return err
 		}
 	}

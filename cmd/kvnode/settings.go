@@ -36,8 +36,8 @@ func (o *nodeOptions) settings() (all []setting) {
 
 // settingGroups returns the table of a node's settings, by topic. To add a setting, add a row with its flag, the field
 // that it fills, and its help text, in which a word in backquotes names the value. The environment variable is the flag
-// in upper case. The field is a *string, *[]string, *bool, *int (at least 1), *time.Duration or byteSize(&n); any other
-// type needs a case in parseSettingValue.
+// in upper case. The field is a *string, *[]string, *bool, *int (at least 1), *time.Duration or newByteSizeSetter(&n);
+// any other type needs a case in parseSettingValue.
 func (o *nodeOptions) settingGroups() []settingGroup {
 	return []settingGroup{
 		{"Cluster", []setting{
@@ -50,13 +50,13 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{dataDir, &o.storage.dir, "store data in `DIR`, which no other node may use (default sequitur-data/HOST-PORT)"},
 			{inMemory, &o.inMemory, "keep no data on disk; after a restart the node copies its data from other nodes"},
 			{"replace-corrupt", &o.storage.setAside, "move corrupt data aside within the data directory, and rejoin as an empty node"},
-			{"min-free", byteSize(&o.storage.minFree), "become read-only when free disk space is below `SIZE` (default 256 MiB, or 5% of the disk if that is less)"},
+			{"min-free", newByteSizeSetter(&o.storage.minFree), "become read-only when free disk space is below `SIZE` (default 256 MiB, or 5% of the disk if that is less)"},
 			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},
 		{"Limits", []setting{
-			{"max-memory", byteSize(&o.MaxMemory), "limit memory to `SIZE`; near it, the node rejects new values but still reads and deletes (default the container's limit)"},
-			{"max-key-length", byteSize(&o.MaxKeyLength), "maximum `SIZE` of a key after URL-decoding (default 1024, at most 8 KiB)"},
-			{"max-value-size", byteSize(&o.MaxValueSize), "maximum `SIZE` of a value as JSON text (default 1 MiB, at most 32 MiB)"},
+			{"max-memory", newByteSizeSetter(&o.MaxMemory), "limit memory to `SIZE`; near it, the node rejects new values but still reads and deletes (default the container's limit)"},
+			{"max-key-length", newByteSizeSetter(&o.MaxKeyLength), "maximum `SIZE` of a key after URL-decoding (default 1024, at most 8 KiB)"},
+			{"max-value-size", newByteSizeSetter(&o.MaxValueSize), "maximum `SIZE` of a value as JSON text (default 1 MiB, at most 32 MiB)"},
 			{idempotencyWindow, &o.Machine.RepeatWindow, "remember each Idempotency-Key for `DURATION`; use the same value on all nodes (default 5m, at least 1m)"},
 		}},
 		{"TLS and authentication", []setting{
@@ -78,7 +78,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 		}},
 		{"Recording", []setting{
 			{"record", &o.Recording.Dir, "record all of the node's inputs in `DIR`, for simulate replay-node"},
-			{"record-size", byteSize(&o.Recording.MaxBytes), "maximum total `SIZE` of a node's recordings; one recording may use half (default 1 GiB)"},
+			{"record-size", newByteSizeSetter(&o.Recording.MaxBytes), "maximum total `SIZE` of a node's recordings; one recording may use half (default 1 GiB)"},
 			{recordRedact, &o.Recording.HideValues, "record only the lengths of values, not their contents"},
 			{recordRotate, &o.Recording.Again, "when a recording is full, restart to begin a new one, once all other nodes are up"},
 		}},
@@ -114,7 +114,7 @@ const defaultAddress = "localhost:8085"
 // readNodeOptions reads all settings, and fills in the defaults that do not depend on the node's address.
 func (s settingSource) readNodeOptions() (*nodeOptions, error) {
 	o := new(nodeOptions)
-	if err := s.parseInto(o.settings()); err != nil {
+	if err := s.parseIntoFields(o.settings()); err != nil {
 		return nil, err
 	}
 	if o.Recording.Again && o.Recording.Dir == "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// setting is a flag with an equivalent environment variable.
+// setting is one configuration option, which the user can set with either a flag or an environment variable.
 type setting struct {
 	flag  string
 	field any // destination of the value; see parseSettingValue
@@ -90,8 +90,8 @@ func (s settingSource) invalidValueError(flag, expected string) error {
 	return usagef("%s is %q; %s", name, text, expected)
 }
 
-// parseInto parses the value of every setting that the user has set, and stores it in the setting's field.
-func (s settingSource) parseInto(settings []setting) error {
+// parseIntoFields parses the value of every setting that the user has set, and stores it in the setting's field.
+func (s settingSource) parseIntoFields(settings []setting) error {
 	for _, one := range settings {
 		if text, _ := s.lookup(one.flag); text != "" {
 			if expected, ok := parseSettingValue(text, one.field); !ok {
@@ -132,7 +132,7 @@ func parseSettingValue(text string, field any) (expected string, ok bool) {
 		}
 		return "a duration such as 8s, 500ms or 1m is expected", err == nil && *field >= 0
 	case byteSizeSetter:
-		n, ok := parseSize(text)
+		n, ok := parseByteSize(text)
 		return sizeHint, ok && n >= 1 && field(n)
 	default:
 		return unsupportedType, false
@@ -144,9 +144,9 @@ func parseSettingValue(text string, field any) (expected string, ok bool) {
 // type.
 type byteSizeSetter func(bytes uint64) bool
 
-// byteSize wraps the field of a setting so that its value is parsed as a number of bytes with an optional unit, such as
-// MiB.
-func byteSize[T int | int64 | uint64](field *T) byteSizeSetter {
+// newByteSizeSetter wraps the field of a setting so that its value is parsed as a number of bytes with an optional
+// unit, such as MiB.
+func newByteSizeSetter[T int | int64 | uint64](field *T) byteSizeSetter {
 	return func(bytes uint64) bool {
 		*field = T(bytes)
 		return bytes <= math.MaxInt64 && uint64(*field) == bytes

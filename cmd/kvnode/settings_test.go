@@ -14,13 +14,13 @@ func TestEverySetting(t *testing.T) {
 		variable := envVarName(one.flag)
 		s := settingSource{newRootCommand(environment{}), func(name string) string { return map[string]string{variable: "1"}[name] }}
 		o := new(nodeOptions)
-		if err := s.parseInto(o.settings()); err != nil || reflect.DeepEqual(o, new(nodeOptions)) {
+		if err := s.parseIntoFields(o.settings()); err != nil || reflect.DeepEqual(o, new(nodeOptions)) {
 			t.Errorf("%s=1 changes nothing: %v", variable, err)
 		}
 		if !strings.Contains(help, "--"+one.flag+" ") || !strings.Contains(help, "["+variable+"]") {
 			t.Errorf("the help lacks --%s or %s", one.flag, variable)
 		}
-		if args := strings.Join(s.childArgs(storageOptions{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
+		if args := strings.Join(s.childProcessArgs(storageOptions{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
 			t.Errorf("with %s=1 a node of --local gets %s", variable, args)
 		}
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// statusTimeout limits the status request to each node.
+// statusTimeout is how long to wait for each node to respond to a status request.
 const statusTimeout = 2 * time.Second
 
 var errNotAllReady = errors.New("not every node is ready")
@@ -124,7 +124,7 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 		fetching.Go(func() {
 			var err error
 			if node.Status, err = fetchNodeStatus(ctx, nc, node.Address); err != nil {
-				node.Error = userMessage(err)
+				node.Error = userFacingErrorText(err)
 			}
 		})
 	}

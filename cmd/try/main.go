@@ -23,16 +23,16 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop)                            // the second Ctrl-C kills
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // servers are cleaned up after "try | head", too
-	os.Exit(try.Run(ctx, os.Args[1:], pipeWriter{os.Stdout, stop}, os.Stderr))
+	os.Exit(try.Run(ctx, os.Args[1:], errorNotifyingWriter{os.Stdout, stop}, os.Stderr))
 }
 
-// pipeWriter is a writer that calls onError when a write fails, as it does once the reader has exited.
-type pipeWriter struct {
+// errorNotifyingWriter is a writer that calls onError when a write fails, as it does once the reader has exited.
+type errorNotifyingWriter struct {
 	io.Writer
 	onError func()
 }
 
-func (p pipeWriter) Write(data []byte) (int, error) {
+func (p errorNotifyingWriter) Write(data []byte) (int, error) {
 	n, err := p.Writer.Write(data)
 	if err != nil {
 		p.onError()

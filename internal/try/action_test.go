@@ -106,7 +106,7 @@ func TestActionWithOtherGo(t *testing.T) {
 		{"go1.20", ".", exitUsage, "but found go1.20; add actions/setup-go before"},
 		{"go1.99rc1", `-r "POST /x {\"a\":1}" '' * $HOME $(id) \` + "\n" + `'a` + "\n" + `b' ;` + "\n", exitHolds,
 			"built by local, runs with local\n" + `<-r><POST /x {"a":1}><><*><$HOME><$(id)><a` + "\nb><;>"},
-		{"go1.99.0", `--env KEY=hunter2 -r "open`, exitUsage, "try: invalid action input: unterminated quote"},
+		{"go1.99.0", `--env KEY=hunter2 -r "open`, exitUsage, "try: invalid input to the GitHub Action: unterminated quote"},
 	} {
 		code, out, _ := runAction(t, temp, test.try, "", withOtherGo(t, test.version)...)
 		if code != test.code {

@@ -30,15 +30,15 @@ type machineGroup struct {
 
 var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 
-// parseMachines returns the groups of simulated machines that the command-line flags specify, one for each program. The
-// group of the program that receives the clients' requests comes first.
-func (t *serviceCommand) parseMachines() ([]machineGroup, error) {
+// machineGroupsFromFlags returns the groups of simulated machines that the command-line flags specify, one for each
+// program. The group of the program that receives the clients' requests comes first.
+func (t *serviceCommand) machineGroupsFromFlags() ([]machineGroup, error) {
 	all := []machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.withFlags {
 		if _, ok := servers.Lookup(text); ok {
 			continue
 		}
-		fields, err := pasted.Words(text)
+		fields, err := pasted.SplitShellWords(text)
 		if err != nil {
 			return nil, fmt.Errorf("--with %q: %w", text, err)
 		}

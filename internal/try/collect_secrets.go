@@ -40,8 +40,8 @@ func (t *serviceCommand) collectFlagSecrets() {
 	t.secrets.AddArguments("--real", t.realFlags)
 	t.secrets.AddArguments("the arguments", t.arguments)
 	for _, text := range t.withFlags {
-		words, err := pasted.Words(text)
-		if err != nil { // parseMachines will quote the text in its error
+		words, err := pasted.SplitShellWords(text)
+		if err != nil { // machineGroupsFromFlags will quote the text in its error
 			words = strings.Fields(text)
 		}
 		t.secrets.AddArguments("--with", words)
@@ -63,7 +63,7 @@ func (c console) collectRequestSecrets(origin string, requests web.Requests) {
 // masked in the output.
 func (t *serviceCommand) collectSettingSecrets() {
 	for _, v := range t.needs.Env {
-		if needs.IsPrivate(v.From) { // collected before other .env files, so that the value in use gets the variable's name
+		if needs.IsPrivateDotenv(v.From) { // collected before other .env files, so that the value in use gets the variable's name
 			t.secrets.AddSetting(v.From, v.Name, v.Value)
 		} else if v.From != needs.MadeUp {
 			t.secrets.AddConfigEntry(v.From, v.Name, v.Value)

@@ -24,7 +24,8 @@ const (
 	exitUndecided = 3 // nothing, or too little, was tested
 )
 
-// exitError is the exit code of a command that has already printed the reason.
+// exitError is an error that carries only an exit code. A command returns it after it has printed its own result or
+// error message.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

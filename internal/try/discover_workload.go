@@ -29,7 +29,7 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 	found, err := needs.Find(ctx, t.pkg, t.tags, t.env)
 	both.Wait()
 	if t.needs = found; err != nil {
-		t.needs = &needs.Needs{Files: map[string]string{}}
+		t.needs = &needs.Requirements{Files: map[string]string{}}
 		for _, v := range slices.Backward(t.env) {
 			name, value, _ := strings.Cut(v, "=")
 			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})
@@ -93,10 +93,10 @@ func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 	}
 }
 
-// probeRoutes sends trial requests to learn how the program's routes behave. again is true if the program tried to
-// connect to an additional server, such as a database, in the meantime. The probing must then be repeated with that
-// server running.
-func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s *surveyWorld, port int) (found *survey.Result, again bool, err error) {
+// probeRoutes sends trial requests to learn how the program's routes behave. The result "again" is true if the program
+// tried to connect to an additional server, such as a database, in the meantime. The probing must then be repeated with
+// that server running.
+func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s *probeSimulation, port int) (found *survey.Result, again bool, err error) {
 	if port == 0 {
 		return nil, false, nil
 	}
@@ -123,7 +123,7 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 		found, err = survey.Run(s, options)
 	}
 	if err == nil {
-		again, err = t.addDialedServers(ctx, s)
+		again, err = t.startServerForFailedDial(ctx, s)
 	}
 	return found, again, err
 }
@@ -145,8 +145,8 @@ func (t *serviceCommand) apiKeys() (all []string) {
 	return all
 }
 
-// adoptDiscoveredWorkload makes the requests that route probing found the workload of the simulated clients, and prints
-// them.
+// adoptDiscoveredWorkload sets the workload of the simulated clients to the requests that were found by probing the
+// service's routes, and prints those requests.
 func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result) error {
 	given := len(t.workload) > 0
 	t.workload, t.slowest, t.rateLimited = found.Requests, found.Slowest, found.Limited
@@ -214,7 +214,7 @@ func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
 
 // handleNonHTTPProgram handles a program that does not serve HTTP. The only checks for such a program are that it
 // starts again after a crash, and the durability checks that the program itself makes with package netsim/program/keep.
-func (t *serviceCommand) handleNonHTTPProgram(s *surveyWorld) error {
+func (t *serviceCommand) handleNonHTTPProgram(s *probeSimulation) error {
 	kept := s.world.ProbeHits(keep.Committed)
 	if text := s.first.Output(); kept == 0 && len(s.first.ListeningPorts()) == 0 && len(t.routes) > 0 {
 		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))

@@ -13,8 +13,8 @@ import (
 
 // dryRun runs the workload with one client and no faults, to find checks that fail even without faults and so do not
 // apply to this service. The writes to the affected key are then marked as asynchronous or removed from the workload.
-// If any are removed, the final verdict is "undecided". If fromUser is set, the user specified the requests, and they
-// are never removed.
+// If any are removed, the final verdict is "undecided". fromUser is true if the user specified the requests; such
+// requests are never removed.
 func (t *serviceCommand) dryRun(ctx context.Context, fromUser bool) {
 	if !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
 		return
@@ -22,7 +22,7 @@ func (t *serviceCommand) dryRun(ctx context.Context, fromUser bool) {
 	step := t.startProgress("a run with one client")
 	defer step.end()
 	for range len(t.workload) {
-		result, history := t.runOneClient()
+		result, history := t.simulateOneClientWithoutFaults()
 		if result.Failure == nil {
 			t.warnIfNondeterministic(&result, history)
 			return
@@ -38,8 +38,8 @@ func (t *serviceCommand) dryRun(ctx context.Context, fromUser bool) {
 	}
 }
 
-// runOneClient runs the simulation once, with seed 1, a single client and no faults.
-func (t *serviceCommand) runOneClient() (lab.Result, *lab.History) {
+// simulateOneClientWithoutFaults runs the simulation once, with seed 1, a single client and no faults.
+func (t *serviceCommand) simulateOneClientWithoutFaults() (lab.Result, *lab.History) {
 	plan := t.newPlan(faultGroupNamed("none"), 1)
 	check, history := plan.History, &lab.History{}
 	plan.History = func(h *lab.History) *lab.Failure {
@@ -92,13 +92,13 @@ func (t *serviceCommand) updateRequestDescription(r *web.Request, edit func(old 
 	}
 }
 
-// warnIfNondeterministic repeats the run first with the same seed, and warns if any response differs. That can happen
-// with real servers, which run outside the simulation.
+// warnIfNondeterministic repeats a simulation run, whose result is passed as first, with the same seed, and warns if
+// any response differs. That can happen with real servers, which run outside the simulation.
 func (t *serviceCommand) warnIfNondeterministic(first *lab.Result, before *lab.History) {
 	if !slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil }) {
 		return
 	}
-	second, after := t.runOneClient()
+	second, after := t.simulateOneClientWithoutFaults()
 	if second.Digest == first.Digest {
 		return
 	}

@@ -123,7 +123,7 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 	if t.rateLimited { // spread the same requests over more time
 		plan.Heals *= 6
 	}
-	workload := t.workloadFor(g)
+	workload := t.workloadForFaultGroup(g)
 	plan.Describe = t.describeMessage
 	plan.Clients, plan.History, plan.Ends = workload.Clients(numClients), workload.Judge, 2*plan.Heals+4*starts
 	if audit := (web.Audit{Requests: workload, Rest: t.delayBeforeFinalReads()}); audit.Rest > 0 {
@@ -146,9 +146,9 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 	return plan
 }
 
-// workloadFor returns the requests for runs with the faults of g. If those faults make clocks jump, it shortens the
-// time for which each written value must remain readable, because the value may expire early.
-func (t *serviceCommand) workloadFor(g faultGroup) web.Requests {
+// workloadForFaultGroup returns the requests for runs with the faults of g. If those faults make clocks jump, it
+// shortens the time for which each written value must remain readable, because the value may expire early.
+func (t *serviceCommand) workloadForFaultGroup(g faultGroup) web.Requests {
 	const jump = 30 * netsim.Second // several jumps can add up
 	workload := slices.Clone(t.workload)
 	for i := range workload {

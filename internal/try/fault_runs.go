@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// workerCount returns how many runs may execute concurrently.
+// workerCount returns how many simulation runs may execute concurrently.
 func (t *serviceCommand) workerCount() int {
 	if slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil && s.real.Shared }) {
 		return 1
@@ -46,7 +46,7 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 			return plan.History(h)
 		}
 	}
-	swept, worst := t.sweepSeeds(ctx, step, mustNewSystem(counting), len(g.kinds) == 0)
+	swept, worst := t.runSeedsUntilFailure(ctx, step, mustNewSystem(counting), len(g.kinds) == 0)
 	result := faultResult{Faults: g.name, Runs: swept, ReadBack: int(readBack.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
 	t.report.Acknowledged += int(acknowledged.Load())
 	t.report.ReadBack += result.ReadBack
@@ -75,9 +75,10 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 	t.printFaultResult(&result)
 }
 
-// sweepSeeds runs one simulation for each seed until one fails, and returns the number of runs and the failure, if any.
-// It continues after a web.WrongAnswer failure, because a later seed may reveal data loss, which is more serious.
-func (t *serviceCommand) sweepSeeds(ctx context.Context, step *progressLine, system lab.System, noFaults bool) (runs uint64, worst *lab.Result) {
+// runSeedsUntilFailure runs one simulation for each seed until one fails, and returns the number of runs and the
+// failure, if any. It continues after a web.WrongAnswer failure, because a later seed may reveal data loss, which is
+// more serious.
+func (t *serviceCommand) runSeedsUntilFailure(ctx context.Context, step *progressLine, system lab.System, noFaults bool) (runs uint64, worst *lab.Result) {
 	limit, cancel := context.WithTimeout(ctx, t.timeLimit)
 	defer cancel()
 	options := lab.SweepOptions{First: 1, Last: uint64(t.seeds), Workers: t.workerCount(), FirstFailure: true}
@@ -115,7 +116,7 @@ var shrinkRuns uint64 = 120
 func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r *lab.Result) *failureReport {
 	runs, end := shrinkRuns, time.Now().Add(t.timeLimit+t.timeLimit/2) // limit how long the user waits for shrinking
 	keepsNothing := faultGroupNamed(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.hasWrittenFiles() && len(t.servers) == 0
-	if keepsNothing || t.isAlreadyExplained(system.Name(), r.Failure.Rule()) {
+	if keepsNothing || t.isFailureAlreadyReported(system.Name(), r.Failure.Rule()) {
 		runs = 1
 	}
 	capsule := lab.NewCapsule(system, r)
@@ -132,7 +133,7 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	if result.Failure == nil { // a real server responded differently this time
 		result.Failure = r.Failure
 	}
-	headline, rest, _ := strings.Cut(stripGoAPIAdvice(result.Failure.Headline())+"\n"+failureDetails(result.Failure), "\n")
+	headline, rest, _ := strings.Cut(stripProgramRestartHint(result.Failure.Headline())+"\n"+failureDetails(result.Failure), "\n")
 	f := &failureReport{Rule: result.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: result.Conditions, KeepsNothing: keepsNothing}
 	for _, s := range result.Story {
 		f.Story = append(f.Story, traceEvent{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
@@ -145,9 +146,9 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	return f
 }
 
-// persistsNothing reports whether a failure under an earlier group of faults showed that the program keeps no data
-// across a restart.
-func (t *serviceCommand) persistsNothing() bool {
+// programLostAllDataOnRestart reports whether a failure under an earlier group of faults showed that the program keeps
+// no data across a restart.
+func (t *serviceCommand) programLostAllDataOnRestart() bool {
 	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool { return before.Failure != nil && before.Failure.KeepsNothing })
 }
 
@@ -156,24 +157,24 @@ func (t *serviceCommand) hasWrittenFiles() bool {
 	return slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.program.HasOpenedFileForWriting() })
 }
 
-// isAlreadyExplained reports whether the report already has a violation of the named rule under another, similar
+// isFailureAlreadyReported reports whether the report already has a violation of the named rule under another, similar
 // group of faults, so that this one needs no explanation of its own.
-func (t *serviceCommand) isAlreadyExplained(faults, rule string) bool {
+func (t *serviceCommand) isFailureAlreadyReported(faults, rule string) bool {
 	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool {
-		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && explainsFailuresOf(faultGroupNamed(before.Faults), faultGroupNamed(faults))
+		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && faultGroupsShareFailureCause(faultGroupNamed(before.Faults), faultGroupNamed(faults))
 	})
 }
 
-// explainsFailuresOf reports whether a failure under the fault group earlier is assumed to have the same cause as one
-// under the group later. That is the case if earlier injects no faults, if both groups kill processes, or if both
-// disrupt the connection between a program and its servers.
-func explainsFailuresOf(earlier, later faultGroup) bool {
+// faultGroupsShareFailureCause reports whether a failure under an earlier group of faults is assumed to have the same
+// cause as one under a later group. That is the case if the earlier group injects no faults, if both groups kill
+// processes, or if both disrupt the connection between a program and its servers.
+func faultGroupsShareFailureCause(earlier, later faultGroup) bool {
 	return earlier.name == "none" || earlier.killsProcess && later.killsProcess || earlier.targets != programNodes && later.targets != programNodes
 }
 
-// stripGoAPIAdvice removes from a failure message the hint to set Program.Restart, which users of the command line
-// cannot follow.
-func stripGoAPIAdvice(text string) string {
+// stripProgramRestartHint removes from a failure message the hint to set Program.Restart, which users of the command
+// line cannot follow.
+func stripProgramRestartHint(text string) string {
 	return strings.Replace(text, "; set Program.Restart to restart it", "", 1)
 }
 

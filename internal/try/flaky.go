@@ -36,8 +36,8 @@ Exit codes:
 Flags:
 `
 
-// testCommand is one invocation of "try test".
-type testCommand struct {
+// flakyTestCommand is one invocation of "try test".
+type flakyTestCommand struct {
 	serviceCommand // used only for output
 	patterns       []string
 
@@ -56,7 +56,7 @@ type testCommand struct {
 
 // parseArgs parses the flags of "try test". They resemble those of go test, and may appear before or after the
 // packages.
-func (t *testCommand) parseArgs(args []string, stderr io.Writer) error {
+func (t *flakyTestCommand) parseArgs(args []string, stderr io.Writer) error {
 	flags := flag.NewFlagSet("try test", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&t.runPattern, "run", "", "run only the tests that match `REGEXP`")
@@ -94,14 +94,14 @@ func (t *testCommand) parseArgs(args []string, stderr io.Writer) error {
 		return fmt.Errorf("test: -count must not be negative, got %d", t.runs)
 	}
 	if t.simulatedTimeout <= 0 || t.simulatedTimeout > 590*time.Second || t.maxDelay <= 0 || t.limit <= 0 {
-		return fmt.Errorf("test: -timeout, -late and -for must be positive, and -timeout at most 590s; got %v, %v and %v", t.simulatedTimeout, t.maxDelay, t.limit)
+		return fmt.Errorf("test: the flags -timeout, -late and -for must be positive, and -timeout at most 590s; got -timeout=%v, -late=%v and -for=%v", t.simulatedTimeout, t.maxDelay, t.limit)
 	}
 	return nil
 }
 
 // runTests implements "try test".
 func runTests(ctx context.Context, args []string, c console) error {
-	t := testCommand{serviceCommand: serviceCommand{console: c}}
+	t := flakyTestCommand{serviceCommand: serviceCommand{console: c}}
 	if err := t.parseArgs(args, t.progress); err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func runTests(ctx context.Context, args []string, c console) error {
 	}
 	var since changedLineRanges
 	if t.since != "" {
-		if since, err = diffSince(ctx, t.since); err != nil {
+		if since, err = changedLinesSince(ctx, t.since); err != nil {
 			return err
 		}
 	}
@@ -146,7 +146,7 @@ func runTests(ctx context.Context, args []string, c console) error {
 type testSelection struct{ only map[string]*gotest.Run }
 
 // selectTests returns the tests of p to run, or nil if there are none.
-func (t *testCommand) selectTests(p *gotest.Package, since changedLineRanges) (*testSelection, error) {
+func (t *flakyTestCommand) selectTests(p *gotest.Package, since changedLineRanges) (*testSelection, error) {
 	if t.onlySavedRuns {
 		runs, err := readSavedRuns(p.Dir)
 		if err != nil || len(runs) == 0 {
@@ -172,7 +172,7 @@ func (t *testCommand) selectTests(p *gotest.Package, since changedLineRanges) (*
 }
 
 // testPackage builds a package and searches its tests for failures.
-func (t *testCommand) testPackage(ctx context.Context, p *gotest.Package, c *testSelection) (r packageReport) {
+func (t *flakyTestCommand) testPackage(ctx context.Context, p *gotest.Package, c *testSelection) (r packageReport) {
 	begin := time.Now()
 	r.Package = p.ImportPath
 	step := t.startProgress("compiling the tests of " + p.ImportPath)
@@ -189,7 +189,7 @@ func (t *testCommand) testPackage(ctx context.Context, p *gotest.Package, c *tes
 		r.Tests, err = t.searchForFailures(ctx, suite, c, step)
 	}
 	if err != nil {
-		r.Error = strings.TrimSpace(strings.TrimPrefix(stripGoAPIAdvice(err.Error()), "compile: "))
+		r.Error = strings.TrimSpace(strings.TrimPrefix(stripProgramRestartHint(err.Error()), "compile: "))
 	}
 	r.Seconds = time.Since(begin).Seconds()
 	return r
@@ -201,7 +201,7 @@ const orderTimeDivisor = 5
 
 // searchForFailures runs the tests of a package round-robin on all processors, until nothing is left to try or the time
 // is up.
-func (t *testCommand) searchForFailures(ctx context.Context, suite *gotest.Suite, c *testSelection, step *progressLine) ([]gotest.Result, error) {
+func (t *flakyTestCommand) searchForFailures(ctx context.Context, suite *gotest.Suite, c *testSelection, step *progressLine) ([]gotest.Result, error) {
 	names, err := suite.TestNames(t.runPattern)
 	if c.only != nil {
 		names = slices.DeleteFunc(names, func(name string) bool { _, wanted := c.only[name]; return !wanted })
@@ -262,7 +262,7 @@ func (t *testCommand) searchForFailures(ctx context.Context, suite *gotest.Suite
 
 // findOrderDependencies runs the passing tests in one process, and adds any failures that depend on their order to
 // results.
-func (t *testCommand) findOrderDependencies(ctx context.Context, suite *gotest.Suite, results []gotest.Result) error {
+func (t *flakyTestCommand) findOrderDependencies(ctx context.Context, suite *gotest.Suite, results []gotest.Result) error {
 	ctx, cancel := context.WithTimeout(ctx, t.limit/orderTimeDivisor)
 	defer cancel()
 	var hold, broken []string
@@ -288,8 +288,8 @@ func (t *testCommand) findOrderDependencies(ctx context.Context, suite *gotest.S
 	return err
 }
 
-// printVerdict prints the overall verdict of "try test", and returns the error for its exit code.
-func (t *testCommand) printVerdict() error {
+// printVerdict prints the overall verdict of "try test", and returns an error that carries the corresponding exit code.
+func (t *flakyTestCommand) printVerdict() error {
 	code := t.result.setVerdict()
 	if t.since != "" && len(t.result.Packages) == 0 {
 		t.result.Verdict = lab.Holds.String()

@@ -25,9 +25,9 @@ var (
 	changedLines = regexp.MustCompile(`^@@ -\S+ \+(\d+)(?:,(\d+))? @@`)
 )
 
-// diffSince returns the lines that have changed since commit, including uncommitted changes. It runs git diff in the
-// current directory.
-func diffSince(ctx context.Context, commit string) (changedLineRanges, error) {
+// changedLinesSince returns the lines that have changed since commit, including uncommitted changes. It runs git diff
+// in the current directory.
+func changedLinesSince(ctx context.Context, commit string) (changedLineRanges, error) {
 	if strings.HasPrefix(commit, "-") {
 		return nil, fmt.Errorf("-since: %q is not a commit", commit)
 	}
@@ -62,8 +62,8 @@ func diffSince(ctx context.Context, commit string) (changedLineRanges, error) {
 	return found, nil
 }
 
-// changedTests returns the names of the tests in p that have changed. all is true if anything else in the package has
-// changed.
+// changedTests returns the names of the tests in p that have changed. The result "all" is true if code outside those
+// tests has changed, so that every test of the package may be affected.
 func (c changedLineRanges) changedTests(p *gotest.Package) (names []string, all bool) {
 	for file, lines := range c {
 		if strings.HasPrefix(file, filepath.Join(p.Dir, "testdata")+string(filepath.Separator)) {

@@ -59,7 +59,7 @@ func (a *replayRunFlag) Set(text string) error {
 }
 
 // reproCommand returns the command that reproduces a failure.
-func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
+func (t *flakyTestCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + words.QuoteForShell("^"+test+"$")
 	if _, below, more := strings.Cut(t.runPattern, "/"); more {
 		line = strings.TrimSuffix(line, "'") + "/" + below + "'"
@@ -68,7 +68,7 @@ func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 }
 
 // goTestCommand returns a go test command that reproduces a failure that depends on the order of tests.
-func (t *testCommand) goTestCommand(test, pkg string, order *gotest.OrderDependency) string {
+func (t *flakyTestCommand) goTestCommand(test, pkg string, order *gotest.OrderDependency) string {
 	line := "go test -run " + words.QuoteForShell("^("+strings.Join(append(slices.Clone(order.After), test), "|")+")$")
 	switch order.Shuffle {
 	case 0:
@@ -81,7 +81,7 @@ func (t *testCommand) goTestCommand(test, pkg string, order *gotest.OrderDepende
 }
 
 // goTestFlags returns the go test flags that the user gave, for use in printed commands.
-func (t *testCommand) goTestFlags() (line string) {
+func (t *flakyTestCommand) goTestFlags() (line string) {
 	for _, f := range []struct {
 		name string
 		set  bool

@@ -50,7 +50,7 @@ func (r *packageReport) sortTests() {
 }
 
 // printPackage prints the results of a package's tests.
-func (t *testCommand) printPackage(r *packageReport) {
+func (t *flakyTestCommand) printPackage(r *packageReport) {
 	if t.json {
 		return
 	}
@@ -92,7 +92,7 @@ func (t *testCommand) printPackage(r *packageReport) {
 }
 
 // printTest prints the result of one test.
-func (t *testCommand) printTest(x *gotest.Result, pkg string) {
+func (t *flakyTestCommand) printTest(x *gotest.Result, pkg string) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(t.out, "      "+format+"\n", args...) }
 	head := func(what string) { _, _ = fmt.Fprintf(t.out, "\n    %s  %s\n", x.Test, what) }
 	switch f := x.Finding; {
@@ -142,7 +142,7 @@ func (t *testCommand) printTest(x *gotest.Result, pkg string) {
 }
 
 // printFailure prints a test's failure message.
-func (t *testCommand) printFailure(o *gotest.Outcome, test string, line func(string, ...any)) {
+func (t *flakyTestCommand) printFailure(o *gotest.Outcome, test string, line func(string, ...any)) {
 	if below, is := strings.CutPrefix(o.Test, test+"/"); is {
 		line("in %s", below)
 	}

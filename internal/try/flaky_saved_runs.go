@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// The files that -keep writes: a list of failed runs, and a test that replays them.
+// The names of the files that "try test -keep" writes: a list of failed runs, and a test that replays them.
 const (
 	savedRunsFile  = "testdata/late.txt"
 	replayTestFile = "late_runs_test.go"
@@ -43,7 +43,7 @@ func readSavedRuns(dir string) (map[string]*gotest.Run, error) {
 		}
 		var run replayRunFlag
 		if len(fields) != 2 {
-			err = errors.New("each line must have a test name and a run identifier, separated by a space")
+			err = errors.New("each line of the file of saved test runs must have a test name and a run identifier, separated by a space")
 		} else {
 			err = run.Set(fields[1])
 		}
@@ -57,7 +57,7 @@ func readSavedRuns(dir string) (map[string]*gotest.Run, error) {
 
 // saveFailingRuns implements -keep. It adds the failing runs in results to the package's file of saved runs, and
 // generates a test that replays them.
-func (t *testCommand) saveFailingRuns(p *gotest.Package, results []gotest.Result) error {
+func (t *flakyTestCommand) saveFailingRuns(p *gotest.Package, results []gotest.Result) error {
 	dir := p.Dir
 	runs, err := readSavedRuns(dir)
 	if err != nil {

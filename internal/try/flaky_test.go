@@ -28,7 +28,7 @@ func TestAgain(t *testing.T) {
 }
 
 func TestFlagsOfTests(t *testing.T) {
-	var x testCommand
+	var x flakyTestCommand
 	if err := x.parseArgs([]string{"./a", "-run", "TestX", "-short", "./b", "-for=5s"}, &bytes.Buffer{}); err != nil || !x.short || x.runPattern != "TestX" || !slices.Equal(x.patterns, []string{"./a", "./b"}) {
 		t.Errorf("%v, %+v", err, x)
 	}
@@ -78,12 +78,12 @@ func TestSince(t *testing.T) {
 		{"a.go", "package a\n\nvar y int\n", nil, true},
 	} {
 		write(change.file, change.text)
-		since, err := diffSince(t.Context(), "HEAD")
+		since, err := changedLinesSince(t.Context(), "HEAD")
 		if names, all := since.changedTests(&p); err != nil || all != change.all || !slices.Equal(names, change.names) {
 			t.Errorf("%q: %q, all: %v, %v", change.text, names, all, err)
 		}
 	}
-	if _, err := diffSince(t.Context(), "nothing"); err == nil || !strings.HasPrefix(err.Error(), "-since: ") {
+	if _, err := changedLinesSince(t.Context(), "nothing"); err == nil || !strings.HasPrefix(err.Error(), "-since: ") {
 		t.Errorf("a commit that does not exist: %v", err)
 	}
 }

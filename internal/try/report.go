@@ -97,7 +97,7 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return
 	}
-	if t.isAlreadyExplained(result.Faults, f.Rule) {
+	if t.isFailureAlreadyReported(result.Faults, f.Rule) {
 		t.printLine("", "%-24s as above; its story: %s", "", f.Reproduce)
 		return
 	}

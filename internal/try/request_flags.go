@@ -13,7 +13,7 @@ import (
 // parseRequests parses --request and --requests.
 func (t *serviceCommand) parseRequests() (all web.Requests, err error) {
 	for _, line := range t.requestFlags {
-		r, err := pasted.Request(line)
+		r, err := pasted.ParseRequest(line)
 		if err != nil {
 			return nil, fmt.Errorf("--request %q: %w", line, err)
 		}
@@ -27,7 +27,7 @@ func (t *serviceCommand) parseRequests() (all web.Requests, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("--requests: %w", err)
 	}
-	more, err := pasted.File(text)
+	more, err := pasted.ParseFile(text)
 	if err != nil {
 		t.secrets.AddText(t.requestsFile, string(text)) // the error may quote a line
 		return nil, fmt.Errorf("--requests %s: %w", t.requestsFile, err)
@@ -44,7 +44,7 @@ func (t *serviceCommand) parseLoginRequests() (all web.Requests, err error) {
 		}
 	}
 	for _, line := range t.logins {
-		r, err := pasted.Request(line)
+		r, err := pasted.ParseRequest(line)
 		if err != nil {
 			return nil, fmt.Errorf("--login: %w", err)
 		}

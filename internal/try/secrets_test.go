@@ -139,7 +139,7 @@ func TestSecretsOfFiles(t *testing.T) {
 }
 
 func TestSecretsInGoSource(t *testing.T) {
-	s := testSecrets{set: &secret.Set{}}
+	s := generatedTestSecrets{set: &secret.Set{}}
 	s.set.AddSetting("--env", "DB_PASS", `p@ss"word`)
 	got := s.rewriteStringLiterals(`f("a", "DB_PASS=p@ss\"word", "?p=p%40ss%22word", ` + "`" + `{"p":"p@ss\"word"}` + "`)")
 	want := `f("a", secrets.Expand("DB_PASS={{DB_PASS}}"), secrets.Expand("?p={{query DB_PASS}}"), secrets.Expand(` + "`" + `{"p":"{{DB_PASS_ENCODED_2}}"}` + "`))"
@@ -154,13 +154,13 @@ func TestSecretsKeepTheirNames(t *testing.T) {
 	writeFiles(t, map[string]string{".a.env": "DB_PASSWORD=CANARYunused\n", ".env": "DB_PASSWORD=CANARYdb\nAPI_KEY=CANARYkey\nsmtp_pass=CANARYmail\n"})
 	var out strings.Builder
 	tr := serviceCommand{console: newConsole(&out, &out), env: []string{"TOKEN=CANARYtoken"}, headers: []string{"X-API-Key: CANARYkey"},
-		arguments: []string{"-db-password", "CANARYflag"}, needs: &needs.Needs{Env: []needs.Setting{{Name: "DB_PASSWORD", Value: "CANARYdb", From: ".env"}}}}
+		arguments: []string{"-db-password", "CANARYflag"}, needs: &needs.Requirements{Env: []needs.Setting{{Name: "DB_PASSWORD", Value: "CANARYdb", From: ".env"}}}}
 	tr.secrets.AddEnvironment([]string{"TOKEN=CANARYprocess"})
 	tr.collectFlagSecrets()
 	tr.collectSettingSecrets()
-	s := testSecrets{set: tr.secrets}
+	s := generatedTestSecrets{set: tr.secrets}
 	const want = "{{DB_PASSWORD}} {{API_KEY}} {{smtp_pass}} {{TOKEN}} {{DB_PASSWORD_2}}"
-	if got := s.replaceWithReferences("CANARYdb CANARYkey CANARYmail CANARYtoken CANARYflag"); got != want {
+	if got := s.replaceSecretsWithEnvRefs("CANARYdb CANARYkey CANARYmail CANARYtoken CANARYflag"); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -28,7 +28,7 @@ type server struct {
 
 	real      *outside.Server
 	simulated *program.Program
-	schema    []needs.Script // scripts that initialize each run's database
+	schema    []needs.SQLScript // scripts that initialize each run's database
 }
 
 // serverMode selects whether a server is real or simulated.
@@ -211,7 +211,7 @@ func (t *serviceCommand) startServers(ctx context.Context) error {
 
 // loadSchema arranges for every simulation run to start with the tables that scripts create on the database server s.
 // If a script fails, the error is recorded in t.schemaError and the other scripts still apply.
-func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []needs.Script) error {
+func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []needs.SQLScript) error {
 	s.schema, t.schemaError = scripts, ""
 	texts := make([]string, len(scripts))
 	for i, script := range scripts {
@@ -235,11 +235,11 @@ func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []ne
 }
 
 // schemaScripts returns the SQL scripts that can create the tables for s.
-func (t *serviceCommand) schemaScripts(s *server) []needs.Script {
+func (t *serviceCommand) schemaScripts(s *server) []needs.SQLScript {
 	if len(t.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
 		return t.schema
 	}
-	return t.needs.Schema[needs.Kind(s.kind)]
+	return t.needs.Schema[needs.ServerKind(s.kind)]
 }
 
 // printServers prints a description of each server.

@@ -39,14 +39,14 @@ type serviceCommand struct {
 	testFile           string
 	json, verbose      bool
 
-	needs          *needs.Needs
+	needs          *needs.Requirements
 	routes         []routes.Route
 	machines       []machineGroup
 	servers        []*server
-	schema         []needs.Script // from --schema
-	schemaError    string         // describes an SQL script that a server rejected
-	firstErrorLine string         // the program's error output at its first 5xx response
-	unavailable    []string       // servers that the program dialed and that try cannot provide
+	schema         []needs.SQLScript // from --schema
+	schemaError    string            // describes an SQL script that a server rejected
+	firstErrorLine string            // the program's error output at its first 5xx response
+	unavailable    []string          // servers that the program dialed and that try cannot provide
 	login          web.Requests
 	workload       web.Requests
 	missedWrites   []string       // writes that a single client could not read back without faults
@@ -90,7 +90,7 @@ func (t *serviceCommand) run(ctx context.Context) error {
 		return t.reportUndecided(err)
 	}
 	for _, g := range t.selectedFaultGroups() {
-		if ctx.Err() == nil && (!t.noHTTP || g.killsProcess) && !(t.persistsNothing() && g.killsProcess) {
+		if ctx.Err() == nil && (!t.noHTTP || g.killsProcess) && !(t.programLostAllDataOnRestart() && g.killsProcess) {
 			t.runFaultGroup(ctx, g)
 		}
 	}
@@ -125,7 +125,7 @@ func (t *serviceCommand) parseFlags() (err error) {
 	if t.servers, err = t.serversFromFlags(); err != nil {
 		return err
 	}
-	t.machines, err = t.parseMachines()
+	t.machines, err = t.machineGroupsFromFlags()
 	return err
 }
 

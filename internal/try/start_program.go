@@ -31,15 +31,15 @@ type startupAttempts struct {
 
 // startProgram starts the program, retrying with more servers and settings if necessary. It returns the simulation in
 // which the program is running, and the port on which it serves HTTP, or 0 if there is none.
-func (t *serviceCommand) startProgram(ctx context.Context) (s *surveyWorld, port int, err error) {
+func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, port int, err error) {
 	const attempts = 40
 	st := startupAttempts{serviceCommand: t, spare: t.needs.Spare, arguments: t.candidateArguments(), selfMigrates: map[*server]bool{}}
 	var first error // the error without guessed arguments
 	for range attempts {
-		if s, err = t.newSurveyWorld(ctx, 1); err != nil {
+		if s, err = t.newProbeSimulation(ctx, 1); err != nil {
 			return nil, 0, err
 		}
-		port, err = t.findPort(s)
+		port, err = t.findHTTPPort(s)
 		if port == 0 && err == nil && s.first.HasExited() {
 			err = errors.New("the program " + s.first.Condition() + "\ntry tests only programs that keep running, such as servers")
 		}
@@ -61,7 +61,8 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *surveyWorld, port
 }
 
 // needsUnsupportedFeature reports whether the program needs a server or a system call that try cannot provide. In that
-// case try stops guessing settings, because they could make the program behave like a different one.
+// case try stops guessing settings, because a guessed setting could start the program in a mode that the user does not
+// intend to test.
 func (t *serviceCommand) needsUnsupportedFeature(err error) bool {
 	var failure program.Failure
 	return len(t.unavailable) > 0 || errors.As(err, &failure) && failure.Rule() == unsupportedRule
@@ -88,8 +89,8 @@ var (
 
 // addMissingServersOrTables starts the servers that the program has tried to connect to, and creates the tables that it
 // lacks. It reports whether anything changed. isServing is true if the program already responds to HTTP requests.
-func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *surveyWorld, isServing bool) (bool, error) {
-	if changed, err := st.addDialedServers(ctx, s); changed || err != nil {
+func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *probeSimulation, isServing bool) (bool, error) {
+	if changed, err := st.startServerForFailedDial(ctx, s); changed || err != nil {
 		return changed, err
 	}
 	for _, server := range st.servers {
@@ -112,10 +113,10 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *sur
 	return false, nil
 }
 
-// addDialedServers starts a server for a port to which the program tried and failed to connect, and reports whether it
-// started one. If the port belongs to no known server, it is assigned to a real server that has a similar default port
-// and has not been connected to yet.
-func (t *serviceCommand) addDialedServers(ctx context.Context, s *surveyWorld) (bool, error) {
+// startServerForFailedDial starts a server for a port to which the program tried and failed to connect, and reports
+// whether it started one. If the port belongs to no known server, it is assigned to a real server that has a similar
+// default port and has not been connected to yet.
+func (t *serviceCommand) startServerForFailedDial(ctx context.Context, s *probeSimulation) (bool, error) {
 	for _, port := range s.first.DialedPortsWithoutListener() {
 		var found *server
 		for _, w := range t.needs.Servers {
@@ -158,7 +159,7 @@ var missingPath = regexp.MustCompile(`\b(?:open|mkdir|stat|lstat|chdir) ([\w./-]
 // addMissingDir creates a directory on the simulated disk if the program's output reports a missing path, as an
 // installer would have done. If the path looks like a file, it creates the parent directory. It reports whether it
 // created a directory.
-func (st *startupAttempts) addMissingDir(s *surveyWorld) bool {
+func (st *startupAttempts) addMissingDir(s *probeSimulation) bool {
 	for _, m := range missingPath.FindAllStringSubmatch(s.programOutput(), -1) {
 		dir := path.Clean("/" + m[1])
 		if path.Ext(dir) != "" {
@@ -178,7 +179,7 @@ func (st *startupAttempts) addMissingDir(s *surveyWorld) bool {
 // prepareNextAttempt changes the settings for the next attempt to start the program. It tries, in this order: the
 // environment variables that the program's output mentions, the next candidate command line, and all remaining
 // variables. It returns false if there is nothing left to try.
-func (st *startupAttempts) prepareNextAttempt(s *surveyWorld) bool {
+func (st *startupAttempts) prepareNextAttempt(s *probeSimulation) bool {
 	text := strings.ToLower(s.programOutput())
 	named := func(v needs.Setting) bool {
 		return regexp.MustCompile(`\b` + regexp.QuoteMeta(strings.ToLower(v.Name)) + `\b`).MatchString(text)
@@ -203,7 +204,7 @@ func (st *startupAttempts) prepareNextAttempt(s *surveyWorld) bool {
 	return true
 }
 
-// printSettings prints the settings, files and arguments that try added.
+// printSettings prints the settings, files and arguments that the try command supplied to make the program start.
 func (t *serviceCommand) printSettings() {
 	const limit = 4 // names per origin
 	var parts []string
@@ -238,9 +239,9 @@ func (t *serviceCommand) printSettings() {
 	}
 }
 
-// findPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the port
+// findHTTPPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the port
 // that serves the most routes.
-func (t *serviceCommand) findPort(s *surveyWorld) (best int, err error) {
+func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) {
 	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
 	opened, knows := map[int]netsim.Time{}, map[int]int{}
 	timeout := 2 * pause
@@ -269,7 +270,7 @@ func (t *serviceCommand) findPort(s *surveyWorld) (best int, err error) {
 
 // countRoutesOnPort sends requests for the first few routes to a port. It returns 0 if the port does not serve HTTP,
 // and otherwise 1 plus the number of those routes that it serves.
-func (t *serviceCommand) countRoutesOnPort(s *surveyWorld, port int, timeout netsim.Time) (count int, err error) {
+func (t *serviceCommand) countRoutesOnPort(s *probeSimulation, port int, timeout netsim.Time) (count int, err error) {
 	const enough = 8
 	t.machines[0].program.Port = port
 	answer, err := s.roundTrip(program.Message{Path: "/no/such/route"}, timeout)
@@ -302,7 +303,7 @@ func (t *serviceCommand) checkStablePort(ctx context.Context, port int) error {
 	if port < firstChosen {
 		return nil
 	}
-	s, err := t.newSurveyWorld(ctx, 2)
+	s, err := t.newProbeSimulation(ctx, 2)
 	if err != nil {
 		return err
 	}

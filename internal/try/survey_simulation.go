@@ -13,54 +13,54 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// surveyWorld is a simulation without faults that is used to discover how the service behaves, by sending it trial
+// probeSimulation is a simulation without faults that is used to discover how the service behaves, by sending it trial
 // requests one at a time. It implements survey.World.
-type surveyWorld struct {
+type probeSimulation struct {
 	trial   *serviceCommand
 	ctx     context.Context
 	seed    netsim.Seed
 	world   *netsim.World[program.Message]
 	first   *program.Node // the node that receives the requests
-	client  *surveyClient
+	client  *probeClient
 	reached map[*server]bool // servers that the program connected to, across resets
 }
 
-// surveyClient is the simulated client that sends trial requests to the service while its routes are being probed.
-type surveyClient struct {
+// probeClient is the simulated client that sends trial requests to the service while its routes are being probed.
+type probeClient struct {
 	next     *program.Message // the request to send
 	response *program.Message // the response to the last request
 	lastID   int
 }
 
-const surveyPollInterval = netsim.Millisecond
+const probePollInterval = netsim.Millisecond
 
 // Start implements netsim.Node.
-func (a *surveyClient) Start(now netsim.Clock, out *netsim.Outbox[program.Message]) { a.Wake(now, out) }
+func (a *probeClient) Start(now netsim.Clock, out *netsim.Outbox[program.Message]) { a.Wake(now, out) }
 
 // Wake implements netsim.Node.
-func (a *surveyClient) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
+func (a *probeClient) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
 	if a.next != nil {
 		out.Send(0, *a.next, 0)
 		a.next = nil
 	}
-	out.WakeAt(now.Mono + surveyPollInterval)
+	out.WakeAt(now.Mono + probePollInterval)
 }
 
 // Receive implements netsim.Node.
-func (a *surveyClient) Receive(now netsim.Clock, _ netsim.NodeID, m program.Message, out *netsim.Outbox[program.Message]) {
+func (a *probeClient) Receive(now netsim.Clock, _ netsim.NodeID, m program.Message, out *netsim.Outbox[program.Message]) {
 	if m.ID == a.lastID {
 		a.response = &m
 	}
-	out.WakeAt(now.Mono + surveyPollInterval)
+	out.WakeAt(now.Mono + probePollInterval)
 }
 
-func (t *serviceCommand) newSurveyWorld(ctx context.Context, seed netsim.Seed) (*surveyWorld, error) {
-	s := &surveyWorld{trial: t, ctx: ctx, seed: seed, reached: map[*server]bool{}}
+func (t *serviceCommand) newProbeSimulation(ctx context.Context, seed netsim.Seed) (*probeSimulation, error) {
+	s := &probeSimulation{trial: t, ctx: ctx, seed: seed, reached: map[*server]bool{}}
 	return s, s.startSimulation()
 }
 
-// startSimulation starts a new simulation.
-func (s *surveyWorld) startSimulation() (err error) {
+// startSimulation creates a new simulation without faults that contains the programs, their servers and one client.
+func (s *probeSimulation) startSimulation() (err error) {
 	const long = 1000 * 3600 * netsim.Second
 	var names []string
 	var boots []func(netsim.Boot[program.Message]) netsim.Node[program.Message]
@@ -69,7 +69,7 @@ func (s *surveyWorld) startSimulation() (err error) {
 			names, boots = append(names, fmt.Sprint(m.Prefix, i+1)), append(boots, m.Boot)
 		}
 	}
-	s.client = &surveyClient{}
+	s.client = &probeClient{}
 	s.world, err = netsim.New(netsim.Config[program.Message]{
 		Seed: s.seed, Names: append(names, "scout"), ChaosEnd: long, End: 2 * long,
 		Network: netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}},
@@ -88,7 +88,7 @@ func (s *surveyWorld) startSimulation() (err error) {
 	return err
 }
 
-func (s *surveyWorld) close() {
+func (s *probeSimulation) close() {
 	for _, server := range s.trial.servers {
 		s.reached[server] = s.reached[server] || s.serverSession(server) != nil
 	}
@@ -96,7 +96,7 @@ func (s *surveyWorld) close() {
 }
 
 // serverSession returns this simulation's session with a real server, or nil if nothing has connected to it.
-func (s *surveyWorld) serverSession(server *server) program.ServerSession {
+func (s *probeSimulation) serverSession(server *server) program.ServerSession {
 	if id := slices.Index(s.world.Names(), server.name+"1"); id >= 0 {
 		if gateway, ok := s.world.Node(netsim.NodeID(id)).(*program.Gateway); ok {
 			return gateway.Session()
@@ -106,10 +106,10 @@ func (s *surveyWorld) serverSession(server *server) program.ServerSession {
 }
 
 // programOutput returns the program's most recent output.
-func (s *surveyWorld) programOutput() string { return strings.Join(s.first.Output(), "\n") }
+func (s *probeSimulation) programOutput() string { return strings.Join(s.first.Output(), "\n") }
 
 // runUntil advances the simulation until done returns true, but for no longer than limit.
-func (s *surveyWorld) runUntil(limit netsim.Time, done func() bool) error {
+func (s *probeSimulation) runUntil(limit netsim.Time, done func() bool) error {
 	for end := s.world.Now() + limit; !done() && s.world.Now() < end; {
 		if !s.world.Step() {
 			break
@@ -125,7 +125,7 @@ func (s *surveyWorld) runUntil(limit netsim.Time, done func() bool) error {
 	return nil
 }
 
-func (s *surveyWorld) roundTrip(m program.Message, timeout netsim.Time) (answer program.Message, err error) {
+func (s *probeSimulation) roundTrip(m program.Message, timeout netsim.Time) (answer program.Message, err error) {
 	s.client.lastID++
 	m.ID = s.client.lastID
 	s.client.next, s.client.response = &m, nil
@@ -141,7 +141,7 @@ func (s *surveyWorld) roundTrip(m program.Message, timeout netsim.Time) (answer 
 }
 
 // Ask implements survey.World.
-func (s *surveyWorld) Ask(m program.Message) (program.Message, error) {
+func (s *probeSimulation) Ask(m program.Message) (program.Message, error) {
 	answer, err := s.roundTrip(m, 10*netsim.Second)
 	if text := s.first.Output(); answer.Status >= http.StatusInternalServerError && s.trial.firstErrorLine == "" {
 		if i := slices.IndexFunc(text[max(0, len(text)-4):], errorLine.MatchString); i >= 0 {
@@ -154,17 +154,17 @@ func (s *surveyWorld) Ask(m program.Message) (program.Message, error) {
 var errorLine = regexp.MustCompile(`(?i)error|fail|panic`)
 
 // Now implements survey.World.
-func (s *surveyWorld) Now() netsim.Time { return s.world.Now() }
+func (s *probeSimulation) Now() netsim.Time { return s.world.Now() }
 
 // Wait implements survey.World.
-func (s *surveyWorld) Wait(d netsim.Time) error {
+func (s *probeSimulation) Wait(d netsim.Time) error {
 	return s.runUntil(d, func() bool { return false })
 }
 
 // Restart implements survey.World.
-func (s *surveyWorld) Restart() error {
+func (s *probeSimulation) Restart() error {
 	before := s.first
-	if err := s.world.InjectFault(netsim.Fault{Kind: netsim.Stop, For: surveyPollInterval, Nodes: netsim.Nodes(0)}); err != nil {
+	if err := s.world.InjectFault(netsim.Fault{Kind: netsim.Stop, For: probePollInterval, Nodes: netsim.Nodes(0)}); err != nil {
 		return err
 	}
 	return s.runUntil(netsim.Second+2*s.trial.report.StartsWithin, func() bool { return s.first != before && slices.Contains(s.listeningPorts(), s.trial.report.Port) })
@@ -175,7 +175,7 @@ func (s *surveyWorld) Restart() error {
 const warmUpTime = 3 * netsim.Second
 
 // Reset implements survey.World.
-func (s *surveyWorld) Reset() error {
+func (s *probeSimulation) Reset() error {
 	s.close()
 	if err := s.startSimulation(); err != nil {
 		return err
@@ -184,7 +184,7 @@ func (s *surveyWorld) Reset() error {
 }
 
 // listeningPorts returns the ports on which the program listens, with 8080 first.
-func (s *surveyWorld) listeningPorts() []int {
+func (s *probeSimulation) listeningPorts() []int {
 	ports := s.first.ListeningPorts()
 	if i := slices.Index(ports, 8080); i > 0 {
 		ports = slices.Concat([]int{8080}, ports[:i], ports[i+1:])

@@ -17,7 +17,7 @@ import (
 // reportUndecided prints the verdict "undecided", with err as the reason. It is used when no workload could be found
 // for the service.
 func (t *serviceCommand) reportUndecided(err error) error {
-	why := stripGoAPIAdvice(err.Error())
+	why := stripProgramRestartHint(err.Error())
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
 	if len(t.unavailable) > 0 {
 		t.warn("the service connects to " + words.List(t.unavailable) + ", which try cannot provide; --with \"NAME PACKAGE\" runs a Go program as a substitute")
@@ -40,8 +40,8 @@ func (t *serviceCommand) printWarnings() {
 	}
 }
 
-// printVerdict prints the overall verdict, and returns the error for its exit code. The service passes (the verdict
-// "holds") only if, under every group of faults, some writes were verified by a later read.
+// printVerdict prints the overall verdict, and returns an error that carries the corresponding exit code. The service
+// passes (the verdict "holds") only if, under every group of faults, some writes were verified by a later read.
 func (t *serviceCommand) printVerdict(interrupted bool) error {
 	total := t.warnOfCoverageGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))

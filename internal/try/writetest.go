@@ -25,18 +25,18 @@ func (t *serviceCommand) writeTest() error {
 	dir, name := filepath.Split(t.testFile)
 	dir = filepath.Clean(dir)
 	var b bytes.Buffer
-	secrets := &testSecrets{set: t.secrets}
+	secrets := &generatedTestSecrets{set: t.secrets}
 	nodes := slices.Concat(t.emitProgramBuilds(&b, dir), t.emitServerSetup(&b))
 	all := nodes[0]
 	if len(nodes) > 1 {
 		all = "slices.Concat(" + strings.Join(nodes, ", ") + ")"
 	}
-	t.emitPlan(&b, secrets, all, len(nodes) > 1)
+	t.emitSimulationPlan(&b, secrets, all, len(nodes) > 1)
 	body := secrets.rewriteStringLiterals(b.String())
 	if len(secrets.used) == 0 {
 		body += "netsimtest.Sweep(t, 50, plan)\n"
 	} else {
-		body = secrets.readSecretsStatement() + body + "secrets.Protect(&plan)\nnetsimtest.Sweep(secrets.Masked(t), 50, plan)\n"
+		body = secrets.statementThatReadsSecrets() + body + "secrets.Protect(&plan)\nnetsimtest.Sweep(secrets.Masked(t), 50, plan)\n"
 	}
 	test := fmt.Sprintf("// Test%s injects faults into the program and checks that no acknowledged write is lost.\nfunc Test%[1]s(t *testing.T) {\n%s}\n", testNameForPackage(t.pkg), body)
 	text, err := format.Source([]byte("package " + packageNameInDir(dir) + "\n\n" + importDeclaration(test) + test))
@@ -53,9 +53,9 @@ func (t *serviceCommand) writeTest() error {
 	return nil
 }
 
-// emitPlan writes the code that builds the lab.Plan of the generated test. nodes is the expression for its nodes, and
-// hasSeveralKinds is true if there is more than one kind of node.
-func (t *serviceCommand) emitPlan(b *bytes.Buffer, secrets *testSecrets, nodes string, hasSeveralKinds bool) {
+// emitSimulationPlan writes the code that builds the lab.Plan of the generated test. nodes is the Go expression for the
+// plan's simulated nodes, and hasSeveralKinds is true if there is more than one kind of node.
+func (t *serviceCommand) emitSimulationPlan(b *bytes.Buffer, secrets *generatedTestSecrets, nodes string, hasSeveralKinds bool) {
 	if t.noHTTP {
 		fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nFaults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Crash, netsim.Stop}},\n}\n", nodes)
 		return
@@ -130,7 +130,7 @@ func (t *serviceCommand) emitProgramEnvironment(b *bytes.Buffer, m *machineGroup
 	}
 }
 
-// importDeclaration returns the import declaration for the packages that text uses.
+// importDeclaration returns the import declaration for the packages that the generated Go source uses.
 func importDeclaration(source string) string {
 	const module = "github.com/sequitur-kv/sequitur/"
 	list := "import (\n"
@@ -181,11 +181,11 @@ func programVariableName(machine string) string {
 	return strings.ReplaceAll(machine, "-", "") + "Program"
 }
 
-func (t *serviceCommand) emitRequests(b *bytes.Buffer, secrets *testSecrets) {
+func (t *serviceCommand) emitRequests(b *bytes.Buffer, secrets *generatedTestSecrets) {
 	b.WriteString("requests := web.Requests{\n")
 	for _, r := range t.workload {
 		for _, text := range []*string{&r.Path, &r.Header, &r.Body, &r.Key} {
-			*text = secrets.replaceWithReferences(*text) // Secrets.Protect expands it
+			*text = secrets.replaceSecretsWithEnvRefs(*text) // Secrets.Protect expands it
 		}
 		b.WriteString("{")
 		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}, {"As", r.As}, {"Lists", r.Lists}, {"Says", r.Says}} {

@@ -13,37 +13,37 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 )
 
-// testSecrets replaces the secrets in a generated test with references to environment variables. The test expands the
-// references at run time with programtest.Secrets.
-type testSecrets struct {
+// generatedTestSecrets replaces the secrets in a generated test with references to environment variables. The test
+// expands the references at run time with programtest.Secrets.
+type generatedTestSecrets struct {
 	set  *secret.Set
 	used []secret.Secret // the variables that the test reads
 }
 
-// replaceWithReferences returns text with each secret replaced by a {{NAME}} reference to an environment variable.
-func (s *testSecrets) replaceWithReferences(text string) string {
+// replaceSecretsWithEnvRefs returns text with each secret replaced by a {{NAME}} reference to an environment variable.
+func (s *generatedTestSecrets) replaceSecretsWithEnvRefs(text string) string {
 	var b strings.Builder
 	for _, part := range s.set.Split(text) {
 		switch of := part.Secret; {
 		case of == nil:
 			b.WriteString(part.Text)
 		case part.Text == of.Value:
-			fmt.Fprintf(&b, "{{%s}}", s.variableFor(*of))
+			fmt.Fprintf(&b, "{{%s}}", s.envVarForSecret(*of))
 		case part.Text == base64.StdEncoding.EncodeToString([]byte(of.Value)):
-			fmt.Fprintf(&b, "{{base64 %s}}", s.variableFor(*of))
+			fmt.Fprintf(&b, "{{base64 %s}}", s.envVarForSecret(*of))
 		case part.Text == url.QueryEscape(of.Value):
-			fmt.Fprintf(&b, "{{query %s}}", s.variableFor(*of))
+			fmt.Fprintf(&b, "{{query %s}}", s.envVarForSecret(*of))
 		default:
 			name := fmt.Sprintf("%s_ENCODED_%d", of.Variable, len(s.used)+1)
-			fmt.Fprintf(&b, "{{%s}}", s.variableFor(secret.Secret{Value: part.Text, Variable: name, Origin: of.Origin + ", encoded as its place below requires"}))
+			fmt.Fprintf(&b, "{{%s}}", s.envVarForSecret(secret.Secret{Value: part.Text, Variable: name, Origin: of.Origin + ", encoded as its place below requires"}))
 		}
 	}
 	return b.String()
 }
 
-// variableFor returns the name of the environment variable that holds the secret v, and records that the generated test
-// reads it.
-func (s *testSecrets) variableFor(v secret.Secret) string {
+// envVarForSecret returns the name of the environment variable that holds the secret v, and records that the generated
+// test reads it.
+func (s *generatedTestSecrets) envVarForSecret(v secret.Secret) string {
 	if i := slices.IndexFunc(s.used, func(other secret.Secret) bool { return other.Value == v.Value }); i >= 0 {
 		return s.used[i].Variable
 	}
@@ -53,7 +53,7 @@ func (s *testSecrets) variableFor(v secret.Secret) string {
 
 // rewriteStringLiterals returns Go source in which each string literal that contains a secret is replaced by a call of
 // secrets.Expand, which fills in the secret from the environment.
-func (s *testSecrets) rewriteStringLiterals(source string) string {
+func (s *generatedTestSecrets) rewriteStringLiterals(source string) string {
 	var tokens scanner.Scanner
 	file := token.NewFileSet().AddFile("", -1, len(source))
 	tokens.Init(file, []byte(source), nil, 0)
@@ -64,7 +64,7 @@ func (s *testSecrets) rewriteStringLiterals(source string) string {
 		if kind != token.STRING || err != nil {
 			continue
 		}
-		if template := s.replaceWithReferences(text); template != text {
+		if template := s.replaceSecretsWithEnvRefs(text); template != text {
 			fmt.Fprintf(&b, "%ssecrets.Expand(%s)", source[copied:file.Offset(position)], stringLiteral(template))
 			copied = file.Offset(position) + len(quoted)
 		}
@@ -72,8 +72,9 @@ func (s *testSecrets) rewriteStringLiterals(source string) string {
 	return b.String() + source[copied:]
 }
 
-// readSecretsStatement returns the Go statement with which the generated test reads its secrets from the environment.
-func (s *testSecrets) readSecretsStatement() string {
+// statementThatReadsSecrets returns the Go statement with which the generated test reads its secrets from the
+// environment.
+func (s *generatedTestSecrets) statementThatReadsSecrets() string {
 	text := "secrets := programtest.ReadSecrets(t,\n"
 	for _, v := range s.used {
 		text += fmt.Sprintf("%q, // from %s\n", v.Variable, strings.Trim(strconv.Quote(v.Origin), `"`))
@@ -81,7 +82,7 @@ func (s *testSecrets) readSecretsStatement() string {
 	return text + ")\n"
 }
 
-func (s *testSecrets) variableNames() (names []string) {
+func (s *generatedTestSecrets) variableNames() (names []string) {
 	for _, v := range s.used {
 		names = append(names, v.Variable)
 	}

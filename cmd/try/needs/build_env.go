@@ -15,15 +15,16 @@ var (
 	dotenvExample = regexp.MustCompile(`^(\.?env|\w+\.env)([._-](local|dev|development))?[._-](example|sample|template|tmpl|dist|defaults?)$|^\.?(example|sample|template|default)[._-]env$`)
 	dotenvOther   = regexp.MustCompile(`^\.env[._-](local|dev|development|docker)$|^(app|dev|local|config)\.env$|^\.envrc$`)
 
-	// systemEnvVar matches variables that belong to the system or to tools. No values are generated for them.
+	// systemEnvVar matches the names of environment variables that belong to the operating system or to development
+	// tools. No values are generated for them.
 	systemEnvVar = regexp.MustCompile(`(?i)^(HOME|PATH|PWD|USER|SHELL|TERM|LANG|TZ|TMPDIR|TEMP|EDITOR|CI|HOSTNAME|NO_COLOR|APPDATA|USERPROFILE|GO[A-Z]{2,8}|(XDG|LC|KUBERNETES|OTEL|LISTEN_(FD|PID))\w*|(HTTPS?|NO|ALL)_PROXY)$`)
 )
 
-// loadedDotenvs returns the paths of the .env files that the program loads.
-func (f *needsFinder) loadedDotenvs() []string {
+// loadedDotenvPaths returns the paths of the .env files that the program loads.
+func (f *requirementsFinder) loadedDotenvPaths() []string {
 	var paths []string
 	for _, text := range slices.Concat(f.src.stringLiterals, f.viperConfigPaths()) {
-		if dotenvPath.MatchString(text) && !dotenvExample.MatchString(path.Base(text)) && !splitName(text).hasAnyOf("TEST PROD PRODUCTION STAGING") {
+		if dotenvPath.MatchString(text) && !dotenvExample.MatchString(path.Base(text)) && !splitSettingName(text).hasAnyOf("TEST PROD PRODUCTION STAGING") {
 			paths = append(paths, path.Join("/", text)[1:])
 		}
 	}
@@ -35,7 +36,7 @@ func (f *needsFinder) loadedDotenvs() []string {
 }
 
 // loadsDefaultDotenv reports whether the program loads a .env file without naming it.
-func (f *needsFinder) loadsDefaultDotenv() (found bool) {
+func (f *requirementsFinder) loadsDefaultDotenv() (found bool) {
 	f.src.inspect(func(n ast.Node, _ []ast.Node) {
 		call, ok := n.(*ast.CallExpr)
 		found = found || ok && len(call.Args) == 0 && containsAny(calleeName(call), "dotenv.", "gotenv.")
@@ -43,15 +44,15 @@ func (f *needsFinder) loadsDefaultDotenv() (found bool) {
 	return found
 }
 
-// settingsFromFiles returns the variables that the repository's files set. The first value for a name takes
-// precedence.
-func (f *needsFinder) settingsFromFiles() ([]Setting, error) {
-	loaded := f.loadedDotenvs()
+// settingsFromFiles returns the environment variables that the repository's files set. If a variable is set more than
+// once, its first value takes precedence.
+func (f *requirementsFinder) settingsFromFiles() ([]Setting, error) {
+	loaded := f.loadedDotenvPaths()
 	paths := append(slices.Clone(loaded), ".env", path.Join(f.src.main, ".env"), path.Join(f.src.root, ".env"))
 	for _, pattern := range []*regexp.Regexp{dotenvOther, dotenvExample} {
-		for _, p := range f.tree.withBaseName(pattern.MatchString) {
+		for _, p := range f.tree.filterByBaseName(pattern.MatchString) {
 			dir := path.Dir(p)
-			if dir == "." || dir == f.src.main || strings.Trim(dir, "./") == "" || pathDistance(p) == 1 && splitName(dir).hasAnyOf("CONFIG CONFIGS CONF ENV DEPLOY DEPLOYMENTS DOCKER") {
+			if dir == "." || dir == f.src.main || strings.Trim(dir, "./") == "" || distanceFromWorkingDir(p) == 1 && splitSettingName(dir).hasAnyOf("CONFIG CONFIGS CONF ENV DEPLOY DEPLOYMENTS DOCKER") {
 				paths = append(paths, p)
 				break
 			}
@@ -77,7 +78,7 @@ func (f *needsFinder) settingsFromFiles() ([]Setting, error) {
 }
 
 // lookupEnv returns the value of the named variable in f.Env, and whether it is set.
-func (f *needsFinder) lookupEnv(name string) (string, bool) {
+func (f *requirementsFinder) lookupEnv(name string) (string, bool) {
 	i := slices.IndexFunc(f.Env, func(s Setting) bool { return s.Name == name })
 	if i < 0 {
 		return "", false
@@ -85,9 +86,9 @@ func (f *needsFinder) lookupEnv(name string) (string, bool) {
 	return f.Env[i].Value, true
 }
 
-// fillEnv builds the program's environment (f.Env) and the optional extra variables (f.Spare) from settings. It
+// buildEnv builds the program's environment (f.Env) and the optional extra variables (f.Spare) from settings. It
 // generates a value for each variable that has no usable one.
-func (f *needsFinder) fillEnv(settings []Setting) {
+func (f *requirementsFinder) buildEnv(settings []Setting) {
 	var unset []envVar
 	for _, s := range settings {
 		if _, done := f.lookupEnv(s.Name); done {
@@ -103,9 +104,9 @@ func (f *needsFinder) fillEnv(settings []Setting) {
 		switch {
 		case systemEnvVar.MatchString(s.Name) && s.Name != "TZ":
 		case value != "" && f.isUsableValue(v, value):
-			f.Env = append(f.Env, Setting{s.Name, f.adaptToSimulation(s.Name, value), s.From})
-		case value != "" && (settingRoleFromName(s.Name) == roleSecret && splitName(s.Name).hasAnyOf(signingWords) || !v.hasDefault && !v.allowsEmpty) && !splitName(s.Name).hasAnyOf("SENTRY"):
-			f.Env = append(f.Env, Setting{s.Name, f.generateValue(v), MadeUp})
+			f.Env = append(f.Env, Setting{s.Name, f.adaptSettingToSimulation(s.Name, value), s.From})
+		case value != "" && (valueKindFromSettingName(s.Name) == roleSecret && splitSettingName(s.Name).hasAnyOf(signingWords) || !v.hasDefault && !v.allowsEmpty) && !splitSettingName(s.Name).hasAnyOf("SENTRY"):
+			f.Env = append(f.Env, Setting{s.Name, f.generateEnvValue(v), MadeUp})
 		default:
 			unset = append(unset, v)
 		}
@@ -148,7 +149,7 @@ func settingOrigin(s Setting, settings []Setting) string {
 }
 
 // resolveReferences expands the variable references in value. A variable without a usable value gets a generated one.
-func (f *needsFinder) resolveReferences(value string, settings []Setting, depth int) string {
+func (f *requirementsFinder) resolveReferences(value string, settings []Setting, depth int) string {
 	return expandVariables(value, func(name, fallback string, hasFallback bool) string {
 		v := f.vars.get(name)
 		for _, s := range settings {
@@ -167,27 +168,27 @@ func (f *needsFinder) resolveReferences(value string, settings []Setting, depth 
 		if variableReference.FindString(value) == value { // the whole value is this one reference
 			return ""
 		}
-		return f.generateValue(v)
+		return f.generateEnvValue(v)
 	})
 }
 
 // addGeneratedEnvVar generates a value for an environment variable that no file sets. It adds the variable to f.Env if
 // the program needs it to start, and otherwise to the optional variables in f.Spare.
-func (f *needsFinder) addGeneratedEnvVar(v envVar) {
-	r, w := settingRoleFromName(v.name), splitName(v.name)
+func (f *requirementsFinder) addGeneratedEnvVar(v envVar) {
+	r, w := valueKindFromSettingName(v.name), splitSettingName(v.name)
 	weak := v.hasDefault && r == roleSecret && (len(v.fallback) < v.length || placeholderValue.MatchString(v.fallback))
-	switch plain := f.adaptToSimulation(v.name, v.fallback); {
+	switch plain := f.adaptSettingToSimulation(v.name, v.fallback); {
 	case plain != v.fallback:
 		f.Env = append(f.Env, Setting{v.name, plain, MadeUp})
 	case weak || !v.hasDefault && f.isEssentialEnvVar(v):
-		f.Env = append(f.Env, Setting{v.name, f.generateValue(v), MadeUp})
+		f.Env = append(f.Env, Setting{v.name, f.generateEnvValue(v), MadeUp})
 	case v.hasDefault && r != roleSecret:
 		if v.fallback != "" {
 			f.Spare = append(f.Spare, Setting{v.name, v.fallback, MadeUp})
 		}
 	case r != roleSSLMode && r != roleToggle && (w.hasAnyOf("FILE CA SENTRY") || containsAny(v.name, "CERT", "TLS", "SSL")): // a made-up file or certificate would break the start
 	default:
-		f.Spare = append(f.Spare, Setting{v.name, f.generateValue(v), MadeUp})
+		f.Spare = append(f.Spare, Setting{v.name, f.generateEnvValue(v), MadeUp})
 	}
 }
 
@@ -197,8 +198,8 @@ const signingWords = "JWT SESSION COOKIE TOKEN SIGNING ENCRYPTION PASETO AUTH AP
 
 // isEssentialEnvVar reports whether the program needs the environment variable v, which has no default, in order to
 // serve requests.
-func (f *needsFinder) isEssentialEnvVar(v envVar) bool {
-	r, w := settingRoleFromName(v.name), splitName(v.name)
+func (f *requirementsFinder) isEssentialEnvVar(v envVar) bool {
+	r, w := valueKindFromSettingName(v.name), splitSettingName(v.name)
 	k := f.serverKindForSetting(v.name)
 	s := f.serverOfKind(k)
 	switch {
@@ -210,7 +211,7 @@ func (f *needsFinder) isEssentialEnvVar(v envVar) bool {
 		if r == roleURL || v.shape == dsnText {
 			return !v.allowsEmpty || !f.hasServerAddress(k)
 		}
-		if slices.Contains([]settingRole{rolePort, roleHost, roleAddress, roleUser, roleDBName, roleSSLMode, roleDriver}, r) || r == rolePassword && k != Redis || k == S3 && r != roleToggle {
+		if slices.Contains([]settingValueKind{rolePort, roleHost, roleAddress, roleUser, roleDBName, roleSSLMode, roleDriver}, r) || r == rolePassword && k != Redis || k == S3 && r != roleToggle {
 			return !v.allowsEmpty
 		}
 	}
@@ -218,7 +219,7 @@ func (f *needsFinder) isEssentialEnvVar(v envVar) bool {
 		return true
 	}
 	if w.hasAnyOf(migrationWords) && (r == roleToggle || v.shape == boolean) {
-		return f.generateValue(v) == "true"
+		return f.generateEnvValue(v) == "true"
 	}
 	signs := r == roleSecret && (w.hasAnyOf(signingWords) && (w.hasAnyOf("SECRET KEY") && !w.hasAnyOf("API CLIENT BOT AWS ID PUBLIC PRIVATE")) || w[0] == "SECRET")
 	parsed := v.shape == integer || v.shape == duration || v.shape == dsnText
@@ -227,15 +228,15 @@ func (f *needsFinder) isEssentialEnvVar(v envVar) bool {
 
 // isSetByConfigLibrary reports whether a configuration library sets v through a struct tag, so that the program does
 // not parse it itself and the field may keep its zero value.
-func (f *needsFinder) isSetByConfigLibrary(v envVar) bool {
-	return !slices.Contains(f.src.stringLiterals, v.name) && settingRoleFromName(v.name) != roleDuration
+func (f *requirementsFinder) isSetByConfigLibrary(v envVar) bool {
+	return !slices.Contains(f.src.stringLiterals, v.name) && valueKindFromSettingName(v.name) != roleDuration
 }
 
 // hasServerAddress reports whether the address of the server of kind k is already set, either in f.Env or by a default
 // in the program's source.
-func (f *needsFinder) hasServerAddress(k Kind) bool {
+func (f *requirementsFinder) hasServerAddress(k ServerKind) bool {
 	locates := func(name string) bool {
-		r := settingRoleFromName(name)
+		r := valueKindFromSettingName(name)
 		return f.serverKindForSetting(name) == k && (r == roleHost || r == roleAddress || r == roleURL)
 	}
 	return slices.ContainsFunc(f.Env, func(s Setting) bool { return locates(s.Name) }) ||
@@ -244,7 +245,7 @@ func (f *needsFinder) hasServerAddress(k Kind) bool {
 
 // addClientLibraryEnv adds to f.Env the variables that the PostgreSQL and AWS client libraries read, so that they
 // connect to the local servers without TLS.
-func (f *needsFinder) addClientLibraryEnv() {
+func (f *requirementsFinder) addClientLibraryEnv() {
 	var pairs []string
 	if f.serverOfKind(Postgres) != nil {
 		pairs = append(pairs, "PGSSLMODE=disable")
@@ -264,8 +265,8 @@ func (f *needsFinder) addClientLibraryEnv() {
 
 // replaceDotenvFiles adds to f.Files a replacement for each .env file that the program loads. The replacement contains
 // the variables of f.Env.
-func (f *needsFinder) replaceDotenvFiles() {
-	for _, p := range f.loadedDotenvs() {
+func (f *requirementsFinder) replaceDotenvFiles() {
+	for _, p := range f.loadedDotenvPaths() {
 		raw, err := os.ReadFile(p)
 		text := formatDotenv(slices.DeleteFunc(slices.Clone(f.Env), func(s Setting) bool { return !envVarName.MatchString(s.Name) }))
 		if err != nil || string(raw) != text {

@@ -42,10 +42,10 @@ func findFlags(src *programSource, uses *usageGraph) []commandFlag {
 	src.inspect(func(n ast.Node, stack []ast.Node) {
 		switch n := n.(type) {
 		case *ast.CompositeLit:
-			if lastIdentifier(n.Type) == "StringFlag" && literalField(n, "EnvVars", "EnvVar", "Sources") == nil {
-				add(literalField(n, "Name"), literalField(n, "Value"), uses.locationOf(literalField(n, "Destination"), stack), commandFlag{dashes: "--", file: stack[0]})
-				name, _ := src.constantValue(literalField(n, "Name"))
-				required[name] = lastIdentifier(literalField(n, "Required")) == "true"
+			if lastIdentifier(n.Type) == "StringFlag" && compositeLiteralField(n, "EnvVars", "EnvVar", "Sources") == nil {
+				add(compositeLiteralField(n, "Name"), compositeLiteralField(n, "Value"), uses.locationOf(compositeLiteralField(n, "Destination"), stack), commandFlag{dashes: "--", file: stack[0]})
+				name, _ := src.constantValue(compositeLiteralField(n, "Name"))
+				required[name] = lastIdentifier(compositeLiteralField(n, "Required")) == "true"
 			}
 		case *ast.CallExpr:
 			if name := lastIdentifier(n.Fun); len(n.Args) == 1 && strings.HasPrefix(name, "Mark") && strings.HasSuffix(name, "FlagRequired") {
@@ -75,7 +75,7 @@ func findFlags(src *programSource, uses *usageGraph) []commandFlag {
 }
 
 // findSubcommands returns the program's subcommands that appear to start a server.
-func (f *needsFinder) findSubcommands() []string {
+func (f *requirementsFinder) findSubcommands() []string {
 	found := map[string]bool{}
 	note := func(e ast.Expr) {
 		text, _ := f.src.constantValue(e)
@@ -85,8 +85,8 @@ func (f *needsFinder) findSubcommands() []string {
 	f.src.inspect(func(n ast.Node, stack []ast.Node) {
 		switch n := n.(type) {
 		case *ast.CompositeLit:
-			if literalField(n, "Use") != nil && literalField(n, "Run", "RunE") != nil && !isRootCommand(stack) || literalField(n, "Action", "Exec") != nil {
-				note(literalField(n, "Use", "Name"))
+			if compositeLiteralField(n, "Use") != nil && compositeLiteralField(n, "Run", "RunE") != nil && !isRootCommand(stack) || compositeLiteralField(n, "Action", "Exec") != nil {
+				note(compositeLiteralField(n, "Use", "Name"))
 			}
 		case *ast.CallExpr:
 			if name := lastIdentifier(n.Fun); len(n.Args) > 1 && (name == "NewFlagSet" || name == "Command") && calleeName(n) != "exec.Command" {
@@ -99,10 +99,10 @@ func (f *needsFinder) findSubcommands() []string {
 				}
 			}
 		case *ast.Field:
-			if _, kong := tagOf(n).Lookup("cmd"); kong && len(n.Names) > 0 {
+			if _, kong := structTagOf(n).Lookup("cmd"); kong && len(n.Names) > 0 {
 				found[strings.ToLower(n.Names[0].Name)] = true
 			}
-			found[tagOf(n).Get("command")] = true
+			found[structTagOf(n).Get("command")] = true
 		}
 	})
 	return slices.DeleteFunc(slices.Clone(serveCommands), func(name string) bool { return !found[name] })
@@ -114,13 +114,13 @@ func isRootCommand(stack []ast.Node) bool {
 	for _, n := range slices.Backward(stack) {
 		switch n := n.(type) {
 		case *ast.ValueSpec:
-			return splitName(n.Names[0].Name).hasAnyOf("ROOT")
+			return splitSettingName(n.Names[0].Name).hasAnyOf("ROOT")
 		case *ast.AssignStmt:
-			return splitName(lastIdentifier(n.Lhs[0])).hasAnyOf("ROOT")
+			return splitSettingName(lastIdentifier(n.Lhs[0])).hasAnyOf("ROOT")
 		case *ast.CallExpr:
 			return false
 		case *ast.FuncDecl:
-			return splitName(n.Name.Name).hasAnyOf("ROOT")
+			return splitSettingName(n.Name.Name).hasAnyOf("ROOT")
 		}
 	}
 	return false
@@ -137,13 +137,13 @@ func mentionsIdentifier(n ast.Node, names ...string) (found bool) {
 
 // declaresNonServerCommand reports whether file declares a subcommand that does not start a server. The flags in file
 // may then belong to that subcommand.
-func (f *needsFinder) declaresNonServerCommand(file ast.Node) (found bool) {
+func (f *requirementsFinder) declaresNonServerCommand(file ast.Node) (found bool) {
 	ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
 		var use ast.Expr
 		switch n := n.(type) {
 		case *ast.CompositeLit:
 			if lastIdentifier(n.Type) == "Command" && !isRootCommand(stack) {
-				use = literalField(n, "Use", "Name")
+				use = compositeLiteralField(n, "Use", "Name")
 			}
 		case *ast.CallExpr:
 			if lastIdentifier(n.Fun) == "NewFlagSet" && len(n.Args) > 0 && len(f.subcommands) > 0 {
@@ -161,11 +161,11 @@ func (f *needsFinder) declaresNonServerCommand(file ast.Node) (found bool) {
 
 // argsForRequiredFlags returns arguments for the flags that the program appears to need and that have no usable
 // default.
-func (f *needsFinder) argsForRequiredFlags() []string {
+func (f *requirementsFinder) argsForRequiredFlags() []string {
 	var args []string
 	for _, fl := range findFlags(f.src, f.uses) {
-		value := f.adaptToSimulation(fl.name, fl.fallback)
-		config := splitName(fl.name).hasAnyOf("CONFIG CONF CFG C F") && len(f.configs) > 0
+		value := f.adaptSettingToSimulation(fl.name, fl.fallback)
+		config := splitSettingName(fl.name).hasAnyOf("CONFIG CONF CFG C F") && len(f.configs) > 0
 		switch {
 		case value != fl.fallback:
 		case config && (!fl.hasDefault || fl.fallback != "" && !pathExists(fl.fallback) && f.Files[path.Clean(fl.fallback)] == ""):
@@ -173,7 +173,7 @@ func (f *needsFinder) argsForRequiredFlags() []string {
 		case fl.hasDefault || config || !f.isEssentialEnvVar(fl.envVar):
 			continue
 		case f.serverKindForSetting(fl.name) != "" || (fl.dashes == "-" || fl.required) && !f.declaresNonServerCommand(fl.file):
-			value = f.generateValue(fl.envVar)
+			value = f.generateEnvValue(fl.envVar)
 		default:
 			continue
 		}
@@ -189,11 +189,11 @@ var (
 
 // argsFromDeploymentFiles returns the arguments with which the compose file, a Dockerfile or a Makefile starts the
 // program.
-func (f *needsFinder) argsFromDeploymentFiles() [][]string {
+func (f *requirementsFinder) argsFromDeploymentFiles() [][]string {
 	lines := [][]string{f.findComposeService().command}
-	for _, name := range f.tree.withBaseName(func(base string) bool { return base == "dockerfile" || base == "makefile" || base == "justfile" }) {
+	for _, name := range f.tree.filterByBaseName(func(base string) bool { return base == "dockerfile" || base == "makefile" || base == "justfile" }) {
 		text, err := readText(name)
-		if err != nil || pathDistance(name) > 1 {
+		if err != nil || distanceFromWorkingDir(name) > 1 {
 			continue
 		}
 		text = strings.ReplaceAll(text, "\\\n", " ")
@@ -225,9 +225,9 @@ func (f *needsFinder) argsFromDeploymentFiles() [][]string {
 	return all
 }
 
-// expandArgs expands the variable references in a command line from a file. It returns nil unless the arguments
-// appear to belong to this program and to start its server.
-func (f *needsFinder) expandArgs(line []string) []string {
+// expandArgs expands the variable references in a command line that was found in a deployment file, such as a
+// Dockerfile. It returns nil unless the arguments appear to be meant for the analyzed program and to start its server.
+func (f *requirementsFinder) expandArgs(line []string) []string {
 	var args []string
 	for i, word := range line {
 		if strings.ContainsAny(word[:min(len(word), 1)], "&|;>#") {
@@ -235,26 +235,26 @@ func (f *needsFinder) expandArgs(line []string) []string {
 		}
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
 		if name == "" || (i == 0 || strings.HasPrefix(word, "-")) && !slices.Contains(f.src.stringLiterals, name) && !slices.Contains(f.subcommands, name) ||
-			strings.HasPrefix(word, "-") && splitName(name).hasAnyOf("HELP VERSION H") {
+			strings.HasPrefix(word, "-") && splitSettingName(name).hasAnyOf("HELP VERSION H") {
 			return nil
 		}
 		word = expandVariables(strings.NewReplacer(`"`, "", "'", "", "$$", "$").Replace(word), func(name, fallback string, _ bool) string {
 			if i := slices.IndexFunc(f.Env, func(s Setting) bool { return s.Name == name }); i >= 0 && !isFromPrivateFile(f.Env[i]) {
 				return f.Env[i].Value // never a private value: arguments are printed
 			}
-			return cmp.Or(fallback, f.generateValue(f.vars.get(name)))
+			return cmp.Or(fallback, f.generateEnvValue(f.vars.get(name)))
 		})
 		if key, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(key, "-") {
-			word = key + "=" + f.adaptToSimulation(key, value)
+			word = key + "=" + f.adaptSettingToSimulation(key, value)
 		} else if i > 0 {
-			word = f.adaptToSimulation(line[i-1], word)
+			word = f.adaptSettingToSimulation(line[i-1], word)
 		}
 		args = append(args, word)
 	}
 	return args
 }
 
-func (f *needsFinder) findCandidateArgs() {
+func (f *requirementsFinder) findCandidateArgs() {
 	f.subcommands = f.findSubcommands()
 	flags := f.argsForRequiredFlags()
 	var all [][]string

@@ -36,7 +36,7 @@ var (
 )
 
 // viperConfigPaths returns the paths at which viper looks for its file, most likely first.
-func (f *needsFinder) viperConfigPaths() []string {
+func (f *requirementsFinder) viperConfigPaths() []string {
 	var names, dirs, types, paths []string
 	f.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
 		text, known := f.src.constantValue(call.Args[0])
@@ -69,9 +69,9 @@ func (f *needsFinder) viperConfigPaths() []string {
 	return paths
 }
 
-// findConfigs finds the configuration files whose paths appear in the program's source. For a file that is missing, it
-// looks for an example file to use instead.
-func (f *needsFinder) findConfigs() {
+// findConfigFiles finds the configuration files whose paths appear in the program's source. For a file that is missing,
+// it looks for an example file to use instead.
+func (f *requirementsFinder) findConfigFiles() {
 	wanted := f.viperConfigPaths()
 	f.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
 		if text, ok := f.src.constantValue(call); ok {
@@ -86,22 +86,22 @@ func (f *needsFinder) findConfigs() {
 	}
 	wanted = slices.DeleteFunc(wanted, func(p string) bool {
 		return !configPath.MatchString(p) || path.IsAbs(p) || strings.HasPrefix(p, "../") || exampleAffix.MatchString(path.Base(p)) ||
-			!splitName(p).hasAnyOf(configWords) && !isFile(p) && f.findExampleConfig(p) == "" || splitName(p).hasAnyOf("SWAGGER OPENAPI PACKAGE LOCALES I18N")
+			!splitSettingName(p).hasAnyOf(configWords) && !isFile(p) && f.findExampleConfig(p) == "" || splitSettingName(p).hasAnyOf("SWAGGER OPENAPI PACKAGE LOCALES I18N")
 	})
 	for _, p := range wanted {
-		if isFile(p) && (splitName(p).hasAnyOf(configWords) || path.Ext(p) != ".json") {
-			f.addConfig(p, p)
+		if isFile(p) && (splitSettingName(p).hasAnyOf(configWords) || path.Ext(p) != ".json") {
+			f.addConfigFile(p, p)
 		}
 	}
 	for _, p := range wanted {
 		if from := f.findExampleConfig(p); from != "" && !slices.ContainsFunc(f.configs, func(c *configFile) bool { return baseWithoutExt(c.path) == baseWithoutExt(p) }) {
-			f.addConfig(p, from)
+			f.addConfigFile(p, from)
 		}
 	}
 	if len(f.configs) == 0 && f.src.findImport("yaml", "toml", "viper", "koanf", "cleanenv", "go-zero", "kratos", "ini.v1") != "" {
 		f.guessConfigFiles()
 	}
-	if i := slices.IndexFunc(wanted, func(p string) bool { return splitName(baseWithoutExt(p)).hasAnyOf(configWords) }); len(f.configs) == 0 && i >= 0 {
+	if i := slices.IndexFunc(wanted, func(p string) bool { return splitSettingName(baseWithoutExt(p)).hasAnyOf(configWords) }); len(f.configs) == 0 && i >= 0 {
 		f.missingConfig = path.Clean(wanted[i])
 	}
 }
@@ -111,20 +111,20 @@ func baseWithoutExt(p string) string { return strings.TrimSuffix(path.Base(p), p
 // findExampleConfig returns the path of a file that can stand in for the missing configuration file p. That is an
 // example of it, its development variant, or a file with the same name in another directory. It returns "" if there is
 // none.
-func (f *needsFinder) findExampleConfig(p string) string {
+func (f *requirementsFinder) findExampleConfig(p string) string {
 	want := strings.Replace(strings.ToLower(path.Base(p)), ".yml", ".yaml", 1)
 	for _, mark := range []*regexp.Regexp{exampleAffix, variantAffix, nil} {
-		found := f.tree.withBaseName(func(base string) bool {
+		found := f.tree.filterByBaseName(func(base string) bool {
 			base = strings.Replace(base, ".yml", ".yaml", 1)
 			if mark == nil {
-				return base == want && splitName(want).hasAnyOf(configWords)
+				return base == want && splitSettingName(want).hasAnyOf(configWords)
 			}
 			return path.Ext(want) != "" && strings.Contains(base, path.Ext(want)) && base != want && mark.ReplaceAllString(base, "") == want
 		})
 		if i := slices.IndexFunc(found, func(e string) bool { return path.Dir(e) == path.Dir(p) }); i >= 0 {
 			return found[i]
 		}
-		if len(found) > 0 && pathDistance(found[0]) <= 2 {
+		if len(found) > 0 && distanceFromWorkingDir(found[0]) <= 2 {
 			return found[0]
 		}
 	}
@@ -133,27 +133,27 @@ func (f *needsFinder) findExampleConfig(p string) string {
 
 // guessConfigFiles picks the repository's most likely configuration files, for a program that computes the path or
 // takes it as an argument.
-func (f *needsFinder) guessConfigFiles() {
+func (f *requirementsFinder) guessConfigFiles() {
 	for _, p := range f.tree.paths {
 		plain := path.Join(path.Dir(p), exampleAffix.ReplaceAllString(path.Base(p), ""))
-		inFolder := splitName(path.Base(path.Dir(p))).hasAnyOf("CONFIG CONFIGS CONF ETC")
-		named := splitName(baseWithoutExt(plain)).hasAnyOf("CONFIG CONF SETTINGS APPLICATION") || inFolder && (splitName(baseWithoutExt(plain)).hasAnyOf(configWords) || strings.Contains(plain, path.Base(f.src.main)))
-		if named && pathDistance(p) <= 1 && configPath.MatchString(plain) && !splitName(p).hasAnyOf("TEST PROD PRODUCTION SCHEMA") && !strings.HasPrefix(p, ".") && (plain == p || !pathExists(plain)) {
-			f.addConfig(plain, p)
+		inFolder := splitSettingName(path.Base(path.Dir(p))).hasAnyOf("CONFIG CONFIGS CONF ETC")
+		named := splitSettingName(baseWithoutExt(plain)).hasAnyOf("CONFIG CONF SETTINGS APPLICATION") || inFolder && (splitSettingName(baseWithoutExt(plain)).hasAnyOf(configWords) || strings.Contains(plain, path.Base(f.src.main)))
+		if named && distanceFromWorkingDir(p) <= 1 && configPath.MatchString(plain) && !splitSettingName(p).hasAnyOf("TEST PROD PRODUCTION SCHEMA") && !strings.HasPrefix(p, ".") && (plain == p || !pathExists(plain)) {
+			f.addConfigFile(plain, p)
 		}
 	}
 }
 
-func (f *needsFinder) addConfig(p, from string) {
+func (f *requirementsFinder) addConfigFile(p, from string) {
 	p = path.Clean(p)
 	text, err := readText(from)
 	if err != nil || len(text) > 1<<18 || slices.ContainsFunc(f.configs, func(c *configFile) bool { return c.path == p }) {
 		return
 	}
-	f.configs, f.Configs = append(f.configs, parseConfig(p, text)), append(f.Configs, from)
+	f.configs, f.Configs = append(f.configs, parseConfigFile(p, text)), append(f.Configs, from)
 }
 
-func parseConfig(p, text string) *configFile {
+func parseConfigFile(p, text string) *configFile {
 	c := &configFile{path: p, lines: strings.Split(text, "\n")}
 	type level struct {
 		indent int
@@ -171,7 +171,7 @@ func parseConfig(p, text string) *configFile {
 		around = append(slices.DeleteFunc(around, func(l level) bool { return l.indent >= m[3] }), level{m[3], line[m[4]:m[5]]})
 		e := configEntry{value: line[m[6]:m[7]], line: i, start: m[6], end: m[7]}
 		for _, l := range around {
-			e.name += "_" + strings.Join(splitName(l.key), "_")
+			e.name += "_" + strings.Join(splitSettingName(l.key), "_")
 		}
 		e.name = e.name[1:]
 		if e.quoted = len(e.value) >= 2 && strings.ContainsAny(e.value[:1], `"'`); e.quoted {
@@ -207,11 +207,11 @@ func isSameSetting(variable, entry string) bool {
 
 // isSetInConfigFile reports whether a configuration file already has a value for the setting that the named variable
 // controls.
-func (f *needsFinder) isSetInConfigFile(name string) bool {
-	k, r := f.serverKindForSetting(name), settingRoleFromName(name)
+func (f *requirementsFinder) isSetInConfigFile(name string) bool {
+	k, r := f.serverKindForSetting(name), valueKindFromSettingName(name)
 	for _, c := range f.configs {
 		for _, e := range c.entries {
-			alike := k != "" && r != roleOther && f.serverKindForSetting(e.name) == k && settingRoleFromName(e.name) == r || isListenSetting(name) && isListenSetting(e.name)
+			alike := k != "" && r != roleOther && f.serverKindForSetting(e.name) == k && valueKindFromSettingName(e.name) == r || isListenSetting(name) && isListenSetting(e.name)
 			if e.value != "" && !f.vars.get(name).required && !strings.Contains(e.value, "${") && (alike || isSameSetting(name, e.name)) {
 				return true
 			}
@@ -220,12 +220,12 @@ func (f *needsFinder) isSetInConfigFile(name string) bool {
 	return false
 }
 
-// replaceUnusableConfigValues replaces unusable values in the configuration files. Each file that then differs from the
-// one on disk is added to f.Files.
-func (f *needsFinder) replaceUnusableConfigValues() {
+// replaceUnusableConfigValues replaces the values in the configuration files with which the program could not start in
+// the simulation, such as placeholders. Each file that then differs from the one on disk is added to f.Files.
+func (f *requirementsFinder) replaceUnusableConfigValues() {
 	for _, c := range f.configs {
 		for i, e := range c.entries {
-			value := f.usableEntryValue(e)
+			value := f.usableConfigEntryValue(e)
 			if value == e.value {
 				continue
 			}
@@ -249,8 +249,9 @@ func (f *needsFinder) replaceUnusableConfigValues() {
 	}
 }
 
-// usableEntryValue returns the value that a configuration entry should have for the program to start in the simulation.
-func (f *needsFinder) usableEntryValue(e configEntry) string {
+// usableConfigEntryValue returns the value that a configuration entry should have for the program to start in the
+// simulation.
+func (f *requirementsFinder) usableConfigEntryValue(e configEntry) string {
 	for _, s := range f.Env {
 		if s.From == Given && isSameSetting(s.Name, e.name) {
 			return s.Value
@@ -260,7 +261,7 @@ func (f *needsFinder) usableEntryValue(e configEntry) string {
 	if strings.Contains(value, "${") {
 		value = f.resolveReferences(value, f.Env, 1)
 	}
-	w, r := splitName(e.name), settingRoleFromName(e.name)
+	w, r := splitSettingName(e.name), valueKindFromSettingName(e.name)
 	v.valueUsage = f.vars.get(e.name).valueUsage
 	for field, u := range f.uses.direct {
 		if field.in == nil && u.length > 0 && r == roleSecret && strings.HasSuffix(strings.Join(w, ""), strings.ToUpper(field.name)) && !commonFieldName.MatchString(field.name) {
@@ -268,10 +269,10 @@ func (f *needsFinder) usableEntryValue(e configEntry) string {
 		}
 	}
 	s := f.serverOfKind(f.serverKindForSetting(e.name))
-	needed := s != nil && !s.Optional && len(w) <= 3 && slices.Contains([]settingRole{rolePort, roleHost, roleAddress, roleURL, roleUser, roleDBName}, r) ||
+	needed := s != nil && !s.Optional && len(w) <= 3 && slices.Contains([]settingValueKind{rolePort, roleHost, roleAddress, roleURL, roleUser, roleDBName}, r) ||
 		isListenSetting(e.name) && r == rolePort || r == roleSecret && w.hasAnyOf("JWT SESSION")
 	if value == "" && (needed || e.value != "") || value != "" && !f.isUsableValue(v, value) && (r != roleOther || v.required) && !strings.Contains(value, "{{") {
-		return cmp.Or(v.fallback, f.generateValue(v))
+		return cmp.Or(v.fallback, f.generateEnvValue(v))
 	}
-	return f.adaptToSimulation(e.name, value)
+	return f.adaptSettingToSimulation(e.name, value)
 }

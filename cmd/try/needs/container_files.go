@@ -16,7 +16,7 @@ var (
 
 // copyFilesToImagePaths copies files from the repository to the absolute paths at which the program expects to find
 // them in its container image.
-func (f *needsFinder) copyFilesToImagePaths() {
+func (f *requirementsFinder) copyFilesToImagePaths() {
 	const maxFiles = 500
 	for _, text := range f.src.stringLiterals {
 		m := imagePath.FindStringSubmatch(text)
@@ -28,7 +28,7 @@ func (f *needsFinder) copyFilesToImagePaths() {
 		for from != "" && !pathExists(from) {
 			_, from, _ = strings.Cut(from, "/")
 		}
-		if from == "" || !splitName(from).hasAnyOf("MIGRATIONS MIGRATION SQL SCHEMA TEMPLATES CONFIG CONFIGS CONF LOCALES") {
+		if from == "" || !splitSettingName(from).hasAnyOf("MIGRATIONS MIGRATION SQL SCHEMA TEMPLATES CONFIG CONFIGS CONF LOCALES") {
 			continue
 		}
 		for _, p := range f.tree.paths {
@@ -43,8 +43,8 @@ func (f *needsFinder) copyFilesToImagePaths() {
 }
 
 // addDataDirs adds missing directories for database and log files, as a Dockerfile would. It adds none if the program
-// creates directories itself, because whether those survive a crash is part of the test.
-func (f *needsFinder) addDataDirs() {
+// creates directories itself, because the test must then check that those directories survive a crash.
+func (f *requirementsFinder) addDataDirs() {
 	makes := false
 	f.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
 		makes = makes || strings.HasPrefix(calleeName(call), "os.Mkdir")
@@ -52,7 +52,7 @@ func (f *needsFinder) addDataDirs() {
 	if makes {
 		return
 	}
-	for _, value := range f.allKnownStrings() {
+	for _, value := range f.literalsAndSettingValues() {
 		name, _, _ := strings.Cut(strings.TrimPrefix(value, "file:"), "?")
 		dir := strings.TrimPrefix(path.Dir(path.Join("/", name)), "/")
 		written := f.database == sqlite && serverKindForAddress(name) == sqlite || path.Ext(name) == ".log"
@@ -62,8 +62,9 @@ func (f *needsFinder) addDataDirs() {
 	}
 }
 
-// allKnownStrings returns the string literals of the source and the values in Env and in the configuration files.
-func (f *needsFinder) allKnownStrings() []string {
+// literalsAndSettingValues returns the string literals of the source and the values in Env and in the configuration
+// files.
+func (f *requirementsFinder) literalsAndSettingValues() []string {
 	all := slices.Clone(f.src.stringLiterals)
 	for _, s := range f.Env {
 		all = append(all, s.Value)

@@ -82,15 +82,15 @@ var (
 )
 
 // findComposeService returns the service in the nearest compose file that is most likely to be the program.
-func (f *needsFinder) findComposeService() composeService {
+func (f *requirementsFinder) findComposeService() composeService {
 	var best composeService
 	bestScore := 0
-	for _, name := range f.tree.withBaseName(composeName.MatchString) {
+	for _, name := range f.tree.filterByBaseName(composeName.MatchString) {
 		var doc struct {
 			Services yaml.Node
 		}
 		text, err := readText(name)
-		if err != nil || pathDistance(name) > 1 && !strings.HasPrefix(name, "../") || hiddenPath.MatchString(name) || yaml.Unmarshal([]byte(text), &doc) != nil {
+		if err != nil || distanceFromWorkingDir(name) > 1 && !strings.HasPrefix(name, "../") || hiddenPath.MatchString(name) || yaml.Unmarshal([]byte(text), &doc) != nil {
 			continue // not an error: the program itself does not read this file
 		}
 		for i := 0; i+1 < len(doc.Services.Content); i += 2 {
@@ -110,7 +110,7 @@ var thirdPartyImage = regexp.MustCompile(`postgres|postgis|pgvector|mysql|maria|
 
 // parseComposeService parses one service of a compose file. The higher the score, the more likely it is that the
 // service runs the program.
-func (f *needsFinder) parseComposeService(composePath, name string, node *yaml.Node) (s composeService, score int) {
+func (f *requirementsFinder) parseComposeService(composePath, name string, node *yaml.Node) (s composeService, score int) {
 	var entry struct {
 		Image                       string
 		Build, Environment, Command yaml.Node
@@ -126,7 +126,7 @@ func (f *needsFinder) parseComposeService(composePath, name string, node *yaml.N
 				list = append(list, key+"="+value.Value)
 			}
 		}
-		sortNaturally(list)
+		sortByMigrationVersion(list)
 	} else if entry.Environment.Decode(&list) != nil {
 		return s, 0
 	}
@@ -141,7 +141,7 @@ func (f *needsFinder) parseComposeService(composePath, name string, node *yaml.N
 	if entry.Command.Decode(&s.command) != nil {
 		s.command = strings.Fields(entry.Command.Value)
 	}
-	if !entry.Build.IsZero() && !splitName(name).hasAnyOf("FRONTEND UI CLIENT MIGRATE DB") {
+	if !entry.Build.IsZero() && !splitSettingName(name).hasAnyOf("FRONTEND UI CLIENT MIGRATE DB") {
 		score++
 	}
 	if score > 0 && strings.Contains(name, path.Base(f.src.main)) {

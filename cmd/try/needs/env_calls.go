@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// envVar is an environment variable that the source reads.
+// envVar is an environment variable that the analyzed program reads.
 type envVar struct {
 	name string
 	valueUsage
@@ -79,7 +79,7 @@ func findEnvVars(src *programSource, u *usageGraph) *envVarSet {
 	addEnvVarsFromTags(src, u, r.vars, prefix, automatic)
 	if r.computed {
 		for _, text := range src.stringLiterals {
-			if upperCaseName.MatchString(text) && strings.Contains(text, "_") && r.vars.byName[text] == nil && settingRoleFromName(text) != roleOther {
+			if upperCaseName.MatchString(text) && strings.Contains(text, "_") && r.vars.byName[text] == nil && valueKindFromSettingName(text) != roleOther {
 				r.vars.add(text, valueUsage{allowsEmpty: true})
 			}
 		}
@@ -87,8 +87,8 @@ func findEnvVars(src *programSource, u *usageGraph) *envVarSet {
 	return r.vars
 }
 
-// classifyEnvRead returns how call reads an environment variable; ok is false if it reads none. sure is false if the
-// result was guessed from the function's name alone.
+// classifyEnvRead returns how call reads an environment variable; ok is false if it reads none. The result "sure" is
+// false if the classification was guessed from the function's name alone.
 func (r *envReadFinder) classifyEnvRead(call *ast.CallExpr) (found envReaderFunc, sure, ok bool) {
 	name := lastIdentifier(call.Fun)
 	if w, is := r.wrappers[name]; is && w.key < len(call.Args) && !strings.HasPrefix(calleeName(call), "os.") {
@@ -98,14 +98,14 @@ func (r *envReadFinder) classifyEnvRead(call *ast.CallExpr) (found envReaderFunc
 	if lower := strings.ToLower(name); len(call.Args) == 1 && (lower == "getenv" || lower == "lookupenv") {
 		return envReaderFunc{}, true, true
 	}
-	return envReaderFunc{valueUsage: usageFromName(name)}, false, libraryReader.MatchString(calleeName(call))
+	return envReaderFunc{valueUsage: inferUsageFromName(name)}, false, libraryReader.MatchString(calleeName(call))
 }
 
-// usageFromName infers how a value is used from the name of its type or of the function that reads it. For example,
-// mustGetInt implies a required integer.
-func usageFromName(name string) valueUsage {
+// inferUsageFromName infers how a value is used from the name of its type or of the function that reads it. For
+// example, mustGetInt implies a required integer.
+func inferUsageFromName(name string) valueUsage {
 	var u valueUsage
-	for _, word := range splitName(name) {
+	for _, word := range splitSettingName(name) {
 		switch strings.TrimRight(word, "0123456789") {
 		case "MUST", "REQUIRE", "REQUIRED":
 			u.required = true
@@ -138,9 +138,9 @@ func (r *envReadFinder) recordEnvReaderWrapper(call *ast.CallExpr, stack []ast.N
 	if _, known := r.wrappers[name]; known || name == "" || !is || !slices.Contains(parameterNames(signature), id.Name) {
 		return
 	}
-	w := envReaderFunc{key: slices.Index(parameterNames(signature), id.Name), prefix: inner.prefix + prefix, valueUsage: usageFromName(name)}
+	w := envReaderFunc{key: slices.Index(parameterNames(signature), id.Name), prefix: inner.prefix + prefix, valueUsage: inferUsageFromName(name)}
 	if signature.Results != nil && len(signature.Results.List) > 0 {
-		w.shape = cmp.Or(usageFromName(lastIdentifier(signature.Results.List[0].Type)).shape, w.shape)
+		w.shape = cmp.Or(inferUsageFromName(lastIdentifier(signature.Results.List[0].Type)).shape, w.shape)
 	}
 	w.merge(inner.valueUsage)
 	w.merge(r.uses.usageOf(valueLocation{in: call}))
@@ -176,7 +176,7 @@ func (r *envReadFinder) recordEnvVarRead(call *ast.CallExpr, stack []ast.Node) {
 		text, known := r.src.constantValue(call.Args[how.key+1])
 		switch {
 		case u.required && (known || len(call.Args) == 2 && strings.HasPrefix(strings.ToLower(lastIdentifier(call.Fun)), "must")):
-			u.required = text == "" || text == "true" || usageFromName(lastIdentifier(call.Fun)).required
+			u.required = text == "" || text == "true" || inferUsageFromName(lastIdentifier(call.Fun)).required
 			if !u.required && text != "false" {
 				u.hasDefault, u.fallback = true, text
 			}
@@ -203,7 +203,7 @@ func (r *envReadFinder) recordFlagEnvVar(n ast.Node, _ []ast.Node) {
 	if !ok || !strings.HasSuffix(lastIdentifier(lit.Type), "Flag") {
 		return
 	}
-	first := literalField(lit, "EnvVars", "EnvVar", "Sources")
+	first := compositeLiteralField(lit, "EnvVars", "EnvVar", "Sources")
 	switch list := first.(type) {
 	case *ast.CompositeLit:
 		first = append(list.Elts, nil)[0]
@@ -211,10 +211,10 @@ func (r *envReadFinder) recordFlagEnvVar(n ast.Node, _ []ast.Node) {
 		first = append(list.Args, nil)[0]
 	}
 	name, _ := r.src.constantValue(first)
-	u := usageFromName(lastIdentifier(lit.Type))
-	required, _ := r.src.constantValue(literalField(lit, "Required"))
-	u.fallback, _ = r.src.constantValue(literalField(lit, "Value"))
-	u.required, u.hasDefault = required == "true", literalField(lit, "Value") != nil
+	u := inferUsageFromName(lastIdentifier(lit.Type))
+	required, _ := r.src.constantValue(compositeLiteralField(lit, "Required"))
+	u.fallback, _ = r.src.constantValue(compositeLiteralField(lit, "Value"))
+	u.required, u.hasDefault = required == "true", compositeLiteralField(lit, "Value") != nil
 	u.allowsEmpty = u.shape != anyText
 	r.vars.add(name, u)
 }
@@ -273,7 +273,7 @@ func (r *envReadFinder) findViperEnvVars() (prefix string, automatic bool) {
 	})
 	flags := map[string]bool{}
 	for _, fl := range findFlags(r.src, r.uses) {
-		flags[fl.name] = fl.hasDefault || fl.allowsEmpty || !splitName(fl.name).hasAnyOf("DSN DB DATABASE")
+		flags[fl.name] = fl.hasDefault || fl.allowsEmpty || !splitSettingName(fl.name).hasAnyOf("DSN DB DATABASE")
 	}
 	r.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
 		key, known := r.src.constantValue(call.Args[0])
@@ -291,7 +291,7 @@ func (r *envReadFinder) findViperEnvVars() (prefix string, automatic bool) {
 			_, constant := r.src.constantValue(call.Args[len(call.Args)-1])
 			r.vars.add(name, valueUsage{hasDefault: last != "" || !constant, fallback: last})
 		case automatic && viperReader.MatchString(calleeName(call)):
-			u := usageFromName(method)
+			u := inferUsageFromName(method)
 			u.allowsEmpty = u.shape != anyText && !isListenSetting(name) // viper returns the zero value
 			u.merge(r.uses.usageOf(valueLocation{in: call}))
 			r.vars.add(name, u)

@@ -40,7 +40,7 @@ func addEnvVarsFromTags(src *programSource, u *usageGraph, vars *envVarSet, pref
 	src.inspect(func(n ast.Node, _ []ast.Node) {
 		switch n := n.(type) {
 		case *ast.CompositeLit:
-			if text, ok := src.constantValue(literalField(n, "Prefix")); ok && lastIdentifier(n.Type) == "Options" && upperCaseName.MatchString(text) {
+			if text, ok := src.constantValue(compositeLiteralField(n, "Prefix")); ok && lastIdentifier(n.Type) == "Options" && upperCaseName.MatchString(text) {
 				prefix = text
 			}
 		case *ast.StructType:
@@ -68,7 +68,7 @@ func addEnvVarsFromTags(src *programSource, u *usageGraph, vars *envVarSet, pref
 	}
 }
 
-func tagOf(f *ast.Field) reflect.StructTag {
+func structTagOf(f *ast.Field) reflect.StructTag {
 	if f.Tag == nil {
 		return ""
 	}
@@ -95,7 +95,7 @@ func (t *structTagReader) hasEnvTags(s *ast.StructType, depth int) bool {
 		keys = append(keys, "default", "required")
 	}
 	return slices.ContainsFunc(s.Fields.List, func(f *ast.Field) bool {
-		if slices.ContainsFunc(keys, func(key string) bool { return tagOf(f).Get(key) != "" }) {
+		if slices.ContainsFunc(keys, func(key string) bool { return structTagOf(f).Get(key) != "" }) {
 			return true
 		}
 		_, inline := f.Type.(*ast.StructType)
@@ -113,7 +113,7 @@ func (t *structTagReader) addStructEnvVars(s *ast.StructType, prefix string, dep
 	t.seen[s] = true
 	byField := t.src.findImport("envconfig") != "" && t.src.findImport("sethvargo") == "" // envconfig also reads fields without a tag
 	for _, f := range s.Fields.List {
-		tag, key, text := tagOf(f), "", ""
+		tag, key, text := structTagOf(f), "", ""
 		for _, k := range t.keys {
 			if text == "" {
 				key, text = k, tag.Get(k)
@@ -123,7 +123,7 @@ func (t *structTagReader) addStructEnvVars(s *ast.StructType, prefix string, dep
 		if name == "" && byField && len(f.Names) > 0 {
 			key, name = "envconfig", f.Names[0].Name
 			if tag.Get("split_words") == "true" {
-				name = strings.Join(splitName(name), "_")
+				name = strings.Join(splitSettingName(name), "_")
 			}
 		}
 		if key != "env" {
@@ -149,8 +149,8 @@ func (t *structTagReader) addStructEnvVars(s *ast.StructType, prefix string, dep
 }
 
 func (t *structTagReader) fieldUsage(f *ast.Field, options string) valueUsage {
-	tag := tagOf(f)
-	u := valueUsage{shape: usageFromName(lastIdentifier(f.Type)).shape}
+	tag := structTagOf(f)
+	u := valueUsage{shape: inferUsageFromName(lastIdentifier(f.Type)).shape}
 	u.fallback = cmp.Or(tag.Get("envDefault"), tag.Get("env-default"), tag.Get("default"), tagOption(options, "default"))
 	u.hasDefault = u.fallback != ""
 	rules := tag.Get("validate")

@@ -14,8 +14,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// generateConfig generates a missing configuration file from the Go struct into which the program decodes that file.
-func (f *needsFinder) generateConfig() {
+// generateConfigFile generates a missing configuration file from the Go struct into which the program decodes that
+// file.
+func (f *requirementsFinder) generateConfigFile() {
 	format := strings.Replace(strings.TrimPrefix(path.Ext(f.missingConfig), "."), "yml", "yaml", 1)
 	if !slices.Contains([]string{"yaml", "json", "toml"}, format) {
 		return
@@ -23,7 +24,7 @@ func (f *needsFinder) generateConfig() {
 	var best map[string]any
 	bestName, bestCount := "", 0
 	for _, name := range slices.Sorted(maps.Keys(f.src.structs)) {
-		if !splitName(name).hasAnyOf("CONFIG CONFIGS CONFIGURATION CONF CFG SETTINGS") {
+		if !splitSettingName(name).hasAnyOf("CONFIG CONFIGS CONFIGURATION CONF CFG SETTINGS") {
 			continue
 		}
 		for _, s := range f.src.structs[name] {
@@ -52,7 +53,7 @@ func (f *needsFinder) generateConfig() {
 
 // hasStructDefaults reports whether the source has a composite literal that sets default values for the named struct
 // type.
-func (f *needsFinder) hasStructDefaults(typeName string) (found bool) {
+func (f *requirementsFinder) hasStructDefaults(typeName string) (found bool) {
 	f.src.inspect(func(n ast.Node, _ []ast.Node) {
 		if lit, ok := n.(*ast.CompositeLit); ok {
 			id, own := lit.Type.(*ast.Ident)
@@ -64,11 +65,11 @@ func (f *needsFinder) hasStructDefaults(typeName string) (found bool) {
 
 // configValuesForStruct returns a configuration document with values for the fields of s that the program is likely to
 // need, and the number of those fields.
-func (f *needsFinder) configValuesForStruct(s *ast.StructType, format, prefix string, depth int) (doc map[string]any, filled int) {
+func (f *requirementsFinder) configValuesForStruct(s *ast.StructType, format, prefix string, depth int) (doc map[string]any, filled int) {
 	doc = map[string]any{}
 	t := &structTagReader{src: f.src, uses: f.uses}
 	for _, field := range s.Fields.List {
-		tag := tagOf(field)
+		tag := structTagOf(field)
 		key, _, _ := strings.Cut(cmp.Or(tag.Get("mapstructure"), tag.Get("koanf"), tag.Get(format)), ",")
 		if len(field.Names) > 0 {
 			key = cmp.Or(key, strings.ToLower(field.Names[0].Name))
@@ -78,13 +79,13 @@ func (f *needsFinder) configValuesForStruct(s *ast.StructType, format, prefix st
 		if key == "-" || key == "" {
 			continue
 		}
-		name := prefix + strings.Join(splitName(key), "_")
+		name := prefix + strings.Join(splitSettingName(key), "_")
 		if inner := t.nestedStruct(field); inner != nil && depth > 0 {
 			if part, n := f.configValuesForStruct(inner, format, name+"_", depth-1); n > 0 {
 				doc[key], filled = part, filled+n
 			}
 		} else if len(field.Names) > 0 && field.Names[0].IsExported() {
-			v := envVar{prefix + strings.Join(splitName(field.Names[0].Name), "_"), t.fieldUsage(field, "")}
+			v := envVar{prefix + strings.Join(splitSettingName(field.Names[0].Name), "_"), t.fieldUsage(field, "")}
 			v.merge(f.vars.get(name).valueUsage)
 			if value := f.configFieldValue(v, name, lastIdentifier(field.Type), format); value != nil {
 				doc[key], filled = value, filled+1
@@ -96,17 +97,17 @@ func (f *needsFinder) configValuesForStruct(s *ast.StructType, format, prefix st
 
 // configFieldValue returns the value for a field of a generated configuration file, or nil if the file can omit the
 // field.
-func (f *needsFinder) configFieldValue(v envVar, name, typ, format string) any {
+func (f *requirementsFinder) configFieldValue(v envVar, name, typ, format string) any {
 	i := slices.IndexFunc(f.Env, func(s Setting) bool { return isSameSetting(s.Name, name) })
-	r := settingRoleFromName(v.name)
+	r := valueKindFromSettingName(v.name)
 	var text string
 	switch scalar := typ == "string" || v.shape == integer || v.shape == boolean || v.shape == duration; {
 	case !scalar:
 		return nil
 	case i >= 0:
 		text = f.Env[i].Value
-	case !v.hasDefault && (f.isEssentialEnvVar(v) || r == roleDuration || r == roleCount || r == roleMode || splitName(v.name).hasAnyOf("LEVEL CHARSET")):
-		text = f.generateValue(v)
+	case !v.hasDefault && (f.isEssentialEnvVar(v) || r == roleDuration || r == roleCount || r == roleMode || splitSettingName(v.name).hasAnyOf("LEVEL CHARSET")):
+		text = f.generateEnvValue(v)
 	default:
 		return nil
 	}

@@ -12,29 +12,29 @@ import (
 	"time"
 )
 
-// nameWords is the name of a setting split into upper-case words, such as DB and URL for dbURL.
-type nameWords []string
+// settingNameWords is the name of a setting split into upper-case words, such as DB and URL for dbURL.
+type settingNameWords []string
 
 var (
 	wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])|([A-Z])([A-Z][a-z])`)
 	wordText  = regexp.MustCompile(`[A-Z0-9]+`)
 )
 
-// splitName splits a name into upper-case words. DB_URL, db.url and dbURL all yield DB and URL.
-func splitName(name string) nameWords {
+// splitSettingName splits a name into upper-case words. DB_URL, db.url and dbURL all yield DB and URL.
+func splitSettingName(name string) settingNameWords {
 	return wordText.FindAllString(strings.ToUpper(wordStart.ReplaceAllString(name, "$1$3 $2$4")), -1)
 }
 
 // hasAnyOf reports whether any of the words is in the space-separated list.
-func (w nameWords) hasAnyOf(list string) bool {
+func (w settingNameWords) hasAnyOf(list string) bool {
 	return slices.ContainsFunc(w, func(word string) bool { return strings.Contains(" "+list+" ", " "+word+" ") })
 }
 
-// settingRole is the kind of value that the name of a setting suggests, such as a port or a password.
-type settingRole int
+// settingValueKind is the kind of value that the name of a setting suggests, such as a port or a password.
+type settingValueKind int
 
 const (
-	roleOther settingRole = iota
+	roleOther settingValueKind = iota
 	rolePort
 	roleHost
 	roleAddress // host:port
@@ -53,9 +53,9 @@ const (
 	roleMode
 )
 
-// wordsByRole lists, for each kind of setting (port, password and so on), the words that indicate it in a setting's
-// name. If a name contains several such words, the last one decides.
-var wordsByRole = map[settingRole]string{
+// wordsByValueKind lists, for each kind of setting (port, password and so on), the words that indicate it in a
+// setting's name. If a name contains several such words, the last one decides.
+var wordsByValueKind = map[settingValueKind]string{
 	rolePort:      "PORT PGPORT DBPORT",
 	roleHost:      "HOST HOSTNAME PGHOST DBHOST DOMAIN IP",
 	roleAddress:   "ADDR ADDRESS ADDRS ADDRESSES BROKER BROKERS SERVERS LISTEN BIND HOSTS",
@@ -74,13 +74,13 @@ var wordsByRole = map[settingRole]string{
 	roleMode:      "ENV ENVIRONMENT MODE STAGE",
 }
 
-func settingRoleFromName(name string) settingRole {
-	w := splitName(name)
+func valueKindFromSettingName(name string) settingValueKind {
+	w := splitSettingName(name)
 	switch {
 	case w.hasAnyOf("SSL") && w.hasAnyOf("MODE"):
 		return roleSSLMode
 	case w.hasAnyOf("MAX MIN") && w.hasAnyOf("CONN CONNECTION"):
-		if !w.hasAnyOf(wordsByRole[roleDuration]) {
+		if !w.hasAnyOf(wordsByValueKind[roleDuration]) {
 			return roleCount
 		}
 	case w.hasAnyOf("USE ENABLE DISABLE SKIP AUTO IS"):
@@ -88,7 +88,7 @@ func settingRoleFromName(name string) settingRole {
 	}
 	for i := range slices.Backward(w) {
 		for r := rolePort; r <= roleMode; r++ {
-			if w[i:i+1].hasAnyOf(wordsByRole[r]) && (i == len(w)-1 || r != roleDBName && !w[len(w)-1:].hasAnyOf("TYPE ID PREFIX FORMAT HEADER ISSUER ALGORITHM")) {
+			if w[i:i+1].hasAnyOf(wordsByValueKind[r]) && (i == len(w)-1 || r != roleDBName && !w[len(w)-1:].hasAnyOf("TYPE ID PREFIX FORMAT HEADER ISSUER ALGORITHM")) {
 				return r
 			}
 		}
@@ -98,17 +98,17 @@ func settingRoleFromName(name string) settingRole {
 
 // isListenSetting reports whether the named setting is the port or address on which the program listens.
 func isListenSetting(name string) bool {
-	w, r := splitName(name), settingRoleFromName(name)
+	w, r := splitSettingName(name), valueKindFromSettingName(name)
 	return (r == rolePort || r == roleAddress) && (len(w) == 1 || w[len(w)-2:].hasAnyOf("HTTP SERVER APP API LISTEN BIND WEB SERVICE REST RUN BACKEND SRV") && !w.hasAnyOf("SMTP MAIL EMAIL GRPC METRICS"))
 }
 
-// generateValue returns a value for the environment variable v that the program is likely to accept.
-func (f *needsFinder) generateValue(v envVar) string {
-	w, r, k := splitName(v.name), settingRoleFromName(v.name), f.serverKindForSetting(v.name)
+// generateEnvValue returns a value for the environment variable v that the program is likely to accept.
+func (f *requirementsFinder) generateEnvValue(v envVar) string {
+	w, r, k := splitSettingName(v.name), valueKindFromSettingName(v.name), f.serverKindForSetting(v.name)
 	if v.shape == dsnText && (k == "" || k == f.database) {
 		k, r = f.database, roleURL
 	}
-	if r == roleAddress && k != "" && v.shape == anyText && f.hasPortVariable(k) {
+	if r == roleAddress && k != "" && v.shape == anyText && f.hasServerPortEnvVar(k) {
 		r = roleHost
 	}
 	if value, ok := serverSettingValue(v, r, k); ok {
@@ -142,23 +142,23 @@ func (f *needsFinder) generateValue(v envVar) string {
 	return generateStringValue(w, r)
 }
 
-// hasPortVariable reports whether the program reads the port of server k from a separate environment variable.
-func (f *needsFinder) hasPortVariable(k Kind) bool {
+// hasServerPortEnvVar reports whether the program reads the port of server k from a separate environment variable.
+func (f *requirementsFinder) hasServerPortEnvVar(k ServerKind) bool {
 	return slices.ContainsFunc(f.vars.all, func(v *envVar) bool {
-		return settingRoleFromName(v.name) == rolePort && f.serverKindForSetting(v.name) == k
+		return valueKindFromSettingName(v.name) == rolePort && f.serverKindForSetting(v.name) == k
 	})
 }
 
 // serverSettingValue returns a value for the environment variable v if v holds a part of the address or the credentials
 // of the server of kind k. The second result reports whether it does.
-func serverSettingValue(v envVar, r settingRole, k Kind) (string, bool) {
+func serverSettingValue(v envVar, r settingValueKind, k ServerKind) (string, bool) {
 	if k == "" || v.shape == boolean || v.shape == duration {
 		return "", false
 	}
 	if k == sqlite {
 		return map[bool]string{false: "app.db", true: "sqlite3"}[r == roleDriver], r == roleURL || r == roleFile || r == roleDBName || r == roleDriver
 	}
-	number := strconv.Itoa(k.info().port)
+	number := strconv.Itoa(k.serverInfo().port)
 	at := "localhost:" + number
 	sql := k == Postgres || k == MySQL
 	switch {
@@ -170,22 +170,22 @@ func serverSettingValue(v envVar, r settingRole, k Kind) (string, bool) {
 	case v.shape == hostPort && !sql, r == roleAddress && v.shape != urlText && k != "rabbitmq" && k != NATS, k == Kafka && r == roleURL:
 		return at, true
 	case r == roleURL || r == roleAddress:
-		return cmp.Or(map[Kind]string{
+		return cmp.Or(map[ServerKind]string{
 			Postgres: "postgres://app:app@" + at + "/app?sslmode=disable", MySQL: "app:app@tcp(" + at + ")/app?parseTime=true",
 			Redis: "redis://" + at + "/0", NATS: "nats://" + at, "mongodb": "mongodb://" + at, "rabbitmq": "amqp://app:app@" + at + "/",
 		}[k], "http://"+at), true
 	case r == roleUser || r == rolePassword || r == roleDBName:
 		return "app", true
-	case r == roleDriver || splitName(v.name).hasAnyOf("TYPE") && sql:
+	case r == roleDriver || splitSettingName(v.name).hasAnyOf("TYPE") && sql:
 		return string(k), true
 	}
 	return "", false
 }
 
-// generatePort returns a port derived from the name of v. Different names get different ports, because the program may
-// listen on all of them.
+// generatePort returns a port number for the environment variable v, derived from its name. Different names get
+// different ports, because the program may listen on all of them.
 func generatePort(v envVar) string {
-	w, number := splitName(v.name), 0
+	w, number := splitSettingName(v.name), 0
 	for _, c := range v.name {
 		number = (number*31 + int(c)) % 1000
 	}
@@ -202,7 +202,7 @@ func generatePort(v envVar) string {
 	return strconv.Itoa(number)
 }
 
-func generateNumber(w nameWords, r settingRole) string {
+func generateNumber(w settingNameWords, r settingValueKind) string {
 	switch {
 	case w.hasAnyOf("MIN") && r == roleCount:
 		return "1"
@@ -220,10 +220,10 @@ func generateNumber(w nameWords, r settingRole) string {
 	return "10"
 }
 
-// generateSecret returns a secret of 32 characters, or of the length that the source requires. Different names get
-// different secrets.
+// generateSecret returns a secret value for the environment variable v. It has 32 characters, or the length that the
+// program requires. Different variables get different secrets.
 func generateSecret(v envVar) string {
-	text := "Aa1" + strings.ToLower(strings.Join(splitName(v.name), ""))
+	text := "Aa1" + strings.ToLower(strings.Join(splitSettingName(v.name), ""))
 	length := 32
 	if v.length > 32 || v.exact {
 		length = v.length
@@ -239,7 +239,7 @@ func generateSecret(v envVar) string {
 	}
 }
 
-func generateStringValue(w nameWords, r settingRole) string {
+func generateStringValue(w settingNameWords, r settingValueKind) string {
 	switch {
 	case w.hasAnyOf("GIN") && r == roleMode:
 		return "release"
@@ -258,7 +258,7 @@ func generateStringValue(w nameWords, r settingRole) string {
 	case r == roleOther && w.hasAnyOf("EMAIL SENDER FROM MAIL"):
 		return "app@example.com"
 	}
-	return cmp.Or(map[settingRole]string{roleHost: "localhost", roleSSLMode: "disable", roleMode: "development", roleDirectory: ".", roleFile: "data"}[r], "app")
+	return cmp.Or(map[settingValueKind]string{roleHost: "localhost", roleSSLMode: "disable", roleMode: "development", roleDirectory: ".", roleFile: "data"}[r], "app")
 }
 
 var (
@@ -268,8 +268,8 @@ var (
 
 // isUsableValue reports whether a value from a file can be used for the environment variable v: it is not a
 // placeholder, and it has the syntax that the program expects.
-func (f *needsFinder) isUsableValue(v envVar, value string) bool {
-	r := settingRoleFromName(v.name)
+func (f *requirementsFinder) isUsableValue(v envVar, value string) bool {
+	r := valueKindFromSettingName(v.name)
 	if placeholderValue.MatchString(value) && (r != roleOther || !strings.Contains(value, "@")) {
 		return false
 	}
@@ -289,7 +289,7 @@ func (f *needsFinder) isUsableValue(v envVar, value string) bool {
 	case r == rolePort && v.shape != boolean && !slices.Contains([]string{"true", "false", "yes", "no"}, value):
 		return strings.ContainsAny(value, "123456789") || value == "0" && !isListenSetting(v.name)
 	case r == roleURL && (k == Postgres || k == MySQL):
-		return !invalidPortInDSN.MatchString(value) && (strings.ContainsAny(value, ":=/") || !splitName(v.name).hasAnyOf("URL URI DSN"))
+		return !invalidPortInDSN.MatchString(value) && (strings.ContainsAny(value, ":=/") || !splitSettingName(v.name).hasAnyOf("URL URI DSN"))
 	}
 	return err == nil
 }
@@ -305,17 +305,17 @@ var tlsOptions = []struct {
 	{regexp.MustCompile(`^(redis|amqp)s://`), "$1://"},
 }
 
-// adaptToSimulation rewrites the value of a setting so that it works in the simulation, which supports no TLS and lacks
-// the directories of a container image.
-func (f *needsFinder) adaptToSimulation(name, value string) string {
+// adaptSettingToSimulation rewrites the value of a setting so that it works in the simulation, which supports no TLS
+// and lacks the directories of a container image.
+func (f *requirementsFinder) adaptSettingToSimulation(name, value string) string {
 	rest, scheme := strings.CutPrefix(value, "file://")
-	r := settingRoleFromName(name)
+	r := valueKindFromSettingName(name)
 	if !path.IsAbs(rest) || strings.ContainsAny(rest, " $") || r != roleFile && r != roleDirectory && serverKindForAddress(rest) != sqlite && !scheme {
 		return f.withoutTLS(name, value)
 	}
 	for tail := rest; strings.Contains(tail, "/"); {
 		_, tail, _ = strings.Cut(tail, "/")
-		if tail != "" && (isFile(tail) && path.Ext(tail) != ".env" || pathExists(tail) && (r == roleDirectory || splitName(name).hasAnyOf("MIGRATION MIGRATIONS"))) {
+		if tail != "" && (isFile(tail) && path.Ext(tail) != ".env" || pathExists(tail) && (r == roleDirectory || splitSettingName(name).hasAnyOf("MIGRATION MIGRATIONS"))) {
 			return value[:len(value)-len(rest)] + tail
 		}
 	}
@@ -326,8 +326,8 @@ func (f *needsFinder) adaptToSimulation(name, value string) string {
 }
 
 // withoutTLS returns the value of a server's setting, changed if necessary so that the client does not use TLS.
-func (f *needsFinder) withoutTLS(name, value string) string {
-	w, r, k, lower := splitName(name), settingRoleFromName(name), f.serverKindForSetting(name), strings.ToLower(value)
+func (f *requirementsFinder) withoutTLS(name, value string) string {
+	w, r, k, lower := splitSettingName(name), valueKindFromSettingName(name), f.serverKindForSetting(name), strings.ToLower(value)
 	switch {
 	case (r == roleSSLMode || w.hasAnyOf("SSL")) && slices.Contains([]string{"require", "verify-ca", "verify-full"}, lower):
 		return "disable"

@@ -6,28 +6,29 @@ import (
 	"strings"
 )
 
-// A Kind identifies a type of server that a program may depend on, such as PostgreSQL or Redis.
-type Kind string
+// ServerKind identifies a type of server that a program may depend on, such as PostgreSQL or Redis.
+type ServerKind string
 
 // The kinds of server for which Find can generate settings. It also reports others, such as "mongodb", "rabbitmq"
 // and "elasticsearch".
 const (
-	Postgres Kind = "postgres"
-	MySQL    Kind = "mysql"
-	Redis    Kind = "redis"
-	Kafka    Kind = "kafka"
-	S3       Kind = "s3"
-	NATS     Kind = "nats"
+	Postgres ServerKind = "postgres"
+	MySQL    ServerKind = "mysql"
+	Redis    ServerKind = "redis"
+	Kafka    ServerKind = "kafka"
+	S3       ServerKind = "s3"
+	NATS     ServerKind = "nats"
 )
 
-// A Server is a server for which the program imports a client.
+// A Server is a server, such as a database, that the analyzed program may need because it imports a client library for
+// it.
 type Server struct {
-	Kind   Kind
+	Kind   ServerKind
 	Import string // the import path of the client
 	Ports  []int  // the default port, followed by any others that the settings or the source mention
 
-	// Optional is set if the program may start without this server: either it also has an embedded store and its
-	// settings do not select this server, or its settings select another database.
+	// Optional is true if the program may be able to start without this server. That is the case if its settings select
+	// another database, or if it also has an embedded database and its settings do not select this server.
 	Optional bool
 }
 
@@ -44,11 +45,11 @@ const (
 	Given  = "--env"
 )
 
-// A Script is the SQL of one file. Each statement ends with a semicolon.
-type Script struct{ Path, SQL string }
+// SQLScript is the SQL of one file. Each statement ends with a semicolon.
+type SQLScript struct{ Path, SQL string }
 
-// Needs lists the requirements for starting a program.
-type Needs struct {
+// Requirements lists the requirements for starting a program.
+type Requirements struct {
 	Servers []Server
 
 	// Env holds the variables passed to Find, those from the repository's files, and generated values for those
@@ -71,30 +72,31 @@ type Needs struct {
 	Args [][]string
 
 	// Schema holds the scripts that create the tables for Postgres and MySQL.
-	Schema map[Kind][]Script
+	Schema map[ServerKind][]SQLScript
 
-	// Migrates is set if the program appears to create its tables at startup.
+	// Migrates is true if the program appears to create its tables at startup.
 	Migrates bool
 }
 
-// needsFinder holds the state of Find while it works out which servers, variables and files a program needs to start.
-type needsFinder struct {
-	Needs
+// requirementsFinder holds the state of Find while it works out which servers, variables and files a program needs to
+// start.
+type requirementsFinder struct {
+	Requirements
 	src           *programSource
 	tree          *fileList
 	uses          *usageGraph
 	vars          *envVarSet
 	configs       []*configFile
-	missingConfig string   // a configuration file that the source names and that has no example
-	subcommands   []string // subcommands that appear to start a server
-	embedded      bool     // the program imports an embedded store
-	database      Kind     // the database that the program will use, if any
+	missingConfig string     // a configuration file that the source names and that has no example
+	subcommands   []string   // subcommands that appear to start a server
+	embedded      bool       // the program imports an embedded store
+	database      ServerKind // the database that the program will use, if any
 }
 
 // Find analyzes the main package pkg, which is resolved as by the go command in the current directory. tags are
 // comma-separated build tags. given holds variables of the form NAME=VALUE, which override all other values,
 // including those in Files.
-func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error) {
+func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements, error) {
 	var settings []Setting
 	for i, g := range given {
 		name, value, ok := strings.Cut(g, "=")
@@ -107,26 +109,26 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error)
 	if err != nil {
 		return nil, err
 	}
-	f := &needsFinder{src: src, tree: listFiles(src.root), uses: buildUsageGraph(src)}
+	f := &requirementsFinder{src: src, tree: listFiles(src.root), uses: buildUsageGraph(src)}
 	f.Files = map[string]string{}
 	f.vars = findEnvVars(src, f.uses)
 	f.findServers()
-	f.findConfigs()
+	f.findConfigFiles()
 	written, err := f.settingsFromFiles()
 	if err != nil {
 		return nil, err
 	}
 	settings = append(settings, written...)
 	f.chooseDatabase(settings)
-	f.fillEnv(settings)
+	f.buildEnv(settings)
 	f.replaceUnusableConfigValues()
-	f.generateConfig()
+	f.generateConfigFile()
 	f.replaceDotenvFiles()
 	f.copyFilesToImagePaths()
 	f.addDataDirs()
 	f.findCandidateArgs()
-	f.findPorts()
+	f.findServerPorts()
 	f.findSchema()
 	f.Migrates = migratesAtStartup(src, f.migrationsEnabled())
-	return &f.Needs, nil
+	return &f.Requirements, nil
 }

@@ -38,7 +38,7 @@ func program(imports, code string) string {
 	return text + strings.ReplaceAll(code, "´", "`")
 }
 
-func find(t *testing.T, tree files, given ...string) *Needs {
+func find(t *testing.T, tree files, given ...string) *Requirements {
 	t.Helper()
 	tree["go.mod"] = "module example.com/app\n\ngo 1.22\n"
 	writeFiles(t, tree)
@@ -268,13 +268,13 @@ func TestChoiceOfSchema(t *testing.T) {
 		"init/tables.sql":               "CREATE TABLE `m` (id int AUTO_INCREMENT);",
 		"store/testdata/migrations.sql": "CREATE TABLE t (id int);",
 	})
-	got := map[Kind][]string{}
+	got := map[ServerKind][]string{}
 	for _, k := range slices.Sorted(maps.Keys(n.Schema)) {
 		for _, s := range n.Schema[k] {
 			got[k] = append(got[k], s.Path)
 		}
 	}
-	equal(t, "Schema", got, map[Kind][]string{Postgres: {"db/migrations/2_a.up.sql", "db/migrations/10_b.up.sql"}, MySQL: {"init/tables.sql", "init/data.sql"}})
+	equal(t, "Schema", got, map[ServerKind][]string{Postgres: {"db/migrations/2_a.up.sql", "db/migrations/10_b.up.sql"}, MySQL: {"init/tables.sql", "init/data.sql"}})
 }
 
 func TestBadInput(t *testing.T) {

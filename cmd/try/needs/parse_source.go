@@ -190,7 +190,8 @@ func (s *programSource) buildIndex() {
 	s.imports = slices.Compact(s.imports)
 }
 
-// inspect visits every node. stack holds the enclosing nodes, starting with the file.
+// inspect calls visit for every node of the program's syntax trees. stack holds the enclosing nodes, starting with the
+// file.
 func (s *programSource) inspect(visit func(n ast.Node, stack []ast.Node)) {
 	for _, file := range s.files {
 		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
@@ -220,9 +221,11 @@ func (s *programSource) findImport(substrings ...string) string {
 }
 
 // constantValue returns the value of a constant expression, as it would be written in an environment variable.
-func (s *programSource) constantValue(e ast.Expr) (string, bool) { return s.constantValueAtDepth(e, 8) }
+func (s *programSource) constantValue(e ast.Expr) (string, bool) {
+	return s.constantValueWithDepthLimit(e, 8)
+}
 
-func (s *programSource) constantValueAtDepth(e ast.Expr, depth int) (string, bool) {
+func (s *programSource) constantValueWithDepthLimit(e ast.Expr, depth int) (string, bool) {
 	if depth == 0 {
 		return "", false
 	}
@@ -237,10 +240,10 @@ func (s *programSource) constantValueAtDepth(e ast.Expr, depth int) (string, boo
 		if name == "true" || name == "false" {
 			return name, true
 		}
-		return s.constantValueAtDepth(s.values[name], depth-1)
+		return s.constantValueWithDepthLimit(s.values[name], depth-1)
 	case *ast.BinaryExpr:
-		x, okX := s.constantValueAtDepth(e.X, depth-1)
-		y, okY := s.constantValueAtDepth(e.Y, depth-1)
+		x, okX := s.constantValueWithDepthLimit(e.X, depth-1)
+		y, okY := s.constantValueWithDepthLimit(e.Y, depth-1)
 		if okX && okY && e.Op == token.ADD {
 			return x + y, true
 		}
@@ -250,7 +253,7 @@ func (s *programSource) constantValueAtDepth(e ast.Expr, depth int) (string, boo
 		}
 		var parts []string
 		for _, arg := range e.Args {
-			part, ok := s.constantValueAtDepth(arg, depth-1)
+			part, ok := s.constantValueWithDepthLimit(arg, depth-1)
 			if !ok {
 				return "", false
 			}
@@ -288,9 +291,9 @@ func calleeName(call *ast.CallExpr) string {
 	return lastIdentifier(call.Fun)
 }
 
-// literalField returns the value of a field in the composite literal lit. It uses the first of the named fields that is
-// set, and returns nil if none is.
-func literalField(lit *ast.CompositeLit, names ...string) ast.Expr {
+// compositeLiteralField returns the value of a field in the composite literal lit. It uses the first of the named
+// fields that is set, and returns nil if none is.
+func compositeLiteralField(lit *ast.CompositeLit, names ...string) ast.Expr {
 	for _, name := range names {
 		for _, e := range lit.Elts {
 			if kv, ok := e.(*ast.KeyValueExpr); ok && lastIdentifier(kv.Key) == name {

@@ -58,7 +58,7 @@ func listFiles(root string) *fileList {
 			break
 		}
 	}
-	slices.SortStableFunc(t.paths, func(a, b string) int { return pathDistance(a) - pathDistance(b) })
+	slices.SortStableFunc(t.paths, func(a, b string) int { return distanceFromWorkingDir(a) - distanceFromWorkingDir(b) })
 	return t
 }
 
@@ -67,12 +67,14 @@ func absolutePath(name string) string {
 	return abs
 }
 
-// pathDistance measures how far a relative path is from the working directory. Going up a level counts three times as
-// much as going down.
-func pathDistance(name string) int { return strings.Count(name, "/") + 2*strings.Count(name, "../") }
+// distanceFromWorkingDir measures how far a relative path is from the working directory. Going up a level counts three
+// times as much as going down.
+func distanceFromWorkingDir(name string) int {
+	return strings.Count(name, "/") + 2*strings.Count(name, "../")
+}
 
-// withBaseName returns the paths whose base name, in lower case, satisfies match.
-func (t *fileList) withBaseName(match func(base string) bool) []string {
+// filterByBaseName returns the paths whose base name, in lower case, satisfies match.
+func (t *fileList) filterByBaseName(match func(base string) bool) []string {
 	var found []string
 	for _, p := range t.paths {
 		if match(strings.ToLower(path.Base(p))) {

@@ -46,9 +46,9 @@ func SettingsFiles(root string, named ...string) (files []SettingsFile) {
 	return files
 }
 
-// IsPrivate reports whether p is the path of a real .env file, which may hold the user's secrets, rather than of an
-// example file.
-func IsPrivate(p string) bool {
+// IsPrivateDotenv reports whether p is the path of a real .env file, which may hold the user's secrets, rather than of
+// an example file.
+func IsPrivateDotenv(p string) bool {
 	base := strings.ToLower(path.Base(p))
 	return anyDotenv.MatchString(base) && !dotenvExample.MatchString(base)
 }
@@ -60,7 +60,7 @@ func isDotenv(base string) bool {
 // mayHoldSettings reports whether the path of a file suggests that it contains settings or a key.
 func mayHoldSettings(p string) bool {
 	const secretWords = "SECRET SECRETS CREDENTIALS PASSWORD"
-	base, w := strings.ToLower(path.Base(p)), splitName(p)
+	base, w := strings.ToLower(path.Base(p)), splitSettingName(p)
 	switch {
 	case isDotenv(base), composeName.MatchString(base), keyFile.MatchString(base):
 		return true
@@ -75,7 +75,7 @@ func mayHoldSettings(p string) bool {
 func parseSettingsFile(p, text string) SettingsFile {
 	f := SettingsFile{Path: p}
 	if base := strings.ToLower(path.Base(p)); isDotenv(base) {
-		f.Private, f.Settings = IsPrivate(p), parseDotenv(text, p)
+		f.Private, f.Settings = IsPrivateDotenv(p), parseDotenv(text, p)
 		for i := range f.Settings {
 			f.Settings[i].Value = strings.ReplaceAll(f.Settings[i].Value, literalDollar, "$")
 		}
@@ -85,7 +85,7 @@ func parseSettingsFile(p, text string) SettingsFile {
 	if words := strings.Fields(text); len(words) == 1 && !strings.ContainsAny(words[0], `{["`) { // the whole file is one key
 		f.Settings = append(f.Settings, Setting{baseWithoutExt(p), words[0], p})
 	}
-	for _, e := range parseConfig(p, text).entries {
+	for _, e := range parseConfigFile(p, text).entries {
 		f.Settings = append(f.Settings, Setting{e.name, e.value, p})
 	}
 	return f

@@ -11,7 +11,7 @@ import (
 
 // A serverInfo describes how to recognize a kind of server in imports, setting names and addresses.
 type serverInfo struct {
-	Kind
+	Kind    ServerKind
 	port    int
 	imports []string // parts of import paths
 	words   string   // words in the names of its settings
@@ -44,20 +44,20 @@ var knownServers = []serverInfo{
 	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", "", `8001`},
 }
 
-// sqlite is the Kind that represents SQLite or any other embedded database when deciding which database the program
-// uses. It needs no server.
-const sqlite Kind = "sqlite"
+// sqlite is the ServerKind that represents SQLite or any other embedded database when deciding which database the
+// program uses. It needs no server.
+const sqlite ServerKind = "sqlite"
 
 var (
 	embeddedStores = []string{"sqlite", "/bbolt", "boltdb/bolt", "/badger", "cockroachdb/pebble", "goleveldb", "buntdb", "asdine/storm", "nutsdb"}
-	databases      = []Kind{Postgres, MySQL, "mongodb", "sqlserver"}
+	databases      = []ServerKind{Postgres, MySQL, "mongodb", "sqlserver"}
 )
 
-func (k Kind) info() serverInfo {
+func (k ServerKind) serverInfo() serverInfo {
 	return knownServers[slices.IndexFunc(knownServers, func(known serverInfo) bool { return known.Kind == k })]
 }
 
-func (f *needsFinder) findServers() {
+func (f *requirementsFinder) findServers() {
 	f.embedded = f.src.findImport(embeddedStores...) != ""
 	for _, k := range knownServers {
 		if path := f.src.findImport(k.imports...); path != "" {
@@ -67,7 +67,7 @@ func (f *needsFinder) findServers() {
 }
 
 // serverOfKind returns the program's server of kind k, or nil if the program imports no client for it.
-func (f *needsFinder) serverOfKind(k Kind) *Server {
+func (f *requirementsFinder) serverOfKind(k ServerKind) *Server {
 	for i := range f.Servers {
 		if f.Servers[i].Kind == k {
 			return &f.Servers[i]
@@ -77,8 +77,8 @@ func (f *needsFinder) serverOfKind(k Kind) *Server {
 }
 
 // serverKindForSetting returns the kind of server that the named setting is for, or "".
-func (f *needsFinder) serverKindForSetting(name string) Kind {
-	words := splitName(name)
+func (f *requirementsFinder) serverKindForSetting(name string) ServerKind {
+	words := splitSettingName(name)
 	for _, k := range knownServers {
 		if words.hasAnyOf(k.words) {
 			return k.Kind
@@ -104,7 +104,7 @@ var (
 )
 
 // serverKindForAddress returns the kind of server that an address refers to, or "".
-func serverKindForAddress(value string) Kind {
+func serverKindForAddress(value string) ServerKind {
 	scheme, _, isURL := strings.Cut(value, "://")
 	for _, k := range knownServers {
 		if isURL && slices.Contains(strings.Fields(k.schemes), scheme) {
@@ -122,10 +122,10 @@ func serverKindForAddress(value string) Kind {
 	return ""
 }
 
-// databaseSelectedBy returns the database that a setting selects, or "". sure is true if the value is a driver name,
-// and false if it is an address.
-func databaseSelectedBy(name, value string) (k Kind, sure bool) {
-	words := splitName(name)
+// databaseSelectedBy returns the database that a setting selects, or "". The result "sure" is true if the value is a
+// driver name, and false if the database was inferred from an address.
+func databaseSelectedBy(name, value string) (k ServerKind, sure bool) {
+	words := splitSettingName(name)
 	if words.hasAnyOf("TEST") {
 		return "", false
 	}
@@ -146,7 +146,7 @@ func databaseSelectedBy(name, value string) (k Kind, sure bool) {
 }
 
 // chooseDatabase decides which database the program will use, and which servers are optional.
-func (f *needsFinder) chooseDatabase(settings []Setting) {
+func (f *requirementsFinder) chooseDatabase(settings []Setting) {
 	settings = slices.Clone(settings)
 	for _, c := range f.configs {
 		for _, e := range c.entries {
@@ -156,7 +156,7 @@ func (f *needsFinder) chooseDatabase(settings []Setting) {
 	for _, v := range f.vars.all {
 		settings = append(settings, Setting{Name: v.name, Value: v.fallback})
 	}
-	var byDriver, byAddress, first Kind
+	var byDriver, byAddress, first ServerKind
 	for _, s := range settings {
 		switch k, sure := databaseSelectedBy(s.Name, s.Value); {
 		case f.serverOfKind(k) == nil && (k != sqlite || !f.embedded):
@@ -178,7 +178,7 @@ func (f *needsFinder) chooseDatabase(settings []Setting) {
 	for i, s := range f.Servers {
 		rival := slices.Contains(databases, s.Kind) && (byDriver != "" || byAddress != "" && s.Kind != "mongodb" && byAddress != "mongodb")
 		chosen := slices.ContainsFunc(settings, func(o Setting) bool {
-			return strings.EqualFold(o.Value, string(s.Kind)) && splitName(o.Name).hasAnyOf("DRIVER TYPE BACKEND ADAPTER PROVIDER STORAGE STORE BROKER")
+			return strings.EqualFold(o.Value, string(s.Kind)) && splitSettingName(o.Name).hasAnyOf("DRIVER TYPE BACKEND ADAPTER PROVIDER STORAGE STORE BROKER")
 		})
 		f.Servers[i].Optional = s.Kind != f.database && (rival || f.embedded && !chosen)
 	}
@@ -186,9 +186,9 @@ func (f *needsFinder) chooseDatabase(settings []Setting) {
 
 var portInAddress = regexp.MustCompile(`(?:[\w\]]:|^:|\bport=)(\d{2,5})(?:$|[/,)?; ])`)
 
-// findPorts adds to each server the ports that are mentioned for it in the settings, the configuration files, the
+// findServerPorts adds to each server the ports that are mentioned for it in the settings, the configuration files, the
 // arguments and the source.
-func (f *needsFinder) findPorts() {
+func (f *requirementsFinder) findServerPorts() {
 	for _, s := range slices.Concat(f.Env, f.Spare) {
 		f.addPortsFromSetting(s.Name, s.Value)
 	}
@@ -206,39 +206,39 @@ func (f *needsFinder) findPorts() {
 	for _, text := range slices.Concat(f.src.stringLiterals, slices.Concat(f.Args...)) {
 		f.addPortsFromSetting("", text)
 	}
-	nearby := map[Kind]*regexp.Regexp{}
+	nearby := map[ServerKind]*regexp.Regexp{}
 	for _, s := range f.Servers {
-		nearby[s.Kind] = regexp.MustCompile(`^"?(?:[\w.-]+:)?(` + s.Kind.info().nearby + `)"?$`)
+		nearby[s.Kind] = regexp.MustCompile(`^"?(?:[\w.-]+:)?(` + s.Kind.serverInfo().nearby + `)"?$`)
 	}
 	f.src.inspect(func(n ast.Node, _ []ast.Node) {
 		if lit, ok := n.(*ast.BasicLit); ok && len(lit.Value) < 60 {
 			for _, s := range f.Servers {
 				if m := nearby[s.Kind].FindStringSubmatch(lit.Value); m != nil {
-					f.addPort(s.Kind, m[1])
+					f.addServerPort(s.Kind, m[1])
 				}
 			}
 		}
 	})
 }
 
-func (f *needsFinder) addPortsFromSetting(name, value string) {
-	k, role := serverKindForAddress(value), settingRoleFromName(name)
+func (f *requirementsFinder) addPortsFromSetting(name, value string) {
+	k, role := serverKindForAddress(value), valueKindFromSettingName(name)
 	if k == "" && (role == rolePort || role == roleAddress || role == roleURL || role == roleHost) {
 		k = f.serverKindForSetting(name)
 	}
 	if role == rolePort {
-		f.addPort(k, value)
+		f.addServerPort(k, value)
 	}
 	if at := strings.LastIndex(value, "@"); at >= 0 && !strings.Contains(value, " ") {
 		value = value[at:] // a password may look like a port
 	}
 	for _, m := range portInAddress.FindAllStringSubmatch(value, -1) {
-		f.addPort(k, m[1])
+		f.addServerPort(k, m[1])
 	}
 }
 
-// addPort assigns a port to the server of kind k, unless some server already has that port.
-func (f *needsFinder) addPort(k Kind, text string) {
+// addServerPort assigns a port to the server of kind k, unless some server already has that port.
+func (f *requirementsFinder) addServerPort(k ServerKind, text string) {
 	s := f.serverOfKind(k)
 	n, err := strconv.Atoi(text)
 	taken := slices.ContainsFunc(f.Servers, func(s Server) bool { return slices.Contains(s.Ports, n) })

@@ -24,8 +24,8 @@ var (
 		`set\s+transaction_timeout\b|select\s+pg_catalog\.set_config\('search_path'|select\s+'create\s+database)`)
 )
 
-// upMigration returns the text of a migration file without the sections that roll it back.
-func upMigration(text string) string {
+// stripDownMigration returns the text of a migration file without the sections that roll it back.
+func stripDownMigration(text string) string {
 	var b strings.Builder
 	up := true
 	for line := range strings.Lines(text) {
@@ -38,9 +38,9 @@ func upMigration(text string) string {
 	return b.String()
 }
 
-// runnableStatements returns the statements of a script without comments, psql and mysql client commands, and
-// administrative statements.
-func runnableStatements(text string) string {
+// stripCommentsAndAdminStatements returns the statements of a script without comments, psql and mysql client commands,
+// and administrative statements.
+func stripCommentsAndAdminStatements(text string) string {
 	var b strings.Builder
 	s := &sqlSplitter{rest: text, delimiter: ";", mysql: mysqlMarks.MatchString(text)}
 	var qualifier *regexp.Regexp
@@ -114,7 +114,7 @@ func (s *sqlSplitter) offsetAfter(start int, end string) int {
 	return len(s.rest)
 }
 
-// quotedLength returns the length of the quoted text at the start of s.rest. If backslashEscapes is set, a backslash
+// quotedLength returns the length of the quoted text at the start of s.rest. If backslashEscapes is true, a backslash
 // escapes the next character.
 func (s *sqlSplitter) quotedLength(backslashEscapes bool) int {
 	for i := 1; i < len(s.rest); i++ {

@@ -20,7 +20,7 @@ func TestStatements(t *testing.T) {
 		},
 		"unclosed": {"A 'x", "A 'x;\n"},
 	} {
-		equal(t, name, runnableStatements(upMigration(c.text)), c.want)
+		equal(t, name, stripCommentsAndAdminStatements(stripDownMigration(c.text)), c.want)
 	}
 }
 

@@ -15,7 +15,7 @@ var (
 
 // migratesAtStartup reports whether code that creates tables is reachable from main, other than through a migration
 // subcommand. A function is assumed to reach every function and package-level variable whose name it mentions. If
-// optionEnabled is set, code guarded by a migration option counts as reachable.
+// optionEnabled is true, code that runs only when a setting enables migrations also counts as reachable.
 func migratesAtStartup(src *programSource, optionEnabled bool) bool {
 	bodies := map[string][]ast.Node{}
 	for _, file := range src.files {
@@ -33,8 +33,8 @@ func migratesAtStartup(src *programSource, optionEnabled bool) bool {
 				seen[n.Name], todo = true, append(todo, n.Name)
 			}
 		case *ast.CompositeLit:
-			name, _ := src.constantValue(literalField(n, "Use", "Name"))
-			return !isMigrationCommand(name) || literalField(n, "Run", "RunE", "Action") == nil
+			name, _ := src.constantValue(compositeLiteralField(n, "Use", "Name"))
+			return !isMigrationCommand(name) || compositeLiteralField(n, "Run", "RunE", "Action") == nil
 		case *ast.CaseClause:
 			if len(n.List) > 0 {
 				name, _ := src.constantValue(n.List[0])
@@ -42,12 +42,12 @@ func migratesAtStartup(src *programSource, optionEnabled bool) bool {
 			}
 		case *ast.IfStmt:
 			_, negated := n.Cond.(*ast.UnaryExpr)
-			return optionEnabled || negated || !splitName(lastIdentifier(n.Cond)).hasAnyOf(migrationWords)
+			return optionEnabled || negated || !splitSettingName(lastIdentifier(n.Cond)).hasAnyOf(migrationWords)
 		case *ast.CallExpr:
 			found = found || migratingCall.MatchString(calleeName(n))
 			if name := lastIdentifier(n.Fun); len(n.Args) > 0 && (name == "ReadDir" || name == "Glob") {
 				dir, _ := src.constantValue(n.Args[len(n.Args)-1])
-				found = found || splitName(dir).hasAnyOf(migrationWords)
+				found = found || splitSettingName(dir).hasAnyOf(migrationWords)
 			}
 		case *ast.BasicLit:
 			text := strings.Trim(n.Value, "\"`")
@@ -76,9 +76,9 @@ func isMigrationCommand(name string) bool {
 const migrationWords = "MIGRATE MIGRATION MIGRATIONS AUTOMIGRATE"
 
 // migrationsEnabled reports whether a setting or its default enables migrations.
-func (f *needsFinder) migrationsEnabled() bool {
+func (f *requirementsFinder) migrationsEnabled() bool {
 	on := func(name, value string) bool {
-		return splitName(name).hasAnyOf(migrationWords) && (strings.EqualFold(value, "true") || value == "1")
+		return splitSettingName(name).hasAnyOf(migrationWords) && (strings.EqualFold(value, "true") || value == "1")
 	}
 	for _, c := range f.configs {
 		if slices.ContainsFunc(c.entries, func(e configEntry) bool { return on(e.name, e.value) }) {

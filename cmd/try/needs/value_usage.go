@@ -96,14 +96,14 @@ func (u *usageGraph) visit(n ast.Node, stack []ast.Node) {
 	switch n := n.(type) {
 	case *ast.AssignStmt:
 		for i, value := range n.Rhs[:min(len(n.Rhs), len(n.Lhs))] {
-			u.addFlow(u.locationOf(value, stack), u.locationOf(n.Lhs[i], stack))
+			u.recordValueFlow(u.locationOf(value, stack), u.locationOf(n.Lhs[i], stack))
 		}
 	case *ast.ValueSpec:
 		for i, value := range n.Values[:min(len(n.Values), len(n.Names))] {
-			u.addFlow(u.locationOf(value, stack), u.locationOf(n.Names[i], stack))
+			u.recordValueFlow(u.locationOf(value, stack), u.locationOf(n.Names[i], stack))
 		}
 	case *ast.KeyValueExpr:
-		u.addFlow(u.locationOf(n.Value, stack), valueLocation{name: lastIdentifier(n.Key)})
+		u.recordValueFlow(u.locationOf(n.Value, stack), valueLocation{name: lastIdentifier(n.Key)})
 		if lastIdentifier(n.Key) == "Addr" {
 			u.addUsage(n.Value, stack, valueUsage{shape: hostPort})
 		}
@@ -137,7 +137,7 @@ func (u *usageGraph) recordCall(call *ast.CallExpr, stack []ast.Node) {
 		text, _ := u.src.constantValue(last)
 		u.addUsage(call.Args[0], stack, valueUsage{hasDefault: true, fallback: text})
 	case flagCall.MatchString(lastIdentifier(call.Fun)) && strings.HasSuffix(name, "Var") && len(call.Args) == 4:
-		u.addFlow(u.locationOf(call.Args[2], stack), u.locationOf(call.Args[0], stack))
+		u.recordValueFlow(u.locationOf(call.Args[2], stack), u.locationOf(call.Args[0], stack))
 		if text, _ := u.src.constantValue(call.Args[2]); text != "" {
 			u.addUsage(call.Args[0], stack, valueUsage{hasDefault: true, fallback: text})
 		}
@@ -147,7 +147,7 @@ func (u *usageGraph) recordCall(call *ast.CallExpr, stack []ast.Node) {
 	if decls := u.funcs[lastIdentifier(call.Fun)]; len(decls) == 1 {
 		for i, param := range parameterNames(decls[0].Type) {
 			if i < len(call.Args) {
-				u.addFlow(u.locationOf(call.Args[i], stack), valueLocation{in: decls[0], name: param})
+				u.recordValueFlow(u.locationOf(call.Args[i], stack), valueLocation{in: decls[0], name: param})
 			}
 		}
 	}
@@ -221,7 +221,7 @@ func (u *usageGraph) recordCondition(cond ast.Expr, then *ast.BlockStmt, otherwi
 }
 
 // findLookupEnvCall returns the call in the latest assignment of the form value, ok := os.LookupEnv(name) that sets the
-// variable ok, or nil if there is none.
+// variable named by the argument ok, or nil if there is none.
 func (u *usageGraph) findLookupEnvCall(ok ast.Expr, stack []ast.Node) (found ast.Expr) {
 	if name := lastIdentifier(ok); name == "" || !strings.Contains("ok exists exist found present set isSet", name) {
 		return nil
@@ -272,7 +272,7 @@ func isInOptionalBranch(stack []ast.Node) bool {
 				return true
 			}
 		case *ast.IfStmt:
-			if stack[i+1] == n.Body && splitName(lastIdentifier(n.Cond)).hasAnyOf("ENABLED ENABLE USE") {
+			if stack[i+1] == n.Body && splitSettingName(lastIdentifier(n.Cond)).hasAnyOf("ENABLED ENABLE USE") {
 				return true
 			}
 		}
@@ -338,7 +338,7 @@ func (u *usageGraph) locationOf(e ast.Expr, stack []ast.Node) valueLocation {
 	return valueLocation{}
 }
 
-func (u *usageGraph) addFlow(from, to valueLocation) {
+func (u *usageGraph) recordValueFlow(from, to valueLocation) {
 	if from != (valueLocation{}) && to.name != "" && to.name != "_" {
 		u.flows[from] = append(u.flows[from], to)
 	}
@@ -359,9 +359,9 @@ func (u *usageGraph) addUsage(e ast.Expr, stack []ast.Node, found valueUsage) {
 // field in the source is not attributed to a setting.
 var commonFieldName = regexp.MustCompile(`(?i)^(name|id|password|user|username|email|token|key|type|url|path|value|host|port|addr|address|status|title|mode)$`)
 
-// usageOf returns how the program uses the value at start, combined with its uses in the variables and fields that the
-// value is copied to. Nearer uses take precedence. It follows the value through at most five locations and one struct
-// field.
+// usageOf returns how the program uses the value that is held in the location start, combined with its uses in the
+// variables and fields that the value is copied to. Nearer uses take precedence. It follows the value through at most
+// five locations and one struct field.
 func (u *usageGraph) usageOf(start valueLocation) valueUsage {
 	type step struct {
 		valueLocation

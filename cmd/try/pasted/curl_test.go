@@ -94,7 +94,7 @@ var validLines = map[string]web.Request{
 
 func TestRequests(t *testing.T) {
 	for line, want := range validLines {
-		if got, err := Request(line); err != nil || got != want {
+		if got, err := ParseRequest(line); err != nil || got != want {
 			t.Errorf("%s\ngot  %#v, %v\nwant %#v", line, got, err, want)
 		}
 	}
@@ -126,7 +126,7 @@ var invalidLines = map[string]string{
 
 func TestInvalidLines(t *testing.T) {
 	for line, cause := range invalidLines {
-		if got, err := Request(line); err == nil || !strings.Contains(err.Error(), cause) {
+		if got, err := ParseRequest(line); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: %v, %v; want %q", line, got, err, cause)
 		}
 	}
@@ -142,7 +142,7 @@ func TestFilesOfCurl(t *testing.T) {
 		web.Request{Method: "PUT", Path: "/d/a.txt", Header: "b: c\n", Body: "b: c\n"},
 		web.Request{Method: "POST", Path: "/", Header: isForm, Body: "e=b%3A+c%0A"})
 
-	r, err := Request(`curl x -H 'Content-Type: multipart/form-data' --form 'a="x;\"y\""' -F 'b=@"a.txt"' -F 'c=<a.txt' ` +
+	r, err := ParseRequest(`curl x -H 'Content-Type: multipart/form-data' --form 'a="x;\"y\""' -F 'b=@"a.txt"' -F 'c=<a.txt' ` +
 		`-F 'd=@a.txt;type=x/y;filename=z' --form-string e=@f -F 'g=$value'`)
 	want := []string{`a|||x;"y"`, "b|a.txt|text/plain|b: c\n", "c|||b: c\n", "d|z|x/y|b: c\n", "e|||@f", "g|||$value"}
 	if got := partsOf(t, r); err != nil || r.Method != "POST" || !slices.Equal(got, want) {
@@ -171,7 +171,7 @@ func partsOf(t *testing.T, r web.Request) (all []string) {
 }
 
 func TestWords(t *testing.T) {
-	got, err := Words("a\\ b '' \"c\\\"\\d\"'$e' $'\\t\\x41\\q' \\\n #f;\n$(g) | h")
+	got, err := SplitShellWords("a\\ b '' \"c\\\"\\d\"'$e' $'\\t\\x41\\q' \\\n #f;\n$(g) | h")
 	if want := []string{"a b", "", `c"\d$e`, "\tA\\q", "#f;", "$(g)", "|", "h"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}

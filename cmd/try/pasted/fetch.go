@@ -15,8 +15,8 @@ import (
 
 var errJavaScript = errors.New(`JavaScript is not evaluated; the arguments of fetch must be JSON, as produced by "Copy as fetch"`)
 
-// parseFetch parses the arguments and the closing parenthesis of a fetch call.
-func parseFetch(text string) (r web.Request, rest string, err error) {
+// parseFetchCall parses the arguments and the closing parenthesis of a fetch call.
+func parseFetchCall(text string) (r web.Request, rest string, err error) {
 	var location string
 	var options struct {
 		Method, Body string
@@ -44,7 +44,7 @@ func parseFetch(text string) (r web.Request, rest string, err error) {
 	for _, name := range slices.Sorted(maps.Keys(options.Headers)) {
 		d.addHeader(name, options.Headers[name])
 	}
-	return WithType(d.toRequest()), strings.TrimLeft(rest, "; "), nil
+	return WithJSONContentType(d.toRequest()), strings.TrimLeft(rest, "; "), nil
 }
 
 func decodeLeadingJSON(text string, into any) (rest string, err error) {

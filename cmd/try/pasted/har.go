@@ -66,10 +66,10 @@ var (
 
 // parseHAREntry parses one entry. ok is false for requests that cannot be replayed: preflights, tunnels, WebSockets,
 // event streams, and URLs such as data:.
-func parseHAREntry(fields object) (e harEntry, ok bool) {
+func parseHAREntry(fields jsonObject) (e harEntry, ok bool) {
 	request, response := asObject(fields["request"]), asObject(fields["response"])
-	content, location := asObject(response["content"]), asText(request["url"])
-	e.method, e.recorded, e.literal = strings.ToUpper(cmp.Or(asText(request["method"]), http.MethodGet)), true, true
+	content, location := asObject(response["content"]), asStringOrJSON(request["url"])
+	e.method, e.recorded, e.literal = strings.ToUpper(cmp.Or(asStringOrJSON(request["method"]), http.MethodGet)), true, true
 	var err error
 	if e.urlParts, err = parseURL(location); err != nil || !urlScheme.MatchString(location) && !strings.HasPrefix(location, "/") {
 		return e, false
@@ -87,28 +87,28 @@ func parseHAREntry(fields object) (e harEntry, ok bool) {
 		}
 	}
 	if !strings.Contains(e.path, "?") {
-		e.addQuery(encodeFields(nameValuePairs(request["queryString"])))
+		e.addQuery(urlEncodeFormFields(nameValuePairs(request["queryString"])))
 	}
 	e.setBody(asObject(request["postData"]))
-	kind := asText(content["mimeType"])
-	e.responseBody = bodyText(content)
-	e.static = !e.isWrite() && (slices.Contains(staticKinds, asText(fields["_resourceType"])) || staticType.MatchString(kind) || staticPath.MatchString(e.path))
-	endless := asText(response["status"]) == "101" || strings.EqualFold(e.headerValue("Upgrade"), "websocket") || strings.HasPrefix(kind, "text/event-stream")
+	kind := asStringOrJSON(content["mimeType"])
+	e.responseBody = harBodyText(content)
+	e.static = !e.isWrite() && (slices.Contains(staticKinds, asStringOrJSON(fields["_resourceType"])) || staticType.MatchString(kind) || staticPath.MatchString(e.path))
+	endless := asStringOrJSON(response["status"]) == "101" || strings.EqualFold(e.headerValue("Upgrade"), "websocket") || strings.HasPrefix(kind, "text/event-stream")
 	return e, httpMethod.MatchString(e.method) && e.method != http.MethodOptions && e.method != http.MethodConnect && !endless
 }
 
 func nameValuePairs(list any) (all []formField) {
 	for _, of := range asList(list) {
 		o := asObject(of)
-		all = append(all, formField{asText(o["name"]), asText(o["value"]), asText(o["fileName"]), asText(o["contentType"])})
+		all = append(all, formField{asStringOrJSON(o["name"]), asStringOrJSON(o["value"]), asStringOrJSON(o["fileName"]), asStringOrJSON(o["contentType"])})
 	}
 	return all
 }
 
-// bodyText returns the content of a request or response body in an HTTP archive. It decodes base64, which proxies use
-// for bodies that are not UTF-8.
-func bodyText(body object) string {
-	text := asText(body["text"])
+// harBodyText returns the content of a request or response body in an HTTP archive. It decodes base64, which proxies
+// use for bodies that are not UTF-8.
+func harBodyText(body jsonObject) string {
+	text := asStringOrJSON(body["text"])
 	if body["encoding"] == "base64" || body["_encoding"] == "base64" {
 		if data, err := base64.StdEncoding.DecodeString(text); err == nil {
 			return string(data)
@@ -117,23 +117,23 @@ func bodyText(body object) string {
 	return text
 }
 
-func (e *harEntry) setBody(data object) {
-	e.setDefaultHeader("Content-Type", asText(data["mimeType"]))
+func (e *harEntry) setBody(data jsonObject) {
+	e.setDefaultHeader("Content-Type", asStringOrJSON(data["mimeType"]))
 	switch fields := nameValuePairs(data["params"]); {
-	case bodyText(data) != "" || fields == nil:
-		e.body = bodyText(data)
+	case harBodyText(data) != "" || fields == nil:
+		e.body = harBodyText(data)
 	case strings.HasPrefix(strings.ToLower(e.headerValue("Content-Type")), multipartType):
 		e.setMultipart(fields)
 	default:
 		e.setDefaultHeader("Content-Type", formType)
-		e.body = encodeFields(fields)
+		e.body = urlEncodeFormFields(fields)
 	}
 }
 
 // percentEncoded matches text that is already percent-encoded. Some tools decode form fields, and some do not.
 var percentEncoded = regexp.MustCompile(`^[\w.~*+-]*(?:%[[:xdigit:]]{2}[\w.~*+-]*)+$`)
 
-func encodeFields(fields []formField) string {
+func urlEncodeFormFields(fields []formField) string {
 	encode := func(text string) string {
 		if percentEncoded.MatchString(text) {
 			return text
@@ -148,8 +148,8 @@ func encodeFields(fields []formField) string {
 }
 
 // guessServiceHost returns the host in an HTTP archive that is most likely the service under test. It prefers a host on
-// the local network, and then one in the domain site, which the browser opened first. Ties go to the host with the most
-// writes, and then the most requests.
+// the local network, and then one in the domain of the first page that the browser opened, which is passed as site.
+// Ties go to the host with the most writes, and then the most requests.
 func guessServiceHost(entries []harEntry, site string) string {
 	writes, requests := map[string]int{}, map[string]int{}
 	for _, e := range entries {

@@ -44,7 +44,7 @@ func TestArchiveOfSite(t *testing.T) {
 }
 
 func TestArchivedUpload(t *testing.T) {
-	all, err := File([]byte(`{"log": {"entries": [{"request": {"method": "POST", "url": "http://x/", "postData": {"mimeType": "multipart/form-data; boundary=old",
+	all, err := ParseFile([]byte(`{"log": {"entries": [{"request": {"method": "POST", "url": "http://x/", "postData": {"mimeType": "multipart/form-data; boundary=old",
 		"params": [{"name": "a", "value": "b"}, {"name": "c", "fileName": "d", "contentType": "x/y"}]}}}]}}`))
 	if err != nil {
 		t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// object is a JSON or YAML object. Its values are object, []any, string, json.Number, bool or nil.
-type object = map[string]any
+// jsonObject is a JSON or YAML object. Its values are jsonObject, []any, string, json.Number, bool or nil.
+type jsonObject = map[string]any
 
 var (
 	versionLine   = regexp.MustCompile(`(?m)^["']?(?:openapi|swagger)["']? *:`)
@@ -26,7 +26,7 @@ func isJSONOrOpenAPI(text string) bool {
 	return strings.IndexAny(skipBlanksAndComments(text), "{[") == 0 || versionLine.MatchString(text)
 }
 
-func parseDocument(text string) (web.Requests, error) {
+func parseHAROrOpenAPI(text string) (web.Requests, error) {
 	tree, err := parseJSONOrYAML(markdownFence.ReplaceAllString(text, ""))
 	if err != nil {
 		return nil, err
@@ -56,8 +56,8 @@ func parseJSONOrYAML(text string) (tree any, err error) {
 	var node yaml.Node
 	if err = yaml.Unmarshal([]byte(text), &node); err == nil {
 		left := 10*len(text) + 10_000
-		if tree = fromYAML(&node, &left, 0); left < 0 {
-			return nil, errors.New("the YAML aliases expand to too many values")
+		if tree = yamlToJSONValue(&node, &left, 0); left < 0 {
+			return nil, errors.New("the YAML document is too large once its aliases (*name) are expanded")
 		}
 		return tree, nil
 	}
@@ -70,19 +70,19 @@ func parseJSONOrYAML(text string) (tree any, err error) {
 	return nil, errors.New("the JSON is truncated or followed by other text")
 }
 
-// fromYAML converts node to the values that the equivalent JSON would yield, so dates and keys remain strings. budget
-// is the number of nodes that may still be converted. It becomes negative if the document is too large.
-func fromYAML(node *yaml.Node, budget *int, depth int) any {
+// yamlToJSONValue converts node to the values that the equivalent JSON would yield, so dates and keys remain strings.
+// budget is the number of nodes that may still be converted. It becomes negative if the document is too large.
+func yamlToJSONValue(node *yaml.Node, budget *int, depth int) any {
 	if *budget--; *budget < 0 || depth > 1000 {
 		*budget = -1
 		return nil
 	}
 	if node.Alias != nil {
-		return fromYAML(node.Alias, budget, depth+1)
+		return yamlToJSONValue(node.Alias, budget, depth+1)
 	}
 	parts := make([]any, len(node.Content))
 	for i, part := range node.Content {
-		parts[i] = fromYAML(part, budget, depth+1)
+		parts[i] = yamlToJSONValue(part, budget, depth+1)
 	}
 	switch tag := node.ShortTag(); {
 	case node.Kind == yaml.DocumentNode && len(parts) == 1:
@@ -102,8 +102,8 @@ func fromYAML(node *yaml.Node, budget *int, depth int) any {
 }
 
 // objectFromYAML builds an object from a YAML mapping, including << merges.
-func objectFromYAML(node *yaml.Node, parts []any) object {
-	o := object{}
+func objectFromYAML(node *yaml.Node, parts []any) jsonObject {
+	o := jsonObject{}
 	for i := 0; i+1 < len(parts); i += 2 {
 		if key := node.Content[i]; key.ShortTag() != "!!merge" {
 			o[key.Value] = parts[i+1]
@@ -117,7 +117,7 @@ func objectFromYAML(node *yaml.Node, parts []any) object {
 }
 
 // copyMissingMembers copies to dst the members of src that dst does not have yet.
-func copyMissingMembers(dst, src object) {
+func copyMissingMembers(dst, src jsonObject) {
 	for name, value := range src {
 		if _, has := dst[name]; !has {
 			dst[name] = value
@@ -125,8 +125,8 @@ func copyMissingMembers(dst, src object) {
 	}
 }
 
-func asObject(v any) object {
-	o, _ := v.(object)
+func asObject(v any) jsonObject {
+	o, _ := v.(jsonObject)
 	return o
 }
 
@@ -135,8 +135,8 @@ func asList(v any) []any {
 	return list
 }
 
-// asText returns a string unchanged, "" for nil, and the JSON encoding of anything else.
-func asText(v any) string {
+// asStringOrJSON returns a string unchanged, "" for nil, and the JSON encoding of anything else.
+func asStringOrJSON(v any) string {
 	switch v := v.(type) {
 	case nil:
 		return ""
@@ -156,29 +156,29 @@ func asJSON(v any) string {
 
 // A document is a JSON or YAML document that may contain $ref references to its own parts.
 type document struct {
-	root        object
+	root        jsonObject
 	externalRef string // the first reference to another file that was needed
 }
 
 // resolveObject returns v as an object, following $ref references. Members next to a $ref override those of its target.
-func (d *document) resolveObject(v any) object {
+func (d *document) resolveObject(v any) jsonObject {
 	o := asObject(v)
 	for range 20 { // a reference may lead to another one, or to itself
 		reference, refers := o["$ref"].(string)
 		if !refers {
 			return o
 		}
-		whole := object{}
+		whole := jsonObject{}
 		copyMissingMembers(whole, o)
 		delete(whole, "$ref")
-		copyMissingMembers(whole, asObject(d.lookUpPointer(reference)))
+		copyMissingMembers(whole, asObject(d.lookUpJSONPointer(reference)))
 		o = whole
 	}
 	return nil
 }
 
-// lookUpPointer returns the value that a JSON pointer refers to.
-func (d *document) lookUpPointer(reference string) (part any) {
+// lookUpJSONPointer returns the value that a JSON pointer refers to.
+func (d *document) lookUpJSONPointer(reference string) (part any) {
 	path, inside := strings.CutPrefix(reference, "#")
 	if !inside {
 		if d.externalRef == "" {
@@ -200,7 +200,7 @@ func (d *document) lookUpPointer(reference string) (part any) {
 	return part
 }
 
-func (d *document) resolveObjects(list any) (all []object) {
+func (d *document) resolveObjects(list any) (all []jsonObject) {
 	for _, part := range asList(list) {
 		if o := d.resolveObject(part); o != nil {
 			all = append(all, o)

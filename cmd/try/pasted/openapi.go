@@ -15,23 +15,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// methodOrder lists the methods in the order in which they are tried, so that a resource is created before it is
-// changed.
+// methodOrder lists the HTTP methods in the order in which their requests are sent, so that a resource is created
+// before it is changed.
 var methodOrder = []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodGet}
 
-// An operation is an OpenAPI operation. It becomes one request.
-type operation struct {
+// openAPIOperation is an OpenAPI operation. It becomes one request.
+type openAPIOperation struct {
 	*document
 	rawRequest
-	spec, item object // the Operation Object and its Path Item Object
+	spec, item jsonObject // the Operation Object and its Path Item Object
 	route      string
 }
 
 // parseOpenAPI returns one request per operation of an OpenAPI 2 or 3 description, using its examples or generated
 // values.
-func parseOpenAPI(root object) (all web.Requests, err error) {
+func parseOpenAPI(root jsonObject) (all web.Requests, err error) {
 	d := &document{root: root}
-	var operations []*operation
+	var operations []*openAPIOperation
 	paths := d.resolveObject(root["paths"])
 	for _, route := range slices.Sorted(maps.Keys(paths)) {
 		if strings.HasPrefix(route, "x-") {
@@ -40,7 +40,7 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 		item := d.resolveObject(paths[route])
 		for _, method := range methodOrder {
 			if own := d.resolveObject(item[strings.ToLower(method)]); own != nil {
-				o := &operation{document: d, rawRequest: rawRequest{method: method, literal: true}, spec: own, item: item, route: route}
+				o := &openAPIOperation{document: d, rawRequest: rawRequest{method: method, literal: true}, spec: own, item: item, route: route}
 				if err := o.buildRequest(); err != nil {
 					return nil, fmt.Errorf("%s %s: %w", method, route, err)
 				}
@@ -56,7 +56,7 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 	}
 	addAuthorization(operations)
 	for _, o := range operations {
-		all = append(all, WithType(o.toRequest()))
+		all = append(all, WithJSONContentType(o.toRequest()))
 	}
 	return all, nil
 }
@@ -64,11 +64,11 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 // pathParameter matches a path parameter: {id}, or :id as in some descriptions that the swag tool generates.
 var pathParameter = regexp.MustCompile(`\{[^}]*\}|/:\w+`)
 
-func (o *operation) buildRequest() error {
+func (o *openAPIOperation) buildRequest() error {
 	inPath, query := map[string]string{}, url.Values{}
-	var form, bodies []object
+	var form, bodies []jsonObject
 	for _, p := range o.parameters() {
-		name, required := asText(p["name"]), p["required"] == true
+		name, required := asStringOrJSON(p["name"]), p["required"] == true
 		switch place := p["in"]; {
 		case place == "path":
 			if text := strings.Join(asStrings(o.exampleValue(p)), ","); text != defaultText {
@@ -79,13 +79,13 @@ func (o *operation) buildRequest() error {
 		case place == "header" && required:
 			o.addHeader(name, strings.Join(asStrings(o.exampleValue(p)), ","))
 		case place == "cookie" && required:
-			o.addCookie(name + "=" + asText(o.exampleValue(p)))
+			o.addCookie(name + "=" + asStringOrJSON(o.exampleValue(p)))
 		case place == "body":
 			bodies = append(bodies, p)
 		case place == "formData":
 			form = append(form, p)
 		case place != nil && place != "query" && place != "header" && place != "cookie" && place != "querystring":
-			return fmt.Errorf("parameter %s has the invalid location %q", name, asText(place))
+			return fmt.Errorf("OpenAPI parameter %s has an invalid location in its \"in\" field: %q", name, asStringOrJSON(place))
 		}
 	}
 	route, _, _ := strings.Cut(o.route, "#")
@@ -98,14 +98,14 @@ func (o *operation) buildRequest() error {
 	})
 	o.addQuery(query.Encode())
 	switch {
-	case slices.ContainsFunc(form, func(p object) bool { return p["type"] == "file" }):
-		o.setBodyFromContent(object{multipartType: bodyFromParameters(form)})
+	case slices.ContainsFunc(form, func(p jsonObject) bool { return p["type"] == "file" }):
+		o.setBodyFromContent(jsonObject{multipartType: bodyFromParameters(form)})
 	case form != nil:
-		o.setBodyFromContent(o.contentMapForBody(bodyFromParameters(form), "form", formType))
+		o.setBodyFromContent(o.openAPI2BodyToContentMap(bodyFromParameters(form), "form", formType))
 	case len(bodies) == 1:
-		o.setBodyFromContent(o.contentMapForBody(bodies[0], "", "*/*"))
+		o.setBodyFromContent(o.openAPI2BodyToContentMap(bodies[0], "", "*/*"))
 	case bodies != nil: // swag allows one body parameter per field
-		o.setBodyFromContent(o.contentMapForBody(bodyFromParameters(bodies), "", "*/*"))
+		o.setBodyFromContent(o.openAPI2BodyToContentMap(bodyFromParameters(bodies), "", "*/*"))
 	default:
 		o.setBodyFromContent(o.resolveObject(o.resolveObject(o.spec["requestBody"])["content"]))
 	}
@@ -114,24 +114,24 @@ func (o *operation) buildRequest() error {
 
 // parameters returns the parameters of an OpenAPI operation, including those that it inherits from its path item and
 // does not override.
-func (o *operation) parameters() []object {
+func (o *openAPIOperation) parameters() []jsonObject {
 	own := o.resolveObjects(o.spec["parameters"])
-	inherited := slices.DeleteFunc(o.resolveObjects(o.item["parameters"]), func(p object) bool {
-		return slices.ContainsFunc(own, func(q object) bool {
-			return asText(p["name"]) == asText(q["name"]) && asText(p["in"]) == asText(q["in"])
+	inherited := slices.DeleteFunc(o.resolveObjects(o.item["parameters"]), func(p jsonObject) bool {
+		return slices.ContainsFunc(own, func(q jsonObject) bool {
+			return asStringOrJSON(p["name"]) == asStringOrJSON(q["name"]) && asStringOrJSON(p["in"]) == asStringOrJSON(q["in"])
 		})
 	})
 	return append(inherited, own...)
 }
 
 // basePath returns the prefix of the operation's path, from the description's basePath or server URL.
-func (o *operation) basePath() string {
-	text := strings.TrimPrefix(asText(o.root["basePath"]), "{{.BasePath}}") // old versions of swag leave their template there
+func (o *openAPIOperation) basePath() string {
+	text := strings.TrimPrefix(asStringOrJSON(o.root["basePath"]), "{{.BasePath}}") // old versions of swag leave their template there
 	if servers := slices.Concat(o.resolveObjects(o.spec["servers"]), o.resolveObjects(o.item["servers"]), o.resolveObjects(o.root["servers"])); len(servers) > 0 {
-		text = asText(servers[0]["url"])
+		text = asStringOrJSON(servers[0]["url"])
 		variables := asObject(servers[0]["variables"])
 		for _, name := range slices.Sorted(maps.Keys(variables)) {
-			text = strings.ReplaceAll(text, "{"+name+"}", asText(asObject(variables[name])["default"]))
+			text = strings.ReplaceAll(text, "{"+name+"}", asStringOrJSON(asObject(variables[name])["default"]))
 		}
 		if host := serverHost.FindString(text); host != "" {
 			text = text[len(host):]
@@ -144,7 +144,7 @@ func (o *operation) basePath() string {
 var serverHost = regexp.MustCompile(`^(?:(?:[^/]*:)?//[^/]*|[^/.][^/]*[.:][^/]*|localhost\b|\{[^/]*)`)
 
 // exampleValue returns the example of a parameter or a body or, if it has none, a value that satisfies its schema.
-func (o *operation) exampleValue(parameter object) any {
+func (o *openAPIOperation) exampleValue(parameter jsonObject) any {
 	if example := firstNonNil(parameter["example"], parameter["x-example"]); example != nil {
 		return example
 	}
@@ -158,7 +158,7 @@ func (o *operation) exampleValue(parameter object) any {
 		return asJSON(o.exampleValue(asObject(content[slices.Min(slices.Collect(maps.Keys(content)))])))
 	}
 	s := schemaSampler{document: o.document, creates: o.method == http.MethodPost}
-	return s.sampleValue(firstNonNil(parameter["schema"], parameter), asText(parameter["name"]), 0) // OpenAPI 2 has the schema in the parameter
+	return s.sampleValue(firstNonNil(parameter["schema"], parameter), asStringOrJSON(parameter["name"]), 0) // OpenAPI 2 has the schema in the parameter
 }
 
 // firstNonNil returns a, or b if a is nil.
@@ -173,16 +173,16 @@ func firstNonNil(a, b any) any {
 func asStrings(value any) (all []string) {
 	list, several := value.([]any)
 	if !several {
-		return []string{asText(value)}
+		return []string{asStringOrJSON(value)}
 	}
 	for _, element := range list {
-		all = append(all, asText(element))
+		all = append(all, asStringOrJSON(element))
 	}
 	return all
 }
 
-// addQueryValue adds a parameter to query. If explode is set, as in OpenAPI, each element of a list and each member of
-// an object becomes a separate parameter.
+// addQueryValue adds a parameter to query. If explode (the OpenAPI option of that name) is true, each element of a list
+// and each member of an object becomes a separate parameter.
 func addQueryValue(query url.Values, name string, value any, explode bool) {
 	switch members := asObject(value); {
 	case !explode:
@@ -196,13 +196,13 @@ func addQueryValue(query url.Values, name string, value any, explode bool) {
 	}
 }
 
-// contentMapForBody converts an OpenAPI 2 body to an OpenAPI 3 content map. Its keys are the media types under
+// openAPI2BodyToContentMap converts an OpenAPI 2 body to an OpenAPI 3 content map. Its keys are the media types under
 // "consumes" that contain substring, or defaultType if there are none.
-func (o *operation) contentMapForBody(body object, substring, defaultType string) object {
-	content := object{}
+func (o *openAPIOperation) openAPI2BodyToContentMap(body jsonObject, substring, defaultType string) jsonObject {
+	content := jsonObject{}
 	for _, kind := range asList(firstNonNil(o.spec["consumes"], o.root["consumes"])) {
-		if strings.Contains(asText(kind), substring) {
-			content[asText(kind)] = body
+		if strings.Contains(asStringOrJSON(kind), substring) {
+			content[asStringOrJSON(kind)] = body
 		}
 	}
 	if len(content) == 0 {
@@ -212,19 +212,19 @@ func (o *operation) contentMapForBody(body object, substring, defaultType string
 }
 
 // bodyFromParameters returns an OpenAPI body definition for an object that has one property for each parameter.
-func bodyFromParameters(parameters []object) object {
-	properties := object{}
+func bodyFromParameters(parameters []jsonObject) jsonObject {
+	properties := jsonObject{}
 	for _, p := range parameters {
-		properties[asText(p["name"])] = firstNonNil(p["schema"], p)
+		properties[asStringOrJSON(p["name"])] = firstNonNil(p["schema"], p)
 	}
-	return object{"schema": object{"properties": properties}}
+	return jsonObject{"schema": jsonObject{"properties": properties}}
 }
 
 // preferredMediaTypes lists substrings of media types, in order of preference.
 var preferredMediaTypes = []string{jsonType, "merge-patch", "json", "*/*", formType, multipartType, "text/", ""}
 
 // setBodyFromContent generates the body in the most preferred media type of content.
-func (o *operation) setBodyFromContent(content object) {
+func (o *openAPIOperation) setBodyFromContent(content jsonObject) {
 	if len(content) == 0 || o.method == http.MethodGet {
 		return
 	}
@@ -259,7 +259,7 @@ func (o *operation) setBodyFromContent(content object) {
 
 // formFields converts the members of a JSON object to form fields. Members that the schema marks as binary become file
 // uploads.
-func (o *operation) formFields(members object, schema any) (all []formField) {
+func (o *openAPIOperation) formFields(members jsonObject, schema any) (all []formField) {
 	s := schemaSampler{document: o.document}
 	properties := asObject(s.flattenSchema(schema, 0)["properties"])
 	for _, name := range slices.Sorted(maps.Keys(members)) {

@@ -16,8 +16,8 @@ var (
 
 // addAuthorization adds a bearer token header to the operations that require one, provided that some operation, such as
 // a login, returns a token. It also moves sign-up operations to the front, followed by logins.
-func addAuthorization(operations []*operation) {
-	turn, token := map[*operation]int{}, ""
+func addAuthorization(operations []*openAPIOperation) {
+	turn, token := map[*openAPIOperation]int{}, ""
 	for _, o := range operations {
 		if o.method != http.MethodPost || o.needsToken() {
 			continue
@@ -29,7 +29,7 @@ func addAuthorization(operations []*operation) {
 			turn[o] = -1
 		}
 	}
-	slices.SortStableFunc(operations, func(a, b *operation) int { return turn[a] - turn[b] })
+	slices.SortStableFunc(operations, func(a, b *openAPIOperation) int { return turn[a] - turn[b] })
 	for _, o := range operations {
 		if token != "" && o.needsToken() {
 			o.setHeader("Authorization", "Bearer $"+token)
@@ -38,12 +38,12 @@ func addAuthorization(operations []*operation) {
 }
 
 // needsToken reports whether the operation expects a token in the Authorization header.
-func (o *operation) needsToken() bool {
+func (o *openAPIOperation) needsToken() bool {
 	schemes := asObject(firstNonNil(asObject(o.root["components"])["securitySchemes"], o.root["securityDefinitions"]))
 	for _, requirement := range asList(firstNonNil(o.spec["security"], o.root["security"])) {
 		for name := range asObject(requirement) {
 			s := o.resolveObject(schemes[name])
-			if s["type"] == "oauth2" || strings.EqualFold(asText(s["scheme"]), "bearer") || strings.EqualFold(asText(s["name"]), "Authorization") {
+			if s["type"] == "oauth2" || strings.EqualFold(asStringOrJSON(s["scheme"]), "bearer") || strings.EqualFold(asStringOrJSON(s["name"]), "Authorization") {
 				return true
 			}
 		}
@@ -52,7 +52,7 @@ func (o *operation) needsToken() bool {
 }
 
 // responseTokenField returns the name of the response field that holds a token, or "".
-func (o *operation) responseTokenField() string {
+func (o *openAPIOperation) responseTokenField() string {
 	s := schemaSampler{document: o.document}
 	var level []any
 	for _, status := range []string{"200", "201"} {

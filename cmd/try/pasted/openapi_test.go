@@ -79,7 +79,7 @@ func TestDescribedUpload(t *testing.T) {
 		"swagger: '2.0'\npaths: {/a: {post: {parameters: [{in: formData, name: a, type: file}, {in: formData, name: b, type: integer}]}}}",
 		"openapi: 3.0.0\npaths: {/a: {post: {requestBody: {content: {multipart/form-data: {schema: {properties: {a: {format: binary}, b: {type: integer}}}}}}}}}",
 	} {
-		all, err := File([]byte(text))
+		all, err := ParseFile([]byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +145,7 @@ func TestDenseSchemas(t *testing.T) {
 	for _, name := range names {
 		text += fmt.Sprintf("%s: {required: [%s], properties: {%s}}\n", name, strings.Join(names, ","), strings.Join(members, ","))
 	}
-	if all, err := File([]byte(text)); err != nil || len(all[0].Body) > 100_000 {
+	if all, err := ParseFile([]byte(text)); err != nil || len(all[0].Body) > 100_000 {
 		t.Error(len(all), err)
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// Request parses a line such as "PUT /value hello", a curl command, or a fetch call. Files that a curl command names
-// are read relative to the current directory.
-func Request(line string) (web.Request, error) {
+// ParseRequest parses a line such as "PUT /value hello", a curl command, or a fetch call. Files that a curl command
+// names are read relative to the current directory.
+func ParseRequest(line string) (web.Request, error) {
 	line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff"))
 	if !commandPrefix.MatchString(line) {
 		return parsePlainRequest(line)
@@ -27,9 +27,9 @@ func Request(line string) (web.Request, error) {
 	return r, err
 }
 
-// File parses an OpenAPI description, an HTTP archive, or a sequence of requests in the forms that Request accepts.
-// The data may be in UTF-8 or UTF-16.
-func File(data []byte) (web.Requests, error) { return parseFile(data, readFile) }
+// ParseFile parses an OpenAPI description, an HTTP archive, or a sequence of requests in the forms that ParseRequest
+// accepts. The data may be in UTF-8 or UTF-16.
+func ParseFile(data []byte) (web.Requests, error) { return parseFile(data, readFile) }
 
 func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 	text, err := decodeText(data)
@@ -37,7 +37,7 @@ func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 		return nil, err
 	}
 	if isJSONOrOpenAPI(text) {
-		return parseDocument(text)
+		return parseHAROrOpenAPI(text)
 	}
 	for rest := skipBlanksAndComments(text); rest != ""; {
 		r, after, err := parseFirstRequest(rest, read)
@@ -110,7 +110,7 @@ func parseFirstRequest(text string, read fileReader) (r web.Request, rest string
 	case at[2] >= 0:
 		return parseCurl(text[at[2]:], read)
 	case at[4] >= 0:
-		return parseFetch(text[at[1]:])
+		return parseFetchCall(text[at[1]:])
 	}
 	return r, "", errPowerShell
 }
@@ -130,12 +130,12 @@ func parsePlainRequest(line string) (r web.Request, err error) {
 		r.Path = address.path
 	}
 	if !httpMethod.MatchString(r.Method) || !strings.HasPrefix(r.Path, "/") {
-		return web.Request{}, errors.New("want a request such as PUT /value hello, or a curl command")
+		return web.Request{}, errors.New("cannot parse the request; want a request such as PUT /value hello, or a curl command")
 	}
 	if r.Body == "HTTP/1.1" { // copied from an access log
 		r.Body = ""
 	}
-	return WithType(r), nil
+	return WithJSONContentType(r), nil
 }
 
 func cutWord(text string) (word, rest string) {
@@ -151,8 +151,8 @@ var (
 	contentType = regexp.MustCompile(`(?im)^content-type:`)
 )
 
-// WithType adds a JSON Content-Type header to r if the body looks like JSON and r has no such header.
-func WithType(r web.Request) web.Request {
+// WithJSONContentType adds a JSON Content-Type header to r if the body looks like JSON and r has no such header.
+func WithJSONContentType(r web.Request) web.Request {
 	if startOfJSON.MatchString(r.Body) && !contentType.MatchString(r.Header) {
 		r.Header += "Content-Type: " + jsonType + "\n"
 	}

@@ -18,7 +18,7 @@ const (
 
 func wantFile(t *testing.T, text string, want ...web.Request) {
 	t.Helper()
-	got, err := File([]byte(text))
+	got, err := ParseFile([]byte(text))
 	if err != nil || len(got) != len(want) {
 		t.Fatalf("%d requests, want %d: %#v, %v", len(got), len(want), got, err)
 	}
@@ -48,7 +48,7 @@ func inUTF16(text string, order binary.AppendByteOrder) (data []byte) {
 
 func TestEncodings(t *testing.T) {
 	for _, text := range []string{commands + "\nPUT /j é😀", archive, description} {
-		want, err := File([]byte(text))
+		want, err := ParseFile([]byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,7 +58,7 @@ func TestEncodings(t *testing.T) {
 			"little": inUTF16("\ufeff"+crlf, binary.LittleEndian), "big": inUTF16("\ufeff"+text, binary.BigEndian),
 			"little without a mark": inUTF16(text, binary.LittleEndian), "big without a mark": inUTF16(text, binary.BigEndian),
 		} {
-			if got, err := File(data); err != nil || !slices.Equal(got, want) {
+			if got, err := ParseFile(data); err != nil || !slices.Equal(got, want) {
 				t.Errorf("%s: %v, %v", name, got, err)
 			}
 		}
@@ -67,7 +67,7 @@ func TestEncodings(t *testing.T) {
 
 var invalidFiles = map[string]string{
 	"":                              "contains no requests",
-	"GET /a\n\nhello":               `line 3, "hello": want a request`,
+	"GET /a\n\nhello":               `line 3, "hello": cannot parse the request`,
 	"{":                             "truncated",
 	"{\n\"log\": [1}\n}":            "invalid JSON at line 2",
 	`{"a":1}`:                       "neither an HTTP archive",
@@ -79,14 +79,14 @@ var invalidFiles = map[string]string{
 	"PK\x03\x04":                    "compressed",
 	"$session = New-Object Session": "PowerShell",
 
-	"swagger: 2.0\npaths: {/a: {put: {parameters: [{name: b, in: Body}]}}}": `PUT /a: parameter b has the invalid location "Body"`,
+	"swagger: 2.0\npaths: {/a: {put: {parameters: [{name: b, in: Body}]}}}": `PUT /a: OpenAPI parameter b has an invalid location in its "in" field: "Body"`,
 	"swagger: 2.0\npaths: {/a: {$ref: a.yaml}}":                             "other files are not supported (a.yaml)",
 	`{"log":{"entries":[{"request":{"url":"http://x/a.css"}}]}}`:            "scripts, styles or images",
 }
 
 func TestInvalidFiles(t *testing.T) {
 	for text, cause := range invalidFiles {
-		if all, err := File([]byte(text)); err == nil || !strings.Contains(err.Error(), cause) {
+		if all, err := ParseFile([]byte(text)); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: %v, %v; want %q", text, all, err, cause)
 		}
 	}
@@ -112,7 +112,7 @@ func FuzzFile(f *testing.F) {
 		return "a: b\n", nil
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, _ = Words(string(data))
+		_, _ = SplitShellWords(string(data))
 		all, err := parseFile(data, read)
 		if again, _ := parseFile(data, read); (err == nil) == (len(all) == 0) || !slices.Equal(all, again) {
 			t.Fatalf("%v, %v; then %v", all, err, again)

@@ -24,10 +24,10 @@ type rawRequest struct {
 	urlParts
 	headers []header
 	body    string
-	// recorded is set if a browser or a proxy recorded the request. Such a request includes headers that the browser
+	// recorded is true if a browser or a proxy recorded the request. Such a request includes headers that the browser
 	// added on its own.
 	recorded bool
-	// literal is set if every $ in the request is ordinary data, and none starts a placeholder such as $value.
+	// literal is true if every $ in the request is ordinary data, and none starts a placeholder such as $value.
 	literal bool
 }
 
@@ -80,8 +80,8 @@ func (d *rawRequest) addQuery(query string) {
 }
 
 var (
-	// droppedHeaders are never replayed. They are specific to one connection, or they cause a compressed or empty
-	// response, in which a written value cannot be found.
+	// droppedHeaders lists the request headers that are removed before a request is replayed. They are specific to one
+	// connection, or they cause a compressed or empty response, in which a written value cannot be found.
 	droppedHeaders = strings.Fields(`accept-encoding connection content-length expect http2-settings if-modified-since if-none-match
 		keep-alive proxy-authorization proxy-connection te transfer-encoding upgrade`)
 	// browserHeaders lists the request headers that only describe the browser, its current page or the state of its
@@ -135,9 +135,10 @@ var (
 // generated values.
 var reservedPlaceholders = []string{"$value", "$number", "$newid", "$client"}
 
-// escapeDollars replaces each literal $ in text with escaped, so that it is not mistaken for a placeholder such as
-// $token. If d.literal is set, it replaces every $. Otherwise the user may have written placeholders, so it replaces
-// only the $ in field names that match names, such as "$set": and $filter=.
+// escapeDollars replaces each literal $ in text with the string in the argument escaped, so that it is not mistaken for
+// a placeholder such as $token. If d.literal is true, it replaces every $. Otherwise the user may have written
+// placeholders, so it replaces only the $ in field names that match the regular expression names, such as "$set": and
+// $filter=.
 func (d *rawRequest) escapeDollars(text, escaped string, names *regexp.Regexp) string {
 	if d.literal {
 		names = placeholder

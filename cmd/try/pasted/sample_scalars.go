@@ -19,7 +19,7 @@ func asNumber(v any) (n float64, ok bool) {
 
 // sampleNumber returns a number that the schema allows, preferably 1. unit is 1 if the number must be an integer, and 0
 // otherwise.
-func sampleNumber(schema object, unit float64) json.Number {
+func sampleNumber(schema jsonObject, unit float64) json.Number {
 	if multiple, _ := asNumber(schema["multipleOf"]); multiple > unit {
 		unit = multiple
 	}
@@ -51,7 +51,7 @@ func numericBound(inclusive, exclusive any, unbounded float64) (n float64, isExc
 	return unbounded, false
 }
 
-// defaultText is the value for a string without constraints.
+// defaultText is the example value for a string whose JSON schema has no constraints.
 const defaultText = "text"
 
 // examplesByFormat holds a valid example for each string format.
@@ -67,8 +67,8 @@ var examplesByFormat = map[string]string{
 // without a format, which the swag tool often generates.
 var formatByName = regexp.MustCompile(`(?i:(email|password|url|uuid))$|(?:_at|[a-z]At)$`)
 
-func sampleString(schema object, name string) string {
-	text := cmp.Or(examplesByFormat[asText(schema["format"])], examplesByFormat[asText(schema["contentEncoding"])])
+func sampleString(schema jsonObject, name string) string {
+	text := cmp.Or(examplesByFormat[asStringOrJSON(schema["format"])], examplesByFormat[asStringOrJSON(schema["contentEncoding"])])
 	if found := formatByName.FindStringSubmatch(name); text == "" && found != nil {
 		text = examplesByFormat[cmp.Or(strings.ToLower(found[1]), "date-time")]
 	}
@@ -79,33 +79,33 @@ func sampleString(schema object, name string) string {
 	if maxLen, given := asNumber(schema["maxLength"]); given && maxLen >= 0 && maxLen < float64(len(text)) {
 		text = text[:int(maxLen)]
 	}
-	pattern := asText(schema["pattern"])
+	pattern := asStringOrJSON(schema["pattern"])
 	if matches, err := regexp.MatchString(pattern, text); matches || err != nil { // Go lacks some of the syntax of JavaScript
 		return text
 	}
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	for more := 1; err == nil; more *= 2 {
-		if text = stringMatching(tree, more); utf8.RuneCountInString(text) >= int(minLen) || more > maxLength {
+		if text = sampleStringMatchingRegexp(tree, more); utf8.RuneCountInString(text) >= int(minLen) || more > maxLength {
 			break
 		}
 	}
 	return text
 }
 
-// stringMatching returns a string that matches the regular expression e. Repetitions are expanded the given number of
-// times, within their bounds.
-func stringMatching(e *syntax.Regexp, times int) string {
+// sampleStringMatchingRegexp returns a string that matches the regular expression e. Repetitions are expanded the given
+// number of times, within their bounds.
+func sampleStringMatchingRegexp(e *syntax.Regexp, times int) string {
 	switch e.Op {
 	case syntax.OpLiteral:
 		return string(e.Rune)
 	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
 		return "a"
 	case syntax.OpCharClass:
-		return charFromClass(e.Rune)
+		return sampleCharFromRegexpClass(e.Rune)
 	case syntax.OpCapture, syntax.OpAlternate:
-		return stringMatching(e.Sub[0], times)
+		return sampleStringMatchingRegexp(e.Sub[0], times)
 	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
-		part := stringMatching(e.Sub[0], 1)
+		part := sampleStringMatchingRegexp(e.Sub[0], 1)
 		if e.Op == syntax.OpRepeat {
 			if times = max(times, e.Min); e.Max >= 0 {
 				times = min(times, e.Max)
@@ -115,7 +115,7 @@ func stringMatching(e *syntax.Regexp, times int) string {
 	case syntax.OpConcat:
 		var b strings.Builder
 		for _, part := range e.Sub {
-			b.WriteString(stringMatching(part, times))
+			b.WriteString(sampleStringMatchingRegexp(part, times))
 		}
 		return b.String()
 	default: // an anchor, or an optional part
@@ -123,9 +123,9 @@ func stringMatching(e *syntax.Regexp, times int) string {
 	}
 }
 
-// charFromClass returns a character of a regular expression's character class. ranges holds the first and the last
-// character of each range in the class. It prefers an ASCII letter or digit.
-func charFromClass(ranges []rune) string {
+// sampleCharFromRegexpClass returns a character of a regular expression's character class. ranges holds the first and
+// the last character of each range in the class. It prefers an ASCII letter or digit.
+func sampleCharFromRegexpClass(ranges []rune) string {
 	for _, letter := range "aA1" {
 		for i := 0; i < len(ranges); i += 2 {
 			if ranges[i] <= letter && letter <= ranges[i+1] {

@@ -26,7 +26,7 @@ type schemaSampler struct {
 }
 
 // flattenSchema returns a schema with its subschemas merged in: all of allOf, and one alternative of oneOf and anyOf.
-func (s *schemaSampler) flattenSchema(raw any, depth int) object {
+func (s *schemaSampler) flattenSchema(raw any, depth int) jsonObject {
 	if s.seen++; s.seen > maxSchemas || depth > maxDepth {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) object {
 		choice = choices[at]
 		parts = append(parts, choice)
 	}
-	whole, properties := object{}, object{}
+	whole, properties := jsonObject{}, jsonObject{}
 	copyMissingMembers(whole, schema)
 	copyMissingMembers(properties, asObject(schema["properties"]))
 	required := slices.Clone(asList(schema["required"]))
@@ -48,10 +48,10 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) object {
 		copyMissingMembers(properties, asObject(flat["properties"]))
 		required = append(required, asList(flat["required"])...)
 	}
-	if reference := asText(asObject(choice)["$ref"]); reference != "" && asObject(schema["discriminator"]) != nil {
+	if reference := asStringOrJSON(asObject(choice)["$ref"]); reference != "" && asObject(schema["discriminator"]) != nil {
 		discriminator := asObject(schema["discriminator"])
-		if name := asText(discriminator["propertyName"]); valueGivenBySchema(s.resolveObject(properties[name])) == nil {
-			properties[name] = object{"const": discriminatorValue(reference, asObject(discriminator["mapping"]))}
+		if name := asStringOrJSON(discriminator["propertyName"]); explicitValueInSchema(s.resolveObject(properties[name])) == nil {
+			properties[name] = jsonObject{"const": discriminatorValue(reference, asObject(discriminator["mapping"]))}
 		}
 	}
 	whole["properties"], whole["required"] = properties, required
@@ -60,20 +60,20 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) object {
 
 // discriminatorValue returns the value of the OpenAPI discriminator property that selects the schema named by
 // reference.
-func discriminatorValue(reference string, mapping object) string {
+func discriminatorValue(reference string, mapping jsonObject) string {
 	for _, name := range slices.Sorted(maps.Keys(mapping)) {
-		if path.Base(asText(mapping[name])) == path.Base(reference) {
+		if path.Base(asStringOrJSON(mapping[name])) == path.Base(reference) {
 			return name
 		}
 	}
 	return path.Base(reference)
 }
 
-// directRefs returns the $ref targets of a schema itself and of its direct allOf, anyOf and oneOf subschemas.
-func directRefs(raw any) (all []string) {
+// directSchemaRefs returns the $ref targets of a schema itself and of its direct allOf, anyOf and oneOf subschemas.
+func directSchemaRefs(raw any) (all []string) {
 	schema := asObject(raw)
 	for _, part := range slices.Concat([]any{raw}, asList(schema["allOf"]), asList(schema["anyOf"]), asList(schema["oneOf"])) {
-		if reference := asText(asObject(part)["$ref"]); reference != "" {
+		if reference := asStringOrJSON(asObject(part)["$ref"]); reference != "" {
 			all = append(all, reference)
 		}
 	}
@@ -82,12 +82,12 @@ func directRefs(raw any) (all []string) {
 
 // isRecursive reports whether a schema refers to one of the schemas that enclose it.
 func (s *schemaSampler) isRecursive(schema any) bool {
-	all := directRefs(schema)
+	all := directSchemaRefs(schema)
 	return len(all) == 1 && slices.Contains(s.within, all[0])
 }
 
-// valueGivenBySchema returns the constant, example, default or enum value that a schema specifies, or nil.
-func valueGivenBySchema(schema object) any {
+// explicitValueInSchema returns the constant, example, default or enum value that a schema specifies, or nil.
+func explicitValueInSchema(schema jsonObject) any {
 	candidates := slices.Concat([]any{schema["const"], schema["example"], schema["x-example"]}, asList(schema["examples"]), []any{schema["default"]}, asList(schema["enum"]))
 	for _, value := range candidates {
 		if value != nil && value != "" {
@@ -104,10 +104,10 @@ func (s *schemaSampler) sampleValue(raw any, name string, depth int) any {
 		return nil
 	}
 	schema := s.flattenSchema(raw, depth)
-	if value := valueGivenBySchema(schema); value != nil || schema == nil {
+	if value := explicitValueInSchema(schema); value != nil || schema == nil {
 		return value
 	}
-	if all := directRefs(raw); len(all) == 1 {
+	if all := directSchemaRefs(raw); len(all) == 1 {
 		s.within = append(s.within, all[0])
 		defer func() { s.within = s.within[:len(s.within)-1] }()
 	}
@@ -129,7 +129,7 @@ func (s *schemaSampler) sampleValue(raw any, name string, depth int) any {
 }
 
 // schemaType returns the schema's first non-null type, or the type that its other keywords imply.
-func schemaType(schema object) string {
+func schemaType(schema jsonObject) string {
 	types := slices.DeleteFunc(asStrings(schema["type"]), func(kind string) bool { return kind == "" })
 	switch at := slices.IndexFunc(types, func(kind string) bool { return kind != "null" }); {
 	case at >= 0:
@@ -144,8 +144,8 @@ func schemaType(schema object) string {
 	return "string"
 }
 
-func (s *schemaSampler) sampleObject(schema object, depth int) object {
-	whole, properties := object{}, asObject(schema["properties"])
+func (s *schemaSampler) sampleObject(schema jsonObject, depth int) jsonObject {
+	whole, properties := jsonObject{}, asObject(schema["properties"])
 	required := asStrings(schema["required"])
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		needed := slices.Contains(required, name)
@@ -167,7 +167,7 @@ func (s *schemaSampler) sampleObject(schema object, depth int) object {
 	return whole
 }
 
-func (s *schemaSampler) sampleArray(schema object, name string, depth int) []any {
+func (s *schemaSampler) sampleArray(schema jsonObject, name string, depth int) []any {
 	all := []any{}
 	for _, of := range asList(schema["prefixItems"]) {
 		all = append(all, s.sampleValue(of, name, depth+1))

@@ -48,8 +48,8 @@ func splitWindowsCommand(text string) (words []string, rest string, err error) {
 	}
 }
 
-// removeCaretEscapes removes the ^ escape characters from a command line, as cmd.exe does. If fromBrowser is set, it
-// also removes those inside quotes.
+// removeCaretEscapes removes the ^ escape characters from a command line, as cmd.exe does. If the command was copied
+// from a browser (fromBrowser), it also removes those inside quotes.
 func removeCaretEscapes(line string, fromBrowser bool) string {
 	var b strings.Builder
 	quoted := false
@@ -73,7 +73,7 @@ func removeCaretEscapes(line string, fromBrowser bool) string {
 }
 
 // readWindowsWord reads one word as the Windows C runtime does, where a backslash is an escape only before a quote.
-// Browsers double all backslashes, and Firefox adds one before $ and `. If fromBrowser is set, those backslashes are
+// Browsers double all backslashes, and Firefox adds one before $ and `. If fromBrowser is true, those backslashes are
 // removed, because the recorded request did not have them.
 func readWindowsWord(line string, fromBrowser bool) (word, rest string, err error) {
 	var b strings.Builder

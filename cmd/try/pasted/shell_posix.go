@@ -8,9 +8,9 @@ import (
 	"unicode/utf16"
 )
 
-// Words splits a line into words as a POSIX shell does. It handles quotes, $'…' and backslashes, but no other shell
-// syntax.
-func Words(line string) ([]string, error) {
+// SplitShellWords splits a line into words as a POSIX shell does. It handles quotes, $'…' and backslashes, but no other
+// shell syntax.
+func SplitShellWords(line string) ([]string, error) {
 	s := shellLexer{rest: line}
 	return s.readWords()
 }

@@ -12,9 +12,9 @@ import (
 )
 
 func main() {
-	words, err := pasted.Words(os.Args[1])
+	words, err := pasted.SplitShellWords(os.Args[1])
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "try: invalid action input: %v\n", err) // the input may hold secrets
+		fmt.Fprintf(os.Stderr, "try: invalid input to the GitHub Action: %v\n", err) // the input may hold secrets
 		os.Exit(2)
 	}
 	for _, word := range words {

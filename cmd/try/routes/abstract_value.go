@@ -7,12 +7,12 @@ import (
 )
 
 // abstractValue is what the interpreter knows about the value of an expression. It is nil if nothing is known, and
-// otherwise a scalar, tuple, *structValue, *listValue, *closure, *externalValue, regexpValue, requestPart,
+// otherwise a scalarValue, tuple, *structValue, *listValue, *closure, *externalValue, regexpValue, requestPart,
 // *requestField or fieldCondition. A pointer has the same value as its target.
 type abstractValue any
 
-// scalar is the abstract value of a string, an int or a bool.
-type scalar struct {
+// scalarValue is the abstract value of a string, an int or a bool.
+type scalarValue struct {
 	is     any
 	guess  bool // the value may differ at run time, like a default, so it never decides a branch
 	from   requestLineParts
@@ -33,7 +33,8 @@ const unknownText = "\x00"
 
 type tuple []abstractValue
 
-// structValue is the abstract value of a struct, or of another variable that a request may be decoded into.
+// structValue is what the interpreter knows about a struct, or about any other variable into which an HTTP request may
+// be decoded.
 type structValue struct {
 	typ      types.Type
 	names    []string // field names, in order of assignment
@@ -75,16 +76,16 @@ type externalValue struct {
 	prefix     string
 	partial    bool // a route that has no handler yet
 	methods    []string
-	middleware []abstractValue // middleware
-	last       *registration   // the registration call that returned this value
-	routes     int             // number of registrations on this router and its groups
-	mounts     []mount
+	middleware []abstractValue    // middleware
+	last       *routeRegistration // the registration call that returned this value
+	routes     int                // number of registrations on this router and its groups
+	mounts     []routerMount
 }
 
 // regexpValue is a compiled regular expression, represented by its source.
 type regexpValue string
 
-// scope holds the variables of a call, or of one loop iteration.
+// scope holds the local variables of an interpreted function call, or of one loop iteration.
 type scope struct {
 	parent *scope
 	cells  map[types.Object]*variableCell
@@ -126,7 +127,7 @@ func (f *externalValue) rootRouter() *externalValue {
 
 // scalarOf returns the value of v, and whether v is a scalar of type T.
 func scalarOf[T any](v abstractValue) (T, bool) {
-	s, _ := v.(scalar)
+	s, _ := v.(scalarValue)
 	t, ok := s.is.(T)
 	return t, ok
 }
@@ -152,7 +153,7 @@ func firstResult(v abstractValue) abstractValue {
 // asUncertain marks a string as uncertain, which means that it may differ at run time. Other scalars become unknown,
 // and values that are not scalars are returned unchanged.
 func asUncertain(v abstractValue) abstractValue {
-	s, ok := v.(scalar)
+	s, ok := v.(scalarValue)
 	if !ok {
 		return v
 	}
@@ -167,8 +168,8 @@ func asUncertain(v abstractValue) abstractValue {
 // known.
 func mergeValues(old, next abstractValue) abstractValue {
 	switch o := old.(type) {
-	case scalar:
-		if n, ok := next.(scalar); ok && o == n {
+	case scalarValue:
+		if n, ok := next.(scalarValue); ok && o == n {
 			return o
 		}
 		if _, ok := next.(*requestField); ok {

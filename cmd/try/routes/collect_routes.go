@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// mount records that a router is attached to an outer router, which forwards the requests under a path prefix to it.
-type mount struct {
+// routerMount records that a router is attached to an outer router, which forwards the requests under a path prefix to
+// it.
+type routerMount struct {
 	on      *externalValue
 	prefix  string // stripped before the inner router sees the path
 	headers []string
@@ -17,7 +18,7 @@ type mount struct {
 
 // analyzedHandler pairs a route registration with the result of analyzing its handler for one request.
 type analyzedHandler struct {
-	*registration
+	*routeRegistration
 	*handlerAnalysis
 }
 
@@ -25,7 +26,7 @@ type analyzedHandler struct {
 func (w *interpreter) collectRoutes() (routes []Route) {
 	var found []analyzedHandler
 	rows := map[token.Pos]bool{} // handlers listed in route tables
-	for _, r := range w.effectiveRegistrations() {
+	for _, r := range w.deduplicatedRegistrations() {
 		if w.ctx.Err() != nil {
 			return nil
 		}
@@ -61,9 +62,9 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 	return routes
 }
 
-// effectiveRegistrations returns the route registrations without duplicates. It omits an entry of a route table (a
+// deduplicatedRegistrations returns the route registrations without duplicates. It omits an entry of a route table (a
 // slice or map of routes) if an explicit call registers the same handler or path pattern.
-func (w *interpreter) effectiveRegistrations() []*registration {
+func (w *interpreter) deduplicatedRegistrations() []*routeRegistration {
 	called := map[*ast.BlockStmt]bool{}
 	var patterns []string
 	for _, r := range w.registrations {
@@ -74,7 +75,7 @@ func (w *interpreter) effectiveRegistrations() []*registration {
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(w.registrations), func(r *registration) bool {
+	return slices.DeleteFunc(slices.Clone(w.registrations), func(r *routeRegistration) bool {
 		c, ok := r.handlers[len(r.handlers)-1].(*closure)
 		return r.fromTable && (ok && called[c.body] || slices.ContainsFunc(patterns, func(p string) bool {
 			return strings.HasSuffix(canonicalPattern(p), canonicalPattern(r.pattern))
@@ -84,34 +85,34 @@ func (w *interpreter) effectiveRegistrations() []*registration {
 
 // recordMount records that the router f is mounted at the path base by the route registration r. v is the analysis of
 // the handler that forwarded the request to f.
-func (f *externalValue) recordMount(r *registration, v *handlerAnalysis, base string) {
-	m := mount{on: r.router.rootRouter(), headers: v.headers}
+func (f *externalValue) recordMount(r *routeRegistration, v *handlerAnalysis, base string) {
+	m := routerMount{on: r.router.rootRouter(), headers: v.headers}
 	if r.mount || f.pkg == "chi" && r.router.rootRouter().pkg == "chi" {
 		m.prefix = strings.TrimSuffix(base, "*")
 	} else if asked := strings.TrimSuffix(v.requestPath, wildcard); v.path != v.requestPath {
 		m.prefix = strings.TrimSuffix(asked, strings.TrimSuffix(v.path, wildcard))
 	}
 	m.prefix = strings.TrimSuffix(m.prefix, "/")
-	if m.on != f && !slices.ContainsFunc(f.mounts, func(o mount) bool { return o.on == m.on && o.prefix == m.prefix }) {
+	if m.on != f && !slices.ContainsFunc(f.mounts, func(o routerMount) bool { return o.on == m.on && o.prefix == m.prefix }) {
 		f.mounts = append(f.mounts, m)
 	}
 }
 
 // mountPoints returns the full path prefixes at which the router f is mounted, each with the request headers that the
 // outer routers read.
-func (f *externalValue) mountPoints(depth int) (all []mount) {
+func (f *externalValue) mountPoints(depth int) (all []routerMount) {
 	if len(f.mounts) == 0 || depth > 5 {
-		return []mount{{}}
+		return []routerMount{{}}
 	}
 	for _, m := range f.mounts {
 		for _, outer := range m.on.mountPoints(depth + 1) {
-			all = append(all, mount{prefix: joinPath(outer.prefix, m.prefix), headers: appendUnique(outer.headers, m.headers...)})
+			all = append(all, routerMount{prefix: joinPath(outer.prefix, m.prefix), headers: appendUnique(outer.headers, m.headers...)})
 		}
 	}
 	return all
 }
 
-func (w *interpreter) buildRoute(f analyzedHandler, m mount) Route {
+func (w *interpreter) buildRoute(f analyzedHandler, m routerMount) Route {
 	v := f.handlerAnalysis
 	r := Route{
 		Method: v.method, Path: canonicalPattern(joinPath(m.prefix, v.requestPath)), Body: v.body, List: v.list,

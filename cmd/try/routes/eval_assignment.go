@@ -159,8 +159,8 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 }
 
 func isSameScalar(a, b abstractValue) bool {
-	x, ok := a.(scalar)
-	y, _ := b.(scalar)
+	x, ok := a.(scalarValue)
+	y, _ := b.(scalarValue)
 	return ok && x.is == y.is
 }
 
@@ -204,7 +204,7 @@ func (w *interpreter) valueOfUnassignedField(owner abstractValue, t types.Type, 
 			}
 			for _, key := range []string{"default", "envDefault", "env-default"} {
 				if d, ok := reflect.StructTag(s.Tag(i)).Lookup(key); ok {
-					return scalar{is: d, guess: true}
+					return scalarValue{is: d, guess: true}
 				}
 			}
 		}

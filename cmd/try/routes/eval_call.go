@@ -48,13 +48,13 @@ func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
 			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isScalar) && w.request.checkAndMarkVisited(f) {
 				return nil
 			}
-			w.recordHandlerEntry(f, args, indirect)
+			w.recordAsHandlerIfDelegated(f, args, indirect)
 			return w.invoke(f, args)
 		}
-		return w.invokeInSetup(f, args, e)
+		return w.invokeInStartupCode(f, args, e)
 	case *externalValue:
 		return w.evalLibraryCall(f, args, e)
-	case scalar, requestPart, *requestField: // c.Request, for example, is a field in one framework and a method in another
+	case scalarValue, requestPart, *requestField: // c.Request, for example, is a field in one framework and a method in another
 		if p, ok := f.(requestPart); ok {
 			return w.evalRequestPartCall(p, "", args)
 		}
@@ -118,7 +118,7 @@ func isStruct(t types.Type) bool {
 
 func (w *interpreter) evalBuiltin(name string, e *ast.CallExpr) abstractValue {
 	if (name == "new" || name == "make") && len(e.Args) > 0 {
-		if t := w.info.TypeOf(e.Args[0]); name == "new" && isOpaqueType(t) {
+		if t := w.info.TypeOf(e.Args[0]); name == "new" && isTypeFromUnloadedPackage(t) {
 			return &externalValue{name: nameOfType(t)}
 		}
 		return w.zeroValue(w.info.TypeOf(e.Args[0]))
@@ -130,15 +130,15 @@ func (w *interpreter) evalBuiltin(name string, e *ast.CallExpr) abstractValue {
 			return &listValue{typ: x.typ, items: slices.Concat(x.items, args[1:]), open: x.open, from: x.from}
 		}
 		if name == "len" && x.from != 0 {
-			return scalar{is: len(x.items), from: x.from, counts: true}
+			return scalarValue{is: len(x.items), from: x.from, counts: true}
 		}
-	case scalar:
+	case scalarValue:
 		if s, ok := x.is.(string); ok && name == "len" {
-			return derivedScalar(len(s), x)
+			return scalarDerivedFrom(len(s), x)
 		}
 	case *requestField:
 		if name == "len" {
-			return fieldLength{x}
+			return requestFieldLength{x}
 		}
 	case nil:
 		if name == "append" && len(args) > 0 {
@@ -233,9 +233,9 @@ func (w *interpreter) typesImplementing(face *types.Interface) []*types.Named {
 	return all
 }
 
-// shouldInvoke reports whether the interpreter should interpret the body of the function c. To limit the work, it skips
-// recursive calls, and repeated calls of expensive functions that have registered no route.
-func (w *interpreter) shouldInvoke(c *closure, args []abstractValue) bool {
+// shouldInterpretCall reports whether the interpreter should interpret the body of the function c. To limit the work,
+// it skips recursive calls, and repeated calls of expensive functions that have registered no route.
+func (w *interpreter) shouldInterpretCall(c *closure, args []abstractValue) bool {
 	again := 0
 	for f := w.frame; f != nil; f = f.caller {
 		if f.body == c.body {
@@ -254,7 +254,7 @@ func (w *interpreter) shouldInvoke(c *closure, args []abstractValue) bool {
 }
 
 func isScalar(v abstractValue) bool {
-	_, ok := v.(scalar)
+	_, ok := v.(scalarValue)
 	return ok
 }
 
@@ -264,7 +264,7 @@ func isFunction(v abstractValue) bool {
 }
 
 func (w *interpreter) invoke(c *closure, args []abstractValue) abstractValue {
-	if !w.shouldInvoke(c, args) {
+	if !w.shouldInterpretCall(c, args) {
 		return nil
 	}
 	outer, steps, registered := w.scope, w.steps, len(w.registrations)

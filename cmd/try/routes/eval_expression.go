@@ -10,7 +10,7 @@ import (
 )
 
 func (w *interpreter) eval(e ast.Expr) abstractValue {
-	if e == nil || w.stepBudgetExhausted() {
+	if e == nil || w.countStepAndCheckLimit() {
 		return nil
 	}
 	known := w.info.Types[e]
@@ -27,12 +27,12 @@ func (w *interpreter) eval(e ast.Expr) abstractValue {
 func scalarFromConstant(c constant.Value) abstractValue {
 	switch c.Kind() {
 	case constant.String:
-		return scalar{is: constant.StringVal(c)}
+		return scalarValue{is: constant.StringVal(c)}
 	case constant.Bool:
-		return scalar{is: constant.BoolVal(c)}
+		return scalarValue{is: constant.BoolVal(c)}
 	default:
 		if n, ok := constant.Int64Val(constant.ToInt(c)); ok && n == int64(int(n)) {
-			return scalar{is: int(n)}
+			return scalarValue{is: int(n)}
 		}
 		return nil
 	}
@@ -114,7 +114,7 @@ func (w *interpreter) evalSelector(e *ast.SelectorExpr) abstractValue {
 		if w.own[p] {
 			return w.evalIdentifier(e.Sel)
 		}
-		return w.evalLibraryName(p.Name(), e.Sel.Name)
+		return w.evalLibraryIdentifier(p.Name(), e.Sel.Name)
 	}
 	return w.evalMember(firstResult(w.eval(e.X)), w.info.TypeOf(e.X), e.Sel.Name)
 }
@@ -123,7 +123,7 @@ func (w *interpreter) evalSelector(e *ast.SelectorExpr) abstractValue {
 func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string) abstractValue {
 	switch o := owner.(type) {
 	case requestPart:
-		if t == nil || isOpaqueType(t) || types.IsInterface(t) {
+		if t == nil || isTypeFromUnloadedPackage(t) || types.IsInterface(t) {
 			return w.evalRequestPartField(o, name)
 		}
 	case *structValue:
@@ -144,7 +144,7 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 			t = nil
 		}
 	}
-	if t == nil || isOpaqueType(t) {
+	if t == nil || isTypeFromUnloadedPackage(t) {
 		return &externalValue{name: name, recv: boundReceiver{owner}}
 	}
 	t = w.resolveTypeParam(t)
@@ -168,8 +168,8 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 // boundReceiver holds the receiver of a method from an external package.
 type boundReceiver struct{ to abstractValue }
 
-// isFieldOfExternalValue reports whether f was selected from a value of a package that is not analyzed, in which case
-// nothing is known about it.
+// isFieldOfExternalValue reports whether f is a field or method of a value that comes from a dependency. The source of
+// dependencies is not analyzed, so nothing is known about such a member.
 func (f *externalValue) isFieldOfExternalValue() bool { return f.recv != nil }
 
 func (o *structValue) member(name string) abstractValue {
@@ -193,7 +193,7 @@ func packageOfType(t types.Type) *types.Package {
 func (w *interpreter) promotedMember(owner abstractValue, t types.Type, name string) abstractValue {
 	if s, ok := underlyingType(t).(*types.Struct); ok {
 		for field := range s.Fields() {
-			if !field.Embedded() || !isOpaqueType(field.Type()) || strings.HasPrefix(nameOfType(field.Type()), "sync.") {
+			if !field.Embedded() || !isTypeFromUnloadedPackage(field.Type()) || strings.HasPrefix(nameOfType(field.Type()), "sync.") {
 				continue
 			}
 			inner := w.evalMember(owner, t, field.Name())
@@ -212,7 +212,7 @@ func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit, t types.Type) ab
 	}
 	t = w.resolveTypeParam(t)
 	s, isStruct := underlyingType(t).(*types.Struct)
-	if !isStruct && (t == nil || isOpaqueType(t)) && len(e.Elts) > 0 {
+	if !isStruct && (t == nil || isTypeFromUnloadedPackage(t)) && len(e.Elts) > 0 {
 		if pair, ok := e.Elts[0].(*ast.KeyValueExpr); ok {
 			_, isStruct = pair.Key.(*ast.Ident)
 		}
@@ -240,7 +240,7 @@ func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit, t types.Type) ab
 
 func (w *interpreter) evalListLiteral(e *ast.CompositeLit, t types.Type) abstractValue {
 	if len(e.Elts) == 0 {
-		if v := w.zeroValue(t); v != nil || !isOpaqueType(t) {
+		if v := w.zeroValue(t); v != nil || !isTypeFromUnloadedPackage(t) {
 			return v
 		}
 		return &externalValue{name: nameOfType(t)}
@@ -273,9 +273,9 @@ func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue
 		if in, ok := key.(*requestField); ok {
 			in.addAllowedValues(x.keys...)
 		}
-		k, ok := key.(scalar)
+		k, ok := key.(scalarValue)
 		if name, isText := k.is.(string); isText && x.element != nil {
-			return w.request.recordBodyKey(name), nil
+			return w.request.recordBodyMapLookup(name), nil
 		}
 		if !ok || k.guess || w.isInHandler() && !x.affectsRouting() {
 			return requestListElement(x), nil
@@ -285,11 +285,11 @@ func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue
 		}
 		for i, candidate := range x.keys {
 			if equal, _ := scalarOf[bool](w.evalComparison(token.EQL, key, candidate)); equal {
-				item, found = valueAt(x.items, i), scalar{is: true, from: k.from}
+				item, found = valueAt(x.items, i), scalarValue{is: true, from: k.from}
 			}
 		}
 		if found == nil && k.from != 0 {
-			found = scalar{is: false, from: k.from}
+			found = scalarValue{is: false, from: k.from}
 		}
 	}
 	return item, found
@@ -308,7 +308,7 @@ func (w *interpreter) evalSliceExpr(e *ast.SliceExpr) abstractValue {
 		return low, high, ok && 0 <= low && low <= high && high <= n
 	}
 	switch x := x.(type) {
-	case scalar:
+	case scalarValue:
 		s, _ := x.is.(string)
 		w.request.slicedPath = w.request.slicedPath || x.from&fromPath != 0
 		if low, high, ok := limits(len(s)); ok {

@@ -16,19 +16,19 @@ var timeLayouts = map[string]string{
 	"DateOnly": "2006-01-02", "DateTime": "2006-01-02 15:04:05", "TimeOnly": "15:04:05",
 }
 
-// evalLibraryName returns the value of an identifier from an external package.
-func (w *interpreter) evalLibraryName(pkg, name string) abstractValue {
+// evalLibraryIdentifier returns the value of an identifier from an external package.
+func (w *interpreter) evalLibraryIdentifier(pkg, name string) abstractValue {
 	if m := strings.ToUpper(strings.TrimPrefix(name, "Method")); isHTTPMethod(m) && (m == name && pkg == "echo" || strings.HasPrefix(name, "Method")) {
-		return scalar{is: m}
+		return scalarValue{is: m}
 	}
 	if status, ok := statusCodes[name]; ok {
-		return scalar{is: status}
+		return scalarValue{is: status}
 	}
 	if layout, ok := timeLayouts[name]; ok && pkg == "time" {
-		return scalar{is: layout}
+		return scalarValue{is: layout}
 	}
 	if header, ok := strings.CutPrefix(name, "Header"); ok && header != "" && isOneOf(pkg, "echo", "fiber", "fasthttp") {
-		return scalar{is: headerFromGoName(header)}
+		return scalarValue{is: headerNameFromConstantName(header)}
 	}
 	if name == "DefaultServeMux" {
 		return w.defaultMux
@@ -36,8 +36,9 @@ func (w *interpreter) evalLibraryName(pkg, name string) abstractValue {
 	return &externalValue{pkg: pkg, name: name}
 }
 
-// headerFromGoName converts the Go name of a header constant to the header's name, such as XRequestID to X-Request-ID.
-func headerFromGoName(name string) string {
+// headerNameFromConstantName converts the Go name of a header constant to the header's name, such as XRequestID to
+// X-Request-ID.
+func headerNameFromConstantName(name string) string {
 	var b strings.Builder
 	lower := func(i int) bool { return i < len(name) && name[i] >= 'a' }
 	for i := range len(name) {
@@ -84,7 +85,7 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	if isOneOf(f.pkg, "os", "errors", "fmt", "time", "context", "strconv", "strings") {
 		return nil
 	}
-	made := w.opaqueCallResult(f.pkg, f.name, args)
+	made := w.unknownLibraryCallResult(f.pkg, f.name, args)
 	if router != nil {
 		made.pkg, made.parent = router.pkg, router
 	} else if strings.Contains(f.pkg, "huma") {

@@ -12,7 +12,7 @@ func evalUnary(op token.Token, v abstractValue) abstractValue {
 	case token.AND:
 		return v
 	case token.NOT:
-		if s, ok := v.(scalar); ok {
+		if s, ok := v.(scalarValue); ok {
 			s.is = s.is == false
 			return s
 		}
@@ -34,7 +34,7 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 	}
 	if _, isField := e.X.(*ast.SelectorExpr); isField && e.Op == token.EQL && w.info.Types[e.Y].IsNil() && !w.isInHandler() {
 		if _, made := x.(*structValue); made { // a lazily initialized field is created only once
-			return scalar{is: false}
+			return scalarValue{is: false}
 		}
 	}
 	y := w.eval(e.Y)
@@ -44,7 +44,7 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 	case token.SUB:
 		a, ok := scalarOf[int](x)
 		if b, also := scalarOf[int](y); ok && also {
-			return scalar{is: a - b, from: x.(scalar).from}
+			return scalarValue{is: a - b, from: x.(scalarValue).from}
 		}
 	case token.EQL, token.NEQ, token.LSS, token.LEQ, token.GTR, token.GEQ:
 		return w.evalComparison(e.Op, x, y)
@@ -55,8 +55,8 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 
 // evalLogical evaluates x && y or x || y, depending on op.
 func evalLogical(op token.Token, x, y abstractValue) abstractValue {
-	a, _ := x.(scalar)
-	b, _ := y.(scalar)
+	a, _ := x.(scalarValue)
+	b, _ := y.(scalarValue)
 	decisive := op == token.LOR
 	switch {
 	case a.is == decisive:
@@ -73,11 +73,11 @@ func evalLogical(op token.Token, x, y abstractValue) abstractValue {
 }
 
 func evalAdd(x, y abstractValue) abstractValue {
-	a, _ := x.(scalar)
-	b, _ := y.(scalar)
+	a, _ := x.(scalarValue)
+	b, _ := y.(scalarValue)
 	if m, ok := a.is.(int); ok {
 		if n, ok := b.is.(int); ok {
-			return scalar{is: m + n, from: a.from | b.from}
+			return scalarValue{is: m + n, from: a.from | b.from}
 		}
 		return nil
 	}
@@ -86,18 +86,18 @@ func evalAdd(x, y abstractValue) abstractValue {
 	if !left && !right {
 		return nil
 	}
-	return derivedScalar(formatValue(x)+formatValue(y), x, y)
+	return scalarDerivedFrom(formatValue(x)+formatValue(y), x, y)
 }
 
-// derivedScalar returns the abstract value for the result is, which was computed from the operands in from. The result
+// scalarDerivedFrom returns the abstract value for result, which was computed from the operands in from. The result
 // depends on the request's method or path if any operand does, and is uncertain if any operand is.
-func derivedScalar(is any, from ...abstractValue) abstractValue {
-	d := scalar{is: is}
+func scalarDerivedFrom(result any, from ...abstractValue) abstractValue {
+	d := scalarValue{is: result}
 	for _, v := range from {
-		s, _ := v.(scalar)
+		s, _ := v.(scalarValue)
 		d.guess, d.from = d.guess || s.guess, d.from|s.from
 	}
-	s, isText := is.(string)
+	s, isText := result.(string)
 	if len(s) > 1000 {
 		return nil
 	}
@@ -112,8 +112,8 @@ var mirroredOperator = map[token.Token]token.Token{
 }
 
 func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstractValue {
-	a, left := x.(scalar)
-	b, right := y.(scalar)
+	a, left := x.(scalarValue)
+	b, right := y.(scalarValue)
 	if left && (!right || b.from != 0 && a.from == 0) {
 		x, y, a, b, left, right, op = y, x, b, a, right, left, mirroredOperator[op]
 	}
@@ -127,7 +127,7 @@ func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstrac
 	switch p := a.is.(type) {
 	case string:
 		q, _ := b.is.(string)
-		w.request.recordComparison(a, q)
+		w.request.recordMethodOrPathComparison(a, q)
 		order = cmp.Compare(p, q)
 	case int:
 		q, _ := b.is.(int)
@@ -141,10 +141,11 @@ func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstrac
 			order = 0
 		}
 	}
-	return derivedScalar(comparisonHolds(op, order), a, b)
+	return scalarDerivedFrom(comparisonHolds(op, order), a, b)
 }
 
-// comparisonHolds reports whether the comparison op is true for two operands for which cmp.Compare returned order.
+// comparisonHolds reports whether the comparison op is true for two operands x and y, where order is the result of
+// cmp.Compare(x, y).
 func comparisonHolds(op token.Token, order int) bool {
 	switch op {
 	case token.EQL:

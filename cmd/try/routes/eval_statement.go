@@ -25,7 +25,7 @@ func (w *interpreter) walkBlock(statements []ast.Stmt) controlFlow {
 }
 
 func (w *interpreter) walkStatement(s ast.Stmt) controlFlow {
-	if w.stepBudgetExhausted() {
+	if w.countStepAndCheckLimit() {
 		return returned
 	}
 	switch s := s.(type) {
@@ -89,12 +89,12 @@ func (w *interpreter) walkUncertainBranch(walk func() controlFlow) controlFlow {
 	return f
 }
 
-// decideCondition returns the value of a condition, and whether it is known.
-func (w *interpreter) decideCondition(v abstractValue, where token.Pos) (truth, known bool) {
-	s, _ := v.(scalar)
+// conditionValueIfKnown returns the value of a condition, and whether it is known.
+func (w *interpreter) conditionValueIfKnown(v abstractValue, where token.Pos) (truth, known bool) {
+	s, _ := v.(scalarValue)
 	truth, known = s.is.(bool)
 	if known && s.from != 0 {
-		w.request.recordBranch(where, truth, s.from)
+		w.request.recordRoutingBranch(where, truth, s.from)
 	}
 	return truth, known
 }
@@ -102,7 +102,7 @@ func (w *interpreter) decideCondition(v abstractValue, where token.Pos) (truth, 
 func (w *interpreter) walkIf(s *ast.IfStmt) controlFlow {
 	w.walkStatement(s.Init)
 	condition := w.eval(s.Cond)
-	if truth, known := w.decideCondition(condition, s.Pos()); known {
+	if truth, known := w.conditionValueIfKnown(condition, s.Pos()); known {
 		if truth {
 			return w.walkBlock(s.Body.List)
 		}
@@ -131,7 +131,7 @@ func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 			chosen = i
 			continue
 		}
-		var condition abstractValue = scalar{is: false}
+		var condition abstractValue = scalarValue{is: false}
 		for _, e := range c.List {
 			v := w.eval(e)
 			if s.Tag != nil {
@@ -139,7 +139,7 @@ func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 			}
 			condition = evalLogical(token.LOR, condition, v)
 		}
-		truth, known := w.decideCondition(condition, c.Pos())
+		truth, known := w.conditionValueIfKnown(condition, c.Pos())
 		if truth {
 			chosen = i
 			break
@@ -209,7 +209,7 @@ func (w *interpreter) walkRange(s *ast.RangeStmt) controlFlow {
 		return fallsThrough
 	}
 	for i, item := range l.items {
-		var key abstractValue = scalar{is: i}
+		var key abstractValue = scalarValue{is: i}
 		if l.keys != nil {
 			key = valueAt(l.keys, i)
 		}
@@ -235,7 +235,7 @@ func (l *listValue) affectsRouting() bool {
 		return true
 	case *listValue:
 		return len(item.items) > 0 && !isScalar(item.items[0])
-	case scalar:
+	case scalarValue:
 		key, _ := stringOf(valueAt(l.keys, 0))
 		return l.keys == nil && len(l.items) < 20 || isHTTPMethod(key)
 	case *structValue:

@@ -19,13 +19,13 @@ func (w *interpreter) evalStringFunc(f *externalValue, recv abstractValue, args 
 	switch name := f.pkg + "." + f.name; {
 	case name == "fmt.Sprintf" && known:
 		i := 0
-		return derivedScalar(formatVerb.ReplaceAllStringFunc(s, func(string) string { i++; return formatValue(valueAt(args, i)) }), args...), true
+		return scalarDerivedFrom(formatVerb.ReplaceAllStringFunc(s, func(string) string { i++; return formatValue(valueAt(args, i)) }), args...), true
 	case isOneOf(name, "path.Join", "url.JoinPath", "filepath.Join"):
 		var pieces []string
 		for _, a := range args {
 			pieces = append(pieces, formatValue(a))
 		}
-		return derivedScalar(path.Join(pieces...), args...), true
+		return scalarDerivedFrom(path.Join(pieces...), args...), true
 	case isOneOf(name, "regexp.MustCompile", "regexp.Compile") && known:
 		return regexpValue(s), true
 	case name == "slices.Contains" && len(args) == 2:
@@ -39,7 +39,7 @@ func (w *interpreter) evalStringFunc(f *externalValue, recv abstractValue, args 
 		for _, item := range l.items {
 			pieces = append(pieces, formatValue(item))
 		}
-		return derivedScalar(strings.Join(pieces, formatValue(valueAt(args, 1))), append(args, scalar{from: l.from})...), true
+		return scalarDerivedFrom(strings.Join(pieces, formatValue(valueAt(args, 1))), append(args, scalarValue{from: l.from})...), true
 	case known && (isOneOf(f.pkg, "strings", "path", "filepath") || isOneOf(name, "url.PathUnescape", "url.QueryUnescape")):
 		return w.evalStringsCall(f.name, s, args), true
 	}
@@ -54,10 +54,10 @@ func (w *interpreter) evalSlicesContains(in, v abstractValue) abstractValue {
 	if in, ok := v.(*requestField); ok {
 		in.addAllowedValues(l.items...)
 	}
-	if s, _ := v.(scalar); s.from == 0 || len(l.items) == 0 {
+	if s, _ := v.(scalarValue); s.from == 0 || len(l.items) == 0 {
 		return nil
 	}
-	var found abstractValue = scalar{is: false}
+	var found abstractValue = scalarValue{is: false}
 	for _, item := range l.items {
 		found = evalLogical(token.LOR, found, w.evalComparison(token.EQL, v, item))
 	}
@@ -65,8 +65,8 @@ func (w *interpreter) evalSlicesContains(in, v abstractValue) abstractValue {
 }
 
 func (w *interpreter) evalStringsCall(name, s string, args []abstractValue) abstractValue {
-	of := func(is any) abstractValue { return derivedScalar(is, args...) }
-	subject := args[0].(scalar)
+	of := func(is any) abstractValue { return scalarDerivedFrom(is, args...) }
+	subject := args[0].(scalarValue)
 	switch name {
 	case "ToUpper":
 		return of(strings.ToUpper(s))
@@ -91,7 +91,7 @@ func (w *interpreter) evalStringsCall(name, s string, args []abstractValue) abst
 		return nil
 	}
 	if subject.from&fromPath != 0 {
-		w.request.recordStringSearch(name, s, t)
+		w.request.recordPathSubstringSearch(name, s, t)
 	}
 	switch name {
 	case "EqualFold":
@@ -133,10 +133,10 @@ var (
 	indexFuncs  = map[string]func(string, string) int{"Index": strings.Index, "LastIndex": strings.LastIndex, "Count": strings.Count}
 )
 
-func listOfSubstrings(substrings []string, whole scalar) abstractValue {
+func listOfSubstrings(substrings []string, whole scalarValue) abstractValue {
 	l := &listValue{from: whole.from}
 	for _, s := range substrings {
-		l.items = append(l.items, derivedScalar(s, whole))
+		l.items = append(l.items, scalarDerivedFrom(s, whole))
 	}
 	return l
 }
@@ -146,7 +146,7 @@ func (w *interpreter) evalRegexpCall(re regexpValue, name string, subject abstra
 	if in, ok := subject.(*requestField); ok && strings.Contains(string(re), "@") {
 		in.Format = "email"
 	}
-	s, _ := subject.(scalar)
+	s, _ := subject.(scalarValue)
 	text, _ := s.is.(string)
 	if s.from&fromPath == 0 || name != "MatchString" || !strings.HasPrefix(strings.TrimPrefix(string(re), "^"), "/") {
 		if s.from&fromPath != 0 && strings.HasPrefix(string(re), "^/") {
@@ -158,5 +158,5 @@ func (w *interpreter) evalRegexpCall(re regexpValue, name string, subject abstra
 	wanted := parametersToWildcards(patternFromRegexp(string(re)))
 	w.request.addCandidatePath(wanted)
 	w.request.slicedPath = true
-	return scalar{is: text == wanted, from: fromPath}
+	return scalarValue{is: text == wanted, from: fromPath}
 }

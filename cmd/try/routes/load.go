@@ -89,7 +89,7 @@ func (l *packageLoader) parseDir(dir string) (files []*ast.File, err error) {
 			err = why
 			continue
 		}
-		files = append(files, dropLargeBodies(f))
+		files = append(files, dropFuncBodiesOfLargeFile(f))
 	}
 	if len(files) > 0 {
 		return files, nil
@@ -102,9 +102,9 @@ func (l *packageLoader) parseDir(dir string) (files []*ast.File, err error) {
 
 var httpImportPath = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
 
-// dropLargeBodies drops the function bodies of a very large file that imports no HTTP package. Such a file is usually
-// generated, and type-checking it would dominate the running time.
-func dropLargeBodies(f *ast.File) *ast.File {
+// dropFuncBodiesOfLargeFile drops the function bodies of a very large file that imports no HTTP package. Such a file is
+// usually generated, and type-checking it would dominate the running time.
+func dropFuncBodiesOfLargeFile(f *ast.File) *ast.File {
 	if f.FileEnd-f.FileStart < 150_000 || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool { return httpImportPath.MatchString(i.Path.Value) }) {
 		return f
 	}
@@ -266,8 +266,8 @@ func nameOfType(t types.Type) string {
 	return ""
 }
 
-// isOpaqueType reports whether t comes from a package that was not loaded.
-func isOpaqueType(t types.Type) bool {
+// isTypeFromUnloadedPackage reports whether t comes from a package that was not loaded.
+func isTypeFromUnloadedPackage(t types.Type) bool {
 	u := underlyingType(t)
 	return u == types.Typ[types.Invalid] || u == anyFunction
 }

@@ -23,8 +23,8 @@ const (
 
 func isWildcard(r rune) bool { return r >= 1 && r <= maxWildcards }
 
-// numberWildcards gives each wildcard in path its own control character, so that the segments can be told apart.
-func numberWildcards(path string) string {
+// makeWildcardsDistinct gives each wildcard in path its own control character, so that the segments can be told apart.
+func makeWildcardsDistinct(path string) string {
 	n := rune(0)
 	return strings.Map(func(r rune) rune {
 		if isWildcard(r) {
@@ -39,21 +39,21 @@ func numberWildcards(path string) string {
 // malformed.
 func (v *handlerAnalysis) addCandidatePath(path string) {
 	if strings.Count(path, "/") <= 8 && !strings.Contains(path, "//") && !strings.Contains(path, unknownText) {
-		v.proposals = appendUnique(v.proposals, numberWildcards(path))
+		v.proposals = appendUnique(v.proposals, makeWildcardsDistinct(path))
 	}
 }
 
-// recordBranch records that the handler took or skipped a branch because of the request's method or path.
-func (v *handlerAnalysis) recordBranch(where token.Pos, taken bool, from requestLineParts) {
+// recordRoutingBranch records that the handler took or skipped a branch because of the request's method or path.
+func (v *handlerAnalysis) recordRoutingBranch(where token.Pos, taken bool, from requestLineParts) {
 	v.routed, v.dispatched, v.matched = true, true, taken
 	if from&fromPath != 0 {
 		v.trace += fmt.Sprint(where, taken)
 	}
 }
 
-// recordComparison records that the handler compares the request's method, or a part of its path, with a string
-// literal. For a path, it queues the path that would make the comparison true as a candidate route.
-func (v *handlerAnalysis) recordComparison(piece scalar, literal string) {
+// recordMethodOrPathComparison records that the handler compares the request's method, or a part of its path, with a
+// string literal. For a path, it queues the path that would make the comparison true as a candidate route.
+func (v *handlerAnalysis) recordMethodOrPathComparison(piece scalarValue, literal string) {
 	s, _ := piece.is.(string)
 	if piece.from&fromMethod != 0 {
 		method, rest, both := strings.Cut(literal, " ")
@@ -82,9 +82,10 @@ func (v *handlerAnalysis) addLongerCandidatePath(n int) {
 	}
 }
 
-// recordStringSearch records that the handler calls the named function of package strings to search for literal in s,
-// which is a part of the request path. It queues the paths for which the search would succeed as candidate routes.
-func (v *handlerAnalysis) recordStringSearch(function, s, literal string) {
+// recordPathSubstringSearch records that the handler calls the named function of package strings to search for literal
+// in s, which is a part of the request path. It queues the paths for which the search would succeed as candidate
+// routes.
+func (v *handlerAnalysis) recordPathSubstringSearch(function, s, literal string) {
 	v.slicedPath = v.slicedPath || !isOneOf(function, "HasPrefix", "HasSuffix", "Contains", "EqualFold")
 	i := strings.IndexFunc(s, isWildcard)
 	if i < 0 || literal == "" || strings.Contains(literal, ".") {
@@ -120,7 +121,7 @@ func (v *handlerAnalysis) recordRejectionStatus(args []abstractValue) {
 
 // findAcceptedRequests analyzes the handler of r with different HTTP methods and with different paths below base. It
 // returns one analysis for each combination of method and path that the handler accepts and handles in a distinct way.
-func (w *interpreter) findAcceptedRequests(r *registration, base string) (accepted []*handlerAnalysis) {
+func (w *interpreter) findAcceptedRequests(r *routeRegistration, base string) (accepted []*handlerAnalysis) {
 	paths := []string{base}
 	open := r.subtree || strings.HasSuffix(base, "*")
 	if open {
@@ -129,7 +130,7 @@ func (w *interpreter) findAcceptedRequests(r *registration, base string) (accept
 	}
 	seen := map[string]bool{}
 	for i := 0; i < len(paths) && i < maxPaths; i++ {
-		visits, proposals := w.analyzeEachMethod(r, paths[i])
+		visits, proposals := w.analyzeHandlerPerHTTPMethod(r, paths[i])
 		for _, p := range proposals {
 			if open && strings.HasPrefix(p, base) {
 				paths = appendUnique(paths, p)
@@ -162,9 +163,10 @@ func (w *interpreter) findAcceptedRequests(r *registration, base string) (accept
 	return accepted
 }
 
-// analyzeEachMethod analyzes the handler of r for path, once for each HTTP method that r is registered for. If r
-// specifies no methods, it uses those that the handler's code checks for. It also returns further paths to analyze.
-func (w *interpreter) analyzeEachMethod(r *registration, path string) (visits []*handlerAnalysis, proposals []string) {
+// analyzeHandlerPerHTTPMethod analyzes the handler of r for path, once for each HTTP method that r is registered for.
+// If r specifies no methods, it uses those that the handler's code checks for. It also returns further paths to
+// analyze.
+func (w *interpreter) analyzeHandlerPerHTTPMethod(r *routeRegistration, path string) (visits []*handlerAnalysis, proposals []string) {
 	serve := func(method string) *handlerAnalysis {
 		v := w.analyzeRequest(r, method, path)
 		proposals = appendUnique(proposals, v.proposals...)
@@ -204,7 +206,7 @@ func (w *interpreter) analyzeEachMethod(r *registration, path string) (visits []
 // recordPathSegmentAsKey records that the handler uses key as a map key or a file name. If key comes from an unknown
 // segment of the request path, that segment is a path parameter.
 func (v *handlerAnalysis) recordPathSegmentAsKey(key abstractValue) {
-	s, _ := key.(scalar)
+	s, _ := key.(scalarValue)
 	text, _ := s.is.(string)
 	v.slicedPath = v.slicedPath || s.from&fromPath != 0 && strings.ContainsFunc(text, isWildcard)
 }

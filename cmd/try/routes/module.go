@@ -47,7 +47,7 @@ var (
 // workspace.
 func findLocalModules(dir string) moduleDirs {
 	m := moduleDirs{}
-	if root, text := findUpward(dir, "go.mod"); root != "" {
+	if root, text := findFileInAncestors(dir, "go.mod"); root != "" {
 		m.addModule(root)
 		for _, r := range localLine.FindAllStringSubmatch(text, -1) {
 			if m[r[1]] = r[2]; !filepath.IsAbs(r[2]) {
@@ -55,7 +55,7 @@ func findLocalModules(dir string) moduleDirs {
 			}
 		}
 	}
-	if root, text := findUpward(dir, "go.work"); root != "" && os.Getenv("GOWORK") != "off" {
+	if root, text := findFileInAncestors(dir, "go.work"); root != "" && os.Getenv("GOWORK") != "off" {
 		for _, u := range useLine.FindAllStringSubmatch(text, -1) {
 			m.addModule(filepath.Join(root, u[1]))
 		}
@@ -87,8 +87,9 @@ func (m moduleDirs) packageDir(path string) string {
 	}
 }
 
-// findUpward returns the directory and the contents of the nearest file with the given name in dir or its ancestors.
-func findUpward(dir, name string) (root, text string) {
+// findFileInAncestors returns the directory and the contents of the nearest file with the given name in dir or its
+// ancestors.
+func findFileInAncestors(dir, name string) (root, text string) {
 	dir, err := filepath.Abs(dir)
 	for ; err == nil; dir = filepath.Dir(dir) {
 		if data, err := os.ReadFile(filepath.Join(dir, name)); err == nil {

@@ -80,5 +80,5 @@ func patternFromRegexp(re string) string {
 }
 
 func parametersToWildcards(pattern string) string {
-	return numberWildcards(canonicalParameter.ReplaceAllString(pattern, wildcard))
+	return makeWildcardsDistinct(canonicalParameter.ReplaceAllString(pattern, wildcard))
 }

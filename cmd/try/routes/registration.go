@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// registration is a call that adds a handler to a router.
-type registration struct {
+// routeRegistration is a call that adds a handler to a router.
+type routeRegistration struct {
 	router     *externalValue
 	methods    []string
 	pattern    string
@@ -23,16 +23,17 @@ type registration struct {
 	fromTable  bool // a row of a route table; ignored if a call registers the same handler
 }
 
-// isRegistrationName reports whether a function of that name may register a handler.
-func isRegistrationName(name string) bool {
+// isRouteRegistrationFuncName reports whether a function with the given name may register an HTTP handler with a
+// router.
+func isRouteRegistrationFuncName(name string) bool {
 	return isHTTPMethod(strings.ToUpper(name)) || strings.HasPrefix(strings.ToLower(name), "handle") ||
 		isOneOf(name, "Any", "All", "Add", "AddRoute", "Match", "Method", "MethodFunc", "Mount", "Del")
 }
 
-// parseRegistration parses arguments of the form [methods] path [methods] handlers. It returns nil if they have
-// another form.
-func (w *interpreter) parseRegistration(name string, args []abstractValue, where token.Pos) *registration {
-	r := &registration{router: &externalValue{}, where: where, mount: name == "Mount"}
+// parseRegistration parses the arguments of a call that registers a route: a path, optional HTTP methods before or
+// after it, and then the handlers. It returns nil if the arguments have another form.
+func (w *interpreter) parseRegistration(name string, args []abstractValue, where token.Pos) *routeRegistration {
+	r := &routeRegistration{router: &externalValue{}, where: where, mount: name == "Mount"}
 	if m := strings.ToUpper(name); isHTTPMethod(m) {
 		r.methods = []string{m}
 	} else if name == "Del" {
@@ -82,7 +83,7 @@ func httpMethodsIn(v abstractValue) (found []string) {
 	return found
 }
 
-func (w *interpreter) addRegistration(r *registration) {
+func (w *interpreter) addRegistration(r *routeRegistration) {
 	for f := r.router; f != nil; f = f.parent {
 		f.routes++
 		r.middleware = slices.Concat(f.middleware, r.middleware)
@@ -95,7 +96,7 @@ func (w *interpreter) addRegistration(r *registration) {
 
 func (w *interpreter) registerRootHandler(handler abstractValue, where token.Pos) {
 	if handler != nil {
-		w.addRegistration(&registration{router: &externalValue{}, pattern: "/", handlers: []abstractValue{handler}, where: where, subtree: true, listens: true})
+		w.addRegistration(&routeRegistration{router: &externalValue{}, pattern: "/", handlers: []abstractValue{handler}, where: where, subtree: true, listens: true})
 	}
 }
 
@@ -158,10 +159,10 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 		return group, true
 	}
 	if isOneOf(f.name, "Handler", "HandlerFunc", "To") && len(args) == 1 && router.partial {
-		args = []abstractValue{scalar{is: ""}, args[0]}
+		args = []abstractValue{scalarValue{is: ""}, args[0]}
 	}
 	if _, ok := stringOf(valueAt(args, 0)); !ok && len(args) > 1 && isHTTPMethod(strings.ToUpper(f.name)) && known && w.isHandler(args[1]) {
-		args = append([]abstractValue{scalar{is: unknownText}}, args[1:]...)
+		args = append([]abstractValue{scalarValue{is: unknownText}}, args[1:]...)
 	}
 	r := w.parseRegistration(f.name, args, e.Pos())
 	if r == nil || !w.isLikelyRegistration(f.name, r, router) {
@@ -186,11 +187,11 @@ func (w *interpreter) hasParameterOfType(v abstractValue, typeName string) bool 
 
 // isLikelyRegistration reports whether r is likely a route registration, rather than a call of an HTTP client or a
 // cache with similar arguments.
-func (w *interpreter) isLikelyRegistration(name string, r *registration, router *externalValue) bool {
+func (w *interpreter) isLikelyRegistration(name string, r *routeRegistration, router *externalValue) bool {
 	if slices.ContainsFunc(r.handlers, w.isHandler) {
-		return isRegistrationName(name) || name == "To" || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
+		return isRouteRegistrationFuncName(name) || name == "To" || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
 	}
-	if !isRegistrationName(name) {
+	if !isRouteRegistrationFuncName(name) {
 		return false
 	}
 	return r.mount || strings.HasPrefix(name, "Handle") || router.rootRouter().routes > 0 ||
@@ -204,7 +205,7 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 	switch {
 	case isOneOf(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
 		if sub, ok := valueAt(args, 1).(*externalValue); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
-			w.addRegistration(&registration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
+			w.addRegistration(&routeRegistration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
 		} else if hasPrefix {
 			router.middleware = slices.Concat(router.middleware, []abstractValue{prefixMiddleware{joinPath(router.fullPrefix(), strings.TrimSuffix(prefix, "*")), args[1:]}})
 		} else {
@@ -212,7 +213,7 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 		}
 		return router
 	case name == "Methods" || name == "Queries":
-		return evalMuxMatcher(name, router, g, args)
+		return evalGorillaMuxMatcher(name, router, g, args)
 	case name == "Name" && router.last != nil:
 		return router
 	case name == "Path" && router.name == "restful.WebService":
@@ -233,7 +234,7 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 				g.middleware = append(g.middleware, a)
 			}
 		}
-	case router.partial && !isOneOf(name, "Handler", "HandlerFunc", "To") && !isRegistrationName(name):
+	case router.partial && !isOneOf(name, "Handler", "HandlerFunc", "To") && !isRouteRegistrationFuncName(name):
 		return router
 	default:
 		return nil
@@ -241,9 +242,9 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 	return g
 }
 
-// evalMuxMatcher interprets the Methods and Queries methods of gorilla/mux, which can be called before or after the
-// handler is set.
-func evalMuxMatcher(name string, router, group *externalValue, args []abstractValue) *externalValue {
+// evalGorillaMuxMatcher interprets the Methods and Queries methods of gorilla/mux, which can be called before or after
+// the handler is set.
+func evalGorillaMuxMatcher(name string, router, group *externalValue, args []abstractValue) *externalValue {
 	r := router.last
 	switch {
 	case name == "Queries":
@@ -282,14 +283,14 @@ func (w *interpreter) evalHumaRegistration(name string, args []abstractValue, e 
 // humaHandler is a handler for the huma framework. Its second parameter is a struct that describes the request.
 type humaHandler struct{ handler abstractValue }
 
-// prefixMiddleware is middleware that applies only to paths with a prefix.
+// prefixMiddleware is middleware that applies only to request paths that start with a given prefix.
 type prefixMiddleware struct {
 	prefix string
 	uses   []abstractValue
 }
 
-// opaqueCallResult returns a placeholder value for the result of a library call that the interpreter does not
+// unknownLibraryCallResult returns a placeholder value for the result of a library call that the interpreter does not
 // recognize. The placeholder keeps the arguments, because they may include a handler.
-func (w *interpreter) opaqueCallResult(pkg, name string, args []abstractValue) *externalValue {
+func (w *interpreter) unknownLibraryCallResult(pkg, name string, args []abstractValue) *externalValue {
 	return &externalValue{pkg: pkg, name: name, args: append([]abstractValue{}, args...), wraps: slices.ContainsFunc(args, w.isHandler)}
 }

@@ -165,7 +165,7 @@ func (w *interpreter) evalUnrecognizedCall(f *externalValue, recv abstractValue,
 		return v
 	}
 	if slices.ContainsFunc(args, w.isHandler) || isOneOf(f.name, "StripPrefix", "FileServer", "FileServerFS") || isOneOf(f.pkg, "validation", "is") {
-		return w.opaqueCallResult(f.pkg, f.name, args)
+		return w.unknownLibraryCallResult(f.pkg, f.name, args)
 	}
 	for _, a := range args {
 		if c, ok := a.(*closure); ok { // for example, a transaction body

@@ -79,22 +79,22 @@ func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type)
 	}
 	t = baseType(w.resolveTypeParam(t))
 	name := nameOfType(t)
-	if kind, ok := kindsOfLibraries[name]; ok && isOpaqueType(t) {
+	if kind, ok := kindsOfLibraries[name]; ok && isTypeFromUnloadedPackage(t) {
 		in.Kind, in.Format = kind, map[string]string{"types.Email": "email", "types.Date": timeLayouts["DateOnly"]}[name]
 		return in
 	}
 	if name == "pq.StringArray" {
 		t = types.NewSlice(types.Typ[types.String])
 	}
-	if w.describeUnmarshaler(in, t) {
+	if w.inferFieldFromUnmarshaler(in, t) {
 		return in
 	}
 	switch u := underlyingType(t).(type) {
 	case *types.Basic:
-		in.Kind = kindOfBasic(u)
+		in.Kind = fieldKindOfBasicType(u)
 		w.setEnumValues(in, t)
 	case *types.Struct:
-		if in.Kind = Object; !slices.Contains(outer, t) && (len(outer) < 2 || len(outer) < 5 && !w.stepBudgetExhausted()) {
+		if in.Kind = Object; !slices.Contains(outer, t) && (len(outer) < 2 || len(outer) < 5 && !w.countStepAndCheckLimit()) {
 			in.members = w.fieldsOfStruct(t, tag, outer)
 		}
 		if u.NumFields() == 1 && nameOfType(u.Field(0).Type()) == "time.Time" && u.Field(0).Embedded() {
@@ -117,7 +117,7 @@ func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type)
 	return in
 }
 
-func kindOfBasic(b *types.Basic) Kind {
+func fieldKindOfBasicType(b *types.Basic) Kind {
 	switch info := b.Info(); {
 	case info&types.IsString != 0:
 		return Text
@@ -131,8 +131,8 @@ func kindOfBasic(b *types.Basic) Kind {
 	return Any
 }
 
-// setEnumValues sets the allowed values of the request field in to the constants that are declared with the named type
-// t.
+// setEnumValues treats the named type t as an enumeration: the constants of that type become the allowed values of the
+// given request field.
 func (w *interpreter) setEnumValues(in *requestField, t types.Type) {
 	if nameOfType(t) == "" {
 		return
@@ -163,12 +163,12 @@ func (w *interpreter) fieldsOfStruct(t types.Type, tag string, outer []types.Typ
 	var promoted []*requestField
 	for i := range s.NumFields() {
 		f, tags := s.Field(i), reflect.StructTag(s.Tag(i))
-		name, options := nameInTags(tags, nameTags[tag])
+		name, options := fieldNameFromTags(tags, nameTags[tag])
 		if f.Embedded() && name == "" {
 			promoted = append(promoted, w.fieldsOfStruct(f.Type(), tag, outer)...)
 			continue
 		}
-		elsewhere, _ := nameInTags(tags, []string{"uri", "param", "path", "params", "query", "header"})
+		elsewhere, _ := fieldNameFromTags(tags, []string{"uri", "param", "path", "params", "query", "header"})
 		if name == "-" || !f.Exported() || name == "" && (tag == "header" || elsewhere != "") {
 			continue
 		}
@@ -197,7 +197,7 @@ func (w *interpreter) fieldsOfStruct(t types.Type, tag string, outer []types.Typ
 	return all
 }
 
-func nameInTags(tags reflect.StructTag, keys []string) (name, options string) {
+func fieldNameFromTags(tags reflect.StructTag, keys []string) (name, options string) {
 	for _, key := range keys {
 		if s, ok := tags.Lookup(key); ok {
 			name, options, _ = strings.Cut(s, ",")

@@ -56,9 +56,9 @@ func (w *interpreter) evalRequestPartField(p requestPart, name string) abstractV
 	switch {
 	case p == partResponse:
 	case p == partRequest && name == "Method":
-		return scalar{is: v.method, from: fromMethod}
+		return scalarValue{is: v.method, from: fromMethod}
 	case (p == partRequest || p == partURL) && isOneOf(name, "Path", "RequestURI", "EscapedPath", "RawPath"):
-		return scalar{is: v.path, from: fromPath}
+		return scalarValue{is: v.path, from: fromPath}
 	case p == partForm && name == "File":
 		return partFiles
 	case p == partForm && name == "Value":
@@ -96,7 +96,7 @@ func (w *interpreter) evalRequestPartCall(p requestPart, name string, args []abs
 		v.recordRawBodyRead()
 		return partBody
 	case p == partRequest:
-		return w.evalRequestMethod(name, key, named, args)
+		return w.evalMethodCallOnRequest(name, key, named, args)
 	case !named || !isOneOf(name, "", "Get", "Has", "Values", "Peek"):
 	case p == partHeader && len(args) == 1: // with two arguments it sets a response header
 		v.recordHeaderRead(key)
@@ -110,9 +110,9 @@ func (w *interpreter) evalRequestPartCall(p requestPart, name string, args []abs
 	return nil
 }
 
-// evalRequestMethod interprets a method call on the request or on a framework's context. If hasKey is set, key is its
-// first argument.
-func (w *interpreter) evalRequestMethod(name, key string, hasKey bool, args []abstractValue) abstractValue {
+// evalMethodCallOnRequest interprets a method call on the request or on a framework's context. If hasKey is true, key
+// is the call's first argument.
+func (w *interpreter) evalMethodCallOnRequest(name, key string, hasKey bool, args []abstractValue) abstractValue {
 	v := w.request
 	switch {
 	case isOneOf(name, "WithContext", "Clone", "Status"):
@@ -137,7 +137,7 @@ func (w *interpreter) evalRequestMethod(name, key string, hasKey bool, args []ab
 		return v.recordFormValue(key, name != "FormValue")
 	case containsAny(name, "Query", "URLParam"):
 		in := findOrAddField(&v.query, key)
-		in.inferKindFromParser(name)
+		in.inferKindFromParseFunc(name)
 		return in
 	}
 	return nil
@@ -180,9 +180,9 @@ func (v *handlerAnalysis) recordFileRead(name string) {
 	}
 }
 
-// recordBodyKey records that the handler looks up the key name in a request body that it has decoded into a map, and
-// returns the corresponding request field.
-func (v *handlerAnalysis) recordBodyKey(name string) *requestField {
+// recordBodyMapLookup records that the handler looks up the key name in a request body that it has decoded into a map,
+// and returns the corresponding request field.
+func (v *handlerAnalysis) recordBodyMapLookup(name string) *requestField {
 	kind := Any
 	if len(v.fields) > 0 {
 		kind = v.fields[0].Kind

@@ -87,7 +87,7 @@ func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
 		return nil, err
 	}
 	w := newInterpreter(ctx, p)
-	w.walkSetup()
+	w.walkStartupCode()
 	found = w.collectRoutes()
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// textFormat describes the text encoding of a type, as inferred from its marshaling and unmarshaling methods.
-type textFormat struct {
+// marshaledTextFormat describes the text encoding of a type, as inferred from its marshaling and unmarshaling methods.
+type marshaledTextFormat struct {
 	layout   string   // layout passed to time.Parse
 	literals []string // literals compared with the text or a part of it
 	format   string   // format passed to Sprintf
@@ -17,10 +17,10 @@ type textFormat struct {
 	split    bool
 }
 
-// describeUnmarshaler infers the kind, format and allowed values of the request field in from the UnmarshalJSON or
-// UnmarshalText method of its type t. It reports whether it succeeded.
-func (w *interpreter) describeUnmarshaler(in *requestField, t types.Type) bool {
-	var s textFormat
+// inferFieldFromUnmarshaler infers the kind, format and allowed values of the given request field from the
+// UnmarshalJSON or UnmarshalText method of its type t. It reports whether it succeeded.
+func (w *interpreter) inferFieldFromUnmarshaler(in *requestField, t types.Type) bool {
+	var s marshaledTextFormat
 	decode := w.methodOf(t, "UnmarshalJSON", nil)
 	if decode == nil {
 		decode, s.quoted = w.methodOf(t, "UnmarshalText", nil), true
@@ -38,7 +38,7 @@ func (w *interpreter) describeUnmarshaler(in *requestField, t types.Type) bool {
 		in.Kind = Time
 	case s.layout != "":
 		in.Kind, in.Format = Text, s.layout
-	case basic == nil || !s.quoted || basic.Info()&types.IsInteger == 0 && !isOpaqueType(t):
+	case basic == nil || !s.quoted || basic.Info()&types.IsInteger == 0 && !isTypeFromUnloadedPackage(t):
 		return false
 	case s.split && len(s.literals) > 0: // a number with a unit
 		in.Kind, in.OneOf, in.exhaustive = Text, []string{"100 " + s.literals[0]}, true
@@ -56,7 +56,7 @@ func (w *interpreter) describeUnmarshaler(in *requestField, t types.Type) bool {
 	return true
 }
 
-func (w *interpreter) scanTextFormat(s *textFormat, n ast.Node) {
+func (w *interpreter) scanTextFormat(s *marshaledTextFormat, n ast.Node) {
 	literals := func(all ...ast.Expr) {
 		for _, e := range all {
 			if c := w.info.Types[e].Value; c != nil {

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// fieldLength is the result of calling len on a request field.
-type fieldLength struct{ of *requestField }
+// requestFieldLength is the result of calling len on a request field.
+type requestFieldLength struct{ of *requestField }
 
 // fieldCondition represents a condition in a handler that tests request fields. Its comparisons are joined by ||, or by
-// && if all is set.
+// && if the field "all" is true.
 type fieldCondition struct {
 	comparisons []fieldComparison
 	all         bool
@@ -40,7 +40,7 @@ func (t fieldCondition) negated() fieldCondition {
 // of one. Otherwise it returns nil.
 func fieldComparisonCondition(op token.Token, x, y abstractValue) abstractValue {
 	switch x := x.(type) {
-	case fieldLength:
+	case requestFieldLength:
 		return fieldCondition{comparisons: []fieldComparison{{x.of, true, op, y}}}
 	case *requestField:
 		if op == token.EQL || op == token.NEQ {
@@ -143,7 +143,7 @@ func rejectsRequest(statements []ast.Stmt) (found bool) {
 // field.
 func (in *requestField) addAllowedValues(literals ...abstractValue) {
 	for _, v := range literals {
-		if s, _ := v.(scalar); !in.exhaustive && !s.guess && s.from == 0 {
+		if s, _ := v.(scalarValue); !in.exhaustive && !s.guess && s.from == 0 {
 			if text, _ := s.is.(string); strings.Trim(text, "./-*") != "" {
 				in.OneOf = appendUnique(in.OneOf, text)
 			}
@@ -151,8 +151,8 @@ func (in *requestField) addAllowedValues(literals ...abstractValue) {
 	}
 }
 
-// inferKindFromParser infers the kind of a string field from the name of the function that parses it.
-func (in *requestField) inferKindFromParser(function string) {
+// inferKindFromParseFunc infers the kind of a string field from the name of the function that parses it.
+func (in *requestField) inferKindFromParseFunc(function string) {
 	switch {
 	case in.Kind != Text:
 	case in.goName != "" && containsAny(function, "Int", "Atoi", "Uint", "Float"):
@@ -180,12 +180,12 @@ func inferFieldFromLibraryCall(f *externalValue, recv abstractValue, args []abst
 		return in, true
 	case name == "validation.Field", name == "validation.Validate":
 		for _, rule := range args[1:] {
-			in.applyOzzoRule(rule)
+			in.applyOzzoValidationRule(rule)
 		}
 	case name == "utf8.RuneCountInString":
-		return fieldLength{in}, true
+		return requestFieldLength{in}, true
 	case f.pkg == "strconv" && !strings.HasPrefix(f.name, "Format") && f.name != "Itoa":
-		in.inferKindFromParser(f.name)
+		in.inferKindFromParseFunc(f.name)
 		return in, true
 	case in.Kind != Text || in.Format != "":
 	case isOneOf(name, "time.Parse", "time.ParseInLocation"):
@@ -200,8 +200,9 @@ func inferFieldFromLibraryCall(f *externalValue, recv abstractValue, args []abst
 	return nil, true
 }
 
-// applyOzzoRule adds the constraint that a rule of the ozzo-validation library expresses to the request field.
-func (in *requestField) applyOzzoRule(v abstractValue) {
+// applyOzzoValidationRule adds the constraint that a rule of the ozzo-validation library expresses to the request
+// field.
+func (in *requestField) applyOzzoValidationRule(v abstractValue) {
 	rule, ok := v.(*externalValue)
 	if !ok {
 		return

@@ -45,7 +45,7 @@ type handlerAnalysis struct {
 func (w *interpreter) isInHandler() bool { return w.request.method != "" }
 
 // analyzeRequest interprets the middleware and the handler of the route r for a request with the given method and path.
-func (w *interpreter) analyzeRequest(r *registration, method, path string) *handlerAnalysis {
+func (w *interpreter) analyzeRequest(r *routeRegistration, method, path string) *handlerAnalysis {
 	v := &handlerAnalysis{method: method, requestPath: path, path: path}
 	w.request, w.branchDepth = v, 0
 	all := slices.Concat(r.middleware, r.handlers)
@@ -72,7 +72,7 @@ func (w *interpreter) analyzeRequest(r *registration, method, path string) *hand
 
 // walkHandler interprets a call of the handler or middleware h with the current request.
 func (w *interpreter) walkHandler(h abstractValue, depth int) {
-	if depth > 12 || w.stepBudgetExhausted() {
+	if depth > 12 || w.countStepAndCheckLimit() {
 		return
 	}
 	switch h := h.(type) {
@@ -94,7 +94,7 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 		for _, t := range h.parameterTypes() {
 			args = append(args, w.handlerArgument(t))
 		}
-		w.recordHandlerEntry(h, args, true)
+		w.recordAsHandlerIfDelegated(h, args, true)
 		if next, ok := firstResult(w.invoke(h, args)).(*closure); ok { // h was middleware, or a factory
 			w.walkHandler(next, depth+1)
 		}
@@ -109,7 +109,8 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 	}
 }
 
-// handlerCall identifies a call of a handler by the handler and the request path that it sees.
+// handlerCall identifies one call of an HTTP handler. It consists of the handler function and the request path that the
+// handler receives.
 type handlerCall struct {
 	body  *ast.BlockStmt
 	scope *scope
@@ -136,7 +137,7 @@ func (w *interpreter) handlerArgument(t types.Type) abstractValue {
 	if p := requestPartForType(t); p != nil {
 		return p
 	}
-	if _, name, _ := strings.Cut(nameOfType(t), "."); isOpaqueType(t) && isOneOf(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
+	if _, name, _ := strings.Cut(nameOfType(t), "."); isTypeFromUnloadedPackage(t) && isOneOf(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
 		return partRequest // an unknown framework's request
 	}
 	if isOrContainsRequestType(t) {
@@ -172,7 +173,7 @@ func (w *interpreter) walkExternalHandler(h *externalValue, depth int) {
 		v.handler, v.static = "", false
 	}
 	for _, a := range h.args {
-		if o, ok := a.(*structValue); !ok || w.isHandler(o) || !isOpaqueType(o.typ) {
+		if o, ok := a.(*structValue); !ok || w.isHandler(o) || !isTypeFromUnloadedPackage(o.typ) {
 			w.walkHandler(a, depth+1)
 		}
 	}
@@ -182,10 +183,10 @@ func containsAny(s string, words ...string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(s, word) })
 }
 
-// recordHandlerEntry records the function c as the route's handler if the call appears to delegate the request to it.
-// That is assumed for a call through a variable, a call that depends on the request's method or path, and a call of a
-// method with the same name as the current handler, as in generated wrappers.
-func (w *interpreter) recordHandlerEntry(c *closure, args []abstractValue, indirect bool) {
+// recordAsHandlerIfDelegated records the function c as the route's handler if the call appears to delegate the request
+// to it. That is assumed for a call through a variable, a call that depends on the request's method or path, and a call
+// of a method with the same name as the current handler, as in generated wrappers.
+func (w *interpreter) recordAsHandlerIfDelegated(c *closure, args []abstractValue, indirect bool) {
 	v := w.request
 	if v.routed && containsAny(strings.ToLower(c.name), "notfound", "notallowed", "404", "405") {
 		v.rejected = true
@@ -219,7 +220,7 @@ func containsRequestData(v abstractValue) bool {
 	switch v := v.(type) {
 	case requestPart, *requestField:
 		return true
-	case scalar:
+	case scalarValue:
 		return v.from != 0
 	case *listValue:
 		return v.element != nil || v.from != 0

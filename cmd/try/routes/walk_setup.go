@@ -30,10 +30,11 @@ type interpreter struct {
 	deferred     []*closure // callbacks in library structs, such as a command's Run
 
 	defaultMux    *externalValue
-	registrations []*registration
+	registrations []*routeRegistration
 }
 
-// The maximum numbers of statements and expressions that are interpreted for the setup code and for one handler.
+// The maximum numbers of statements and expressions that are interpreted for the program's startup code and for one
+// HTTP handler.
 const (
 	setupSteps   = 3_000_000
 	handlerSteps = 30_000
@@ -50,18 +51,18 @@ func newInterpreter(ctx context.Context, p *program) *interpreter {
 	return w
 }
 
-// stepBudgetExhausted counts one interpreted statement or expression, and reports whether the interpreter must stop
+// countStepAndCheckLimit counts one interpreted statement or expression, and reports whether the interpreter must stop
 // because it has reached its step limit or the context is canceled.
-func (w *interpreter) stepBudgetExhausted() bool {
+func (w *interpreter) countStepAndCheckLimit() bool {
 	if w.steps++; w.steps%4096 == 0 && w.ctx.Err() != nil {
 		w.limit = 0
 	}
 	return w.steps > w.limit
 }
 
-// walkSetup interprets the program's init and main functions, and then any function that registers routes but was not
-// reached from them.
-func (w *interpreter) walkSetup() {
+// walkStartupCode interprets the program's init and main functions, and then any function that registers routes but was
+// not reached from them.
+func (w *interpreter) walkStartupCode() {
 	w.limit = setupSteps
 	for _, d := range w.functions {
 		if f := w.info.Defs[d.Name].(*types.Func); d.Recv == nil && (f.Name() == "init" || f.Name() == "main" && f.Pkg() == w.main) {
@@ -126,7 +127,7 @@ func (w *interpreter) unvisitedRouteSetupFuncs() (order []*ast.FuncDecl) {
 					users[n.Name] = appendUnique(users[n.Name], d)
 				}
 			case *ast.CallExpr:
-				if s, ok := n.Fun.(*ast.SelectorExpr); ok && len(n.Args) >= 2 && isRegistrationName(s.Sel.Name) && w.mayBePath(n.Args[0]) {
+				if s, ok := n.Fun.(*ast.SelectorExpr); ok && len(n.Args) >= 2 && isRouteRegistrationFuncName(s.Sel.Name) && w.mayBePath(n.Args[0]) {
 					registering = appendUnique(registering, d)
 				}
 			}
@@ -164,17 +165,17 @@ func (w *interpreter) mayBePath(e ast.Expr) bool {
 	return false
 }
 
-// invokeInSetup calls one of the program's functions while walking the setup code. If the call looks like a route
-// registration but registers nothing with a known router, the program is assumed to implement its own router, and the
-// call itself is recorded as the registration.
-func (w *interpreter) invokeInSetup(c *closure, args []abstractValue, e *ast.CallExpr) abstractValue {
+// invokeInStartupCode calls one of the program's functions while interpreting its startup code. If the call looks like
+// a route registration but registers nothing with a known router, the program is assumed to implement its own router,
+// and the call itself is recorded as the registration.
+func (w *interpreter) invokeInStartupCode(c *closure, args []abstractValue, e *ast.CallExpr) abstractValue {
 	before := len(w.registrations)
 	v := w.invoke(c, args)
 	name := c.name[strings.LastIndex(c.name, ".")+1:]
 	if v == nil && slices.ContainsFunc(args, w.isHandler) { // a wrapper that was not understood
-		v = w.opaqueCallResult("", name, args)
+		v = w.unknownLibraryCallResult("", name, args)
 	}
-	if len(w.registrations) > before || !isRegistrationName(name) && !strings.Contains(strings.ToLower(name), "route") {
+	if len(w.registrations) > before || !isRouteRegistrationFuncName(name) && !strings.Contains(strings.ToLower(name), "route") {
 		return v
 	}
 	if r := w.parseRegistration(name, args, e.Pos()); r != nil && slices.ContainsFunc(r.handlers, w.isHandler) {
@@ -202,17 +203,17 @@ func (w *interpreter) findRoutesInStruct(o *structValue, where token.Pos) {
 		c, isClosure := v.(*closure)
 		re, isExpression := v.(regexpValue)
 		switch {
-		case name == "Handler" && strings.HasSuffix(nameOfType(o.typ), ".Server") && isOpaqueType(o.typ):
+		case name == "Handler" && strings.HasSuffix(nameOfType(o.typ), ".Server") && isTypeFromUnloadedPackage(o.typ):
 			w.registerRootHandler(v, where)
 		case isText && isHTTPMethod(s):
 			row = slices.Insert(row, 0, v)
 		case isText && isPath(s):
 			row = append(row, v)
 		case isExpression:
-			row = append(row, scalar{is: patternFromRegexp(string(re))})
+			row = append(row, scalarValue{is: patternFromRegexp(string(re))})
 		case w.isHandler(v):
 			handlers = append(handlers, v)
-		case isClosure && (o.typ == nil || isOpaqueType(o.typ)):
+		case isClosure && (o.typ == nil || isTypeFromUnloadedPackage(o.typ)):
 			w.deferred = append(w.deferred, c)
 		case strings.HasPrefix(strings.ToLower(name), "method") && v != nil:
 			row = slices.Insert(row, 0, v)

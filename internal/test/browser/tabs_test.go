@@ -84,7 +84,7 @@ func useClient(s *site, url, secret string) {
 	if !slices.EqualFunc(all, keys, func(e client.Entry, key string) bool { return e.Key == key && len(e.Value) == 2002 }) {
 		s.t.Errorf("the store has %.20q: %v", all, err)
 	}
-	s.must(store.PutAll(ctx, map[string]any{"constant": 1, "count": map[string]int{"n": 0}}, client.OnAll()))
+	s.must(store.PutAll(ctx, map[string]any{"constant": 1, "count": map[string]int{"n": 0}}, client.WaitForAllReplicas()))
 }
 
 func useTabs(s *site, url, secret string) {

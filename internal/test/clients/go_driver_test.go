@@ -74,7 +74,7 @@ func (g *goDriver) run(ctx context.Context, name, command string, args list) (re
 		g.stores[text(0)], g.sessions[text(0)] = store, client.WithSession(g.t.Context(), text(1))
 		return result, nil
 	case "seen":
-		return client.Seen(ctx), nil
+		return client.SessionState(ctx), nil
 	case "together", "burst":
 		errs, turns := make([]error, len(args)), make(chan struct{}, 8)
 		var calls, begun sync.WaitGroup

@@ -51,7 +51,7 @@ func testPlainWrite(t *testing.T, d *driver) {
 		if late, err := time.Parse(time.RFC3339, until.Load().(string)); err != nil || time.Now().Before(late) {
 			t.Errorf("the repetition comes before %v (%v)", late, err)
 		}
-		if err := node.Client().Put(r.Context(), "k", "later", client.OnAll()); err != nil {
+		if err := node.Client().Put(r.Context(), "k", "later", client.WaitForAllReplicas()); err != nil {
 			t.Error(err)
 		}
 		proxyTo(node, w, r)

@@ -90,7 +90,7 @@ func testListing(t *testing.T, d *driver) {
 		keys, entries = append(keys, key), append(entries, entry(key, value, false))
 	}
 	must(t, witness.Put(ctx, "q", 0))
-	c := d.open("a", object{}, store.Addresses()...).session("b", client.Seen(ctx))
+	c := d.open("a", object{}, store.Addresses()...).session("b", client.SessionState(ctx))
 	c.do("keys", "p+ &/").returns(keys)
 	c.do("entries", "p+ &/").returns(entries)
 	c.do("keys", "").returns(append(keys, "q"))

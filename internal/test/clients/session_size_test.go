@@ -109,7 +109,7 @@ func oversized(t *testing.T, store *storetest.Store, padding string) string {
 		for range writes / len(store.Nodes) {
 			ctx := client.WithSession(t.Context())
 			must(t, writer.Put(ctx, fmt.Sprint("app/", len(tokens)), len(tokens), client.WithoutIdempotencyKey()))
-			tokens = append(tokens, client.Seen(ctx)+padding)
+			tokens = append(tokens, client.SessionState(ctx)+padding)
 		}
 	}
 	return strings.Join(tokens, ",")

@@ -73,12 +73,12 @@ func testCorruptToken(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	writer, ctx := store.Nodes[0].Client(), client.WithSession(t.Context())
 	must(t, writer.Put(ctx, "k", 1))
-	good := client.Seen(ctx)
+	good := client.SessionState(ctx)
 	must(t, writer.Put(ctx, "k", 2))
 
 	p := newStrictProxy(t, store, "")
 	c := d.openPinned("a", 20, p.url).session("a", good)
-	c.do("merge", corrupt(t, client.Seen(ctx))).succeeds()
+	c.do("merge", corrupt(t, client.SessionState(ctx))).succeeds()
 	for range 2 {
 		c.do("get", "app/other").returns("absent")
 		p.wantCovers("the last request", p.lastSent(), good)
@@ -104,10 +104,10 @@ func testManyImports(t *testing.T, d *driver) {
 	f, writer, ctx := newFaultProxy(t, node), node.Client(), client.WithSession(t.Context())
 	c := d.openPinned("a", 20, f.url)
 	for i := range imports {
-		c.do("merge", client.Seen(ctx)).succeeds()
+		c.do("merge", client.SessionState(ctx)).succeeds()
 		must(t, writer.Put(ctx, "k", i))
 	}
-	c.do("merge", corrupt(t, client.Seen(ctx))).succeeds()
+	c.do("merge", corrupt(t, client.SessionState(ctx))).succeeds()
 	c.do("get", "k").fails("invalid").wantMessage("corrupt")
 	f.wantRequests(t, 2, imports/2)
 	c.do("get", "k").returns(imports - 1)
@@ -121,7 +121,7 @@ func testForeignTokens(t *testing.T, d *driver) {
 	tokenOf := func(node *storetest.Node) string {
 		ctx := client.WithSession(t.Context())
 		must(t, node.Client().Put(ctx, "k", 1))
-		return client.Seen(ctx)
+		return client.SessionState(ctx)
 	}
 	good, foreign := tokenOf(store.Nodes[0]), tokenOf(storetest.Start(t, 1, 1).Nodes[0])
 	bad := foreign + ", no\ntoken é," + good[:len(good)-4]

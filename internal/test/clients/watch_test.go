@@ -41,7 +41,7 @@ func testWatchFailsOver(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
 	c, witness := d.openPinned("a", 20, f.url), store.Nodes[2].Client()
-	must(t, witness.Put(t.Context(), "old", 0, client.OnAll()))
+	must(t, witness.Put(t.Context(), "old", 0, client.WaitForAllReplicas()))
 	c.do("watch", "").succeeds()
 	c.do("step").returns(step(true, object{"old": 0}))
 

@@ -21,8 +21,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 )
 
-// A Writer writes masked and escaped lines. It buffers an incomplete line, so that a secret is masked even if
-// it is split across several writes. It is safe for concurrent use.
+// A Writer writes lines of text with secrets masked and control characters escaped. It buffers an incomplete line, so
+// that a secret is masked even if it is split across several writes. It is safe for concurrent use.
 type Writer struct {
 	secrets  *secret.Set
 	terminal bool
@@ -46,14 +46,14 @@ func (w *Writer) Write(data []byte) (int, error) {
 	return len(data), w.writePending(bytes.LastIndexByte(w.pending, '\n') + 1)
 }
 
-// Flush writes an incomplete last line.
+// Flush writes any buffered text that does not end in a newline yet.
 func (w *Writer) Flush() error {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	return w.writePending(len(w.pending))
 }
 
-// writePending writes the first n pending bytes.
+// writePending writes the first n bytes of the buffered text.
 func (w *Writer) writePending(n int) error {
 	if n == 0 {
 		return nil

@@ -38,7 +38,7 @@ func watch(store *client.Store, name string) {
 	go func() {
 		for ; ; time.Sleep(3 * pause) {
 			at := time.Now()
-			if writer.Put(context.Background(), name, at.UnixMilli(), client.OnMajority(), client.WithoutIdempotencyKey()) == nil {
+			if writer.Put(context.Background(), name, at.UnixMilli(), client.WaitForMajority(), client.WithoutIdempotencyKey()) == nil {
 				mu.Lock()
 				answered = append(answered, [2]time.Time{at, time.Now()})
 				mu.Unlock()
