@@ -75,7 +75,8 @@ func (ad *adminHandler) handleRequest(r *Request) {
 	ad.advanceRequests()
 }
 
-// advanceRequests proposes the first undecided request, and responds to the requests that have finished or timed out.
+// advanceRequests proposes the oldest administrative request that the Raft log has not committed yet, and responds to
+// the requests that have finished or timed out.
 func (ad *adminHandler) advanceRequests() {
 	kept := ad.requests[:0]
 	undecided := false
@@ -294,8 +295,8 @@ func (ad *adminHandler) respondAllAfterLeaving() {
 }
 
 // abortStalledReshard proposes to roll back a reshard that makes no progress, if this node is the Raft leader. Log
-// entries count as progress only if they change the epoch or the number of prepared members. In particular, requests
-// that are declined because of the reshard do not count.
+// entries count as progress only if they change the epoch or the number of members that have copied their new data. In
+// particular, requests that are declined because of the reshard do not count.
 func (ad *adminHandler) abortStalledReshard() {
 	reshard := &ad.configuration.Reshard
 	if reshard.Phase != view.Copying {
@@ -303,14 +304,14 @@ func (ad *adminHandler) abortStalledReshard() {
 		return
 	}
 	now := reshardProgress{
-		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.Prepared(), copied: ad.transfers.totalProgress().Moved,
+		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.PreparedMemberCount(), copied: ad.transfers.totalProgress().Moved,
 		since: ad.lastProgress.since,
 	}
 	if now != ad.lastProgress {
 		ad.lastProgress, ad.lastProgress.since = now, ad.mono
 		return
 	}
-	if ad.mono-ad.lastProgress.since < ad.config.ReshardPatience || !ad.raft.Leading() {
+	if ad.mono-ad.lastProgress.since < ad.config.ReshardPatience || !ad.raft.IsLeader() {
 		return
 	}
 	ad.lastProgress.since = ad.mono

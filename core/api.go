@@ -19,8 +19,8 @@ type Config struct {
 	View       []string // addresses of the initial members; Address is added if absent
 	ShardCount int      // initial number of shards; 0 means unspecified
 
-	// Entropy is fresh randomness for this boot, of which at least 128 bits must be unpredictable. It seeds all
-	// jitter and, for a node without records, the incarnation id.
+	// Entropy is fresh randomness for this boot, of which at least 128 bits must be unpredictable. It seeds all jitter
+	// and, for a node with an empty disk, the node's random incarnation id.
 	Entropy [32]byte
 	// Volatile makes the machine emit no disk records, so nothing can be restored after a restart. Log positions still
 	// advance.
@@ -76,20 +76,20 @@ type Input struct {
 	// Full reports that the disk is full or nearly full. The step then produces no records. The machine keeps serving
 	// reads and informs its peers.
 	Full   bool
-	Memory Memory
+	Memory MemoryPressure
 
 	Request Request       // for InputRequest; InputCancel reads its ID
 	Message *wire.Message // for InputMessage; the machine retains parts of the body, so the caller must not reuse it
 }
 
-// Memory is the level of memory pressure.
-type Memory uint8
+// MemoryPressure is the level of memory pressure.
+type MemoryPressure uint8
 
 // The levels of memory pressure, in increasing order.
 const (
-	MemoryFree  Memory = iota
-	MemoryShort        // client writes of values are rejected; everything else continues, including deletions
-	MemoryFull         // replicated values are dropped too, and pulled when there is memory again
+	MemoryFree  MemoryPressure = iota
+	MemoryShort                // client writes of values are rejected; everything else continues, including deletions
+	MemoryFull                 // replicated values are dropped too, and pulled when there is memory again
 )
 
 // RequestID identifies a request. The caller of Machine.Step chooses it. It must be unique among that caller's pending
@@ -103,15 +103,15 @@ type Op = wire.Op
 type Request struct {
 	ID     RequestID
 	Op     Op
-	Key    string    // OpGet, OpPut, OpDelete
-	Value  []byte    // OpPut: JSON text, retained by the machine; OpList: a wire.Listing; OpChange: a wire.Write
-	Tokens string    // comma-separated causal-metadata tokens; "" means no dependencies
-	Shard  shard.ID  // OpShardMembers, OpKeyCount, OpAddMember, OpList
-	Member string    // OpInvite, OpRemove, OpAddMember: the member's address
-	Count  int       // OpReshard: number of shards, at least 1
-	Copies Copies    // OpPut, OpDelete, OpChange: the write concern
-	TTL    uint32    // OpPut: seconds until the key expires, unless it is written again; 0 means never
-	If     Condition // OpPut, OpDelete: the precondition
+	Key    string       // OpGet, OpPut, OpDelete
+	Value  []byte       // OpPut: JSON text, retained by the machine; OpList: a wire.Listing; OpChange: a wire.Write
+	Tokens string       // comma-separated causal-metadata tokens; "" means no dependencies
+	Shard  shard.ID     // OpShardMembers, OpKeyCount, OpAddMember, OpList
+	Member string       // OpInvite, OpRemove, OpAddMember: the member's address
+	Count  int          // OpReshard: number of shards, at least 1
+	Copies WriteConcern // OpPut, OpDelete, OpChange: the write concern
+	TTL    uint32       // OpPut: seconds until the key expires, unless it is written again; 0 means never
+	If     Condition    // OpPut, OpDelete: the precondition
 }
 
 // Status is the outcome of a request.
@@ -123,7 +123,7 @@ type Response struct {
 	After  Position // the shell must hold the response until the log is durable up to this position
 	Status Status
 
-	Value   []byte     // StatusFound: JSON text, not to be modified; OpList: a wire.Part; OpChange: a wire.Outcome
+	Value   []byte     // StatusFound: JSON text, not to be modified; OpList: a wire.ListingPart; OpChange: a wire.Outcome
 	Token   []byte     // causal-metadata text; valid until the next Step
 	Shard   shard.ID   // shard of the key; for OpNodeShard, the node's shard
 	Dot     causal.Dot // the version or tombstone read or written; zero if none
@@ -134,36 +134,36 @@ type Response struct {
 	Members []string   // OpView, OpShardMembers: addresses, sorted; OpShardIDs: ids in numeric order
 	Reason  string     // message for StatusForming, StatusRefused, StatusBadToken, StatusNoMajority, StatusFull, StatusUnconfirmed
 
-	Outcome  view.Outcome // for an administrative request with StatusAnswered or StatusDeclined
-	Progress Progress     // OpProgress
+	Outcome  view.Outcome    // for an administrative request with StatusAnswered or StatusDeclined
+	Progress ReshardProgress // OpProgress
 }
 
-// Progress is the progress of a reshard.
-type Progress struct {
-	Phase  Phase
+// ReshardProgress is the progress of a reshard.
+type ReshardProgress struct {
+	Phase  ReshardPhase
 	Moved  uint64 // keys transferred to their new owners
 	ToMove uint64 // total keys to transfer, as far as this node knows; at least Moved
 }
 
-// Phase is a phase of a reshard.
-type Phase uint8
+// ReshardPhase is a phase of a reshard.
+type ReshardPhase uint8
 
 // The phases of a reshard. The zero value means that no slots are moving.
 const (
-	PhaseIdle     Phase = iota
-	PhaseCopying        // the new owners fetch the data while the old ones serve
-	PhaseSwitched       // the new owners serve; the last writes of the old ones are still in flight
+	PhaseIdle     ReshardPhase = iota
+	PhaseCopying               // the new owners fetch the data while the old ones serve
+	PhaseSwitched              // the new owners serve; the last writes of the old ones are still in flight
 )
 
 // String returns the name of the phase in the HTTP API.
-func (p Phase) String() string {
+func (p ReshardPhase) String() string {
 	names := [...]string{"idle", "copying", "switched"}
 	return names[min(int(p), len(names)-1)]
 }
 
-// Send is an outgoing message, which the caller of Machine.Step must deliver to a peer. The network may lose, duplicate
-// or reorder it.
-type Send struct {
+// OutgoingMessage is an outgoing message, which the caller of Machine.Step must deliver to a peer. The network may
+// lose, duplicate or reorder it.
+type OutgoingMessage struct {
 	To      string   // address
 	After   Position // the shell must hold the message until the log is durable up to this position
 	Message *wire.Message
@@ -173,9 +173,9 @@ type Send struct {
 // Step must be written atomically.
 type Record struct{ Key, Value []byte }
 
-// Accepted maps the dot (replica id and sequence number) of a new write to the request that caused it. It is used for
-// logging, and by history checkers to identify writes whose outcome the client never learned.
-type Accepted struct {
+// AcceptedWrite maps the dot (replica id and sequence number) of a new write to the request that caused it. It is used
+// for logging, and by history checkers to identify writes whose outcome the client never learned.
+type AcceptedWrite struct {
 	Dot     causal.Dot
 	Life    view.IncarnationID // incarnation of the node that received the request from the client
 	Request RequestID          // id of the request at that node
@@ -187,9 +187,9 @@ type Accepted struct {
 	Made *store.Version
 }
 
-// Collected is a deletion whose tombstone was garbage collected. A history checker should attribute later reads that
-// find nothing to this deletion.
-type Collected struct {
+// CollectedTombstone is a deletion whose tombstone was garbage collected. A history checker should attribute later
+// reads that find nothing to this deletion.
+type CollectedTombstone struct {
 	Key   string
 	Dot   causal.Dot
 	Clock hlc.Time
@@ -198,10 +198,10 @@ type Collected struct {
 // Output holds the effects of a Step. The caller owns it. Each Step resets it, so its contents are valid only until
 // the next Step.
 type Output struct {
-	Sends     []Send
+	Sends     []OutgoingMessage
 	Replies   []Response
-	Accepted  []Accepted
-	Collected []Collected // tombstones that were dropped
+	Accepted  []AcceptedWrite
+	Collected []CollectedTombstone // tombstones that were dropped
 	Probes    []Probe
 	Logs      []string      // occasional informational messages for the operator, one sentence each
 	Alarms    []string      // messages that require action by the operator
@@ -213,7 +213,8 @@ type Output struct {
 	text []byte // backing array for the tokens in Replies
 }
 
-// Immediately is the earliest Output.WakeAt. It is not zero, because timers commonly treat zero as "not set".
+// Immediately is the value of Output.WakeAt that requests another Step at once. It is not zero, because timers commonly
+// treat zero as "not set".
 const Immediately = time.Nanosecond
 
 func (o *Output) reset() {
@@ -226,7 +227,7 @@ func (o *Output) reset() {
 	o.Logs, o.Alarms, o.Forget, o.text = nil, nil, false, o.text[:0]
 }
 
-// addToView adds addresses to View and sorts it. It does not modify the original slice.
+// addToView adds addresses to c.View, the list of initial members, and sorts it. It does not modify the original slice.
 func (c *Config) addToView(addresses []string) {
 	c.View = append(slices.Clone(c.View), addresses...)
 	slices.Sort(c.View)

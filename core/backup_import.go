@@ -22,7 +22,7 @@ const importIDFlag RequestID = 1 << 63
 // order and more than once, and never overwrite newer data.
 type backupImporter struct {
 	*journal
-	submit func(RequestID, Saved) // starts a write; the result is delivered later
+	submit func(RequestID, BackupEntry) // starts a write; the result is delivered later
 
 	inProgress bool   // all import records were written, and some imports are not done
 	total      uint64 // number of imports in the restore
@@ -38,7 +38,7 @@ type backupImporter struct {
 // restore.
 type pendingImport struct {
 	number uint64
-	Saved
+	BackupEntry
 }
 
 // remainingCount returns the number of backup keys that no replica is known to have stored durably yet.
@@ -46,7 +46,8 @@ func (i *backupImporter) remainingCount() uint64 {
 	return uint64(len(i.pending) + len(i.failed) + i.active)
 }
 
-// canStartImports reports whether a restore is in progress, and this node may start more of its imports now.
+// canStartImports reports whether a backup is being restored, and this node may start writing more of its keys into the
+// cluster now.
 func (i *backupImporter) canStartImports() bool {
 	return i.inProgress && i.stage == stageMember && i.durable >= i.waitFor && !i.readOnly && !i.stopping
 }
@@ -60,7 +61,8 @@ func (i *backupImporter) maxInFlight() int {
 	return min(i.config.Limits.ImportWindow, (i.config.MaxWaiting+1)/2)
 }
 
-// startImportBatch starts a batch of imports, small enough not to disturb clients, once this node is a member.
+// startImportBatch starts writing the next batch of backup keys into the cluster, once this node is a member. The batch
+// is small enough not to disturb clients.
 func (i *backupImporter) startImportBatch() {
 	if !i.canStartImports() {
 		return
@@ -76,7 +78,7 @@ func (i *backupImporter) startImportBatch() {
 		i.pending[0] = pendingImport{}
 		i.pending = i.pending[1:]
 		i.active++
-		i.submit(importIDFlag|RequestID(next.number), next.Saved)
+		i.submit(importIDFlag|RequestID(next.number), next.BackupEntry)
 	}
 	i.waitFor = i.latestPosition()
 	if i.remainingCount() == 0 {
@@ -101,8 +103,8 @@ func (i *backupImporter) nextBatchTime() (due time.Duration, ok bool) {
 	}
 }
 
-// handleImportResult handles the result of an import. A failed import is retried, which is harmless if it did take
-// effect.
+// handleImportResult handles the result of writing one backup key into the cluster. A failed write is retried, which is
+// harmless if it did take effect.
 func (i *backupImporter) handleImportResult(c *call, r callResult) {
 	number := uint64(c.request &^ importIDFlag)
 	i.active--
@@ -113,7 +115,7 @@ func (i *backupImporter) handleImportResult(c *call, r callResult) {
 	}
 	i.probe(ProbeImportFailed)
 	i.retryAt = i.mono + i.config.RetryInterval
-	i.failed = append(i.failed, pendingImport{number, Saved{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.importTime, TTL: c.ttl}})
+	i.failed = append(i.failed, pendingImport{number, BackupEntry{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.importTime, TTL: c.ttl}})
 }
 
 // persistUnfinishedImports writes the backup keys that are not imported yet to disk again. It is needed when the node
@@ -126,7 +128,7 @@ func (i *backupImporter) persistUnfinishedImports() {
 		if p.TTL != 0 {
 			i.requireSchema(expiringSchema)
 		}
-		r := ImportRecord(p.number, &p.Saved)
+		r := ImportRecord(p.number, &p.BackupEntry)
 		i.addRecord(recordImport, r.Key[1:], r.Value)
 	}
 	i.addRecord(recordImport, nil, codec.AppendUint(nil, i.total))
@@ -141,14 +143,14 @@ func (i *backupImporter) checkActiveCount(calls []*call) error {
 		}
 	}
 	if i.active != active {
-		return fmt.Errorf("count of backup imports in flight is %d, want %d", i.active, active)
+		return fmt.Errorf("cached count of backup keys being imported is %d, want %d", i.active, active)
 	}
 	return nil
 }
 
-// Saved is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original cluster, so
-// any cluster can import it.
-type Saved struct {
+// BackupEntry is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original
+// cluster, so any cluster can import it.
+type BackupEntry struct {
 	Key     string
 	Value   []byte // JSON text; nil if Deleted
 	Deleted bool
@@ -160,21 +162,21 @@ type Saved struct {
 // leave the hybrid clocks little room, and is treated as corruption.
 const maxImportTime hlc.Time = 1 << 63
 
-// AppendSaved appends the canonical encoding of s.
-func AppendSaved(buf []byte, s *Saved) []byte {
+// AppendBackupEntry appends the canonical encoding of s.
+func AppendBackupEntry(buf []byte, s *BackupEntry) []byte {
 	buf = codec.AppendString(buf, s.Key)
 	buf = codec.AppendUint(buf, uint64(s.Time))
-	buf = store.AppendLifetime(buf, s.Deleted, s.TTL)
+	buf = store.AppendDeletedAndTTL(buf, s.Deleted, s.TTL)
 	if !s.Deleted {
 		buf = codec.AppendBytes(buf, s.Value)
 	}
 	return buf
 }
 
-// ReadSaved decodes the output of AppendSaved; the result shares no memory with the input.
-func ReadSaved(r *codec.Reader) Saved {
-	s := Saved{Key: r.String(), Time: hlc.Time(r.Uint())}
-	s.Deleted, s.TTL = store.ReadLifetime(r)
+// ReadBackupEntry decodes the output of AppendBackupEntry; the result shares no memory with the input.
+func ReadBackupEntry(r *codec.Reader) BackupEntry {
+	s := BackupEntry{Key: r.String(), Time: hlc.Time(r.Uint())}
+	s.Deleted, s.TTL = store.ReadDeletedAndTTL(r)
 	if !s.Deleted {
 		s.Value = bytes.Clone(r.Bytes())
 	}
@@ -184,47 +186,47 @@ func ReadSaved(r *codec.Reader) Saved {
 	return s
 }
 
-// SavedOf extracts the backup entry from a node's record. ok is false if the record has none. A node that is
+// BackupEntryOf extracts the backup entry from a node's record. ok is false if the record has none. A node that is
 // importing may yield a key twice. Errors wrap ErrRecords.
-func SavedOf(record Record) (s Saved, ok bool, err error) {
+func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 	if len(record.Key) == 0 {
-		return Saved{}, false, fmt.Errorf("%w: empty key", ErrRecords)
+		return BackupEntry{}, false, fmt.Errorf("%w: empty key", ErrRecords)
 	}
 	r := codec.NewReader(record.Value)
 	switch kind := record.Key[0]; {
 	case kind == recordVersion:
 		v := store.ReadVersion(&r)
-		s = (Saved{Key: v.Key, Value: v.Value, Deleted: v.Deleted, TTL: v.TTL})
-		if r.Err() == nil && shard.IsHidden(v.Key) {
-			return Saved{}, false, nil
+		s = (BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, TTL: v.TTL})
+		if r.Err() == nil && shard.IsSystemKey(v.Key) {
+			return BackupEntry{}, false, nil
 		}
 		if r.Err() == nil {
 			s.Time = v.Clock()
 		}
 	case kind == recordImport && len(record.Key) > 1:
-		s = ReadSaved(&r)
+		s = ReadBackupEntry(&r)
 	default:
-		return Saved{}, false, nil
+		return BackupEntry{}, false, nil
 	}
 	if r.Close() != nil || s.Time == 0 {
-		return Saved{}, false, fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
+		return BackupEntry{}, false, fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
 	}
 	return s, true, nil
 }
 
 // ImportRecord returns the disk record that makes a node import the backup key s. n numbers the keys of the backup,
 // starting at 1.
-func ImportRecord(n uint64, s *Saved) Record {
-	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendSaved(nil, s)}
+func ImportRecord(n uint64, s *BackupEntry) Record {
+	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendBackupEntry(nil, s)}
 }
 
-// ImportsEnd returns the records that must follow n records made by ImportRecord. Without them a node treats the
-// restore as incomplete, and does not start.
-func ImportsEnd(n uint64) []Record { return endOfBackupRecords(n, firstSchema) }
+// EndOfImportRecords returns the records that must follow n records made by ImportRecord. Without them a node treats
+// the restore as incomplete, and does not start.
+func EndOfImportRecords(n uint64) []Record { return endOfBackupRecords(n, firstSchema) }
 
-// ExpiringImportsEnd is like ImportsEnd, for imports of which some may have a TTL. Releases without expiry reject
-// these records.
-func ExpiringImportsEnd(n uint64) []Record { return endOfBackupRecords(n, expiringSchema) }
+// EndOfImportRecordsWithTTL is like EndOfImportRecords, for a backup in which some keys may have a TTL. Releases that
+// do not support TTLs reject these records.
+func EndOfImportRecordsWithTTL(n uint64) []Record { return endOfBackupRecords(n, expiringSchema) }
 
 func endOfBackupRecords(n, schema uint64) []Record {
 	return []Record{
@@ -233,8 +235,8 @@ func endOfBackupRecords(n, schema uint64) []Record {
 	}
 }
 
-// Hide returns a copy of r in which each client value is replaced by hide(value).
-func (r Record) Hide(hide func(value []byte) []byte) Record {
+// RedactValues returns a copy of r in which each client value is replaced by hide(value).
+func (r Record) RedactValues(hide func(value []byte) []byte) Record {
 	if len(r.Key) == 0 || len(r.Value) == 0 {
 		return r
 	}
@@ -246,9 +248,9 @@ func (r Record) Hide(hide func(value []byte) []byte) Record {
 			r.Value = store.AppendVersion(nil, &v)
 		}
 	case kind == recordImport && len(r.Key) > 1:
-		if s := ReadSaved(&reader); reader.Close() == nil {
+		if s := ReadBackupEntry(&reader); reader.Close() == nil {
 			s.Value = hide(s.Value)
-			r.Value = AppendSaved(nil, &s)
+			r.Value = AppendBackupEntry(nil, &s)
 		}
 	}
 	return r

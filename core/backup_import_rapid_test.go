@@ -15,7 +15,7 @@ import (
 // restorer is a model whose nodes lose their disks, and return with backups of any age.
 type restorer struct {
 	*model
-	backups  [][]core.Saved
+	backups  [][]core.BackupEntry
 	imported past // the contents of the backups restored so far
 	restores int
 	newer    map[view.IncarnationID]past // the newest versions that each incarnation has held since its boot
@@ -27,7 +27,7 @@ type restorer struct {
 // save takes a backup of a node's disk.
 func (m *restorer) save(*rapid.T) {
 	n := m.nodes[m.node()]
-	var saved []core.Saved
+	var saved []core.BackupEntry
 	var records []core.Record
 	for _, unit := range n.log[:n.durable] {
 		records = append(records, unit...)
@@ -36,7 +36,7 @@ func (m *restorer) save(*rapid.T) {
 		if len(r.Value) == 0 {
 			continue
 		}
-		one, ok, err := core.SavedOf(r)
+		one, ok, err := core.BackupEntryOf(r)
 		if err != nil {
 			m.t.Fatal(err)
 		}
@@ -71,7 +71,7 @@ func (m *restorer) bootFrom(t *rapid.T, name string, count int) {
 		}
 	}
 	if count > 0 {
-		log = append(log, core.ImportsEnd(uint64(len(log))))
+		log = append(log, core.EndOfImportRecords(uint64(len(log))))
 		m.restores++
 	}
 	m.boot(name, log, core.Position(len(log)))

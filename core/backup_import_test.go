@@ -20,7 +20,7 @@ func TestImports(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		c := newCluster(rapidTB{t, r}, 0, 0, nil)
 		c.names = []string{"n1", "n2", "n3", "n4"}
-		want, keeps := map[string]core.Saved{}, rapid.Bool().Draw(r, "keep tombstones")
+		want, keeps := map[string]core.BackupEntry{}, rapid.Bool().Draw(r, "keep tombstones")
 		for _, name := range c.names {
 			c.nodes[name] = &node{name: name, config: core.Config{Address: name, View: c.names, ShardCount: 2, MaxWaiting: 3, KeepTombstones: keeps}}
 			var log [][]core.Record
@@ -31,7 +31,7 @@ func TestImports(t *testing.T) {
 				log = append(log, []core.Record{core.ImportRecord(uint64(len(log)+1), &saved)})
 			}
 			if rapid.Bool().Draw(r, "restored") || len(log) > 0 {
-				log = append(log, core.ImportsEnd(uint64(len(log))))
+				log = append(log, core.EndOfImportRecords(uint64(len(log))))
 			}
 			c.boot(name, log, core.Position(len(log)))
 		}
@@ -54,15 +54,15 @@ func TestImports(t *testing.T) {
 			c.sync(name)
 		}
 		c.advance(20 * time.Second)
-		maps.DeleteFunc(want, func(_ string, s core.Saved) bool { return s.Time == 0 || s.Deleted && !keeps })
+		maps.DeleteFunc(want, func(_ string, s core.BackupEntry) bool { return s.Time == 0 || s.Deleted && !keeps })
 		c.wantImported(r, want)
 	})
 }
 
 // randomBackup returns a random backup. Each value is its own timestamp.
-func randomBackup(r *rapid.T) (saved []core.Saved) {
+func randomBackup(r *rapid.T) (saved []core.BackupEntry) {
 	for range rapid.IntRange(0, 12).Draw(r, "keys") {
-		s := core.Saved{
+		s := core.BackupEntry{
 			Key: fmt.Sprint("key", rapid.IntRange(0, 9).Draw(r, "key")), Time: hlc.At(epochMillis + rapid.Int64Range(-9, 9_999).Draw(r, "time")),
 		}
 		if s.Deleted = s.Time.Millis()%3 == 0; !s.Deleted {
@@ -74,7 +74,7 @@ func randomBackup(r *rapid.T) (saved []core.Saved) {
 }
 
 // wantImported checks that the owners hold exactly the keys in want.
-func (c *cluster) wantImported(r *rapid.T, want map[string]core.Saved) {
+func (c *cluster) wantImported(r *rapid.T, want map[string]core.BackupEntry) {
 	held := map[string]int{}
 	for _, name := range c.names {
 		m := c.nodes[name].machine

@@ -14,30 +14,30 @@ func TestSavedTimes(t *testing.T) {
 	for time, good := range map[hlc.Time]bool{
 		0: false, 1: true, hlc.At(1 << 40): true, 1<<63 - 1: true, 1 << 63: false, ^hlc.Time(0): false,
 	} {
-		saved := core.Saved{Key: "k", Value: []byte("1"), Time: time}
-		r := codec.NewReader(core.AppendSaved(nil, &saved))
-		core.ReadSaved(&r)
+		saved := core.BackupEntry{Key: "k", Value: []byte("1"), Time: time}
+		r := codec.NewReader(core.AppendBackupEntry(nil, &saved))
+		core.ReadBackupEntry(&r)
 		if err := r.Close(); (err == nil) != good {
 			t.Errorf("time %v: %v", uint64(time), err)
 		}
 	}
 }
 
-// SavedOf keeps versions and imports, skips other records, and rejects a corrupt version.
+// BackupEntryOf keeps versions and imports, skips other records, and rejects a corrupt version.
 func TestSavedOf(t *testing.T) {
-	saved := core.Saved{Key: "k", Value: []byte("1"), Time: 5}
+	saved := core.BackupEntry{Key: "k", Value: []byte("1"), Time: 5}
 	for _, test := range []struct {
 		key       string
 		value     []byte
 		kept, bad bool
 	}{
-		{"i1", core.AppendSaved(nil, &saved), true, false},
+		{"i1", core.AppendBackupEntry(nil, &saved), true, false},
 		{"i", []byte{1}, false, false},
 		{"c", []byte{1}, false, false},
 		{"vk", []byte{1}, false, true},
 		{"", nil, false, true},
 	} {
-		_, kept, err := core.SavedOf(core.Record{Key: []byte(test.key), Value: test.value})
+		_, kept, err := core.BackupEntryOf(core.Record{Key: []byte(test.key), Value: test.value})
 		if kept != test.kept || errors.Is(err, core.ErrRecords) != test.bad {
 			t.Errorf("record %q: kept %t, error %v", test.key, kept, err)
 		}

@@ -34,7 +34,7 @@ func (m *Machine) notServingStatus() (Status, string) {
 	if reason := m.bootstrapper.NotServingReason(); reason != "" {
 		return wire.StatusForming, reason
 	}
-	return wire.StatusForming, m.bootstrapper.Waiting()
+	return wire.StatusForming, m.bootstrapper.MissingVotesMessage()
 }
 
 // sendHellos sends Hello to the other initial members, and repeats this node's bootstrap vote if it has cast one. It
@@ -44,7 +44,7 @@ func (m *Machine) sendHellos() {
 		if address != m.identity.Address {
 			// The Hello is sent only once this node's incarnation id is on disk. Otherwise peers could vote for an id
 			// that a crash then erases.
-			m.sendToAddress(address, 0, m.incarnationSavedAt, m.bootstrapper.Ask(i, m.random.Uint64()|1))
+			m.sendToAddress(address, 0, m.incarnationSavedAt, m.bootstrapper.NewHello(i, m.random.Uint64()|1))
 		}
 	}
 	outside := append(slices.Clone(m.discovery.joinTargets), m.discovery.helloSenders...)
@@ -85,7 +85,7 @@ func (m *Machine) castBootstrapVote() {
 			m.sendToAddress(f.Address, f.Life, m.latestPosition(), body)
 		}
 	}
-	if formed, ok := m.bootstrapper.Formed(); ok {
+	if formed, ok := m.bootstrapper.AgreedProposal(); ok {
 		m.bootstrapCluster(formed)
 	}
 }
@@ -93,7 +93,7 @@ func (m *Machine) castBootstrapVote() {
 // respondToHello responds to a Hello with a Welcome, which includes the configuration if this node belongs to a
 // cluster.
 func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
-	w := forming.Answer(hello, m.identity, m.config.View, m.config.ShardCount)
+	w := forming.NewWelcome(hello, m.identity, m.config.View, m.config.ShardCount)
 	message := &wire.Message{From: m.identity.Life, To: from, Body: w}
 	if m.configuration != nil {
 		message.Cluster, message.Epoch = m.configuration.Cluster, m.configuration.Epoch
@@ -102,7 +102,7 @@ func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
 			w.Decides, w.Missing = m.raft.majorityStatus()
 		}
 	}
-	m.out.Sends = append(m.out.Sends, Send{To: hello.Address, After: max(m.incarnationSavedAt, m.latestPosition()), Message: message})
+	m.out.Sends = append(m.out.Sends, OutgoingMessage{To: hello.Address, After: max(m.incarnationSavedAt, m.latestPosition()), Message: message})
 	m.discovery.addHelloSender(hello.Address)
 }
 
@@ -118,7 +118,7 @@ func (m *Machine) receiveWelcome(message *wire.Message, welcome *wire.Welcome) {
 		if welcome.Formed {
 			m.handleWelcomeConfiguration(message, welcome)
 		}
-	case !m.bootstrapper.Welcomed(message.From, welcome):
+	case !m.bootstrapper.ReceiveWelcome(message.From, welcome):
 	case welcome.Formed:
 		m.handleWelcomeConfiguration(message, welcome)
 	default:
@@ -131,14 +131,15 @@ func (m *Machine) receiveBootstrapVote(message *wire.Message, vote *wire.Bootstr
 		return // already bootstrapped; the sender learns that from the response to its next Hello
 	}
 	m.bootstrapper.ReceiveVote(message.From, vote.Founding)
-	if formed, ok := m.bootstrapper.Formed(); ok {
+	if formed, ok := m.bootstrapper.AgreedProposal(); ok {
 		m.bootstrapCluster(formed)
 	}
 }
 
 // bootstrapFromForwardedRequest bootstraps the cluster named in a forwarded request, if this node has voted for that
 // cluster. The sender can know the cluster id only if it has the votes of all initial members. A process that restored
-// its vote from disk waits for a configuration instead, because the disk may have lost its membership; see joinCluster.
+// its vote from disk waits for a configuration instead, because it may already have been a member, and its disk may
+// have lost the record of that; see joinCluster.
 func (m *Machine) bootstrapFromForwardedRequest(message *wire.Message) {
 	proposal := m.bootstrapper.LastVote()
 	if m.readOnly || message.To != m.identity.Life || len(proposal.Founders) == 0 || len(m.restoredVote.Founders) > 0 {

@@ -24,11 +24,11 @@ func (m *Machine) beginCatchUp(deadline time.Duration) {
 	m.requestReportsFromReplicas()
 }
 
-// requestReportsFromReplicas requests the lists of durable writes from the other replicas, while this node is catching
-// up after a restart or pause. It skips those that have already sent a fresh durability report.
+// requestReportsFromReplicas asks the other replicas which writes they have on disk, while this node is catching up
+// after a restart or pause. It skips those that have already sent an up-to-date list (a durability report).
 func (m *Machine) requestReportsFromReplicas() {
 	for i := range m.sources {
-		if p := &m.peers[m.sources[i].member]; m.catchingUp && !p.hasFreshReport() && p.release != release.V010 {
+		if p := &m.peers[m.sources[i].member]; m.catchingUp && !p.hasFreshDurabilityReport() && p.release != release.V010 {
 			m.collector.sendDurabilityReport(m.sources[i].member, true)
 		}
 	}
@@ -46,7 +46,7 @@ func (m *Machine) endCatchUpIfComplete() {
 		switch {
 		case !m.detector.Up(m.sources[i].member):
 			continue
-		case p.hasFreshReport():
+		case p.hasFreshDurabilityReport():
 			peerHas = p.report.Have
 		case p.release != release.V010:
 			return
@@ -85,7 +85,7 @@ func (m *Machine) postponeCall(c *call, retryAfter time.Duration) {
 	m.sendWaitingReply(c)
 }
 
-// resumePostponedCalls routes the postponed calls once this node accepts writes.
+// resumePostponedCalls continues the requests that postponeCall has delayed, once this node accepts writes again.
 func (m *Machine) resumePostponedCalls() {
 	if m.postponed && m.canAcceptWrites() && m.configuration != nil {
 		m.postponed = false

@@ -58,7 +58,8 @@ func (c *clockTracker) updateWallTime(wall int64) {
 	}
 }
 
-// useLocalClockIfClose switches to the local clock if it is close to the agreed time, and updates wall.
+// useLocalClockIfClose goes back to using the local wall clock if it is close to the time agreed with the other
+// members, and updates the wall time of this Step.
 func (c *clockTracker) useLocalClockIfClose() {
 	if !clocksDisagree(c.local, c.agreed) {
 		c.agreed = c.local
@@ -162,7 +163,7 @@ func (c *clockTracker) hybridClockLead() time.Duration {
 // ahead of the wall clock, it remembers the write's author for the alarm.
 func (c *clockTracker) observeWriteTimestamp(v *store.Version) {
 	before := c.hybridClockLead()
-	c.clock.Observe(v.Known())
+	c.clock.Observe(v.ObservedTime())
 	if a := c.configuration.Assignment(v.Dot.Replica); a != nil && before < maxClockLead && c.hybridClockLead() >= maxClockLead {
 		c.leadBy = a.Life
 	}

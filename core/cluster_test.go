@@ -29,7 +29,7 @@ type cluster struct {
 	tokens       map[core.RequestID]string
 	probes       map[core.Probe]int
 	incarnations map[view.IncarnationID]string // names such as n1#2: created in the second boot of n1
-	accepted     []core.Accepted
+	accepted     []core.AcceptedWrite
 	gone         past // deletions whose tombstones were dropped
 	request      core.RequestID
 	steps        int
@@ -57,11 +57,11 @@ type node struct {
 	paused     bool // neither wakes nor receives
 	full       bool // its disk is full
 	oldRelease bool // imitates release 0.1.0, which mistakes a durability report for a key count request
-	memory     core.Memory
+	memory     core.MemoryPressure
 	log        [][]core.Record
 	before     [][]core.Record // the log before the last wipe
 	durable    core.Position
-	sends      outbox.Queue[core.Position, core.Send]
+	sends      outbox.Queue[core.Position, core.OutgoingMessage]
 	answers    outbox.Queue[core.Position, answer]
 }
 
@@ -241,7 +241,7 @@ func (c *cluster) sync(name string) {
 }
 
 func (c *cluster) flush(n *node) {
-	n.sends.Release(n.durable, func(s *core.Send) bool {
+	n.sends.Release(n.durable, func(s *core.OutgoingMessage) bool {
 		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: c.encode(s)}
 		unknown := n.oldRelease && (e.kind == "report" || e.kind == "notice" || e.kind == "release")
 		if !e.in(c.cut) && !unknown {
@@ -263,7 +263,7 @@ func (c *cluster) flush(n *node) {
 
 // encode encodes a message in the form that its receiver reads. It also checks that the other form has the same
 // meaning.
-func (c *cluster) encode(s *core.Send) []byte {
+func (c *cluster) encode(s *core.OutgoingMessage) []byte {
 	plain, disguised := wire.AppendFor(nil, s.Message, release.Current), wire.Append(nil, s.Message)
 	m, err := wire.Decode(plain)
 	if err != nil {

@@ -101,7 +101,7 @@ func (m *Machine) mayNotLast(v *store.Version) bool { return m.mayBeOvertaken(v)
 // without any vote. That write would win once it arrives.
 func (m *Machine) mayBeOvertaken(v *store.Version) bool {
 	date := m.collector.watermark.Clock
-	if v != nil && v.Merges() { // its dot must be that of the last decision, or the votes would be on another write
+	if v != nil && v.IsCounterOrSet() { // its dot must be that of the last decision, or the votes would be on another write
 		state := v.State()
 		return state.DecidedAt() != v.Clock() || m.lease.mayHaveMissed(max(date, v.Clock()))
 	}
@@ -138,18 +138,18 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 	}
 	again, position := m.createVersion(c, again)
 	c.context = context
-	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: again.Dot, Life: m.identity.Life, Anew: &again})
+	m.out.Accepted = append(m.out.Accepted, AcceptedWrite{Dot: again.Dot, Life: m.identity.Life, Anew: &again})
 	return &again, position
 }
 
 // stateToKeep is the state of a key that is written anew as a counter or a set: a plain write would end concurrent changes. A
 // number or a missing key may have become one elsewhere, unless the store has never had such values.
 func (m *Machine) stateToKeep(c *call, v *store.Version) (state merge.State, ok bool) {
-	if c.step == nil && m.store.Traces()&store.TraceMerges == 0 {
+	if c.step == nil && m.store.VersionKindsSeen()&store.TraceMerges == 0 {
 		return state, false
 	}
 	state, ok = m.crdtStateOf(v)
-	return state, ok && (state.Founded != merge.Set || v.Merges()) && !m.expiredAhead(v) // a plain array would be sorted
+	return state, ok && (state.Founded != merge.Set || v.IsCounterOrSet()) && !m.expiredAhead(v) // a plain array would be sorted
 }
 
 const nothingWritten = ". Nothing was written"

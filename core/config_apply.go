@@ -31,7 +31,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		return
 	}
 	if old != nil && !m.stage.hasEnded() && m.hasLostReportedState(old, next) {
-		m.endAfterDataLoss(causal.Dot{})
+		m.abandonIdentityAfterDataLoss(causal.Dot{})
 		m.restartAsNewIncarnation(next)
 		return
 	}
@@ -79,16 +79,17 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 
 // hasLostReportedState reports whether the configuration next contains a progress report from this incarnation of which
 // the local disk has no trace. A node reports only what is durable, so the disk must have lost durable data. Heartbeats
-// cannot prove such a loss once the replica ids of the lost writes have retired.
+// cannot reveal such a loss once the replica ids of the lost writes have been dropped from version vectors.
 func (m *Machine) hasLostReportedState(old, next *view.Configuration) bool {
-	return next.ReportedIn(m.identity.Life) > old.Epoch || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
+	return next.LastReportEpoch(m.identity.Life) > old.Epoch || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
 		return a.Life == m.identity.Life && a.Claimed == old.Epoch && !m.complete.Contains(&a.Slots)
 	})
 }
 
 // updateHeldSlots makes the local store hold exactly the slots assigned to this node. It also removes retired replica
-// ids from the applied vector, since serving and prepared replicas have all their writes. A node that is still copying
-// slots restarts its full state transfer if the new configuration has invalidated the previous one.
+// ids from the version vector of applied writes, since every replica that has finished copying has all their writes. A
+// node that is still copying slots restarts its full state transfer if the new configuration has invalidated the
+// previous one.
 func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	var held, kept, ready, stale shard.Set
 	m.active = shard.Set{}
@@ -112,14 +113,15 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	had, complete := m.store.Applied().Slots(), m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
-		m.store.Drop(&surplus, m.keyRecordDeleter())
-		// Stop advertising these slots at once. Heartbeats and state transfer requests of the new epoch are sent only
-		// when this step is durable, and by then the data of these slots is gone.
+		m.store.DropSlots(&surplus, m.keyRecordDeleter())
+		// Stop telling peers that this node has the writes of the slots that it is dropping. Heartbeats and state
+		// transfer requests under the new configuration are sent only when this step is durable, and by then the data
+		// of these slots is gone.
 		m.advertised.dropSlots(&surplus)
 	}
-	m.store.Hold(&held)
+	m.store.AddSlots(&held)
 	if old == nil || len(old.Retirements) != len(m.configuration.Retirements) {
-		m.store.Forget(m.isRetired) // also after a restart, since their writes are still on disk
+		m.store.RemoveReplicas(m.isRetired) // also after a restart, since their writes are still on disk
 	}
 	if old != nil && len(old.Retirements) != len(m.configuration.Retirements) {
 		m.markDirty()
@@ -170,7 +172,7 @@ func (m *Machine) rebuildReplicationStreams() {
 
 // rerouteWaitingCalls reconsiders every waiting call, for example after the configuration has changed. A call that is
 // waiting for a dependency may have to go to another node, or may run now because the missing write no longer counts. A
-// call that was forwarded to an ended incarnation will get no reply.
+// call that was forwarded to a node that has since been removed or lost its data will get no reply.
 func (m *Machine) rerouteWaitingCalls() {
 	m.updateForwardedCallShards()
 	for _, c := range m.waiting.all() {
@@ -212,7 +214,7 @@ func (m *Machine) updateForwardedCallShards() {
 		case c.state != callForwarded:
 		case c.op == wire.OpGet && m.servesSlot(c.slot):
 			m.routeCall(c) // this node is an owner now; the reply in flight may still win
-		case c.op.OnKey():
+		case c.op.AppliesToKey():
 			c.shard = m.configuration.Layout.Owner(c.slot)
 		case m.configuration.Shard(c.shard) == nil:
 			m.respond(c, callResult{status: wire.StatusNoShard})

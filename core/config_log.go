@@ -34,7 +34,7 @@ type configLogState struct {
 	reportAwaited bool          // the configuration needs a progress report from this node
 	nextReport    time.Duration // earliest time of the next report
 	proposer      int           // the member last asked to propose an entry
-	nextUnseat    time.Duration // earliest time to propose view.Unseat again
+	nextUnseat    time.Duration // earliest time to propose view.VoterRemoved again
 }
 
 // open creates this node's copy of the Raft log. The log is restored from the disk records of an earlier run, or
@@ -62,7 +62,7 @@ func (l *configLog) open(initial []view.InitialMember, records []consensus.Recor
 	return nil
 }
 
-// openEmpty creates a log without records, which cannot fail, and starts its timers.
+// openEmpty creates the Raft log of a node that has nothing on disk, which cannot fail, and starts the log's timers.
 func (l *configLog) openEmpty(initial []view.InitialMember) {
 	if err := l.open(initial, nil); err != nil {
 		panic(err)
@@ -74,15 +74,15 @@ func (l *configLog) openEmpty(initial []view.InitialMember) {
 func (m *Machine) receiveRaft(from view.IncarnationID, r *wire.Raft) {
 	switch m.raft.Step(consensus.ID(from), r.Payload) {
 	case consensus.Rollback:
-		m.endAfterDataLoss(causal.Dot{})
+		m.abandonIdentityAfterDataLoss(causal.Dot{})
 	case consensus.Malformed, consensus.Misdirected:
 		m.probe(ProbeForeignMessage)
 	case consensus.Stepped, consensus.Ignored:
 	}
 }
 
-// processConfigLogOutput processes the output of the configuration log and applies committed entries. Raft messages
-// wait for all records of the step; see package consensus.
+// processConfigLogOutput processes the output of the configuration log and applies committed entries. Raft messages are
+// sent only once all disk records of the step are durable; see package consensus.
 func (m *Machine) processConfigLogOutput() {
 	if m.raft.Log == nil || m.readOnly {
 		return
@@ -115,15 +115,16 @@ func (m *Machine) processConfigLogOutput() {
 			return // the incarnation has ended
 		}
 		m.raft.compactDue = out.Compact
-		if m.raft.Leading() && len(out.Committed) > 0 {
+		if m.raft.IsLeader() && len(out.Committed) > 0 {
 			m.raft.reconcileVoters()
 		}
 	}
 }
 
 // compactIfDue replaces the older part of the log with a snapshot, if the log requested that in an earlier step.
-// Deferring it ensures that no message is sent before any record of its own step is durable. compactIfDue never waits
-// for the log to catch up with the current configuration, since that may depend on a follower that needs the snapshot.
+// Compacting in a later step ensures that every message is sent only after all disk records of its own step are
+// durable. compactIfDue never waits for the log to catch up with the current configuration, since that may depend on a
+// follower that needs the snapshot.
 func (l *configLog) compactIfDue() {
 	if !l.compactDue || l.committed == nil {
 		return
@@ -138,8 +139,9 @@ func (l *configLog) compactIfDue() {
 	l.persistRecords(l.output.Records)
 }
 
-// applyConfigLogEntries applies committed entries. It adopts only the final result, and only if no peer has sent a
-// newer configuration, so that the node never serves or writes under an outdated one.
+// applyConfigLogEntries applies committed Raft entries to the cluster configuration. The node switches only to the
+// configuration after the last entry, and only if no peer has sent a newer one, so that it never serves or writes under
+// an outdated configuration.
 func (m *Machine) applyConfigLogEntries(entries []consensus.Entry) {
 	if m.raft.committed == nil {
 		return
@@ -168,7 +170,8 @@ func (m *Machine) adoptEncodedConfiguration(encoded []byte) {
 	}
 }
 
-// adoptReceivedConfiguration adopts a newer configuration that arrived whole, not as log entries.
+// adoptReceivedConfiguration switches to a newer cluster configuration that arrived as a complete copy, rather than as
+// Raft log entries.
 func (m *Machine) adoptReceivedConfiguration(next *view.Configuration) {
 	m.administration.updateRequestProgress(next, true)
 	m.adoptConfiguration(next)
@@ -188,7 +191,7 @@ func (m *Machine) decodeConfiguration(encoded []byte) *view.Configuration {
 // isCurrentConfiguration reports whether encoded is the current configuration.
 func (m *Machine) isCurrentConfiguration(encoded []byte) bool {
 	r := codec.NewReader(encoded)
-	cluster, index := view.ReadHeading(&r)
+	cluster, index := view.ReadClusterIDAndIndex(&r)
 	return cluster == m.configuration.Cluster && index == m.configuration.Index
 }
 
@@ -196,7 +199,7 @@ func (m *Machine) isCurrentConfiguration(encoded []byte) bool {
 // or than the one that removed this node. That is true of most received configurations, which then need no decoding.
 func (m *Machine) isKnownConfiguration(encoded []byte) bool {
 	r := codec.NewReader(encoded)
-	cluster, index := view.ReadHeading(&r)
+	cluster, index := view.ReadClusterIDAndIndex(&r)
 	if m.configuration == nil {
 		return m.stage == stageDeleted && cluster == m.deletion.Cluster && index <= m.deletion.Index
 	}
@@ -210,9 +213,9 @@ func (l *configLog) proposeEntry(entry view.Entry) bool {
 }
 
 // reconcileVoters aligns the Raft membership with the cluster's members, if this node is the leader. A member that is
-// being deleted is removed from the Raft group before it is removed from the cluster; see view.Unseat.
+// being deleted is removed from the Raft group before it is removed from the cluster; see view.VoterRemoved.
 func (l *configLog) reconcileVoters() {
-	if !l.Leading() {
+	if !l.IsLeader() {
 		return
 	}
 	members, bySeniority := l.configuration.Members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
@@ -225,7 +228,7 @@ func (l *configLog) reconcileVoters() {
 			desired = append(desired, consensus.ID(members[i].Life))
 		}
 	}
-	l.Reconcile(desired)
+	l.ReconcileMembers(desired)
 	if l.mono < l.nextUnseat {
 		return
 	}
@@ -233,7 +236,7 @@ func (l *configLog) reconcileVoters() {
 	for i := range members {
 		life := members[i].Life
 		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) && !l.mayBeRestoringBackup(life) {
-			l.proposeEntry(view.Unseat{Life: life})
+			l.proposeEntry(view.VoterRemoved{Life: life})
 			l.nextUnseat = l.mono + l.config.HeartbeatInterval/2
 		}
 	}
@@ -291,7 +294,7 @@ func (l *configLog) majorityStatus() (up bool, missing string) {
 func (l *configLog) proposeProgressReportIfNeeded(writesUnfinished bool) {
 	l.nextReport = l.mono + l.config.HeartbeatInterval/8
 	have := l.store.Applied()
-	wanted := l.configuration.Awaits(l.identity.Life, have)
+	wanted := l.configuration.ReportsAwaitedFrom(l.identity.Life, have)
 	r := view.Report{Life: l.identity.Life, Epoch: l.configuration.Epoch}
 	for _, replica := range wanted.Seal {
 		slot, _ := l.configuration.Assignment(replica).Slots.First()
@@ -308,7 +311,7 @@ func (l *configLog) proposeProgressReportIfNeeded(writesUnfinished bool) {
 	}
 	r.Have = have.Clone()
 	l.nextReport = l.mono + l.config.HeartbeatInterval/2
-	if !l.proposeEntry(r) && !l.Leading() { // a leader rejects it only until a membership change completes
+	if !l.proposeEntry(r) && !l.IsLeader() { // a leader rejects it only until a membership change completes
 		l.proposeViaPeer(r)
 	}
 }

@@ -52,8 +52,8 @@ func (n *requestNumberAllocator) reserveBlock() {
 }
 
 // allocateForForward is like allocate, for a forwarded request with the operation op. On a read-only node, a read gets
-// an unreserved number derived from the boot id. That is safe because owners do not deduplicate reads, and a collision
-// with a reply to an earlier boot is as unlikely as two equal incarnation ids.
+// an unreserved number derived from the random id of this process. That is safe because replicas do not deduplicate
+// reads, and a collision with a number used before a restart is as unlikely as two equal incarnation ids.
 func (n *requestNumberAllocator) allocateForForward(op Op) (counter uint64, after Position) {
 	if !n.readOnly || op.Writes() {
 		return n.allocate()
@@ -62,8 +62,8 @@ func (n *requestNumberAllocator) allocateForForward(op Op) (counter uint64, afte
 	return 1<<63 | (n.boot + n.unreserved), 0
 }
 
-// checkReservations returns an error if a restart could reuse a request number.
-func (n *requestNumberAllocator) checkReservations() error {
+// checkNoReuseAfterRestart returns an error if a restart could reuse a request number.
+func (n *requestNumberAllocator) checkNoReuseAfterRestart() error {
 	if n.last > n.reserved || n.prevReserved > n.reserved || n.prevReservedAt > n.reservedAt {
 		return fmt.Errorf("inconsistent counters for forwarded requests: last used %d, reserved %d, previously reserved %d", n.last, n.reserved, n.prevReserved)
 	}

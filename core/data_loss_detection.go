@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// detectDataLoss reports whether a peer's applied vector proves that this node has lost some of its own writes. If so,
-// the node stops serving.
+// detectDataLoss reports whether a peer has applied a write that this node made but no longer has, which proves that
+// this node's disk has lost data. If so, the node stops serving.
 func (m *Machine) detectDataLoss(peerApplied causal.Coverage) bool {
 	for i := range peerApplied {
 		if m.detectLostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerApplied[i].Vector.Get(m.replica)}) {
@@ -24,14 +24,14 @@ func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
 	if known.Replica != m.replica || known.Seq <= m.lastWriteSeq {
 		return false
 	}
-	m.endAfterDataLoss(known)
+	m.abandonIdentityAfterDataLoss(known)
 	return true
 }
 
-// endAfterDataLoss ends the incarnation of a node whose disk lost durable data. Its next write would otherwise reuse
-// the sequence number of a write that other nodes have. The node serves nothing for the rest of the step, and then
-// restarts as a new incarnation.
-func (m *Machine) endAfterDataLoss(known causal.Dot) {
+// abandonIdentityAfterDataLoss makes a node whose disk lost durable data give up its identity (incarnation). Its next
+// write would otherwise reuse the sequence number of a write that other nodes have. The node serves nothing for the
+// rest of the step, and then restarts as a new incarnation.
+func (m *Machine) abandonIdentityAfterDataLoss(known causal.Dot) {
 	if m.stage.hasEnded() {
 		return
 	}

@@ -65,7 +65,8 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 	}
 }
 
-// wakeCallsWaitingFor runs the calls that were waiting for writes of replica that have now arrived.
+// wakeCallsWaitingFor runs the requests that were waiting for writes made by the given replica, if these writes have
+// now arrived.
 func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
 	list := m.waiting.waitListFor(replica)
 	if len(m.store.Applied()) == 1 { // the common case: one vector for all slots, so heap order suffices
@@ -83,11 +84,11 @@ func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
 	}
 }
 
-// resumeParkedCall serves a call that was waiting for a dependency. It routes the call again instead if the key has
-// moved, since a new configuration may have ended the wait. It also does so just after a pause of the process, when the
-// client may be gone.
+// resumeParkedCall serves a request whose wait for a causal dependency has ended. It routes the request again instead
+// if the key has moved to another shard, since a new configuration may have ended the wait. It also does so just after
+// a pause of the process, when the client may have disconnected.
 func (m *Machine) resumeParkedCall(c *call) {
-	if m.isPauseDelayOver() && m.servesSlot(c.slot) {
+	if m.isWriteDelayAfterPauseOver() && m.servesSlot(c.slot) {
 		m.serveWhenDependenciesMet(c)
 	} else {
 		m.routeCall(c)

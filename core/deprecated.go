@@ -1,8 +1,12 @@
 package core
 
 import (
+	"time"
+
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -60,3 +64,128 @@ func (m *Machine) Needed() string { return m.RejoinWarning() }
 //
 // Deprecated: use CollectionDelay.
 func (m *Machine) Delay() (address, reason string) { return m.CollectionDelay() }
+
+// Saved is the former name of BackupEntry.
+//
+// Deprecated: use BackupEntry.
+type Saved = BackupEntry
+
+// AppendSaved is the former name of AppendBackupEntry.
+//
+// Deprecated: use AppendBackupEntry.
+func AppendSaved(buf []byte, s *BackupEntry) []byte { return AppendBackupEntry(buf, s) }
+
+// ReadSaved is the former name of ReadBackupEntry.
+//
+// Deprecated: use ReadBackupEntry.
+func ReadSaved(r *codec.Reader) BackupEntry { return ReadBackupEntry(r) }
+
+// SavedOf is the former name of BackupEntryOf.
+//
+// Deprecated: use BackupEntryOf.
+func SavedOf(record Record) (s BackupEntry, ok bool, err error) { return BackupEntryOf(record) }
+
+// ImportsEnd is the former name of EndOfImportRecords.
+//
+// Deprecated: use EndOfImportRecords.
+func ImportsEnd(n uint64) []Record { return EndOfImportRecords(n) }
+
+// ExpiringImportsEnd is the former name of EndOfImportRecordsWithTTL.
+//
+// Deprecated: use EndOfImportRecordsWithTTL.
+func ExpiringImportsEnd(n uint64) []Record { return EndOfImportRecordsWithTTL(n) }
+
+// Hide is the former name of RedactValues.
+//
+// Deprecated: use RedactValues.
+func (r Record) Hide(hide func(value []byte) []byte) Record { return r.RedactValues(hide) }
+
+// Accepted is the former name of AcceptedWrite.
+//
+// Deprecated: use AcceptedWrite.
+type Accepted = AcceptedWrite
+
+// Collected is the former name of CollectedTombstone.
+//
+// Deprecated: use CollectedTombstone.
+type Collected = CollectedTombstone
+
+// Progress is the former name of ReshardProgress.
+//
+// Deprecated: use ReshardProgress.
+type Progress = ReshardProgress
+
+// Send is the former name of OutgoingMessage.
+//
+// Deprecated: use OutgoingMessage.
+type Send = OutgoingMessage
+
+// Copies is the former name of WriteConcern.
+//
+// Deprecated: use WriteConcern.
+type Copies = WriteConcern
+
+// Wait is the former name of WaitStatus.
+//
+// Deprecated: use WaitStatus.
+type Wait = WaitStatus
+
+// Memory is the former name of MemoryPressure.
+//
+// Deprecated: use MemoryPressure.
+type Memory = MemoryPressure
+
+// Phase is the former name of ReshardPhase.
+//
+// Deprecated: use ReshardPhase.
+type Phase = ReshardPhase
+
+// CheckAgain is the former name of CheckRestored.
+//
+// Deprecated: use CheckRestored.
+func (m *Machine) CheckAgain(next *Machine) error { return m.CheckRestored(next) }
+
+// Copied is the former name of ReshardKeysCopied.
+//
+// Deprecated: use ReshardKeysCopied.
+func (m *Machine) Copied() uint64 { return m.ReshardKeysCopied() }
+
+// Wall is the former name of WallTimeMillis.
+//
+// Deprecated: use WallTimeMillis.
+func (m *Machine) Wall() int64 { return m.WallTimeMillis() }
+
+// Complete is the former name of FullyCopiedSlots.
+//
+// Deprecated: use FullyCopiedSlots.
+func (m *Machine) Complete() shard.Set { return m.FullyCopiedSlots() }
+
+// Waiting is the former name of WaitingRequestCount.
+//
+// Deprecated: use WaitingRequestCount.
+func (m *Machine) Waiting() int { return m.WaitingRequestCount() }
+
+// Up is the former name of IsMemberUp.
+//
+// Deprecated: use IsMemberUp.
+func (m *Machine) Up(member int) bool { return m.IsMemberUp(member) }
+
+// Silent is the former name of MemberSilentFor.
+//
+// Deprecated: use MemberSilentFor.
+func (m *Machine) Silent(member int) time.Duration { return m.MemberSilentFor(member) }
+
+// Unconfirmed is the former name of UnconfirmedWriteCount.
+//
+// Deprecated: use UnconfirmedWriteCount.
+func (m *Machine) Unconfirmed(member int) uint64 { return m.UnconfirmedWriteCount(member) }
+
+// Full is the former name of IsMemberDiskFull.
+//
+// Deprecated: use IsMemberDiskFull.
+func (m *Machine) Full(member int) bool { return m.IsMemberDiskFull(member) }
+
+// Watermark is the former name of TombstoneWatermark.
+//
+// Deprecated: use TombstoneWatermark.
+func (m *Machine) Watermark() causal.Context { return m.TombstoneWatermark() }

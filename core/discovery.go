@@ -38,7 +38,7 @@ type peerDiscovery struct {
 
 const (
 	// heartbeatsPerSearch is the number of heartbeat intervals between Hello messages to former members. Most are gone
-	// permanently, and the shell should be able to close their connections in between.
+	// permanently, and the transport should be able to close their idle connections between attempts.
 	heartbeatsPerSearch = 16
 	// searchesBeforeBackoff is the number of Hello messages sent to a former member at the initial interval. After that
 	// the interval doubles each time.
@@ -117,9 +117,9 @@ func (d *peerDiscovery) sendConfigurationToRemoved(address string, incarnation v
 	d.sendWithClusterHeader(d.configuration, address, incarnation, d.latestPosition(), &wire.Configuration{Encoded: d.encoded})
 }
 
-// An initial member that has lost its data may belong to a cluster in which no node of its VIEW has survived. A member
-// that joined later still sends it Hello, because it sees it as down. So a node without a cluster sends Hello back to
-// every node that has sent it one. Otherwise it could help to bootstrap a second cluster.
+// An initial member that has lost its data may belong to a cluster in which none of the nodes in its VIEW setting is
+// left. A member that joined later still sends it Hello, because it sees it as down. So a node without a cluster sends
+// Hello back to every node that has sent it one. Otherwise it could help to bootstrap a second cluster.
 
 // addHelloSender remembers the sender of a Hello while this node has no cluster, so that the next round of Hello
 // messages includes it even if VIEW does not.
@@ -285,7 +285,7 @@ func (d *peerDiscovery) markClusterReached(address string) {
 	d.forgetForeignPeer(address)
 }
 
-// forgetForeignPeer removes an address from the foreign peers.
+// forgetForeignPeer removes address from the list of peers that are known to belong to another cluster.
 func (d *peerDiscovery) forgetForeignPeer(address string) {
 	d.foreignPeers = slices.DeleteFunc(d.foreignPeers, func(s foreignPeer) bool { return s.address == address })
 }

@@ -73,7 +73,7 @@ func TestNoRecordsWhileFull(t *testing.T) {
 			}
 			c.advance(40 * time.Second)
 			for _, name := range c.names {
-				if waiting := c.nodes[name].machine.Waiting(); waiting > 0 {
+				if waiting := c.nodes[name].machine.WaitingRequestCount(); waiting > 0 {
 					rt.Fatalf("%s: %d requests still wait", name, waiting)
 				}
 			}

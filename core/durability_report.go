@@ -73,7 +73,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	if epoch != m.configuration.Epoch {
 		return // a report is meaningful only within its epoch
 	}
-	m.peers[from].applyDurabilityReport(report, m.mono, m.isPauseDelayOver())
+	m.peers[from].applyDurabilityReport(report, m.mono, m.isWriteDelayAfterPauseOver())
 	if m.detectDataLoss(report.Have) {
 		return
 	}
@@ -81,7 +81,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	m.confirmer.recheck = true
 	raised := m.collector.applyReportedWatermark(report)
 	if missing, ok := m.findLostDurableWrite(m.collector.watermark.Vector); ok {
-		m.endAfterDataLoss(missing)
+		m.abandonIdentityAfterDataLoss(missing)
 		return
 	}
 	m.advanceClock(report.Promise) // a node with a slow clock would otherwise delay the watermark

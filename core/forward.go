@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// pickOwner picks another member that serves the call's shard and is up. The choice is stable for a key while that
-// member stays up, and rotates with tries. A member with a full disk gets no writes. Since it may lag, it gets reads
-// only if no other owner is up.
+// pickOwner picks another member that serves the call's shard and is up. A key always gets the same member while that
+// member stays up, and each retry (counted by tries) gets the next one. A member with a full disk gets no writes. Since
+// it may lag, it gets reads only if no other owner is up.
 //
 // The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
 // skipped for its full disk, or -1.
@@ -40,7 +40,7 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	return full, full
 }
 
-// forwardToOwner sends a call to an owner of its key.
+// forwardToOwner forwards the request c to a replica that serves its key.
 func (m *Machine) forwardToOwner(c *call) {
 	target, full := m.pickOwner(c, 0)
 	if m.servesSlot(c.slot) {
@@ -112,7 +112,7 @@ func (m *Machine) resendForwardedWrite(c *call) {
 	if c.isFromLocalRestore() || c.condition.Asked && !c.forward.Final {
 		return // imports have their own retries; an older release passes a conditional write on without a deduplication record
 	}
-	if target := m.configuration.MemberOf(c.lastForwardTarget()); target >= 0 && m.detector.Up(target) && m.isPauseDelayOver() {
+	if target := m.configuration.MemberOf(c.lastForwardTarget()); target >= 0 && m.detector.Up(target) && m.isWriteDelayAfterPauseOver() {
 		m.sendToMember(target, c.after, c.forward)
 	}
 }
@@ -176,8 +176,8 @@ func (m *Machine) failRequestsForwardedTo(target view.IncarnationID) {
 	}
 }
 
-// receiveForward runs a call that another member forwarded. A write runs at most once: its counter is persisted
-// atomically with its effect.
+// receiveForward executes a request that another member forwarded. A write is executed at most once, because its
+// request number is persisted atomically with the write.
 func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	life := m.incarnationOf(from)
 	if f.Op.Writes() {
@@ -210,13 +210,13 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 		m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
 	case f.Time != 0 && m.peers[from].ready: // a late import: the sender has finished its restore, so it was written elsewhere
 		m.respond(c, callResult{status: wire.StatusAnswered}) // unless the sender's disk has lost the record of that
-	case f.Op.OnKey():
+	case f.Op.AppliesToKey():
 		c.slot = shard.SlotOf(c.key)
 		m.routeCall(c)
 	case f.Op == wire.OpList:
 		m.routeCall(c)
 	case m.servedShard != nil && m.servedShard.ID == f.Shard:
-		m.respond(c, callResult{status: wire.StatusAnswered, count: m.store.LiveIn(&m.servedShard.Slots), after: m.latestPosition()})
+		m.respond(c, callResult{status: wire.StatusAnswered, count: m.store.LiveKeyCountIn(&m.servedShard.Slots), after: m.latestPosition()})
 	default:
 		m.respond(c, callResult{status: wire.StatusMoved})
 	}
@@ -255,15 +255,15 @@ func (pl *placement) sendReplyToForwarder(c *call, reply *wire.Reply, after Posi
 	}
 }
 
-// sendWaitingReply notifies the sender of a forwarded call that the call is waiting.
+// sendWaitingReply tells the member that forwarded the request c that c has arrived, but cannot be executed yet.
 func (pl *placement) sendWaitingReply(c *call) {
 	if c.isForwardedByMember() {
 		pl.sendReplyToForwarder(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
 	}
 }
 
-// receiveReply handles the reply to a request that this node forwarded. The incarnations in the header and the counter
-// in the body identify the request.
+// receiveReply handles the reply to a request that this node forwarded. The node ids (incarnations) in the message
+// header and the request number in the body identify the request.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	c := m.waiting.forwarded[reply.Counter]
 	if c == nil || !slices.Contains(c.attempts, forwardAttempt{counter: reply.Counter, target: m.incarnationOf(from)}) {
@@ -313,14 +313,14 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	}
 }
 
-// retryAfterMovedReply continues a forwarded call that its target did not run, because the target does not own the key
-// in the given epoch.
+// retryAfterMovedReply routes a forwarded request again after its target has replied that it does not serve the key in
+// the given configuration epoch, and so did not execute the request.
 func (m *Machine) retryAfterMovedReply(c *call, epoch uint64) {
 	if c.epoch = max(c.epoch, epoch); c.epoch > m.configuration.Epoch { // the call has to wait for that configuration
 		c.deadline = min(m.mono+m.config.DependencyWait, c.maxDeadline)
 	}
 	switch {
-	case c.op.OnKey():
+	case c.op.AppliesToKey():
 		m.routeCall(c)
 	case c.op == wire.OpList:
 		m.respond(c, callResult{status: wire.StatusMoved})

@@ -5,9 +5,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// dedupWindow remembers which forwarded writes from one incarnation have been accepted, so that none runs twice. A
-// write whose counter is a whole window behind the highest one is silently dropped, since its sender will have given
-// up.
+// dedupWindow remembers which forwarded writes from one sender have been accepted, so that none is executed twice. It
+// covers a sliding window of request numbers. A write whose number is older than the window is silently dropped, since
+// its sender will have given up.
 type dedupWindow struct {
 	life         view.IncarnationID
 	highest      uint64
@@ -61,7 +61,7 @@ func (w *dedupWindow) markAccepted(counter uint64) {
 	if w.isTooOld(counter) {
 		return
 	}
-	// Clear the bits of the counters that leave the window.
+	// Clear the bits of the request numbers that drop out of the sliding window.
 	for next := w.highest + 1; next <= min(counter, w.highest+w.window); next++ {
 		word, bit := w.bitForCounter(next)
 		*word &^= bit
@@ -71,10 +71,10 @@ func (w *dedupWindow) markAccepted(counter uint64) {
 	*word |= bit
 }
 
-// persistAccepted records on disk that a forwarded write was accepted. It overwrites the record of the older counter
-// with the same index in the window. If the write's counter has left the window while the write was waiting, its record
-// would replace a newer one. In that case persistAccepted records the highest counter instead, which also prevents the
-// write from running again.
+// persistAccepted records on disk that a forwarded write was accepted. The records form a ring buffer, so this
+// overwrites the record of an older request number. If the write's number has dropped out of the deduplication window
+// while the write was waiting, its record would replace a newer one. In that case persistAccepted records the highest
+// number instead, which also prevents the write from running again.
 func (d *forwardDeduplicator) persistAccepted(sender view.IncarnationID, counter uint64) Position {
 	if d.config.Volatile {
 		return d.markDirty()

@@ -44,7 +44,8 @@ func (m *Machine) needsWritableDisk(body wire.Body) bool {
 	}
 }
 
-// carriesValues reports whether a message carries values. Deletions do not count, since they replace values.
+// carriesValues reports whether a message contains client values, which would take more memory to store. Deletions do
+// not count, since they replace values.
 func carriesValues(body wire.Body) bool {
 	var versions []store.Version
 	switch body := body.(type) {
@@ -97,8 +98,8 @@ func (m *Machine) routeWriteWhileReadOnly(c *call) {
 	}
 }
 
-// rejectWriteDiskFull rejects a local client's write that no owner can persist. member is the full node to name in the
-// message.
+// rejectWriteDiskFull rejects a local client's write because no replica of its key has disk space. The error message
+// names member as the node whose disk is full.
 func (m *Machine) rejectWriteDiskFull(c *call, member int) {
 	m.probe(ProbeFullRefused)
 	m.respond(c, callResult{status: wire.StatusFull, reason: m.describeOutOfSpace(member) + "; nothing was written. Writes go on by themselves once there is room"})

@@ -47,7 +47,7 @@ func (m *Machine) sendHeartbeats() {
 		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites()) // if the configuration needs one
 	}
 	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
-	m.administration.expelLeaversBlockedByDownMembers()
+	m.administration.removeLeavingMembersBlockedByDownPeers()
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavingMembers()
 }
@@ -82,7 +82,7 @@ func (m *Machine) markHeardFrom(from int) {
 		m.discovery.markClusterReached(m.addressOf(from))
 	}
 	p := &m.peers[from]
-	if m.detector.Heard(from, m.mono) {
+	if m.detector.MarkHeardFrom(from, m.mono) {
 		p.unverified, p.ackedStop = p.stopping, false
 		m.probe(ProbePeerReturned)
 		m.log("%s is up again", m.addressOf(from))
@@ -97,7 +97,7 @@ func (m *Machine) detectFailures() {
 	if m.mono-m.lastStepAt > m.config.SuspectAfter/2 {
 		m.detector.ExtendDeadlines(m.mono)
 	}
-	m.expired = m.detector.Expire(m.self, m.mono, m.expired[:0])
+	m.expired = m.detector.MarkSilentMembersDown(m.self, m.mono, m.expired[:0])
 	for _, member := range m.expired {
 		m.probe(ProbePeerDown)
 		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)

@@ -92,7 +92,7 @@ func (tr *taskRunner) nextRunTime(latest time.Duration) time.Duration {
 	return latest
 }
 
-// deliverResult enqueues the callback of c with the result r.
+// deliverResult schedules the callback that is waiting for the internal request c, and passes it the result r.
 func (tr *taskRunner) deliverResult(c *call, r callResult) {
 	if then := tr.callbacks[c.request]; then != nil {
 		delete(tr.callbacks, c.request)
@@ -116,7 +116,7 @@ type internalRequest struct {
 	step    *hidden.Step // nil for a read
 	context causal.Context
 	decided bool // decided by the leaseholder, with a quorum
-	copies  Copies
+	copies  WriteConcern
 }
 
 // sendRequest submits an internal request, and later passes its result to the function then. It must be called from a
@@ -157,7 +157,7 @@ func (e *internalTask) scheduleRetry(again func()) bool {
 	return true
 }
 
-// submitInternalCall routes an internal request.
+// submitInternalCall starts a request that this node issues itself, for example as part of a transaction.
 func (m *Machine) submitInternalCall(c call) {
 	m.current = c
 	if status, reason := m.notServingStatus(); status != 0 {

@@ -14,8 +14,8 @@ import (
 // Much of a machine's state is derived from the rest: counters, heaps, and indexes of waiting calls. Each type with
 // such fields has a check method that recomputes them.
 
-// Check returns an error if any derived state of the machine is inconsistent. It does not modify the machine. It
-// costs as much as many steps, and is meant for tests.
+// Check returns an error if any derived state of the machine is inconsistent. It does not modify the machine. It is
+// slow, and meant for tests.
 func (m *Machine) Check() error {
 	var gone func(causal.ReplicaID) bool
 	if m.configuration != nil {
@@ -31,12 +31,13 @@ func (m *Machine) Check() error {
 	return cmp.Or(
 		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.lease.check(), m.contests.check(),
 		m.lister.checkWaitingWatches(), m.lister.checkIdleIndexReleased(),
-		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkReservations(),
-		m.advertised.checkAgainstApplied(m.store.Applied(), m.position, m.durable, m.isRetired),
+		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkNoReuseAfterRestart(),
+		m.advertised.checkNotAheadOfAppliedWrites(m.store.Applied(), m.position, m.durable, m.isRetired),
 	)
 }
 
-// checkLastWriteSeq compares the sequence number of this node's last write with the applied vector.
+// checkLastWriteSeq returns an error if the cached sequence number of this node's last write differs from the one in
+// the version vector of applied writes.
 func (m *Machine) checkLastWriteSeq() error {
 	if last := m.lastOwnWriteSeq(); m.lastWriteSeq != last {
 		return fmt.Errorf("cached sequence number of the last local write is %d, want %d", m.lastWriteSeq, last)
@@ -44,11 +45,13 @@ func (m *Machine) checkLastWriteSeq() error {
 	return nil
 }
 
-// All lasting state of a machine is in its records, so a machine restored from them must have the same state.
+// Everything that must survive a restart is in a machine's disk records, so a machine that is restored from them must
+// have the same state as the original.
 
-// CheckAgain compares m with next, which must have been created from all records of m and not stepped yet. It returns
-// an error if any lasting state is missing or different in next. It is slow, and meant for tests.
-func (m *Machine) CheckAgain(next *Machine) error {
+// CheckRestored checks that the state of m survives a restart. next must have been created from all disk records of m,
+// and not stepped yet. CheckRestored returns an error if any durable state is missing or different in next. It is slow,
+// and meant for tests.
+func (m *Machine) CheckRestored(next *Machine) error {
 	here, there := &m.collector.watermark, &next.collector.watermark
 	switch {
 	case m.identity != next.identity:
@@ -101,7 +104,7 @@ func (m *Machine) checkRestoredPlacement(restarted *Machine) error {
 	if restarted.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, restarted.restored)) {
 		return errors.New("restart changes the cluster configuration")
 	}
-	return m.raft.CheckAgain(restarted.raft.Log)
+	return m.raft.CheckRestored(restarted.raft.Log)
 }
 
 // checkRestoredDedup compares the deduplication windows of m with those of the restarted machine. A forwarded write may

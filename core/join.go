@@ -107,8 +107,9 @@ func initialMembers(c *view.Configuration) (founders []view.InitialMember) {
 	return founders
 }
 
-// receiveJoinRequest proposes to admit the incarnation joiner to the cluster. The incarnation that it replaces has
-// ended, however old the message is, so the configuration log need not wait for that incarnation's vote.
+// receiveJoinRequest proposes to admit the incarnation joiner to the cluster. The request proves that the previous
+// incarnation at the same address has lost its data, however old the message is, so the Raft log need not wait for that
+// incarnation's vote.
 func (m *Machine) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter) {
 	if m.configuration.MemberOf(joiner) < 0 {
 		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.incarnationOf(at) == e.Instead {
@@ -121,8 +122,8 @@ func (m *Machine) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter) {
 	}
 }
 
-// handleOwnDeletion handles the deletion of this incarnation from the cluster. The node keeps sending Hello, so that it
-// learns of a new invitation.
+// handleOwnDeletion handles the removal of this node from the cluster. The node keeps sending Hello messages, so that
+// it notices if it is invited again.
 func (m *Machine) handleOwnDeletion(c *view.Configuration) {
 	again := m.stage == stageDeleted
 	m.stage, m.deletion = stageDeleted, c
@@ -191,9 +192,9 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	m.log("%s discarded its data and is rejoining as a new incarnation", m.identity.Address)
 }
 
-// receiveFirstConfiguration handles a configuration sent to a node that has none. This incarnation may be or have been
-// a member without knowing it: it cast a bootstrap vote or requested to join, and all nodes that it contacted may be
-// gone.
+// receiveFirstConfiguration handles a cluster configuration that is sent to a node that has none. The node may be, or
+// have been, a member without knowing it: it cast a bootstrap vote or requested to join, and all nodes that it
+// contacted may be gone.
 func (m *Machine) receiveFirstConfiguration(message *wire.Message) {
 	handed, ok := message.Body.(*wire.Configuration)
 	if !ok || message.To != m.identity.Life || m.isKnownConfiguration(handed.Encoded) {
@@ -214,6 +215,6 @@ func (m *Machine) receiveWelcomeFromHelloSender(message *wire.Message, welcome *
 		m.discovery.helloSenders = slices.DeleteFunc(m.discovery.helloSenders, func(a string) bool { return a == welcome.Address })
 		return
 	}
-	m.bootstrapper.Met(welcome)
+	m.bootstrapper.ReceiveWelcomeFromUnlistedPeer(welcome)
 	m.handleWelcomeConfiguration(message, welcome)
 }

@@ -42,8 +42,8 @@ func (j *journal) addRecord(kind byte, id []byte, value []byte) Position {
 	return position
 }
 
-// requireSchema raises the persisted format number to at least version, so that older releases reject the records that
-// follow.
+// requireSchema raises the format version of this node's disk records to at least version, so that older releases
+// refuse to load the records that follow.
 func (j *journal) requireSchema(version uint64) {
 	if j.schema < version {
 		j.schema = version
@@ -56,7 +56,7 @@ func (j *journal) persistVersion(v *store.Version) {
 		j.markDirty()
 		return
 	}
-	if v.IsNoted() {
+	if v.HasMetadataOrSystemKey() {
 		j.requireSchema(metadataSchema)
 	} else if v.TTL != 0 {
 		j.requireSchema(expiringSchema)
@@ -65,8 +65,8 @@ func (j *journal) persistVersion(v *store.Version) {
 	j.addRecord(recordVersion, []byte(v.Key), j.scratch)
 }
 
-// versionPersister returns a function that persists a version. If Config.Volatile is set it returns nil, which lets
-// bulk operations skip the work per key.
+// versionPersister returns a function that writes a key's version to disk. If Config.Volatile is set it returns nil,
+// which lets bulk operations skip the work per key.
 func (j *journal) versionPersister() func(*store.Version) {
 	if j.config.Volatile {
 		return nil

@@ -13,8 +13,8 @@ import (
 )
 
 // A key listing is fetched in parts: each part is a page of the keys of one shard, which an owner produces in one short
-// step. The owner keeps no state about the client, since each part includes the cursor for the next. The shell merges
-// the parts of all shards, which must come from the same epoch (§28).
+// step. The owner keeps no state about the client, since each part includes the cursor for the next. The caller of the
+// Machine merges the parts of all shards, which must come from the same configuration epoch (§28).
 
 // keyLister serves key listings and watch queries for this node's shard, one part (a page of one shard) at a time.
 type keyLister struct {
@@ -38,15 +38,15 @@ type keyLister struct {
 func (l *keyLister) releaseIdleIndex() {
 	if l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept {
 		l.lastListedAt = 0
-		l.store.Unlist()
-		l.store.Unwatch()
+		l.store.FreeKeyIndexes()
+		l.store.DiscardExpiryLog()
 	}
 }
 
 // checkIdleIndexReleased returns an error if the indexes for listings and watches are kept although they are unused.
 func (l *keyLister) checkIdleIndexReleased() error {
 	switch {
-	case l.lastListedAt == 0 && l.store.IsFollowed():
+	case l.lastListedAt == 0 && l.store.HasListingOrWatchState():
 		return errors.New("the sorted key index is still maintained although no key listing or watch is active")
 	case l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
 		return errors.New("the sorted key index was not freed although it has been unused for longer than Limits.OrderKept")
@@ -140,21 +140,21 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 		after = max(after, Position(position))
 		return true
 	})
-	part, pending := l.appendPending(part, func(key string) bool { return q.Asks(key) && key > q.After && (last || key <= up) }, &observed)
+	part, pending := l.appendPending(part, func(key string) bool { return q.SelectsKey(key) && key > q.After && (last || key <= up) }, &observed)
 	if pending {
 		after = l.latestPosition()
 	}
-	l.respondWithPart(c, callResult{value: wire.AppendEnd(part, up, last), after: after, clock: now}, observed, expired)
+	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, up, last), after: after, clock: now}, observed, expired)
 }
 
-// respondWithPart sends one part of a listing or of a watch's changes. The response's token covers every version
-// examined, and the latest expiry observed.
-func (l *keyLister) respondWithPart(c *call, r callResult, observed causal.Context, expired hlc.Time) {
+// respondWithListingPart sends one part of a key listing or of a watch's changes. The causal token in the response
+// covers every version that was examined, and the latest key expiry that was observed.
+func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causal.Context, expired hlc.Time) {
 	if expired != 0 {
 		observed.Clock, r.after = max(observed.Clock, expired), l.advanceClock(expired)
 	}
 	observed.Merge(c.context)
-	observed.Vector = l.configuration.Trim(observed.Vector, observed.Epoch)
+	observed.Vector = l.configuration.RemoveRetiredReplicas(observed.Vector, observed.Epoch)
 	r.status, r.context, r.merged, r.have = wire.StatusAnswered, causal.Pack(observed), true, l.encodeShardVector()
 	l.host.respond(c, r)
 	l.spare = observed.Vector
@@ -167,7 +167,7 @@ func (l *keyLister) forEachSelectedKey(q *wire.Listing, yield func(*store.Versio
 	}
 	lastKey = q.After
 	for _, key := range q.Keys {
-		if key <= q.After || shard.IsHidden(key) || !l.servedShard.Slots.Has(shard.SlotOf(key)) {
+		if key <= q.After || shard.IsSystemKey(key) || !l.servedShard.Slots.Has(shard.SlotOf(key)) {
 			continue
 		}
 		if v, position := l.store.Lookup(key); v != nil && !yield(v, position) {

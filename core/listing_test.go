@@ -91,7 +91,7 @@ func TestLastPartOfChangesIsEmpty(t *testing.T) {
 		c.put("n1", fmt.Sprint(i), "1", "")
 		known = causal.Vector{{Replica: 1, Seq: uint64(i + 1)}}
 	}
-	l := wire.Listing{Epoch: 1, Since: &wire.Since{Epoch: 1, Vector: known, Wait: true}}
+	l := wire.Listing{Epoch: 1, Since: &wire.ChangesSince{Epoch: 1, Vector: known, Wait: true}}
 	keys, parts := 0, 0
 	for last := false; !last; parts++ {
 		r, ok := c.replies[c.do("n1", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &l)})]

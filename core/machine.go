@@ -25,7 +25,8 @@ var (
 
 // Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.
 type Machine struct {
-	// The state that all components of the machine share. The methods of these fields never call a component.
+	// The state that all components of the machine share. These fields are the lower layer: their methods never call
+	// the components below.
 	nodeEnv
 	journal
 	placement
@@ -52,7 +53,7 @@ type Machine struct {
 	dedup          forwardDeduplicator
 
 	// State for finding or bootstrapping a cluster; see bootstrap.go and join.go.
-	bootstrapper           *forming.Former
+	bootstrapper           *forming.Bootstrapper
 	incarnationUnsaved     bool                   // the incarnation is not persisted yet
 	incarnationSavedAt     Position               // position of the incarnation's record
 	restoredVote           view.BootstrapProposal // bootstrap vote of an earlier boot
@@ -149,7 +150,8 @@ func (m *Machine) reset(e nodeEnv) {
 	m.transfers.lastID = m.boot >> 1 // responses to an earlier boot must match no transfer: that boot's data may be lost
 }
 
-// generateIncarnation picks a random incarnation id and share of the cluster secret.
+// generateIncarnation picks a new random identity for this node: its incarnation id, and its contribution to the
+// cluster secret.
 func (m *Machine) generateIncarnation() {
 	m.identity.Life = view.IncarnationID(m.random.Uint64()>>1 | 1) // the configuration log reserves the two highest ids
 	for i := range m.identity.Key {

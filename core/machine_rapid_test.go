@@ -220,7 +220,7 @@ func (m *model) actions() map[string]func(*rapid.T) {
 		"full": func(*rapid.T) { m.nodes[m.node()].full = true },
 		"room": func(*rapid.T) { m.nodes[m.node()].full = false },
 		"memory": func(t *rapid.T) {
-			m.nodes[m.node()].memory = rapid.SampledFrom([]core.Memory{core.MemoryFree, core.MemoryShort, core.MemoryFull}).Draw(t, "memory")
+			m.nodes[m.node()].memory = rapid.SampledFrom([]core.MemoryPressure{core.MemoryFree, core.MemoryShort, core.MemoryFull}).Draw(t, "memory")
 		},
 		"crash": func(*rapid.T) { m.crash(m.running()) },
 		"restart": func(t *rapid.T) {
@@ -252,8 +252,8 @@ func (m *model) heal() {
 	m.advance(90 * time.Second)
 	for _, name := range m.names {
 		machine := m.nodes[name].machine
-		if machine.Waiting() != 0 || machine.NotServingReason() != "" {
-			m.t.Fatalf("%s: %d requests wait, %s", name, machine.Waiting(), machine.NotServingReason())
+		if machine.WaitingRequestCount() != 0 || machine.NotServingReason() != "" {
+			m.t.Fatalf("%s: %d requests wait, %s", name, machine.WaitingRequestCount(), machine.NotServingReason())
 		}
 		for _, other := range m.names {
 			peer := m.nodes[other].machine

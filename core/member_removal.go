@@ -11,8 +11,8 @@ import (
 // A leaving member is removed once all owners of its slots have its writes. An owner that is down does not delay the
 // removal if the other owners have them, since it can catch up from those when it returns (§19).
 
-// reasonLeaving is the message with which a leaving member rejects writes. If it forwarded them, the owner's reply
-// might arrive after this node has been removed.
+// reasonLeaving is the message with which a member that is being removed rejects writes. It does not forward them,
+// because the reply might arrive after it has been removed.
 const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
 
 // hasUnfinishedWrites reports whether this node has writes in progress that would end with an unknown outcome if it
@@ -27,7 +27,7 @@ func (m *Machine) hasUnfinishedWrites() bool {
 // removed, if all of them have been down for ForwardTimeout. Otherwise it returns nil: either no member is blocking the
 // removal, or one will confirm soon.
 func (ad *adminHandler) downMembersBlockingRemoval(leaver view.IncarnationID) (down []view.IncarnationID, addresses []string) {
-	down = ad.configuration.WaitsFor(leaver)
+	down = ad.configuration.NodesDelayingRemoval(leaver)
 	for _, life := range down {
 		i := ad.configuration.MemberOf(life)
 		if ad.detector.Up(i) || ad.timeSinceHeardFrom(i) < ad.config.ForwardTimeout {
@@ -38,10 +38,10 @@ func (ad *adminHandler) downMembersBlockingRemoval(leaver view.IncarnationID) (d
 	return down, addresses
 }
 
-// expelLeaversBlockedByDownMembers proposes to remove each leaving member whose data handover is delayed only by
+// removeLeavingMembersBlockedByDownPeers proposes to remove each leaving member whose data handover is delayed only by
 // members that are down. It acts only on the Raft leader.
-func (ad *adminHandler) expelLeaversBlockedByDownMembers() {
-	if !ad.raft.Leading() {
+func (ad *adminHandler) removeLeavingMembersBlockedByDownPeers() {
+	if !ad.raft.IsLeader() {
 		return
 	}
 	for i := range ad.configuration.Members {
@@ -50,7 +50,7 @@ func (ad *adminHandler) expelLeaversBlockedByDownMembers() {
 			continue
 		}
 		down, addresses := ad.downMembersBlockingRemoval(leaver.Life)
-		if len(down) == 0 || !ad.configuration.Redundant(leaver.Life, down) || !ad.raft.proposeEntry(view.Expel{Life: leaver.Life}) {
+		if len(down) == 0 || !ad.configuration.IsLeavingMemberReplicated(leaver.Life, down) || !ad.raft.proposeEntry(view.Expel{Life: leaver.Life}) {
 			continue
 		}
 		ad.probe(ProbeLeaverRedundant)
@@ -80,7 +80,7 @@ func (ad *adminHandler) describeRemovalDelay(req *adminRequest) string {
 		verb, them = "are", "them"
 	}
 	text := fmt.Sprintf("%s %s down: bring %s back", strings.Join(addresses, ", "), verb, them)
-	if ad.configuration.ServedWithout(leaver, down) {
+	if ad.configuration.AreSlotsServedWithout(leaver, down) {
 		text += fmt.Sprintf(", or delete %s first", them)
 	}
 	return text

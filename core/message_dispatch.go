@@ -4,8 +4,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// receiveMessage handles a message from a peer. It drops messages from other clusters, ended incarnations and
-// non-members. Such a sender learns its status from the response to its next Hello.
+// receiveMessage handles a message from a peer. It drops messages from other clusters, from nodes that were removed or
+// have lost their data, and from other non-members. Such a sender learns its status from the response to its next
+// Hello.
 func (m *Machine) receiveMessage(message *wire.Message) {
 	if m.readOnly && m.needsWritableDisk(message.Body) || m.memory == MemoryFull && carriesValues(message.Body) {
 		m.handleDroppedMessage(message)
@@ -108,8 +109,8 @@ func (m *Machine) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) 
 	return caughtUp
 }
 
-// requestConfiguration requests a newer configuration by sending a heartbeat, which shows the members this node's
-// epoch.
+// requestConfiguration obtains a newer cluster configuration from the peers. It sends them a heartbeat with this node's
+// configuration epoch, and those with a later epoch respond with their configuration.
 func (m *Machine) requestConfiguration() {
 	if m.mono < m.nextConfigRequest || m.readOnly {
 		return

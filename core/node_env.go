@@ -29,11 +29,11 @@ type nodeEnv struct {
 	durable   Position
 	readOnly  bool // no records may be written: the disk is full (see Input.Full) or hangs
 	diskHangs bool // the disk has made nothing durable for a while
-	memory    Memory
+	memory    MemoryPressure
 	out       *Output
 }
 
-// probe counts a coverage probe: it adds p to the output of this Step.
+// probe records that the rare code path p was reached, by adding p to the output of this Step.
 func (e *nodeEnv) probe(p Probe) { e.out.Probes = append(e.out.Probes, p) }
 
 func (e *nodeEnv) log(format string, args ...any) {
@@ -45,10 +45,10 @@ func (e *nodeEnv) alarm(format string, args ...any) {
 	e.out.Alarms = append(e.out.Alarms, fmt.Sprintf(format, args...))
 }
 
-// sendToAddress queues a message to an address, without a cluster id. receiver is zero if the incarnation at that
-// address is unknown.
+// sendToAddress queues a message for the node at address, and leaves the cluster id in its header empty. receiver is
+// that node's incarnation id, or zero if it is unknown.
 func (e *nodeEnv) sendToAddress(address string, receiver view.IncarnationID, after Position, body wire.Body) {
-	e.out.Sends = append(e.out.Sends, Send{To: address, After: after, Message: &wire.Message{From: e.identity.Life, To: receiver, Body: body}})
+	e.out.Sends = append(e.out.Sends, OutgoingMessage{To: address, After: after, Message: &wire.Message{From: e.identity.Life, To: receiver, Body: body}})
 }
 
 // sendWithClusterHeader is like sendToAddress, but puts the cluster id and epoch of c in the message. It is used when

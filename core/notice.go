@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// sendNotices sends the periodic notices, which report this node's clock and whether it is shutting down. They request
-// the members' time if the local time is in doubt.
+// sendNotices sends the periodic messages (wire.Notice) that report this node's clock and whether it is shutting down.
+// If the local clock may be wrong, they also request the members' time.
 func (m *Machine) sendNotices() {
 	due, doubtful := m.clocks.scheduleClockReports()
 	for _, i := range m.others {
@@ -30,8 +30,8 @@ func (m *Machine) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	})
 }
 
-// isStaleShutdownNotice reports whether n appears to announce the shutdown of a process that is gone: a new process has
-// been seen since, or n is addressed to an earlier process of this node.
+// isStaleShutdownNotice reports whether the shutdown announcement n appears to be outdated: the peer has been seen to
+// restart since, or n was sent before this node's own last restart.
 func (m *Machine) isStaleShutdownNotice(p *peerState, n *wire.Notice) bool {
 	return p.isNoticeFromStoppedProcess(n, m.currentClockStamp()) || n.Stopping && p.isNoticeFromOtherProcess(n) && n.Sent != 0 && !m.isTimestampFromThisProcess(n.Sent)
 }
@@ -65,7 +65,7 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	wasStopping := p.stopping
 	overtaken := !p.applyNotice(n, m.currentClockStamp())
 	if !overtaken {
-		p.ackedStop = n.Parted && (p.ackedStop || m.isEchoedTimeAfterShutdownBegan(n.Sent))
+		p.ackedStop = n.Parted && (p.ackedStop || m.wasSentAfterShutdownBegan(n.Sent))
 	}
 	if p.stopping && !wasStopping {
 		p.stopsAt = m.mono

@@ -28,5 +28,6 @@ func (m *Machine) detectPause(wall int64) {
 	}
 }
 
-// isPauseDelayOver reports whether the short delay of client writes that follows a pause of the process has ended.
-func (m *Machine) isPauseDelayOver() bool { return m.mono >= m.pauseDelayUntil }
+// isWriteDelayAfterPauseOver reports whether the short delay of client writes that follows a pause of the process has
+// ended.
+func (m *Machine) isWriteDelayAfterPauseOver() bool { return m.mono >= m.pauseDelayUntil }

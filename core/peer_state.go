@@ -17,8 +17,9 @@ type peerState struct {
 	nextConfigAt time.Duration // earliest time to send it the configuration again
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 
-	// release is the oldest release consistent with the peer's messages: durability reports imply 0.2.0, and notices
-	// 0.3.0. A peer that does not understand a durability report is reset to 0.1.0. Zero means unknown.
+	// release is the oldest software release that the peer may be running, judging by the types of messages that it
+	// sends: durability reports imply 0.2.0, and notices 0.3.0. It is reset to 0.1.0 if the peer does not understand a
+	// durability report. Zero means unknown.
 	release          release.Number
 	releaseAsked     time.Duration // when its release was last requested; 0 if never
 	releaseDoubted   time.Duration // when the first of these requests was sent
@@ -77,9 +78,9 @@ func (p *peerState) durableCoverage() causal.Coverage {
 	return slices.Concat(p.have, p.report.Have)
 }
 
-// hasFreshReport reports whether the peer's durability report is from this epoch, and from after this node's last
-// pause.
-func (p *peerState) hasFreshReport() bool { return p.report != nil && !p.stale }
+// hasFreshDurabilityReport reports whether the peer's list of its durable writes is up to date: it belongs to the
+// current configuration epoch, and was sent after this process was last paused.
+func (p *peerState) hasFreshDurabilityReport() bool { return p.report != nil && !p.stale }
 
 func (p *peerState) hasWatermarkAtLeast(t hlc.Time) bool {
 	return p.report != nil && p.report.Watermark.Clock >= t
@@ -152,8 +153,8 @@ func (p *peerState) applyHeartbeat(b *wire.Heartbeat) {
 	}
 }
 
-// applyDurabilityReport stores the peer's durability report. After a pause of this node, reports count as stale until
-// awake is true, since they may have been queued during the pause.
+// applyDurabilityReport stores the peer's list of its durable writes. awake is false shortly after this process was
+// paused. The report then counts as stale, since it may have been queued during the pause.
 func (p *peerState) applyDurabilityReport(report *wire.DurabilityReport, now time.Duration, awake bool) {
 	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
 	p.reportAt, p.release, p.reportPending = now, max(p.release, release.V020), false

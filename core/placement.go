@@ -118,7 +118,7 @@ func (pl *placement) rebuildPeers(old *view.Configuration) {
 		}
 	}
 	pl.peers = peers
-	pl.detector = view.NewDetector(len(members), pl.config.SuspectAfter, pl.mono).Following(pl.detector, before)
+	pl.detector = view.NewDetector(len(members), pl.config.SuspectAfter, pl.mono).InheritFrom(pl.detector, before)
 }
 
 // sendToMember queues a message for a member. It is not sent until the write-ahead log is durable up to the position
@@ -138,7 +138,7 @@ func (pl *placement) broadcast(body wire.Body) {
 func (pl *placement) fillAndSendMessage(m *wire.Message, member int, after Position, body wire.Body) {
 	to := &pl.configuration.Members[member]
 	*m = wire.Message{Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.identity.Life, To: to.Life, Body: body}
-	pl.out.Sends = append(pl.out.Sends, Send{To: to.Address, After: max(after, pl.adoptedAt), Message: m})
+	pl.out.Sends = append(pl.out.Sends, OutgoingMessage{To: to.Address, After: max(after, pl.adoptedAt), Message: m})
 }
 
 // upAddresses returns the sorted addresses of the members that are up.
@@ -213,9 +213,9 @@ func (pl *placement) replicaMembersFor(c *call) []int {
 }
 
 // findMissingWriteInSlots returns a write to one of slots that the version vector need includes and the version vector
-// have does not. It is like view.Configuration.Missing, for a set of slots with the same applied vector. If
-// includeUnsettled is set, a write whose author has lost its data counts as missing while the author's last surviving
-// write is unknown.
+// have does not. It is like view.Configuration.Missing, for a set of slots that share the vector have. If the author of
+// a write has lost its data, the cluster must first determine whether the write survived. Until then the write counts
+// as missing only if includeUnsettled is set.
 func (pl *placement) findMissingWriteInSlots(slots *shard.Set, have, need causal.Vector, includeUnsettled bool) (missing causal.Dot, ok bool) {
 	for _, dot := range need {
 		a := pl.configuration.Assignment(dot.Replica)
@@ -235,7 +235,8 @@ func (pl *placement) findMissingWriteInSlots(slots *shard.Set, have, need causal
 	return causal.Dot{}, false
 }
 
-// checkPlacement recomputes the placement from the configuration and compares the two.
+// checkPlacement returns an error if the state that this node caches about its membership and shards differs from what
+// the cluster configuration implies.
 func (m *Machine) checkPlacement() error {
 	has := m.store.Applied().Slots()
 	again := placement{nodeEnv: &m.nodeEnv, configuration: m.configuration, self: m.configuration.MemberOf(m.identity.Life)}

@@ -44,12 +44,12 @@ func (m *Machine) restoreFromRecords(records []Record) error {
 		records[i] = Record{}                    // otherwise all data would be in memory twice
 		if record.Key[0] == recordReplicaState { // in key order, this precedes all versions
 			held := have.Slots()
-			m.store.Expect(versions / max(held.Len(), 1))
+			m.store.ReserveKeysPerSlot(versions / max(held.Len(), 1))
 		}
 		m.incarnationUnsaved = m.incarnationUnsaved && (record.Key[0] == recordFormat || record.Key[0] == recordImport)
 	}
 	m.incarnationUnsaved = m.incarnationUnsaved && m.imports.inProgress
-	m.store.Restored(have)
+	m.store.FinishRestore(have)
 	m.advertised.have, m.advertised.at = have.Clone(), m.position
 	m.counters.last = m.counters.reserved
 	if err := m.validateRestoredState(); err != nil || m.restored == nil {
@@ -165,7 +165,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		if len(record.Key) == 1 {
 			m.imports.inProgress, m.imports.total = true, r.Uint()
 		} else {
-			m.imports.pending = append(m.imports.pending, pendingImport{number: id.Fixed64(), Saved: ReadSaved(&r)})
+			m.imports.pending = append(m.imports.pending, pendingImport{number: id.Fixed64(), BackupEntry: ReadBackupEntry(&r)})
 		}
 	case recordVersion:
 		m.store.Restore(&r, uint64(m.position))

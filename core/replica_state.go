@@ -22,9 +22,9 @@ type replicaState struct {
 	advertised   advertisedVector
 }
 
-// persistReplicaState persists the applied vector, the set of completely copied slots, and the highest hybrid time
-// seen. Without that time, a node that restarts with a slow clock could give a write a lower timestamp than a version
-// that another node holds.
+// persistReplicaState persists the version vector of applied writes, the set of completely copied slots, and the
+// highest hybrid time seen. Without that time, a node that restarts with a slow clock could give a write a lower
+// timestamp than a version that another node holds.
 func (rs *replicaState) persistReplicaState() {
 	if rs.config.Volatile {
 		rs.markDirty()
@@ -99,8 +99,8 @@ func (rs *replicaState) findMissingDependency(slots *shard.Set, needs causal.Vec
 	return 0, causal.Dot{}, false
 }
 
-// advertisedVector is the durable part of the applied vector, which this node may report to peers. It lags behind the
-// current vector, because taking a snapshot at every log position would cost too much.
+// advertisedVector is the version vector that this node reports to its peers. It includes only writes that are durable.
+// It lags behind the vector of applied writes, because taking a snapshot at every log position would cost too much.
 type advertisedVector struct {
 	have   causal.Coverage
 	at     Position        // position of have
@@ -131,17 +131,18 @@ func (av *advertisedVector) update(have causal.Coverage, position, durable Posit
 
 // dropSlots removes slots that this node no longer holds.
 func (av *advertisedVector) dropSlots(slots *shard.Set) {
-	av.have, av.next = av.have.Drop(slots), av.next.Drop(slots)
+	av.have, av.next = av.have.RemoveSlots(slots), av.next.RemoveSlots(slots)
 }
 
-// checkAgainstApplied verifies that the advertised vector is durable and not ahead of the current one.
-func (av *advertisedVector) checkAgainstApplied(have causal.Coverage, position, durable Position, isRetired func(causal.ReplicaID) bool) error {
+// checkNotAheadOfAppliedWrites returns an error if the version vector reported to peers includes writes that are not
+// durable, or that this node has not applied.
+func (av *advertisedVector) checkNotAheadOfAppliedWrites(have causal.Coverage, position, durable Position, isRetired func(causal.ReplicaID) bool) error {
 	switch {
 	case av.at > durable:
 		return fmt.Errorf("the version vector advertised to peers is from log position %d, beyond the durable position %d", av.at, durable)
 	case av.at == position && !av.have.Equal(have) || av.nextAt == position && position != 0 && !av.next.Equal(have):
-		return fmt.Errorf("the version vector of applied writes, %v, differs from its copy for the same log position (advertised to peers: %v, waiting for a disk sync: %v)", have, av.have, av.next)
-	case !have.CoversAll(av.have.Clone().Forget(isRetired)):
+		return fmt.Errorf("the version vector of applied writes changed to %v although the log position did not; its earlier snapshots are %v (advertised to peers) and %v (not yet durable)", have, av.have, av.next)
+	case !have.CoversAll(av.have.Clone().RemoveReplicas(isRetired)):
 		return fmt.Errorf("this node has applied the writes %v, but advertises more to its peers: %v", have, av.have)
 	}
 	return nil

@@ -112,9 +112,9 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 }
 
 // restrictBatchToOwnSlots returns the replication batch b restricted to the slots that are currently assigned to this
-// node. If b begins below the tombstone watermark, it also removes the slots that await a full state transfer. Such a
-// batch has been in flight since this node last held these slots, and the tombstones for its keys may have been
-// dropped.
+// node. If b is so old that it begins before the tombstones that may have been garbage collected (the watermark), it
+// also removes the slots that await a full state transfer. Such a batch has been in flight since this node last held
+// these slots, and the tombstones for its keys may have been dropped.
 func (m *Machine) restrictBatchToOwnSlots(b *wire.Batch) *wire.Batch {
 	slots := &m.active
 	if b.From < m.collector.watermark.Vector.Get(b.Replica) {
@@ -227,16 +227,16 @@ func (m *Machine) applyBatch(batch *wire.Batch) (done, changed bool) {
 			return false, changed // a replica that serves it must know which replica ids had retired at its epoch
 		}
 		for dot := range v.Context.Dots {
-			if dot.Replica != batch.Replica && m.configuration.Need(slot, dot) > have.Get(dot.Replica) {
+			if dot.Replica != batch.Replica && m.configuration.RequiredSeq(slot, dot) > have.Get(dot.Replica) {
 				m.detectLostOwnWrite(dot)
 				return false, changed
 			}
 		}
-		changed = m.store.Cover(&batch.Slots, from, to) || changed
+		changed = m.store.MarkReceived(&batch.Slots, from, to) || changed
 		from = to.Seq
 		m.applyReplicatedWrite(v)
 	}
-	changed = m.store.Cover(&batch.Slots, from, causal.Dot{Replica: batch.Replica, Seq: batch.To}) || changed
+	changed = m.store.MarkReceived(&batch.Slots, from, causal.Dot{Replica: batch.Replica, Seq: batch.To}) || changed
 	if changed {
 		m.markDirty()
 	}
@@ -251,7 +251,7 @@ func (m *Machine) applyReplicatedWrite(v *store.Version) {
 
 // mergeVersion merges v into the local store, and persists the key's version if it changed.
 func (m *Machine) mergeVersion(v *store.Version, position Position) {
-	switch m.store.Offer(v, uint64(position)) {
+	switch m.store.PutIfNewer(v, uint64(position)) {
 	case store.Stored:
 		m.persistVersion(v)
 	case store.Joined:

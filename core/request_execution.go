@@ -19,15 +19,15 @@ func (m *Machine) handleClientRequest(r *Request) {
 		return
 	}
 	c.slot = shard.SlotOf(c.key)
-	if r.Op.Administers() {
+	if r.Op.IsAdministrative() {
 		m.administration.handleRequest(r)
 		return
 	}
-	if r.Op == wire.OpStep || r.Op.OnKey() && shard.IsHidden(r.Key) {
+	if r.Op == wire.OpStep || r.Op.AppliesToKey() && shard.IsSystemKey(r.Key) {
 		m.respond(c, callResult{status: wire.StatusInvalid, reason: reservedKey})
 		return
 	}
-	if !r.Op.Follows() {
+	if !r.Op.IsCausallyConsistent() {
 		m.respondToClusterQuery(c, r.Shard)
 		return
 	}
@@ -55,7 +55,7 @@ func (m *Machine) handleClientRequest(r *Request) {
 }
 
 // importKey starts the write of one key from a backup.
-func (m *Machine) importKey(id RequestID, s Saved) {
+func (m *Machine) importKey(id RequestID, s BackupEntry) {
 	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, importTime: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timerIndex: -1, waitIndex: -1}
 	if s.Deleted {
 		m.current.op = wire.OpDelete
@@ -84,7 +84,7 @@ func (m *Machine) routeCall(c *call) {
 		m.forwardInternalRequestDuringShutdown(c)
 	case m.stopping && c.condition.Asked:
 		m.rejectDuringShutdown(c)
-	case !c.isForwardedByMember() && c.op.Writes() && !c.isImport() && !m.isPauseDelayOver():
+	case !c.isForwardedByMember() && c.op.Writes() && !c.isImport() && !m.isWriteDelayAfterPauseOver():
 		m.postponeCall(c, m.config.RetryInterval)
 	case m.readOnly && c.op.Writes():
 		m.routeWriteWhileReadOnly(c)
@@ -158,7 +158,7 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 	v, position := m.createVersion(c, store.Version{
 		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: receipts}.Encode(),
 	})
-	accepted := Accepted{Dot: v.Dot, Life: m.identity.Life, Request: c.request}
+	accepted := AcceptedWrite{Dot: v.Dot, Life: m.identity.Life, Request: c.request}
 	if c.isForwardedByMember() {
 		accepted.Life, accepted.Request = c.forwarder, RequestID(c.origin)
 		if c.client != 0 {
@@ -183,13 +183,13 @@ func (m *Machine) createVersion(c *call, v store.Version) (store.Version, Positi
 	} else {
 		context.Clock = m.clock.Next(m.wall, c.context.Clock)
 	}
-	context.Vector = m.configuration.Trim(context.Vector.Raise(dot), context.Epoch)
+	context.Vector = m.configuration.RemoveRetiredReplicas(context.Vector.Raise(dot), context.Epoch)
 	if !c.isImport() && context.Clock.Millis() > m.wall && context.Clock == floor+1 {
 		m.probe(ProbeClockFloor)
 	}
 	v.Dot, v.Context = dot, causal.Pack(*context)
 	position := m.markDirty()
-	m.store.Cover(&m.serving.Slots, dot.Seq-1, dot)
+	m.store.MarkReceived(&m.serving.Slots, dot.Seq-1, dot)
 	m.mergeVersion(&v, position)
 	if m.batchedWrites != nil {
 		m.batchedWrites = append(m.batchedWrites, v)
@@ -238,7 +238,7 @@ func (m *Machine) respondToClusterQuery(c *call, id shard.ID) {
 				response.Members = append(response.Members, members[i].Address)
 			}
 		case asked == m.servedShard:
-			response.Count, response.After = m.store.LiveIn(&asked.Slots), m.latestPosition()
+			response.Count, response.After = m.store.LiveKeyCountIn(&asked.Slots), m.latestPosition()
 		default:
 			c.shard, c.key, c.value = id, "", nil // older releases would misread a count request that has a key or value
 			m.forwardToOwner(c)

@@ -35,7 +35,7 @@ type call struct {
 	client    view.IncarnationID // that node, if it is not the forwarding member
 	noWait    bool               // respond from local data, without waiting
 	sent      wire.Stamp         // send time of a forwarded write, by this node's clock; zero if unknown
-	copies    Copies             // write concern; local requests only
+	copies    WriteConcern       // write concern; local requests only
 	condition Condition          // precondition of a write; Asked also marks a step that the leaseholder decides
 
 	// The following fields are used while the request is waiting.
@@ -136,12 +136,12 @@ func (r *callResult) isWrite() bool {
 
 // resultForVersion returns a result with the given status that describes v.
 func resultForVersion(status Status, v *store.Version, after Position) callResult {
-	r := callResult{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, joined: v.Merges()}
+	r := callResult{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, joined: v.IsCounterOrSet()}
 	switch {
 	case v.TTL == 0:
 	case v.Deleted: // a session that sees an expiry must also learn the expiry time
 		context := v.Context.Unpack()
-		context.Clock = v.Known()
+		context.Clock = v.ObservedTime()
 		r.context = causal.Pack(context)
 	default:
 		r.expires = v.Expires()
@@ -154,8 +154,9 @@ func resultForVersion(status Status, v *store.Version, after Position) callResul
 
 // resultForLookup returns the result of a call that looked up the version v. v is nil if the key has neither a value
 // nor a tombstone. Its tombstone may then have been garbage collected, while a removed node that is unaware of its
-// removal still serves an older version. So the result depends on the configuration epoch in which tombstones were last
-// collected, which the removed node does not have and must wait for (§29).
+// removal still serves an older version. So the result's causal context gets the configuration epoch in which
+// tombstones were last collected. The removed node does not have that epoch, so it makes the client's next request wait
+// instead of serving the old version (§29).
 func (m *Machine) resultForLookup(status Status, v *store.Version, after Position) callResult {
 	if v == nil {
 		return callResult{status: status, context: m.collector.absence, after: after}
@@ -207,7 +208,7 @@ func (m *Machine) removeWaitingCall(c *call) {
 }
 
 // cancelRequest drops a request whose client is gone. A write that is still waiting at this node has not run and never
-// will. It gets a response, so that the shell need not treat its outcome as unknown.
+// will. It gets a response, so that the caller of Step need not treat its outcome as unknown.
 func (m *Machine) cancelRequest(id RequestID) {
 	c := m.waiting.byRequestID[id]
 	switch {
@@ -219,8 +220,9 @@ func (m *Machine) cancelRequest(id RequestID) {
 	}
 }
 
-// respondWhenConfirmed handles the result of a call that has run. The response may have to wait: a conditional write
-// waits for a quorum and for the contention queue, and any write waits for its write concern.
+// respondWhenConfirmed handles the result of a request that has been executed. The response may have to wait: a
+// conditional write waits for a quorum and for its turn among competing writes to the key, and any write waits until as
+// many replicas have it as the client requested.
 func (m *Machine) respondWhenConfirmed(c *call, r callResult) {
 	if m.awaitsQuorum(c, &r) {
 		return
@@ -279,13 +281,14 @@ func (r *callResult) includesCausalContextOf(c *call) bool {
 	return r.merged || c.context.IsZero() && !r.joined
 }
 
-// mergeContexts sets m.reply to the union of the causal contexts of c and r, without the replica ids that had retired
-// at the union's epoch. The key's owner does this because it knows that epoch; the forwarding node may not.
+// mergeContexts computes the causal context to return to the client, and stores it in m.reply. It is the union of the
+// contexts of the request c and the result r, without the replica ids that had retired by the union's configuration
+// epoch. The replica that serves the key does this, because the forwarding node may not know that epoch yet.
 func (m *Machine) mergeContexts(c *call, r callResult) {
 	m.reply.Epoch, m.reply.Clock, m.reply.Vector = 0, 0, m.reply.Vector[:0]
 	m.reply.Merge(c.context)
 	r.context.MergeInto(&m.reply)
-	m.reply.Vector = m.configuration.Trim(m.reply.Vector, m.reply.Epoch)
+	m.reply.Vector = m.configuration.RemoveRetiredReplicas(m.reply.Vector, m.reply.Epoch)
 }
 
 // handleDueCalls retries or times out the calls that are due.

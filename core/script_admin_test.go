@@ -101,6 +101,6 @@ func describeAssignment(a *view.Assignment) string {
 	return text
 }
 
-func stageName(s view.Stage) string {
+func stageName(s view.AssignmentStage) string {
 	return [...]string{"learning", "prepared", "serving", "closed"}[s]
 }

@@ -67,7 +67,7 @@ func describePart(data []byte) string {
 // requests the changes in a shard since a response; behind continues after an earlier part.
 func (s *script) cmdChanges(d directive) {
 	c := s.nodes[d.word(0)].machine.Configuration()
-	l := wire.Listing{Epoch: c.Epoch, Prefix: d.option("prefix"), Keys: s.keysOf(d), Values: true, Since: &wire.Since{Wait: d.has("wait")}}
+	l := wire.Listing{Epoch: c.Epoch, Prefix: d.option("prefix"), Keys: s.keysOf(d), Values: true, Since: &wire.ChangesSince{Wait: d.has("wait")}}
 	if part := d.option("behind"); part != "" {
 		decoded, _ := wire.ReadPart(s.replies[s.ids[part]].Value)
 		l.After = decoded.Up

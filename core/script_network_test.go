@@ -185,7 +185,7 @@ func (s *script) cmdUnsynced(d directive) {
 
 // waiting NODE: prints the number of waiting requests.
 func (s *script) cmdWaiting(d directive) {
-	s.print("%s\n", strconv.Itoa(s.nodes[d.word(0)].machine.Waiting()))
+	s.print("%s\n", strconv.Itoa(s.nodes[d.word(0)].machine.WaitingRequestCount()))
 }
 
 // probes: prints the probes reached so far in this file.

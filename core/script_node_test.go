@@ -127,7 +127,7 @@ func (s *script) cmdFull(d directive) { s.setFull(d, true) }
 // memory short|full|free NODE…: sets the memory pressure.
 func (s *script) cmdMemory(d directive) {
 	words := d.words()
-	state := map[string]core.Memory{"free": core.MemoryFree, "short": core.MemoryShort, "full": core.MemoryFull}[words[0]]
+	state := map[string]core.MemoryPressure{"free": core.MemoryFree, "short": core.MemoryShort, "full": core.MemoryFull}[words[0]]
 	for _, name := range words[1:] {
 		s.nodes[name].memory = state
 	}

@@ -138,9 +138,9 @@ func describeForward(b *wire.Forward) string {
 	switch {
 	case b.Op == wire.OpStep:
 		text += " " + describeStep(b)
-	case store.KindOf(b.Key) != 0:
+	case store.SystemKeyKind(b.Key) != 0:
 		text += " decision"
-	case b.Op.OnKey():
+	case b.Op.AppliesToKey():
 		text += " " + keyName(b.Key)
 	}
 	if b.Op == wire.OpPut {

@@ -44,8 +44,8 @@ func conditionOf(text string) (c core.Condition) {
 }
 
 // copies parses w=majority or w=all.
-func (d directive) copies() core.Copies {
-	return map[string]core.Copies{"majority": core.CopiesMajority, "all": core.CopiesAll}[d.option("w")]
+func (d directive) copies() core.WriteConcern {
+	return map[string]core.WriteConcern{"majority": core.CopiesMajority, "all": core.CopiesAll}[d.option("w")]
 }
 
 // count NODE SHARD: requests the number of keys in a shard.

@@ -14,12 +14,12 @@ func (s *script) cmdBackup(d directive) {
 	for _, unit := range n.log[:n.durable] {
 		records = append(records, unit...)
 	}
-	var saved []core.Saved
+	var saved []core.BackupEntry
 	for _, r := range compacted(records) {
 		if len(r.Value) == 0 {
 			continue
 		}
-		one, ok, err := core.SavedOf(r)
+		one, ok, err := core.BackupEntryOf(r)
 		if err != nil {
 			d.fail("%v", err)
 		}
@@ -31,7 +31,7 @@ func (s *script) cmdBackup(d directive) {
 	s.saved[d.option("as")] = saved
 }
 
-func describeSaved(saved *core.Saved) string {
+func describeSaved(saved *core.BackupEntry) string {
 	text := keyName(saved.Key) + "=" + string(saved.Value)
 	if saved.Deleted {
 		text = keyName(saved.Key) + " deleted"
@@ -49,7 +49,7 @@ func (s *script) cmdRestore(d directive) {
 			units = append(units, []core.Record{core.ImportRecord(uint64(len(units)+1), &s.saved[label][i])})
 		}
 	}
-	units = append(units, core.ImportsEnd(uint64(len(units))))
+	units = append(units, core.EndOfImportRecords(uint64(len(units))))
 	if d.has("cut") {
 		units = units[:len(units)/2]
 	}

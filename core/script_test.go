@@ -85,12 +85,12 @@ type script struct {
 	out            strings.Builder
 	ids            map[string]core.RequestID // by label
 	labels         map[core.RequestID]string
-	writes         map[core.RequestID]bool // requests whose responses hold a wire.Outcome
-	tokenOverrides map[string]string       // corrupted tokens and page tokens, by label
-	saved          map[string][]core.Saved // backups, by label
-	ejected        map[string]*node        // stopped nodes, by the label of their disk
-	traced         map[string]bool         // hidden kinds of messages that are printed anyway
-	muted          map[string]bool         // kinds of messages, and probes, that are not printed
+	writes         map[core.RequestID]bool       // requests whose responses hold a wire.Outcome
+	tokenOverrides map[string]string             // corrupted tokens and page tokens, by label
+	saved          map[string][]core.BackupEntry // backups, by label
+	ejected        map[string]*node              // stopped nodes, by the label of their disk
+	traced         map[string]bool               // hidden kinds of messages that are printed anyway
+	muted          map[string]bool               // kinds of messages, and probes, that are not printed
 	reached        map[core.Probe]int
 
 	transfers map[view.IncarnationID][]uint64 // ids of the transfers that each incarnation has requested
@@ -142,7 +142,7 @@ func (s *script) reset(t testing.TB, count, shards int, adapt func(*core.Config)
 	s.writes = map[core.RequestID]bool{}
 	s.transfers, s.ejected = map[view.IncarnationID][]uint64{}, map[string]*node{}
 	if s.saved == nil {
-		s.saved = map[string][]core.Saved{}
+		s.saved = map[string][]core.BackupEntry{}
 	}
 	if s.reached == nil {
 		s.reached, s.traced, s.muted = map[core.Probe]int{}, map[string]bool{}, map[string]bool{}

@@ -77,9 +77,9 @@ func (s *script) cmdPage(d directive) {
 	p := page.New(s.nodes[d.word(0)].machine.Configuration(), page.Query{Limit: 100, Values: true, Keys: s.keysOf(d)}, s.tokensOf(d))
 	replied := s.hooks.replied
 	s.hooks.replied = nil
-	for waits := true; waits; waits = p.Proceed(false) {
+	for waits := true; waits; waits = p.MergeResponses(false) {
 		for i := range p.Sources {
-			if source := &p.Sources[i]; source.Lacks() {
+			if source := &p.Sources[i]; source.NeedsQuery() {
 				s.fetch(d, p, source)
 			}
 		}
@@ -89,28 +89,28 @@ func (s *script) cmdPage(d directive) {
 	for _, e := range p.Entries() {
 		words = append(words, keyName(string(e.Key))+"="+string(e.Value))
 	}
-	if p.Torn() {
+	if p.MayLackDependencies() {
 		words = append(words, "torn")
 	}
-	if _, _, token := p.End(); d.option("as") != "" {
+	if _, _, token := p.RangeEndAndToken(); d.option("as") != "" {
 		s.tokenOverrides[d.option("as")] = string(token)
 	}
 	s.print("page: %s\n", strings.Join(words, " "))
 }
 
-func (s *script) fetch(d directive, p *page.Page, source *page.Source) {
-	question := p.Question(source)
+func (s *script) fetch(d directive, p *page.Page, source *page.ShardSource) {
+	question := p.NextQuery(source)
 	id := s.do(d.word(0), core.Request{Op: wire.OpList, Shard: source.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &question)})
 	s.settle()
 	r, answered := s.replies[id]
 	switch {
-	case answered && r.Status == wire.StatusAnswered && source.Take(r.Value, r.Have, r.Clock) == nil:
-		p.See(s.tokens[id])
+	case answered && r.Status == wire.StatusAnswered && source.AddResponse(r.Value, r.Have, r.Clock) == nil:
+		p.MergeToken(s.tokens[id])
 	case question.Since == nil:
 		d.fail("shard %v returned no keys: %s", source.Shard, s.answer(id))
 	default:
 		s.step(d.word(0), core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}})
-		p.Forgotten(source)
+		p.MarkChangesUnavailable(source)
 	}
 }
 
@@ -142,7 +142,7 @@ func describeOutcome(r *core.Response) string {
 
 // describeHidden formats a version of a system key. It returns "" for other keys.
 func describeHidden(v *store.Version) string {
-	switch kind := store.KindOf(v.Key); {
+	switch kind := store.SystemKeyKind(v.Key); {
 	case kind == 0:
 		return ""
 	case kind == store.KindReceipt:
@@ -174,7 +174,7 @@ func describeStep(f *wire.Forward) string {
 		return err.Error()
 	}
 	text := [...]string{"", "apply", "prepare", "decide", "settle", "finish"}[step.Kind]
-	if store.KindOf(f.Key) == 0 {
+	if store.SystemKeyKind(f.Key) == 0 {
 		text += " " + keyName(f.Key)
 	}
 	return text

@@ -36,10 +36,10 @@ func (m *Machine) beginShutdownIfRequested() {
 	}
 }
 
-// isEchoedTimeAfterShutdownBegan reports whether sent, a reading of this node's clock that a peer has echoed, was taken
+// wasSentAfterShutdownBegan reports whether sent, a reading of this node's clock that a peer has echoed, was taken
 // after this node announced its current shutdown. An acknowledgment of an earlier shutdown does not cover the requests
 // that the peer has forwarded since.
-func (m *Machine) isEchoedTimeAfterShutdownBegan(sent wire.Stamp) bool {
+func (m *Machine) wasSentAfterShutdownBegan(sent wire.Stamp) bool {
 	return m.stopping && m.isEchoedTimeAtOrAfter(sent, m.stoppedAt)
 }
 
@@ -74,11 +74,12 @@ func (m *Machine) forwardInternalRequestDuringShutdown(c *call) {
 
 const reasonStopping = "This node stops; ask another one. Nothing was done"
 
-// shouldSendBackDuringShutdown reports whether a forwarded call should be sent back because this node is shutting down.
-// Calls from older releases are served, since those would retry at this node.
+// shouldSendBackDuringShutdown reports whether a forwarded request should be returned to its sender because this node
+// is shutting down. Requests from nodes on older releases are served instead, since those nodes would only retry at
+// this node.
 func (m *Machine) shouldSendBackDuringShutdown(c *call) bool {
 	from := m.configuration.MemberOf(c.forwarder)
-	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].release >= release.V030
+	return m.stopping && c.op.AppliesToKey() && from >= 0 && m.peers[from].release >= release.V030
 }
 
 // CanExit reports whether a graceful shutdown (InputStop) is complete, so that the process may exit.
@@ -106,7 +107,8 @@ func (m *Machine) needsStoppingMember(member int) bool {
 	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.lease.isSyncing()
 }
 
-// UnreplicatedWarning returns a warning if this node has writes that no other node serves, and "" otherwise.
+// UnreplicatedWarning returns a warning if stopping this node would make some writes unavailable, because no other
+// serving replica has them. Otherwise it returns "".
 func (m *Machine) UnreplicatedWarning() string {
 	if m.configuration == nil {
 		return ""
@@ -165,7 +167,7 @@ func (m *Machine) RejoinWarning() string {
 func (m *Machine) unreplicatedSlots() (unreplicated shard.Set, siblingAvailable bool) {
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
-		if left := m.slotsWithUnconfirmedWrites(&p.Slots, p.Vector); len(p.Vector) > 0 || m.store.LiveIn(&left) > 0 {
+		if left := m.slotsWithUnconfirmedWrites(&p.Slots, p.Vector); len(p.Vector) > 0 || m.store.LiveKeyCountIn(&left) > 0 {
 			unreplicated = unreplicated.Union(&left)
 		}
 	}
@@ -178,12 +180,12 @@ func (m *Machine) unreplicatedSlots() (unreplicated shard.Set, siblingAvailable 
 // checkUnreplicatedSlots returns an error if this node claims to have unreplicated writes although it has no writes at
 // all.
 func (m *Machine) checkUnreplicatedSlots() error {
-	written := m.store.Live() > 0
+	written := m.store.LiveKeyCount() > 0
 	for _, p := range m.store.Applied() {
 		written = written || len(p.Vector) > 0
 	}
 	if alone, _ := m.unreplicatedSlots(); !written && !alone.IsEmpty() {
-		return fmt.Errorf("this node has no writes, but reports unreplicated writes in %s", formatCount(alone.Len(), "slot"))
+		return fmt.Errorf("this node has applied no writes at all, but claims to be the only holder of writes in %s", formatCount(alone.Len(), "slot"))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func TestEchoedStamps(t *testing.T) {
 		{time.Hour, false, false},
 	} {
 		sent := wire.StampAt(uint64((m.mono - test.age).Milliseconds()))
-		if ofBoot, ofStop := m.isTimestampFromThisProcess(sent), m.isEchoedTimeAfterShutdownBegan(sent); ofBoot != test.ofBoot || ofStop != test.ofStop {
+		if ofBoot, ofStop := m.isTimestampFromThisProcess(sent), m.wasSentAfterShutdownBegan(sent); ofBoot != test.ofBoot || ofStop != test.ofStop {
 			t.Errorf("age %v: of this boot %t, of this stop %t", test.age, ofBoot, ofStop)
 		}
 	}

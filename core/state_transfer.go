@@ -61,16 +61,16 @@ type stateTransfer struct {
 	after      Position      // position at which have is durable
 	boot       uint64
 	cursor     uint64
-	staged     *store.Copy // nil before the first part
-	gotWant    bool        // want itself has arrived
+	staged     *store.StagedTransfer // nil before the first part
+	gotWant    bool                  // want itself has arrived
 
 	keys, copied uint64 // if forReshard: keys to transfer, and keys received
 	split        bool   // keys includes slots that were left to a later transfer
 }
 
 // checkProgress verifies the reshard progress counters: the number of keys left must equal the remaining keys of the
-// current transfer plus those of abandoned transfers. It also verifies that a repair includes the slot that triggered
-// it.
+// current transfer plus those of abandoned transfers. It also verifies that an incremental transfer includes the slot
+// of the write that it is meant to fetch.
 func (ts *incomingTransfers) checkProgress() error {
 	left := ts.abandoned
 	if t := ts.full; t != nil {
@@ -135,9 +135,9 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 	// The request names only the writes that are already durable here, so it can be sent without waiting for the disk.
 	// The exception is right after another transfer was installed: waiting for the sync is then cheaper than fetching
 	// that data again.
-	t.have = tm.advertised.have.Least(&t.slots)
+	t.have = tm.advertised.have.MinVector(&t.slots)
 	if tm.installed > tm.advertised.at {
-		t.have, t.after = tm.store.Applied().Least(&t.slots), tm.latestPosition()
+		t.have, t.after = tm.store.Applied().MinVector(&t.slots), tm.latestPosition()
 	}
 	tm.repair = t
 	tm.beginTransfer(t)
@@ -178,8 +178,8 @@ func (tm *transferManager) requestNextPart(t *stateTransfer) {
 	tm.sendToMember(t.source, t.after, pull)
 }
 
-// resendPulls repeats the first request of each transfer from source, which may have ignored it because its
-// configuration was older.
+// resendPulls repeats the first request of each state transfer that fetches from the member source. That member may
+// have ignored the request because its configuration was older.
 func (tm *transferManager) resendPulls(source int) {
 	for _, t := range []*stateTransfer{tm.repair, tm.full} {
 		if t != nil && t.source == source && t.boot == 0 && t.attempts < maxPullAttempts {
@@ -189,14 +189,14 @@ func (tm *transferManager) resendPulls(source int) {
 }
 
 // isRepairOutdated reports whether the incremental transfer t should be restarted with a newer version vector. That is
-// so if the vector in its request lacks writes below the tombstone watermark, which this node has received since. No
-// source responds to such a request, because it looks like data loss.
+// so if its request does not list some writes that this node has received since, and these are older than the time up
+// to which tombstones may have been dropped. No source responds to such a request, because it looks like data loss.
 func (tm *transferManager) isRepairOutdated(t *stateTransfer) bool {
 	lacks := func(have causal.Vector) bool {
 		_, lacks := tm.findMissingWriteInSlots(&t.slots, have, tm.collector.watermark.Vector, true)
 		return lacks
 	}
-	return t.boot == 0 && lacks(t.have) && !lacks(tm.advertised.have.Least(&t.slots))
+	return t.boot == 0 && lacks(t.have) && !lacks(tm.advertised.have.MinVector(&t.slots))
 }
 
 // alternativeSource returns another member that has the write that the current incremental transfer is fetching, if
@@ -251,9 +251,10 @@ func (tm *transferManager) retryPulls() {
 	}
 }
 
-// respondToPull sends one part of a transfer. The source keeps no state about the requester: the cursor marks where to
-// continue, and a cursor from an earlier boot restarts the transfer. Both sides must be in the same epoch, since
-// otherwise one may have retired a replica id that the other's vector names.
+// respondToPull sends the next part of a state transfer to the member that requested it. The source keeps no state
+// about the requester: the cursor marks where to continue, and a cursor from before the source restarted restarts the
+// transfer. Both sides must be in the same epoch, since otherwise one may have retired a replica id that the other's
+// vector names.
 func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 	held := tm.store.Applied().Slots()
 	if epoch != tm.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {
@@ -263,7 +264,7 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 	if tm.collector.withholdTransferIfBehind(from, p) {
 		return
 	}
-	request := store.Request{Slots: p.Slots, Have: p.Have}
+	request := store.TransferRequest{Slots: p.Slots, Have: p.Have}
 	if !p.Full {
 		request.Gone = tm.isRetired
 	}
@@ -271,8 +272,8 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 	cursor := p.Cursor
 	if p.Boot != tm.boot || cursor == 0 {
 		state.First = true
-		state.To = tm.store.Applied().Within(&p.Slots)
-		state.Keys = tm.store.LiveIn(&p.Slots)
+		state.To = tm.store.Applied().RestrictToSlots(&p.Slots)
+		state.Keys = tm.store.LiveKeyCountIn(&p.Slots)
 		if p.Full {
 			state.Whole = tm.complete.Intersect(&p.Slots)
 		}
@@ -281,13 +282,13 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 			tm.probe(ProbePullRestarted)
 		}
 	}
-	state.Versions, state.Cursor, state.Last = tm.store.Part(cursor, &request, tm.config.ChunkBytes)
+	state.Versions, state.Cursor, state.Last = tm.store.NextTransferPart(cursor, &request, tm.config.ChunkBytes)
 	tm.sendToMember(from, tm.latestPosition(), state)
 }
 
 // totalProgress sums the transfer progress that all members have reported.
-func (tm *transferManager) totalProgress() Progress {
-	p := Progress{Moved: tm.copied, ToMove: tm.toCopy}
+func (tm *transferManager) totalProgress() ReshardProgress {
+	p := ReshardProgress{Moved: tm.copied, ToMove: tm.toCopy}
 	for i := range tm.peers {
 		p.Moved += tm.peers[i].copied
 		p.ToMove += tm.peers[i].toCopy
@@ -296,7 +297,7 @@ func (tm *transferManager) totalProgress() Progress {
 }
 
 // reshardStatus returns the phase and progress of the last reshard.
-func (tm *transferManager) reshardStatus() Progress {
+func (tm *transferManager) reshardStatus() ReshardProgress {
 	p := tm.totalProgress()
 	switch tm.configuration.Reshard.Phase {
 	case view.Copying:

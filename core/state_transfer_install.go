@@ -30,10 +30,10 @@ func (tm *transferManager) receiveTransferPart(from int, epoch uint64, s *wire.S
 			return
 		}
 		if t.catchingUp {
-			t.staged.Follow(s.To.Within(&t.slots))
+			t.staged.ExtendTarget(s.To.RestrictToSlots(&t.slots))
 			break
 		}
-		t.boot, t.staged, t.gotWant = s.Boot, store.NewCopy(s.To.Within(&t.slots)), false
+		t.boot, t.staged, t.gotWant = s.Boot, store.NewStagedTransfer(s.To.RestrictToSlots(&t.slots)), false
 		t.complete = s.Whole.Intersect(&t.slots)
 		tm.updateProgress(t, s.Keys, 0)
 	case s.Boot != t.boot:
@@ -51,8 +51,8 @@ func (tm *transferManager) receiveTransferPart(from int, epoch uint64, s *wire.S
 		tm.splitLargeTransfer(t, s.Versions)
 	}
 	switch {
-	case s.Last && !s.First && t.staged.Overtaken(tm.isRetired):
-		tm.extendWithNewerWrites(t)
+	case s.Last && !s.First && t.staged.HasVersionsBeyondTarget(tm.isRetired):
+		tm.extendTransferWithNewerWrites(t)
 	case s.Last && t.full:
 		if t.split {
 			tm.abandoned += t.keys - t.copied // the next transfer counts the remaining keys again
@@ -93,7 +93,7 @@ func (tm *transferManager) splitLargeTransfer(t *stateTransfer, last []store.Ver
 // updateBackoff counts consecutive incremental state transfers that returned no new writes, and delays the next
 // transfer after each of them.
 func (tm *transferManager) updateBackoff(t *stateTransfer) {
-	if t.staged.Len() > 0 || !tm.store.Applied().CoversAll(t.staged.To()) {
+	if t.staged.Len() > 0 || !tm.store.Applied().CoversAll(t.staged.TargetCoverage()) {
 		tm.emptyRepairs, tm.backoffUntil = 0, 0
 	} else {
 		tm.emptyRepairs, tm.backoffUntil = tm.emptyRepairs+1, tm.mono+tm.config.HeartbeatInterval/4
@@ -126,14 +126,14 @@ func (tm *transferManager) updateProgress(t *stateTransfer, keys, copied uint64)
 	t.keys, t.copied, tm.abandoned = keys, copied, 0
 }
 
-// extendWithNewerWrites extends a transfer that contains versions newer than its vector, because the source received
-// them during the transfer. It continues until the vector covers everything that the source has at the last part.
-// Installing the transfer earlier would expose versions that the applied vector does not cover. If their authors then
-// lost their data, these writes would be neither counted in the authors' last sequence numbers nor sent to other
-// replicas.
-func (tm *transferManager) extendWithNewerWrites(t *stateTransfer) {
+// extendTransferWithNewerWrites prolongs a state transfer during which the source received more writes, so that the
+// transfer contains versions that its version vector does not include. It continues until the vector covers everything
+// that the source has at the last part. Installing the transfer earlier would expose versions that the applied vector
+// does not cover. If their authors then lost their data, these writes would be neither counted in the authors' last
+// sequence numbers nor sent to other replicas.
+func (tm *transferManager) extendTransferWithNewerWrites(t *stateTransfer) {
 	tm.probe(ProbeInstallOvertaken)
-	t.catchingUp, t.have, t.cursor = true, t.staged.To().Least(&t.slots), 0
+	t.catchingUp, t.have, t.cursor = true, t.staged.TargetCoverage().MinVector(&t.slots), 0
 	tm.beginTransfer(t)
 }
 
@@ -147,7 +147,7 @@ func (tm *transferManager) delayNextPart(t *stateTransfer) {
 
 // installTransfer applies a complete transfer to the local store, and persists it atomically.
 func (tm *transferManager) installTransfer(t *stateTransfer) {
-	to := t.staged.To()
+	to := t.staged.TargetCoverage()
 	if tm.host.detectDataLoss(to) {
 		return
 	}
@@ -177,8 +177,8 @@ func (tm *transferManager) installTransfer(t *stateTransfer) {
 	tm.fetchMissingData()
 }
 
-// resumeAfterTransfer resumes everything that may have been waiting for a transfer: the report to the configuration
-// log, streams and calls.
+// resumeAfterTransfer resumes everything that may have been waiting for a state transfer: this node's progress report
+// to the Raft log, buffered replicated writes, and client requests.
 func (m *Machine) resumeAfterTransfer() {
 	m.raft.nextReport = m.mono
 	m.applyBufferedBatches()
@@ -199,7 +199,7 @@ func (tm *transferManager) fetchMissingData() {
 	if tm.repair != nil {
 		return
 	}
-	if missing, slot, ok := tm.findMissingClosedReplicaWrite(); ok {
+	if missing, slot, ok := tm.findMissingWriteOfFormerReplica(); ok {
 		if tm.configuration.Assignment(missing.Replica).Dead {
 			tm.probe(ProbeFinalRaised)
 		}
@@ -267,8 +267,9 @@ func (tm *transferManager) alarmAboutUnreachableData(down []string, slots int) {
 	}
 }
 
-// prioritizeTransferSlots restricts a full transfer to one kind of slot. Slots that this node needs in the current
-// layout, for example after data loss, come first. Slots that it gains only through a reshard come afterwards.
+// prioritizeTransferSlots restricts a full state transfer to the slots that are needed most urgently. Slots that this
+// node needs in the current layout, for example after data loss, come first. Slots that it gains only through a reshard
+// come afterwards.
 func (tm *transferManager) prioritizeTransferSlots(t *stateTransfer) {
 	var brought shard.Set
 	for _, a := range tm.configuration.AssignmentsOf(tm.identity.Life) {
@@ -288,9 +289,9 @@ func (tm *transferManager) prioritizeTransferSlots(t *stateTransfer) {
 	t.forReshard = true
 }
 
-// findMissingClosedReplicaWrite returns the last write of a closed replica id, one that makes no more writes, if this
+// findMissingWriteOfFormerReplica returns the last write of a former replica, one that has given up its shard, if this
 // node should have that write but lacks it.
-func (tm *transferManager) findMissingClosedReplicaWrite() (missing causal.Dot, slot shard.Slot, ok bool) {
+func (tm *transferManager) findMissingWriteOfFormerReplica() (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range tm.configuration.Assignments {
 		a := &tm.configuration.Assignments[i]
 		for j := range a.Finals { // empty until the replica id is closed and its last write is known

@@ -41,12 +41,13 @@ func (m *Machine) LogEntry(index uint64) (view.Entry, bool) {
 	return nil, ok
 }
 
-// Copied returns the number of keys that members have transferred for the last reshard, as far as this node knows.
-func (m *Machine) Copied() uint64 { return m.transfers.totalProgress().Moved }
+// ReshardKeysCopied returns the number of keys that members have transferred for the last reshard, as far as this node
+// knows.
+func (m *Machine) ReshardKeysCopied() uint64 { return m.transfers.totalProgress().Moved }
 
-// Wall returns the wall time that the last Step used, in milliseconds. That is the local clock, unless other members
-// contradict it.
-func (m *Machine) Wall() int64 { return m.wall }
+// WallTimeMillis returns the wall time that the last Step used, in milliseconds. That is the local clock, unless other
+// members contradict it.
+func (m *Machine) WallTimeMillis() int64 { return m.wall }
 
 // Incarnation returns the id of this node's incarnation, which changes only when the node starts over without its data.
 func (m *Machine) Incarnation() view.IncarnationID { return m.identity.Life }
@@ -54,8 +55,9 @@ func (m *Machine) Incarnation() view.IncarnationID { return m.identity.Life }
 // Replica returns the replica id that the node writes under, or zero if it serves no shard.
 func (m *Machine) Replica() causal.ReplicaID { return m.replica }
 
-// LeaderLease identifies the leader lease that this node holds or is requesting, by a hash of the shard's owners and
-// the ballot. The ballot is zero if there is no such lease.
+// LeaderLease returns the identity of the leader lease (the right to decide a shard's conditional writes) that this
+// node holds or is requesting. owners is a hash of the shard's serving replicas. The ballot b is zero if there is no
+// such lease.
 func (m *Machine) LeaderLease() (owners uint64, b mandate.Ballot) {
 	return m.lease.owners, m.lease.holder.ballot
 }
@@ -68,16 +70,17 @@ func (m *Machine) Shard() shard.ID {
 	return m.servedShard.ID
 }
 
-// Applied returns the applied vector. The caller must not modify or retain it.
+// Applied returns the version vectors, by slot, of the writes that this node has applied. The caller must not modify or
+// retain them.
 func (m *Machine) Applied() causal.Coverage { return m.store.Applied() }
 
-// Complete returns the slots of which this node has a complete copy, because it has received them in a full state
-// transfer or has served them.
-func (m *Machine) Complete() shard.Set { return m.complete }
+// FullyCopiedSlots returns the slots of which this node has a complete copy, because it has received them in a full
+// state transfer or has served them.
+func (m *Machine) FullyCopiedSlots() shard.Set { return m.complete }
 
-// Watermark returns the tombstone watermark: the time up to which tombstones may have been dropped, and the version
-// vector that all members held at that time. It is zero if there is no watermark yet.
-func (m *Machine) Watermark() causal.Context { return m.collector.watermark }
+// TombstoneWatermark returns the tombstone watermark: the time up to which tombstones may have been dropped, and the
+// version vector that all members held at that time. It is zero if there is no watermark yet.
+func (m *Machine) TombstoneWatermark() causal.Context { return m.collector.watermark }
 
 // Lookup returns the local version or tombstone of key, or nil if there is none.
 func (m *Machine) Lookup(key string) *store.Version {
@@ -90,10 +93,10 @@ func (m *Machine) Lookup(key string) *store.Version {
 func (m *Machine) Versions(yield func(*store.Version) bool) { m.store.Versions(yield) }
 
 // LiveKeys returns the number of local keys that are not deleted.
-func (m *Machine) LiveKeys() uint64 { return m.store.Live() }
+func (m *Machine) LiveKeys() uint64 { return m.store.LiveKeyCount() }
 
-// Waiting returns the number of requests waiting for dependencies or for other nodes.
-func (m *Machine) Waiting() int { return m.waiting.len() }
+// WaitingRequestCount returns the number of requests waiting for dependencies or for other nodes.
+func (m *Machine) WaitingRequestCount() int { return m.waiting.len() }
 
 // NotServingReason returns the reason why the node rejects requests with 503, temporarily or permanently. It returns ""
 // if the node is serving.
@@ -120,17 +123,17 @@ type Stats struct {
 	Expiring     bool          // this node has or had keys with a TTL
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 
-	Progress Progress // progress of the last reshard
-	Leader   string   // address of the Raft leader as far as this node knows, or ""
-	Voters   int      // number of Raft voters
-	VotersUp int      // number of Raft voters presumed up
+	Progress ReshardProgress // progress of the last reshard
+	Leader   string          // address of the Raft leader as far as this node knows, or ""
+	Voters   int             // number of Raft voters
+	VotersUp int             // number of Raft voters presumed up
 }
 
 // Stats returns the machine's statistics. It takes time proportional to the number of members of the shard, and
 // does not allocate.
 func (m *Machine) Stats() Stats {
 	f := Stats{
-		Keys: m.store.Live(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
+		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
 		Outstanding: len(m.waiting.forwarded), Copying: m.transfers.repair != nil || m.transfers.full != nil,
 		Expiring:  m.schema >= expiringSchema,
 		ClockLead: m.clocks.hybridClockLead(),
@@ -159,42 +162,44 @@ func (m *Machine) addLogStats(f *Stats) {
 	}
 	f.Voters = len(status.Voters)
 	for _, id := range status.Voters {
-		if i := m.configuration.MemberOf(view.IncarnationID(id)); i >= 0 && m.Up(i) {
+		if i := m.configuration.MemberOf(view.IncarnationID(id)); i >= 0 && m.IsMemberUp(i) {
 			f.VotersUp++
 		}
 	}
 }
 
-// Up reports whether the member with the given index in the configuration is presumed up. The node must belong to a
-// cluster.
-func (m *Machine) Up(member int) bool { return m.detector.Up(member) && !m.peers[member].stopping }
-
-// Silent returns how long a member has been silent as of the last Step, or zero for this node. The node must belong
+// IsMemberUp reports whether the member with the given index in the configuration is presumed up. The node must belong
 // to a cluster.
-func (m *Machine) Silent(member int) time.Duration { return m.timeSinceHeardFrom(member) }
+func (m *Machine) IsMemberUp(member int) bool {
+	return m.detector.Up(member) && !m.peers[member].stopping
+}
 
-// Unconfirmed returns the number of this node's writes that a member has not reported as durable. It returns zero for
-// this node, for members that share no slots with it, and before bootstrap.
-func (m *Machine) Unconfirmed(member int) uint64 {
+// MemberSilentFor returns how long a member has been silent as of the last Step, or zero for this node. The node must
+// belong to a cluster.
+func (m *Machine) MemberSilentFor(member int) time.Duration { return m.timeSinceHeardFrom(member) }
+
+// UnconfirmedWriteCount returns the number of this node's writes that a member has not reported as durable. It returns
+// zero for this node, for members that share no slots with it, and before bootstrap.
+func (m *Machine) UnconfirmedWriteCount(member int) uint64 {
 	for i := range m.recipients {
 		if a := &m.recipients[i]; a.member == member {
-			peerHas := m.peers[member].have.Least(&a.slots)
+			peerHas := m.peers[member].have.MinVector(&a.slots)
 			return m.lastWriteSeq - min(m.lastWriteSeq, peerHas.Get(m.replica))
 		}
 	}
 	return 0
 }
 
-// Wait describes what a request is waiting for, as of the last Step. The zero value means that it is not waiting.
-type Wait struct {
+// WaitStatus describes what a request is waiting for, as of the last Step. The zero value means that it is not waiting.
+type WaitStatus struct {
 	Why   string     // a human-readable clause
 	Write causal.Dot // the missing write; zero if the request waits for something else
 }
 
 // WaitsFor returns what a local client's request is waiting for.
-func (m *Machine) WaitsFor(id RequestID) Wait {
+func (m *Machine) WaitsFor(id RequestID) WaitStatus {
 	if c := m.waiting.byRequestID[id]; c != nil {
-		w := Wait{Why: m.describeWait(c)}
+		w := WaitStatus{Why: m.describeWait(c)}
 		if c.state == callParked {
 			w.Write = c.missing
 		}
@@ -204,12 +209,12 @@ func (m *Machine) WaitsFor(id RequestID) Wait {
 		switch {
 		case p.request != id:
 		case p.decided:
-			return Wait{Why: "the membership change or reshard is committed and in progress"}
+			return WaitStatus{Why: "the membership change or reshard is committed and in progress"}
 		default:
-			return Wait{Why: "the membership change or reshard is not committed yet"}
+			return WaitStatus{Why: "the membership change or reshard is not committed yet"}
 		}
 	}
-	return Wait{}
+	return WaitStatus{}
 }
 
 func (m *Machine) describeWait(c *call) string {
@@ -265,9 +270,9 @@ func (m *Machine) describeWrite(dot causal.Dot) string {
 // is none.
 func (m *Machine) CollectionDelay() (address, reason string) { return m.collector.findDelayingMember() }
 
-// Full reports whether the member with the given index in the configuration has reported a full disk. The node must
-// belong to a cluster.
-func (m *Machine) Full(member int) bool { return m.isDiskFull(member) }
+// IsMemberDiskFull reports whether the member with the given index in the configuration has reported a full disk. The
+// node must belong to a cluster.
+func (m *Machine) IsMemberDiskFull(member int) bool { return m.isDiskFull(member) }
 
 // ClockLead returns how far the newest write that this node has seen is ahead of its wall clock, as of the last Step.
 // Every later write gets a higher timestamp, so a clock that was once ahead affects the cluster until real time

@@ -42,7 +42,7 @@ func (m *Machine) runDueTimers() {
 func (m *Machine) nextWakeTime() time.Duration {
 	next := m.nextHeartbeat
 	if m.raft.Log != nil && !m.readOnly && !m.stopping {
-		next = min(next, m.raft.Due())
+		next = min(next, m.raft.NextTickTime())
 		if m.raft.reportAwaited {
 			next = min(next, m.raft.nextReport)
 		}

@@ -31,9 +31,10 @@ type tombstoneCollector struct {
 	ready            bool           // no member imports writes with old timestamps any more
 	announceUntil    time.Duration  // durability reports stop then, unless some member still has tombstones
 
-	// A tombstone may be dropped when all members know that it is below the watermark, and this node has everything
-	// that they had written by then. The second condition is needed because a transaction writes its keys with the
-	// earlier timestamp of its commit, and a counter increment may build on a value from before the deletion.
+	// A tombstone may be dropped when all members know that it is older than the garbage collection watermark, and this
+	// node has everything that they had written by then. The second condition is needed because a transaction writes
+	// its keys with the earlier timestamp of its commit, and a counter increment may build on a value from before the
+	// deletion.
 	agreed       causal.Context // that watermark, with the vector of those writes; zero if none is pending
 	epoch        uint64
 	dropBelow    hlc.Time
@@ -60,7 +61,9 @@ func (c *tombstoneCollector) allowsCollection() bool {
 
 // canPromiseTimestamp reports whether this node's durability report may include a promise: a time that the timestamps
 // of all its later writes will exceed.
-func (c *tombstoneCollector) canPromiseTimestamp() bool { return c.ready && c.configuration.Settled() }
+func (c *tombstoneCollector) canPromiseTimestamp() bool {
+	return c.ready && c.configuration.AllReplicasServing()
+}
 
 // promisedTimestamp returns a time that the timestamps of all later writes of this node will exceed. It stays below
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
@@ -71,7 +74,8 @@ func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
 	return c.clock.Highest()
 }
 
-// advanceWatermark raises the watermark if possible, and starts dropping the tombstones below it.
+// advanceWatermark advances the time up to which tombstones may be garbage collected, if possible, and starts dropping
+// the tombstones up to that time.
 func (c *tombstoneCollector) advanceWatermark() {
 	if c.readOnly {
 		return
@@ -100,9 +104,10 @@ func (c *tombstoneCollector) isWaitingForLocalDiskSync() bool {
 	return len(c.others) == 0 && c.watermarkSavedAt > c.durable
 }
 
-// nextWatermark returns the next candidate for the watermark: the lowest timestamp that any member has promised to
-// exceed, with the vector of the writes that the members had made when they promised. It returns the zero value if a
-// member has made no promise, or if the result would not exceed the current watermark.
+// nextWatermark returns the next candidate for the time up to which tombstones may be dropped. Each member promises
+// that its later writes will exceed some timestamp. The candidate is the lowest of these timestamps, with the vector of
+// the writes that the members had made when they promised. It returns the zero value if a member has made no promise,
+// or if the result would not exceed the current watermark.
 func (c *tombstoneCollector) nextWatermark() causal.Context {
 	if !c.canPromiseTimestamp() {
 		return causal.Context{}
@@ -150,8 +155,8 @@ func (c *tombstoneCollector) memberHasWrites(member int, vector causal.Vector) b
 	return true
 }
 
-// raiseWatermark adopts and persists the given watermark if it is higher than the current one, and reports whether it
-// was.
+// raiseWatermark adopts and persists a new time up to which tombstones may be dropped, if it is later than the current
+// one, and reports whether it was.
 func (c *tombstoneCollector) raiseWatermark(to causal.Context) bool {
 	if to.Clock <= c.watermark.Clock || c.readOnly {
 		return false
@@ -172,8 +177,9 @@ func (c *tombstoneCollector) setWatermark(to causal.Context) {
 	c.store.SetWatermark(to.Epoch, to.Clock)
 }
 
-// updateAgreedWatermark finds the lowest watermark that any member has persisted. Tombstones below it may be dropped,
-// because a replica that still has one knows that it no longer counts.
+// updateAgreedWatermark finds the latest time up to which all members have recorded on disk that tombstones may be
+// garbage collected. Older tombstones may be dropped, because a replica that still has one knows that it no longer wins
+// conflicts.
 func (c *tombstoneCollector) updateAgreedWatermark() {
 	if c.isWaitingForLocalDiskSync() {
 		return
@@ -223,7 +229,7 @@ func (c *tombstoneCollector) dropTombstoneBatch() {
 		return
 	}
 	before := len(c.out.Collected)
-	c.nextScanSlot, c.dropping = c.store.Collect(c.epoch, c.dropBelow, c.nextScanSlot, c.config.Limits.Tombstones, c.dropTombstone)
+	c.nextScanSlot, c.dropping = c.store.CollectTombstones(c.epoch, c.dropBelow, c.nextScanSlot, c.config.Limits.Tombstones, c.dropTombstone)
 	c.due = c.mono + c.config.CopyPause
 	if len(c.out.Collected) > before {
 		c.probe(ProbeCollected)
@@ -232,11 +238,11 @@ func (c *tombstoneCollector) dropTombstoneBatch() {
 
 func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 	c.addRecord(recordVersion, []byte(v.Key), nil)
-	if shard.IsHidden(v.Key) {
+	if shard.IsSystemKey(v.Key) {
 		return
 	}
 	c.expiredUpTo = max(c.expiredUpTo, v.Expires())
-	c.out.Collected = append(c.out.Collected, Collected{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
+	c.out.Collected = append(c.out.Collected, CollectedTombstone{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
 	if len(v.Notes) > 0 {
 		c.droppedWithMetadata = append(c.droppedWithMetadata, v)
 	}
@@ -307,10 +313,10 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 	return "", ""
 }
 
-// mayMissDeletions reports whether tombstones that a watcher has not seen may have been dropped. The watermark of a
-// later epoch omits replica ids that have retired since the watcher's epoch, so their deletions count as possibly
-// missed.
-func (c *tombstoneCollector) mayMissDeletions(since *wire.Since) bool {
+// mayMissDeletions reports whether a watcher that resumes from since could miss a deletion, because its tombstone may
+// have been garbage collected. If a replica id has retired since the watcher's configuration epoch, the collector no
+// longer tracks it, so its deletions count as possibly missed.
+func (c *tombstoneCollector) mayMissDeletions(since *wire.ChangesSince) bool {
 	w := &c.watermark
 	if w.Clock == 0 {
 		return false

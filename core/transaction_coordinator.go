@@ -280,7 +280,7 @@ func (e *internalTask) decide(proposal *hidden.Decision, context causal.Context,
 }
 
 // settle ends the intent of an attempt on a key: by the commit at a time, or without one if that is zero.
-func (e *internalTask) settle(key string, a hidden.Attempt, at hlc.Time, context causal.Context, copies Copies, then func(callResult)) {
+func (e *internalTask) settle(key string, a hidden.Attempt, at hlc.Time, context causal.Context, copies WriteConcern, then func(callResult)) {
 	step := &hidden.Step{Kind: hidden.Settle, Attempt: a, At: at}
 	e.sendRequest(internalRequest{key: key, step: step, context: context, copies: copies}, func(r callResult) {
 		if r.status.RevealsState() || !e.scheduleRetry(func() { e.settle(key, a, at, context, copies, then) }) {
@@ -292,7 +292,7 @@ func (e *internalTask) settle(key string, a hidden.Attempt, at hlc.Time, context
 // settleAll writes all keys of a commit, which the context covers, and then lets the decision expire. then learns whether all keys
 // have enough replicas. An intent that a quorum has needs its decision until a quorum has its end. What is left of the decision
 // follows all these ends, so a replica that still has an intent then waits for them.
-func (e *internalTask) settleAll(d *hidden.Decision, context causal.Context, copies Copies, then func(done bool)) {
+func (e *internalTask) settleAll(d *hidden.Decision, context causal.Context, copies WriteConcern, then func(done bool)) {
 	if d.Attempt.Arbiter == 0 {
 		copies = max(copies, CopiesMajority)
 	}

@@ -87,7 +87,7 @@ func (m *Machine) decide(c *call) {
 	default:
 		d = *proposal
 		d.Context = causal.Context{Epoch: m.configuration.Epoch, Clock: date, Vector: c.context.Vector.Clone()}
-		d.Context.Vector = m.configuration.Trim(d.Context.Vector.Raise(causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq + 1}), d.Context.Epoch)
+		d.Context.Vector = m.configuration.RemoveRetiredReplicas(d.Context.Vector.Raise(causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq + 1}), d.Context.Epoch)
 	}
 	d.Final = arbiter != 0
 	v, position := m.keepDecision(c, &d, false)
@@ -166,7 +166,7 @@ func (m *Machine) settle(c *call) {
 // lose the intent and keep the value from before.
 func (m *Machine) writePart(c *call, next store.Version, at hlc.Time) {
 	next.Dot, next.Context = causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq + 1}, causal.Pack(causal.Context{Clock: at})
-	if current, _ := m.store.Lookup(c.key); current != nil && store.Join(current, &next) == current {
+	if current, _ := m.store.Lookup(c.key); current != nil && store.MergeVersions(current, &next) == current {
 		c.addDependencies(current.Context)
 		return
 	}
@@ -175,7 +175,7 @@ func (m *Machine) writePart(c *call, next store.Version, at hlc.Time) {
 
 // intentsOn returns the intents on the key of a call.
 func (rs *replicaState) intentsOn(c *call) []*store.Version {
-	return slices.DeleteFunc(rs.store.OpenAt(c.slot), func(v *store.Version) bool {
+	return slices.DeleteFunc(rs.store.OpenTransactionsInSlot(c.slot), func(v *store.Version) bool {
 		key, ok := hidden.KeyOf(v.Key)
 		return !ok || key != c.key
 	})
@@ -201,8 +201,8 @@ const keyLocked = "Another write of several keys holds the key" + nothingWritten
 
 // firstIntent is the time of the oldest intent here; zero: there is none. Its key will be written under a time after that.
 func (rs *replicaState) firstIntent() (first hlc.Time) {
-	for _, v := range rs.store.Open(nil) {
-		if store.KindOf(v.Key) == store.KindIntent && (first == 0 || v.Clock() < first) {
+	for _, v := range rs.store.OpenTransactions(nil) {
+		if store.SystemKeyKind(v.Key) == store.KindIntent && (first == 0 || v.Clock() < first) {
 			first = v.Clock()
 		}
 	}

@@ -23,7 +23,7 @@ type hold struct {
 
 // isHeld has a call wait for the decisions on the intents that it follows, and tells whether there are any.
 func (m *Machine) isHeld(c *call) bool {
-	if m.store.Traces()&store.TraceIntents == 0 {
+	if m.store.VersionKindsSeen()&store.TraceIntents == 0 {
 		return false
 	}
 	intent, held := m.holdsUp(c)
@@ -52,7 +52,7 @@ func (m *Machine) holdsUp(c *call) (*hidden.Intent, bool) {
 	case c.op == wire.OpList:
 		q, _ := wire.ReadListing(c.value)
 		return nil, q.Decisions && slices.ContainsFunc(q.Keys, func(key string) bool { return m.isInDoubt(key, &c.context) })
-	case shard.IsHidden(c.key):
+	case shard.IsSystemKey(c.key):
 		return nil, c.op == wire.OpGet && m.isInDoubt(c.key, &c.context)
 	case !c.readsKey():
 		return nil, false
@@ -108,10 +108,10 @@ func (m *Machine) lookUp(intent *hidden.Intent, seen causal.Context, h *hold) {
 
 // releaseHeld goes on with the calls that have waited for an intent or a decision, and tells whether any of these has changed.
 func (m *Machine) releaseHeld() bool {
-	if m.configuration == nil || m.seenIntentChanges == m.store.Turns() && !m.intentWaitProgressed {
+	if m.configuration == nil || m.seenIntentChanges == m.store.TransactionChangeCount() && !m.intentWaitProgressed {
 		return false
 	}
-	m.seenIntentChanges, m.intentWaitProgressed = m.store.Turns(), false
+	m.seenIntentChanges, m.intentWaitProgressed = m.store.TransactionChangeCount(), false
 	for _, c := range m.waiting.ahead.all() {
 		if !c.isWaiting() || c.hold == nil || !c.hold.waits {
 			continue
@@ -131,13 +131,13 @@ func (m *Machine) releaseHeld() bool {
 // appendPending appends to a part the intents on the keys that a question is about. Whoever reads the part has met what these keys have.
 func (l *keyLister) appendPending(part []byte, asks func(key string) bool, met *causal.Context) ([]byte, bool) {
 	some := false
-	for _, v := range l.store.Open(&l.servedShard.Slots) {
+	for _, v := range l.store.OpenTransactions(&l.servedShard.Slots) {
 		if key, ok := hidden.KeyOf(v.Key); ok && asks(key) && hidden.IntentOf(v).Writes {
 			p := hidden.Pending{Intent: *v}
 			if p.Current, _ = l.store.Lookup(key); p.Current != nil {
 				p.Current.Context.MergeInto(met)
 			}
-			part, some = wire.AppendPending(part, p.Encode()), true
+			part, some = wire.AppendIntent(part, p.Encode()), true
 		}
 	}
 	return part, some
@@ -153,5 +153,5 @@ func (l *keyLister) decisions(c *call, q *wire.Listing) {
 			part, after = wire.AppendEntry(part, key, hidden.AppendDecision(nil, &commit), 0), max(after, position)
 		}
 	}
-	l.respondWithPart(c, callResult{value: wire.AppendEnd(part, "", true), after: after}, causal.Context{Vector: l.spare[:0]}, 0)
+	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, "", true), after: after}, causal.Context{Vector: l.spare[:0]}, 0)
 }

@@ -22,12 +22,12 @@ type recoverer struct {
 
 // look begins with what has been open for long.
 func (rc *recoverer) look() {
-	if rc.serving == nil || rc.stopping || rc.store.Traces()&store.TraceIntents == 0 {
+	if rc.serving == nil || rc.stopping || rc.store.VersionKindsSeen()&store.TraceIntents == 0 {
 		return
 	}
 	before := rc.since
 	rc.since = make(map[string]time.Duration, len(before))
-	for _, v := range rc.store.Open(&rc.serving.Slots) {
+	for _, v := range rc.store.OpenTransactions(&rc.serving.Slots) {
 		since, known := before[v.Key]
 		if !known {
 			since = rc.mono
@@ -43,7 +43,7 @@ func (rc *recoverer) look() {
 // patienceWith is how long a key may stay open. A node that is up may still be at work; readers wait for a decision that is not final.
 func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	var attempt hidden.Attempt
-	if store.KindOf(v.Key) == store.KindIntent {
+	if store.SystemKeyKind(v.Key) == store.KindIntent {
 		attempt = hidden.IntentOf(v).Attempt
 	} else if d := hidden.DecisionOf(v.Value); d.Final {
 		attempt = d.Attempt
@@ -59,7 +59,7 @@ func (rc *recoverer) recover(v *store.Version) {
 	rc.probe(ProbeJointRecovered)
 	e := &internalTask{taskRunner: rc.errands, after: rc.latestPosition()}
 	done := func() { delete(rc.running, v.Key) }
-	context, isIntent := v.Context.Unpack(), store.KindOf(v.Key) == store.KindIntent
+	context, isIntent := v.Context.Unpack(), store.SystemKeyKind(v.Key) == store.KindIntent
 	intent, known := hidden.Intent{}, context
 	if isIntent {
 		intent, known = hidden.IntentOf(v), causal.Context{Epoch: context.Epoch, Clock: context.Clock}

@@ -33,19 +33,19 @@ func (e *keyExpirer) lookupWithExpiryInto(c *call, into *store.Version) (*store.
 	if v == nil || !v.ExpiredBy(max(e.clocks.timeForExpiry(), c.context.Clock)) {
 		return v, Position(position)
 	}
-	return v.Expired(), e.advanceClock(v.Expires())
+	return v.ExpiryTombstone(), e.advanceClock(v.Expires())
 }
 
 // expireKeyBatch removes a bounded number of expired values.
 func (e *keyExpirer) expireKeyBatch() {
-	if due := e.store.Due(); due == 0 || due > e.clocks.timeForExpiry() || e.mono < e.resume || e.readOnly {
+	if due := e.store.NextExpiryTime(); due == 0 || due > e.clocks.timeForExpiry() || e.mono < e.resume || e.readOnly {
 		return
 	}
 	e.resume = e.mono + e.config.CopyPause
 	last := hlc.Time(0)
 	e.store.Expire(e.clocks.timeForExpiry(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
-		last = max(last, v.Known())
-		e.collector.rescan = e.collector.rescan || v.Known() <= e.collector.dropBelow
+		last = max(last, v.ObservedTime())
+		e.collector.rescan = e.collector.rescan || v.ObservedTime() <= e.collector.dropBelow
 		if kept, _ := e.store.Lookup(v.Key); kept != nil {
 			e.persistVersion(v)
 		} else { // an idempotency record, which leaves no tombstone
@@ -62,7 +62,7 @@ func (e *keyExpirer) expireKeyBatch() {
 // nextExpiryTime returns when expireKeyBatch next has work. If that is not known, it returns the time of the next
 // heartbeat.
 func (e *keyExpirer) nextExpiryTime() time.Duration {
-	due := e.store.Due()
+	due := e.store.NextExpiryTime()
 	if due == 0 || e.readOnly {
 		return e.nextHeartbeat
 	}
@@ -76,9 +76,10 @@ func (e *keyExpirer) nextExpiryTime() time.Duration {
 	return max(e.resume, e.mono+time.Duration(min(left, 1000))*time.Millisecond)
 }
 
-// checkTTLSupport reports whether a write with a TTL may proceed. A member on release 0.1.0 would never expire the
-// key, so the write is rejected if there is one. Members without a recent durability report may have been downgraded.
-// The node requests one, and the call waits for at most RetryInterval, since they may not respond.
+// checkTTLSupport reports whether a write with a TTL may proceed. A member on release 0.1.0 would never expire the key,
+// so the write is rejected if there is one. A member that has not sent a durability report recently may have been
+// downgraded to that release. The node requests a report from it, and the call waits for at most RetryInterval, since
+// they may not respond.
 func (m *Machine) checkTTLSupport(c *call) bool {
 	if c == &m.current {
 		c.since = m.mono

@@ -92,13 +92,13 @@ func (w *waitingCalls) changeState(c *call, state callState) {
 	w.adjustCountAndSize(c, 1)
 }
 
-// reschedule sets when c is next due, capped at its deadline.
+// reschedule sets the time of the next retry of the waiting request c, which is never later than its deadline.
 func (w *waitingCalls) reschedule(c *call, due time.Duration) {
 	c.due = min(due, c.deadline)
 	w.timers.Fix(c.timerIndex)
 }
 
-// earliestDue returns the call that is due first, or nil.
+// earliestDue returns the waiting request whose retry or timeout comes first, or nil.
 func (w *waitingCalls) earliestDue() *call {
 	if items := w.timers.Items(); len(items) > 0 {
 		return items[0]
@@ -139,7 +139,7 @@ func (w *waitingCalls) addForward(c *call, a forwardAttempt) {
 	w.forwarded[a.counter] = c
 }
 
-// dropForward unregisters the attempt to forward c that has the given counter.
+// dropForward forgets the attempt to forward c that has the given request number, so that a reply to it is ignored.
 func (w *waitingCalls) dropForward(c *call, counter uint64) {
 	delete(w.forwarded, counter)
 	c.attempts = slices.DeleteFunc(c.attempts, func(a forwardAttempt) bool { return a.counter == counter })
@@ -265,9 +265,9 @@ func (w *waitingCalls) checkIndexes() error {
 	}
 	switch {
 	case !w.ahead.isCountConsistent() || !w.deciding.isCountConsistent() || !w.watching.isCountConsistent():
-		return errors.New("a list of waiting requests has a wrong count of removed elements")
+		return errors.New("a list of waiting requests has a cached count of removed requests that does not match its contents")
 	case len(w.byRequestID) != own:
-		return fmt.Errorf("index of local requests has %d entries, want %d", len(w.byRequestID), own)
+		return fmt.Errorf("index of waiting requests from local clients has %d entries, want %d", len(w.byRequestID), own)
 	case len(w.forwarded) != forwarded:
 		return fmt.Errorf("index of forwarded requests has %d entries, want %d", len(w.forwarded), forwarded)
 	case parked != 0:

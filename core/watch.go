@@ -27,11 +27,11 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	// The time in the watch query may come from a clock that has since been set back. New writes can then have earlier
 	// timestamps, so that time must not make them count as expired.
 	now := max(l.clocks.timeForExpiry(), c.context.Clock, min(since.Expired, l.clock.Highest()))
-	a := changesPartBuilder{limit: l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
+	a := watchResponseBuilder{limit: l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
 	from := uint64(1)
 	retired := func(r causal.ReplicaID) bool { return l.configuration.Retired(r, since.Epoch) }
 	if since.Epoch != 0 && since.Epoch == l.configuration.Epoch {
-		from = l.store.Since(since.Vector)
+		from = l.store.FirstUnseenArrival(since.Vector)
 	}
 	isNew := func(dot causal.Dot) bool {
 		return !since.Vector.Covers(dot) && (since.Epoch == 0 || !retired(dot.Replica))
@@ -50,7 +50,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	}
 	if last && since.Epoch != 0 {
 		a.unlimited = true
-		l.store.Lapsed(&l.servedShard.Slots, since.Expired, now, func(v *store.Version) {
+		l.store.ForEachExpiredBetween(&l.servedShard.Slots, since.Expired, now, func(v *store.Version) {
 			if since.Vector.Covers(v.Dot) || retired(v.Dot.Replica) {
 				a.addVersion(v) // no size limit: no other part will include them
 			}
@@ -60,12 +60,12 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	if a.count == 0 && last && cursor == 0 && since.Wait && l.suspendUntilChange(c) {
 		return
 	}
-	a.part, _ = l.appendPending(a.part, q.Asks, &a.context)
-	if traces := l.store.Traces() &^ store.TraceAny; traces != 0 {
-		a.part = wire.AppendTraces(a.part, byte(traces))
+	a.part, _ = l.appendPending(a.part, q.SelectsKey, &a.context)
+	if traces := l.store.VersionKindsSeen() &^ store.TraceAny; traces != 0 {
+		a.part = wire.AppendVersionKinds(a.part, byte(traces))
 	}
 	up := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), next)
-	l.respondWithPart(c, callResult{value: wire.AppendEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}, a.context, a.expired)
+	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}, a.context, a.expired)
 }
 
 // decodeChangesCursor decodes the position at which the next part of a watch's changes starts. If the cursor is from
@@ -77,8 +77,8 @@ func (l *keyLister) decodeChangesCursor(after string) (cursor uint64, valid bool
 	return binary.BigEndian.Uint64([]byte(after[8:])), true
 }
 
-// changesPartBuilder builds one part of the response to a watch query.
-type changesPartBuilder struct {
+// watchResponseBuilder builds one part of the response to a watch query.
+type watchResponseBuilder struct {
 	limit     int // maximum size of part, in bytes
 	q         *wire.Listing
 	now       hlc.Time
@@ -90,9 +90,9 @@ type changesPartBuilder struct {
 }
 
 // addVersion appends v to the watch response if the query selects its key. It returns false if the response is full.
-func (a *changesPartBuilder) addVersion(v *store.Version) bool {
+func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
 	gone := v.Deleted || v.ExpiredBy(a.now)
-	if !a.q.Asks(v.Key) {
+	if !a.q.SelectsKey(v.Key) {
 		a.context.Clock = max(a.context.Clock, v.Clock()) // the watcher's token covers this write too
 		return true
 	}
@@ -160,7 +160,7 @@ func (l *keyLister) suspendUntilChange(c *call) bool {
 	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
 	l.waiting.reschedule(c, c.deadline)
 	if l.waiting.watching.len() == 0 {
-		l.changed = l.store.Arrived() // only for the first query: earlier ones have not seen this step's writes yet
+		l.changed = l.store.ArrivalCount() // only for the first query: earlier ones have not seen this step's writes yet
 	}
 	l.waiting.watching.add(c)
 	l.sendWaitingReply(c)
@@ -178,10 +178,10 @@ func (c *call) isBlockingWatch() bool {
 
 // pollWatchesIfChanged reevaluates the waiting watch queries if the local store has changed.
 func (l *keyLister) pollWatchesIfChanged() {
-	if l.waiting.watching.len() == 0 || l.store.Arrived() == l.changed {
+	if l.waiting.watching.len() == 0 || l.store.ArrivalCount() == l.changed {
 		return
 	}
-	l.changed = l.store.Arrived()
+	l.changed = l.store.ArrivalCount()
 	l.pollWatches()
 }
 
@@ -195,7 +195,7 @@ func (l *keyLister) checkWaitingWatches() (err error) {
 		since := q.Since
 		l.store.Versions(func(v *store.Version) bool {
 			known := since.Vector.Covers(v.Dot) || since.Epoch != 0 && l.configuration.Retired(v.Dot.Replica, since.Epoch)
-			if !known && q.Asks(v.Key) && l.servedShard.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
+			if !known && q.SelectsKey(v.Key) && l.servedShard.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
 				err = fmt.Errorf("a watch is still waiting although write %s to key %s matches its query", v.Dot, v.Key)
 			}
 			return err == nil
@@ -211,8 +211,8 @@ func (l *keyLister) pollWatches() {
 	}
 }
 
-// pollWatch responds to a waiting watch query if there is a change or its deadline has passed. This node still has the
-// query's dependencies and owns its shard, or the call would have finished already.
+// pollWatch responds to a waiting watch query if there is a change or its deadline has passed. It need not check the
+// query's dependencies or shard again: if this node no longer had them, the query would have finished already.
 func (l *keyLister) pollWatch(c *call) {
 	q, _ := wire.ReadListing(c.value) // decoded successfully before
 	l.respondWithChanges(c, &q)

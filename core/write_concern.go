@@ -13,14 +13,14 @@ import (
 // replicas. The node that the client contacted then holds the response until enough replicas report the write. After
 // a timeout it responds with the number of replicas that are known to have it (§7).
 
-// Copies is a write concern: the number of replicas at which a write must be durable before it is acknowledged.
-type Copies uint8
+// WriteConcern is a write concern: the number of replicas at which a write must be durable before it is acknowledged.
+type WriteConcern uint8
 
 // The write concerns. The zero value is the default.
 const (
-	CopiesOne      Copies = iota
-	CopiesMajority        // more than half of the replicas: the write survives the loss of all others
-	CopiesAll             // every replica, including those that are down
+	CopiesOne      WriteConcern = iota
+	CopiesMajority              // more than half of the replicas: the write survives the loss of all others
+	CopiesAll                   // every replica, including those that are down
 )
 
 // writeConcernTracker holds responses until their write concern is met.
@@ -62,9 +62,9 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	return true
 }
 
-// countReplicas returns the number of replicas known to hold the write durably, and the number that c requires. A
-// write of a retired replica id is on all replicas, unless the writer's incarnation ended before the response, in
-// which case it may be lost.
+// countReplicas returns the number of replicas known to hold the write durably, and the number that c requires. If the
+// write's replica id has retired, all replicas have the write. The exception is a writer that was removed or lost its
+// data before the response, whose write may be lost.
 func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want int) {
 	replicas := cf.replicaMembersFor(c)
 	writer := cf.configuration.Assignment(r.dot.Replica)

@@ -37,7 +37,7 @@ type coordinatedWrite struct {
 	wire.Write
 	request RequestID
 	follows causal.Context // what the client has seen
-	copies  Copies
+	copies  WriteConcern
 	print   uint32
 
 	gone    bool      // the client has disconnected
@@ -82,7 +82,7 @@ func invalidWriteReason(w *wire.Write, err error) string {
 	}
 	for i := range w.Changes {
 		key := w.Changes[i].Key
-		if shard.IsHidden(key) {
+		if shard.IsSystemKey(key) {
 			return reservedKey
 		}
 		if slices.ContainsFunc(w.Changes[:i], func(c wire.Change) bool { return c.Key == key }) {
@@ -119,7 +119,7 @@ func (w *coordinatedWrite) start() {
 // number, and so must run a release before 0.4.0. waits is true if some member has yet to respond. The check is skipped
 // once the local store holds data that needs 0.4.0, since an older release could not replicate it anyway.
 func (ch *writeCoordinator) findMemberOnOldRelease() (address string, waits bool) {
-	if ch.upgraded || ch.store.Traces() != 0 || ch.configuration == nil || ch.errands.abandoned {
+	if ch.upgraded || ch.store.VersionKindsSeen() != 0 || ch.configuration == nil || ch.errands.abandoned {
 		return "", false
 	}
 	for _, i := range ch.others {
@@ -211,7 +211,7 @@ func (w *coordinatedWrite) respondWithOutcome(r callResult) {
 		r.status = wire.StatusAnswered
 	}
 	if !r.merged && w.changer.configuration != nil {
-		w.seen.Vector = w.changer.configuration.Trim(w.seen.Vector, w.seen.Epoch)
+		w.seen.Vector = w.changer.configuration.RemoveRetiredReplicas(w.seen.Vector, w.seen.Epoch)
 		r.context, r.merged = causal.Pack(w.seen), true
 	}
 	w.respondToClient(r)

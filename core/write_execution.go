@@ -9,9 +9,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// An owner of a key executes the requests (hidden.Step) that the coordinator of a write sends it. Apply and Prepare
-// both compute the key's next version: Apply writes it, and Prepare stores it in a transaction intent. A request with
-// c.condition.Asked runs at the holder of the leader lease, which responds once a quorum has the result.
+// The coordinator of a write sends requests (hidden.Step) to a replica of each key, which executes them with the code
+// in this file. An Apply request writes the key's next version, and a Prepare request stores that version
+// provisionally, in a transaction intent. A request with c.condition.Asked runs at the holder of the leader lease,
+// which responds once a quorum has the result.
 
 // executeWritePhase executes one phase of a coordinated write, such as preparing a key for a transaction. This node
 // must have the request's dependencies and, if the request needs it, the leader lease.
@@ -51,7 +52,7 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	if exists {
 		value = current.Value
 	}
-	holds := change.Holds(exists, value)
+	holds := change.ConditionsHold(exists, value)
 	if !holds && exists && m.contests.queuesLoser(c, current.Dot) {
 		return
 	}
@@ -151,7 +152,7 @@ func (m *Machine) applyCounterOrSetChange(c *call, current, next *store.Version)
 // isUsableAsCounter reports whether the version v, whose numeric value is sum, can be incremented: it is a counter or
 // set already, or sum is within ±wire.MaxCount.
 func isUsableAsCounter(sum int64, v *store.Version) bool {
-	return v != nil && v.Merges() || -wire.MaxCount <= sum && sum <= wire.MaxCount
+	return v != nil && v.IsCounterOrSet() || -wire.MaxCount <= sum && sum <= wire.MaxCount
 }
 
 // crdtStateOf returns the version v as the state of a counter or set. ok is false if its value cannot be used as
@@ -160,7 +161,7 @@ func (m *Machine) crdtStateOf(v *store.Version) (state merge.State, ok bool) {
 	switch {
 	case v == nil:
 		return merge.State{Since: m.collector.watermark.Clock}, true
-	case v.Merges():
+	case v.IsCounterOrSet():
 		state = v.State()
 		state.Writes = state.Writes.Raise(v.Dot)
 		return state, true
@@ -271,6 +272,6 @@ func resultWithEffect(status Status, v *store.Version, after Position, effect *w
 // createAndReportVersion is like createVersion, and also reports the new version in Output.Accepted.
 func (m *Machine) createAndReportVersion(c *call, v store.Version) (store.Version, Position) {
 	v, position := m.createVersion(c, v)
-	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: v.Dot, Life: m.identity.Life, Made: &v})
+	m.out.Accepted = append(m.out.Accepted, AcceptedWrite{Dot: v.Dot, Life: m.identity.Life, Made: &v})
 	return v, position
 }

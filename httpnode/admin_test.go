@@ -239,9 +239,9 @@ func TestChangeInput(t *testing.T) {
 }
 
 func TestReshardProgress(t *testing.T) {
-	for phase, name := range map[core.Phase]string{core.PhaseIdle: "idle", core.PhaseCopying: "copying", core.PhaseSwitched: "switched"} {
+	for phase, name := range map[core.ReshardPhase]string{core.PhaseIdle: "idle", core.PhaseCopying: "copying", core.PhaseSwitched: "switched"} {
 		var asked []core.Request
-		progress := core.Progress{Phase: phase, Moved: 40, ToMove: 1 << 40}
+		progress := core.ReshardProgress{Phase: phase, Moved: 40, ToMove: 1 << 40}
 		n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusAnswered, Progress: progress}, &asked), Config{})
 		wantJSON(t, do(n.Handler(), "GET", "/key-value-store-shard/reshard", ""), 200,
 			`{"message":"Resharding status retrieved successfully","phase":"`+name+`","keys-moved":40,"keys-to-move":1099511627776}`)

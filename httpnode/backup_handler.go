@@ -61,7 +61,7 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		writer, err = backup.NewWriter(&deadlineWriter{w, http.NewResponseController(w)}, header)
 		return err
 	}, func(record core.Record) error {
-		saved, ok, err := core.SavedOf(record)
+		saved, ok, err := core.BackupEntryOf(record)
 		if err != nil || !ok {
 			return err
 		}

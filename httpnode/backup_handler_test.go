@@ -29,7 +29,7 @@ func (l *readableLog) Snapshot(_ context.Context, begin func(core.Position) erro
 }
 
 func TestBackup(t *testing.T) {
-	saved := core.Saved{Key: "x", Value: []byte("1"), Time: hlc.At(5)}
+	saved := core.BackupEntry{Key: "x", Value: []byte("1"), Time: hlc.At(5)}
 	trouble := errors.New("the disk is on fire")
 	log := &readableLog{}
 	n := monitoredNode(t, Config{Log: log}, nil)
@@ -53,7 +53,7 @@ func TestBackup(t *testing.T) {
 		if busy <- status; !bytes.Contains(text, []byte("Another backup of this node is in progress")) {
 			t.Errorf("the second one: %s", text)
 		}
-		return errors.Join(record(core.ImportRecord(1, &saved)), record(core.ImportsEnd(1)[0]), record(core.ImportsEnd(1)[1]))
+		return errors.Join(record(core.ImportRecord(1, &saved)), record(core.EndOfImportRecords(1)[0]), record(core.EndOfImportRecords(1)[1]))
 	})
 	status, kind, text, err := get()
 	if status != 200 || kind != "application/octet-stream" || err != nil || <-busy != 503 {

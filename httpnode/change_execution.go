@@ -151,7 +151,7 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 	if !exists {
 		response.Value, response.Expires = nil, 0
 	}
-	if read && req.oversized.Holds(exists, response.Value) {
+	if read && req.oversized.ConditionsHold(exists, response.Value) {
 		response.Status, response.Reason = wire.StatusUnfit, setTooLargeMessage
 	} else if read {
 		response.Status = wire.StatusUnmet
@@ -199,9 +199,9 @@ func explainFailedChange(change *wire.Change, value []byte) string {
 	switch {
 	case change.If.Asked && !change.If.Holds(exists, value):
 		return explainFailedCondition(&change.If, value)
-	case change.Holds(exists, value) && change.Bounds != nil:
+	case change.ConditionsHold(exists, value) && change.Bounds != nil:
 		return "Condition does not hold: the sum would be out of bounds"
-	case change.Holds(exists, value): // a retry gets the stored failure, although the condition holds now
+	case change.ConditionsHold(exists, value): // a retry gets the stored failure, although the condition holds now
 		return "Condition did not hold when the write was first sent"
 	case change.Action == wire.Acquire:
 		return "Condition does not hold: the key exists"

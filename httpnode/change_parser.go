@@ -199,7 +199,7 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 		d.opts.recordError("key is missing")
 	case len(d.Key) > maxKeyLength:
 		d.opts.recordError("Key is too long")
-	case shard.IsHidden(d.Key):
+	case shard.IsSystemKey(d.Key):
 		d.opts.recordError(reservedKeyMessage)
 	case d.Bounds != nil && d.Action != wire.Add:
 		d.opts.recordError("min and max require add")

@@ -65,5 +65,5 @@ func (e *engine) keepTokensOfThisCluster(tokens []string) []string {
 	if e.configuration == nil {
 		return nil
 	}
-	return slices.DeleteFunc(tokens, func(text string) bool { return !e.configuration.Tokens.Knows(text) })
+	return slices.DeleteFunc(tokens, func(text string) bool { return !e.configuration.Tokens.IsValidToken(text) })
 }

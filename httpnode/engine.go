@@ -47,7 +47,7 @@ type engine struct {
 	durable       core.Position // position up to which the log is durable
 	syncRequested core.Position // position up to which a prompt sync has been requested
 	replies       outbox.Queue[core.Position, core.Response]
-	sends         outbox.Queue[core.Position, core.Send]
+	sends         outbox.Queue[core.Position, core.OutgoingMessage]
 	space         diskSpace
 	memory        memoryMonitor
 
@@ -167,7 +167,7 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 // appliedOrForwardedWrite reports whether out shows that the state machine applied a write, or forwarded one to the
 // node that owns its key.
 func appliedOrForwardedWrite(out *core.Output) bool {
-	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.Send) bool {
+	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.OutgoingMessage) bool {
 		f, ok := s.Message.Body.(*wire.Forward)
 		return ok && f.Op.Writes()
 	})

@@ -57,5 +57,5 @@ func (e *engine) releaseDurableOutputs(durable core.Position) {
 	}
 	e.durable = durable
 	e.replies.Release(durable, func(r *core.Response) bool { e.deliverResponse(r); return true })
-	e.sends.Release(durable, func(s *core.Send) bool { e.send(s.To, s.Message); return true })
+	e.sends.Release(durable, func(s *core.OutgoingMessage) bool { e.send(s.To, s.Message); return true })
 }

@@ -51,8 +51,8 @@ func TestLateLog(t *testing.T) {
 				out.Position++
 				out.Records = append(out.Records, core.Record{Key: []byte("k")})
 				out.Replies = append(out.Replies, core.Response{ID: id, After: out.Position, Status: wire.StatusCreated, Token: []byte("new")})
-				out.Sends = append(out.Sends, core.Send{To: "b:1", After: out.Position, Message: heartbeat(uint64(out.Position))},
-					core.Send{To: "b:1", Message: heartbeat(100 + uint64(out.Position))})
+				out.Sends = append(out.Sends, core.OutgoingMessage{To: "b:1", After: out.Position, Message: heartbeat(uint64(out.Position))},
+					core.OutgoingMessage{To: "b:1", Message: heartbeat(100 + uint64(out.Position))})
 			case wire.OpGet: // reads data that is already durable
 				out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusFound, Token: []byte("old")})
 			}
@@ -140,7 +140,7 @@ func TestFollow(t *testing.T) {
 	var order []string
 	m := &fakeMachine{}
 	m.onStep = func(_ core.Input, out *core.Output) {
-		out.Sends = append(out.Sends, core.Send{To: "b:1", Message: heartbeat(1)})
+		out.Sends = append(out.Sends, core.OutgoingMessage{To: "b:1", Message: heartbeat(1)})
 	}
 	logger := Config{}
 	logger.setDefaults()

@@ -30,7 +30,7 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	case wire.StatusDeclined:
 		writeDeclinedChangeResponse(w, r, response)
 	case wire.StatusNoMajority, wire.StatusRolledBack, wire.StatusUnfinished:
-		if !op.Administers() {
+		if !op.IsAdministrative() {
 			writeUnmetRequirementError(w, r, "quorum", response.Reason)
 			return
 		}
@@ -42,7 +42,7 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	case wire.StatusInvalid:
 		writeError(w, r, http.StatusBadRequest, response.Reason)
 	case wire.StatusUnknown:
-		if op.Administers() {
+		if op.IsAdministrative() {
 			writeIncompleteChangeResponse(w, r, op, response)
 			return
 		}
@@ -64,7 +64,7 @@ func writeUnmetRequirementError(w http.ResponseWriter, r *http.Request, needs, t
 const unknownOutcomeMessage = "Outcome unknown: the write may have taken effect"
 
 func overloadedMessage(op wire.Op) string {
-	if op.Administers() {
+	if op.IsAdministrative() {
 		return "Too many changes wait to be decided; try again later"
 	}
 	return "Too many requests wait for their dependencies; try again later"
@@ -84,7 +84,7 @@ func (a *clientAPI) writeNoResultError(w http.ResponseWriter, r *http.Request, o
 	case c.accepted && op.Writes():
 		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcomeMessage)
 		return
-	case c.accepted && op.Administers():
+	case c.accepted && op.IsAdministrative():
 		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownChangeMessage)
 		return
 	}

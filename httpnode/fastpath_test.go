@@ -121,7 +121,7 @@ func TestOnlyStreamsAreLazy(t *testing.T) {
 		case input.Message.Epoch == 0:
 			position++
 		default:
-			out.Sends = append(out.Sends, core.Send{Message: heartbeat(0), After: position})
+			out.Sends = append(out.Sends, core.OutgoingMessage{Message: heartbeat(0), After: position})
 		}
 		out.Position = position
 	}}, 0)

@@ -125,7 +125,7 @@ func FuzzHeaders(f *testing.F) {
 // FuzzPeer posts arbitrary bytes to the peer route, and checks that the node still serves clients.
 func FuzzPeer(f *testing.F) {
 	for _, body := range []wire.Body{
-		new(wire.Heartbeat), &wire.Hello{}, &wire.Pull{Slots: shard.Initial(1).SlotsOf(1)},
+		new(wire.Heartbeat), &wire.Hello{}, &wire.Pull{Slots: shard.InitialLayout(1).SlotsOf(1)},
 		&wire.Batch{Replica: 1, To: 1, Writes: []store.Version{{Key: "x", Value: []byte("1"), Dot: causal.Dot{Replica: 1, Seq: 1}}}},
 		&wire.Forward{Counter: 1, Op: wire.OpPut, Key: "x", Value: []byte("1")}, &wire.Reply{Counter: 1, Status: wire.StatusFound},
 	} {

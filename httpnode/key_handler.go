@@ -77,7 +77,7 @@ func checkKey(w http.ResponseWriter, r *http.Request, key string) bool {
 	switch {
 	case key == "":
 		writeError(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPathPrefix)
-	case shard.IsHidden(key):
+	case shard.IsSystemKey(key):
 		writeError(w, r, http.StatusBadRequest, reservedKeyMessage)
 	default:
 		return true

@@ -110,7 +110,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		if others {
 			return q, "key cannot be combined with any parameter other than session"
 		}
-		if slices.ContainsFunc(q.Keys, shard.IsHidden[string]) {
+		if slices.ContainsFunc(q.Keys, shard.IsSystemKey[string]) {
 			return q, reservedKeyMessage
 		}
 		slices.Sort(q.Keys)

@@ -43,7 +43,7 @@ func listingMachine(shards map[shard.ID][]string, strange func(shard.ID, *wire.L
 					n++
 				}
 			}
-			response.Value = wire.AppendEnd(response.Value, up, n < most)
+			response.Value = wire.AppendPartEnd(response.Value, up, n < most)
 		}
 		response.ID, response.Shard = input.Request.ID, id
 		out.Replies = append(out.Replies, *response)
@@ -64,7 +64,7 @@ func TestListing(t *testing.T) {
 		{"a page", "?limit=4&prefix=", nil, 200,
 			`{"message":"Keys retrieved successfully","keys":["a","b","c","d"],"next":"/key-value-store-keys?after=d&limit=4","causal-metadata":""}`},
 		{"a page of a prefix", "?limit=1&prefix=d&after=c", func(shard.ID, *wire.Listing) *core.Response {
-			return &core.Response{Status: wire.StatusAnswered, Value: wire.AppendEnd(wire.AppendEntry(nil, "d", nil, 0), "d", false)}
+			return &core.Response{Status: wire.StatusAnswered, Value: wire.AppendPartEnd(wire.AppendEntry(nil, "d", nil, 0), "d", false)}
 		}, 200, `{"message":"Keys retrieved successfully","keys":["d"],"next":"/key-value-store-keys?after-prefix=&limit=1&prefix=d","causal-metadata":""}`},
 		{"values", "?values=true&after=g", nil, 200,
 			`{"message":"Keys retrieved successfully","entries":[{"key":"h","value":1},{"key":"x","value":1}],"causal-metadata":""}`},
@@ -122,7 +122,7 @@ func TestListingOfLargeValues(t *testing.T) {
 			key = l.After + "+"
 		}
 		last := len(key) > 8
-		return &core.Response{Status: wire.StatusAnswered, Value: wire.AppendEnd(wire.AppendEntry(nil, key, []byte(large), 0), key, last)}
+		return &core.Response{Status: wire.StatusAnswered, Value: wire.AppendPartEnd(wire.AppendEntry(nil, key, []byte(large), 0), key, last)}
 	}), Config{})
 	keys, pages := 0, 0
 	for next := listingPath + "?values=true"; next != ""; pages++ {

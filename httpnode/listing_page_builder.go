@@ -102,13 +102,13 @@ func (b *pageBuilder) shouldReturnPartialPage(now time.Time) bool {
 // fetchUntilComplete fetches keys from the shards until the page is complete. If a request to a shard fails, it returns
 // that request. Otherwise it returns an empty machineCall with a successful status.
 func (b *pageBuilder) fetchUntilComplete(ctx context.Context) *machineCall {
-	for waits := true; waits; waits = b.page.Proceed(b.shouldReturnPartialPage(time.Now())) {
+	for waits := true; waits; waits = b.page.MergeResponses(b.shouldReturnPartialPage(time.Now())) {
 		if failed := b.fetchRound(ctx); failed != nil {
 			return failed
 		}
 	}
-	b.lastKey, b.more, b.token = b.page.End()
-	b.torn = b.page.Torn()
+	b.lastKey, b.more, b.token = b.page.RangeEndAndToken()
+	b.torn = b.page.MayLackDependencies()
 	c := b.engine.pool.newCall()
 	c.accepted, c.response.Status = true, wire.StatusAnswered
 	return c
@@ -119,7 +119,7 @@ func (b *pageBuilder) fetchUntilComplete(ctx context.Context) *machineCall {
 func (b *pageBuilder) fetchRound(ctx context.Context) (failed *machineCall) {
 	var fetching sync.WaitGroup
 	for i := range b.fetched {
-		if b.page.Sources[i].Lacks() {
+		if b.page.Sources[i].NeedsQuery() {
 			fetching.Go(func() { b.fetchFromShard(ctx, &b.page.Sources[i], &b.fetched[i]) })
 		}
 	}
@@ -130,7 +130,7 @@ func (b *pageBuilder) fetchRound(ctx context.Context) (failed *machineCall) {
 			failed, f.failed = f.failed, nil
 		}
 		for _, token := range f.tokens {
-			b.page.See(token)
+			b.page.MergeToken(token)
 		}
 		f.tokens = f.tokens[:0]
 	}
@@ -143,13 +143,13 @@ func (b *pageBuilder) fetchRound(ctx context.Context) (failed *machineCall) {
 }
 
 // fetchFromShard sends listing requests to one shard until a response contains a key or the deadline passes.
-func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *shardFetch) {
-	for s.Lacks() {
+func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.ShardSource, f *shardFetch) {
+	for s.NeedsQuery() {
 		begin := time.Now()
 		if b.shouldReturnPartialPage(begin) {
 			return
 		}
-		request := b.page.Question(s)
+		request := b.page.NextQuery(s)
 		if request.Since != nil {
 			if b.fetchWritesSinceListing(ctx, s, f, request); f.failed != nil {
 				return
@@ -166,7 +166,7 @@ func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *sha
 		if !b.reserveResponseMemory(c, f) {
 			return
 		}
-		if err := s.Take(c.response.Value, c.response.Have, c.response.Clock); err != nil {
+		if err := s.AddResponse(c.response.Value, c.response.Have, c.response.Clock); err != nil {
 			c.response.Status = wire.StatusNoAnswer // treat a malformed response like a missing one
 			f.failed = c
 			return
@@ -186,7 +186,7 @@ const dependencyTimeout = 2 * time.Second
 // fetchWritesSinceListing updates the keys that one shard has already contributed to the page, by requesting the writes
 // that the shard has applied since then. This is needed because values from other shards may causally depend on those
 // writes. If the shard does not respond in time, the page is marked as torn, which means that it may lack such writes.
-func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, s *page.Source, f *shardFetch, request wire.Listing) {
+func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, s *page.ShardSource, f *shardFetch, request wire.Listing) {
 	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
 	c := b.engine.pool.newCall()
@@ -195,8 +195,8 @@ func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, s *page.Sourc
 		return
 	}
 	defer c.release()
-	if c.response.Status != wire.StatusAnswered || s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil {
-		b.page.Forgotten(s)
+	if c.response.Status != wire.StatusAnswered || s.AddResponse(c.response.Value, c.response.Have, c.response.Clock) != nil {
+		b.page.MarkChangesUnavailable(s)
 		return
 	}
 	f.tokens = append(f.tokens, string(c.response.Token))

@@ -26,7 +26,7 @@ type memoryMonitor struct {
 	gauge     func() (live, cycle uint64) // returns the live heap at the last GC, and that GC's number
 	collect   func()
 
-	state       core.Memory
+	state       core.MemoryPressure
 	live, cycle uint64
 	added       uint64    // bytes of records written since the last GC; live may include some
 	fresh       uint64    // bytes of records written since the last checkMemory
@@ -92,7 +92,7 @@ func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 // computeMemoryState returns the memory state for the current size of the live heap: free, short (above the soft limit)
 // or full (above the hard limit). To avoid flapping, the state improves only when the heap is 10% below the limit that
 // it had exceeded.
-func (m *memoryMonitor) computeMemoryState() core.Memory {
+func (m *memoryMonitor) computeMemoryState() core.MemoryPressure {
 	before := m.state
 	if m.estimated {
 		before = core.MemoryFree

@@ -28,7 +28,7 @@ func (h *heap) collect() {
 func TestMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20
-		var state atomic.Uint64 // a core.Memory
+		var state atomic.Uint64 // a core.MemoryPressure
 		m := &fakeMachine{}
 		m.onStep = func(input core.Input, out *core.Output) {
 			state.Store(uint64(input.Memory))
@@ -53,10 +53,10 @@ func TestMemory(t *testing.T) {
 				e.submitWithMetrics(t.Context(), core.Request{Op: wire.OpPut}).release()
 			}
 		}
-		expect := func(when string, want core.Memory, collections uint64) {
+		expect := func(when string, want core.MemoryPressure, collections uint64) {
 			t.Helper()
 			synctest.Wait()
-			if state, cycle := core.Memory(state.Load()), process.cycle.Load(); state != want || cycle != collections {
+			if state, cycle := core.MemoryPressure(state.Load()), process.cycle.Load(); state != want || cycle != collections {
 				t.Errorf("%s: the state is %d and not %d, after %d collections and not %d", when, state, want, cycle, collections)
 			}
 		}

@@ -209,7 +209,7 @@ func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot)
 	sendGauge(out, "voters", s.Voters, "Members that vote on the configuration.")
 	sendGauge(out, "voters_up", s.VotersUp, "Voters that this node considers up, including itself.")
 	sendGauge(out, "leader", boolToInt(s.Leader == m.node.Address()), "1 while this node is the leader of the voters, else 0.")
-	for _, phase := range []core.Phase{core.PhaseIdle, core.PhaseCopying, core.PhaseSwitched} {
+	for _, phase := range []core.ReshardPhase{core.PhaseIdle, core.PhaseCopying, core.PhaseSwitched} {
 		sendGauge(out, "reshard_phase", boolToInt(s.Progress.Phase == phase), "1 for the phase of the last reshard, else 0.", "phase", phase.String())
 	}
 	sendGauge(out, "reshard_keys_moved", s.Progress.Moved, "Keys that the members have copied for the last reshard.")

@@ -23,16 +23,16 @@ import (
 
 // monitoredNode returns a node of a three-node, one-shard cluster, with a fake machine that reports fixed stats.
 func monitoredNode(t *testing.T, config Config, onStep func(core.Input, *core.Output)) *Node {
-	first := shard.Initial(2).SlotsOf(1)
+	first := shard.InitialLayout(2).SlotsOf(1)
 	m := &fakeMachine{
 		configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), down: 1, onStep: onStep,
 		have: causal.Coverage{
 			{Slots: first, Vector: causal.Vector{{Replica: 1, Seq: 7}, {Replica: 2, Seq: 9}}},
-			{Slots: shard.Initial(2).SlotsOf(2), Vector: causal.Vector{{Replica: 2, Seq: 11}, {Replica: 3, Seq: 4}}},
+			{Slots: shard.InitialLayout(2).SlotsOf(2), Vector: causal.Vector{{Replica: 2, Seq: 11}, {Replica: 3, Seq: 4}}},
 		},
 		figures: core.Stats{
 			Keys: 5, Tombstones: 2, KeptFor: "b:1", KeptWhy: "is down", Waiting: 4, WaitingBytes: 100, Parked: 3, Outstanding: 1, Held: 6, Copying: true, ClockLead: 90 * time.Second,
-			Progress: core.Progress{Phase: core.PhaseCopying, Moved: 8, ToMove: 11}, Voters: 3, VotersUp: 2, Leader: testAddress,
+			Progress: core.ReshardProgress{Phase: core.PhaseCopying, Moved: 8, ToMove: 11}, Voters: 3, VotersUp: 2, Leader: testAddress,
 		},
 	}
 	return fakeNode(t, m, config)
@@ -64,7 +64,7 @@ func TestMetrics(t *testing.T) {
 		statuses = statuses[1:]
 		out.Probes = append(out.Probes, core.ProbeParked)
 		for _, final := range []bool{true, false, false} {
-			out.Sends = append(out.Sends, core.Send{To: "127.0.0.1:1", Message: &wire.Message{From: 1, To: 2, Body: &wire.Forward{Final: final, Op: wire.OpGet}}})
+			out.Sends = append(out.Sends, core.OutgoingMessage{To: "127.0.0.1:1", Message: &wire.Message{From: 1, To: 2, Body: &wire.Forward{Final: final, Op: wire.OpGet}}})
 		}
 	})
 	const key = "/key-value-store/x"

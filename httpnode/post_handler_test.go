@@ -134,7 +134,7 @@ func TestBadWrites(t *testing.T) {
 		refused(400, want, "POST", keyX, "{"+members+"}")
 		refused(400, want, "POST", listingPath, list(`{"key":"a","value":1}`, `{"key":"x",`+members+"}"))
 	}
-	hidden := url.PathEscape(shard.Hide(1, []byte("a")))
+	hidden := url.PathEscape(shard.SystemKey(1, []byte("a")))
 	for change, want := range map[string]string{
 		`7`:                                 "changes[1]: an object is expected",
 		`{"value":1}`:                       "key is missing",

@@ -91,7 +91,7 @@ type requestOptions struct {
 	token     jsonSpan // causal-metadata from the body
 	tokens    []byte   // causal-metadata from the query
 	cookie    bool     // session=cookie was given
-	copies    core.Copies
+	copies    core.WriteConcern
 	hasCopies bool // w was given
 	ttl       uint32
 	cond      core.Condition
@@ -258,7 +258,7 @@ func (opts *requestOptions) setWriteOption(kind optionKind, name, text string) {
 }
 
 func (opts *requestOptions) setWriteConcern(text string) {
-	copies, known := map[string]core.Copies{"1": core.CopiesOne, "majority": core.CopiesMajority, "all": core.CopiesAll}[strings.ToLower(text)]
+	copies, known := map[string]core.WriteConcern{"1": core.CopiesOne, "majority": core.CopiesMajority, "all": core.CopiesAll}[strings.ToLower(text)]
 	switch {
 	case !known:
 		opts.recordError("Write concern w is not 1, majority or all")

@@ -20,7 +20,7 @@ func TestRequestOptions(t *testing.T) {
 	for _, test := range []struct {
 		method, query, body string
 		header              []string
-		copies              core.Copies
+		copies              core.WriteConcern
 		ttl                 uint32
 		tokens, problem     string
 	}{

@@ -134,6 +134,6 @@ func truncateForLog(text string) string {
 
 // logAcceptedWrite logs a new write at debug level: the unique ID of the write (under the log key "dot"), the ID of the
 // request that caused it, and the incarnation ID of the node that received the request (under the log key "life").
-func logAcceptedWrite(logger *slog.Logger, accepted *core.Accepted) {
+func logAcceptedWrite(logger *slog.Logger, accepted *core.AcceptedWrite) {
 	logger.Debug("write accepted", "dot", accepted.Dot.String(), "life", accepted.Life.String(), "request", uint64(accepted.Request))
 }

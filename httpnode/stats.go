@@ -62,11 +62,11 @@ type requestStats struct {
 // operationClassOf returns the class of requests under which the metrics count the operation op.
 func operationClassOf(op wire.Op) int {
 	switch {
-	case op.OnKey():
+	case op.AppliesToKey():
 		return int(op)
 	case op == wire.OpChange:
 		return classPost
-	case op.Administers():
+	case op.IsAdministrative():
 		return classAdministration
 	default:
 		return classOther
@@ -83,7 +83,7 @@ func (stats *requestStats) recordCompleted(op wire.Op, c *machineCall, took time
 	result := requestOutcome(c.response.Status)
 	if result == 0 {
 		result = outcomeAbandoned
-		if c.accepted && (op.Writes() || op.Administers()) {
+		if c.accepted && (op.Writes() || op.IsAdministrative()) {
 			result = outcomeUnknown
 		}
 	}

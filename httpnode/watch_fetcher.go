@@ -68,7 +68,7 @@ func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRoun
 		default:
 			return nil, outcome
 		}
-		if !p.Proceed(false) {
+		if !p.MergeResponses(false) {
 			return p, fetchDone
 		}
 		if time.Since(answered) > broadcasterShardTimeout+broadcasterRetryDelay || afterRound != nil && !afterRound(p) {
@@ -123,7 +123,7 @@ func (f *watchFetcher) fetchRound(ctx context.Context, p *page.Page) fetchResult
 	outcomes, tokens := make([]fetchResult, len(p.Sources)), make([]string, len(p.Sources))
 	for i := range p.Sources {
 		switch run := func() { outcomes[i], tokens[i] = f.fetchShardEntries(ctx, p, &p.Sources[i]) }; {
-		case !p.Sources[i].Lacks():
+		case !p.Sources[i].NeedsQuery():
 		case i == len(p.Sources)-1: // run the last request here, which saves two goroutine wake-ups
 			run()
 		default:
@@ -133,15 +133,15 @@ func (f *watchFetcher) fetchRound(ctx context.Context, p *page.Page) fetchResult
 	fetching.Wait()
 	worst := fetchDone
 	for i := range outcomes {
-		p.See(tokens[i])
+		p.MergeToken(tokens[i])
 		worst = max(worst, outcomes[i])
 	}
 	return worst
 }
 
 // fetchShardEntries fetches the next batch of entries from one shard. It also returns the causal token of the response.
-func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *page.Source) (fetchResult, string) {
-	request := p.Question(s)
+func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *page.ShardSource) (fetchResult, string) {
+	request := p.NextQuery(s)
 	began := time.Now()
 	callCtx, cancel := context.WithTimeout(ctx, broadcasterShardTimeout)
 	defer cancel()
@@ -157,10 +157,10 @@ func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *p
 		if len(f.query.Since.Vector) == 0 {
 			return fetchFailed, "" // the initial state must include every shard
 		}
-		p.Skip(s)
+		p.SkipShard(s)
 		throttleListing(ctx, time.Since(began)) // the shard is retried if other writes depend on it
 		return fetchSkipped, ""
-	case s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil:
+	case s.AddResponse(c.response.Value, c.response.Have, c.response.Clock) != nil:
 		return fetchFailed, ""
 	}
 	if len(request.After) > 0 {

@@ -38,11 +38,11 @@ type watchBroadcaster struct {
 // watchUpdate is a batch of new writes that the watchBroadcaster publishes to watchers. Every write on which they
 // causally depend is in this batch or an earlier one.
 type watchUpdate struct {
-	entries []wire.Entry      // sorted with compareEntriesByTime
-	known   page.Known        // identifies all writes up to and including this update
-	token   string            // known, encoded as a causal token
-	asOf    time.Time         // all writes before this time are included
-	topics  []*prefixWatchers // the watched prefixes that match at least one entry
+	entries []wire.Entry       // sorted with compareEntriesByTime
+	known   page.WatchPosition // identifies all writes up to and including this update
+	token   string             // known, encoded as a causal token
+	asOf    time.Time          // all writes before this time are included
+	topics  []*prefixWatchers  // the watched prefixes that match at least one entry
 	size    int
 
 	// These fields track the memory of a large update while watchers are sending it; see watchBroadcaster.pinUpdate.
@@ -291,12 +291,12 @@ func (wb *watchBroadcaster) fetchAndPublish(ctx context.Context) fetchResult {
 	if outcome != fetchDone {
 		return outcome
 	}
-	m := &watchUpdate{entries: p.Drain(), known: p.Known(), asOf: f.fetchedUpToTime(now.asOf)}
+	m := &watchUpdate{entries: p.DrainChanges(), known: p.WatchPosition(), asOf: f.fetchedUpToTime(now.asOf)}
 	slices.SortFunc(m.entries, compareEntriesByTime)
 	for i := range m.entries {
 		m.size += len(m.entries[i].Key) + len(m.entries[i].Value) + entryOverhead
 	}
-	_, _, token := p.End()
+	_, _, token := p.RangeEndAndToken()
 	m.token = string(token)
 	wb.publish(m)
 	return fetchDone

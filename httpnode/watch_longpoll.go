@@ -33,7 +33,7 @@ func (wb *watchBroadcaster) startLongPolls(ctx context.Context, c *view.Configur
 func (wb *watchBroadcaster) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- newWritesSignal) {
 	for _, now, _ := wb.streamPosition(); ctx.Err() == nil; {
 		known := now.known
-		request := wire.Listing{Epoch: c.Epoch, Since: &wire.Since{
+		request := wire.Listing{Epoch: c.Epoch, Since: &wire.ChangesSince{
 			Epoch: known.Epoch, Vector: known.Vector, Expired: known.Expired, Wait: true,
 		}}
 		call := wb.engine.pool.newCall()

@@ -33,9 +33,9 @@ type watcher struct {
 	handler *listHandler
 	tokens  string // the client's causal-metadata from other requests
 
-	known    page.Known // identifies the writes that the client has been sent
-	token    string     // known, encoded as a causal token
-	admitted bool       // the watcher holds a slot of the handler's catchingUp semaphore
+	known    page.WatchPosition // identifies the writes that the client has been sent
+	token    string             // known, encoded as a causal token
+	admitted bool               // the watcher holds a slot of the handler's catchingUp semaphore
 
 	memory   budget.Reservation // reserved for the entries of a catch-up, or for those in held
 	reserved int64              // bytes requested from memory, whose reservation may be capped lower
@@ -109,7 +109,7 @@ func (w *watcher) resumeFromClientState(tokens string) {
 	list := strings.Fields(strings.ReplaceAll(tokens+","+w.seen, ",", " "))
 	w.tokens = strings.Join(w.handler.engine.keepTokensOfThisCluster(list), ",")
 	if c := w.handler.engine.currentConfiguration(); c != nil && w.lastEventID != "" {
-		if known, err := page.Resume(c, w.lastEventID); err == nil {
+		if known, err := page.ParseWatchPosition(c, w.lastEventID); err == nil {
 			w.known, w.token, w.all = *known, w.lastEventID, false
 		}
 	}
@@ -121,7 +121,7 @@ func (w *watcher) resetToFullSnapshot() {
 	if w.token != "" {
 		w.tokens += "," + w.token
 	}
-	w.known, w.token, w.all = page.Known{}, "", true
+	w.known, w.token, w.all = page.WatchPosition{}, "", true
 }
 
 // catchUp queries the shards for the writes that the client has missed, and sends them to the client, until the watcher
@@ -172,8 +172,8 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		}
 		entries := w.takeEntries(p, published.known.Vector, running)
 		slices.SortFunc(entries, compareEntriesByTime)
-		_, _, token := p.End()
-		w.known, w.token, w.asOf = p.Known(), string(token), f.fetchedUpToTime(w.asOf)
+		_, _, token := p.RangeEndAndToken()
+		w.known, w.token, w.asOf = p.WatchPosition(), string(token), f.fetchedUpToTime(w.asOf)
 		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.token) })
 		w.releaseMemory()
 		switch {
@@ -182,7 +182,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		case !running:
 			w.handler.broadcaster.start(watchUpdate{known: w.known, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
-			if w.next, w.ahead = next, (time.Time{}); p.Traces() != 0 && !w.broadcasterHasCaughtUp(&published) {
+			if w.next, w.ahead = next, (time.Time{}); p.VersionKindsSeen() != 0 && !w.broadcasterHasCaughtUp(&published) {
 				w.ahead, w.newest = time.Now(), nil
 			}
 			return true
@@ -195,7 +195,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 // vector of the writes that the shared watchBroadcaster has fetched. If the watchBroadcaster is running, entries that
 // it has not fetched yet are recorded in w.newest.
 func (w *watcher) takeEntries(p *page.Page, published causal.Vector, running bool) []wire.Entry {
-	entries := p.Drain()
+	entries := p.DrainChanges()
 	for _, e := range entries {
 		if running && !published.Covers(e.Dot) {
 			// Store only the timestamp and the write ID. Storing e.Key would keep the shard's whole response in memory.

@@ -73,8 +73,8 @@ func TestOtherName(t *testing.T) {
 	p := localPorts(t, 3)
 	c := newLocalhostCluster(t, p, "localhost"+p[0]+",localhost"+p[1], "127.0.0.1"+p[0], "127.0.0.1"+p[2])
 	for i, want := range map[int]string{
-		1: "127.0.0.1" + p[0] + " answers and calls itself localhost" + p[0] + "; write it so in VIEW of localhost" + p[1],
-		2: "127.0.0.1" + p[2] + " is this node, which calls itself localhost" + p[2] + "; write it so in VIEW",
+		1: "VIEW of localhost" + p[1] + " lists 127.0.0.1" + p[0] + ", but that node's SOCKET_ADDRESS is localhost" + p[0] + "; use that address in VIEW",
+		2: "VIEW lists this node as 127.0.0.1" + p[2] + ", but its SOCKET_ADDRESS is localhost" + p[2] + "; use that address in VIEW",
 	} {
 		c.until(t, 10*time.Second, i, "/readyz", func(r api.Response) bool { return r.Members["error"] == "Cluster cannot form: "+want })
 	}

@@ -287,7 +287,7 @@ func (r *idleTimeoutReader) Read(p []byte) (int, error) {
 
 // readBackup reads and validates a whole backup file. If onEntry is not nil, it is called for every entry. Errors from
 // onEntry are returned unchanged; other errors include the file name.
-func readBackup(ctx context.Context, env environment, path string, onEntry func(*core.Saved) error) (*backupFileReport, error) {
+func readBackup(ctx context.Context, env environment, path string, onEntry func(*core.BackupEntry) error) (*backupFileReport, error) {
 	file := os.Stdin
 	if path == stdioName {
 		path = "standard input"

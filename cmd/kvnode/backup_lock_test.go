@@ -21,7 +21,7 @@ func fakeBackupServer(t *testing.T, begin func()) (address string) {
 		begin()
 		b, err := backup.NewWriter(w, backup.Header{Address: "a:1", Time: time.Unix(0, 0).UTC()})
 		if err == nil {
-			err = b.Add(&core.Saved{Key: "k", Value: []byte("1"), Time: 1})
+			err = b.Add(&core.BackupEntry{Key: "k", Value: []byte("1"), Time: 1})
 		}
 		if err == nil {
 			err = b.Close()

@@ -42,9 +42,9 @@ func commandIn(ctx context.Context, t *testing.T, code int, args ...string) (std
 }
 
 // savedIn returns the newest entry for each key in the given backups.
-func savedIn(t *testing.T, paths ...string) map[string]core.Saved {
+func savedIn(t *testing.T, paths ...string) map[string]core.BackupEntry {
 	t.Helper()
-	all := map[string]core.Saved{}
+	all := map[string]core.BackupEntry{}
 	for _, path := range paths {
 		file, err := os.Open(path)
 		if err != nil {
@@ -53,7 +53,7 @@ func savedIn(t *testing.T, paths ...string) map[string]core.Saved {
 		defer file.Close()
 		r, err := backup.NewReader(file)
 		for err == nil {
-			var s core.Saved
+			var s core.BackupEntry
 			if s, err = r.Next(); err == nil && s.Time > all[s.Key].Time {
 				all[s.Key] = s
 			}
@@ -93,7 +93,7 @@ func (c *cluster) restoreAll(t *testing.T, shards int, backups map[int][]string)
 }
 
 // wantSaved checks the key counts at every node, and the values, against saved.
-func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Saved) {
+func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.BackupEntry) {
 	t.Helper()
 	live := 0
 	for _, s := range saved {
@@ -273,7 +273,7 @@ func testHalfRestore(t *testing.T, good string) {
 	dir := filepath.Join(t.TempDir(), "half")
 	half, err := disk.NewRestoreWriter(dir, disk.Options{})
 	if err == nil {
-		err = errors.Join(half.Add(core.ImportRecord(1, &core.Saved{Key: "other", Deleted: true, Time: 1})), half.Close())
+		err = errors.Join(half.Add(core.ImportRecord(1, &core.BackupEntry{Key: "other", Deleted: true, Time: 1})), half.Close())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -300,7 +300,7 @@ func testHalfRestore(t *testing.T, good string) {
 	saved := savedIn(t, good)
 	records, _, err := log.Restore()
 	for _, r := range records {
-		if s, ok, broken := core.SavedOf(r); broken != nil || ok && saved[s.Key].Time != s.Time {
+		if s, ok, broken := core.BackupEntryOf(r); broken != nil || ok && saved[s.Key].Time != s.Time {
 			t.Errorf("%s is there, of %v: %v", s.Key, s.Time, broken)
 		} else if ok {
 			delete(saved, s.Key)

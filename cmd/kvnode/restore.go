@@ -151,11 +151,11 @@ func restoreToDir(ctx context.Context, env environment, files []string, dir stri
 // writeImportRecords writes every entry of the backup files to the data directory, as records that the node imports
 // when it starts. It returns the number of entries.
 func writeImportRecords(ctx context.Context, env environment, filling *disk.RestoreWriter, files []string) (entries uint64, err error) {
-	end := core.ImportsEnd
+	end := core.EndOfImportRecords
 	for _, path := range files {
-		_, err := readBackup(ctx, env, path, func(s *core.Saved) error {
+		_, err := readBackup(ctx, env, path, func(s *core.BackupEntry) error {
 			if s.TTL != 0 {
-				end = core.ExpiringImportsEnd
+				end = core.EndOfImportRecordsWithTTL
 			}
 			entries++
 			return filling.Add(core.ImportRecord(entries, s))

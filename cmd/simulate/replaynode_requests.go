@@ -25,7 +25,7 @@ type requestTrace struct {
 
 	traced bool
 	begin  time.Duration
-	wait   core.Wait
+	wait   core.WaitStatus
 	after  core.Position // log position that must be durable before the response is sent
 }
 
@@ -97,7 +97,7 @@ func filterTraces(traces []*requestTrace, keep func(*requestTrace) bool) []*requ
 // or --key selects it.
 func (r *nodeReplay) trackRequest(q *core.Request) {
 	in := &r.player.Input
-	traced := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.OnKey()
+	traced := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.AppliesToKey()
 	if replies := r.player.Output.Replies; !traced && len(replies) > 0 && replies[0].ID == q.ID {
 		return
 	}

@@ -38,7 +38,7 @@ func (r *nodeReplay) takeSnapshot() *nodeSnapshot {
 	if c := m.Configuration(); c != nil {
 		s.Epoch = c.Epoch
 		for i := range c.Members {
-			if !m.Up(i) {
+			if !m.IsMemberUp(i) {
 				s.Silent = append(s.Silent, c.Members[i].Address)
 			}
 		}

@@ -22,7 +22,7 @@ type pair struct {
 	nodes    map[string]*core.Machine
 	now      time.Duration
 	held     bool // messages stay in flight
-	inFlight []core.Send
+	inFlight []core.OutgoingMessage
 	last     map[core.RequestID]core.Response
 }
 

@@ -120,5 +120,5 @@ func BorrowPacked(r *codec.Reader) Packed {
 	if r.Err() != nil {
 		return nil
 	}
-	return r.After(start)
+	return r.BytesReadSince(start)
 }

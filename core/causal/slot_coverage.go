@@ -8,9 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Part is a set of slots that have the same version vector in a Coverage. An element (replica, n) of Vector means that
-// the node has all writes of that replica, up to sequence number n, to keys in these slots.
-type Part struct {
+// SlotGroupVector is a set of slots that have the same version vector in a Coverage. An element (replica, n) of Vector
+// means that the node has all writes of that replica, up to sequence number n, to keys in these slots.
+type SlotGroupVector struct {
 	Slots  shard.Set // not empty
 	Vector Vector
 }
@@ -21,7 +21,7 @@ type Part struct {
 //
 // The parts are disjoint, have distinct vectors, and are sorted by their first slot, so equal coverages are equal
 // slices. The zero value holds no slots. As with Vector, methods that return a Coverage may modify their receiver.
-type Coverage []Part
+type Coverage []SlotGroupVector
 
 // At returns the version vector of a slot, or nil if c does not include the slot. The caller must not modify it.
 func (c Coverage) At(slot shard.Slot) Vector {
@@ -41,8 +41,9 @@ func (c Coverage) Slots() (all shard.Set) {
 	return all
 }
 
-// Least returns the pointwise minimum of the vectors of slots, or nil if one of the slots is not held.
-func (c Coverage) Least(slots *shard.Set) (least Vector) {
+// MinVector returns the version vector of the writes that c includes in every one of the given slots (their pointwise
+// minimum). It returns nil if c does not have one of the slots.
+func (c Coverage) MinVector(slots *shard.Set) (least Vector) {
 	left, first := *slots, true
 	for i := range c {
 		if !c[i].Slots.Intersects(slots) {
@@ -53,7 +54,7 @@ func (c Coverage) Least(slots *shard.Set) (least Vector) {
 			least, first = c[i].Vector.Clone(), false
 			continue
 		}
-		least = least.Meet(c[i].Vector)
+		least = least.Intersect(c[i].Vector)
 	}
 	if !left.IsEmpty() {
 		return nil
@@ -61,8 +62,8 @@ func (c Coverage) Least(slots *shard.Set) (least Vector) {
 	return least
 }
 
-// Meet sets v to the pointwise minimum of v and other, and returns it.
-func (v Vector) Meet(other Vector) Vector {
+// Intersect sets v to the pointwise minimum of v and other, and returns it.
+func (v Vector) Intersect(other Vector) Vector {
 	kept := v[:0]
 	for _, dot := range v {
 		if dot.Seq = min(dot.Seq, other.Get(dot.Replica)); dot.Seq > 0 {
@@ -95,20 +96,20 @@ func (c Coverage) CoversAll(other Coverage) bool {
 	return true
 }
 
-// Hold returns c extended by the given slots. A slot that c does not have yet starts with an empty vector.
-func (c Coverage) Hold(slots *shard.Set) Coverage {
+// AddSlots returns c extended by the given slots. A slot that c does not have yet starts with an empty vector.
+func (c Coverage) AddSlots(slots *shard.Set) Coverage {
 	if len(c) == 1 && c[0].Slots.Contains(slots) { // the common case
 		return c
 	}
 	held := c.Slots()
 	if fresh := slots.Minus(&held); !fresh.IsEmpty() {
-		c = append(c, Part{Slots: fresh}).normalize()
+		c = append(c, SlotGroupVector{Slots: fresh}).normalize()
 	}
 	return c
 }
 
-// Drop returns c without the given slots.
-func (c Coverage) Drop(slots *shard.Set) Coverage {
+// RemoveSlots returns c without the given slots.
+func (c Coverage) RemoveSlots(slots *shard.Set) Coverage {
 	for i := range c {
 		c[i].Slots = c[i].Slots.Minus(slots)
 	}
@@ -131,7 +132,7 @@ func (c Coverage) Raise(slots *shard.Set, from uint64, dot Dot) (raised Coverage
 			continue
 		}
 		if rest := p.Slots.Minus(slots); !rest.IsEmpty() {
-			c = append(c, Part{Slots: rest, Vector: p.Vector.Clone()})
+			c = append(c, SlotGroupVector{Slots: rest, Vector: p.Vector.Clone()})
 			p = &c[i]
 			p.Slots = p.Slots.Intersect(slots)
 		}
@@ -162,13 +163,13 @@ func (c Coverage) RaiseAll(other Coverage) Coverage {
 // vectors.
 func (c Coverage) Join(other Coverage) Coverage {
 	for i := range other {
-		c = c.Hold(&other[i].Slots)
+		c = c.AddSlots(&other[i].Slots)
 	}
 	return c.RaiseAll(other)
 }
 
-// Within returns a copy of c restricted to slots.
-func (c Coverage) Within(slots *shard.Set) Coverage {
+// RestrictToSlots returns a copy of c restricted to slots.
+func (c Coverage) RestrictToSlots(slots *shard.Set) Coverage {
 	cut := c.Clone()
 	for i := range cut {
 		cut[i].Slots = cut[i].Slots.Intersect(slots)
@@ -176,8 +177,8 @@ func (c Coverage) Within(slots *shard.Set) Coverage {
 	return cut.normalize()
 }
 
-// Forget returns c without the replica ids for which gone returns true.
-func (c Coverage) Forget(gone func(ReplicaID) bool) Coverage {
+// RemoveReplicas returns c without the replica ids for which gone returns true.
+func (c Coverage) RemoveReplicas(gone func(ReplicaID) bool) Coverage {
 	for i := range c {
 		c[i].Vector = slices.DeleteFunc(c[i].Vector, func(dot Dot) bool { return gone(dot.Replica) })
 	}
@@ -201,7 +202,7 @@ next:
 		kept = append(kept, p)
 	}
 	clear(c[len(kept):])
-	slices.SortFunc(kept, func(a, b Part) int {
+	slices.SortFunc(kept, func(a, b SlotGroupVector) int {
 		first, _ := a.Slots.First()
 		second, _ := b.Slots.First()
 		return int(first) - int(second)
@@ -221,7 +222,7 @@ func (c Coverage) Clone() Coverage {
 // CopyInto copies c into the memory of into, and returns the copy.
 func (c Coverage) CopyInto(into Coverage) Coverage {
 	for len(into) < len(c) {
-		into = append(into, Part{})
+		into = append(into, SlotGroupVector{})
 	}
 	into = into[:len(c)]
 	for i := range c {
@@ -280,7 +281,7 @@ func ReadCoverage(r *codec.Reader) Coverage {
 	n := r.Count(2)
 	c := make(Coverage, 0, min(n, 16))
 	for ; n > 0; n-- {
-		p := Part{Slots: shard.ReadSet(r), Vector: ReadVector(r, nil)}
+		p := SlotGroupVector{Slots: shard.ReadSet(r), Vector: ReadVector(r, nil)}
 		if !c.canAppend(&p) { // this also rejects the empty part from a failed reader
 			r.Fail()
 			return nil
@@ -294,7 +295,7 @@ func ReadCoverage(r *codec.Reader) Coverage {
 }
 
 // canAppend reports whether appending next to c keeps the invariants of Coverage.
-func (c Coverage) canAppend(next *Part) bool {
+func (c Coverage) canAppend(next *SlotGroupVector) bool {
 	first, ok := next.Slots.First()
 	for i := range c {
 		before, _ := c[i].Slots.First()

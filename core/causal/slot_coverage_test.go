@@ -60,13 +60,13 @@ next:
 				continue next
 			}
 		}
-		c = append(c, causal.Part{Slots: setOf(slot), Vector: m.vector(slot)})
+		c = append(c, causal.SlotGroupVector{Slots: setOf(slot), Vector: m.vector(slot)})
 	}
 	return c
 }
 
 // text formats all contents of a coverage.
-func text(c causal.Coverage) string { return fmt.Sprintf("%+v", []causal.Part(c)) }
+func text(c causal.Coverage) string { return fmt.Sprintf("%+v", []causal.SlotGroupVector(c)) }
 
 // matches fails the test unless c is the unique coverage that represents m.
 func (m slotwise) matches(t *rapid.T, c causal.Coverage) {
@@ -102,10 +102,10 @@ func (m slotwise) change(t *rapid.T, c causal.Coverage) causal.Coverage {
 				m[slot] = map[causal.ReplicaID]uint64{}
 			}
 		})
-		return c.Hold(&slots)
+		return c.AddSlots(&slots)
 	case 2:
 		each(func(_ map[causal.ReplicaID]uint64, slot shard.Slot) { delete(m, slot) })
-		return c.Drop(&slots)
+		return c.RemoveSlots(&slots)
 	case 3:
 		names := rapid.Uint8Range(0, 15).Draw(t, "gone")
 		for _, slot := range probes() {
@@ -115,7 +115,7 @@ func (m slotwise) change(t *rapid.T, c causal.Coverage) causal.Coverage {
 				}
 			}
 		}
-		return c.Forget(func(replica causal.ReplicaID) bool { return names>>replica&1 != 0 })
+		return c.RemoveReplicas(func(replica causal.ReplicaID) bool { return names>>replica&1 != 0 })
 	case 4:
 		other, model := drawCoverage(t)
 		for slot, covered := range m {
@@ -238,7 +238,7 @@ func TestCoverageComparisons(t *testing.T) {
 			}
 			first = false
 		}
-		got := a.Least(&slots)
+		got := a.MinVector(&slots)
 		if want := (slotwise{0: least}).vector(0); !slices.Equal(got, want) {
 			t.Fatalf("the least of %v is %v, want %v", text(a), got, want)
 		}
@@ -248,7 +248,7 @@ func TestCoverageComparisons(t *testing.T) {
 		if text(a) != kept {
 			t.Fatal("the least vector shares memory with the coverage")
 		}
-		within := a.Within(&slots)
+		within := a.RestrictToSlots(&slots)
 		for _, slot := range probes() {
 			if !slots.Has(slot) {
 				delete(model, slot)
@@ -389,7 +389,7 @@ func BenchmarkCoverageOfOnePart(b *testing.B) {
 }
 
 func TestCoverageStrings(t *testing.T) {
-	one := causal.Part{Slots: setOf(1, 2), Vector: causal.Vector{{Replica: 1, Seq: 7}}}
+	one := causal.SlotGroupVector{Slots: setOf(1, 2), Vector: causal.Vector{{Replica: 1, Seq: 7}}}
 	for want, c := range map[string]causal.Coverage{
 		"-":                        nil,
 		"1.7":                      {one},

@@ -70,8 +70,9 @@ func (r *Reader) Close() error {
 	return r.Err()
 }
 
-// After returns the bytes that r has read since start, which is an earlier copy of r. The result aliases the input.
-func (r *Reader) After(start Reader) []byte { return r.data[start.read:r.read] }
+// BytesReadSince returns the bytes that r has read since start, which is an earlier copy of r. The result aliases the
+// input.
+func (r *Reader) BytesReadSince(start Reader) []byte { return r.data[start.read:r.read] }
 
 // Remaining returns the number of unread bytes.
 func (r *Reader) Remaining() int { return len(r.data) - r.read }

@@ -70,7 +70,7 @@ func (w *world) runFreely() bool {
 func (w *world) advance() bool {
 	w.now += time.Duration(1+w.dice.roll(300, "ms")) * time.Millisecond
 	for _, s := range w.slots {
-		if s.log != nil && w.now >= s.log.Due() {
+		if s.log != nil && w.now >= s.log.NextTickTime() {
 			w.act(s, func() {})
 		}
 	}

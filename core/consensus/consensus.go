@@ -127,8 +127,9 @@ type Output struct {
 	Records  []Record  // persist in this order; all records that result from one input must be written atomically
 	Messages []Message // send only after all Records so far are durable
 
-	// Installed is a snapshot that replaces the application's whole state, before Committed is applied. It is
-	// Config.Genesis, the snapshot found at a restart, or a snapshot that a leader sent to a lagging follower.
+	// Installed is a snapshot with which the application must replace its whole state, before it applies the entries in
+	// Committed. It is Config.Genesis, the snapshot found at a restart, or a snapshot that a leader sent to a lagging
+	// follower.
 	Installed Snapshot
 	Committed []Entry
 	// Compact requests a call to Log.Compact after the fields above have been applied.
@@ -251,8 +252,8 @@ func (l *Log) hasUncommittedProposal(data []byte) bool {
 	return false
 }
 
-// hasPendingChange reports whether this leader's log may contain an uncommitted change of voters. Nothing is appended
-// until it commits, since the previous voters would decide any later entry.
+// hasPendingChange reports whether this leader's log may contain an uncommitted change of voters. The leader appends
+// nothing until that change commits, since any later entry would be committed by a majority of the previous voters.
 func (l *Log) hasPendingChange() bool {
 	return l.leading && (l.pendingChangeIndex == unknownLastIndex || !slices.Equal(l.nextVoters(), l.status.Voters))
 }
@@ -368,8 +369,8 @@ func (l *Log) Status() Status {
 	return status
 }
 
-// Leading reports whether this node believes that it is the leader.
-func (l *Log) Leading() bool { return l.leading }
+// IsLeader reports whether this node believes that it is the leader.
+func (l *Log) IsLeader() bool { return l.leading }
 
 // needsCompaction reports whether the entries since the last snapshot have reached the limit on their number or size.
 func (l *Log) needsCompaction() bool {

@@ -69,7 +69,7 @@ func TestOtherHalfIsUnanimous(t *testing.T) {
 	w.loseDataAndNotify(w.others(leader, other)...)
 	w.propose(leader, "op 1")
 	w.runFor(election / 2)
-	if !leader.log.Leading() {
+	if !leader.log.IsLeader() {
 		t.Error("a leader gives up before it can know that anybody is silent")
 	}
 	if len(w.history) > 0 {
@@ -77,7 +77,7 @@ func TestOtherHalfIsUnanimous(t *testing.T) {
 	}
 	w.runFor(10 * election)
 	for _, s := range []*slot{leader, other} {
-		if status := s.log.Status(); s.log.Leading() || len(w.history) > 0 || status.Lost {
+		if status := s.log.Status(); s.log.IsLeader() || len(w.history) > 0 || status.Lost {
 			t.Errorf("node %d decides alone: %+v", s.life, status)
 		}
 	}
@@ -97,7 +97,7 @@ func TestMoreThanHalfIsLost(t *testing.T) {
 	w.runFor(election)
 	w.loseDataAndNotify(w.others(leader)...)
 	w.runFor(20 * election)
-	if status := leader.log.Status(); leader.log.Leading() || !status.Lost || leader.log.HasQuorum(func(consensus.ID) bool { return true }) {
+	if status := leader.log.Status(); leader.log.IsLeader() || !status.Lost || leader.log.HasQuorum(func(consensus.ID) bool { return true }) {
 		t.Errorf("one of four goes on: %+v", status)
 	}
 	// Nor can a learner replace the only voter.
@@ -115,7 +115,7 @@ func TestMoreThanHalfIsLost(t *testing.T) {
 	w.lost = nil
 	w.loseDataAndNotify(w.slots[0])
 	w.runFor(20 * election)
-	if status := w.slots[1].log.Status(); w.slots[1].log.Leading() || !status.Lost {
+	if status := w.slots[1].log.Status(); w.slots[1].log.IsLeader() || !status.Lost {
 		t.Errorf("a learner goes on: %+v", status)
 	}
 }
@@ -137,7 +137,7 @@ func TestUnsettledIsLost(t *testing.T) {
 	w.lost = nil
 	w.loseDataAndNotify(w.slots[0])
 	w.runFor(20 * election)
-	if status := s.log.Status(); s.log.Leading() || !status.Lost {
+	if status := s.log.Status(); s.log.IsLeader() || !status.Lost {
 		t.Errorf("it goes on: %+v", status)
 	}
 }
@@ -174,7 +174,7 @@ func TestPendingVoterCounts(t *testing.T) {
 	w.lost = func(p packet) bool { return p.from == 3 || p.to == 3 }
 	w.loseDataAndNotify(w.slots[1])
 	w.runFor(10 * election)
-	if status := w.slots[0].log.Status(); w.slots[0].log.Leading() || status.Lost {
+	if status := w.slots[0].log.Status(); w.slots[0].log.IsLeader() || status.Lost {
 		t.Errorf("node 1 leads without node 3, or gives up: %+v", status)
 	}
 	w.lost = nil
@@ -185,7 +185,7 @@ func TestPendingVoterCounts(t *testing.T) {
 	w.lost = nil
 	w.loseDataAndNotify(w.slots[1], w.slots[2])
 	w.runFor(10 * election)
-	if status := w.slots[0].log.Status(); w.slots[0].log.Leading() || !slices.Equal(status.Voters, ids(1, 2)) || !status.Lost {
+	if status := w.slots[0].log.Status(); w.slots[0].log.IsLeader() || !slices.Equal(status.Voters, ids(1, 2)) || !status.Lost {
 		t.Errorf("node 1 led or goes on waiting, although two of perhaps three forgot: %+v", status)
 	}
 }
@@ -219,7 +219,7 @@ func TestDeathIsPersisted(t *testing.T) {
 			w.propose(s, wish)
 		}
 	}
-	if !s.log.Leading() || len(w.proposals) > 0 {
+	if !s.log.IsLeader() || len(w.proposals) > 0 {
 		t.Errorf("after its restart: %+v", s.log.Status())
 	}
 }
@@ -256,7 +256,7 @@ func TestDeadHalfKeepsTheLeader(t *testing.T) {
 	w.loseDataAndNotify(w.others(leader)[1:]...)
 	for range 10 {
 		w.runFor(election)
-		if status := leader.log.Status(); !leader.log.Leading() || status.Term != term || len(status.Voters) != 4 {
+		if status := leader.log.Status(); !leader.log.IsLeader() || status.Term != term || len(status.Voters) != 4 {
 			t.Fatalf("after %v: %+v", w.now, status)
 		}
 	}
@@ -274,7 +274,7 @@ func TestDeathsAmongManyChangeLittle(t *testing.T) {
 		w.propose(leader, wish)
 	}
 	w.runFor(election / 2)
-	if status := leader.log.Status(); !leader.log.Leading() || status.Lost || slices.Contains(status.Voters, w.dead[0]) {
+	if status := leader.log.Status(); !leader.log.IsLeader() || status.Lost || slices.Contains(status.Voters, w.dead[0]) {
 		t.Errorf("after two deaths: %+v", status)
 	}
 	w.heal()
@@ -297,7 +297,7 @@ func TestNothingFollowsPendingChange(t *testing.T) {
 		w.propose(s, "op 2")
 	}
 	w.runFor(heartbeat)
-	if status := leader.log.Status(); !leader.log.Leading() || status.Last != last {
+	if status := leader.log.Status(); !leader.log.IsLeader() || status.Last != last {
 		t.Errorf("the log ended at %d: %+v", last, status)
 	}
 	w.lost = nil

@@ -1,5 +1,7 @@
 package consensus
 
+import "time"
+
 // Bury is the former name of MarkDead.
 //
 // Deprecated: use MarkDead.
@@ -29,3 +31,28 @@ func (l *Log) Spares(id ID, up func(ID) bool) bool { return l.CanSpare(id, up) }
 //
 // Deprecated: use ExpectShutdown.
 func (l *Log) Succeed(leader ID) { l.ExpectShutdown(leader) }
+
+// CheckAgain is the former name of CheckRestored.
+//
+// Deprecated: use CheckRestored.
+func (l *Log) CheckAgain(next *Log) error { return l.CheckRestored(next) }
+
+// Due is the former name of NextTickTime.
+//
+// Deprecated: use NextTickTime.
+func (l *Log) Due() time.Duration { return l.NextTickTime() }
+
+// Leading is the former name of IsLeader.
+//
+// Deprecated: use IsLeader.
+func (l *Log) Leading() bool { return l.IsLeader() }
+
+// Result is the former name of StepResult.
+//
+// Deprecated: use StepResult.
+type Result = StepResult
+
+// Reconcile is the former name of ReconcileMembers.
+//
+// Deprecated: use ReconcileMembers.
+func (l *Log) Reconcile(desired []ID) bool { return l.ReconcileMembers(desired) }

@@ -34,13 +34,13 @@ type timers struct {
 // must never go back.
 func (l *Log) Tick(now time.Duration) {
 	l.now = now
-	if now >= l.Due() {
+	if now >= l.NextTickTime() {
 		l.runDueTimers()
 	}
 }
 
-// Due returns the latest time at which Tick must next be called. Before the first Tick, it is due at once.
-func (l *Log) Due() time.Duration {
+// NextTickTime returns the latest time at which Tick must next be called. Before the first Tick, it is due at once.
+func (l *Log) NextTickTime() time.Duration {
 	switch {
 	case !l.started:
 		return math.MinInt64
@@ -84,8 +84,9 @@ func (l *Log) isVoter() bool {
 	return found
 }
 
-// isFirstCandidate reports whether this node should lead a log that has had no leader yet, as far as it knows. One
-// initial member campaigns at once, so that a new cluster need not wait for an election timeout.
+// isFirstCandidate reports whether this node should start the first election of a new Raft group, which has had no
+// leader as far as it knows. One initial member does so at once, so that a new cluster need not wait for an election
+// timeout.
 func (l *Log) isFirstCandidate() bool {
 	return len(l.status.Voters) > 0 && l.status.Voters[0] == l.config.Self && l.storage.lastIndex() == genesisIndex &&
 		l.status.Leader == 0 && (l.vote == 0 || l.vote == l.config.Self)
@@ -130,8 +131,8 @@ func (l *Log) runLeaderTimers() {
 	}
 }
 
-// resendSnapshots reports as failed the snapshots that were already in flight at the last check. The message may have
-// been lost, and Raft sends nothing to the receiver until it learns the outcome.
+// resendSnapshots makes Raft send a snapshot again if it was already in flight at the last check, by reporting it as
+// failed. The message may have been lost, and Raft sends nothing to the receiver until it learns the outcome.
 func (l *Log) resendSnapshots() {
 	var sending, lost []ID
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {

@@ -20,7 +20,7 @@ func (w *world) leader() *slot {
 	for range 200 {
 		w.runFor(100 * time.Millisecond)
 		for _, s := range w.slots {
-			if s.log != nil && s.log.Leading() && !slices.ContainsFunc(w.slots, func(o *slot) bool {
+			if s.log != nil && s.log.IsLeader() && !slices.ContainsFunc(w.slots, func(o *slot) bool {
 				return o.log != nil && slices.Contains(w.known.members, o.life) && o.log.Status().Leader != s.life
 			}) {
 				return s
@@ -49,7 +49,7 @@ func (w *world) mustCommit(wishes ...string) {
 	for range 100 {
 		for _, wish := range slices.Clone(w.proposals) {
 			for _, s := range w.slots {
-				if s.log != nil && s.log.Leading() {
+				if s.log != nil && s.log.IsLeader() {
 					w.propose(s, wish)
 				}
 			}
@@ -98,14 +98,14 @@ func TestJoinerWaits(t *testing.T) {
 		w.now += election
 		w.act(s, func() {})
 	}
-	if s.log.Due() != math.MaxInt64 || len(s.log.Status().Voters) > 0 || s.log.Status().Term != 0 {
-		t.Errorf("it does something by itself: due %v, %+v", s.log.Due(), s.log.Status())
+	if s.log.NextTickTime() != math.MaxInt64 || len(s.log.Status().Voters) > 0 || s.log.Status().Term != 0 {
+		t.Errorf("it does something by itself: due %v, %+v", s.log.NextTickTime(), s.log.Status())
 	}
 	w.lives = 2
 	w.mustCommit("join 2")
 	w.runFor(5 * time.Second)
-	if status := s.log.Status(); !slices.Equal(status.Voters, ids(1, 2)) || s.log.Due() == math.MaxInt64 {
-		t.Errorf("after it joined: due %v, %+v", s.log.Due(), status)
+	if status := s.log.Status(); !slices.Equal(status.Voters, ids(1, 2)) || s.log.NextTickTime() == math.MaxInt64 {
+		t.Errorf("after it joined: due %v, %+v", s.log.NextTickTime(), status)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestAloneAtOnce(t *testing.T) {
 	s := w.slots[0]
 	w.act(s, func() {})
 	w.propose(s, "op 1")
-	if !s.log.Leading() || len(s.state.applied) != 1 {
+	if !s.log.IsLeader() || len(s.state.applied) != 1 {
 		t.Errorf("after two steps at one time: %+v", s.log.Status())
 	}
 	if s.log.Propose(nil) {
@@ -129,7 +129,7 @@ func TestFirstFounderLeadsAtOnce(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	first := w.slots[0]
 	w.runFor(heartbeat)
-	if !first.log.Leading() {
+	if !first.log.IsLeader() {
 		t.Errorf("after one interval: %+v", first.log.Status())
 	}
 	w = newCluster(t, 3, 100)
@@ -143,15 +143,15 @@ func TestFirstFounderLeadsAtOnce(t *testing.T) {
 		w.boot(s)
 	}
 	w.runFor(2 * heartbeat)
-	if term := first.log.Status().Term; !first.log.Leading() || term != 2 {
-		t.Errorf("two intervals after the others began it is in term %d, leading: %v", term, first.log.Leading())
+	if term := first.log.Status().Term; !first.log.IsLeader() || term != 2 {
+		t.Errorf("two intervals after the others began it is in term %d, leading: %v", term, first.log.IsLeader())
 	}
 	// Afterwards it has no special role.
 	w.stop(first)
 	w.leader()
 	w.boot(first)
 	w.act(first, func() {})
-	if due := first.log.Due() - w.now; due < election {
+	if due := first.log.NextTickTime() - w.now; due < election {
 		t.Errorf("when it returns it stands after %v", due)
 	}
 }
@@ -174,8 +174,8 @@ func TestFirstFounderWaitsForVotes(t *testing.T) {
 			w.sync(s, len(s.unsynced))
 		}
 	}
-	if status := first.log.Status(); !first.log.Leading() || status.Term != 2 {
-		t.Errorf("it is in term %d, leading: %v", status.Term, first.log.Leading())
+	if status := first.log.Status(); !first.log.IsLeader() || status.Term != 2 {
+		t.Errorf("it is in term %d, leading: %v", status.Term, first.log.IsLeader())
 	}
 }
 
@@ -197,7 +197,7 @@ func TestDeafLeader(t *testing.T) {
 		w.sever(s, deaf)
 	}
 	w.runFor(3 * election)
-	if deaf.log.Leading() {
+	if deaf.log.IsLeader() {
 		t.Error("the deaf leader still leads")
 	}
 	w.runFor(3 * election)
@@ -218,7 +218,7 @@ func TestIsolatedVoterCausesNoElection(t *testing.T) {
 	w.sever(lonely, leader)
 	term := leader.log.Status().Term
 	w.runFor(20 * election)
-	if s := leader.log.Status(); !leader.log.Leading() || s.Term != term {
+	if s := leader.log.Status(); !leader.log.IsLeader() || s.Term != term {
 		t.Errorf("it led in term %d, now: %+v", term, s)
 	}
 	w.healLink()
@@ -354,7 +354,7 @@ func TestLeaderLeavesLast(t *testing.T) {
 	w.mustCommit("join 4", "join 5", "join 6", "leave 1", "leave 2", "leave 3")
 	for range 1000 {
 		w.runFor(25 * time.Millisecond)
-		if !leader.log.Leading() {
+		if !leader.log.IsLeader() {
 			break
 		}
 	}
@@ -588,7 +588,7 @@ func TestIdleAllocatesNothing(t *testing.T) {
 	if n := testing.AllocsPerRun(100, func() {
 		l.Tick(w.now)
 		l.Ready(&out)
-		l.Reconcile(desired)
+		l.ReconcileMembers(desired)
 	}); n != 0 || len(out.Messages) > 0 {
 		t.Errorf("%v allocations, %d messages", n, len(out.Messages))
 	}
@@ -634,14 +634,14 @@ func BenchmarkCommit(b *testing.B) {
 		}
 	}
 	now := time.Duration(0)
-	for !logs[0].Leading() && !logs[1].Leading() && !logs[2].Leading() {
+	for !logs[0].IsLeader() && !logs[1].IsLeader() && !logs[2].IsLeader() {
 		now += heartbeat
 		for _, l := range logs {
 			l.Tick(now)
 		}
 		exchange()
 	}
-	leader := logs[slices.IndexFunc(logs[:], (*consensus.Log).Leading)]
+	leader := logs[slices.IndexFunc(logs[:], (*consensus.Log).IsLeader)]
 	data := bytes.Repeat([]byte("x"), 100)
 	before := leader.Status().Applied
 	b.ReportAllocs()

@@ -44,7 +44,7 @@ func (l *Log) setMembers(m members) {
 	l.status.Applied = max(l.status.Applied, l.storage.snapshot.Index)
 }
 
-// adoptSnapshot takes the membership from the stored snapshot.
+// adoptSnapshot sets the Raft voters and learners to those in the stored snapshot.
 func (l *Log) adoptSnapshot() {
 	l.status.Settled, l.appliedTerm = l.storage.snapshot.settled, l.storage.snapshot.term
 	l.setMembers(l.storage.snapshot.members)
@@ -67,7 +67,7 @@ func (l *Log) finalizeVoterChange() {
 	}
 }
 
-// Reconcile proposes one change toward the desired members, which are listed in order of priority, and reports
+// ReconcileMembers proposes one change toward the desired members, which are listed in order of priority, and reports
 // whether it did. Only a leader proposes, one change at a time, so call it repeatedly.
 //
 // It first removes the members that are not desired, then adds missing ones as learners, and then promotes learners
@@ -75,7 +75,7 @@ func (l *Log) finalizeVoterChange() {
 //
 // No change deprives the live voters of their majority, as far as the leader knows. It notices a silent peer within
 // an election timeout.
-func (l *Log) Reconcile(desired []ID) bool {
+func (l *Log) ReconcileMembers(desired []ID) bool {
 	if !l.leading || l.status.Applied < l.pendingChangeIndex {
 		return false
 	}
@@ -91,7 +91,7 @@ func (l *Log) Reconcile(desired []ID) bool {
 	return true
 }
 
-// nextMembershipChange returns the next change for Reconcile. The ID is zero if there is none.
+// nextMembershipChange returns the next change for ReconcileMembers. The ID is zero if there is none.
 func (l *Log) nextMembershipChange(desired []ID) (pb.ConfChangeType, ID) {
 	if id := l.learnerToRemove(desired); id != 0 {
 		return pb.ConfChangeRemoveNode, id
@@ -124,9 +124,9 @@ func (l *Log) learnerToRemove(desired []ID) ID {
 	return 0
 }
 
-// voterToRemove returns the next voter to remove. If id is zero and more is true, there is one that has to wait: it
-// is too early to know which voters are alive, or another change must come first. A dead voter can always be
-// removed at once.
+// voterToRemove returns the next Raft voter that is not in desired and should be removed. If id is zero and more is
+// true, there is such a voter, but its removal has to wait: it is too early to know which voters are alive, or another
+// change must come first. A dead voter can always be removed at once.
 func (l *Log) voterToRemove(desired []ID) (id ID, more bool) {
 	for _, id := range l.status.Voters {
 		if id == l.config.Self || slices.Contains(desired, id) {

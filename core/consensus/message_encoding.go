@@ -149,7 +149,7 @@ func readEntry(r *codec.Reader, index uint64) *pb.Entry {
 	return e
 }
 
-// decodeConfChange decodes a membership change that Reconcile proposed.
+// decodeConfChange decodes a membership change that ReconcileMembers proposed.
 func decodeConfChange(data []byte) (*pb.ConfChange, bool) {
 	change := new(pb.ConfChange)
 	if proto.Unmarshal(data, change) != nil || !ID(change.GetNodeId()).isValid() {

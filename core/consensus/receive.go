@@ -2,15 +2,15 @@ package consensus
 
 import pb "go.etcd.io/raft/v3/raftpb"
 
-// Result says what Log.Step did with a message from a peer.
-type Result uint8
+// StepResult says what Log.Step did with a message from a peer.
+type StepResult uint8
 
 // The results of Step.
 const (
-	Stepped     Result = iota // Raft processed it
-	Ignored                   // well-formed, but of no use now
-	Malformed                 // not a valid message of this release
-	Misdirected               // addressed to another incarnation
+	Stepped     StepResult = iota // Raft processed it
+	Ignored                       // well-formed, but of no use now
+	Malformed                     // not a valid message of this release
+	Misdirected                   // addressed to another incarnation
 	// Rollback means that this node's disk has lost durable data: it lacks entries that the leader knows it had. The
 	// node must not continue under this ID.
 	Rollback
@@ -18,7 +18,7 @@ const (
 
 // Step processes a message from a peer. The log retains payload. Call Tick first, so that the log has the current
 // time.
-func (l *Log) Step(from ID, payload []byte) Result {
+func (l *Log) Step(from ID, payload []byte) StepResult {
 	if l.dirty || l.inbox == nil {
 		l.inbox = new(messageStorage)
 	}
@@ -50,9 +50,9 @@ func (l *Log) Step(from ID, payload []byte) Result {
 	return Stepped
 }
 
-// filterMessage returns Stepped if the message m may be passed to the Raft library, and otherwise the reason for
-// dropping it.
-func (l *Log) filterMessage(m *pb.Message) Result {
+// filterMessage checks whether the message m may be passed to the Raft library. It returns the result Stepped if so,
+// and otherwise the reason for dropping m.
+func (l *Log) filterMessage(m *pb.Message) StepResult {
 	if l.IsDead(ID(m.GetFrom())) {
 		return Ignored
 	}
@@ -82,11 +82,11 @@ func (l *Log) filterMessage(m *pb.Message) Result {
 	return Stepped
 }
 
-// filterHeartbeat checks a heartbeat's commit index, up to which the leader knows that this node had all entries. A
-// disk that rolled back may hold other entries at the same indexes, and Raft would accept them by index alone. So a
-// higher commit index is used only if the local entry there has the leader's term. A node that is behind gets the
-// commit index with the remaining entries.
-func (l *Log) filterHeartbeat(m *pb.Message) Result {
+// filterHeartbeat checks the commit index in a leader's heartbeat. The leader believes that this node has all entries
+// up to that index. But a disk that has lost writes may hold other entries at the same indexes, and Raft would accept
+// them by index alone. So a higher commit index is used only if the local entry there has the leader's term. A node
+// that is behind gets the commit index with the remaining entries.
+func (l *Log) filterHeartbeat(m *pb.Message) StepResult {
 	if m.GetCommit() > l.storage.lastIndex() {
 		return Rollback
 	}

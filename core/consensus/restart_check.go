@@ -9,9 +9,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// CheckAgain checks that the state of l survives a restart. next must be a new Log created from all records of l.
-// CheckAgain returns an error if any state is missing or different in next. It is meant for tests.
-func (l *Log) CheckAgain(next *Log) error {
+// CheckRestored checks that the state of l survives a restart. next must be a new Log created from all records of l.
+// CheckRestored returns an error if any state is missing or different in next. It is meant for tests.
+func (l *Log) CheckRestored(next *Log) error {
 	here, there := &l.storage, &next.storage
 	switch {
 	case here.hard.GetTerm() != there.hard.GetTerm() || here.hard.GetVote() != there.hard.GetVote():

@@ -110,8 +110,8 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	return toRaftSnapshot(s.snapshot), nil
 }
 
-// toRaftSnapshot converts a snapshot to the library's type. The settled flag has no field there, and is prepended to
-// the data.
+// toRaftSnapshot converts a snapshot to the Raft library's type. That type has no field for whether the last change of
+// voters is complete, so this flag is prepended to the data.
 func toRaftSnapshot(s storedSnapshot) *pb.Snapshot {
 	data := append(codec.AppendBool(make([]byte, 0, 1+len(s.Data)), s.settled), s.Data...)
 	return &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{
@@ -156,8 +156,8 @@ func (s *storage) installSnapshot(snapshot *pb.Snapshot, records []Record) []Rec
 	return appendEntryDeletions(append(records, s.snapshotRecord()), first, last)
 }
 
-// compact stores snapshot, taking its term from the log, and drops all but the last keep of the entries that it
-// covers.
+// compact stores snapshot, and drops the log entries that it covers, except for the last keep of them. The snapshot
+// gets the term of the entry at its index.
 func (s *storage) compact(snapshot storedSnapshot, keep uint64, records []Record) []Record {
 	applied := snapshot.Index
 	snapshot.term, _ = s.Term(applied)

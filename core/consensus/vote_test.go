@@ -59,7 +59,7 @@ func (v *voter) work() {
 // carry delivers messages between two voters until none is left or a is the leader. The leader's messages, and those
 // for other nodes, are lost.
 func carry(a, b *voter) {
-	for len(a.sent)+len(b.sent) > 0 && !a.log.Leading() {
+	for len(a.sent)+len(b.sent) > 0 && !a.log.IsLeader() {
 		for _, pair := range [][2]*voter{{a, b}, {b, a}} {
 			messages := pair[0].sent
 			pair[0].sent = nil
@@ -85,13 +85,13 @@ func TestVoteOutlivesRestart(t *testing.T) {
 		carry(v, third)
 	}
 	stand(first)
-	if !first.log.Leading() {
+	if !first.log.IsLeader() {
 		t.Fatal("the first candidate is not elected")
 	}
 	term := first.log.Status().Term
 	third.start(t)
 	stand(second)
-	if status := second.log.Status(); second.log.Leading() && status.Term == term {
+	if status := second.log.Status(); second.log.IsLeader() && status.Term == term {
 		t.Errorf("term %d has two leaders", term)
 	}
 }
@@ -102,7 +102,7 @@ func TestSuccession(t *testing.T) {
 	leader := w.leader()
 	for _, s := range w.others(leader) {
 		w.act(s, func() { s.log.ExpectShutdown(leader.life) })
-		if due := s.log.Due() - w.now; due > heartbeat {
+		if due := s.log.NextTickTime() - w.now; due > heartbeat {
 			t.Errorf("%d is due after %v, and a heartbeat takes %v", s.life, due, heartbeat)
 		}
 	}

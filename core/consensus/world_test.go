@@ -212,7 +212,7 @@ func (w *world) act(s *slot, call func()) {
 	call()
 	s.log.Ready(&s.out)
 	w.applyOutput(s)
-	if s.log.Reconcile(s.state.members) {
+	if s.log.ReconcileMembers(s.state.members) {
 		w.counts["change"]++
 		s.log.Ready(&s.out)
 		w.applyOutput(s)
@@ -261,7 +261,7 @@ func (w *world) finish(s *slot) {
 	w.t.Helper()
 	p := w.pending(s)
 	p.records, p.messages = slices.Clone(s.out.Records), slices.Clone(s.out.Messages)
-	p.status, p.leading = s.log.Status(), s.log.Leading()
+	p.status, p.leading = s.log.Status(), s.log.IsLeader()
 	if p.status.Term == 0 {
 		p.status.Term = 1 // marks the step as complete; such a node has no records
 		if len(p.records) > 0 {
@@ -281,7 +281,7 @@ func (w *world) finish(s *slot) {
 	for _, e := range p.applied {
 		buf = codec.AppendBytes(codec.AppendUint(buf, e.Index), e.Data)
 	}
-	buf = codec.AppendUint(buf, uint64(s.log.Due()))
+	buf = codec.AppendUint(buf, uint64(s.log.NextTickTime()))
 	w.digest.Write(codec.AppendBytes(nil, buf))
 }
 
@@ -380,7 +380,7 @@ func (w *world) runFor(d time.Duration) {
 	for end := w.now + d; w.now < end; {
 		w.now += turn
 		for _, s := range w.slots {
-			if s.log != nil && w.now >= s.log.Due() {
+			if s.log != nil && w.now >= s.log.NextTickTime() {
 				w.act(s, func() {})
 			}
 			w.sync(s, len(s.unsynced))
@@ -418,7 +418,7 @@ func (w *world) markDead(s *slot, dead ...consensus.ID) {
 // settled reports whether some leader's membership matches the history.
 func (w *world) settled() (*slot, bool) {
 	for _, s := range w.slots {
-		if s.log == nil || !s.log.Leading() || len(s.unsynced) > 0 {
+		if s.log == nil || !s.log.IsLeader() || len(s.unsynced) > 0 {
 			continue
 		}
 		status := s.log.Status()
@@ -488,7 +488,7 @@ func (w *world) describe() string {
 	for _, s := range w.slots {
 		fmt.Fprintf(&b, "slot %d, node %d, boots %d", s.index, s.life, s.boots)
 		if s.log != nil {
-			fmt.Fprintf(&b, ": leading %v %+v, applied %d of %d", s.log.Leading(), s.log.Status(), len(s.state.applied), len(w.history))
+			fmt.Fprintf(&b, ": leading %v %+v, applied %d of %d", s.log.IsLeader(), s.log.Status(), len(s.state.applied), len(w.history))
 		}
 		b.WriteString("\n")
 	}

@@ -38,7 +38,8 @@ func canonicalView(addresses []string) []string {
 	return slices.Compact(view)
 }
 
-// deduplicateAddresses keeps only one spelling of each address. For this node's address, it keeps the spelling own.
+// deduplicateAddresses removes the addresses that are only another spelling of an earlier one (see SameAddress). Of the
+// spellings of this node's address, it keeps the one given in own.
 func deduplicateAddresses(addresses []string, own string) []string {
 	kept := make([]string, 0, len(addresses))
 	for _, address := range addresses {

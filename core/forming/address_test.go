@@ -36,11 +36,11 @@ func TestSameAddress(t *testing.T) {
 // cluster.
 func TestOtherName(t *testing.T) {
 	self := view.InitialMember{Address: "localhost:2", Life: 1}
-	answer := func(f *forming.Former, asked string, peer view.InitialMember, formed bool) {
+	answer := func(f *forming.Bootstrapper, asked string, peer view.InitialMember, formed bool) {
 		i := slices.Index(f.Peers(), asked)
-		w := forming.Answer(f.Ask(i, 7), peer, []string{"localhost:1", "localhost:2"}, 0)
+		w := forming.NewWelcome(f.NewHello(i, 7), peer, []string{"localhost:1", "localhost:2"}, 0)
 		w.Formed, w.Decides = formed, formed
-		if !f.Welcomed(peer.Life, w) {
+		if !f.ReceiveWelcome(peer.Life, w) {
 			t.Errorf("the answer of %s does not count", asked)
 		}
 	}
@@ -51,11 +51,11 @@ func TestOtherName(t *testing.T) {
 		formed bool
 		want   string
 	}{
-		{"127.0.0.1:2", self, false, "127.0.0.1:2 is this node, which calls itself localhost:2; write it so in VIEW"},
-		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 2}, false, "127.0.0.1:1 answers and calls itself localhost:1; write it so in VIEW of localhost:2"},
+		{"127.0.0.1:2", self, false, "VIEW lists this node as 127.0.0.1:2, but its SOCKET_ADDRESS is localhost:2; use that address in VIEW"},
+		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 2}, false, "VIEW of localhost:2 lists 127.0.0.1:1, but that node's SOCKET_ADDRESS is localhost:1; use that address in VIEW"},
 		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 2}, true, "localhost:2 is joining the store that 127.0.0.1:1 belongs to"},
-		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 3}, false, "127.0.0.1:1 answers and calls itself localhost:1"},
-		{"127.0.0.1:1", view.InitialMember{Address: "Localhost:2", Life: 4}, false, "calls itself Localhost:2, as this node does; give each node a SOCKET_ADDRESS of its own"},
+		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 3}, false, "lists 127.0.0.1:1, but that node's SOCKET_ADDRESS is localhost:1"},
+		{"127.0.0.1:1", view.InitialMember{Address: "Localhost:2", Life: 4}, false, "the same SOCKET_ADDRESS as this node, Localhost:2; give each node its own"},
 	} {
 		answer(f, step.asked, step.peer, step.formed)
 		if got := f.NotServingReason(); !strings.Contains(got, step.want) {
@@ -74,9 +74,9 @@ func TestOtherName(t *testing.T) {
 func TestMemberOfTheSameName(t *testing.T) {
 	self := view.InitialMember{Address: "a:1", Life: 1}
 	f := forming.New(self, []string{"10.0.0.1:1", "a:1"}, 0, view.BootstrapProposal{})
-	w := forming.Answer(f.Ask(0, 7), view.InitialMember{Address: "a:1", Life: 2}, nil, 0)
+	w := forming.NewWelcome(f.NewHello(0, 7), view.InitialMember{Address: "a:1", Life: 2}, nil, 0)
 	w.Formed = true
-	if f.Welcomed(2, w) || !strings.Contains(f.NotServingReason(), "10.0.0.1:1 answers and calls itself a:1, as this node does") {
+	if f.ReceiveWelcome(2, w) || !strings.Contains(f.NotServingReason(), "10.0.0.1:1 has the same SOCKET_ADDRESS as this node, a:1") {
 		t.Errorf("it joins: %s", f.NotServingReason())
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Former is the state of one initial member while it forms a new cluster with the others. Create one with New.
-type Former struct {
+// Bootstrapper is the state of one initial member while it forms a new cluster with the others. Create one with New.
+type Bootstrapper struct {
 	self        int
 	view        []string // sorted
 	shardCount  int      // as configured on this node; 0 if unspecified
@@ -47,9 +47,9 @@ type peer struct {
 
 // New returns the bootstrap state for the node at self.Address. addresses must contain that address, and be sorted
 // and free of duplicates. voted is this incarnation's vote from before a restart, or the zero value.
-func New(self view.InitialMember, addresses []string, shardCount int, voted view.BootstrapProposal) *Former {
+func New(self view.InitialMember, addresses []string, shardCount int, voted view.BootstrapProposal) *Bootstrapper {
 	addresses = deduplicateAddresses(addresses, self.Address)
-	f := &Former{view: addresses, shardCount: shardCount, peers: make([]peer, len(addresses))}
+	f := &Bootstrapper{view: addresses, shardCount: shardCount, peers: make([]peer, len(addresses))}
 	f.self = slices.Index(addresses, self.Address)
 	for _, p := range voted.Founders {
 		// After a restart, start from the incarnations in the persisted vote. Otherwise this node could accept an
@@ -63,23 +63,23 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 }
 
 // Peers returns the sorted addresses of all initial members, including this node.
-func (f *Former) Peers() []string { return f.view }
+func (f *Bootstrapper) Peers() []string { return f.view }
 
-// Ask returns the Hello message that asks the peer at index to identify itself. challenge is a new, nonzero nonce that
-// the response must echo. Responses to earlier challenges no longer count.
-func (f *Former) Ask(index int, challenge uint64) *wire.Hello {
+// NewHello returns the Hello message that asks the peer at index to identify itself. challenge is a new, nonzero nonce
+// that the response must echo. Responses to earlier challenges no longer count.
+func (f *Bootstrapper) NewHello(index int, challenge uint64) *wire.Hello {
 	f.peers[index].challenge = challenge
 	return &wire.Hello{Address: f.view[f.self], Challenge: challenge, View: f.view, ShardCount: f.shardCount}
 }
 
-// Answer returns the Welcome message with which a node that belongs to no cluster responds to the Hello h.
-func Answer(h *wire.Hello, self view.InitialMember, addresses []string, shardCount int) *wire.Welcome {
+// NewWelcome returns the Welcome message with which a node that belongs to no cluster responds to the Hello h.
+func NewWelcome(h *wire.Hello, self view.InitialMember, addresses []string, shardCount int) *wire.Welcome {
 	return &wire.Welcome{Address: self.Address, Challenge: h.Challenge, Key: self.Key, View: addresses, ShardCount: shardCount}
 }
 
-// Welcomed processes the Welcome message w from the given incarnation. It reports whether w is a valid response to the
-// latest Hello sent to that peer.
-func (f *Former) Welcomed(incarnation view.IncarnationID, w *wire.Welcome) bool {
+// ReceiveWelcome processes the Welcome message w from the given incarnation. It reports whether w is a valid response
+// to the latest Hello sent to that peer.
+func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.Welcome) bool {
 	i := slices.IndexFunc(f.peers, func(p peer) bool { return p.challenge == w.Challenge })
 	if w.Challenge == 0 || i < 0 || i == f.self {
 		return false
@@ -99,9 +99,9 @@ func (f *Former) Welcomed(incarnation view.IncarnationID, w *wire.Welcome) bool 
 	return true
 }
 
-// Met processes a Welcome from a node that VIEW does not list, but that belongs to the cluster of which this node was a
-// member. This node then joins that cluster instead of forming a new one.
-func (f *Former) Met(w *wire.Welcome) {
+// ReceiveWelcomeFromUnlistedPeer processes a Welcome from a node that VIEW does not list, but that belongs to the
+// cluster of which this node was a member. This node then joins that cluster instead of forming a new one.
+func (f *Bootstrapper) ReceiveWelcomeFromUnlistedPeer(w *wire.Welcome) {
 	host := peer{member: view.InitialMember{Address: w.Address}, formed: true, hasQuorum: w.Decides, missingVoters: w.Missing}
 	if i := slices.IndexFunc(f.outsideView, func(p peer) bool { return p.member.Address == w.Address }); i >= 0 {
 		f.outsideView[i] = host
@@ -111,7 +111,7 @@ func (f *Former) Met(w *wire.Welcome) {
 }
 
 // AddressOf returns the address that an incarnation has reported, or "" if it has not responded.
-func (f *Former) AddressOf(incarnation view.IncarnationID) string {
+func (f *Bootstrapper) AddressOf(incarnation view.IncarnationID) string {
 	for i := range f.peers {
 		if f.peers[i].known && f.peers[i].member.Life == incarnation {
 			return f.peers[i].member.Address
@@ -121,7 +121,7 @@ func (f *Former) AddressOf(incarnation view.IncarnationID) string {
 }
 
 // ReceiveVote records the bootstrap vote of an incarnation.
-func (f *Former) ReceiveVote(incarnation view.IncarnationID, proposal view.BootstrapProposal) {
+func (f *Bootstrapper) ReceiveVote(incarnation view.IncarnationID, proposal view.BootstrapProposal) {
 	for i := range f.peers {
 		if p := &f.peers[i]; p.known && p.member.Life == incarnation {
 			p.vote = proposal
@@ -132,7 +132,7 @@ func (f *Former) ReceiveVote(incarnation view.IncarnationID, proposal view.Boots
 // Vote returns this node's current bootstrap vote. fresh is true if the vote is new, in which case it must be
 // persisted before it is sent. replaced is true if it replaces an earlier vote. ok is false while the node cannot
 // vote.
-func (f *Former) Vote() (proposal view.BootstrapProposal, fresh, replaced, ok bool) {
+func (f *Bootstrapper) Vote() (proposal view.BootstrapProposal, fresh, replaced, ok bool) {
 	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
 		return view.BootstrapProposal{}, false, false, false
 	}
@@ -149,11 +149,11 @@ func (f *Former) Vote() (proposal view.BootstrapProposal, fresh, replaced, ok bo
 }
 
 // LastVote returns this node's last vote, or the zero value.
-func (f *Former) LastVote() view.BootstrapProposal { return f.peers[f.self].vote }
+func (f *Bootstrapper) LastVote() view.BootstrapProposal { return f.peers[f.self].vote }
 
-// Formed returns the agreed bootstrap proposal. ok is false until every initial member has cast the same vote as this
-// node.
-func (f *Former) Formed() (proposal view.BootstrapProposal, ok bool) {
+// AgreedProposal returns the agreed bootstrap proposal. ok is false until every initial member has cast the same vote
+// as this node.
+func (f *Bootstrapper) AgreedProposal() (proposal view.BootstrapProposal, ok bool) {
 	proposal = f.peers[f.self].vote
 	if len(proposal.Founders) == 0 {
 		return view.BootstrapProposal{}, false
@@ -167,7 +167,7 @@ func (f *Former) Formed() (proposal view.BootstrapProposal, ok bool) {
 }
 
 // requestedShardCount returns the number of shards that the initial members request, or 1 if none specifies it.
-func (f *Former) requestedShardCount() int {
+func (f *Bootstrapper) requestedShardCount() int {
 	count := 0
 	for i := range f.peers {
 		count = max(count, f.peers[i].shardCount)
@@ -175,10 +175,10 @@ func (f *Former) requestedShardCount() int {
 	return max(count, 1)
 }
 
-// Joining returns a status message for the operator if a peer belongs to a cluster that this node must join, and ""
-// otherwise. The message explains any delay. It is based on a peer that can reach a majority of the Raft voters or,
-// failing that, one that knows which voters are missing.
-func (f *Former) Joining() string {
+// JoinStatusMessage returns a status message for the operator if a peer belongs to a cluster that this node must join,
+// and "" otherwise. The message explains any delay. It is based on a peer that can reach a majority of the Raft voters
+// or, failing that, one that knows which voters are missing.
+func (f *Bootstrapper) JoinStatusMessage() string {
 	text, named := "", false
 	for i := range len(f.peers) + len(f.outsideView) {
 		p, address := (*peer)(nil), ""
@@ -204,9 +204,10 @@ func (f *Former) Joining() string {
 	return text
 }
 
-// NotServingReason returns the reason why this node cannot vote, or "" if it can.
-func (f *Former) NotServingReason() string {
-	if joining := f.Joining(); joining != "" {
+// NotServingReason returns the reason why this node cannot vote to form the cluster yet, such as a missing peer or
+// mismatched settings. It returns "" if the node can vote.
+func (f *Bootstrapper) NotServingReason() string {
+	if joining := f.JoinStatusMessage(); joining != "" {
 		return joining
 	}
 	own := &f.peers[f.self]
@@ -232,13 +233,14 @@ func (f *Former) NotServingReason() string {
 	return ""
 }
 
-// Waiting returns a message that names the peers whose votes are missing. It applies once NotServingReason returns "".
-func (f *Former) Waiting() string {
+// MissingVotesMessage returns a message that names the peers whose votes are missing. It applies once NotServingReason
+// returns "".
+func (f *Bootstrapper) MissingVotesMessage() string {
 	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(f.peersWithoutMatchingVote(), ", "))
 }
 
 // peersWithoutMatchingVote returns the peers that have not cast the same vote as this node.
-func (f *Former) peersWithoutMatchingVote() (missing []string) {
+func (f *Bootstrapper) peersWithoutMatchingVote() (missing []string) {
 	for i := range f.peers {
 		if !f.peers[i].vote.Equal(f.peers[f.self].vote) {
 			missing = append(missing, f.view[i])
@@ -252,10 +254,10 @@ func (f *Former) peersWithoutMatchingVote() (missing []string) {
 func describeAddressMismatch(address string, other, self view.InitialMember) string {
 	switch {
 	case other.Life == self.Life:
-		return fmt.Sprintf("%s is this node, which calls itself %s; write it so in VIEW", address, self.Address)
+		return fmt.Sprintf("VIEW lists this node as %s, but its SOCKET_ADDRESS is %s; use that address in VIEW", address, self.Address)
 	case SameAddress(other.Address, self.Address):
-		return fmt.Sprintf("%s answers and calls itself %s, as this node does; give each node a SOCKET_ADDRESS of its own", address, other.Address)
+		return fmt.Sprintf("the node at %s has the same SOCKET_ADDRESS as this node, %s; give each node its own", address, other.Address)
 	default:
-		return fmt.Sprintf("%s answers and calls itself %s; write it so in VIEW of %s", address, other.Address, self.Address)
+		return fmt.Sprintf("VIEW of %s lists %s, but that node's SOCKET_ADDRESS is %s; use that address in VIEW", self.Address, address, other.Address)
 	}
 }

@@ -28,7 +28,7 @@ type world struct {
 
 type node struct {
 	self    view.InitialMember
-	former  *forming.Former         // nil once formed
+	former  *forming.Bootstrapper   // nil once formed
 	pledged view.BootstrapProposal  // durable
 	formed  *view.BootstrapProposal // durable
 	count   int                     // SHARD_COUNT
@@ -70,7 +70,7 @@ func newWorld(count, loud int) *world {
 func (w *world) wipe(i int) {
 	w.ended[w.nodes[i].self.Life] = true
 	w.lives++
-	n := &node{self: view.InitialMember{Address: w.addresses[i], Life: w.lives, Key: view.Key{byte(w.lives)}}, view: w.nodes[i].view}
+	n := &node{self: view.InitialMember{Address: w.addresses[i], Life: w.lives, Key: view.SecretShare{byte(w.lives)}}, view: w.nodes[i].view}
 	n.former = forming.New(n.self, n.view, n.count, view.BootstrapProposal{})
 	w.nodes[i] = n
 }
@@ -90,7 +90,7 @@ func (w *world) ask(i int) {
 	for peer, address := range n.former.Peers() {
 		if to := slices.Index(w.addresses, strings.ToLower(address)); to != i {
 			w.challenge++
-			w.sent = append(w.sent, message{from: n.self.Life, to: to, reply: i, hello: n.former.Ask(peer, w.challenge)})
+			w.sent = append(w.sent, message{from: n.self.Life, to: to, reply: i, hello: n.former.NewHello(peer, w.challenge)})
 		}
 	}
 	w.pledge(i, false)
@@ -121,7 +121,7 @@ func (w *world) pledge(i int, crash bool) {
 
 func (w *world) form(i int) {
 	n := w.nodes[i]
-	if founding, ok := n.former.Formed(); ok {
+	if founding, ok := n.former.AgreedProposal(); ok {
 		n.formed, n.former = &founding, nil
 	}
 }
@@ -133,14 +133,14 @@ func (w *world) deliver(m message) {
 	}
 	switch {
 	case m.hello != nil:
-		answer := forming.Answer(m.hello, n.self, n.view, n.count)
+		answer := forming.NewWelcome(m.hello, n.self, n.view, n.count)
 		if n.formed != nil { // the founding stands in for the configuration
 			answer.Formed, answer.Store = true, view.AppendBootstrapProposal(nil, *n.formed)
 		}
 		w.sent = append(w.sent, message{from: n.self.Life, to: m.reply, life: m.from, reply: m.to, welcome: answer})
 	case n.former == nil:
 	case m.welcome != nil:
-		if n.former.Welcomed(m.from, m.welcome) && m.welcome.Formed {
+		if n.former.ReceiveWelcome(m.from, m.welcome) && m.welcome.Formed {
 			r := codec.NewReader(m.welcome.Store)
 			if founding := view.ReadBootstrapProposal(&r); slices.Contains(founding.Founders, n.self) {
 				n.formed, n.former = &founding, nil
@@ -232,8 +232,8 @@ func TestOneClusterForms(t *testing.T) {
 				continue
 			}
 			// Only an incarnation that came too late, and has to join, may fail to form.
-			if stores == 0 || n.former.Joining() == "" {
-				t.Fatalf("%s does not form: %s; %s", n.self.Address, n.former.NotServingReason(), n.former.Waiting())
+			if stores == 0 || n.former.JoinStatusMessage() == "" {
+				t.Fatalf("%s does not form: %s; %s", n.self.Address, n.former.NotServingReason(), n.former.MissingVotesMessage())
 			}
 			late++
 		}
@@ -253,11 +253,11 @@ func TestOneClusterForms(t *testing.T) {
 }
 
 // answered gives f the response of the peer at address to a new Hello.
-func answered(f *forming.Former, address string, life view.IncarnationID, addresses []string, count int) {
+func answered(f *forming.Bootstrapper, address string, life view.IncarnationID, addresses []string, count int) {
 	for i, peer := range f.Peers() {
 		if peer == address {
-			hello := f.Ask(i, uint64(life)+100)
-			f.Welcomed(life, forming.Answer(hello, view.InitialMember{Address: address, Life: life}, addresses, count))
+			hello := f.NewHello(i, uint64(life)+100)
+			f.ReceiveWelcome(life, forming.NewWelcome(hello, view.InitialMember{Address: address, Life: life}, addresses, count))
 		}
 	}
 }
@@ -268,14 +268,14 @@ func TestNotServingReasons(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		count int
-		heard func(f *forming.Former)
+		heard func(f *forming.Bootstrapper)
 		want  string
 	}{
-		{"nobody", 0, func(*forming.Former) {}, "1 of 3 nodes seen; missing n2, n3"},
-		{"one", 0, func(f *forming.Former) { answered(f, "n2", 2, three, 0) }, "2 of 3 nodes seen; missing n3"},
-		{"another VIEW", 0, func(f *forming.Former) { answered(f, "n2", 2, three[:2], 0) }, "VIEW of n2 is n1,n2, VIEW of n1 is n1,n2,n3"},
-		{"another count", 1, func(f *forming.Former) { answered(f, "n2", 2, three, 2) }, "SHARD_COUNT of n1 is 1, another node has 2"},
-		{"all", 1, func(f *forming.Former) {
+		{"nobody", 0, func(*forming.Bootstrapper) {}, "1 of 3 nodes seen; missing n2, n3"},
+		{"one", 0, func(f *forming.Bootstrapper) { answered(f, "n2", 2, three, 0) }, "2 of 3 nodes seen; missing n3"},
+		{"another VIEW", 0, func(f *forming.Bootstrapper) { answered(f, "n2", 2, three[:2], 0) }, "VIEW of n2 is n1,n2, VIEW of n1 is n1,n2,n3"},
+		{"another count", 1, func(f *forming.Bootstrapper) { answered(f, "n2", 2, three, 2) }, "SHARD_COUNT of n1 is 1, another node has 2"},
+		{"all", 1, func(f *forming.Bootstrapper) {
 			answered(f, "n2", 2, three, 1)
 			answered(f, "n3", 3, three, 0)
 		}, ""},
@@ -297,23 +297,23 @@ func TestOnlyLatestWelcomeCounts(t *testing.T) {
 	two := []string{"n1", "n2"}
 	peer := view.InitialMember{Address: "n2", Life: 2}
 	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, two, 0, view.BootstrapProposal{})
-	old := forming.Answer(f.Ask(1, 7), peer, two, 0)
-	current := forming.Answer(f.Ask(1, 8), view.InitialMember{Address: "n2", Life: 3}, two, 0)
-	f.Welcomed(2, old)
+	old := forming.NewWelcome(f.NewHello(1, 7), peer, two, 0)
+	current := forming.NewWelcome(f.NewHello(1, 8), view.InitialMember{Address: "n2", Life: 3}, two, 0)
+	f.ReceiveWelcome(2, old)
 	if f.NotServingReason() == "" {
 		t.Error("the answer to an earlier question counts")
 	}
-	f.Welcomed(3, current)
+	f.ReceiveWelcome(3, current)
 	if f.NotServingReason() != "" {
 		t.Errorf("the answer does not count: %s", f.NotServingReason())
 	}
-	f.Welcomed(2, current)
+	f.ReceiveWelcome(2, current)
 	if founding, _, _, _ := f.Vote(); founding.Founders[1].Life != 3 {
 		t.Error("an answer counts twice")
 	}
-	f.Welcomed(9, &wire.Welcome{Address: "n9"})
-	f.Welcomed(9, &wire.Welcome{Address: "n1"})
-	f.Welcomed(9, &wire.Welcome{Address: "n2"})
+	f.ReceiveWelcome(9, &wire.Welcome{Address: "n9"})
+	f.ReceiveWelcome(9, &wire.Welcome{Address: "n1"})
+	f.ReceiveWelcome(9, &wire.Welcome{Address: "n2"})
 	if founding, _, _, _ := f.Vote(); founding.Founders[0].Life != 1 || founding.Founders[1].Life != 3 {
 		t.Error("an unsolicited welcome was accepted")
 	}
@@ -338,15 +338,15 @@ func TestVote(t *testing.T) {
 		t.Errorf("another incarnation: fresh %t, replaced %t", fresh, replaced)
 	}
 	f.ReceiveVote(2, second) // from an ended incarnation
-	if _, formed := f.Formed(); formed {
+	if _, formed := f.AgreedProposal(); formed {
 		t.Error("formed with the vote of an earlier incarnation")
 	}
 	f.ReceiveVote(3, first)
-	if _, formed := f.Formed(); formed {
+	if _, formed := f.AgreedProposal(); formed {
 		t.Error("formed with a vote for another list")
 	}
 	f.ReceiveVote(3, second)
-	if founding, formed := f.Formed(); !formed || !founding.Equal(second) {
+	if founding, formed := f.AgreedProposal(); !formed || !founding.Equal(second) {
 		t.Error("not formed although both nodes voted for the list")
 	}
 }
@@ -354,7 +354,7 @@ func TestVote(t *testing.T) {
 // A node that has met a member outside its VIEW reports that it is joining that cluster.
 func TestMetOutsideView(t *testing.T) {
 	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, []string{"n1", "n2"}, 0, view.BootstrapProposal{})
-	f.Met(&wire.Welcome{Address: "n3", Formed: true, Decides: true})
+	f.ReceiveWelcomeFromUnlistedPeer(&wire.Welcome{Address: "n3", Formed: true, Decides: true})
 	if got, want := f.NotServingReason(), "n1 is joining the store that n3 belongs to"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -37,7 +37,7 @@ type Decision struct {
 
 // DecisionKey returns the system key of a decision. It is in the slot of the transaction's first key.
 func DecisionKey(first string, id ID) string {
-	return shard.Hide(shard.SlotOf(first), append([]byte{store.KindDecision}, id[:]...))
+	return shard.SystemKey(shard.SlotOf(first), append([]byte{store.KindDecision}, id[:]...))
 }
 
 // Commits reports whether d commits the attempt a.

@@ -45,13 +45,13 @@ const nonceBytes = 8
 
 // IntentKey returns the system key of an attempt's intent on key. It is in the same slot as key.
 func IntentKey(key string, nonce uint64) string {
-	return shard.Hide(shard.SlotOf(key), append(codec.AppendFixed64([]byte{store.KindIntent}, nonce), key...))
+	return shard.SystemKey(shard.SlotOf(key), append(codec.AppendFixed64([]byte{store.KindIntent}, nonce), key...))
 }
 
 // KeyOf returns the key to which an intent applies. ok is false if intentKey is not the key of an intent.
 func KeyOf(intentKey string) (key string, ok bool) {
-	const before = shard.HiddenPrefix + 1 + nonceBytes
-	if store.KindOf(intentKey) != store.KindIntent || len(intentKey) < before {
+	const before = shard.SystemKeyPrefixLen + 1 + nonceBytes
+	if store.SystemKeyKind(intentKey) != store.KindIntent || len(intentKey) < before {
 		return "", false
 	}
 	return intentKey[before:], true
@@ -60,7 +60,7 @@ func KeyOf(intentKey string) (key string, ok bool) {
 // Encode returns the value to store under the intent's key.
 func (i *Intent) Encode() []byte {
 	buf := codec.AppendBool(appendAttempt(nil, &i.Attempt), i.Writes)
-	buf = store.AppendLifetime(buf, i.Next.Deleted, i.Next.TTL)
+	buf = store.AppendDeletedAndTTL(buf, i.Next.Deleted, i.Next.TTL)
 	return codec.AppendBytes(codec.AppendBytes(buf, i.Next.Notes), i.Next.Value)
 }
 
@@ -69,7 +69,7 @@ func IntentOf(v *store.Version) Intent {
 	r := codec.NewReader(v.Value)
 	i := Intent{Attempt: readAttempt(&r), Writes: r.Bool()}
 	i.Next.Key, _ = KeyOf(v.Key)
-	i.Next.Deleted, i.Next.TTL = store.ReadLifetime(&r)
+	i.Next.Deleted, i.Next.TTL = store.ReadDeletedAndTTL(&r)
 	if notes := r.Bytes(); len(notes) > 0 {
 		i.Next.Notes = notes
 	}
@@ -85,7 +85,7 @@ type Pending struct {
 	Current *store.Version // the key's version at the same instant, or nil
 }
 
-// Encode encodes p as an item of wire.Part.Pending.
+// Encode encodes p as an item of wire.ListingPart.Pending.
 func (p *Pending) Encode() []byte {
 	buf := store.AppendVersion(nil, &p.Intent)
 	if p.Current != nil {

@@ -16,7 +16,7 @@ type Mask func(value []byte) []byte
 
 // Version masks a version of any key.
 func (m Mask) Version(v store.Version) store.Version {
-	switch kind := store.KindOf(v.Key); {
+	switch kind := store.SystemKeyKind(v.Key); {
 	case kind == 0 || v.Deleted:
 		v.Value = m(v.Value)
 	case kind == store.KindReceipt:
@@ -71,7 +71,7 @@ func (m Mask) Request(op wire.Op, value []byte) []byte {
 	}
 }
 
-// Reply masks the value of a reply other than a wire.Part. A reply does not name its operation, but outcomes and
+// Reply masks the value of a reply other than a wire.ListingPart. A reply does not name its operation, but outcomes and
 // decisions begin with a byte that cannot start JSON text.
 func (m Mask) Reply(value []byte) []byte {
 	if len(value) == 0 || value[0] > 1 {
@@ -84,7 +84,7 @@ func (m Mask) Reply(value []byte) []byte {
 	return m.outcome(value)
 }
 
-// Pending masks an item of wire.Part.Pending.
+// Pending masks an item of wire.ListingPart.Pending.
 func (m Mask) Pending(item []byte) []byte {
 	p, err := ReadPending(item)
 	if err != nil {

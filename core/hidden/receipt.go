@@ -60,7 +60,7 @@ func (r *Receipt) Wrote() bool {
 
 // ReceiptKey returns the system key of a receipt. It is in the same slot as the written key.
 func ReceiptKey(slot shard.Slot, id ID) string {
-	return shard.Hide(slot, append([]byte{store.KindReceipt}, id[:]...))
+	return shard.SystemKey(slot, append([]byte{store.KindReceipt}, id[:]...))
 }
 
 // AppendReceipt appends the encoding of a receipt. A list of receipts is the concatenation of their encodings, oldest

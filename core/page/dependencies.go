@@ -12,9 +12,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Known is the position of a watcher: the writes and expiries that it has already seen. They form a causally complete
-// state of all keys. The zero value means that the watcher has seen nothing.
-type Known struct {
+// WatchPosition is the position of a watcher: the writes and expiries that it has already seen. They form a causally
+// complete state of all keys. The zero value means that the watcher has seen nothing.
+type WatchPosition struct {
 	causal.Context
 	Expired hlc.Time // expiries are known up to this time
 }
@@ -36,31 +36,31 @@ func (p *Page) beginChangeQuery() {
 }
 
 // changeQueryStart returns the starting point for the next query of the changes in the shard s.
-func (p *Page) changeQueryStart(s *Source) *wire.Since {
-	since := &wire.Since{Epoch: p.configuration.Epoch, Vector: s.covered, Expired: s.expiryTime}
+func (p *Page) changeQueryStart(s *ShardSource) *wire.ChangesSince {
+	since := &wire.ChangesSince{Epoch: p.configuration.Epoch, Vector: s.covered, Expired: s.expiryTime}
 	if p.query.Since != nil && p.rounds == 0 {
 		since.Epoch = p.query.Since.Epoch
 	}
 	return since
 }
 
-// Forgotten records that the shard s cannot list the changes since its last response, either because it has dropped the
-// tombstones of some of them or because it takes too long.
-func (p *Page) Forgotten(s *Source) {
-	p.Skip(s)
+// MarkChangesUnavailable records that the shard s cannot list the changes since its last response, either because it
+// has dropped the tombstones of some of them or because it takes too long.
+func (p *Page) MarkChangesUnavailable(s *ShardSource) {
+	p.SkipShard(s)
 	s.hasVector = false
 }
 
-// Skip stops waiting for the changes of the shard s, which is not responding. The page can still complete, as long as
-// no other shard's changes depend on that shard's writes.
-func (p *Page) Skip(s *Source) {
+// SkipShard stops waiting for the changes of the shard s, which is not responding. The page can still complete, as long
+// as no other shard's changes depend on that shard's writes.
+func (p *Page) SkipShard(s *ShardSource) {
 	s.skipped = s.skipped || len(s.lookups) == 0
 	s.pollsChanges, s.after, s.nextExpiryTime, s.changed, s.lookups = false, "", 0, nil, nil
 }
 
-// Drain removes and returns the changes collected so far, so that the page does not grow. A key that changes again is
-// added again.
-func (p *Page) Drain() []wire.Entry {
+// DrainChanges removes and returns the changes collected so far, so that the page does not grow. A key that changes
+// again is added again.
+func (p *Page) DrainChanges() []wire.Entry {
 	entries := p.entries
 	p.entries, p.size = nil, 0
 	clear(p.indexes)
@@ -132,7 +132,7 @@ func (p *Page) requestMissingDependencies() (needsMore bool) {
 
 // shardLacksDependency reports whether the page depends on a write in the shard s that the shard's responses so far do
 // not include.
-func (p *Page) shardLacksDependency(s *Source) bool {
+func (p *Page) shardLacksDependency(s *ShardSource) bool {
 	var beyond causal.Vector
 	for _, dot := range p.seen.Vector {
 		if a := p.configuration.Assignment(dot.Replica); !s.covered.Covers(dot) && a != nil && a.Slots.Intersects(s.slots) {
@@ -152,7 +152,7 @@ func (p *Page) shardLacksDependency(s *Source) bool {
 	return false
 }
 
-// applyChange updates a key on the page, if the key is within the page's range.
+// applyChange updates the page with a key that has changed since it was listed, if the key is within the page's range.
 func (p *Page) applyChange(e *wire.Entry) {
 	if p.query.Since != nil {
 		p.recordWatchChange(e)
@@ -192,10 +192,10 @@ func (p *Page) truncateToLimit() {
 	}
 }
 
-// Known returns the position from which a watcher resumes after it has seen the changes on this page. Call it only when
-// no more responses from shards are needed.
-func (p *Page) Known() Known {
-	k := Known{Context: p.seen.Clone()}
+// WatchPosition returns the position from which a watcher resumes after it has seen the changes on this page. Call it
+// only when no more responses from shards are needed.
+func (p *Page) WatchPosition() WatchPosition {
+	k := WatchPosition{Context: p.seen.Clone()}
 	first := true
 	for i := range p.Sources {
 		if s := &p.Sources[i]; !s.idle && (first || s.expiryTime < k.Expired) {
@@ -203,18 +203,19 @@ func (p *Page) Known() Known {
 		}
 	}
 	k.Epoch = max(k.Epoch, p.configuration.Epoch)
-	k.Vector = p.configuration.Trim(k.Vector, k.Epoch)
+	k.Vector = p.configuration.RemoveRetiredReplicas(k.Vector, k.Epoch)
 	return k
 }
 
-// expiryOverlap is how far before the timestamp in its resume token a watch looks for expired keys. That timestamp may
-// be that far ahead of the owners' clocks. Reporting an expiry twice is harmless.
+// expiryOverlap is a safety margin: a resumed watch also reports the keys that expired this long before the timestamp
+// in its token, because that timestamp may be this far ahead of the replicas' clocks. Reporting an expiry twice is
+// harmless.
 const expiryOverlap = 60_000 // ms
 
-// Resume returns the position of a watcher from the token of its last changes, or of the first page of a listing. It
-// returns an error if the token does not belong to this cluster.
-func Resume(c *view.Configuration, token string) (*Known, error) {
-	k := &Known{}
+// ParseWatchPosition returns the position of a watcher from the token of its last changes, or of the first page of a
+// listing. It returns an error if the token does not belong to this cluster.
+func ParseWatchPosition(c *view.Configuration, token string) (*WatchPosition, error) {
+	k := &WatchPosition{}
 	if _, _, err := c.Tokens.Merge(&k.Context, token, nil, nil); err != nil {
 		return nil, err
 	}

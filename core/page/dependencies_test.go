@@ -19,7 +19,7 @@ func changes(entries ...wire.Entry) (part []byte) {
 	for i := range entries {
 		part = wire.AppendChange(part, &entries[i])
 	}
-	return wire.AppendEnd(part, "process1cursor..", true)
+	return wire.AppendPartEnd(part, "process1cursor..", true)
 }
 
 // TestClosed lets one shard return a reply before the other shard has the post. That shard is queried again, for the
@@ -34,26 +34,26 @@ func TestClosed(t *testing.T) {
 		if earlier {
 			had = nil
 		}
-		if p.Sources[0].Take(part("old."), had, 5) != nil || p.Sources[1].Take(part("reply."), of(reply), 5) != nil {
+		if p.Sources[0].AddResponse(part("old."), had, 5) != nil || p.Sources[1].AddResponse(part("reply."), of(reply), 5) != nil {
 			t.Fatal("a part is refused")
 		}
-		p.See(string(token))
-		waits := p.Proceed(false)
+		p.MergeToken(string(token))
+		waits := p.MergeResponses(false)
 		if earlier {
-			if waits || !p.Torn() {
+			if waits || !p.MayLackDependencies() {
 				t.Error("an owner of an earlier release is asked for what has changed, or the page is not torn")
 			}
 			continue
 		}
-		question := p.Question(&p.Sources[0])
-		if !waits || !p.Sources[0].Lacks() || p.Sources[1].Lacks() || question.Since == nil || question.Since.Vector.Get(1) != 1 || p.Tokens() != string(token) {
+		question := p.NextQuery(&p.Sources[0])
+		if !waits || !p.Sources[0].NeedsQuery() || p.Sources[1].NeedsQuery() || question.Since == nil || question.Since.Vector.Get(1) != 1 || p.Tokens() != string(token) {
 			t.Fatalf("the shard that lacks the post is asked %+v", question)
 		}
 		told := changes(wire.Entry{Key: []byte("post"), Clock: 7, Dot: post}, wire.Entry{Key: []byte("old"), Deleted: true, Clock: 8, Dot: post})
-		if err := p.Sources[0].Take(told, of(post), 6); err != nil {
+		if err := p.Sources[0].AddResponse(told, of(post), 6); err != nil {
 			t.Fatal(err)
 		}
-		if p.Proceed(false) || p.Torn() {
+		if p.MergeResponses(false) || p.MayLackDependencies() {
 			t.Error("the page is not closed when everything is there")
 		}
 		if got := keys(p); got != "postreply" {
@@ -71,20 +71,20 @@ func TestHalfClosed(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		p := New(c, Query{Limit: 9}, "")
 		old := &p.Sources[0]
-		if old.Take(part("old."), of(causal.Dot{Replica: 1, Seq: 1}), 5) != nil || p.Sources[1].Take(part("reply."), of(reply), 5) != nil {
+		if old.AddResponse(part("old."), of(causal.Dot{Replica: 1, Seq: 1}), 5) != nil || p.Sources[1].AddResponse(part("reply."), of(reply), 5) != nil {
 			t.Fatal("a part is refused")
 		}
-		p.See(string(token))
-		if !p.Proceed(false) || old.Take(wire.AppendEnd(nil, "process1cursor..", false), of(post), 6) != nil || !p.Proceed(false) {
+		p.MergeToken(string(token))
+		if !p.MergeResponses(false) || old.AddResponse(wire.AppendPartEnd(nil, "process1cursor..", false), of(post), 6) != nil || !p.MergeResponses(false) {
 			t.Fatal("the shard that lacks the post is not asked until it has told all")
 		}
-		if from := p.Question(old).After; from != "process1cursor.." {
+		if from := p.NextQuery(old).After; from != "process1cursor.." {
 			t.Errorf("the shard is asked from %q on", from)
 		}
 		if !late {
-			p.Forgotten(old)
+			p.MarkChangesUnavailable(old)
 		}
-		if p.Proceed(late) || !p.Torn() {
+		if p.MergeResponses(late) || !p.MayLackDependencies() {
 			t.Errorf("late %v: the page counts as closed, and nobody has told of the post", late)
 		}
 	}
@@ -111,11 +111,11 @@ func TestChangedMeanwhile(t *testing.T) {
 		{"p2 p3 p4 p5 p6.", "p4 p21", "p2 p21 p3 p4", "p4", true},
 	} {
 		p := New(c, Query{Prefix: "p", After: "p1", Limit: 4}, "")
-		if p.Sources[0].Take(part(test.has), of(causal.Dot{Replica: 1, Seq: 1}), 5) != nil || p.Sources[1].Take(part("p7."), of(reply), 5) != nil {
+		if p.Sources[0].AddResponse(part(test.has), of(causal.Dot{Replica: 1, Seq: 1}), 5) != nil || p.Sources[1].AddResponse(part("p7."), of(reply), 5) != nil {
 			t.Fatal("a part is refused")
 		}
-		p.See(string(token))
-		if !p.Proceed(false) {
+		p.MergeToken(string(token))
+		if !p.MergeResponses(false) {
 			t.Fatal("the shard that lacks the post is not asked for it")
 		}
 		var entries []wire.Entry
@@ -123,7 +123,7 @@ func TestChangedMeanwhile(t *testing.T) {
 			key, deleted := strings.CutPrefix(key, "-")
 			entries = append(entries, wire.Entry{Key: []byte(key), Deleted: deleted, Clock: 7, Dot: post})
 		}
-		if err := p.Sources[0].Take(changes(entries...), of(post), 6); err != nil || p.Proceed(false) {
+		if err := p.Sources[0].AddResponse(changes(entries...), of(post), 6); err != nil || p.MergeResponses(false) {
 			t.Fatalf("more is asked for when everything is there: %v", err)
 		}
 		var got []string
@@ -132,7 +132,7 @@ func TestChangedMeanwhile(t *testing.T) {
 				got = append(got, string(e.Key))
 			}
 		}
-		if up, more, _ := p.End(); strings.Join(got, " ") != test.keys || up != test.up || more != test.more {
+		if up, more, _ := p.RangeEndAndToken(); strings.Join(got, " ") != test.keys || up != test.up || more != test.more {
 			t.Errorf("%s, then %s: %q up to %s, more %v; want %s up to %s, more %v", test.has, test.changed, got, up, more, test.keys, test.up, test.more)
 		}
 	}
@@ -142,21 +142,21 @@ func TestChangedMeanwhile(t *testing.T) {
 func TestNeverClosed(t *testing.T) {
 	c := twoShards()
 	p := New(c, Query{Limit: 9}, "")
-	if p.Sources[0].Take(part("a."), of(causal.Dot{Replica: 1, Seq: 1}), 5) != nil || p.Sources[1].Take(part("b."), of(causal.Dot{Replica: 2, Seq: 1}), 5) != nil {
+	if p.Sources[0].AddResponse(part("a."), of(causal.Dot{Replica: 1, Seq: 1}), 5) != nil || p.Sources[1].AddResponse(part("b."), of(causal.Dot{Replica: 2, Seq: 1}), 5) != nil {
 		t.Fatal("a part is refused")
 	}
 	rounds := uint64(0)
 	for see := func(seq uint64) bool {
 		token, _ := c.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Clock: 9, Vector: causal.Vector{{Replica: 1, Seq: seq}}})
-		p.See(string(token))
-		return p.Proceed(false)
+		p.MergeToken(string(token))
+		return p.MergeResponses(false)
 	}; rounds < 100 && see(rounds+2); rounds++ {
-		if err := p.Sources[0].Take(changes(), of(causal.Dot{Replica: 1, Seq: rounds + 2}), 6); err != nil {
+		if err := p.Sources[0].AddResponse(changes(), of(causal.Dot{Replica: 1, Seq: rounds + 2}), 6); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if rounds != 16 || !p.Torn() {
-		t.Errorf("a shard is asked %d times, and the page is torn: %v", rounds, p.Torn())
+	if rounds != 16 || !p.MayLackDependencies() {
+		t.Errorf("a shard is asked %d times, and the page is torn: %v", rounds, p.MayLackDependencies())
 	}
 }
 
@@ -164,7 +164,7 @@ func TestNeverClosed(t *testing.T) {
 func TestPartsOfTwoOwners(t *testing.T) {
 	p := New(twoShards(), Query{Limit: 9}, "")
 	s := &p.Sources[0]
-	if s.Take(part("a"), of(causal.Dot{Replica: 1, Seq: 3}), 7) != nil || s.Take(part("b."), of(causal.Dot{Replica: 1, Seq: 5}), 9) != nil {
+	if s.AddResponse(part("a"), of(causal.Dot{Replica: 1, Seq: 3}), 7) != nil || s.AddResponse(part("b."), of(causal.Dot{Replica: 1, Seq: 5}), 9) != nil {
 		t.Fatal("a part is refused")
 	}
 	if s.covered.Get(1) != 3 || s.expiryTime != 7 {
@@ -176,20 +176,20 @@ func TestPartsOfTwoOwners(t *testing.T) {
 // was evaluated.
 func TestSteps(t *testing.T) {
 	c := twoShards()
-	known := Known{Context: causal.Context{Epoch: 1, Vector: causal.Vector{{Replica: 1, Seq: 3}}}, Expired: 5}
+	known := WatchPosition{Context: causal.Context{Epoch: 1, Vector: causal.Vector{{Replica: 1, Seq: 3}}}, Expired: 5}
 	p := New(c, Query{Since: &known}, "")
-	if since := p.Question(&p.Sources[0]).Since; since.Epoch != 1 || since.Vector.Get(1) != 3 || since.Expired != 5 {
+	if since := p.NextQuery(&p.Sources[0]).Since; since.Epoch != 1 || since.Vector.Get(1) != 3 || since.Expired != 5 {
 		t.Errorf("a shard is asked for what has changed since %+v", since)
 	}
 	a, b := causal.Dot{Replica: 1, Seq: 4}, causal.Dot{Replica: 2, Seq: 1}
-	if p.Sources[0].Take(changes(wire.Entry{Key: []byte("a"), Dot: a, Clock: 8}), of(a), 20) != nil || p.Sources[1].Take(changes(), of(b), 10) != nil {
+	if p.Sources[0].AddResponse(changes(wire.Entry{Key: []byte("a"), Dot: a, Clock: 8}), of(a), 20) != nil || p.Sources[1].AddResponse(changes(), of(b), 10) != nil {
 		t.Fatal("changes are refused")
 	}
-	if p.Proceed(false) {
+	if p.MergeResponses(false) {
 		t.Fatal("nothing is missing, and more is asked for")
 	}
-	got := p.Known()
-	if !slices.Equal(got.Vector, causal.Vector{a, b}) || got.Expired != hlc.Time(10) || len(p.Drain()) != 1 || len(p.Entries()) != 0 {
+	got := p.WatchPosition()
+	if !slices.Equal(got.Vector, causal.Vector{a, b}) || got.Expired != hlc.Time(10) || len(p.DrainChanges()) != 1 || len(p.Entries()) != 0 {
 		t.Errorf("known is %+v", got)
 	}
 }

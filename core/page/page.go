@@ -1,6 +1,6 @@
 // Package page merges the responses of all shards into a page of keys, or into the changes for a watcher (SPEC §28,
-// §35). Each shard responds in several parts (wire.Part). The caller requests the parts, and decides how long to wait
-// for them.
+// §35). Each shard responds in several parts (wire.ListingPart). The caller requests the parts, and decides how long to
+// wait for them.
 //
 // The result is causally complete: if it contains a value, it also contains the writes that the value depends on, or
 // later ones. Parts are produced at different times, so a value may depend on a write that is missing from another
@@ -33,11 +33,11 @@ type Query struct {
 	Values bool            // include the values
 	Keys   []string        // if not empty: only these keys, which must be sorted
 	Least  *causal.Context // if not nil: the changes must cover at least this context
-	Since  *Known          // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
+	Since  *WatchPosition  // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
 
 	// Rounds is how often a page queries the shards for missing dependencies before it gives up and is returned without
-	// them (see Page.Torn); 0 means 16. A second round is needed only if a key changes between two responses, and the
-	// writer has just seen a write that only one of the two responses has.
+	// them (see Page.MayLackDependencies); 0 means 16. A second round is rare: a key must change between two responses,
+	// and that change must depend on a write that only one of them includes.
 	Rounds int
 }
 
@@ -50,7 +50,7 @@ func (q *Query) setDefaults() {
 // Page is a page of keys, or a batch of changes for a watcher, that is being assembled from the responses of all
 // shards. All these responses must come from the same cluster configuration.
 type Page struct {
-	Sources []Source
+	Sources []ShardSource
 
 	query         Query
 	configuration *view.Configuration
@@ -74,17 +74,17 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 	q.setDefaults()
 	p := &Page{query: q, configuration: c, tokens: tokens, lastKey: []byte(q.After)}
 	if c == nil {
-		p.Sources = make([]Source, 1)
+		p.Sources = make([]ShardSource, 1)
 		return p
 	}
 	for i := range c.Shards {
-		s := Source{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.Part{Up: q.After}}
+		s := ShardSource{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.ListingPart{Up: q.After}}
 		if s.idle = !s.hasQueriedKeys(&q); s.idle {
 			s.part.Last, s.hasVector = true, true
 		}
 		p.Sources = append(p.Sources, s)
 	}
-	p.See(tokens) // in case no part arrives in time
+	p.MergeToken(tokens) // in case no part arrives in time
 	if q.Since != nil {
 		p.beginChangeQuery()
 	}
@@ -92,7 +92,7 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 }
 
 // hasQueriedKeys reports whether the shard may have keys that q selects.
-func (s *Source) hasQueriedKeys(q *Query) bool {
+func (s *ShardSource) hasQueriedKeys(q *Query) bool {
 	for _, key := range q.Keys {
 		if s.slots.Has(shard.SlotOf(key)) {
 			return true
@@ -109,9 +109,9 @@ func (p *Page) MayEndEarly() bool { return p.configuration != nil }
 // Tokens returns the causal tokens to send with each query to a shard.
 func (p *Page) Tokens() string { return p.tokens }
 
-// Question returns the query that fetches the next keys from the shard s. Keys are spread evenly over the shards, so it
-// requests only a little more than that shard's share of the remaining keys.
-func (p *Page) Question(s *Source) wire.Listing {
+// NextQuery returns the query that fetches the next keys from the shard s. Keys are spread evenly over the shards, so
+// it requests only a little more than that shard's share of the remaining keys.
+func (p *Page) NextQuery(s *ShardSource) wire.Listing {
 	left := p.query.Limit - len(p.entries)
 	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, Values: p.query.Values, Keys: p.query.Keys}
 	if p.configuration != nil {
@@ -120,7 +120,7 @@ func (p *Page) Question(s *Source) wire.Listing {
 	if len(s.lookups) > 0 {
 		slices.Sort(s.lookups)
 		s.lookups = slices.Compact(s.lookups)
-		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.Since{}, Decisions: true}
+		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.ChangesSince{}, Decisions: true}
 	}
 	if s.pollsChanges {
 		question.After, question.Since = s.after, p.changeQueryStart(s)
@@ -132,16 +132,16 @@ func (p *Page) Question(s *Source) wire.Listing {
 	return question
 }
 
-// See merges the causal token of a shard's response into the context from which the page's token is made.
-func (p *Page) See(token string) {
+// MergeToken merges the causal token of a shard's response into the context from which the page's token is made.
+func (p *Page) MergeToken(token string) {
 	if p.configuration != nil {
 		_, _, _ = p.configuration.Tokens.Merge(&p.seen, token, nil, nil) // the node that produces the parts rejects an invalid token
 	}
 }
 
-// Proceed merges the parts received so far into the page. It reports whether more parts are needed; the caller then
-// queries each source whose Lacks method returns true. If timedOut is true, no more parts will arrive.
-func (p *Page) Proceed(timedOut bool) (needsMore bool) {
+// MergeResponses merges the parts received so far into the page. It reports whether more parts are needed; the caller
+// then queries each source whose NeedsQuery method returns true. If timedOut is true, no more parts will arrive.
+func (p *Page) MergeResponses(timedOut bool) (needsMore bool) {
 	for !p.complete && !p.isFull() {
 		e, ok := p.takeSmallestKey()
 		if !ok {
@@ -172,7 +172,7 @@ func (p *Page) isFull() bool {
 // needsMoreParts reports whether any shard must be queried again before the page can continue.
 func (p *Page) needsMoreParts() bool {
 	for i := range p.Sources {
-		if p.Sources[i].Lacks() {
+		if p.Sources[i].NeedsQuery() {
 			return true
 		}
 	}
@@ -195,8 +195,8 @@ func (p *Page) takeSmallestKey() (e wire.Entry, ok bool) {
 }
 
 // sourceWithSmallestKey returns the source whose next key is the smallest, or nil if no source has a key. If incomplete
-// is true, some shard has not yet sent its keys after bound.
-func (p *Page) sourceWithSmallestKey() (smallest *Source, bound string, incomplete bool) {
+// is true, some shard has sent its keys only up to the key bound, and may have more.
+func (p *Page) sourceWithSmallestKey() (smallest *ShardSource, bound string, incomplete bool) {
 	for i := range p.Sources {
 		switch s := &p.Sources[i]; {
 		case s.hasEntry:
@@ -215,20 +215,20 @@ func (p *Page) sourceWithSmallestKey() (smallest *Source, bound string, incomple
 // Entries returns the keys of the page or, for a watcher, the changes.
 func (p *Page) Entries() []wire.Entry { return p.entries }
 
-// Torn reports whether the page may contain a value without its dependencies. That happens if keys changed faster
-// than they could be fetched, or an owner runs an older release.
-func (p *Page) Torn() bool { return p.torn }
+// MayLackDependencies reports whether the page may contain a value without its dependencies. That happens if keys
+// changed faster than they could be fetched, or an owner runs an older release.
+func (p *Page) MayLackDependencies() bool { return p.torn }
 
-// End returns the key at which the page's range ends, and the causal token to return to the client. If more is true,
-// another page follows, which starts after lastKey.
-func (p *Page) End() (lastKey string, more bool, token []byte) {
+// RangeEndAndToken returns the key at which the page's range ends, and the causal token to return to the client. If
+// more is true, another page follows, which starts after lastKey.
+func (p *Page) RangeEndAndToken() (lastKey string, more bool, token []byte) {
 	return string(p.lastKey), p.more, p.readerToken()
 }
 
 // readerToken returns the causal token to return to the client with this page.
 func (p *Page) readerToken() (text []byte) {
 	if p.configuration != nil {
-		p.seen.Vector = p.configuration.Trim(p.seen.Vector, p.seen.Epoch)
+		p.seen.Vector = p.configuration.RemoveRetiredReplicas(p.seen.Vector, p.seen.Epoch)
 		text, _ = p.configuration.Tokens.Append(nil, nil, p.seen)
 	}
 	return text

@@ -22,12 +22,12 @@ func part(keys string) (buf []byte) {
 	for _, key := range strings.Fields(keys) {
 		buf, up = wire.AppendEntry(buf, key, nil, 0), key
 	}
-	return wire.AppendEnd(buf, up, last)
+	return wire.AppendPartEnd(buf, up, last)
 }
 
 // keys finishes a page with the parts that it has, and returns its keys.
 func keys(p *Page) (got string) {
-	p.Proceed(true)
+	p.MergeResponses(true)
 	for _, e := range p.Entries() {
 		got += string(e.Key)
 	}
@@ -55,7 +55,7 @@ func TestLateParts(t *testing.T) {
 			if text == "" {
 				continue
 			}
-			if err := p.Sources[i].Take(part(text), nil, 1); err != nil {
+			if err := p.Sources[i].AddResponse(part(text), nil, 1); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -63,7 +63,7 @@ func TestLateParts(t *testing.T) {
 		if again := keys(p); again != got {
 			t.Errorf("a page that has ended has %q, and then %q", got, again)
 		}
-		if up, more, _ := p.End(); got != test.keys || up != test.up || more != test.more {
+		if up, more, _ := p.RangeEndAndToken(); got != test.keys || up != test.up || more != test.more {
 			t.Errorf("%q and %q: %q up to %q, more %t; want %q up to %q, more %t", test.one, test.other, got, up, more, test.keys, test.up, test.more)
 		}
 	}
@@ -75,7 +75,7 @@ func TestQuestions(t *testing.T) {
 	for _, test := range []struct{ limit, put, asked int }{{9, 0, 9}, {800, 0, 508}, {800, 400, 258}, {9, 8, 1}} {
 		p := New(twoShards(), Query{Limit: test.limit}, "")
 		p.entries = make([]wire.Entry, test.put)
-		if got := p.Question(&p.Sources[0]).Limit; got != test.asked {
+		if got := p.NextQuery(&p.Sources[0]).Limit; got != test.asked {
 			t.Errorf("with %d of %d keys on the page a shard is asked for %d, want %d", test.put, test.limit, got, test.asked)
 		}
 	}
@@ -88,8 +88,8 @@ func TestNamedKeys(t *testing.T) {
 		p := New(c, Query{Keys: []string{key}, Limit: 100}, "")
 		for i := range p.Sources {
 			s := &p.Sources[i]
-			if s.Lacks() != (s.Shard == c.Layout.Owner(shard.SlotOf(key))) || p.Question(s).Limit != 100 {
-				t.Errorf("for %s, shard %v is asked: %v", key, s.Shard, s.Lacks())
+			if s.NeedsQuery() != (s.Shard == c.Layout.Owner(shard.SlotOf(key))) || p.NextQuery(s).Limit != 100 {
+				t.Errorf("for %s, shard %v is asked: %v", key, s.Shard, s.NeedsQuery())
 			}
 		}
 	}
@@ -99,10 +99,10 @@ func TestNamedKeys(t *testing.T) {
 func TestFull(t *testing.T) {
 	for _, q := range []Query{{Limit: 2}, {Limit: 9, Bytes: 2}} {
 		p := New(twoShards(), q, "")
-		if p.Sources[0].Take(part("a b bb"), nil, 1) != nil || p.Sources[1].Take(part("c."), nil, 1) != nil {
+		if p.Sources[0].AddResponse(part("a b bb"), nil, 1) != nil || p.Sources[1].AddResponse(part("c."), nil, 1) != nil {
 			t.Fatal("a part is refused")
 		}
-		if waits := p.Proceed(false); waits || len(p.Entries()) != 2 {
+		if waits := p.MergeResponses(false); waits || len(p.Entries()) != 2 {
 			t.Errorf("%+v: more is waited for: %v; %d keys are there", q, waits, len(p.Entries()))
 		}
 	}
@@ -117,12 +117,12 @@ func TestTokens(t *testing.T) {
 		return string(text)
 	}
 	p := New(c, Query{Limit: 1}, token(1, 5))
-	if _, _, got := p.End(); string(got) != token(1, 5) {
+	if _, _, got := p.RangeEndAndToken(); string(got) != token(1, 5) {
 		t.Error("a page without parts forgets what its client had seen")
 	}
-	p.See(token(2, 3))
-	p.See(token(2, 2))
-	_, _, got := p.End()
+	p.MergeToken(token(2, 3))
+	p.MergeToken(token(2, 2))
+	_, _, got := p.RangeEndAndToken()
 	var seen causal.Context
 	if _, _, err := c.Tokens.Merge(&seen, string(got), nil, nil); err != nil || seen.Vector.Get(1) != 5 || seen.Vector.Get(2) != 3 {
 		t.Errorf("the token of the page covers %s, %v", seen.Vector, err)
@@ -132,10 +132,10 @@ func TestTokens(t *testing.T) {
 // TestWithoutStore checks that a page without a configuration queries shard 0, whose response gives the reason.
 func TestWithoutStore(t *testing.T) {
 	p := New(nil, Query{Limit: 5}, "")
-	if len(p.Sources) != 1 || p.Sources[0].Shard != 0 || !p.Sources[0].Lacks() || p.Question(&p.Sources[0]).Epoch != 0 {
+	if len(p.Sources) != 1 || p.Sources[0].Shard != 0 || !p.Sources[0].NeedsQuery() || p.NextQuery(&p.Sources[0]).Epoch != 0 {
 		t.Errorf("%+v", p.Sources)
 	}
-	if err := p.Sources[0].Take([]byte{7}, nil, 1); err == nil {
+	if err := p.Sources[0].AddResponse([]byte{7}, nil, 1); err == nil {
 		t.Error("a malformed part is taken")
 	}
 }

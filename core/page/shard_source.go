@@ -10,15 +10,15 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Source holds what one shard has contributed to a page so far. The shard's keys arrive in several responses, called
-// parts.
-type Source struct {
+// ShardSource holds what one shard has contributed to a page so far. The shard's keys arrive in several responses,
+// called parts.
+type ShardSource struct {
 	Shard shard.ID
 	slots *shard.Set
 	idle  bool // the shard has none of the requested keys, and is queried only for transaction decisions
 
-	part     wire.Part // the last part received
-	hasEntry bool      // entry is valid; otherwise another part is needed
+	part     wire.ListingPart // the last part received
+	hasEntry bool             // entry is valid; otherwise another part is needed
 	entry    wire.Entry
 
 	pollsChanges bool // a query for changes is pending
@@ -36,15 +36,15 @@ type Source struct {
 	lookups []string                   // keys of the transaction decisions requested from it
 	decided map[string]hidden.Decision // decisions that it has returned
 	skipped bool                       // it has not returned its changes
-	traces  store.Traces
+	traces  store.VersionKinds
 }
 
-// Lacks reports whether this shard must be queried again before the page can continue.
-func (s *Source) Lacks() bool { return s.pollsChanges || !s.hasEntry && !s.part.Last }
+// NeedsQuery reports whether this shard must be queried again before the page can continue.
+func (s *ShardSource) NeedsQuery() bool { return s.pollsChanges || !s.hasEntry && !s.part.Last }
 
-// Take decodes and adds part, the shard's next response, and retains its memory. have and now are the fields Have and
-// Clock of the core.Response that carried it. The only error is codec.ErrMalformed.
-func (s *Source) Take(part, have []byte, now hlc.Time) error {
+// AddResponse decodes part, the shard's next response, and adds its keys to s. It retains the memory of part. have and
+// now are the fields Have and Clock of the core.Response that carried it. The only error is codec.ErrMalformed.
+func (s *ShardSource) AddResponse(part, have []byte, now hlc.Time) error {
 	p, err := wire.ReadPart(part)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 	if !s.begun {
 		s.covered, s.expiryTime, s.hasVector, s.begun = of, now, len(have) > 0, true
 	} else { // possibly from another owner
-		s.covered, s.expiryTime, s.hasVector = s.covered.Meet(of), min(s.expiryTime, now), s.hasVector && len(have) > 0
+		s.covered, s.expiryTime, s.hasVector = s.covered.Intersect(of), min(s.expiryTime, now), s.hasVector && len(have) > 0
 	}
 	s.part = p
 	s.entry, s.hasEntry = s.part.Next()
@@ -77,7 +77,7 @@ func (s *Source) Take(part, have []byte, now hlc.Time) error {
 
 // addChanges adds a shard's response that lists changed keys. If it comes from another node than the previous response,
 // or that node has restarted, the scan for changes has started over.
-func (s *Source) addChanges(p *wire.Part, covered causal.Vector, now hlc.Time) {
+func (s *ShardSource) addChanges(p *wire.ListingPart, covered causal.Vector, now hlc.Time) {
 	const boot = 8 // length of the boot id at the start of a cursor
 	if len(s.after) < boot || len(p.Up) < boot || s.after[:boot] != p.Up[:boot] {
 		s.nextCovered, s.nextExpiryTime = covered, now

@@ -19,8 +19,8 @@ import (
 
 // addIntents records the provisional writes of open transactions (intents) that the shard's response p lists. They
 // replace the intents that earlier responses had on the same keys.
-func (s *Source) addIntents(p *wire.Part, changed []wire.Entry) error {
-	s.traces |= store.Traces(p.Traces)
+func (s *ShardSource) addIntents(p *wire.ListingPart, changed []wire.Entry) error {
+	s.traces |= store.VersionKinds(p.Traces)
 	if len(s.pending) > 0 && len(changed) > 0 {
 		keys := make(map[string]bool, len(changed))
 		for i := range changed {
@@ -47,7 +47,7 @@ func keyOfIntent(p *hidden.Pending) string {
 
 // addDecisions records the response to a query for transaction decisions. A transaction that the response omits has not
 // committed.
-func (s *Source) addDecisions(p *wire.Part) {
+func (s *ShardSource) addDecisions(p *wire.ListingPart) {
 	if s.decided == nil {
 		s.decided = make(map[string]hidden.Decision)
 	}
@@ -62,7 +62,7 @@ func (s *Source) addDecisions(p *wire.Part) {
 
 // forEachVisibleTransactionIntent calls yield for each transaction intent that the page's causal context includes. home
 // is the shard that stores the transaction's decision.
-func (p *Page) forEachVisibleTransactionIntent(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
+func (p *Page) forEachVisibleTransactionIntent(yield func(pending *hidden.Pending, intent *hidden.Intent, home *ShardSource)) {
 	for i := range p.Sources {
 		for j := range p.Sources[i].pending {
 			pending := &p.Sources[i].pending[j]
@@ -70,7 +70,7 @@ func (p *Page) forEachVisibleTransactionIntent(yield func(pending *hidden.Pendin
 				continue
 			}
 			intent := hidden.IntentOf(&pending.Intent)
-			home := slices.IndexFunc(p.Sources, func(s Source) bool { return s.slots.Has(shard.SlotOf(intent.Decision)) })
+			home := slices.IndexFunc(p.Sources, func(s ShardSource) bool { return s.slots.Has(shard.SlotOf(intent.Decision)) })
 			yield(pending, &intent, &p.Sources[home])
 		}
 	}
@@ -81,14 +81,14 @@ func (p *Page) forEachVisibleTransactionIntent(yield func(pending *hidden.Pendin
 // cluster has seen transactions.
 func (p *Page) requestDecisions() (needsMore bool) {
 	for i := range p.Sources {
-		if s := &p.Sources[i]; s.skipped && p.query.Since != nil && p.Traces()&store.TraceIntents != 0 {
+		if s := &p.Sources[i]; s.skipped && p.query.Since != nil && p.VersionKindsSeen()&store.TraceIntents != 0 {
 			s.pollsChanges, s.after, needsMore = true, "", true
 		}
 	}
 	if needsMore {
 		p.forgetDecisions()
 	} else {
-		p.forEachVisibleTransactionIntent(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
+		p.forEachVisibleTransactionIntent(func(_ *hidden.Pending, intent *hidden.Intent, home *ShardSource) {
 			switch _, known := home.decided[intent.Decision]; {
 			case known:
 			case !home.hasVector:
@@ -116,7 +116,7 @@ func (p *Page) forgetDecisions() {
 func (p *Page) applyCommits() {
 	var keys []string
 	versions := make(map[string]*store.Version)
-	p.forEachVisibleTransactionIntent(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
+	p.forEachVisibleTransactionIntent(func(pending *hidden.Pending, intent *hidden.Intent, home *ShardSource) {
 		key := intent.Next.Key
 		versions[key] = joinOptionalVersions(versions[key], pending.Current)
 		if d := home.decided[intent.Decision]; d.Commits(&intent.Attempt) && hidden.Includes(p.configuration, &p.seen, &d.Context) {
@@ -129,15 +129,15 @@ func (p *Page) applyCommits() {
 	}
 }
 
-// joinOptionalVersions is like store.Join, but either version may be nil.
+// joinOptionalVersions is like store.MergeVersions, but either version may be nil.
 func joinOptionalVersions(here, v *store.Version) *store.Version {
 	if here == nil || v == nil {
 		return cmp.Or(here, v)
 	}
-	return store.Join(here, v)
+	return store.MergeVersions(here, v)
 }
 
-// addVersion adds a version to the page.
+// addVersion adds the key and value that a committed transaction writes to the page.
 func (p *Page) addVersion(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
 	for i := range p.Sources {
@@ -153,9 +153,9 @@ func (p *Page) addVersion(v *store.Version) {
 	p.applyChange(&e)
 }
 
-// Traces returns the special kinds of versions that the responding nodes have seen, such as counters, sets and
-// transactions. The caller needs this because such changes cannot be ordered by their timestamps.
-func (p *Page) Traces() (t store.Traces) {
+// VersionKindsSeen returns the special kinds of versions that the responding nodes have seen, such as counters, sets
+// and transactions. The caller needs this because such changes cannot be ordered by their timestamps.
+func (p *Page) VersionKindsSeen() (t store.VersionKinds) {
 	for i := range p.Sources {
 		t |= p.Sources[i].traces
 	}

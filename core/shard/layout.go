@@ -12,9 +12,9 @@ type Layout struct{ owner [Slots]compactShardID }
 // compactShardID is a shard ID stored in 16 bits. Every configuration holds one for each slot, so its size matters.
 type compactShardID uint16
 
-// Initial spreads the slots over shards 1 to count in contiguous ranges whose sizes differ by at
+// InitialLayout spreads the slots over shards 1 to count in contiguous ranges whose sizes differ by at
 // most one. count is between 1 and MaxShards.
-func Initial(count int) *Layout {
+func InitialLayout(count int) *Layout {
 	l := new(Layout)
 	for slot := range l.owner {
 		l.owner[slot] = compactShardID(slot*count/Slots) + 1
@@ -96,7 +96,7 @@ func (l *Layout) Resized(count int) *Layout {
 	for len(sizes) <= count {
 		sizes = append(sizes, 0)
 	}
-	wanted := append(Even(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // shards beyond count get no slots
+	wanted := append(DivideEvenly(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // shards beyond count get no slots
 	resized := *l
 	receiver := compactShardID(1)
 	// Move slots from the highest down, and fill one growing shard at a time, so that each shard's slots stay
@@ -116,10 +116,10 @@ func (l *Layout) Resized(count int) *Layout {
 	return &resized
 }
 
-// Even divides total items as evenly as possible among shards 1 to count, and returns the number for each shard. The
-// remainder goes to the shards that have the most in current, so that as little as possible has to move. Both current
-// and the result are indexed by shard id.
-func Even(total, count int, current []int) []int {
+// DivideEvenly divides total items as evenly as possible among shards 1 to count, and returns the number for each
+// shard. The remainder goes to the shards that have the most in current, so that as little as possible has to move.
+// Both current and the result are indexed by shard id.
+func DivideEvenly(total, count int, current []int) []int {
 	even := make([]int, count+1)
 	for id := 1; id <= count; id++ {
 		even[id] = total / count
@@ -136,8 +136,8 @@ func Even(total, count int, current []int) []int {
 	return even
 }
 
-// Moves returns the number of slots that the two layouts assign to different shards.
-func Moves(from, to *Layout) int {
+// CountMovedSlots returns the number of slots that the two layouts assign to different shards.
+func CountMovedSlots(from, to *Layout) int {
 	n := 0
 	for slot, owner := range from.owner {
 		if to.owner[slot] != owner {

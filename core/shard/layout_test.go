@@ -34,7 +34,7 @@ func evenKeys(t *testing.T, layout *shard.Layout, path string) {
 func TestBalance(t *testing.T) {
 	for first := 1; first <= 4; first++ {
 		for second := 1; second <= 4; second++ {
-			layout, path := shard.Initial(first), strconv.Itoa(first)
+			layout, path := shard.InitialLayout(first), strconv.Itoa(first)
 			for range 4 {
 				for _, count := range []int{second, 3, 2, 3, first} {
 					layout = layout.Resized(count)
@@ -46,14 +46,14 @@ func TestBalance(t *testing.T) {
 			}
 		}
 		if first == 2 || first == 3 {
-			evenKeys(t, shard.Initial(first), strconv.Itoa(first))
+			evenKeys(t, shard.InitialLayout(first), strconv.Itoa(first))
 		}
 	}
 }
 
 func TestInitial(t *testing.T) {
 	for count := 1; count <= shard.MaxShards; count++ {
-		layout := shard.Initial(count)
+		layout := shard.InitialLayout(count)
 		sizes := make([]int, count+1)
 		last := shard.ID(1)
 		for slot := range shard.Slot(shard.Slots) {
@@ -102,7 +102,7 @@ func leastMoves(sizes [shard.MaxShards + 1]int, count int) int {
 func TestResized(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		counts := rapid.OneOf(rapid.IntRange(1, 8), rapid.IntRange(1, shard.MaxShards))
-		layout := shard.Initial(counts.Draw(t, "initial"))
+		layout := shard.InitialLayout(counts.Draw(t, "initial"))
 		for range rapid.IntRange(1, 4).Draw(t, "steps") {
 			count := counts.Draw(t, "count")
 			resized := layout.Resized(count)
@@ -119,7 +119,7 @@ func TestResized(t *testing.T) {
 					t.Fatalf("shard %d of %d has %d slots", id, count, size)
 				}
 			}
-			if moves, least := shard.Moves(layout, resized), leastMoves(slotsByShard(layout), count); moves != least {
+			if moves, least := shard.CountMovedSlots(layout, resized), leastMoves(slotsByShard(layout), count); moves != least {
 				t.Fatalf("%d of %d slots move from %d to %d shards, %d would do", moves, shard.Slots, layout.Count(), count, least)
 			}
 			if *layout.Resized(count) != *resized || *resized.Resized(count) != *resized {
@@ -143,14 +143,14 @@ func TestResizedLevels(t *testing.T) {
 	}
 	level := uneven.Resized(3)
 	sizes := slotsByShard(level)
-	if sizes[1] != 342 || sizes[2] != 341 || sizes[3] != 341 || shard.Moves(uneven, level) != 658 {
-		t.Errorf("%v, %d moves", sizes[:4], shard.Moves(uneven, level))
+	if sizes[1] != 342 || sizes[2] != 341 || sizes[3] != 341 || shard.CountMovedSlots(uneven, level) != 658 {
+		t.Errorf("%v, %d moves", sizes[:4], shard.CountMovedSlots(uneven, level))
 	}
 }
 
 func TestLayoutRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		layout := shard.Initial(rapid.IntRange(1, 9).Draw(t, "initial")).Resized(rapid.IntRange(1, 9).Draw(t, "then"))
+		layout := shard.InitialLayout(rapid.IntRange(1, 9).Draw(t, "initial")).Resized(rapid.IntRange(1, 9).Draw(t, "then"))
 		buf := shard.AppendLayout(nil, layout)
 		r := codec.NewReader(buf)
 		if got := shard.ReadLayout(&r); r.Close() != nil || *got != *layout {
@@ -161,7 +161,7 @@ func TestLayoutRoundTrip(t *testing.T) {
 
 // FuzzLayout checks that any accepted input is canonical, and gives every shard a slot.
 func FuzzLayout(f *testing.F) {
-	f.Add(shard.AppendLayout(nil, shard.Initial(3)))
+	f.Add(shard.AppendLayout(nil, shard.InitialLayout(3)))
 	f.Add([]byte{0x80, 8, 2})
 	f.Add([]byte{0x80, 4, 1, 0x80, 4, 1})
 	f.Fuzz(func(t *testing.T, data []byte) {

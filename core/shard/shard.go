@@ -38,7 +38,7 @@ func ParseID(text string) (id ID, ok bool) {
 
 // SlotOf returns the slot of a key: the highest bits of its XXH64 hash. A system key contains its slot instead.
 func SlotOf(key string) Slot {
-	if IsHidden(key) {
+	if IsSystemKey(key) {
 		return (Slot(key[len(systemKeyMarker)])<<8 | Slot(key[len(systemKeyMarker)+1])) % Slots
 	}
 	return Slot(xxhash.Sum64String(key) >> (64 - 10))
@@ -47,17 +47,17 @@ func SlotOf(key string) Slot {
 // systemKeyMarker is the prefix of system keys, which hold the store's own state. It is not valid text in any encoding.
 const systemKeyMarker = "\xff\x00\xfe\x01sq\x00\xff"
 
-// HiddenPrefix is the length of the prefix that Hide puts before a name to form a system key.
-const HiddenPrefix = len(systemKeyMarker) + 2
+// SystemKeyPrefixLen is the length of the prefix that SystemKey puts before a name to form a system key.
+const SystemKeyPrefixLen = len(systemKeyMarker) + 2
 
-// IsHidden reports whether key is a system key, in which the store keeps its own state. Clients can neither read nor
+// IsSystemKey reports whether key is a system key, in which the store keeps its own state. Clients can neither read nor
 // write such a key.
-func IsHidden[Key string | []byte](key Key) bool {
-	return len(key) > HiddenPrefix && key[0] == systemKeyMarker[0] && string(key[:len(systemKeyMarker)]) == systemKeyMarker
+func IsSystemKey[Key string | []byte](key Key) bool {
+	return len(key) > SystemKeyPrefixLen && key[0] == systemKeyMarker[0] && string(key[:len(systemKeyMarker)]) == systemKeyMarker
 }
 
-// Hide returns the system key (a key that clients cannot access) with the given name in slot. The name must not be
+// SystemKey returns the system key (a key that clients cannot access) with the given name in slot. The name must not be
 // empty.
-func Hide(slot Slot, name []byte) string {
+func SystemKey(slot Slot, name []byte) string {
 	return systemKeyMarker + string([]byte{byte(slot >> 8), byte(slot)}) + string(name)
 }

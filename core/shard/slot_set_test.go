@@ -72,7 +72,7 @@ func FuzzSet(f *testing.F) {
 }
 
 func TestContiguousSetsAreShort(t *testing.T) {
-	set := shard.Initial(3).SlotsOf(2)
+	set := shard.InitialLayout(3).SlotsOf(2)
 	if buf := shard.AppendSet(nil, &set); len(buf) > 6 {
 		t.Errorf("%d bytes", len(buf))
 	}

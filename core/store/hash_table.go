@@ -11,9 +11,9 @@ import (
 // hashTable finds the entries of a slot table by key, using 12 to 20 bytes per key. A Go map would use 30 to 60, plus
 // a string per key.
 //
-// The hash of a key selects two buckets, and the key goes into the emptier one. If both are full, it spills into a
-// map. The hash is not keyed, so a client can choose colliding keys. These end up in the map, whose hash is keyed, so
-// no lookup examines more than two buckets and the map. The zero value is empty.
+// The hash of a key selects two buckets, and the key goes into the emptier one. If both are full, it spills into a map.
+// The hash has no secret seed, so a client can choose colliding keys. These end up in the map, whose hash is randomly
+// seeded, so no lookup examines more than two buckets and the map. The zero value is empty.
 type hashTable struct {
 	buckets []bucket
 	spilled map[string]*entry // fewer than one key in a thousand, unless keys are chosen to collide

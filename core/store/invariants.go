@@ -41,7 +41,7 @@ func (s *Store) checkArrivalCheckpoints(st *slotTable, isRetired func(causal.Rep
 	}
 	for _, a := range st.order {
 		if a.number >= s.next {
-			return fmt.Errorf("a stored version has arrival number %d, which must be less than the next number to be assigned, %d", a.number, s.next)
+			return fmt.Errorf("the store numbers versions as it receives them, but one has number %d although the next unused number is %d", a.number, s.next)
 		}
 		if a.entry == nil {
 			continue
@@ -52,7 +52,7 @@ func (s *Store) checkArrivalCheckpoints(st *slotTable, isRetired func(causal.Rep
 		}
 		behind, _ := slices.BinarySearchFunc(s.growth, a.number+1, func(c arrivalCheckpoint, number uint64) int { return cmp.Compare(c.number, number) })
 		if !slices.ContainsFunc(s.growth[:behind], func(c arrivalCheckpoint) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
-			return fmt.Errorf("write %s has arrival number %d, but the state transfer index has no checkpoint for it at or before that number, so a transfer would skip it", dot, a.number)
+			return fmt.Errorf("a state transfer would skip write %s: the index of recent writes does not point at or before its position %d in the order of arrival", dot, a.number)
 		}
 	}
 	return nil

@@ -23,12 +23,12 @@ func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, all := New(), shard.All()
-			s.Hold(&all)
+			s.AddSlots(&all)
 			for i, v := range []*Version{{Key: "kept", Value: []byte("v")}, {Key: "gone", Deleted: true}} {
 				v.Dot = causal.Dot{Replica: 1, Seq: uint64(i + 1)}
 				v.Context = causal.Pack(causal.Context{Epoch: 1, Clock: 1, Vector: causal.Vector{v.Dot}})
-				s.Cover(&all, v.Dot.Seq-1, v.Dot)
-				s.Offer(v, 1)
+				s.MarkReceived(&all, v.Dot.Seq-1, v.Dot)
+				s.PutIfNewer(v, 1)
 			}
 			if err := s.Check(nil); err != nil {
 				t.Fatalf("before anything is wrong: %v", err)

@@ -41,7 +41,7 @@ type listingPosition struct {
 func (s *slotTable) buildKeyIndex() {
 	s.keyIndex = keyIndex{enabled: true, moved: true, all: make([]*entry, 0, s.entries.count+s.entries.count/8)}
 	for e := range s.all {
-		if s.system.all == 0 || !shard.IsHidden(e.key()) {
+		if s.system.all == 0 || !shard.IsSystemKey(e.key()) {
 			s.keyIndex.all = append(s.keyIndex.all, e)
 		}
 	}
@@ -147,7 +147,7 @@ func (s *Store) seekAllTables(slots *shard.Set, prefix, after string, u *slabAll
 	*l = listingPosition{slots: *slots, prefix: prefix, after: after, heads: heads}
 }
 
-// nextKey returns the key at the index n.next, if there is one and it begins with prefix.
+// nextKey returns the key at which a listing continues in this index, if there is one and it begins with prefix.
 func (n *keyIndex) nextKey(prefix string, u *slabAllocator) (key string, ok bool) {
 	if n.next == len(n.all) {
 		return "", false
@@ -198,8 +198,8 @@ func (s *Store) sortKeysIncrementally(slots *shard.Set) bool {
 	return true
 }
 
-// IsFollowed reports whether the store keeps any state for listings or watchers.
-func (s *Store) IsFollowed() bool {
+// HasListingOrWatchState reports whether the store keeps any state for listings or watchers.
+func (s *Store) HasListingOrWatchState() bool {
 	for _, st := range s.tables.all {
 		if st.keyIndex.enabled {
 			return true
@@ -242,8 +242,8 @@ func (s *Store) checkListing() error {
 	return nil
 }
 
-// Unlist frees the sorted key indexes that List has built. Call it when keys are no longer being listed.
-func (s *Store) Unlist() {
+// FreeKeyIndexes frees the sorted key indexes that List has built. Call it when keys are no longer being listed.
+func (s *Store) FreeKeyIndexes() {
 	s.listing = listingPosition{}
 	for _, st := range s.tables.all {
 		st.keyIndex = keyIndex{}

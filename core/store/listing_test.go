@@ -23,8 +23,8 @@ func (w *writer) write(key string, deleted bool) {
 	w.written++
 	dot := causal.Dot{Replica: 1, Seq: w.written}
 	all := shard.All()
-	w.Cover(&all, w.written-1, dot)
-	w.Offer(&store.Version{
+	w.MarkReceived(&all, w.written-1, dot)
+	w.PutIfNewer(&store.Version{
 		Key: key, Dot: dot, Deleted: deleted, Context: causal.Pack(causal.Context{Clock: hlc.Time(w.written), Vector: causal.Vector{dot}}),
 	}, w.written)
 }
@@ -53,7 +53,7 @@ func TestListing(t *testing.T) {
 		w := &writer{Store: store.New()}
 		key := rapid.StringMatching(`[a-c\x00é]{1,4}`)
 		all := shard.All()
-		w.Hold(&all)
+		w.AddSlots(&all)
 		stays := map[string]bool{} // false if the key is deleted, or written during the listing
 		for _, k := range rapid.SliceOfN(key, 0, 60).Draw(t, "keys") {
 			deleted := rapid.IntRange(0, 4).Draw(t, "deleted") == 0
@@ -90,7 +90,7 @@ func TestListing(t *testing.T) {
 				}
 			}
 			if rapid.Bool().Draw(t, "forget") {
-				w.Unlist()
+				w.FreeKeyIndexes()
 			}
 		}
 	})
@@ -134,7 +134,7 @@ func benchmarkListing(b *testing.B, keys int, order bool) {
 		if last {
 			after = ""
 			if order {
-				w.Unlist()
+				w.FreeKeyIndexes()
 			}
 		}
 		after, last = w.List(&all, "", after, func(*store.Version, uint64) bool { return true })

@@ -36,7 +36,7 @@ func TestBytesPerKey(t *testing.T) {
 		}
 	}
 	s, seq, value := full(), uint64(1_000_000), []byte(`"12345678"`)
-	s.Remember(16)
+	s.SetTransferIndexLimit(16)
 	put := func(keys []string) {
 		for _, key := range keys {
 			seq++
@@ -63,8 +63,8 @@ func TestBytesPerKey(t *testing.T) {
 		check("overwritten")
 	}
 	all := shard.All()
-	c := store.NewCopy(s.Applied())
-	part, _, _ := s.Part(0, &store.Request{Slots: all}, math.MaxInt)
+	c := store.NewStagedTransfer(s.Applied())
+	part, _, _ := s.NextTransferPart(0, &store.TransferRequest{Slots: all}, math.MaxInt)
 	c.Add(part)
 	s = full()
 	s.Install(c, noneRetired, true, 1, nil)
@@ -98,7 +98,7 @@ func TestVersionIsKeptAsItIs(t *testing.T) {
 		offered, restored, read := store.New(), store.New(), store.ReadVersion(&first)
 		restored.Restore(&second, 1)
 		clear(encoded)
-		offered.Offer(&read, 1)
+		offered.PutIfNewer(&read, 1)
 		clear(read.Context)
 		clear(read.Value)
 		for _, s := range []*store.Store{offered, restored} {
@@ -147,12 +147,12 @@ func TestVersionsMayBeKept(t *testing.T) {
 func TestNumbersOfACopyIgnoreCapacity(t *testing.T) {
 	const again = 12 // more than the initial capacity of order, but too few to trigger compaction
 	s := full()
-	c, before := store.NewCopy(s.Applied()), s.Arrived()
+	c, before := store.NewStagedTransfer(s.Applied()), s.ArrivalCount()
 	for seq := range uint64(again) {
 		c.Add([]store.Version{*write(1, seq+1, "x", 1, false)})
 	}
 	s.Install(c, noneRetired, true, 1, nil)
-	if got := s.Arrived() - before; got != again {
+	if got := s.ArrivalCount() - before; got != again {
 		t.Errorf("%d numbers are used, want %d", got, again)
 	}
 }

@@ -12,8 +12,8 @@ import (
 // Metadata is the extra information that a version carries if it was written by a transaction or with an idempotency
 // key, or is a counter or set. Most versions have none.
 type Metadata struct {
-	// Joint identifies the transaction that wrote the version. Of two transactions with the same timestamp, the same
-	// one wins on all keys.
+	// Joint is the id of the transaction that wrote the version. It breaks the tie between two transactions with the
+	// same timestamp, so that the same one wins on all keys.
 	Joint    uint64
 	Receipts []byte // idempotency records of earlier writes, until they get their own system keys; see package hidden
 	State    []byte // an encoded merge.State; nil for a plain version
@@ -41,8 +41,8 @@ func (v *Version) Metadata() (n Metadata) {
 	return n
 }
 
-// Merges reports whether v is a counter or a set.
-func (v *Version) Merges() bool { return len(v.Notes) > 0 && v.Metadata().State != nil }
+// IsCounterOrSet reports whether v is a counter or a set.
+func (v *Version) IsCounterOrSet() bool { return len(v.Notes) > 0 && v.Metadata().State != nil }
 
 // State decodes the state of a counter or set.
 func (v *Version) State() merge.State {
@@ -50,7 +50,7 @@ func (v *Version) State() merge.State {
 	return merge.Read(&r)
 }
 
-// SetState makes v a counter or set with the state s. A state without a value makes it a tombstone.
+// SetState makes v a counter or set with the state s. If s represents a deleted key, v becomes a tombstone.
 func (v *Version) SetState(s *merge.State, receipts []byte) {
 	v.Value, v.TTL = s.Value(), 0
 	v.Deleted, v.Notes = v.Value == nil, Metadata{Receipts: receipts, State: merge.Append(nil, s)}.Encode()
@@ -67,7 +67,7 @@ func (v *Version) Rank() merge.Rank {
 // Writes returns the dots of the writes that v includes; a counter or set can include several. It may reuse into,
 // which must be empty.
 func (v *Version) Writes(into causal.Vector) causal.Vector {
-	if !v.Merges() {
+	if !v.IsCounterOrSet() {
 		return append(into, v.Dot)
 	}
 	r := codec.NewReader(v.Metadata().State)

@@ -23,7 +23,7 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 		at := rapid.IntRange(0, 2).Draw(t, "at")
 		for i := range writes {
 			if rapid.Bool().Draw(t, "has") {
-				stores[at].Offer(&writes[i], 0)
+				stores[at].PutIfNewer(&writes[i], 0)
 			}
 		}
 		dot := causal.Dot{Replica: causal.ReplicaID(at + 1), Seq: n + 1}
@@ -38,7 +38,7 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 			var state merge.State
 			switch here, _ := stores[at].Lookup("k"); {
 			case here == nil:
-			case here.Merges():
+			case here.IsCounterOrSet():
 				state = here.State()
 				state.Writes = here.Writes(nil)
 			case here.Deleted:
@@ -53,7 +53,7 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 			state.Add(mark, 1<<n)
 			v.SetState(&state, nil)
 		}
-		stores[at].Offer(&v, 0)
+		stores[at].PutIfNewer(&v, 0)
 		writes = append(writes, v)
 	}
 	return writes
@@ -67,7 +67,7 @@ func TestJoinInAnyOrder(t *testing.T) {
 		for i, order := range [][]store.Version{writes, rapid.Permutation(append(writes[:len(writes):len(writes)], writes...)).Draw(t, "order")} {
 			s := store.New()
 			for j := range order {
-				s.Offer(&order[j], 0)
+				s.PutIfNewer(&order[j], 0)
 			}
 			v, _ := s.Lookup("k")
 			encoded[i] = store.AppendVersion(nil, v)
@@ -75,7 +75,7 @@ func TestJoinInAnyOrder(t *testing.T) {
 			if read := store.ReadVersion(&r); r.Close() != nil || !bytes.Equal(store.AppendVersion(nil, &read), encoded[i]) || s.Check(nil) != nil {
 				t.Fatalf("%+v is read back as %+v; %v", v, read, s.Check(nil))
 			}
-			if v.Merges() { // it may or may not name superseded writes
+			if v.IsCounterOrSet() { // it may or may not name superseded writes
 				state := v.State()
 				state.Writes = nil
 				encoded[i] = merge.Append(v.Value[:len(v.Value):len(v.Value)], &state)
@@ -97,11 +97,11 @@ func TestCopyBringsEveryAddition(t *testing.T) {
 		var state merge.State
 		state.Add(merge.Mark{Author: dot.Replica, Seq: 1}, 1)
 		v.SetState(&state, nil)
-		source.Offer(&v, 0)
+		source.PutIfNewer(&v, 0)
 	}
-	request := store.Request{Have: causal.Vector{{Replica: 2, Seq: 1}}}
+	request := store.TransferRequest{Have: causal.Vector{{Replica: 2, Seq: 1}}}
 	request.Slots.Add(shard.SlotOf("k"))
-	if part, _, _ := source.Part(0, &request, 1000); len(part) != 1 || string(part[0].Value) != "2" {
+	if part, _, _ := source.NextTransferPart(0, &request, 1000); len(part) != 1 || string(part[0].Value) != "2" {
 		t.Errorf("the copy brings %+v", part)
 	}
 }
@@ -114,8 +114,8 @@ func TestHiddenKeys(t *testing.T) {
 	slots.Add(7)
 	for i, kind := range []byte{store.KindReceipt, store.KindDecision, store.KindIntent} {
 		dot := causal.Dot{Replica: 1, Seq: uint64(i + 1)}
-		s.Offer(&store.Version{
-			Key: shard.Hide(7, []byte{kind, 'x'}), Dot: dot, Context: causal.Pack(causal.Context{Clock: 1, Vector: causal.Vector{dot}}),
+		s.PutIfNewer(&store.Version{
+			Key: shard.SystemKey(7, []byte{kind, 'x'}), Dot: dot, Context: causal.Pack(causal.Context{Clock: 1, Vector: causal.Vector{dot}}),
 			Value: []byte("v"), TTL: uint32(1 - i/2),
 		}, 0)
 	}
@@ -123,8 +123,8 @@ func TestHiddenKeys(t *testing.T) {
 		t.Errorf("%q is listed", v.Key)
 		return true
 	})
-	if s.Live() != 0 || s.LiveIn(&slots) != 0 || len(s.OpenAt(7)) != 1 {
-		t.Errorf("%d keys are counted, %d are open", s.Live(), len(s.OpenAt(7)))
+	if s.LiveKeyCount() != 0 || s.LiveKeyCountIn(&slots) != 0 || len(s.OpenTransactionsInSlot(7)) != 1 {
+		t.Errorf("%d keys are counted, %d are open", s.LiveKeyCount(), len(s.OpenTransactionsInSlot(7)))
 	}
 	s.Expire(hlc.At(2000), 10, 1, func(*store.Version) {})
 	if s.Len() != 2 || s.Tombstones() != 1 || s.Check(nil) != nil {

@@ -53,7 +53,7 @@ func (r *replica) gone(id causal.ReplicaID) bool { return r.forgot[id] }
 type copying struct {
 	source  *replica
 	era     int // the source's era
-	request store.Request
+	request store.TransferRequest
 	first   bool            // the requester may lack writes of replica ids that others have forgotten
 	slots   shard.Set       // the requested slots that the requester still holds
 	to      causal.Coverage // coverage in these slots
@@ -134,7 +134,7 @@ func (w *world) drawSlots(t *rapid.T) (s shard.Set) {
 func (w *world) gain(r *replica, slots shard.Set) {
 	held := r.have.slots()
 	fresh := slots.Minus(&held)
-	r.store.Hold(&slots)
+	r.store.AddSlots(&slots)
 	if fresh.IsEmpty() {
 		return
 	}
@@ -165,7 +165,7 @@ func (w *world) drop(t *rapid.T) {
 		}
 		return true
 	})
-	r.store.Drop(&slots, func(key string) { got = append(got, key) })
+	r.store.DropSlots(&slots, func(key string) { got = append(got, key) })
 	if slices.Sort(want); !slices.Equal(want, sorted(got)) {
 		t.Fatalf("dropped %v, want %v", got, want)
 	}
@@ -179,7 +179,7 @@ func (w *world) drop(t *rapid.T) {
 	r.era++
 	if r.copy != nil {
 		r.copy.slots = r.copy.slots.Minus(&slots)
-		r.copy.to = r.copy.to.Drop(&slots)
+		r.copy.to = r.copy.to.RemoveSlots(&slots)
 	}
 }
 
@@ -198,10 +198,10 @@ func (w *world) write(t *rapid.T) {
 	held := r.have.slots()
 	r.have.raise(held, seq-1, v.Dot)
 	r.owed.raise(held, seq-1, v.Dot)
-	if !r.store.Cover(&held, seq-1, v.Dot) {
+	if !r.store.MarkReceived(&held, seq-1, v.Dot) {
 		t.Fatalf("%v of %s changes nothing", v.Dot, v.Key)
 	}
-	r.store.Offer(v, 1)
+	r.store.PutIfNewer(v, 1)
 }
 
 // stream delivers a range of one replica id's writes to a replica, for a subset of the slots.
@@ -228,9 +228,9 @@ func (w *world) piece(r *replica, slots shard.Set, from uint64, dot causal.Dot) 
 			news = append(news, v)
 		}
 	}
-	r.store.Cover(&slots, from, dot)
+	r.store.MarkReceived(&slots, from, dot)
 	for _, v := range news {
-		r.store.Offer(v, 1)
+		r.store.PutIfNewer(v, 1)
 	}
 	r.have.raise(slots, from, dot)
 	r.owed.raise(slots, from, dot)
@@ -258,7 +258,7 @@ func (w *world) forget(t *rapid.T) {
 
 func (r *replica) forget(id causal.ReplicaID) {
 	r.forgot[id] = true
-	r.store.Forget(r.gone)
+	r.store.RemoveReplicas(r.gone)
 	for _, at := range r.have {
 		delete(at, id)
 	}
@@ -289,11 +289,11 @@ func (w *world) ask(r, source *replica, slots shard.Set, first bool) {
 		return
 	}
 	c := &copying{source: source, era: source.era, first: first, slots: slots, owed: covered{}, whole: maps.Clone(source.complete)}
-	c.request = store.Request{Slots: slots, Have: r.store.Applied().Least(&slots)}
+	c.request = store.TransferRequest{Slots: slots, Have: r.store.Applied().MinVector(&slots)}
 	if !first {
 		c.request.Gone = source.gone
 	}
-	c.told = source.store.Applied().Within(&slots)
+	c.told = source.store.Applied().RestrictToSlots(&slots)
 	c.to = c.told.Clone()
 	for slot, at := range source.owed {
 		c.owed[slot] = maps.Clone(at)
@@ -325,7 +325,7 @@ func (w *world) part(t *rapid.T) {
 }
 
 func (c *copying) fetch(t *rapid.T, size int) {
-	versions, next, last := c.source.store.Part(c.cursor, &c.request, size)
+	versions, next, last := c.source.store.NextTransferPart(c.cursor, &c.request, size)
 	if next <= c.cursor && !last {
 		t.Fatalf("the copy stands still at %d", next)
 	}
@@ -346,10 +346,10 @@ func (c *copying) fetch(t *rapid.T, size int) {
 func (w *world) install(t *rapid.T, r *replica) {
 	c := r.copy
 	r.copy = nil
-	c.to = c.to.Forget(r.gone)
-	before, want := r.store.Applied().Clone(), store.Installed{}
+	c.to = c.to.RemoveReplicas(r.gone)
+	before, want := r.store.Applied().Clone(), store.InstallResult{}
 	old, best := map[string]store.Version{}, map[string]*store.Version{}
-	whole := store.NewCopy(c.told)
+	whole := store.NewStagedTransfer(c.told)
 	whole.Add(c.staged[:len(c.staged)/2]) // in two parts
 	whole.Add(c.staged[len(c.staged)/2:])
 	for i := range c.staged {
@@ -413,10 +413,10 @@ func (w *world) restart(t *rapid.T) {
 	have := r.store.Applied().Clone()
 	r.store = store.New()
 	for _, v := range rapid.Permutation(versions).Draw(t, "order") {
-		r.store.Offer(&v, 1)
+		r.store.PutIfNewer(&v, 1)
 	}
-	r.store.Restored(have)
-	r.store.Forget(r.gone)
+	r.store.FinishRestore(have)
+	r.store.RemoveReplicas(r.gone)
 	r.era++
 	r.copy = nil
 }
@@ -487,13 +487,13 @@ func (w *world) checkCounts(t *rapid.T, r *replica) {
 	}
 	for _, slot := range w.slots {
 		one := setOf(slot)
-		if got := r.store.LiveIn(&one); got != live[slot] {
+		if got := r.store.LiveKeyCountIn(&one); got != live[slot] {
 			t.Fatalf("replica %d counts %d live keys of %d in slot %d", r.id, got, live[slot], slot)
 		}
 	}
 	all := w.all()
-	if r.store.Live() != total || r.store.LiveIn(&all) != total || r.store.Len() != uint64(len(held)) {
-		t.Fatalf("replica %d counts %d live keys, in all slots %d, of %d", r.id, r.store.Live(), r.store.LiveIn(&all), total)
+	if r.store.LiveKeyCount() != total || r.store.LiveKeyCountIn(&all) != total || r.store.Len() != uint64(len(held)) {
+		t.Fatalf("replica %d counts %d live keys, in all slots %d, of %d", r.id, r.store.LiveKeyCount(), r.store.LiveKeyCountIn(&all), total)
 	}
 }
 

@@ -4,12 +4,12 @@ import "github.com/sequitur-kv/sequitur/core/shard"
 
 // slotTables maps each slot to its table, or nil. It is a two-level array whose inner arrays are allocated on demand,
 // so that a store with few keys is small and quick to iterate. The zero value is empty.
-type slotTables [shard.Slots / rowLength]*row
+type slotTables [shard.Slots / rowLength]*slotTableRow
 
 const rowLength = 32
 
-// row holds the tables of rowLength consecutive slots.
-type row [rowLength]*slotTable
+// slotTableRow holds the tables of rowLength consecutive slots.
+type slotTableRow [rowLength]*slotTable
 
 // at returns the table of a slot, or nil.
 func (s *slotTables) at(slot shard.Slot) *slotTable {
@@ -33,7 +33,7 @@ func (s *slotTables) getOrCreate(slot shard.Slot) *slotTable {
 func (s *slotTables) put(slot shard.Slot, with *slotTable) {
 	at := &s[slot/rowLength]
 	if *at == nil {
-		*at = new(row)
+		*at = new(slotTableRow)
 	}
 	(*at)[slot%rowLength] = with
 }

@@ -34,7 +34,7 @@ func (s *slotTable) durableAt(e *entry) uint64 { return max(e.position, s.floor)
 
 // storeIfNewer stores v unless its key already has a version that wins the conflict. In either case the key moves to
 // the end of the arrival order, with the given number.
-func (s *slotTable) storeIfNewer(v *Version, position, number uint64, w watermark) Result {
+func (s *slotTable) storeIfNewer(v *Version, position, number uint64, w watermark) PutResult {
 	e := s.entries.get(v.Key)
 	if e == nil {
 		s.moveToEndOfArrivals(s.add(v, position), number)
@@ -42,7 +42,7 @@ func (s *slotTable) storeIfNewer(v *Version, position, number uint64, w watermar
 	}
 	s.moveToEndOfArrivals(e, number)
 	here := e.version()
-	if here.Merges() || v.Merges() {
+	if here.IsCounterOrSet() || v.IsCounterOrSet() {
 		return s.mergeVersion(e, &here, v, position)
 	}
 	order := v.Compare(&here)
@@ -56,9 +56,10 @@ func (s *slotTable) storeIfNewer(v *Version, position, number uint64, w watermar
 	return Stored
 }
 
-// mergeVersion implements storeIfNewer for a counter or set. here is the current version of e.
-func (s *slotTable) mergeVersion(e *entry, here, v *Version, position uint64) Result {
-	joined := Join(here, v)
+// mergeVersion stores the result of merging v with here, the current version of the entry e. storeIfNewer calls it for
+// counters and sets.
+func (s *slotTable) mergeVersion(e *entry, here, v *Version, position uint64) PutResult {
+	joined := MergeVersions(here, v)
 	if joined == here {
 		return Loser
 	}
@@ -89,7 +90,7 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 	e := &entry{index: -1}
 	e.setVersion(v, position)
 	s.entries.add(e)
-	if shard.IsHidden(v.Key) {
+	if shard.IsSystemKey(v.Key) {
 		s.system.update(e, v, true, false)
 	} else {
 		s.keyIndex.add(e)
@@ -102,7 +103,7 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 
 // replace makes v the current version of the existing entry e, and updates the table's counts and indexes.
 func (s *slotTable) replace(e *entry, v *Version, position uint64) {
-	if shard.IsHidden(v.Key) {
+	if shard.IsSystemKey(v.Key) {
 		s.system.update(e, v, false, !e.deleted)
 	}
 	s.live += oneIfLive(v.Deleted) - oneIfLive(e.deleted)
@@ -133,8 +134,8 @@ func oneIfLive(deleted bool) int {
 	return 1
 }
 
-// moveToEndOfArrivals moves e to the end of the arrival order, with the given arrival number. The number is 0 in a
-// state transfer that has not been installed yet.
+// moveToEndOfArrivals makes e the most recently received entry of the table, and gives it the sequence number number.
+// That number is 0 in a state transfer that has not been installed yet.
 func (s *slotTable) moveToEndOfArrivals(e *entry, number uint64) {
 	if e.index >= 0 {
 		s.order[e.index].entry = nil
@@ -205,12 +206,12 @@ func (s *slotTable) checkInvariants() error {
 		e := a.entry
 		switch {
 		case i > 0 && a.number < s.order[i-1].number:
-			return fmt.Errorf("a slot's entries are not in order of arrival: arrival number %d follows %d", a.number, s.order[i-1].number)
+			return fmt.Errorf("a slot's keys are not listed in the order in which they were received: sequence number %d follows %d", a.number, s.order[i-1].number)
 		case e == nil:
 			holes++
 			continue
 		case int(e.index) != i || s.entries.get(string(e.key())) != e:
-			return fmt.Errorf("key %q is at index %d of the slot's arrival list, but its entry records index %d or is missing from the hash table", e.key(), i, e.index)
+			return fmt.Errorf("key %q is at index %d of the slot's list of keys in order of last write, but its entry records index %d or is missing from the hash table", e.key(), i, e.index)
 		case e.deleted && !e.inTombstoneList:
 			return fmt.Errorf("tombstone %q is missing from the tombstone list", e.key())
 		case e.inTombstoneList:
@@ -225,13 +226,13 @@ func (s *slotTable) checkInvariants() error {
 	}
 	switch keys := len(s.order) - holes; {
 	case s.holes != holes:
-		return fmt.Errorf("count of unused elements in the slot's arrival list is %d, want %d", s.holes, holes)
+		return fmt.Errorf("the slot's list of keys in order of last write counts %d gaps left by overwritten or removed keys, want %d", s.holes, holes)
 	case s.entries.count != keys:
 		return fmt.Errorf("hash table has %d keys, but the slot's list of entries in arrival order has %d", s.entries.count, keys)
 	case s.live != live:
 		return fmt.Errorf("count of live keys is %d, want %d", s.live, live)
 	case 2*s.gone > keys:
-		return fmt.Errorf("table of %d keys was not compacted after %d removals", keys, s.gone)
+		return fmt.Errorf("a slot's table of %d keys should have been shrunk after %d removals", keys, s.gone)
 	case len(s.deleted) != listed:
 		return fmt.Errorf("tombstone list has %d keys, but %d entries have the inTombstoneList flag", len(s.deleted), listed)
 	}

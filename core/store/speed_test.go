@@ -42,20 +42,20 @@ func BenchmarkManyKeys(b *testing.B) {
 	b.Run("restore all", func(b *testing.B) {
 		for b.Loop() {
 			s := store.New()
-			s.Expect(manyKeys / shard.Slots)
+			s.ReserveKeysPerSlot(manyKeys / shard.Slots)
 			for r := codec.NewReader(encoded); r.Remaining() > 0; {
 				s.Restore(&r, 1)
 			}
-			s.Restored(full().Applied())
+			s.FinishRestore(full().Applied())
 		}
 	})
 	s, random := received(encoded), rand.New(rand.NewPCG(1, 2))
 	b.Run("copy all", func(b *testing.B) {
 		for b.Loop() {
-			c, request := store.NewCopy(s.Applied()), store.Request{Slots: shard.All()}
+			c, request := store.NewStagedTransfer(s.Applied()), store.TransferRequest{Slots: shard.All()}
 			for cursor, last := uint64(0), false; !last; {
 				var part []store.Version
-				part, cursor, last = s.Part(cursor, &request, 16<<10)
+				part, cursor, last = s.NextTransferPart(cursor, &request, 16<<10)
 				var sent []byte
 				for i := range part {
 					sent = store.AppendVersion(sent, &part[i])

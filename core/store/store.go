@@ -28,7 +28,7 @@ type Store struct {
 	expected      int // expected keys per slot during a restore; 0 if unknown
 	listing       listingPosition
 	expiryLog     expiryLog
-	traces        Traces
+	traces        VersionKinds
 	intentChanges uint64
 }
 
@@ -46,7 +46,7 @@ func New() *Store { return &Store{next: 1, limits: Limits{}.WithDefaults()} }
 
 // Limits bounds a store's auxiliary memory and its work per call. A zero field selects the default.
 type Limits struct {
-	Growth int // advances of the applied vector that are tracked individually; see Remember (default 1,024)
+	Growth int // advances of the applied vector that are tracked individually; see SetTransferIndexLimit (default 1,024)
 	Sorted int // keys sorted in one call to List (default 2,048)
 	Listed int // versions examined in one call to List (default 256)
 	// Lapses is the number of expired keys remembered for watchers. If more keys expire between two watch queries, all
@@ -64,28 +64,28 @@ func (l Limits) WithDefaults() Limits {
 // SetLimits replaces all limits. None may be negative.
 func (s *Store) SetLimits(l Limits) { s.limits = l.WithDefaults() }
 
-// Remember sets Limits.Growth, the approximate size of the index with which state transfers find recent writes. The
-// index has one element for each advance of the applied vector. The store merges older elements, so a state transfer to
-// a node that is far behind examines more versions than it sends.
-func (s *Store) Remember(steps int) { s.limits.Growth = steps }
+// SetTransferIndexLimit sets Limits.Growth, the approximate size of the index with which state transfers find recent
+// writes. The index has one element for each advance of the applied vector. The store merges older elements, so a state
+// transfer to a node that is far behind examines more versions than it sends.
+func (s *Store) SetTransferIndexLimit(steps int) { s.limits.Growth = steps }
 
 // Applied returns the applied vector of each slot that the store holds. The caller must not modify it.
 func (s *Store) Applied() causal.Coverage { return s.applied }
 
-// Hold adds slots to the set of slots whose keys the store keeps. A new slot starts with an empty applied vector.
-func (s *Store) Hold(slots *shard.Set) { s.applied = s.applied.Hold(slots) }
+// AddSlots adds slots to the set of slots whose keys the store keeps. A new slot starts with an empty applied vector.
+func (s *Store) AddSlots(slots *shard.Set) { s.applied = s.applied.AddSlots(slots) }
 
-// Forget removes the replica ids for which gone returns true from the applied vector. They must be retired, which means
-// that every replica of a slot already has all their writes to it.
-func (s *Store) Forget(gone func(causal.ReplicaID) bool) {
-	s.applied = s.applied.Forget(gone)
+// RemoveReplicas removes the replica ids for which gone returns true from the applied vector. They must be retired,
+// which means that every replica of a slot already has all their writes to it.
+func (s *Store) RemoveReplicas(gone func(causal.ReplicaID) bool) {
+	s.applied = s.applied.RemoveReplicas(gone)
 	s.growth = slices.DeleteFunc(s.growth, func(c arrivalCheckpoint) bool { return gone(c.dot.Replica) })
 }
 
-// Drop removes slots from the store. If dropped is not nil, Drop calls it for each key removed; otherwise its cost
-// does not depend on the number of keys.
-func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
-	s.applied = s.applied.Drop(slots)
+// DropSlots removes slots from the store. If dropped is not nil, DropSlots calls it for each key removed; otherwise its
+// cost does not depend on the number of keys.
+func (s *Store) DropSlots(slots *shard.Set, dropped func(key string)) {
+	s.applied = s.applied.RemoveSlots(slots)
 	var u slabAllocator
 	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {
@@ -114,8 +114,8 @@ func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	s.tables.put(slot, with)
 }
 
-// Live returns the number of keys, excluding tombstones and system keys.
-func (s *Store) Live() uint64 {
+// LiveKeyCount returns the number of keys, excluding tombstones and system keys.
+func (s *Store) LiveKeyCount() uint64 {
 	live := s.live
 	if s.traces != 0 {
 		for _, st := range s.tables.all {
@@ -125,8 +125,8 @@ func (s *Store) Live() uint64 {
 	return uint64(live)
 }
 
-// LiveIn is like Live for a set of slots.
-func (s *Store) LiveIn(slots *shard.Set) (n uint64) {
+// LiveKeyCountIn is like LiveKeyCount for a set of slots.
+func (s *Store) LiveKeyCountIn(slots *shard.Set) (n uint64) {
 	for slot, st := range s.tables.all {
 		if slots.Has(slot) {
 			n += uint64(st.live - st.system.live)
@@ -138,22 +138,22 @@ func (s *Store) LiveIn(slots *shard.Set) (n uint64) {
 // Len returns the number of keys, including tombstones and system keys.
 func (s *Store) Len() uint64 { return uint64(s.keys) }
 
-// Expect tells the store roughly how many keys per slot are about to be restored from disk, so that it can allocate
-// their space at once.
-func (s *Store) Expect(keys int) { s.expected = keys }
+// ReserveKeysPerSlot tells the store roughly how many keys per slot are about to be restored from disk, so that it can
+// allocate their space at once.
+func (s *Store) ReserveKeysPerSlot(keys int) { s.expected = keys }
 
 // Restore decodes a version that was read from disk, as encoded by AppendVersion, and stores it. It is equivalent to
-// ReadVersion followed by Offer, but saves a copy.
+// ReadVersion followed by PutIfNewer, but saves a copy.
 func (s *Store) Restore(r *codec.Reader, position uint64) {
 	if v := readVersionNoCopy(r); r.Err() == nil {
-		s.Offer(&v, position)
+		s.PutIfNewer(&v, position)
 	}
 }
 
-// Restored finishes loading the store from disk: call it after the last Restore, with the persisted applied vector. It
-// rebuilds the index for state transfers from the versions themselves, because disk records are not in order of
-// arrival, and the vector need not name every replica id.
-func (s *Store) Restored(have causal.Coverage) {
+// FinishRestore finishes loading the store from disk: call it after the last Restore, with the persisted applied
+// vector. It rebuilds the index for state transfers from the versions themselves, because disk records are not in order
+// of arrival, and the vector need not name every replica id.
+func (s *Store) FinishRestore(have causal.Coverage) {
 	s.applied, s.expected = have, 0
 	var newest causal.Vector
 	for _, st := range s.tables.all {
@@ -194,21 +194,21 @@ func (s *Store) find(key string) (*entry, *slotTable) {
 	return st.entries.get(key), st
 }
 
-// Result says what Store.Offer did with a version.
-type Result uint8
+// PutResult says what Store.PutIfNewer did with a version.
+type PutResult uint8
 
-// The possible results of Store.Offer.
+// The possible results of Store.PutIfNewer.
 const (
-	Stored  Result = iota // it is now the current version
-	Present               // it was already the current version
-	Loser                 // the key keeps a later write
-	Joined                // it was merged with the current version into a new one
+	Stored  PutResult = iota // it is now the current version
+	Present                  // it was already the current version
+	Loser                    // the key keeps a later write
+	Joined                   // it was merged with the current version into a new one
 )
 
-// Cover records that the writes of dot.Replica after sequence number from, up to dot.Seq, have been received. It
+// MarkReceived records that the writes of dot.Replica after sequence number from, up to dot.Seq, have been received. It
 // advances the applied vector to dot in each of the given slots where that leaves no gap, and reports whether the
-// vector changed. The caller must then immediately pass those writes to Offer, unless the store already has them.
-func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bool) {
+// vector changed. The caller must then immediately pass those writes to PutIfNewer, unless the store already has them.
+func (s *Store) MarkReceived(slots *shard.Set, from uint64, dot causal.Dot) (changed bool) {
 	if s.applied, changed = s.applied.Raise(slots, from, dot); changed {
 		s.addArrivalCheckpoint(dot)
 	}
@@ -242,13 +242,13 @@ func (s *Store) mergeOldArrivalCheckpoints() {
 	s.growth = slices.Delete(s.growth, len(kept), len(old))
 }
 
-// Offer stores a copy of v, unless the key has a version that wins against it. position is the log position at which v
-// becomes durable.
+// PutIfNewer stores a copy of v, unless the key has a version that wins against it. position is the log position at
+// which v becomes durable.
 //
-// The winning version gets a new arrival number even if it was already present. The applied vector may only now have
-// advanced to that write, or to one that it supersedes, and a state transfer to a node that lacks the write starts at
-// this point in the arrival order.
-func (s *Store) Offer(v *Version, position uint64) Result {
+// The winning version moves to the end of the store's arrival order even if it was already present. The applied vector
+// may only now have advanced to that write, or to one that it supersedes, and a state transfer to a node that lacks the
+// write starts at this point in the arrival order.
+func (s *Store) PutIfNewer(v *Version, position uint64) PutResult {
 	st := s.tables.getOrCreate(shard.SlotOf(v.Key))
 	if st.order == nil && s.expected > 0 {
 		st.reserve(s.expected)
@@ -258,8 +258,8 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 	s.next++
 	s.keys += st.entries.count - keys
 	s.live += st.live - live
-	if v.IsNoted() {
-		s.recordSpecialKinds(specialKindsOf(v))
+	if v.HasMetadataOrSystemKey() {
+		s.recordVersionKinds(versionKindsOf(v))
 	}
 	if v.TTL != 0 {
 		s.lowerNextExpiry(v.Expires())

@@ -25,23 +25,23 @@ func write(replica causal.ReplicaID, seq uint64, key string, clock hlc.Time, del
 }
 
 // apply covers and offers the next write of its replica id.
-func apply(s *store.Store, v *store.Version, position uint64) store.Result {
+func apply(s *store.Store, v *store.Version, position uint64) store.PutResult {
 	all := shard.All()
-	s.Cover(&all, v.Dot.Seq-1, v.Dot)
-	return s.Offer(v, position)
+	s.MarkReceived(&all, v.Dot.Seq-1, v.Dot)
+	return s.PutIfNewer(v, position)
 }
 
 // full returns a store that holds every slot.
 func full() *store.Store {
 	s, all := store.New(), shard.All()
-	s.Hold(&all)
+	s.AddSlots(&all)
 	return s
 }
 
 func noneRetired(causal.ReplicaID) bool { return false }
 
-func copyOf(to causal.Coverage, versions ...store.Version) *store.Copy {
-	c := store.NewCopy(to)
+func copyOf(to causal.Coverage, versions ...store.Version) *store.StagedTransfer {
+	c := store.NewStagedTransfer(to)
 	c.Add(versions)
 	return c
 }
@@ -121,8 +121,8 @@ func TestLongHistory(t *testing.T) {
 		apply(s, write(1, seq+1, key, hlc.Time(seq+1), false), seq+1)
 	}
 	for _, behind := range []uint64{0, 1, 7, keys, 1000, 3000, writes} {
-		request := store.Request{Slots: shard.All(), Have: causal.Vector{}.Raise(causal.Dot{Replica: 1, Seq: writes - behind}), Gone: noneRetired}
-		versions, _, last := s.Part(0, &request, 1<<30)
+		request := store.TransferRequest{Slots: shard.All(), Have: causal.Vector{}.Raise(causal.Dot{Replica: 1, Seq: writes - behind}), Gone: noneRetired}
+		versions, _, last := s.NextTransferPart(0, &request, 1<<30)
 		want := min(behind, keys)
 		if behind == writes {
 			want += once
@@ -134,8 +134,8 @@ func TestLongHistory(t *testing.T) {
 	// A requester that is nearly up to date is served without a full scan, which would also count toward the part's
 	// size.
 	for behind := range uint64(300) {
-		request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: writes - behind}}, Gone: noneRetired}
-		if _, _, last := s.Part(0, &request, 1+int(behind)*100); !last {
+		request := store.TransferRequest{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: writes - behind}}, Gone: noneRetired}
+		if _, _, last := s.NextTransferPart(0, &request, 1+int(behind)*100); !last {
 			t.Errorf("%d writes behind: more was looked at", behind)
 		}
 	}
@@ -151,38 +151,38 @@ func TestCopyOfWhatARetiredReplicaWrote(t *testing.T) {
 	gone := func(id causal.ReplicaID) bool { return id == 1 }
 	fill := func(source *store.Store) *store.Store {
 		s := full()
-		request := store.Request{Slots: all, Have: source.Applied().At(0).Clone()} // received through streams
+		request := store.TransferRequest{Slots: all, Have: source.Applied().At(0).Clone()} // received through streams
 		for _, dot := range request.Have {
-			s.Cover(&all, 0, dot)
+			s.MarkReceived(&all, 0, dot)
 		}
-		versions, _, _ := source.Part(0, &request, 1<<30)
+		versions, _, _ := source.NextTransferPart(0, &request, 1<<30)
 		s.Install(copyOf(source.Applied(), versions...), gone, true, 1, nil)
 		return s
 	}
 	first := full()
 	apply(first, write(1, 1, "x", 5, false), 1)
 	apply(first, write(1, 2, "y", 6, true), 1)
-	first.Cover(&all, 0, causal.Dot{Replica: 2, Seq: 1})
-	first.Forget(gone)
+	first.MarkReceived(&all, 0, causal.Dot{Replica: 2, Seq: 1})
+	first.RemoveReplicas(gone)
 	if got := first.Applied().String(); got != "2.1" {
 		t.Errorf("covers %s", got)
 	}
 	restarted := store.New()
 	first.Versions(func(v *store.Version) bool {
-		restarted.Offer(v, 1)
+		restarted.PutIfNewer(v, 1)
 		return true
 	})
-	restarted.Restored(first.Applied().Clone())
+	restarted.FinishRestore(first.Applied().Clone())
 	for name, s := range map[string]*store.Store{
 		"one": fill(first), "one that restarted": fill(restarted), "one that got a copy": fill(fill(first)),
 	} {
-		if s.Len() != 2 || s.Live() != 1 {
-			t.Errorf("a copy of %s has %d keys, %d of them live", name, s.Len(), s.Live())
+		if s.Len() != 2 || s.LiveKeyCount() != 1 {
+			t.Errorf("a copy of %s has %d keys, %d of them live", name, s.Len(), s.LiveKeyCount())
 		}
 	}
 	// A requester that has held the slot throughout already has them.
-	request := store.Request{Slots: all, Gone: gone}
-	if versions, _, last := restarted.Part(0, &request, 1<<30); len(versions) != 0 || !last {
+	request := store.TransferRequest{Slots: all, Gone: gone}
+	if versions, _, last := restarted.NextTransferPart(0, &request, 1<<30); len(versions) != 0 || !last {
 		t.Errorf("%d versions for one who has them", len(versions))
 	}
 }
@@ -194,9 +194,9 @@ func TestInstallSkipsTheForgotten(t *testing.T) {
 	apply(s, old, 1)
 	apply(s, write(2, 1, "x", 4, false), 2)
 	gone := func(id causal.ReplicaID) bool { return id == 1 }
-	s.Forget(gone)
+	s.RemoveReplicas(gone)
 	n := s.Install(copyOf(nil, *old, *write(1, 2, "y", 6, false)), gone, false, 3, func(v *store.Version) { t.Errorf("stored %v", v.Dot) })
-	if n != (store.Installed{Skipped: true}) || s.Len() != 1 || s.Applied().String() != "2.1" {
+	if n != (store.InstallResult{Skipped: true}) || s.Len() != 1 || s.Applied().String() != "2.1" {
 		t.Errorf("%+v, %d keys, have %v", n, s.Len(), s.Applied())
 	}
 }
@@ -205,14 +205,14 @@ func TestInstallSkipsTheForgotten(t *testing.T) {
 func TestInstallAfterDrop(t *testing.T) {
 	s, kept, lost := full(), write(1, 1, "x", 5, false), write(1, 2, "y", 6, false)
 	slots := setOf(shard.SlotOf("y"))
-	s.Drop(&slots, func(key string) { t.Errorf("dropped %s", key) })
+	s.DropSlots(&slots, func(key string) { t.Errorf("dropped %s", key) })
 	to := causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 1, Seq: 2}}}}
 	n := s.Install(copyOf(to, *kept, *lost), noneRetired, false, 1, func(v *store.Version) {
 		if v.Key != "x" {
 			t.Errorf("stored %s", v.Key)
 		}
 	})
-	if v, _ := s.Lookup("y"); v != nil || n != (store.Installed{}) || s.Len() != 1 || s.Applied().At(shard.SlotOf("y")) != nil {
+	if v, _ := s.Lookup("y"); v != nil || n != (store.InstallResult{}) || s.Len() != 1 || s.Applied().At(shard.SlotOf("y")) != nil {
 		t.Errorf("%v of y, %+v, %d keys", v, n, s.Len())
 	}
 }
@@ -236,8 +236,8 @@ func TestPositionsOfACopy(t *testing.T) {
 			t.Errorf("%s is %v at position %d, want %d", key, v, got, want)
 		}
 	}
-	if v, _ := s.Lookup(keys[0]); v.Dot.Replica != 1 || s.Len() != 5 || s.Live() != 4 || s.Applied().String() != "1.3 2.4" {
-		t.Errorf("%s is %v; %d keys, %d live, have %v", keys[0], v.Dot, s.Len(), s.Live(), s.Applied())
+	if v, _ := s.Lookup(keys[0]); v.Dot.Replica != 1 || s.Len() != 5 || s.LiveKeyCount() != 4 || s.Applied().String() != "1.3 2.4" {
+		t.Errorf("%s is %v; %d keys, %d live, have %v", keys[0], v.Dot, s.Len(), s.LiveKeyCount(), s.Applied())
 	}
 }
 
@@ -256,14 +256,14 @@ func TestPartsThatBringLittle(t *testing.T) {
 	const keys = 5000
 	s := store.New()
 	for seq := range uint64(keys) {
-		s.Offer(write(1, seq+1, fmt.Sprint(seq), hlc.Time(seq+1), false), 1)
+		s.PutIfNewer(write(1, seq+1, fmt.Sprint(seq), hlc.Time(seq+1), false), 1)
 	}
-	s.Restored(causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 1, Seq: keys}}}}) // the order of arrival is unknown
-	request := store.Request{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: keys - 1}}, Gone: noneRetired}
+	s.FinishRestore(causal.Coverage{{Slots: shard.All(), Vector: causal.Vector{{Replica: 1, Seq: keys}}}}) // the order of arrival is unknown
+	request := store.TransferRequest{Slots: shard.All(), Have: causal.Vector{{Replica: 1, Seq: keys - 1}}, Gone: noneRetired}
 	parts, brought, cursor := 0, 0, uint64(0)
 	for last := false; !last; parts++ {
 		var versions []store.Version
-		versions, cursor, last = s.Part(cursor, &request, 1600)
+		versions, cursor, last = s.NextTransferPart(cursor, &request, 1600)
 		brought += len(versions)
 	}
 	if brought != 1 || parts < 40 || parts > 60 {
@@ -275,7 +275,7 @@ func TestOffer(t *testing.T) {
 	s := full()
 	for i, step := range []struct {
 		version *store.Version
-		want    store.Result
+		want    store.PutResult
 		live    uint64
 	}{
 		{write(1, 1, "x", 5, false), store.Stored, 1},
@@ -287,15 +287,15 @@ func TestOffer(t *testing.T) {
 		{write(1, 4, "y", 7, true), store.Stored, 1},
 		{write(1, 5, "y", 8, true), store.Stored, 1},
 	} {
-		if got := apply(s, step.version, uint64(i+1)); got != step.want || s.Live() != step.live {
-			t.Errorf("step %d: %v with %d live keys, want %v with %d", i, got, s.Live(), step.want, step.live)
+		if got := apply(s, step.version, uint64(i+1)); got != step.want || s.LiveKeyCount() != step.live {
+			t.Errorf("step %d: %v with %d live keys, want %v with %d", i, got, s.LiveKeyCount(), step.want, step.live)
 		}
 	}
 	if v, _ := s.Lookup("z"); v != nil {
 		t.Errorf("z is %v", v)
 	}
 	// A version that is already present keeps its log position.
-	s.Offer(write(1, 3, "x", 6, false), 99)
+	s.PutIfNewer(write(1, 3, "x", 6, false), 99)
 	if _, position := s.Lookup("x"); position != 6 {
 		t.Errorf("position %d", position)
 	}

@@ -19,12 +19,12 @@ const (
 	KindDecision = 'd'
 )
 
-// KindOf returns the kind of a system key, or 0 for a client's key.
-func KindOf[Key string | []byte](key Key) byte {
-	if !shard.IsHidden(key) {
+// SystemKeyKind returns the kind of a system key, or 0 for a client's key.
+func SystemKeyKind[Key string | []byte](key Key) byte {
+	if !shard.IsSystemKey(key) {
 		return 0
 	}
-	return key[shard.HiddenPrefix]
+	return key[shard.SystemKeyPrefixLen]
 }
 
 // systemKeys tracks the system keys of one slot table.
@@ -54,51 +54,51 @@ func (h *systemKeys) update(e *entry, v *Version, isNew, hadValue bool) {
 // before the deletion.
 func (h *systemKeys) hasIntentOn(e *entry) bool {
 	return slices.ContainsFunc(h.unresolved, func(open *entry) bool {
-		return KindOf(open.key()) == KindIntent && bytes.HasSuffix(open.key(), e.key())
+		return SystemKeyKind(open.key()) == KindIntent && bytes.HasSuffix(open.key(), e.key())
 	})
 }
 
-// Traces is a bit set of the special kinds of versions that a store has seen since it was created. Code for counters,
-// sets and transactions is skipped until their bit is set.
-type Traces uint8
+// VersionKinds is a bit set of the special kinds of versions that a store has seen since it was created. Code for
+// counters, sets and transactions is skipped until their bit is set.
+type VersionKinds uint8
 
-// The special kinds of versions that Traces records.
+// The special kinds of versions that VersionKinds records.
 const (
-	TraceAny     Traces = 1 << iota // a system key, or version metadata
-	TraceMerges                     // a counter or a set
-	TraceIntents                    // a transaction
+	TraceAny     VersionKinds = 1 << iota // a system key, or version metadata
+	TraceMerges                           // a counter or a set
+	TraceIntents                          // a transaction
 )
 
-// specialKindsOf returns the bits for the special kind of the version v, such as a counter or part of a transaction. v
+// versionKindsOf returns the bits for the special kind of the version v, such as a counter or part of a transaction. v
 // must have metadata or a system key.
-func specialKindsOf(v *Version) Traces {
-	switch kind := KindOf(v.Key); {
+func versionKindsOf(v *Version) VersionKinds {
+	switch kind := SystemKeyKind(v.Key); {
 	case kind == KindIntent || kind == KindDecision || v.Metadata().Joint != 0:
 		return TraceAny | TraceIntents
-	case v.Merges():
+	case v.IsCounterOrSet():
 		return TraceAny | TraceMerges
 	default:
 		return TraceAny
 	}
 }
 
-// recordSpecialKinds records that the store has seen the special kinds of versions in t, such as counters or
+// recordVersionKinds records that the store has seen the special kinds of versions in t, such as counters or
 // transaction writes.
-func (s *Store) recordSpecialKinds(t Traces) {
+func (s *Store) recordVersionKinds(t VersionKinds) {
 	s.traces |= t
 	if t&TraceIntents != 0 {
 		s.intentChanges++
 	}
 }
 
-// Traces returns which special kinds of versions, such as counters or transaction writes, the store has seen.
-func (s *Store) Traces() Traces { return s.traces }
+// VersionKindsSeen returns which special kinds of versions, such as counters or transaction writes, the store has seen.
+func (s *Store) VersionKindsSeen() VersionKinds { return s.traces }
 
-// Turns returns a counter that increases whenever a transaction intent or decision may have changed.
-func (s *Store) Turns() uint64 { return s.intentChanges }
+// TransactionChangeCount returns a counter that increases whenever a transaction intent or decision may have changed.
+func (s *Store) TransactionChangeCount() uint64 { return s.intentChanges }
 
-// OpenAt returns the intents and decisions of the unfinished transactions in a slot.
-func (s *Store) OpenAt(slot shard.Slot) []*Version {
+// OpenTransactionsInSlot returns the intents and decisions of the unfinished transactions in a slot.
+func (s *Store) OpenTransactionsInSlot(slot shard.Slot) []*Version {
 	if s.traces&TraceIntents == 0 {
 		return nil
 	}
@@ -108,9 +108,9 @@ func (s *Store) OpenAt(slot shard.Slot) []*Version {
 	return nil
 }
 
-// Open returns the intents and decisions of the unfinished transactions in the given slots, or in all slots if slots is
-// nil.
-func (s *Store) Open(slots *shard.Set) (open []*Version) {
+// OpenTransactions returns the intents and decisions of the unfinished transactions in the given slots, or in all slots
+// if slots is nil.
+func (s *Store) OpenTransactions(slots *shard.Set) (open []*Version) {
 	if s.traces&TraceIntents == 0 {
 		return nil
 	}
@@ -136,7 +136,7 @@ func (h *systemKeys) appendUnresolved(open []*Version) []*Version {
 func (h *systemKeys) checkInvariants(s *slotTable) error {
 	all, live, open := 0, 0, 0
 	for e := range s.all {
-		if !shard.IsHidden(e.key()) {
+		if !shard.IsSystemKey(e.key()) {
 			continue
 		}
 		all, live = all+1, live+oneIfLive(e.deleted)

@@ -17,7 +17,7 @@ type watermark struct {
 
 // covers reports whether v is a tombstone that may be garbage collected.
 func (w watermark) covers(v *Version) bool {
-	return w.clock != 0 && v.Deleted && v.Context.Epoch() <= w.epoch && v.Known() <= w.clock
+	return w.clock != 0 && v.Deleted && v.Context.Epoch() <= w.epoch && v.ObservedTime() <= w.clock
 }
 
 // allowsOlderVersion reports whether incoming replaces local although it has the older timestamp. That is the case if
@@ -40,10 +40,10 @@ func (s *Store) Watermark() (epoch uint64, clock hlc.Time) {
 // Tombstones returns the number of tombstones in the store.
 func (s *Store) Tombstones() uint64 { return uint64(s.keys - s.live) }
 
-// Collect drops the tombstones of the given epoch or earlier, up to the given time, and calls dropped for each. It
-// starts at the slot from, and stops after the slot in which the total of examined tombstones reaches limit. If more
-// is true, the next call should start at next.
-func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, limit int, dropped func(*Version)) (next shard.Slot, more bool) {
+// CollectTombstones drops the tombstones of the given epoch or earlier, up to the given time, and calls dropped for
+// each. It starts at the slot from, and stops after the slot in which the total of examined tombstones reaches limit.
+// If more is true, the next call should start at next.
+func (s *Store) CollectTombstones(epoch uint64, clock hlc.Time, from shard.Slot, limit int, dropped func(*Version)) (next shard.Slot, more bool) {
 	w := watermark{epoch: epoch, clock: clock}
 	var u slabAllocator
 	for slot, st := range s.tables.all {
@@ -85,7 +85,7 @@ func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int
 
 // remove deletes the entry e from the table. e must not be counted as a live key, and must not be in the expiry queue.
 func (s *slotTable) remove(e *entry) {
-	if shard.IsHidden(e.key()) {
+	if shard.IsSystemKey(e.key()) {
 		s.system.all--
 	}
 	s.entries.remove(e)
@@ -94,7 +94,8 @@ func (s *slotTable) remove(e *entry) {
 	s.holes++
 }
 
-// shrinkAfterRemovals counts removed keys, and releases memory once they exceed half of the remaining ones.
+// shrinkAfterRemovals adds removed to the count of removed keys, and shrinks the table once that count exceeds half the
+// number of remaining keys.
 func (s *slotTable) shrinkAfterRemovals(removed int) {
 	if s.gone += removed; 2*s.gone <= s.entries.count {
 		return

@@ -16,12 +16,12 @@ import (
 func collect(s *store.Store, clock hlc.Time, most int) (count int) {
 	from, more := shard.Slot(0), true
 	for more {
-		from, more = s.Collect(1, clock, from, most, func(*store.Version) { count++ })
+		from, more = s.CollectTombstones(1, clock, from, most, func(*store.Version) { count++ })
 	}
 	return count
 }
 
-// After any sequence of writes and deletions, Collect drops exactly the tombstones up to its time.
+// After any sequence of writes and deletions, CollectTombstones drops exactly the tombstones up to its time.
 func TestCollect(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, want, seq := full(), map[string]*store.Version{}, uint64(0)
@@ -52,11 +52,11 @@ func TestCollect(t *testing.T) {
 					live++
 				}
 			}
-			if s.Len() != uint64(len(want)) || s.Live() != uint64(live) || s.Tombstones() != uint64(len(want)-live) {
-				t.Fatalf("%d keys, %d live, %d tombstones; want %d and %d", s.Len(), s.Live(), s.Tombstones(), len(want), live)
+			if s.Len() != uint64(len(want)) || s.LiveKeyCount() != uint64(live) || s.Tombstones() != uint64(len(want)-live) {
+				t.Fatalf("%d keys, %d live, %d tombstones; want %d and %d", s.Len(), s.LiveKeyCount(), s.Tombstones(), len(want), live)
 			}
-			request := store.Request{Slots: shard.All(), Gone: noneRetired}
-			if versions, _, last := s.Part(0, &request, 1<<30); len(versions) != len(want) || !last {
+			request := store.TransferRequest{Slots: shard.All(), Gone: noneRetired}
+			if versions, _, last := s.NextTransferPart(0, &request, 1<<30); len(versions) != len(want) || !last {
 				t.Fatalf("a copy has %d versions, want %d", len(versions), len(want))
 			}
 		}
@@ -114,16 +114,16 @@ func TestCollectReleasesMemory(t *testing.T) {
 	if after > before+before*15/100 || full < before+before/4 {
 		t.Errorf("%d bytes before, %d with tombstones, %d without", before, full, after)
 	}
-	if s.Live() != keys {
-		t.Errorf("%d keys are left", s.Live())
+	if s.LiveKeyCount() != keys {
+		t.Errorf("%d keys are left", s.LiveKeyCount())
 	}
 }
 
-// Collect does not examine keys with values: it finishes even with a budget of zero.
+// CollectTombstones does not examine keys with values: it finishes even with a budget of zero.
 func TestCollectSkipsValues(t *testing.T) {
 	s := full()
 	apply(s, write(1, 1, "k", 1, false), 1)
-	if _, more := s.Collect(1, 9, 0, 0, func(*store.Version) {}); more {
+	if _, more := s.CollectTombstones(1, 9, 0, 0, func(*store.Version) {}); more {
 		t.Error("a store without tombstones has keys to look at")
 	}
 }

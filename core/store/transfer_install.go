@@ -5,28 +5,29 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Installed is the result of merging a state transfer into the store with Store.Install.
-type Installed struct {
+// InstallResult is the result of merging a state transfer into the store with Store.Install.
+type InstallResult struct {
 	Skipped bool // some versions were already present or superseded
 }
 
-// Install merges the completed state transfer c into the store. For every write in the vector c.To, c must contain that
-// write or a later one of the same key, unless the store already had the write when it requested the transfer.
+// Install merges the completed state transfer c into the store. For every write in the vector c.TargetCoverage, c must
+// contain that write or a later one of the same key, unless the store already had the write when it requested the
+// transfer.
 //
-// gone reports whether a replica id has retired; neither c.To nor the store's applied vector names such ids. If full is
-// true, the transfer includes their writes, which the store may lack; otherwise the store must have all of them.
-// Versions in slots that the store no longer holds are ignored.
+// gone reports whether a replica id has retired; neither c.TargetCoverage nor the store's applied vector names such
+// ids. If full is true, the transfer includes their writes, which the store may lack; otherwise the store must have all
+// of them. Versions in slots that the store no longer holds are ignored.
 //
 // If stored is not nil, Install calls it for each version that may have changed a key. If it is nil, a slot that is
 // nearly empty here costs almost nothing. c must not be used afterwards.
-func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n Installed) {
+func (s *Store) Install(c *StagedTransfer, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n InstallResult) {
 	before, held := s.applied.Clone(), s.applied.Slots()
 	var u slabAllocator
-	s.recordSpecialKinds(c.traces)
+	s.recordVersionKinds(c.traces)
 	for i := range c.to {
 		for _, dot := range c.to[i].Vector {
 			if !gone(dot.Replica) {
-				s.Cover(&c.to[i].Slots, 0, dot)
+				s.MarkReceived(&c.to[i].Slots, 0, dot)
 			}
 		}
 	}
@@ -48,7 +49,7 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 			for e := range theirs.all {
 				v, result := u.copyVersion(e), Loser
 				if v.HasWrite(lacks) {
-					result = s.Offer(v, position)
+					result = s.PutIfNewer(v, position)
 				}
 				switch {
 				case result != Stored && result != Joined:
@@ -84,7 +85,7 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 	}
 	theirs.floor = position
 	s.setTable(slot, theirs)
-	s.Unwatch() // the expiry log lacks the keys that expired at the source, so watchers must scan tombstones
+	s.DiscardExpiryLog() // the expiry log lacks the keys that expired at the source, so watchers must scan tombstones
 	if stored != nil {
 		for e := range theirs.all {
 			if e.position == 0 { // the version came with the transfer, and has yet to be persisted

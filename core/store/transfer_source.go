@@ -7,23 +7,23 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Request selects the versions to send in a state transfer: those in Slots that the requester lacks. Have is a version
-// vector of writes that the requester already has in every one of these slots. If Gone is not nil, the writes of the
-// replica ids for which it returns true are omitted.
-type Request struct {
+// TransferRequest selects the versions to send in a state transfer: those in Slots that the requester lacks. Have is a
+// version vector of writes that the requester already has in every one of these slots. If Gone is not nil, the writes
+// of the replica ids for which it returns true are omitted.
+type TransferRequest struct {
 	Slots shard.Set
 	Have  causal.Vector
 	Gone  func(causal.ReplicaID) bool
 }
 
 // mayLackWrite reports whether the requester may lack a write.
-func (r *Request) mayLackWrite(dot causal.Dot) bool {
+func (r *TransferRequest) mayLackWrite(dot causal.Dot) bool {
 	return !r.Have.Covers(dot) && (r.Gone == nil || !r.Gone(dot.Replica))
 }
 
 // firstArrivalToSend returns the arrival number at which a state transfer must start. The requester already has every
 // version that arrived earlier.
-func (s *Store) firstArrivalToSend(r *Request) uint64 {
+func (s *Store) firstArrivalToSend(r *TransferRequest) uint64 {
 	if r.Gone == nil {
 		return 1
 	}
@@ -35,17 +35,17 @@ func (s *Store) firstArrivalToSend(r *Request) uint64 {
 	return s.next
 }
 
-// scanCost is the number of bytes that examining one version counts against the size limit of Store.Part. It bounds the
-// work of a call even if few versions are sent.
+// scanCost is the number of bytes that examining one version counts against the size limit of Store.NextTransferPart.
+// It bounds the work of a call even if few versions are sent.
 const scanCost = 16
 
-// Part returns one part of a transfer: about size bytes of the versions that the requester is missing, starting at
-// cursor, and the cursor of the next part. A transfer starts at cursor 0. last is true if nothing was left at the
-// time of the call.
+// NextTransferPart returns one part of a transfer: about size bytes of the versions that the requester is missing,
+// starting at cursor, and the cursor of the next part. A transfer starts at cursor 0. last is true if nothing was left
+// at the time of the call.
 //
 // A transfer proceeds slot by slot. A key that is overwritten meanwhile has either been sent already, or arrives
 // again at a position that the transfer has yet to reach, so no key is missed.
-func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, next uint64, last bool) {
+func (s *Store) NextTransferPart(cursor uint64, r *TransferRequest, size int) (versions []Version, next uint64, last bool) {
 	var u slabAllocator
 	next, last = s.scanArrivals(cursor, &r.Slots, s.firstArrivalToSend(r), math.MaxInt, func(e *entry) bool {
 		if size <= 0 {
@@ -62,8 +62,8 @@ func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, n
 	return versions, next, last
 }
 
-// cursorBits is the number of low bits of a scan cursor that hold an arrival number, which starts at 1. The high bits
-// hold a slot.
+// cursorBits is the number of low bits of a scan cursor that hold the position within a slot: the sequence number,
+// starting at 1, that a version got when the store received it. The high bits hold the slot.
 const cursorBits = 48
 
 // cursorOf returns the cursor at which a scan resumes with the given slot and arrival number.

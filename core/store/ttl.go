@@ -19,15 +19,15 @@ func (v *Version) Expires() hlc.Time {
 // ExpiredBy reports whether v is a value that has expired at the time now.
 func (v *Version) ExpiredBy(now hlc.Time) bool { return v.TTL != 0 && !v.Deleted && v.Expires() <= now }
 
-// Expired returns the tombstone that replaces v when it expires. The tombstone keeps the timestamp and write id of v,
-// so it wins conflicts against the same versions.
-func (v *Version) Expired() *Version {
+// ExpiryTombstone returns the tombstone that replaces v when it expires. The tombstone keeps the timestamp and write id
+// of v, so it wins conflicts against the same versions.
+func (v *Version) ExpiryTombstone() *Version {
 	return &Version{Key: v.Key, Dot: v.Dot, Context: v.Context, Deleted: true, TTL: v.TTL, Notes: v.Notes}
 }
 
-// Known returns the time to which the clock of a node or session must advance once it has seen v. That is the timestamp
-// of the write or, for an expired key, the expiry time, so that the key stays expired for later readers.
-func (v *Version) Known() hlc.Time {
+// ObservedTime returns the time to which the clock of a node or session must advance once it has seen v. That is the
+// timestamp of the write or, for an expired key, the expiry time, so that the key stays expired for later readers.
+func (v *Version) ObservedTime() hlc.Time {
 	if v.Deleted && v.TTL != 0 {
 		return v.Expires()
 	}
@@ -123,13 +123,13 @@ func (x *expiryQueue) checkInvariants(keys []arrival) error {
 		}
 	}
 	if queued := len(x.next.Items()); noted != expire || queued != expire {
-		return fmt.Errorf("%d keys have a TTL, but %d have an expiry entry and %d are queued", expire, noted, queued)
+		return fmt.Errorf("%d keys have a TTL, but %d keys point to an element of the expiry queue, and the queue has %d elements", expire, noted, queued)
 	}
 	return x.next.Check()
 }
 
-// Due returns a lower bound on the next expiry time, or zero if no key expires.
-func (s *Store) Due() hlc.Time { return s.due }
+// NextExpiryTime returns a lower bound on the next expiry time, or zero if no key expires.
+func (s *Store) NextExpiryTime() hlc.Time { return s.due }
 
 // lowerNextExpiry moves s.due, the earliest time at which a key may expire, back to at if that is earlier. It ignores a
 // zero time.
@@ -152,16 +152,16 @@ func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*V
 			v := e.version()
 			v.Key = string(e.key()) // a copy, since expiryLog retains it
 			s.live--
-			if KindOf(v.Key) == KindReceipt && !e.inTombstoneList {
+			if SystemKeyKind(v.Key) == KindReceipt && !e.inTombstoneList {
 				st.discardIdempotencyRecord(e)
 				s.keys--
 				limit--
 			} else {
-				st.replace(e, v.Expired(), position)
+				st.replace(e, v.ExpiryTombstone(), position)
 				s.expiryLog.add(&v, s.limits.Lapses)
 				limit -= 8
 			}
-			expired(v.Expired())
+			expired(v.ExpiryTombstone())
 		}
 		s.lowerNextExpiry(st.expiring.earliestExpiry())
 	}

@@ -6,14 +6,14 @@
 //
 //	version.go            a write, and which of two wins: Compare
 //	metadata.go           the metadata of transactions, counters and sets
-//	version_merge.go      resolving conflicts, and merging counters and sets: Join
-//	store.go              Offer, Cover, Lookup
+//	version_merge.go      resolving conflicts, and merging counters and sets: MergeVersions
+//	store.go              PutIfNewer, MarkReceived, Lookup
 //	slot_table.go         the versions of one slot
 //	slot_directory.go     the tables of all slots
 //	entry_layout.go       the memory layout of a version
 //	hash_table.go         lookup by key within a slot
-//	transfer_source.go    sending a state transfer: Part
-//	transfer_staging.go   staging a state transfer: Copy
+//	transfer_source.go    sending a state transfer: NextTransferPart
+//	transfer_staging.go   staging a state transfer: StagedTransfer
 //	transfer_install.go   installing a state transfer: Install
 //	listing.go, watch.go  keys in order; changes since a vector
 //	ttl.go                expiry of keys
@@ -55,8 +55,8 @@ const (
 	flagMetadata = flagsEnd // versions only: metadata follows, possibly empty; releases before 0.4.0 reject this flag
 )
 
-// IsNoted reports whether v has metadata or a system key, and so requires release 0.4.0 or later.
-func (v *Version) IsNoted() bool { return len(v.Notes) > 0 || shard.IsHidden(v.Key) }
+// HasMetadataOrSystemKey reports whether v has metadata or a system key, and so requires release 0.4.0 or later.
+func (v *Version) HasMetadataOrSystemKey() bool { return len(v.Notes) > 0 || shard.IsSystemKey(v.Key) }
 
 // Clock returns the timestamp of the write.
 func (v *Version) Clock() hlc.Time { return v.Context.Clock() }
@@ -84,7 +84,7 @@ func AppendVersion(buf []byte, v *Version) []byte {
 	buf = codec.AppendUint(buf, v.Dot.Seq)
 	buf = causal.AppendPacked(buf, v.Context)
 	flags := len(buf)
-	if buf = AppendLifetime(buf, v.Deleted, v.TTL); v.IsNoted() {
+	if buf = AppendDeletedAndTTL(buf, v.Deleted, v.TTL); v.HasMetadataOrSystemKey() {
 		buf[flags] |= flagMetadata
 		buf = codec.AppendBytes(buf, v.Notes)
 	}
@@ -94,8 +94,8 @@ func AppendVersion(buf []byte, v *Version) []byte {
 	return buf
 }
 
-// AppendLifetime appends the encoding of a version's deleted flag and its TTL.
-func AppendLifetime(buf []byte, deleted bool, ttl uint32) []byte {
+// AppendDeletedAndTTL appends the encoding of a version's deleted flag and its TTL.
+func AppendDeletedAndTTL(buf []byte, deleted bool, ttl uint32) []byte {
 	flags := byte(0)
 	if deleted {
 		flags |= flagDeleted
@@ -106,13 +106,13 @@ func AppendLifetime(buf []byte, deleted bool, ttl uint32) []byte {
 	return codec.AppendUint(append(buf, flags|flagExpires), uint64(ttl))
 }
 
-// ReadLifetime decodes the output of AppendLifetime.
-func ReadLifetime(r *codec.Reader) (deleted bool, ttl uint32) {
-	return readLifetimeWithFlags(r, r.Byte())
+// ReadDeletedAndTTL decodes the output of AppendDeletedAndTTL.
+func ReadDeletedAndTTL(r *codec.Reader) (deleted bool, ttl uint32) {
+	return readTTLAfterFlags(r, r.Byte())
 }
 
-// readLifetimeWithFlags is like ReadLifetime, for a caller that has already read the byte of flags.
-func readLifetimeWithFlags(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
+// readTTLAfterFlags is like ReadDeletedAndTTL, for a caller that has already read the byte of flags.
+func readTTLAfterFlags(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
 	if flags&flagExpires != 0 {
 		ttl = uint32(r.UintMax(math.MaxUint32))
 	}
@@ -138,13 +138,13 @@ func readVersionNoCopy(r *codec.Reader) Version {
 		Context: causal.BorrowPacked(r),
 	}
 	flags := r.Byte()
-	v.Deleted, v.TTL = readLifetimeWithFlags(r, flags&^flagMetadata)
+	v.Deleted, v.TTL = readTTLAfterFlags(r, flags&^flagMetadata)
 	if flags&flagMetadata != 0 {
 		if notes := r.Bytes(); len(notes) > 0 {
 			v.Notes = notes
 			validateMetadata(&v, r)
 		}
-		if !v.IsNoted() {
+		if !v.HasMetadataOrSystemKey() {
 			r.Fail()
 		}
 	}

@@ -8,11 +8,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
-// Join resolves a conflict between here, the local version of a key, and another version v. It returns the winner of
-// the two, or a new version if they are counters or sets that merge. The result does not depend on which of them
-// arrived first. For equal versions it returns here.
-func Join(here, v *Version) *Version {
-	mine, theirs := here.Merges(), v.Merges()
+// MergeVersions resolves a conflict between here, the local version of a key, and another version v. It returns the
+// winner of the two, or a new version if they are counters or sets that merge. The result does not depend on which of
+// them arrived first. For equal versions it returns here.
+func MergeVersions(here, v *Version) *Version {
+	mine, theirs := here.IsCounterOrSet(), v.IsCounterOrSet()
 	if !mine && !theirs {
 		if v.Compare(here) <= 0 {
 			return here
@@ -34,10 +34,10 @@ func Join(here, v *Version) *Version {
 	}
 }
 
-// mergeState returns the CRDT state of v. If v is not a counter or set, the state holds only its last-writer-wins sort
-// key, in the field Floor.
+// mergeState returns v as a CRDT state, so that it can be merged with a counter or set. If v is an ordinary value, the
+// state holds only its last-writer-wins sort key, in the field Floor.
 func (v *Version) mergeState() merge.State {
-	if v.Merges() {
+	if v.IsCounterOrSet() {
 		return v.State()
 	}
 	// Do not treat a value with a TTL as the base of a counter or set: it may have expired at some replicas but not at
@@ -54,7 +54,8 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 	context := here.Context.Unpack()
 	v.Context.MergeInto(&context)
 	joined.Context = causal.Pack(context)
-	// Keep the idempotency records of whichever version has the more recent write decided by a quorum.
+	// The merged version keeps the idempotency records of only one input: the one whose last quorum-decided write is
+	// more recent.
 	receipts, others := here.Metadata().Receipts, v.Metadata().Receipts
 	if cmp.Or(cmp.Compare(b.DecidedAt(), a.DecidedAt()), bytes.Compare(others, receipts)) > 0 {
 		receipts = others

@@ -6,13 +6,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Arrived returns a counter of the versions that have been passed to Offer or have expired. While it stays the same, no
-// key has changed.
-func (s *Store) Arrived() uint64 { return s.next + s.expiryLog.count }
+// ArrivalCount returns a counter of the versions that have been passed to PutIfNewer or have expired. While it stays
+// the same, no key has changed.
+func (s *Store) ArrivalCount() uint64 { return s.next + s.expiryLog.count }
 
-// Since returns the place in the store's arrival order at which Changes must start for a watcher that has seen the
-// writes in known. The watcher has seen all earlier arrivals, apart from those of retired replica ids.
-func (s *Store) Since(known causal.Vector) uint64 {
+// FirstUnseenArrival returns the place in the store's arrival order at which Changes must start for a watcher that has
+// seen the writes in known. The watcher has seen all earlier arrivals, apart from those of retired replica ids.
+func (s *Store) FirstUnseenArrival(known causal.Vector) uint64 {
 	for _, c := range s.growth {
 		if !known.Covers(c.dot) {
 			return c.number
@@ -68,7 +68,7 @@ type expiredKey struct {
 
 // add records an expired key. If the log already has limit keys, it drops the older half.
 func (l *expiryLog) add(v *Version, limit int) {
-	if shard.IsHidden(v.Key) {
+	if shard.IsSystemKey(v.Key) {
 		return
 	}
 	l.count++
@@ -85,8 +85,9 @@ func (l *expiryLog) add(v *Version, limit int) {
 	l.keys = append(l.keys, expiredKey{v.Key, v.Expires()})
 }
 
-// Lapsed calls yield for the keys in slots that expired in the interval (after, now] and have not been written since.
-func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Version)) {
+// ForEachExpiredBetween calls yield for the keys in slots that expired in the interval (after, now] and have not been
+// written since.
+func (s *Store) ForEachExpiredBetween(slots *shard.Set, after, now hlc.Time, yield func(*Version)) {
 	var u slabAllocator
 	lapsed := func(e *entry) {
 		v := e.version()
@@ -130,5 +131,5 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 	}
 }
 
-// Unwatch discards the log of expired keys. Call it when there are no more watchers.
-func (s *Store) Unwatch() { s.expiryLog = expiryLog{count: s.expiryLog.count} }
+// DiscardExpiryLog discards the log of expired keys. Call it when there are no more watchers.
+func (s *Store) DiscardExpiryLog() { s.expiryLog = expiryLog{count: s.expiryLog.count} }

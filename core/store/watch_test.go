@@ -59,7 +59,7 @@ func TestChanges(t *testing.T) {
 		f := &watchedStore{Store: full(), t: t, touched: map[string]bool{}}
 		var known causal.Vector
 		expired := hlc.Time(0)
-		arrived, happened := f.Arrived(), uint64(0)
+		arrived, happened := f.ArrivalCount(), uint64(0)
 		ask := func(*rapid.T) {
 			slots := drawHalf(t)
 			f.changes(&slots, known)
@@ -71,12 +71,12 @@ func TestChanges(t *testing.T) {
 			expired = f.now
 		}
 		count := func(*rapid.T) {
-			if now := f.writes + f.lapses; (f.Arrived() != arrived) != (now != happened) {
-				t.Fatalf("%d writes and lapses were %d before, and the store counts %d after %d", now, happened, f.Arrived(), arrived)
+			if now := f.writes + f.lapses; (f.ArrivalCount() != arrived) != (now != happened) {
+				t.Fatalf("%d writes and lapses were %d before, and the store counts %d after %d", now, happened, f.ArrivalCount(), arrived)
 			}
-			arrived, happened = f.Arrived(), f.writes+f.lapses
+			arrived, happened = f.ArrivalCount(), f.writes+f.lapses
 		}
-		steps := []func(*rapid.T){f.write, f.write, f.write, f.write, f.expire, ask, lapse, count, func(*rapid.T) { f.Unwatch() }}
+		steps := []func(*rapid.T){f.write, f.write, f.write, f.write, f.expire, ask, lapse, count, func(*rapid.T) { f.DiscardExpiryLog() }}
 		for range rapid.IntRange(10, 60).Draw(t, "steps") {
 			steps[rapid.IntRange(0, len(steps)-1).Draw(t, "step")](t)
 		}
@@ -85,7 +85,7 @@ func TestChanges(t *testing.T) {
 
 // changes queries all versions that known does not cover, while keys are being written.
 func (f *watchedStore) changes(slots *shard.Set, known causal.Vector) {
-	since := f.Since(known)
+	since := f.FirstUnseenArrival(known)
 	clear(f.touched)
 	lacks := map[string]causal.Dot{}
 	f.Versions(func(v *store.Version) bool {
@@ -131,16 +131,16 @@ func (f *watchedStore) lapsed(slots *shard.Set, after hlc.Time) {
 		}
 		return true
 	})
-	f.Lapsed(slots, after, f.now, func(v *store.Version) { got[v.Key] = v.Expires() })
+	f.ForEachExpiredBetween(slots, after, f.now, func(v *store.Version) { got[v.Key] = v.Expires() })
 	if !maps.Equal(got, want) {
 		f.t.Fatalf("between %s and %s keys expired at %v, but the watch reports %v", after, f.now, want, got)
 	}
 }
 
-// Lapsed reports every key that expires between two queries, however many there are.
+// ForEachExpiredBetween reports every key that expires between two queries, however many there are.
 func TestManyKeysExpire(t *testing.T) {
 	s, all := full(), shard.All()
-	s.Lapsed(&all, 0, 1, func(*store.Version) {})
+	s.ForEachExpiredBetween(&all, 0, 1, func(*store.Version) {})
 	const keys = 7000
 	for i := range uint64(keys) {
 		v := write(1, i+1, fmt.Sprint(i), hlc.At(int64(i)), false)
@@ -152,7 +152,7 @@ func TestManyKeysExpire(t *testing.T) {
 	}
 	for _, since := range []int{0, 1000, 3000, 6000} {
 		told := map[string]bool{}
-		s.Lapsed(&all, hlc.At(int64(since+999)), hlc.At(keys+1000), func(v *store.Version) { told[v.Key] = true })
+		s.ForEachExpiredBetween(&all, hlc.At(int64(since+999)), hlc.At(keys+1000), func(v *store.Version) { told[v.Key] = true })
 		if len(told) != keys-since {
 			t.Errorf("the watch reports %d keys, want %d expired keys", len(told), keys-since)
 		}

@@ -32,7 +32,7 @@ var (
 // ClusterID permanently identifies a cluster. Zero means none.
 type ClusterID uint64
 
-// Secret is the key of the MAC.
+// Secret is the cluster's secret key, with which the MAC of each token is computed.
 type Secret [16]byte
 
 // Codec encodes and parses the tokens of one cluster. It is a value type, and safe for concurrent use.
@@ -102,8 +102,8 @@ func (k Codec) Merge(c *causal.Context, text string, scratch []byte, spare causa
 	return scratch, spare, nil
 }
 
-// Knows reports whether text is a valid token of this cluster.
-func (k Codec) Knows(text string) bool {
+// IsValidToken reports whether text is a valid token of this cluster.
+func (k Codec) IsValidToken(text string) bool {
 	_, _, err := k.parse(text, nil, nil)
 	return err == nil
 }

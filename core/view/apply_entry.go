@@ -60,7 +60,8 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 // startEpoch marks the pending configuration as changed in a way that increments the epoch, its version number.
 func (c *pendingConfig) startEpoch() { c.changed, c.startsEpoch = true, true }
 
-// apply executes the operation once, however often the request is proposed.
+// apply executes the operation of the administrative request e. It does so only once, even if e is in the log several
+// times.
 func (e Request) apply(c *pendingConfig) Outcome {
 	i := c.MemberOf(e.By)
 	if i < 0 || e.Number < c.Members[i].LastRequest || e.Number == 0 {
@@ -91,7 +92,8 @@ func (c *pendingConfig) insertMember(m Member) {
 	c.startEpoch()
 }
 
-// execute deletes a member at once if it is down, and otherwise marks it as leaving.
+// execute applies a Remove operation: it deletes the member at once if it is down, and otherwise marks it as leaving,
+// so that it hands over its data first.
 func (o Remove) execute(c *pendingConfig) Outcome {
 	i := c.MemberAt(o.Address)
 	if i < 0 {
@@ -147,7 +149,7 @@ func (c *pendingConfig) hasAssignments(incarnation IncarnationID) bool {
 	return slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Life == incarnation })
 }
 
-// execute assigns the shard to the member, if that member is up and has no shard.
+// execute applies an AddMember operation: it assigns the shard to the member, if that member is up and has no shard.
 func (o AddMember) execute(c *pendingConfig) Outcome {
 	i := c.MemberAt(o.Address)
 	switch {

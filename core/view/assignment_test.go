@@ -13,7 +13,7 @@ import (
 
 // assigned returns a configuration that has only assignments.
 func assigned(assignments ...Assignment) *Configuration {
-	c := &Configuration{Layout: shard.Initial(1), Assignments: assignments}
+	c := &Configuration{Layout: shard.InitialLayout(1), Assignments: assignments}
 	c.computeDerivedFields()
 	return c
 }
@@ -30,7 +30,7 @@ func TestNeed(t *testing.T) {
 	c := assigned(
 		Assignment{Replica: 5, Slots: run(0, 100), Stage: Serving},
 		Assignment{Replica: 8, Slots: run(50, 200), Stage: Closed},
-		Assignment{Replica: 9, Slots: run(50, 200), Stage: Closed, Dead: true, Fixed: true, Finals: []Extent{
+		Assignment{Replica: 9, Slots: run(50, 200), Stage: Closed, Dead: true, Fixed: true, Finals: []FinalSeqInSlots{
 			{Slots: run(100, 150), Seq: 3}, {Slots: run(150, 200), Seq: 7},
 		}},
 	)
@@ -44,7 +44,7 @@ func TestNeed(t *testing.T) {
 		{50, 9, 0}, {100, 9, 3}, {150, 9, 5}, {0, 9, 0}, // capped at the final
 		{50, 0, 0}, {50, 1, 0}, {50, 4, 0}, {50, 6, 0}, {50, 7, 0}, {50, 10, 0}, {50, 1<<32 - 1, 0}, // retired or unknown
 	} {
-		if got := c.Need(row.slot, causal.Dot{Replica: row.replica, Seq: 5}); got != row.want {
+		if got := c.RequiredSeq(row.slot, causal.Dot{Replica: row.replica, Seq: 5}); got != row.want {
 			t.Errorf("slot %d needs %d of 5 writes of replica %d, want %d", row.slot, got, row.replica, row.want)
 		}
 	}
@@ -101,7 +101,7 @@ func TestRetired(t *testing.T) {
 	}
 }
 
-// Missing agrees with Need applied to each dot.
+// Missing agrees with RequiredSeq applied to each dot.
 func TestMissing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var assignments []Assignment
@@ -109,7 +109,7 @@ func TestMissing(t *testing.T) {
 			if rapid.Bool().Draw(t, "unretired") {
 				a := Assignment{Replica: r, Slots: run(0, shard.Slot(rapid.IntRange(0, 2).Draw(t, "slots")))}
 				if a.Fixed = rapid.Bool().Draw(t, "fixed"); a.Fixed {
-					a.Finals = []Extent{{Slots: run(0, 1), Seq: rapid.Uint64Range(1, 3).Draw(t, "final")}}
+					a.Finals = []FinalSeqInSlots{{Slots: run(0, 1), Seq: rapid.Uint64Range(1, 3).Draw(t, "final")}}
 				}
 				assignments = append(assignments, a)
 			}
@@ -124,7 +124,7 @@ func TestMissing(t *testing.T) {
 		have, need, slot := draw("have"), draw("need"), shard.Slot(rapid.IntRange(0, 1).Draw(t, "slot"))
 		want := causal.Dot{}
 		for _, dot := range need {
-			if n := c.Need(slot, dot); n > have.Get(dot.Replica) {
+			if n := c.RequiredSeq(slot, dot); n > have.Get(dot.Replica) {
 				want = causal.Dot{Replica: dot.Replica, Seq: n}
 				break
 			}
@@ -138,7 +138,7 @@ func TestMissing(t *testing.T) {
 func sixDots() (c *Configuration, have, need causal.Vector) {
 	var assignments []Assignment
 	for r := range causal.ReplicaID(6) {
-		a := Assignment{Replica: 40 + r, Slots: shard.All(), Stage: Closed, Fixed: true, Finals: []Extent{{Slots: shard.All(), Seq: 1000}}}
+		a := Assignment{Replica: 40 + r, Slots: shard.All(), Stage: Closed, Fixed: true, Finals: []FinalSeqInSlots{{Slots: shard.All(), Seq: 1000}}}
 		assignments = append(assignments, a)
 		have = have.Raise(causal.Dot{Replica: a.Replica, Seq: 1000})
 		need = need.Raise(causal.Dot{Replica: a.Replica, Seq: 900 + 200*uint64(r%2)})

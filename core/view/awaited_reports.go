@@ -2,22 +2,22 @@ package view
 
 import "github.com/sequitur-kv/sequitur/core/causal"
 
-// Wanted lists the progress reports that a node must send before a membership change or reshard can continue. The zero
-// value means none.
-type Wanted struct {
+// AwaitedReports lists the progress reports that a node must send before a membership change or reshard can continue.
+// The zero value means none.
+type AwaitedReports struct {
 	Seal   []causal.ReplicaID // closed replica ids whose last write it must report, once that is durable
 	Copy   []causal.ReplicaID // replica ids whose full state transfer it must report, once that is complete
 	Report bool               // a report with the current applied vector would make progress
 }
 
-// Awaits returns the progress reports that a node must send before a membership change or reshard can continue. have
-// lists the writes that the node has on disk. It considers only the last report recorded in c, so its result does not
-// change while a report is in flight.
-func (c *Configuration) Awaits(incarnation IncarnationID, have causal.Coverage) (w Wanted) {
+// ReportsAwaitedFrom returns the progress reports that a node must send before a membership change or reshard can
+// continue. have lists the writes that the node has on disk. It considers only the last report recorded in c, so its
+// result does not change while a report is in flight.
+func (c *Configuration) ReportsAwaitedFrom(incarnation IncarnationID, have causal.Coverage) (w AwaitedReports) {
 	if c.settled {
-		return Wanted{}
+		return AwaitedReports{}
 	}
-	r := Reported{}
+	r := ReportedProgress{}
 	if last := c.lastReport(incarnation); last != nil {
 		r = *last
 	}

@@ -20,16 +20,16 @@ func (l IncarnationID) String() string {
 	return hex.EncodeToString(codec.AppendFixed64(nil, uint64(l)))
 }
 
-// Key is one node's random contribution to the cluster secret, which authenticates causal tokens. It is sent only to
-// peers.
-type Key [16]byte
+// SecretShare is one node's random contribution to the cluster secret, which authenticates causal tokens. It is sent
+// only to peers.
+type SecretShare [16]byte
 
 // InitialMember is one of the first nodes of a cluster: an address, the incarnation that responded there, and its share
 // of the secret.
 type InitialMember struct {
 	Address string
 	Life    IncarnationID
-	Key     Key
+	Key     SecretShare
 }
 
 // BootstrapProposal holds the bootstrap parameters, which determine the first configuration. All initial members must
@@ -87,7 +87,7 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 		Secret:      token.Secret(secret[:16]),
 		Index:       1,
 		Epoch:       1,
-		Layout:      shard.Initial(f.ShardCount),
+		Layout:      shard.InitialLayout(f.ShardCount),
 		Members:     make([]Member, len(f.Founders)),
 		Assignments: make([]Assignment, len(f.Founders)),
 		NextReplica: causal.ReplicaID(len(f.Founders) + 1),

@@ -73,11 +73,11 @@ type Configuration struct {
 	Layout      *shard.Layout
 	Target      *shard.Layout // the target layout while a reshard is Copying; otherwise nil
 	Reshard     Reshard
-	Assignments []Assignment     // unretired assignments, sorted by replica id
-	Retirements []Retirement     // sorted by replica id
-	NextReplica causal.ReplicaID // the next replica id to assign
-	Reports     []Reported       // sorted by the member's incarnation
-	Rounds      uint64           // how often the last surviving write of a dead replica id has been determined
+	Assignments []Assignment       // unretired assignments, sorted by replica id
+	Retirements []Retirement       // sorted by replica id
+	NextReplica causal.ReplicaID   // the next replica id to assign
+	Reports     []ReportedProgress // sorted by the member's incarnation
+	Rounds      uint64             // how often the last surviving write of a dead replica id has been determined
 
 	// Derived from the fields above.
 	Tokens token.Codec
@@ -159,8 +159,9 @@ func (c *Configuration) currentAssignment(incarnation IncarnationID) *Assignment
 	return nil
 }
 
-// Settled reports whether every replica is serving its shard, so that no data is being copied or handed over.
-func (c *Configuration) Settled() bool { return c.settled }
+// AllReplicasServing reports whether every replica is serving its shard, so that no data is being copied or handed
+// over.
+func (c *Configuration) AllReplicasServing() bool { return c.settled }
 
 // MemberAt returns the index of the member with the given address, or -1.
 func (c *Configuration) MemberAt(address string) int {
@@ -238,9 +239,9 @@ func compareRetirement(r Retirement, replica causal.ReplicaID) int {
 	return cmp.Compare(r.Replica, replica)
 }
 
-// Trim removes the replica ids that had retired at epoch from vector, in place, and returns the result. The result is
-// the same on all nodes that have reached that epoch.
-func (c *Configuration) Trim(vector causal.Vector, epoch uint64) causal.Vector {
+// RemoveRetiredReplicas removes the replica ids that had retired at epoch from vector, in place, and returns the
+// result. The result is the same on all nodes that have reached that epoch.
+func (c *Configuration) RemoveRetiredReplicas(vector causal.Vector, epoch uint64) causal.Vector {
 	if len(c.Retirements) == 0 {
 		return vector
 	}

@@ -51,9 +51,9 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	return codec.AppendUint(buf, c.Rounds)
 }
 
-// ReadHeading reads the cluster id and the Index from the start of an encoded configuration. Both are zero if the
-// reader has failed.
-func ReadHeading(r *codec.Reader) (cluster token.ClusterID, index uint64) {
+// ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
+// the reader has failed.
+func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
 	if r.Byte() != configurationVersion {
 		r.Fail()
 	}
@@ -67,7 +67,7 @@ func ReadHeading(r *codec.Reader) (cluster token.ClusterID, index uint64) {
 // ReadConfiguration decodes the output of AppendConfiguration. It returns nil if the reader has failed.
 func ReadConfiguration(r *codec.Reader) *Configuration {
 	c := new(Configuration)
-	c.Cluster, c.Index = ReadHeading(r)
+	c.Cluster, c.Index = ReadClusterIDAndIndex(r)
 	copy(c.Secret[:], r.Raw(len(c.Secret)))
 	c.Epoch = r.Uint()
 	n := r.Count(1)
@@ -94,8 +94,8 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	c.NextReplica = readReplica(r)
 	n = r.Count(8)
-	for c.Reports = makeSliceWithCappedCapacity[Reported](n); n > 0 && r.Err() == nil; n-- {
-		c.Reports = append(c.Reports, Reported{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
+	for c.Reports = makeSliceWithCappedCapacity[ReportedProgress](n); n > 0 && r.Err() == nil; n-- {
+		c.Reports = append(c.Reports, ReportedProgress{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
 	c.Rounds = r.Uint()
 	if r.Err() == nil && !c.isConsistent() {
@@ -130,7 +130,7 @@ func (c *Configuration) isConsistent() bool {
 		isStrictlyAscending(c.Ended, func(a, b *IncarnationID) bool { return *a < *b }) &&
 		isStrictlyAscending(c.Assignments, func(a, b *Assignment) bool { return a.Replica < b.Replica }) &&
 		isStrictlyAscending(c.Retirements, func(a, b *Retirement) bool { return a.Replica < b.Replica }) &&
-		isStrictlyAscending(c.Reports, func(a, b *Reported) bool { return a.Life < b.Life }) &&
+		isStrictlyAscending(c.Reports, func(a, b *ReportedProgress) bool { return a.Life < b.Life }) &&
 		(c.Target != nil) == (c.Reshard.Phase == Copying)
 }
 
@@ -206,12 +206,12 @@ func appendAssignment(buf []byte, a *Assignment) []byte {
 func readAssignment(r *codec.Reader) Assignment {
 	a := Assignment{
 		Replica: readReplica(r), Life: IncarnationID(r.Fixed64()), Shard: shard.ID(r.UintMax(shard.MaxShards)), Slots: shard.ReadSet(r),
-		Born: r.Uint(), Stage: Stage(r.Byte()), Target: r.Bool(), Since: r.Uint(), Claimed: r.Uint(),
+		Born: r.Uint(), Stage: AssignmentStage(r.Byte()), Target: r.Bool(), Since: r.Uint(), Claimed: r.Uint(),
 		Dead: r.Bool(), Round: r.Uint(), Fixed: r.Bool(),
 	}
 	open := a.Slots
 	for n := r.Count(3); n > 0 && r.Err() == nil; n-- {
-		e := Extent{Slots: shard.ReadSet(r), Seq: r.Uint()}
+		e := FinalSeqInSlots{Slots: shard.ReadSet(r), Seq: r.Uint()}
 		if e.Slots.IsEmpty() || !open.Contains(&e.Slots) || e.Seq == 0 || len(a.Finals) > 0 && a.Finals[len(a.Finals)-1].Seq >= e.Seq {
 			r.Fail()
 		}

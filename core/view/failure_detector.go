@@ -8,8 +8,8 @@ type Detector struct {
 	timeout time.Duration
 	heard   []time.Duration // time of the last message, by member
 	up      []bool
-	// quietUntil is the earliest time at which a member can time out, so Expire has nothing to do before then. It stays
-	// valid because time never goes back.
+	// quietUntil is the earliest time at which a member can time out, so MarkSilentMembersDown has nothing to do before
+	// then. It stays valid because time never goes back.
 	quietUntil time.Duration
 }
 
@@ -22,10 +22,10 @@ func NewDetector(count int, timeout, now time.Duration) *Detector {
 	return d
 }
 
-// Following carries over which members are up, and when each was last heard from, from old, the detector of the
+// InheritFrom carries over which members are up, and when each was last heard from, from old, the detector of the
 // previous configuration. old may be nil. before[i] is the earlier index of member i, or negative if the member is new.
-// Following returns d.
-func (d *Detector) Following(old *Detector, before []int) *Detector {
+// InheritFrom returns d.
+func (d *Detector) InheritFrom(old *Detector, before []int) *Detector {
 	for i, was := range before {
 		if old != nil && was >= 0 {
 			d.heard[i], d.up[i] = old.heard[was], old.up[was]
@@ -34,17 +34,17 @@ func (d *Detector) Following(old *Detector, before []int) *Detector {
 	return d
 }
 
-// Heard records a message from a member, and reports whether the member was down until now.
-func (d *Detector) Heard(member int, now time.Duration) (returned bool) {
+// MarkHeardFrom records a message from a member, and reports whether the member was down until now.
+func (d *Detector) MarkHeardFrom(member int, now time.Duration) (returned bool) {
 	d.heard[member] = now
 	returned = !d.up[member]
 	d.up[member] = true
 	return returned
 }
 
-// Expire marks every member except self as down if it has been silent for longer than the timeout. It appends the
-// newly down members to buf.
-func (d *Detector) Expire(self int, now time.Duration, buf []int) []int {
+// MarkSilentMembersDown marks every member except self as down if it has been silent for longer than the timeout. It
+// appends the newly down members to buf.
+func (d *Detector) MarkSilentMembersDown(self int, now time.Duration, buf []int) []int {
 	if now < d.quietUntil {
 		return buf
 	}

@@ -23,7 +23,7 @@ func TestDetector(t *testing.T) {
 			"pass": func(t *rapid.T) { now += time.Duration(rapid.IntRange(1, 15).Draw(t, "time")) },
 			"hear": func(t *rapid.T) {
 				m := rapid.IntRange(0, members-1).Draw(t, "member")
-				if returned := d.Heard(m, now); returned == up[m] {
+				if returned := d.MarkHeardFrom(m, now); returned == up[m] {
 					t.Fatalf("member %d, up %t, returned %t", m, up[m], returned)
 				}
 				heard[m], up[m] = now, true
@@ -36,7 +36,7 @@ func TestDetector(t *testing.T) {
 						up[m] = false
 					}
 				}
-				if got := d.Expire(self, now, nil); !slices.Equal(got, want) {
+				if got := d.MarkSilentMembersDown(self, now, nil); !slices.Equal(got, want) {
 					t.Fatalf("%v are down, want %v", got, want)
 				}
 			},

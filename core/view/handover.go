@@ -7,10 +7,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// WaitsFor returns the nodes that delay the removal of the leaving member leaver. Each of them has yet to report one of
-// three things: that it has received the writes that are being handed over, which write was its own last, or which
-// writes it holds from a replica that lost its data.
-func (c *Configuration) WaitsFor(leaver IncarnationID) (incarnations []IncarnationID) {
+// NodesDelayingRemoval returns the nodes that delay the removal of the leaving member leaver. Each of them has yet to
+// report one of three things: that it has received the writes that are being handed over, which write was its own last,
+// or which writes it holds from a replica that lost its data.
+func (c *Configuration) NodesDelayingRemoval(leaver IncarnationID) (incarnations []IncarnationID) {
 	var slots shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
 		slots = slots.Union(&a.Slots)
@@ -40,11 +40,11 @@ func (c *Configuration) owesReportOnDeadReplica(a *Assignment) bool {
 	})
 }
 
-// Redundant reports whether the leaving member leaver can be removed although the nodes listed in absent lack some of
-// its writes. That requires that every other replica serving its slots has reported all of them. As for the retirement
-// of a replica id, the leaving member must have sent a report after its last write.
-func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) bool {
-	if !c.ServedWithout(leaver, absent) {
+// IsLeavingMemberReplicated reports whether the leaving member leaver can be removed although the nodes listed in
+// absent lack some of its writes. That requires that every other replica serving its slots has reported all of them. As
+// for the retirement of a replica id, the leaving member must have sent a report after its last write.
+func (c *Configuration) IsLeavingMemberReplicated(leaver IncarnationID, absent []IncarnationID) bool {
+	if !c.AreSlotsServedWithout(leaver, absent) {
 		return false
 	}
 	leaverReport := c.lastReport(leaver)
@@ -58,7 +58,7 @@ func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) 
 			if !heir.isServingOrPrepared() || common.IsEmpty() || slices.Contains(absent, heir.Life) {
 				continue
 			}
-			if have := c.reportedVector(heir.Life); !c.hasReceivedHandedOverWrites(heir, have) || !c.hasLeaverWritesOfClosedReplicas(have, leaverReport.Have, common) {
+			if have := c.reportedVector(heir.Life); !c.hasReceivedHandedOverWrites(heir, have) || !c.hasOrphanedWritesOfLeavingMember(have, leaverReport.Have, common) {
 				return false
 			}
 		}
@@ -66,9 +66,9 @@ func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) 
 	return true
 }
 
-// ServedWithout reports whether each slot of the leaving member leaver is served by a node that is not listed in
-// absent.
-func (c *Configuration) ServedWithout(leaver IncarnationID, absent []IncarnationID) bool {
+// AreSlotsServedWithout reports whether each slot of the leaving member leaver is served by a node that is not listed
+// in absent.
+func (c *Configuration) AreSlotsServedWithout(leaver IncarnationID, absent []IncarnationID) bool {
 	var left shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
 		left = left.Union(&a.Slots)
@@ -81,10 +81,10 @@ func (c *Configuration) ServedWithout(leaver IncarnationID, absent []Incarnation
 	return left.IsEmpty()
 }
 
-// hasLeaverWritesOfClosedReplicas reports whether a replica with the applied vector have has received, in slots, the
+// hasOrphanedWritesOfLeavingMember reports whether a replica with the applied vector have has received, in slots, the
 // writes that a leaving member holds (leaverHas) from former replicas whose last write is still unknown. The leaving
 // member may be the only holder of such a write.
-func (c *Configuration) hasLeaverWritesOfClosedReplicas(have, leaverHas causal.Coverage, slots shard.Set) bool {
+func (c *Configuration) hasOrphanedWritesOfLeavingMember(have, leaverHas causal.Coverage, slots shard.Set) bool {
 	for _, p := range leaverHas {
 		part := p.Slots.Intersect(&slots)
 		for _, dot := range p.Vector {

@@ -31,7 +31,7 @@ func TestLeaverMustSeal(t *testing.T) {
 		view.Request{By: 1, Number: 1, Operation: view.Remove{Address: "c"}},
 		view.Report{Life: 3, Epoch: 2},
 	)
-	if c.Redundant(3, nil) {
+	if c.IsLeavingMemberReplicated(3, nil) {
 		t.Error("c may leave although its last write is unknown")
 	}
 }
@@ -44,7 +44,7 @@ func TestLeaverWaitsForSilentLearner(t *testing.T) {
 		view.Request{By: 1, Number: 2, Operation: view.Remove{Address: "e"}},
 		view.Request{By: 1, Number: 3, Operation: view.Remove{Address: "d"}},
 	)
-	if lives := c.WaitsFor(4); !slices.Contains(lives, 5) {
+	if lives := c.NodesDelayingRemoval(4); !slices.Contains(lives, 5) {
 		t.Errorf("d waits for %v, and e has not said what it holds", lives)
 	}
 }

@@ -127,7 +127,7 @@ func (w *world) recordRetired(c *view.Configuration, a *view.Assignment) {
 	if !a.Fixed {
 		d.finals = nil
 		if p := w.process(a.Life); p != nil && !c.HasEnded(a.Life) && p.wrote[a.Replica] > 0 {
-			d.finals = []view.Extent{{Slots: a.Slots, Seq: p.wrote[a.Replica]}}
+			d.finals = []view.FinalSeqInSlots{{Slots: a.Slots, Seq: p.wrote[a.Replica]}}
 		}
 	}
 	w.retired = append(w.retired, d)

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// apply admits an incarnation as a member. The entry names the incarnation that it replaces, so that a delayed Enter of
-// an earlier incarnation, which lost its data before it joined, cannot displace the current one.
+// apply admits a joining node as a member. The entry names the incarnation that the node replaces. So if an earlier
+// incarnation lost its data before it joined, its delayed entry cannot displace the current one.
 func (e Enter) apply(c *pendingConfig) Outcome {
 	i, known := c.MemberAt(e.Address), c.MemberOf(e.Life)
 	switch {
@@ -54,7 +54,7 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 	c.startEpoch()
 	at, _ := slices.BinarySearch(c.Ended, incarnation)
 	c.Ended = slices.Insert(c.Ended, at, incarnation)
-	c.Reports = slices.DeleteFunc(c.Reports, func(r Reported) bool { return r.Life == incarnation })
+	c.Reports = slices.DeleteFunc(c.Reports, func(r ReportedProgress) bool { return r.Life == incarnation })
 	var held shard.Set
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == incarnation {
@@ -84,7 +84,7 @@ func (c *pendingConfig) expelMember(i int) {
 }
 
 // apply records that a leaving member is no longer a Raft voter.
-func (e Unseat) apply(c *pendingConfig) Outcome {
+func (e VoterRemoved) apply(c *pendingConfig) Outcome {
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Life == e.Life && m.Leaving && !m.Unseated {
 			m.Unseated, c.changed = true, true
@@ -118,8 +118,8 @@ func (c *pendingConfig) removeLeavingMembers() (changed bool) {
 	return changed
 }
 
-// HasEnded reports whether an incarnation was a member and has ended. It can never be a member again, and its
-// messages are ignored.
+// HasEnded reports whether an incarnation was a member, but has since been removed or has lost its data. It can never
+// be a member again, and its messages are ignored.
 func (c *Configuration) HasEnded(incarnation IncarnationID) bool {
 	_, ended := slices.BinarySearch(c.Ended, incarnation)
 	return ended
@@ -132,8 +132,8 @@ func (c *Configuration) HasReported(incarnation IncarnationID) bool {
 }
 
 // lastReport returns the last progress report that the log has recorded from a node, or nil.
-func (c *Configuration) lastReport(incarnation IncarnationID) *Reported {
-	i, ok := slices.BinarySearchFunc(c.Reports, incarnation, func(r Reported, incarnation IncarnationID) int { return cmp.Compare(r.Life, incarnation) })
+func (c *Configuration) lastReport(incarnation IncarnationID) *ReportedProgress {
+	i, ok := slices.BinarySearchFunc(c.Reports, incarnation, func(r ReportedProgress, incarnation IncarnationID) int { return cmp.Compare(r.Life, incarnation) })
 	if !ok {
 		return nil
 	}

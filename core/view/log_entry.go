@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Entry is an entry of the configuration log: a Request, Enter, Report, Unseat or Expel. It states a request or a
-// fact, never a decision. Apply derives the decisions.
+// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved or Expel. An entry only states
+// what was requested or observed. Configuration.Apply computes the changes that follow from it.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -51,7 +51,8 @@ type StartReshard struct {
 	Up    []string // sorted addresses of the reachable members, which the switch waits for
 }
 
-// Abort rolls back the reshard that started at the given log index, if it is still Copying.
+// Abort is the operation that rolls back a reshard, if that reshard is still copying data. Started is the log index at
+// which the reshard started.
 type Abort struct{ Started uint64 }
 
 // Enter is the log entry with which a node joins: it states that the given incarnation was seen at an address. That
@@ -72,9 +73,9 @@ type Report struct {
 	Have   causal.Coverage    // its applied vector, including its own writes
 }
 
-// Unseat is the log entry which records that a leaving member has been removed from the Raft voters. The member must
-// not be removed from the cluster before that: a quorum may need its vote, and a removed member does not vote.
-type Unseat struct{ Life IncarnationID }
+// VoterRemoved is the log entry which records that a leaving member has been removed from the Raft voters. The member
+// must not be removed from the cluster before that: a quorum may need its vote, and a removed member does not vote.
+type VoterRemoved struct{ Life IncarnationID }
 
 // Expel removes a leaving incarnation without waiting for its handover, for example because it has been silent for
 // too long. Writes that only it holds are lost.
@@ -102,7 +103,7 @@ func (o Abort) kind() byte        { return kindAbort }
 func (e Request) kind() byte      { return e.Operation.kind() }
 func (e Enter) kind() byte        { return kindEnter }
 func (e Report) kind() byte       { return kindReport }
-func (e Unseat) kind() byte       { return kindUnseat }
+func (e VoterRemoved) kind() byte { return kindUnseat }
 func (e Expel) kind() byte        { return kindExpel }
 
 // AppendEntry appends the canonical encoding of e.
@@ -119,7 +120,7 @@ func ReadEntry(r *codec.Reader) Entry {
 	case kindEnter:
 		e = Enter{Address: r.String(), Life: IncarnationID(r.Fixed64()), Instead: IncarnationID(r.Fixed64())}
 	case kindUnseat:
-		e = Unseat{Life: IncarnationID(r.Fixed64())}
+		e = VoterRemoved{Life: IncarnationID(r.Fixed64())}
 	case kindExpel:
 		e = Expel{Life: IncarnationID(r.Fixed64())}
 	case kindReport:
@@ -193,7 +194,7 @@ func (e Enter) append(buf []byte) []byte {
 	return codec.AppendFixed64(buf, uint64(e.Instead))
 }
 
-func (e Unseat) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
+func (e VoterRemoved) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
 
 func (e Expel) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
 

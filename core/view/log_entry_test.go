@@ -13,7 +13,7 @@ import (
 
 // entries returns an entry of each kind.
 func entries() []view.Entry {
-	halves := shard.Initial(2)
+	halves := shard.InitialLayout(2)
 	low, high := halves.SlotsOf(1), halves.SlotsOf(2)
 	return []view.Entry{
 		view.Request{By: 1, Number: 2, Operation: view.Invite{Address: "d:80"}},
@@ -24,7 +24,7 @@ func entries() []view.Entry {
 		view.Request{By: 1, Number: 7, Operation: view.StartReshard{Count: 2}},
 		view.Request{By: 1, Number: 1 << 60, Operation: view.Abort{Started: 300}},
 		view.Enter{Address: "d:80", Life: 1 << 63, Instead: 7},
-		view.Unseat{Life: 1 << 63}, view.Expel{Life: 1<<63 + 1},
+		view.VoterRemoved{Life: 1 << 63}, view.Expel{Life: 1<<63 + 1},
 		view.Report{Life: 9, Epoch: 4},
 		view.Report{
 			Life: 9, Epoch: 4, Sealed: []causal.Dot{{Replica: 3}, {Replica: 4, Seq: 5}}, Ready: []causal.ReplicaID{7, 1<<32 - 1},
@@ -127,7 +127,7 @@ func FuzzConfiguration(f *testing.F) {
 		}
 		for _, e := range entries() {
 			c, _ = c.Apply(c.Index+1, e)
-			c.Awaits(1, nil)
+			c.ReportsAwaitedFrom(1, nil)
 		}
 	})
 }

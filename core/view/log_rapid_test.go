@@ -96,7 +96,7 @@ func (w *world) someSlots() shard.Set {
 	if count == 1 {
 		return shard.All()
 	}
-	return shard.Initial(count).SlotsOf(shard.ID(1 + below(count).Draw(w.t, "part")))
+	return shard.InitialLayout(count).SlotsOf(shard.ID(1 + below(count).Draw(w.t, "part")))
 }
 
 // deliver applies a proposed entry, and sometimes keeps it to apply again.
@@ -212,11 +212,11 @@ func (w *world) heal() {
 	w.checkHealed()
 }
 
-// unseat applies an Unseat entry for every leaving member that still has its vote.
+// unseat applies a VoterRemoved entry for every leaving member that still has its vote.
 func (w *world) unseat() {
 	for _, m := range w.head.Members {
 		if m.Leaving && !m.Unseated {
-			w.apply(view.Unseat{Life: m.Life})
+			w.apply(view.VoterRemoved{Life: m.Life})
 		}
 	}
 }
@@ -235,7 +235,7 @@ func (w *world) catchUp() {
 			continue
 		}
 		w.copyFully(p)
-		wanted := p.applied.Awaits(p.life, p.have)
+		wanted := p.applied.ReportsAwaitedFrom(p.life, p.have)
 		copied := slices.ContainsFunc(wanted.Copy, func(r causal.ReplicaID) bool { return p.copied[r] >= p.applied.Assignment(r).Since })
 		if len(wanted.Seal) > 0 || copied || wanted.Report {
 			w.report(p)

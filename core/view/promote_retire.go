@@ -19,10 +19,11 @@ func (c *pendingConfig) applyConsequences() {
 	}
 }
 
-// promoteLearners turns learners that have completed a full transfer into owners, or marks them as Prepared if they
-// belong to the target layout of a reshard. It reports whether it changed anything. A learner with a full transfer from
-// an owner is as good as that owner: if it lacks a write, requests wait for it as usual. If a slot has no owner, a
-// learner must hold all surviving writes, and the first one that does becomes the source for the others.
+// promoteLearners lets the new replicas (learners) that have finished copying their shard start serving it as owners.
+// If they belong to the layout that a reshard will switch to, it marks them as Prepared instead. It reports whether it
+// changed anything. A learner with a full transfer from an owner is as good as that owner: if it lacks a write,
+// requests wait for it as usual. If a slot has no owner, a learner must hold all surviving writes, and the first one
+// that does becomes the source for the others.
 func (c *pendingConfig) promoteLearners() (changed bool) {
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -73,7 +74,8 @@ func (c *Configuration) hasAllWritesOfClosedReplicas(have causal.Coverage, slots
 	return true
 }
 
-// reportedVector returns the applied vector that an incarnation has reported.
+// reportedVector returns the version vectors of the writes that a node has on disk, according to its progress reports
+// in the log.
 func (c *Configuration) reportedVector(incarnation IncarnationID) causal.Coverage {
 	if r := c.lastReport(incarnation); r != nil {
 		return r.Have
@@ -217,7 +219,7 @@ func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal
 	if r == nil {
 		return true
 	}
-	kept := c.openSlotsAsOf(closed.Life, r.Epoch)
+	kept := c.retainedSlotsAsOf(closed.Life, r.Epoch)
 	left := closed.Slots.Minus(&kept)
 	left = left.Intersect(&heir.Slots)
 	for _, p := range r.Have {
@@ -232,9 +234,9 @@ func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal
 	return true
 }
 
-// openSlotsAsOf returns the slots that were assigned to a node in the given epoch or earlier, and that it has not given
-// up.
-func (c *Configuration) openSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
+// retainedSlotsAsOf returns the slots that were assigned to a node in the given epoch or earlier, and that it has not
+// given up.
+func (c *Configuration) retainedSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage != Closed && a.Born <= epoch {
 			slots = slots.Union(&a.Slots)
@@ -259,9 +261,9 @@ func (c *pendingConfig) retireClosedReplicasInSlots(component *shard.Set) {
 	c.invalidateTransfers(component)
 	for i := range c.Reports {
 		r := &c.Reports[i]
-		// The node's report counts only for the slots that it had at that time. It may since have dropped the others,
-		// and been assigned them again without their data.
+		// A node's progress report counts only for the slots that it had when it made the report. It may since have
+		// dropped the other slots, and been assigned them again without their data.
 		held := c.assignedSlotsAsOf(r.Life, r.Epoch)
-		r.Have = r.Have.Within(&held).Forget(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
+		r.Have = r.Have.RestrictToSlots(&held).RemoveReplicas(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
 	}
 }

@@ -8,17 +8,17 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Reported combines all progress reports that one node has made through the log. Have is a lower bound on the writes
-// that the node holds in its assigned slots.
-type Reported struct {
+// ReportedProgress combines all progress reports that one node has made through the log. Have is a lower bound on the
+// writes that the node holds in its assigned slots.
+type ReportedProgress struct {
 	Life  IncarnationID
 	Epoch uint64 // epoch of the last report
 	Have  causal.Coverage
 }
 
-// ReportedIn returns the configuration epoch in which a node made its last progress report, or zero if it has made
+// LastReportEpoch returns the configuration epoch in which a node made its last progress report, or zero if it has made
 // none.
-func (c *Configuration) ReportedIn(incarnation IncarnationID) uint64 {
+func (c *Configuration) LastReportEpoch(incarnation IncarnationID) uint64 {
 	if r := c.lastReport(incarnation); r != nil {
 		return r.Epoch
 	}
@@ -36,11 +36,11 @@ func (e Report) apply(c *pendingConfig) Outcome {
 		return Outcome{}
 	}
 	held := c.assignedSlotsAsOf(e.Life, e.Epoch)
-	have := e.Have.Within(&held) // data in slots that it has lost since is gone, even if it has regained them
-	have = have.Forget(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
-	at, known := slices.BinarySearchFunc(c.Reports, e.Life, func(r Reported, incarnation IncarnationID) int { return cmp.Compare(r.Life, incarnation) })
+	have := e.Have.RestrictToSlots(&held) // data in slots that it has lost since is gone, even if it has regained them
+	have = have.RemoveReplicas(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
+	at, known := slices.BinarySearchFunc(c.Reports, e.Life, func(r ReportedProgress, incarnation IncarnationID) int { return cmp.Compare(r.Life, incarnation) })
 	if !known {
-		c.Reports = slices.Insert(c.Reports, at, Reported{Life: e.Life}) // epoch 0, so that this report counts as a change
+		c.Reports = slices.Insert(c.Reports, at, ReportedProgress{Life: e.Life}) // epoch 0, so that this report counts as a change
 	}
 	r := &c.Reports[at]
 	merged := r.Have.Clone().Join(have)
@@ -65,7 +65,7 @@ func (e Report) recordFinalWrites(c *pendingConfig) {
 		}
 		a.Fixed, c.changed = true, true
 		if dot.Seq > 0 {
-			a.Finals = []Extent{{Slots: a.Slots, Seq: dot.Seq}}
+			a.Finals = []FinalSeqInSlots{{Slots: a.Slots, Seq: dot.Seq}}
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (c *pendingConfig) finalizeDeadReplicas() (changed bool) {
 // lost its data or was expelled. That is the highest one that any node holds, or zero if no holder is left. complete is
 // false until all nodes that may hold such writes have reported. Assignments created later need not report, since they
 // got their data from these nodes.
-func (c *Configuration) lastSurvivingWritesOf(dead *Assignment) (finals []Extent, complete bool) {
+func (c *Configuration) lastSurvivingWritesOf(dead *Assignment) (finals []FinalSeqInSlots, complete bool) {
 	var most [shard.Slots]uint64
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -142,14 +142,14 @@ func (a *Assignment) mayHoldWritesOf(dead *Assignment) bool {
 }
 
 // groupSlotsBySeq groups the slots that have the same nonzero sequence number in seqs.
-func groupSlotsBySeq(seqs *[shard.Slots]uint64) (extents []Extent) {
+func groupSlotsBySeq(seqs *[shard.Slots]uint64) (extents []FinalSeqInSlots) {
 	for slot, seq := range seqs {
 		if seq == 0 {
 			continue
 		}
-		at, known := slices.BinarySearchFunc(extents, seq, func(e Extent, seq uint64) int { return cmp.Compare(e.Seq, seq) })
+		at, known := slices.BinarySearchFunc(extents, seq, func(e FinalSeqInSlots, seq uint64) int { return cmp.Compare(e.Seq, seq) })
 		if !known {
-			extents = slices.Insert(extents, at, Extent{Seq: seq})
+			extents = slices.Insert(extents, at, FinalSeqInSlots{Seq: seq})
 		}
 		extents[at].Slots.Add(shard.Slot(slot))
 	}

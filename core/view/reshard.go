@@ -43,7 +43,7 @@ func (o StartReshard) execute(c *pendingConfig) Outcome {
 	c.Target = c.Layout.Resized(o.Count)
 	c.Reshard = Reshard{
 		Phase: Copying, Count: o.Count, Started: c.index, By: c.requester, Number: c.requestNumber,
-		Moves: shard.Moves(c.Layout, c.Target),
+		Moves: shard.CountMovedSlots(c.Layout, c.Target),
 	}
 	homes := chooseShards(up, down, o.Count)
 	for i, s := range append(up, down...) {
@@ -55,11 +55,12 @@ func (o StartReshard) execute(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// reshardCandidate is a member to which a reshard must assign a shard. home and stage describe its current assignment.
+// reshardCandidate is a member to which a reshard must assign a shard. The fields home and stage are its current shard
+// and the stage of its assignment to that shard.
 type reshardCandidate struct {
 	incarnation IncarnationID
 	home        shard.ID
-	stage       Stage
+	stage       AssignmentStage
 }
 
 // reshardCandidates returns the members to which a reshard must assign a shard, split into those that are reachable and
@@ -86,9 +87,10 @@ func (c *pendingConfig) reshardCandidates(reachable []string) (up, down []reshar
 	return up, down
 }
 
-// chooseShards returns a shard from 1 to count for each member of up, followed by each member of down. The numbers of
-// up members per shard differ by at most one, and the totals are as even as possible. Within these limits, as many
-// members as possible keep their shard.
+// chooseShards assigns the members to shards for a reshard. It returns a shard id from 1 to count for each reachable
+// member in up, followed by one for each unreachable member in down. The numbers of reachable members per shard differ
+// by at most one, and the totals are as even as possible. Within these limits, as many members as possible keep their
+// shard.
 func chooseShards(up, down []reshardCandidate, count int) []shard.ID {
 	sizes := make([]int, count+1)
 	homes := placeMembers(nil, up, sizes, balancedShardSizes(up, count))
@@ -110,12 +112,12 @@ func balancedShardSizes(members []reshardCandidate, count int) []int {
 			now[s.home]++
 		}
 	}
-	return shard.Even(len(members), count, now)
+	return shard.DivideEvenly(len(members), count, now)
 }
 
-// placeMembers chooses a shard for each of members, and appends the choices to homes. A member keeps its current shard
-// if that is below its limit, and otherwise goes to the smallest shard. sizes and limits hold the current and the
-// maximum number of members by shard id, and sizes is updated.
+// placeMembers chooses a shard for each of members, and appends the chosen shard ids to the slice homes. A member keeps
+// its current shard if that is below its limit, and otherwise goes to the smallest shard. sizes and limits hold the
+// current and the maximum number of members by shard id, and sizes is updated.
 func placeMembers(homes []shard.ID, members []reshardCandidate, sizes, limits []int) []shard.ID {
 	chosen := make([]shard.ID, len(members))
 	for i, s := range members {
@@ -140,8 +142,9 @@ func placeMembers(homes []shard.ID, members []reshardCandidate, sizes, limits []
 	return append(homes, chosen...)
 }
 
-// Prepared returns the number of members that have copied all the data that they will serve after the current reshard.
-func (c *Configuration) Prepared() (count int) {
+// PreparedMemberCount returns the number of members that have copied all the data that they will serve after the
+// current reshard.
+func (c *Configuration) PreparedMemberCount() (count int) {
 	for i := range c.Assignments {
 		if c.Assignments[i].Stage == Prepared {
 			count++

@@ -78,7 +78,7 @@ func checkPlacement(t *rapid.T, before, after *view.Configuration, o view.StartR
 	if stay != could {
 		t.Fatalf("%d nodes that are up stay in their shards, %d could", stay, could)
 	}
-	if len(after.Reshard.Require) != len(o.Up) || after.Reshard.Moves != shard.Moves(before.Layout, after.Target) {
+	if len(after.Reshard.Require) != len(o.Up) || after.Reshard.Moves != shard.CountMovedSlots(before.Layout, after.Target) {
 		t.Fatalf("%+v", after.Reshard)
 	}
 }

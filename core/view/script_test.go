@@ -102,7 +102,7 @@ func (s *script) awaits(t *testing.T, d *datadriven.TestData) string {
 	for line := range strings.Lines(d.Input) {
 		words := strings.Fields(line)
 		e := s.report(t, words)
-		w := s.configuration.Awaits(e.Life, e.Have)
+		w := s.configuration.ReportsAwaitedFrom(e.Life, e.Have)
 		fmt.Fprintf(&out, "%s:", strings.TrimSpace(line))
 		if len(w.Seal) > 0 {
 			fmt.Fprintf(&out, " the seals of %v", w.Seal)
@@ -155,7 +155,7 @@ func (s *script) entry(t *testing.T, line string) view.Entry {
 	case "report":
 		return s.report(t, words[1:])
 	case "unseat":
-		return view.Unseat{Life: life(words[1])}
+		return view.VoterRemoved{Life: life(words[1])}
 	case "expel":
 		return view.Expel{Life: life(words[1])}
 	default:
@@ -190,9 +190,9 @@ func (s *script) report(t *testing.T, words []string) view.Report {
 	for _, a := range s.configuration.AssignmentsOf(e.Life) {
 		held = held.Union(&a.Slots)
 	}
-	halves := shard.Initial(2)
+	halves := shard.InitialLayout(2)
 	all, low, high := shard.All(), halves.SlotsOf(1), halves.SlotsOf(2)
-	e.Have = e.Have.Hold(&held)
+	e.Have = e.Have.AddSlots(&held)
 	for name, slots := range map[string]*shard.Set{"have": &all, "low": &low, "high": &high} {
 		for _, dot := range dots(t, named[name]) {
 			e.Have, _ = e.Have.Raise(slots, 0, dot)

@@ -33,7 +33,7 @@ type world struct {
 type retiredWrites struct {
 	replica causal.ReplicaID
 	slots   shard.Set
-	finals  []view.Extent
+	finals  []view.FinalSeqInSlots
 }
 
 // A process models one incarnation.
@@ -153,8 +153,8 @@ func (w *world) adopt(p *process, c *view.Configuration) {
 	// It may have lost and regained slots meanwhile; their old data has been handed over.
 	kept := slotsOf(c, p.life, func(a *view.Assignment) bool { return a.Born <= since })
 	held := slotsOf(c, p.life, func(a *view.Assignment) bool { return true })
-	p.have = p.have.Within(&kept).Hold(&held).Forget(func(r causal.ReplicaID) bool { return c.Assignment(r) == nil })
-	p.truth = p.truth.Within(&kept).Hold(&held)
+	p.have = p.have.RestrictToSlots(&kept).AddSlots(&held).RemoveReplicas(func(r causal.ReplicaID) bool { return c.Assignment(r) == nil })
+	p.truth = p.truth.RestrictToSlots(&kept).AddSlots(&held)
 }
 
 // slotsOf returns the slots of the incarnation's assignments for which chosen is true.
@@ -233,7 +233,7 @@ func (w *world) copyFully(p *process) {
 			serving := slotsOf(source.applied, source.life, serves)
 			part := left.Intersect(&serving)
 			w.pull(source, p, &part)
-			p.truth = p.truth.RaiseAll(source.truth.Within(&part))
+			p.truth = p.truth.RaiseAll(source.truth.RestrictToSlots(&part))
 			left = left.Minus(&part)
 		}
 		if p.holdsAll(&left) {
@@ -264,7 +264,7 @@ func (p *process) holdsAll(slots *shard.Set) bool {
 
 // holds reports whether have covers dot in all of slots.
 func holds(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
-	return dot.Seq == 0 || slots.IsEmpty() || have.Least(&slots).Covers(dot)
+	return dot.Seq == 0 || slots.IsEmpty() || have.MinVector(&slots).Covers(dot)
 }
 
 // report proposes the process's report.

@@ -88,8 +88,9 @@ func leaseValuePrefix(number uint64) []byte {
 	return append(strconv.AppendUint([]byte(`{"number":`), number, 10), `,"holder":`...)
 }
 
-// Holds reports whether the conditions of the change hold for a key in the given state. It does not check Bounds.
-func (c *Change) Holds(exists bool, value []byte) bool {
+// ConditionsHold reports whether the conditions of the change hold for a key in the given state. It does not check
+// Bounds.
+func (c *Change) ConditionsHold(exists bool, value []byte) bool {
 	if c.Lease != 0 {
 		prefix := leaseValuePrefix(c.Lease)
 		if !exists || len(value) < len(prefix) || string(value[:len(prefix)]) != string(prefix) {
@@ -200,8 +201,8 @@ type Outcome struct {
 // Effect is the result of one Change of a Write.
 type Effect struct {
 	// Status is StatusCreated, StatusReplaced or StatusDeleted if the key was written. It is StatusFound or
-	// StatusNotFound for a Check, and StatusNotFound for a Delete of a missing key. It is StatusUnmet or StatusUnfit
-	// for a change that failed.
+	// StatusNotFound for a Check, and StatusNotFound for a Delete of a missing key. It is StatusUnmet if the condition
+	// of the change failed, and StatusUnfit if the key's value has the wrong type or size.
 	Status Status
 	// Value is the new value after Add and Acquire. After a failure it is the key's current value, or nil if there is
 	// none.

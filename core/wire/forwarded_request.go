@@ -41,15 +41,15 @@ const (
 // Writes reports whether the operation modifies a key.
 func (o Op) Writes() bool { return o == OpPut || o == OpDelete || o == OpChange || o == OpStep }
 
-// OnKey reports whether the operation applies to the request's Key.
-func (o Op) OnKey() bool { return o == OpGet || o.Writes() && o != OpChange }
+// AppliesToKey reports whether the operation applies to the request's Key.
+func (o Op) AppliesToKey() bool { return o == OpGet || o.Writes() && o != OpChange }
 
-// Follows reports whether the operation is causally consistent: it waits for the writes in the client's token, and
-// returns a new token.
-func (o Op) Follows() bool { return o.OnKey() || o == OpList || o == OpChange }
+// IsCausallyConsistent reports whether the operation is causally consistent: it waits for the writes in the client's
+// token, and returns a new token.
+func (o Op) IsCausallyConsistent() bool { return o.AppliesToKey() || o == OpList || o == OpChange }
 
-// Administers reports whether the operation changes the membership or the shards.
-func (o Op) Administers() bool { return o >= OpInvite && o <= OpReshard }
+// IsAdministrative reports whether the operation changes the membership or the shards.
+func (o Op) IsAdministrative() bool { return o >= OpInvite && o <= OpReshard }
 
 // String returns the name of the operation as in the HTTP API.
 func (o Op) String() string {

@@ -101,8 +101,8 @@ func readLegacyBody(k kind, encoded []byte) (Body, error) {
 	}
 }
 
-// readEmbeddedBody decodes the body that is embedded in the value of a legacy message. To keep the encoding canonical,
-// it rejects the message if any other field is set.
+// readEmbeddedBody decodes a newer type of message that was sent inside the value field of a legacy message. To keep
+// the encoding canonical, it rejects the legacy message if any other field is set.
 func readEmbeddedBody(k kind, value, encoded []byte) (Body, error) {
 	body, err := readBody(new(codec.Reader), k, value)
 	if err == nil && !bytes.Equal(encodingFor(body, 0).append(nil), encoded) {

@@ -18,17 +18,17 @@ type Listing struct {
 	Limit  int    // maximum number of keys
 	Values bool   // include the values
 
-	Keys  []string // if not empty, only these keys; sorted
-	Since *Since   // if not nil, query recent writes instead, in any order
+	Keys  []string      // if not empty, only these keys; sorted
+	Since *ChangesSince // if not nil, query recent writes instead, in any order
 
 	// If Decisions is true, Keys holds the system keys of transaction decisions (see package hidden), and the response
 	// lists those that are commits. Since is then ignored.
 	Decisions bool
 }
 
-// Since turns a Listing into a query for changes: it selects the current versions, including deletions, that the
+// ChangesSince turns a Listing into a query for changes: it selects the current versions, including deletions, that the
 // requester has not seen. Listing.After is then the cursor from the previous part, or empty.
-type Since struct {
+type ChangesSince struct {
 	Epoch   uint64        // writes of replicas retired by this epoch are known; zero requests all existing keys
 	Vector  causal.Vector // the known writes of the other replicas
 	Expired hlc.Time      // expiries up to this time are known
@@ -99,15 +99,15 @@ func ReadListing(data []byte) (l Listing, err error) {
 		}
 	}
 	if more&listingSince != 0 {
-		l.Since = &Since{Epoch: r.Uint(), Vector: causal.ReadVector(&r, nil), Expired: hlc.Time(r.Uint()), Wait: r.Bool()}
+		l.Since = &ChangesSince{Epoch: r.Uint(), Vector: causal.ReadVector(&r, nil), Expired: hlc.Time(r.Uint()), Wait: r.Bool()}
 	}
 	return l, r.Close()
 }
 
-// Asks reports whether the listing selects key: whether key is in Keys or, if Keys is empty, starts with Prefix. System
-// keys never match.
-func (l *Listing) Asks(key string) bool {
-	if shard.IsHidden(key) {
+// SelectsKey reports whether the listing selects key: whether key is in Keys or, if Keys is empty, starts with Prefix.
+// System keys never match.
+func (l *Listing) SelectsKey(key string) bool {
+	if shard.IsSystemKey(key) {
 		return false
 	}
 	if len(l.Keys) > 0 {
@@ -117,19 +117,19 @@ func (l *Listing) Asks(key string) bool {
 	return strings.HasPrefix(key, l.Prefix)
 }
 
-// Part is one response to a Listing; a long listing takes several. Next iterates over its entries. A part may have
-// fewer entries than requested, or none, even if it is not the last.
-type Part struct {
+// ListingPart is one response to a Listing; a long listing takes several. Next iterates over its entries. A part may
+// have fewer entries than requested, or none, even if it is not the last.
+type ListingPart struct {
 	Up   string // the After of the next query: the last key covered, or the cursor of a Since query
 	Last bool   // no parts follow
 
 	Pending [][]byte // transaction intents on the part's keys, each an encoded hidden.Pending
-	Traces  byte     // Since queries: the owner's store.Traces, if it has seen more than idempotency records
+	Traces  byte     // Since queries: the owner's store.VersionKinds, if it has seen more than idempotency records
 
 	entries codec.Reader
 }
 
-// Entry is one key in a Part.
+// Entry is one key in a ListingPart.
 type Entry struct {
 	Key, Value []byte   // Value is JSON text, or empty
 	Expires    hlc.Time // when the key expires; zero: it does not
@@ -140,16 +140,16 @@ type Entry struct {
 	Dot     causal.Dot // identifies the write
 }
 
-// The kinds of entries in an encoded Part. The kind is the first byte of an entry, and each comment names the fields
-// between it and the key.
+// The kinds of entries in an encoded listing response. Each entry is encoded as its kind (one byte), the fields that
+// the constant's comment names, and then its key.
 const (
 	entryNone byte = iota // the end of the part
 	entryPlain
 	entryExpires // expiry
 	entryChanged // timestamp, dot and expiry
 	entryDeleted // timestamp and dot
-	entryPending // no key: an item of Part.Pending. This kind and the next follow all keys
-	entryTraces  // no key: Part.Traces
+	entryPending // no key: an item of ListingPart.Pending. This kind and the next follow all keys
+	entryTraces  // no key: ListingPart.Traces
 )
 
 // AppendEntry appends the encoding of one key and its value to a listing response. value is JSON text, or empty.
@@ -175,23 +175,23 @@ func AppendChange(buf []byte, e *Entry) []byte {
 	return codec.AppendBytes(codec.AppendBytes(buf, e.Key), e.Value)
 }
 
-// AppendPending appends one transaction intent, an element of Part.Pending, to an encoded part. Call it after the last
-// key.
-func AppendPending(buf, pending []byte) []byte {
+// AppendIntent appends one transaction intent, an element of ListingPart.Pending, to an encoded part. Call it after the
+// last key.
+func AppendIntent(buf, pending []byte) []byte {
 	return codec.AppendBytes(append(buf, entryPending), pending)
 }
 
-// AppendTraces appends Part.Traces, the bit set of the special kinds of versions that the node has seen, to an encoded
-// listing response. Call it after the last key.
-func AppendTraces(buf []byte, traces byte) []byte { return append(buf, entryTraces, traces) }
+// AppendVersionKinds appends ListingPart.Traces, the bit set of the special kinds of versions that the node has seen,
+// to an encoded listing response. Call it after the last key.
+func AppendVersionKinds(buf []byte, traces byte) []byte { return append(buf, entryTraces, traces) }
 
-// AppendEnd appends the end of an encoded part, with its fields Up and Last. Call it after the last entry.
-func AppendEnd(buf []byte, up string, last bool) []byte {
+// AppendPartEnd appends the end of an encoded part, with its fields Up and Last. Call it after the last entry.
+func AppendPartEnd(buf []byte, up string, last bool) []byte {
 	return codec.AppendBool(codec.AppendString(append(buf, entryNone), up), last)
 }
 
 // ReadPart validates and decodes a part. The result aliases data. The error is codec.ErrMalformed.
-func ReadPart(data []byte) (p Part, err error) {
+func ReadPart(data []byte) (p ListingPart, err error) {
 	r := codec.NewReader(data)
 	p.entries = r
 	keys := r // positioned after the last key
@@ -217,7 +217,7 @@ func ReadPart(data []byte) (p Part, err error) {
 }
 
 // Next returns the next entry, which aliases the data passed to ReadPart.
-func (p *Part) Next() (e Entry, ok bool) { return readEntry(&p.entries) }
+func (p *ListingPart) Next() (e Entry, ok bool) { return readEntry(&p.entries) }
 
 func readEntry(r *codec.Reader) (e Entry, ok bool) {
 	switch kind := r.Byte(); kind {

@@ -21,7 +21,7 @@ func drawListing(t *rapid.T) *wire.Listing {
 		Keys: rapid.SliceOfN(rapid.String(), 0, 3).Draw(t, "keys"),
 	}
 	if rapid.Bool().Draw(t, "since") {
-		l.Since = &wire.Since{
+		l.Since = &wire.ChangesSince{
 			Epoch: rapid.Uint64().Draw(t, "known epoch"), Vector: drawVector(t), Expired: hlc.Time(rapid.Uint64().Draw(t, "expired")),
 			Wait: rapid.Bool().Draw(t, "wait"),
 		}
@@ -57,7 +57,7 @@ func TestListingRoundTrip(t *testing.T) {
 			part = wire.AppendChange(part, &e)
 		}
 		up, last := string(drawBytes(t)), rapid.Bool().Draw(t, "last")
-		part = wire.AppendEnd(part, up, last)
+		part = wire.AppendPartEnd(part, up, last)
 		p, err := wire.ReadPart(part)
 		for e, ok := p.Next(); ok; e, ok = p.Next() {
 			got = append(got, e)

@@ -35,7 +35,7 @@ func (b *Hello) read(r *codec.Reader) {
 type Welcome struct {
 	Address    string
 	Challenge  uint64
-	Key        view.Key
+	Key        view.SecretShare
 	View       []string
 	ShardCount int
 	Formed     bool   // the sender belongs to a cluster

@@ -67,9 +67,9 @@ func (b *Batch) read(r *codec.Reader) {
 	b.Writes = readVersions(r)
 }
 
-// Pull requests a state transfer: the versions in Slots that the sender lacks according to Have. The first Pull of a
-// transfer has Cursor zero. Later ones repeat the Cursor of the previous State reply, and its Boot, which identifies
-// the source's process.
+// Pull is the message that requests a state transfer. It asks for the versions in Slots that the sender's version
+// vector Have does not include. The first Pull of a transfer has Cursor zero. Later ones repeat the Cursor of the
+// previous State reply, and its Boot, which identifies the source's process.
 type Pull struct {
 	Transfer uint64 // chosen by the sender and echoed in the reply
 	Full     bool   // full transfer: include the writes of retired replicas

@@ -82,7 +82,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 			return &wire.Hello{Address: "a:1", Challenge: number(t), View: []string{"a:1", "b:1"}, ShardCount: rapid.IntRange(0, 9).Draw(t, "count")}
 		},
 		func(t *rapid.T) wire.Body {
-			w := &wire.Welcome{Address: "b:1", Challenge: number(t), Key: view.Key{7}, View: []string{"a:1"}, Formed: rapid.Bool().Draw(t, "formed")}
+			w := &wire.Welcome{Address: "b:1", Challenge: number(t), Key: view.SecretShare{7}, View: []string{"a:1"}, Formed: rapid.Bool().Draw(t, "formed")}
 			if w.Formed {
 				w.Store, w.Decides, w.Missing = drawBytes(t), rapid.Bool().Draw(t, "decides"), rapid.String().Draw(t, "missing")
 			}
@@ -182,7 +182,7 @@ func drawCoverage(t *rapid.T) causal.Coverage {
 	var c causal.Coverage
 	for range rapid.IntRange(0, 3).Draw(t, "parts") {
 		slots := drawSet(t)
-		c = c.Hold(&slots)
+		c = c.AddSlots(&slots)
 		for _, dot := range drawVector(t) {
 			c, _ = c.Raise(&slots, 0, dot)
 		}

@@ -26,7 +26,7 @@ const magic = "Sequitur backup, format "
 // Kinds of blocks.
 const (
 	headerBlock  = 'h' // JSON
-	entriesBlock = 'e' // a sequence of core.AppendSaved encodings
+	entriesBlock = 'e' // a sequence of core.AppendBackupEntry encodings
 	summaryBlock = 't' // JSON
 )
 

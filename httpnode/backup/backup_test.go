@@ -22,7 +22,7 @@ var header = backup.Header{
 	Cluster: "0123456789abcdef", Address: "a:1", Shard: "2", Epoch: 3, Position: 4, Time: time.Unix(1_700_000_000, 0).UTC(), Expected: 5,
 }
 
-func encode(t interface{ Fatal(...any) }, entries []core.Saved) []byte {
+func encode(t interface{ Fatal(...any) }, entries []core.BackupEntry) []byte {
 	var file bytes.Buffer
 	w, err := backup.NewWriter(&file, header)
 	for i := range entries {
@@ -34,12 +34,12 @@ func encode(t interface{ Fatal(...any) }, entries []core.Saved) []byte {
 	return file.Bytes()
 }
 
-func decode(text []byte) (*backup.Reader, []core.Saved, error) {
+func decode(text []byte) (*backup.Reader, []core.BackupEntry, error) {
 	r, err := backup.NewReader(bytes.NewReader(text))
 	if err != nil {
 		return nil, nil, err
 	}
-	var entries []core.Saved
+	var entries []core.BackupEntry
 	for {
 		s, err := r.Next()
 		if err != nil {
@@ -51,10 +51,10 @@ func decode(text []byte) (*backup.Reader, []core.Saved, error) {
 
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var want []core.Saved
+		var want []core.BackupEntry
 		deleted := uint64(0)
 		for range rapid.IntRange(0, 8).Draw(t, "entries") {
-			s := core.Saved{Key: rapid.String().Draw(t, "key"), Time: hlc.Time(rapid.Uint64Range(1, 1<<63-1).Draw(t, "time"))}
+			s := core.BackupEntry{Key: rapid.String().Draw(t, "key"), Time: hlc.Time(rapid.Uint64Range(1, 1<<63-1).Draw(t, "time"))}
 			if s.Deleted = rapid.Bool().Draw(t, "deleted"); s.Deleted {
 				deleted++
 			} else {
@@ -72,13 +72,13 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-func same(a, b core.Saved) bool {
+func same(a, b core.BackupEntry) bool {
 	return a.Key == b.Key && bytes.Equal(a.Value, b.Value) && a.Deleted == b.Deleted && a.Time == b.Time
 }
 
-func entries(n int) (all []core.Saved) {
+func entries(n int) (all []core.BackupEntry) {
 	for i := range n {
-		all = append(all, core.Saved{Key: fmt.Sprint("key", i), Value: []byte(strings.Repeat("1", 400)), Time: hlc.Time(i + 1)})
+		all = append(all, core.BackupEntry{Key: fmt.Sprint("key", i), Value: []byte(strings.Repeat("1", 400)), Time: hlc.Time(i + 1)})
 	}
 	return all
 }

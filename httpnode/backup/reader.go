@@ -60,23 +60,23 @@ func NewReader(from io.Reader) (*Reader, error) {
 
 // Next returns the next entry, or io.EOF after the last entry of an intact backup. Other errors are ErrDamaged and
 // those of the underlying reader.
-func (r *Reader) Next() (core.Saved, error) {
+func (r *Reader) Next() (core.BackupEntry, error) {
 	for r.rest.Remaining() == 0 {
 		kind, payload, err := r.readBlock()
 		switch {
 		case err != nil:
-			return core.Saved{}, err
+			return core.BackupEntry{}, err
 		case kind == entriesBlock:
 			r.rest = codec.NewReader(payload)
 		case kind == summaryBlock:
-			return core.Saved{}, r.checkSummary(payload)
+			return core.BackupEntry{}, r.checkSummary(payload)
 		default:
-			return core.Saved{}, damagedErrorf("expected a block of entries or the summary, got a block of kind %q", kind)
+			return core.BackupEntry{}, damagedErrorf("expected a block of entries or the summary, got a block of kind %q", kind)
 		}
 	}
-	s := core.ReadSaved(&r.rest)
+	s := core.ReadBackupEntry(&r.rest)
 	if r.rest.Err() != nil {
-		return core.Saved{}, damagedErrorf("a key-value entry cannot be decoded")
+		return core.BackupEntry{}, damagedErrorf("a key-value entry cannot be decoded")
 	}
 	if s.Deleted {
 		r.Summary.Deletions++

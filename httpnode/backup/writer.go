@@ -39,8 +39,8 @@ func NewWriter(to io.Writer, header Header) (*Writer, error) {
 }
 
 // Add appends an entry.
-func (w *Writer) Add(s *core.Saved) error {
-	w.block = core.AppendSaved(w.block, s)
+func (w *Writer) Add(s *core.BackupEntry) error {
+	w.block = core.AppendBackupEntry(w.block, s)
 	if s.Deleted {
 		w.summary.Deletions++
 	} else {

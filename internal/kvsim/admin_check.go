@@ -60,7 +60,7 @@ func (r *run) adminHistory(until uint64) (history []adminOp) {
 	}
 	for number := range r.plan {
 		plan, f := &r.plan[number], &r.opStates[number]
-		if !plan.Op.Administers() || !f.sent {
+		if !plan.Op.IsAdministrative() || !f.sent {
 			continue
 		}
 		e := adminEvent{kind: eventRequestDecided, op: plan.Op, number: int32(number + 1), shard: int8(plan.Shard), count: plan.Count}
@@ -158,7 +158,7 @@ func (r *run) checkAdministration() *lab.Failure {
 // decidedAdminRequests returns the requests whose responses name the deciding log entry, in log order.
 func (r *run) decidedAdminRequests() (order []int32) {
 	for number := range r.plan {
-		if f := &r.opStates[number]; r.plan[number].Op.Administers() && f.sent && f.index != 0 {
+		if f := &r.opStates[number]; r.plan[number].Op.IsAdministrative() && f.sent && f.index != 0 {
 			order = append(order, int32(number))
 		}
 	}
@@ -182,7 +182,7 @@ func (r *run) formatAdminRequests(until uint64) string {
 	}
 	var order []int32
 	for number := range r.plan {
-		if r.plan[number].Op.Administers() && r.opStates[number].sent && place(int32(number)) <= 2*until {
+		if r.plan[number].Op.IsAdministrative() && r.opStates[number].sent && place(int32(number)) <= 2*until {
 			order = append(order, int32(number))
 		}
 	}

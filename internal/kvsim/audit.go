@@ -75,7 +75,7 @@ func (r *run) auditWrite(client int) Operation {
 	o := Operation{
 		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*s.auditGap() + netsim.Time(client)*auditWriteGap,
 		Node: int(draw.Below(uint64(s.Servers))), Op: wire.OpPut, Key: r.keys[draw.Below(uint64(len(r.keys)))], Value: `"` + clientName(client) + `-last"`,
-		Copies: core.Copies(draw.Below(3)),
+		Copies: core.WriteConcern(draw.Below(3)),
 	}
 	o.Timeout = s.End - o.At - auditWriteGap
 	if s.Workload.isConditional(o.Key) {

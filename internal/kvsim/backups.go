@@ -124,14 +124,14 @@ func (r *run) restoredRecords(server int) (steps [][]core.Record) {
 	if from == to {
 		return nil
 	}
-	end := core.ImportsEnd
+	end := core.EndOfImportRecords
 	for i, o := range r.plan[from:to] {
-		saved := core.Saved{Key: o.Key, Time: o.Time, TTL: o.TTL, Deleted: o.Op == wire.OpDelete}
+		saved := core.BackupEntry{Key: o.Key, Time: o.Time, TTL: o.TTL, Deleted: o.Op == wire.OpDelete}
 		if !saved.Deleted {
 			saved.Value = []byte(o.Value)
 		}
 		if o.TTL != 0 {
-			end = core.ExpiringImportsEnd
+			end = core.EndOfImportRecordsWithTTL
 		}
 		steps = append(steps, []core.Record{core.ImportRecord(uint64(i)+1, &saved)})
 	}

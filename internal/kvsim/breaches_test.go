@@ -129,7 +129,7 @@ func newlyAppliedDot(r *run, o *observation) (causal.Dot, bool) {
 }
 
 // findSend returns a message of the current step that has body type B and waits for a position beyond durable, or nil.
-func findSend[B wire.Body](r *run, durable int) *core.Send {
+func findSend[B wire.Body](r *run, durable int) *core.OutgoingMessage {
 	for i := range r.output.Sends {
 		if _, ok := r.output.Sends[i].Message.Body.(B); ok && int(r.output.Sends[i].After) > durable {
 			return &r.output.Sends[i]

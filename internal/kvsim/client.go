@@ -129,13 +129,13 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	if r.scenario.Workload.Conditional > 0 { // these take longer, because other replicas must learn of the last write
 		wait += 3 * netsim.Second
 	}
-	late := now.Mono+wait >= r.scenario.Settled || plan.Op.Administers() && now.Mono >= r.scenario.ChaosEnd
+	late := now.Mono+wait >= r.scenario.Settled || plan.Op.IsAdministrative() && now.Mono >= r.scenario.ChaosEnd
 	if number < r.repairs && late || c.skipsTxn(plan, now.Mono) {
 		f.outcome = skipped
 		c.next++
 		return false
 	}
-	if plan.Op.Administers() {
+	if plan.Op.IsAdministrative() {
 		return c.sendAdminRequest(now, number, out)
 	}
 	if r.isAudit(number) {
@@ -145,7 +145,7 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 		c.newSession()
 	}
 	tokens := ""
-	if plan.Op.Follows() || r.isAudit(number) {
+	if plan.Op.IsCausallyConsistent() || r.isAudit(number) {
 		tokens = c.tokensFor(number)
 	}
 	f.sent, f.invoked = true, now.Mono
@@ -253,11 +253,11 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 	response := &answer.response
 	how := outcomeOf(response.Status)
 	number := c.finishOperation(now, how)
-	if r.plan[number].Op.Administers() {
+	if r.plan[number].Op.IsAdministrative() {
 		r.recordAdminResponse(number, response)
 		return
 	}
-	if !r.isAudit(number) && r.plan[number].Op.OnKey() { // record before checking, since the history explains a failure best
+	if !r.isAudit(number) && r.plan[number].Op.AppliesToKey() { // record before checking, since the history explains a failure best
 		switch how {
 		case succeeded:
 			r.recordInHistory(c.session, number, response, checker.Acknowledged)
@@ -282,7 +282,7 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 	if how == succeeded && r.plan[number].Op == wire.OpList {
 		c.recordPage(number, response)
 	}
-	if how == succeeded && !r.isStopped() && !r.isAudit(number) && r.plan[number].Op.Follows() {
+	if how == succeeded && !r.isStopped() && !r.isAudit(number) && r.plan[number].Op.IsCausallyConsistent() {
 		c.before, c.last = c.last, number
 		r.withTokens = append(r.withTokens, number)
 	}

@@ -132,7 +132,7 @@ func (c *client) applyWatchEvents(of watchTopic, response *core.Response) {
 		e := kept.entries[key]
 		response.Value = wire.AppendEntry(response.Value, key, e.Value, e.Expires)
 	}
-	response.Value = wire.AppendEnd(response.Value, "", true)
+	response.Value = wire.AppendPartEnd(response.Value, "", true)
 }
 
 // pageEntry is one entry of a page.

@@ -77,7 +77,7 @@ func staleEntryReason(c *view.Configuration, entry view.Entry) string {
 		if c.HasEnded(e.Life) || c.MemberOf(e.Life) >= 0 || e.Instead != instead {
 			return "the incarnation has ended, is already a member, or names the wrong predecessor"
 		}
-	case view.Unseat:
+	case view.VoterRemoved:
 		if !leaving(e.Life) {
 			return "the incarnation is not being removed"
 		}
@@ -204,7 +204,7 @@ func (w *logFuzzer) quiesce() {
 		before := w.c
 		for _, m := range before.Members {
 			if m.Leaving && !m.Unseated {
-				if !w.applyEntry(view.Unseat{Life: m.Life}) {
+				if !w.applyEntry(view.VoterRemoved{Life: m.Life}) {
 					return
 				}
 			}
@@ -212,7 +212,7 @@ func (w *logFuzzer) quiesce() {
 				continue
 			}
 			report := w.randomReport(m.Life, true)
-			wanted := w.c.Awaits(m.Life, report.Have)
+			wanted := w.c.ReportsAwaitedFrom(m.Life, report.Have)
 			report.Ready = wanted.Copy
 			if len(wanted.Seal)+len(wanted.Copy) == 0 && !wanted.Report {
 				continue
@@ -243,7 +243,7 @@ func (w *logFuzzer) randomEntry() view.Entry {
 			return view.Expel{Life: m.Life}
 		}
 	case 4, 5:
-		return view.Unseat{Life: m.Life}
+		return view.VoterRemoved{Life: m.Life}
 	default:
 		if m.Life != 0 {
 			return w.randomReport(m.Life, false)
@@ -308,7 +308,7 @@ func (w *logFuzzer) randomReport(incarnation view.IncarnationID, complete bool) 
 		e.Epoch--
 	}
 	held := slotsHeldSince(w.c, incarnation, e.Epoch)
-	e.Have = e.Have.Hold(&held)
+	e.Have = e.Have.AddSlots(&held)
 	for a := range pointersTo(w.c.Assignments) {
 		own, n := a.Life == incarnation, w.totalWritesOf(a)
 		if common := a.Slots.Intersect(&held); !common.IsEmpty() && n > 0 {

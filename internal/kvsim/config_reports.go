@@ -14,8 +14,8 @@ import (
 // justify that entry's effects, such as retiring a replica id (SPEC §17).
 
 // lastReportOf returns the last report of an incarnation, or nil.
-func lastReportOf(c *view.Configuration, incarnation view.IncarnationID) *view.Reported {
-	if i := slices.IndexFunc(c.Reports, func(r view.Reported) bool { return r.Life == incarnation }); i >= 0 {
+func lastReportOf(c *view.Configuration, incarnation view.IncarnationID) *view.ReportedProgress {
+	if i := slices.IndexFunc(c.Reports, func(r view.ReportedProgress) bool { return r.Life == incarnation }); i >= 0 {
 		return &c.Reports[i]
 	}
 	return nil
@@ -49,7 +49,7 @@ func lastReportedProgress(o *observation, incarnation view.IncarnationID) (epoch
 	}
 	if e, ok := o.entry.(view.Report); ok && e.Life == incarnation {
 		held := slotsHeldSince(o.before, incarnation, e.Epoch)
-		epoch, applied = max(epoch, e.Epoch), applied.Join(e.Have.Within(&held))
+		epoch, applied = max(epoch, e.Epoch), applied.Join(e.Have.RestrictToSlots(&held))
 	}
 	return epoch, applied
 }
@@ -72,7 +72,7 @@ func checkLastSeqOfLiveReplica(o *observation, a *view.Assignment) error {
 		return errors.New("the replica's incarnation has not reported that sequence number since the id was closed")
 	}
 	at := slices.IndexFunc(e.Sealed, func(dot causal.Dot) bool { return dot.Replica == a.Replica })
-	if slot, _ := a.Slots.First(); at < 0 || a.Final(slot) != e.Sealed[at].Seq {
+	if slot, _ := a.Slots.First(); at < 0 || a.FinalSeq(slot) != e.Sealed[at].Seq {
 		return errors.New("the replica's incarnation reported a different sequence number")
 	}
 	return nil
@@ -102,8 +102,8 @@ func checkLastSeqOfDeadReplica(o *observation, a *view.Assignment) error {
 		}
 	}
 	for slot := range shard.Slot(shard.Slots) {
-		if !retired && a.Slots.Has(slot) && a.Final(slot) != most[slot] {
-			return fmt.Errorf("the last sequence number is %d in slot %d, but the highest reported one is %d", a.Final(slot), slot, most[slot])
+		if !retired && a.Slots.Has(slot) && a.FinalSeq(slot) != most[slot] {
+			return fmt.Errorf("the last sequence number is %d in slot %d, but the highest reported one is %d", a.FinalSeq(slot), slot, most[slot])
 		}
 	}
 	return nil
@@ -112,7 +112,7 @@ func checkLastSeqOfDeadReplica(o *observation, a *view.Assignment) error {
 // coversAllValidWrites reports whether an applied vector includes, in the given slots, all writes of a closed replica
 // id up to its last sequence numbers.
 func coversAllValidWrites(applied causal.Coverage, a *view.Assignment, slots *shard.Set) bool {
-	return !slices.ContainsFunc(a.Finals, func(e view.Extent) bool {
+	return !slices.ContainsFunc(a.Finals, func(e view.FinalSeqInSlots) bool {
 		return !coversInAllSlots(applied, e.Slots.Intersect(slots), causal.Dot{Replica: a.Replica, Seq: e.Seq})
 	})
 }

@@ -29,7 +29,7 @@ func checkRetained(m *core.Machine, before, now causal.Coverage) error {
 	return nil
 }
 
-func checkPartRetained(m *core.Machine, before *causal.Part, now causal.Coverage) error {
+func checkPartRetained(m *core.Machine, before *causal.SlotGroupVector, now causal.Coverage) error {
 	held := now.Slots()
 	for slot := range shard.Slot(shard.Slots) {
 		switch {
@@ -72,7 +72,7 @@ func minAppliedSeqInSlots(applied causal.Coverage, slots *shard.Set, id causal.R
 	if len(applied) == 1 && applied[0].Slots == *slots { // the common case
 		return applied[0].Vector.Get(id)
 	}
-	return applied.Least(slots).Get(id)
+	return applied.MinVector(slots).Get(id)
 }
 
 // equalOnSharedSlots reports whether two applied vectors agree on the slots that both include.
@@ -89,7 +89,7 @@ func equalOnSharedSlots(a, b causal.Coverage) bool {
 
 // holdsSlotAtStage reports whether, in configuration c, an incarnation holds a slot and has reached at least the given
 // stage.
-func holdsSlotAtStage(c *view.Configuration, incarnation view.IncarnationID, slot shard.Slot, from view.Stage) bool {
+func holdsSlotAtStage(c *view.Configuration, incarnation view.IncarnationID, slot shard.Slot, from view.AssignmentStage) bool {
 	if c == nil {
 		return false
 	}

@@ -31,7 +31,7 @@ func TestDescribeUnsettledState(t *testing.T) {
 		}
 	}
 	for _, test := range []struct {
-		stage  view.Stage
+		stage  view.AssignmentStage
 		target bool
 		fixed  bool
 		want   string
@@ -55,7 +55,7 @@ func TestDescribeUnsettledState(t *testing.T) {
 	coverage := causal.Coverage{{Vector: causal.Vector{{Replica: 1, Seq: 4}, {Replica: 2, Seq: 1}}}}
 	says("coverage", formatCoverage(coverage), "1.4 and 2.1")
 	says("no coverage", formatCoverage(nil), "nothing")
-	says("parts", formatCoverage(append(coverage, causal.Part{})), "1.4 and 2.1 in 0 slots, nothing in 0 slots")
+	says("parts", formatCoverage(append(coverage, causal.SlotGroupVector{})), "1.4 and 2.1 in 0 slots, nothing in 0 slots")
 
 	one := adminState{count: 1}
 	one.nodes[0], one.nodes[1] = adminNode{present: true, shard: 1}, adminNode{present: true}

@@ -111,7 +111,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 			failed++
 		} else if what := latencyMetricName(&r.plan[number], f); what != "" {
 			e.recordDuration(what, f.returned-f.invoked)
-			if !r.plan[number].Op.Administers() && !overlapsFault(f, result.Faults) {
+			if !r.plan[number].Op.IsAdministrative() && !overlapsFault(f, result.Faults) {
 				slow.Count(what, uint64(min(1, (f.returned-f.invoked)/(promptHops*r.hop()))), 1)
 			}
 		}
@@ -159,9 +159,9 @@ func messageLabel(kind reflect.Type) string {
 // nothing about the cluster.
 func latencyMetricName(o *Operation, state *opState) string {
 	switch {
-	case o.Op.Administers() && state.index == 0, o.Waits:
+	case o.Op.IsAdministrative() && state.index == 0, o.Waits:
 		return ""
-	case o.Op.Administers():
+	case o.Op.IsAdministrative():
 		return "of a change: " + o.Op.String()
 	case o.Op == wire.OpList:
 		return "of a page"

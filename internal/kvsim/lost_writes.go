@@ -37,7 +37,7 @@ func (r *run) recordRetiredDeadReplicas(before, now *view.Configuration) {
 		if of.fixed || now.Assignment(id) != nil || !now.HasEnded(of.life) {
 			continue
 		}
-		of.fixed, of.finals = true, []view.Extent{{Slots: shard.All(), Seq: r.oracle.countWritesOf(id)}}
+		of.fixed, of.finals = true, []view.FinalSeqInSlots{{Slots: shard.All(), Seq: r.oracle.countWritesOf(id)}}
 		for seq := uint64(1); seq <= r.oracle.countWritesOf(id); seq++ {
 			dot := causal.Dot{Replica: id, Seq: seq}
 			w := r.oracle.lookupWrite(dot)

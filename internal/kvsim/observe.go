@@ -19,7 +19,7 @@ import (
 // observeStep updates the oracle from the step that a server has just taken, and runs the rules that apply to the step.
 func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	r, out, o := s.run, &s.run.output, &s.selfObservation
-	r.oracle.clock = max(r.oracle.clock, s.input.Wall, s.machine.Wall())
+	r.oracle.clock = max(r.oracle.clock, s.input.Wall, s.machine.WallTimeMillis())
 	s.times.gap, s.times.stepped = r.world.Now()-s.times.stepped, r.world.Now()
 	s.log, s.chance = s.machine.LogStatus(), r.sampleSeed.At(uint64(s.index), uint64(r.world.Now()))
 	if s.formerLife = s.life; s.life != s.machine.Incarnation() {
@@ -82,7 +82,7 @@ func hooksOfReceivedMessage(m *wire.Message) hook {
 }
 
 // hooksOfSentMessages returns the hooks that fire for a step that sends these messages.
-func hooksOfSentMessages(sends []core.Send) hook {
+func hooksOfSentMessages(sends []core.OutgoingMessage) hook {
 	when := atSend
 	for i := range sends {
 		switch sends[i].Message.Body.(type) {
@@ -235,7 +235,7 @@ func (s *server) forgetSlotsGivenUp() {
 	if left.IsEmpty() {
 		return
 	}
-	s.have, s.synced, g.shown[s.index] = s.have.Drop(&left), s.synced.Drop(&left), g.shown[s.index].Drop(&left)
+	s.have, s.synced, g.shown[s.index] = s.have.RemoveSlots(&left), s.synced.RemoveSlots(&left), g.shown[s.index].RemoveSlots(&left)
 	g.left[s.index] = droppedSlots{slots: left.Union(&g.left[s.index].slots), epoch: s.adopted.Epoch}
 	g.answers[s.index] = slices.DeleteFunc(g.answers[s.index], func(dot causal.Dot) bool {
 		w := g.lookupWrite(dot)
@@ -244,7 +244,7 @@ func (s *server) forgetSlotsGivenUp() {
 }
 
 // observeWrite records a write that a step accepted.
-func (r *run) observeWrite(s *server, a *core.Accepted) {
+func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
 	if made := txnVersion(a); made != nil {
 		r.observeTxnVersion(s, a, made)
 		return
@@ -309,7 +309,7 @@ func (r *run) responseAboutWrite(dot causal.Dot) (wire.Status, hlc.Time) {
 }
 
 // observeCollectedTombstones records the tombstones that a step collected.
-func (r *run) observeCollectedTombstones(s *server, dropped []core.Collected) {
+func (r *run) observeCollectedTombstones(s *server, dropped []core.CollectedTombstone) {
 	for i := range dropped {
 		dot := dropped[i].Dot
 		w := r.oracle.lookupWrite(dot)

@@ -16,32 +16,32 @@ import (
 // Operation is one planned client request. Plans are data: a run can be repeated with some operations removed, and
 // the others stay the same.
 type Operation struct {
-	Client     int            // index of the client, from 0
-	Number     int            // position in the client's original plan; stable when others are removed
-	At         netsim.Time    // earliest start; it also waits for the client's previous operation
-	Node       int            // index of the target server, from 0
-	Op         core.Op        // a key operation, an admin request, or a cluster query
-	Key        string         // for OpList, a prefix or several keys in formatKeyList format
-	Kind       listKind       // OpList
-	Waits      bool           // watch: wait for the next event if there is none yet
-	Named      bool           // watch: Key is a list of keys, not a prefix
-	OmitValues bool           // OpList: omit values
-	After      string         // range listing: start after this key; "" continues from the last page
-	Bytes      int            // range listing: size limit for keys and values; 0 for none
-	Shard      shard.ID       // OpKeyCount, OpShardMembers, OpAddMember
-	Member     int            // OpInvite, OpRemove, OpAddMember: index of the affected server, or deadNode
-	Count      int            // OpReshard: number of shards; OpList: keys per page
-	Value      string         // OpPut: JSON text, unique in the run
-	Timeout    netsim.Time    // how long the client waits
-	Fresh      bool           // discard the token first, starting a new session
-	Both       bool           // send the tokens of the last two responses
-	Sends      tokenMode      // additional or different tokens to send
-	Copies     core.Copies    // OpPut, OpDelete: replicas required before the response
-	TTL        uint32         // OpPut: time to live in seconds; 0 for no expiry
-	If         writeCondition // OpPut, OpDelete: precondition
-	Tags       tagList        // tags sent with ifSeen and ifOther
-	Txn        txnSpec        // OpChange: the transaction; Key holds its keys, separated by commas
-	Time       hlc.Time       // timestamp of an imported write; zero for client requests
+	Client     int               // index of the client, from 0
+	Number     int               // position in the client's original plan; stable when others are removed
+	At         netsim.Time       // earliest start; it also waits for the client's previous operation
+	Node       int               // index of the target server, from 0
+	Op         core.Op           // a key operation, an admin request, or a cluster query
+	Key        string            // for OpList, a prefix or several keys in formatKeyList format
+	Kind       listKind          // OpList
+	Waits      bool              // watch: wait for the next event if there is none yet
+	Named      bool              // watch: Key is a list of keys, not a prefix
+	OmitValues bool              // OpList: omit values
+	After      string            // range listing: start after this key; "" continues from the last page
+	Bytes      int               // range listing: size limit for keys and values; 0 for none
+	Shard      shard.ID          // OpKeyCount, OpShardMembers, OpAddMember
+	Member     int               // OpInvite, OpRemove, OpAddMember: index of the affected server, or deadNode
+	Count      int               // OpReshard: number of shards; OpList: keys per page
+	Value      string            // OpPut: JSON text, unique in the run
+	Timeout    netsim.Time       // how long the client waits
+	Fresh      bool              // discard the token first, starting a new session
+	Both       bool              // send the tokens of the last two responses
+	Sends      tokenMode         // additional or different tokens to send
+	Copies     core.WriteConcern // OpPut, OpDelete: replicas required before the response
+	TTL        uint32            // OpPut: time to live in seconds; 0 for no expiry
+	If         writeCondition    // OpPut, OpDelete: precondition
+	Tags       tagList           // tags sent with ifSeen and ifOther
+	Txn        txnSpec           // OpChange: the transaction; Key holds its keys, separated by commas
+	Time       hlc.Time          // timestamp of an imported write; zero for client requests
 }
 
 // Workload configures how the operations of a scenario are generated.
@@ -206,7 +206,7 @@ func Keys(count int) []string {
 }
 
 // chooseWriteQuorum picks how many replicas a write waits for.
-func (w *Workload) chooseWriteQuorum(seed netsim.Seed, client, number int) core.Copies {
+func (w *Workload) chooseWriteQuorum(seed netsim.Seed, client, number int) core.WriteConcern {
 	draw := seed.Stream("copies", uint64(client), uint64(number))
 	if !draw.Chance(w.Confirmed) {
 		return core.CopiesOne

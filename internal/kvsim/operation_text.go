@@ -182,7 +182,7 @@ func (r *capsuleRequest) parseTokenFlag(word string) bool {
 		r.Fresh = true
 	case word == "both":
 		r.Both = true
-	case at > 0 && r.Op.Follows() && (r.Kind != listChanges || !tokenMode(at).isInvalid()):
+	case at > 0 && r.Op.IsCausallyConsistent() && (r.Kind != listChanges || !tokenMode(at).isInvalid()):
 		r.Sends = tokenMode(at)
 	default:
 		return false
@@ -301,13 +301,13 @@ func (s scenarioSystem) parseAdminRequest(r *capsuleRequest, word string, words 
 	return rest, nil
 }
 
-// copiesNames returns the capsule names of the core.Copies values.
+// copiesNames returns the capsule names of the core.WriteConcern values.
 func copiesNames() []string { return []string{"", "majority", "all"} }
 
 // parseCopies parses the number of replicas that a write waits for.
-func parseCopies(word string) (core.Copies, bool) {
+func parseCopies(word string) (core.WriteConcern, bool) {
 	at := slices.Index(copiesNames(), word)
-	return core.Copies(max(at, 0)), at > 0
+	return core.WriteConcern(max(at, 0)), at > 0
 }
 
 // conditionNames returns the capsule names of the conditions.

@@ -108,7 +108,7 @@ type replicaRecord struct {
 	server int                // server of that incarnation
 	shown  uint64             // highest sequence number that was revealed
 	fixed  bool               // the replica is dead, and finals holds its last valid sequence numbers
-	finals []view.Extent
+	finals []view.FinalSeqInSlots
 }
 
 func (g *oracle) reset(servers, keys, operations int) {
@@ -297,7 +297,7 @@ func (g *oracle) recordClaimedWrites(server int, epoch uint64, claim causal.Cove
 	if left := &g.left[server]; epoch < left.epoch {
 		slots := claim.Slots()
 		slots = slots.Minus(&left.slots)
-		claim = claim.Within(&slots)
+		claim = claim.RestrictToSlots(&slots)
 	}
 	if !g.shown[server].Equal(claim) { // usually they are equal
 		g.shown[server] = g.shown[server].Join(claim)

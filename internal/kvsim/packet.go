@@ -87,7 +87,7 @@ func describePacket(p Packet) string {
 		if r.Op == wire.OpChange {
 			return fmt.Sprintf("request %d: %s", r.ID, describeTxnRequest(r.Value))
 		}
-		if r.Op.Administers() {
+		if r.Op.IsAdministrative() {
 			return fmt.Sprintf("request %d: %s %s shard %s count %d", r.ID, r.Op, r.Member, r.Shard, r.Count)
 		}
 		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, escapeUnprintable(r.Key), compressPadding(string(r.Value)))
@@ -163,7 +163,7 @@ func describeFirstWrite(writes []store.Version) string {
 	if len(writes) == 0 {
 		return ""
 	}
-	if shard.IsHidden(writes[0].Key) {
+	if shard.IsSystemKey(writes[0].Key) {
 		return describeSystemVersion(&writes[0]) + ", "
 	}
 	if writes[0].Deleted {

@@ -66,7 +66,7 @@ func (s *server) restartPage(l *pendingPage) {
 	c := s.machine.Configuration()
 	q := l.pageQuery(&s.run.plan[l.number])
 	if q.Since != nil && c != nil && l.request.Member != "" {
-		q.Since, _ = page.Resume(c, l.request.Member)
+		q.Since, _ = page.ParseWatchPosition(c, l.request.Member)
 		q.Since.Expired = hlc.Time(binary.BigEndian.Uint64(l.request.Value))
 	}
 	if r := s.run; r.scenario.VariesSettings {
@@ -108,7 +108,7 @@ func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // awaitWatchEvent asks all shards to report their next change, as a real node does for watchers.
 func (s *server) awaitWatchEvent(now netsim.Clock, l *pendingPage, out *netsim.Outbox[Packet]) {
 	for i := range l.page.Sources {
-		if l.waits = append(l.waits, 0); l.page.Sources[i].Lacks() { // otherwise the shard has none of the keys
+		if l.waits = append(l.waits, 0); l.page.Sources[i].NeedsQuery() { // otherwise the shard has none of the keys
 			l.waits[i] = firstPartRequestID + core.RequestID(s.shell.partRequests)
 			s.shell.partRequests++
 		}
@@ -121,7 +121,7 @@ func (s *server) awaitWatchEvent(now netsim.Clock, l *pendingPage, out *netsim.O
 			continue
 		}
 		source := &l.page.Sources[i]
-		question := l.page.Question(source)
+		question := l.page.NextQuery(source)
 		question.Since.Wait = true
 		out.Probe(probeWaitsForChange)
 		s.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
@@ -162,7 +162,7 @@ func (s *server) advancePage(now netsim.Clock, l *pendingPage, out *netsim.Outbo
 			return false // this node's part must be durable before a request reveals it to another node
 		}
 		for i := range l.asked {
-			if l.resumes == 0 && l.failed == nil && l.asked[i] == 0 && l.page.Sources[i].Lacks() && (!late || l.closes != 0) {
+			if l.resumes == 0 && l.failed == nil && l.asked[i] == 0 && l.page.Sources[i].NeedsQuery() && (!late || l.closes != 0) {
 				s.requestPart(now, l, i, out)
 			}
 		}
@@ -173,10 +173,10 @@ func (s *server) advancePage(now netsim.Clock, l *pendingPage, out *netsim.Outbo
 			return false
 		}
 		follows := s.run.plan[l.number].Kind == listChanges // for watches, a real node also proceeds after each part
-		if !late && !follows && slices.ContainsFunc(l.page.Sources, func(s page.Source) bool { return s.Lacks() }) {
+		if !late && !follows && slices.ContainsFunc(l.page.Sources, func(s page.ShardSource) bool { return s.NeedsQuery() }) {
 			continue // the last part had no keys
 		}
-		if !l.page.Proceed(late) {
+		if !l.page.MergeResponses(late) {
 			return true
 		}
 	}
@@ -189,7 +189,7 @@ func (s *server) abandonCausalCompletion(now netsim.Clock, l *pendingPage, out *
 	for i, id := range l.asked {
 		if id != 0 {
 			s.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
-			l.page.Forgotten(&l.page.Sources[i])
+			l.page.MarkChangesUnavailable(&l.page.Sources[i])
 			l.asked[i] = 0
 		}
 	}
@@ -199,7 +199,7 @@ func (s *server) abandonCausalCompletion(now netsim.Clock, l *pendingPage, out *
 }
 
 func (s *server) requestPart(now netsim.Clock, l *pendingPage, source int, out *netsim.Outbox[Packet]) {
-	question := l.page.Question(&l.page.Sources[source])
+	question := l.page.NextQuery(&l.page.Sources[source])
 	if question.Since != nil && l.closes == 0 {
 		l.closes = now.Mono + completionTimeout
 		out.Probe(probePageCloses)
@@ -216,7 +216,7 @@ func (s *server) handlePartResponse(now netsim.Clock, response *core.Response) {
 	for _, l := range s.shell.listings {
 		if at := slices.Index(l.waits, response.ID); at >= 0 {
 			if l.waits[at], l.changed = 0, true; response.Status == wire.StatusAnswered {
-				question := l.page.Question(&l.page.Sources[at])
+				question := l.page.NextQuery(&l.page.Sources[at])
 				question.Since.Wait = true
 				s.run.checkRules(atPart, observation{server: s, response: response, number: l.number, question: &question})
 			}
@@ -235,9 +235,9 @@ func (s *server) handlePartResponse(now netsim.Clock, response *core.Response) {
 				return
 			}
 		}
-		question := l.page.Question(from)
+		question := l.page.NextQuery(from)
 		if question.Since != nil && response.Status != wire.StatusAnswered && s.run.plan[l.number].Kind != listChanges {
-			l.page.Forgotten(from)
+			l.page.MarkChangesUnavailable(from)
 			return
 		}
 		if response.Status != wire.StatusAnswered {
@@ -246,10 +246,10 @@ func (s *server) handlePartResponse(now netsim.Clock, response *core.Response) {
 			return
 		}
 		s.run.checkRules(atPart, observation{server: s, response: response, number: l.number, question: &question})
-		if err := from.Take(s.run.buffers.arena.clone(response.Value), s.run.buffers.arena.clone(response.Have), response.Clock); err != nil {
+		if err := from.AddResponse(s.run.buffers.arena.clone(response.Value), s.run.buffers.arena.clone(response.Have), response.Clock); err != nil {
 			panic(fmt.Errorf("a part of a listing does not decode: %w", err))
 		}
-		l.page.See(string(response.Token))
+		l.page.MergeToken(string(response.Token))
 		l.after = max(l.after, response.After)
 		return
 	}
@@ -271,11 +271,11 @@ func (s *server) sendPage(l *pendingPage, out *netsim.Outbox[Packet]) {
 			}
 		}
 		if s.run.plan[l.number].Kind == listChanges {
-			response.Clock = l.page.Known().Expired
+			response.Clock = l.page.WatchPosition().Expired
 		}
-		up, more, token := l.page.End()
-		response.Value, response.Token = wire.AppendEnd(text, up, !more), token
-		if l.page.Torn() {
+		up, more, token := l.page.RangeEndAndToken()
+		response.Value, response.Token = wire.AppendPartEnd(text, up, !more), token
+		if l.page.MayLackDependencies() {
 			response.Reason = tornPage
 			out.Probe(probePageTorn)
 		}
@@ -303,7 +303,7 @@ func (l *pendingPage) pageQuery(o *Operation) page.Query {
 		q.Prefix, q.Limit = "", len(q.Keys)
 	}
 	if o.Kind == listChanges {
-		q.After, q.Since = "", &page.Known{}
+		q.After, q.Since = "", &page.WatchPosition{}
 	}
 	return q
 }

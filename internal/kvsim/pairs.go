@@ -44,7 +44,7 @@ var features = []coverageFactor{
 	}},
 	{name: "watch", modifier: "watches", says: "a watch request is in flight", operation: func(o *Operation, _ *opState) bool { return o.Kind == listChanges }},
 	{name: "oddity", modifier: "variety", says: "a request with unusual tokens or tags, or a cluster query, is in flight", operation: func(o *Operation, _ *opState) bool {
-		return o.Sends != 0 || o.Tags != tagList{} || !o.Op.Follows()
+		return o.Sends != 0 || o.Tags != tagList{} || !o.Op.IsCausallyConsistent()
 	}},
 	{name: "change", modifier: "changes", says: "a transaction, an idempotent write, or a counter or set update is in flight", operation: func(o *Operation, _ *opState) bool {
 		return o.Op == wire.OpChange
@@ -201,7 +201,7 @@ func (r *run) tallyPairs(result *lab.Result) {
 	var endings windowSet
 	for number := range r.opStates[:r.repairs] {
 		f := &r.opStates[number]
-		if !f.delivered || f.outcome == pending || r.plan[number].Op.Administers() {
+		if !f.delivered || f.outcome == pending || r.plan[number].Op.IsAdministrative() {
 			continue
 		}
 		w := r.timeWindowOf(f.returned)

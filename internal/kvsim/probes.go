@@ -167,7 +167,7 @@ var probeDetectors = []probeDetector{
 	})},
 	{probeCopyingSource, afterProbes, countIf(func(s *server, out *core.Output) bool {
 		pull, ok := receivedBody[*wire.Pull](s.run)
-		return ok && pull.Full && slices.ContainsFunc(out.Sends, func(send core.Send) bool {
+		return ok && pull.Full && slices.ContainsFunc(out.Sends, func(send core.OutgoingMessage) bool {
 			part, ok := send.Message.Body.(*wire.State)
 			return ok && part.First && !part.Whole.Contains(&pull.Slots)
 		})

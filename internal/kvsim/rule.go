@@ -114,7 +114,7 @@ type observation struct {
 
 	before, after *view.Configuration
 	entry         view.Entry
-	accepted      *core.Accepted
+	accepted      *core.AcceptedWrite
 	newWrite      *writeRecord
 
 	number   int32 // index into run.plan and run.opStates
@@ -140,8 +140,8 @@ func receivedBody[B wire.Body](r *run) (body B, ok bool) {
 }
 
 // sentBodies yields the current step's outgoing messages whose body has type B.
-func sentBodies[B wire.Body](r *run) iter.Seq2[*core.Send, B] {
-	return func(yield func(*core.Send, B) bool) {
+func sentBodies[B wire.Body](r *run) iter.Seq2[*core.OutgoingMessage, B] {
+	return func(yield func(*core.OutgoingMessage, B) bool) {
 		for send := range pointersTo(r.output.Sends) {
 			if body, ok := send.Message.Body.(B); ok && !yield(send, body) {
 				return

@@ -57,8 +57,8 @@ var _ = injectAfterRun("restore.ends", leaveImportPending)
 // leaveImportPending replaces a member with one that has not finished importing its backup.
 func leaveImportPending(t *testing.T, r *run) {
 	config := core.Config{Address: r.names[0], View: r.names[:1], ShardCount: 1}
-	saved := core.Saved{Key: r.keys[0], Deleted: true, Time: 1}
-	machine, err := core.New(config, append([]core.Record{core.ImportRecord(1, &saved)}, core.ImportsEnd(1)...), 1)
+	saved := core.BackupEntry{Key: r.keys[0], Deleted: true, Time: 1}
+	machine, err := core.New(config, append([]core.Record{core.ImportRecord(1, &saved)}, core.EndOfImportRecords(1)...), 1)
 	if err != nil {
 		t.Fatal(err)
 	}

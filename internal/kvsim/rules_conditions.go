@@ -80,7 +80,7 @@ var _ = conditionsRules.define(rule{
 func (r *run) conditionalAccesses() (all []lab.Access) {
 	for number := range r.opStates[:r.backups.first] {
 		plan, f := &r.plan[number], &r.opStates[number]
-		if !f.sent || !plan.Op.OnKey() || !r.scenario.Workload.isConditional(plan.Key) || r.scenario.Workload.isLock(plan.Key) || plan.Op == wire.OpGet && !r.isAudit(int32(number)) {
+		if !f.sent || !plan.Op.AppliesToKey() || !r.scenario.Workload.isConditional(plan.Key) || r.scenario.Workload.isLock(plan.Key) || plan.Op == wire.OpGet && !r.isAudit(int32(number)) {
 			continue
 		}
 		a := lab.Access{

@@ -199,7 +199,7 @@ var _ = configurationRules.define(rule{
 		}
 		for i := range o.server.adopted.Members {
 			life := o.server.adopted.Members[i].Life
-			if life == 0 || life == o.server.life || !o.server.machine.Up(i) || r.received != nil && r.received.From == life {
+			if life == 0 || life == o.server.life || !o.server.machine.IsMemberUp(i) || r.received != nil && r.received.From == life {
 				continue // a sender may have been marked as up in this step, after the response was produced
 			}
 			s := r.servers[r.oracle.serverOf(life)]

@@ -49,7 +49,7 @@ var _ = injectDuringRun("entry.counts_once", func(_ *run, o *observation) func()
 	if o.before == o.after {
 		return nil
 	}
-	return replace[view.Entry](&o.entry, view.Unseat{Life: 1})
+	return replace[view.Entry](&o.entry, view.VoterRemoved{Life: 1})
 })
 
 var _ = injectDuringRun("log.is_shortened", func(_ *run, o *observation) func() {

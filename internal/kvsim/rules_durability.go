@@ -77,7 +77,7 @@ var _ = durabilityRules.define(rule{
 			if w == nil || s.machine.Applied().At(w.slot) == nil && !isSlotAssigned(s.machine, w.slot) {
 				continue // another rule reports an unknown write, and the node may no longer own the slot
 			}
-			dropped := slices.ContainsFunc(r.output.Collected, func(c core.Collected) bool { // the oracle records this step's collected tombstones later
+			dropped := slices.ContainsFunc(r.output.Collected, func(c core.CollectedTombstone) bool { // the oracle records this step's collected tombstones later
 				gone := r.oracle.lookupWrite(c.Dot)
 				return gone != nil && gone.key == w.key && gone.order.compare(w.order) >= 0
 			})
@@ -130,7 +130,7 @@ var _ = durabilityRules.define(rule{
 
 // differOnlyInReceiver reports whether two messages are equal except for their receivers. It returns false for replies,
 // whose check depends on the receiver.
-func differOnlyInReceiver(a, b *core.Send) bool {
+func differOnlyInReceiver(a, b *core.OutgoingMessage) bool {
 	redirected := *a.Message
 	redirected.To = b.Message.To
 	_, isReply := b.Message.Body.(*wire.Reply)
@@ -253,7 +253,7 @@ var _ = durabilityRules.define(rule{
 	}},
 	check: func(r *run, o *observation) error {
 		f, plan, tolerance := &r.opStates[o.number], &r.plan[o.number], r.scenario.DiskHangTolerance
-		if !r.oracle.witnessed || !plan.Op.OnKey() || f.outcome == succeeded || f.waited { // bootstrapping needs the disks of all initial members
+		if !r.oracle.witnessed || !plan.Op.AppliesToKey() || f.outcome == succeeded || f.waited { // bootstrapping needs the disks of all initial members
 			return nil
 		}
 		hangs, known := false, false
@@ -337,7 +337,7 @@ var _ = durabilityRules.define(rule{
 		r.buffers.records = records
 		next, err := core.New(s.settings, records, s.position)
 		if err == nil {
-			err = s.machine.CheckAgain(next)
+			err = s.machine.CheckRestored(next)
 		}
 		if err != nil {
 			return fmt.Errorf("%s would not recover its current state after a restart: %w", r.names[s.index], err)

@@ -38,7 +38,7 @@ var _ = expiryRules.define(rule{
 			unsure := s.waits.now < s.waits.first+s.settings.SuspectAfter+s.settings.HeartbeatInterval
 			// A node relies on the clock that each member reported last, and a stopped member sends no correction.
 			misled := func() bool {
-				return hlc.At(s.machine.Wall()) < at && !r.allReadyExcept(nil) &&
+				return hlc.At(s.machine.WallTimeMillis()) < at && !r.allReadyExcept(nil) &&
 					(r.exempt(clockShiftsExpiry, r.world.Now()-maxClockReportAge) || r.isIsolatedSinceClockJump(s))
 			}
 			if !unsure && hlc.At(min(s.input.Wall, r.laggedMedianClock())) >= at && !misled() {
@@ -65,7 +65,7 @@ func (r *run) isIsolatedSinceClockJump(s *server) bool {
 	heard := netsim.Time(0)
 	for i := range s.adopted.Members {
 		if life := s.adopted.Members[i].Life; life != 0 && life != s.life {
-			heard = max(heard, r.world.Now()-netsim.Time(s.machine.Silent(i)))
+			heard = max(heard, r.world.Now()-netsim.Time(s.machine.MemberSilentFor(i)))
 		}
 	}
 	return heard != 0 && r.exemptAt(clockShiftsExpiry, heard, netsim.Nodes(s.id()))
@@ -75,7 +75,7 @@ func (r *run) isIsolatedSinceClockJump(s *server) bool {
 // whose tokens have reached it, and not the server that has seen those tokens. Only another node can have issued such a
 // token.
 func (r *run) expiresTooFarAhead(s *server, at hlc.Time) bool {
-	return len(r.servers) > 1 && at > hlc.At(s.machine.Wall()+longestLead.Duration().Milliseconds()) &&
+	return len(r.servers) > 1 && at > hlc.At(s.machine.WallTimeMillis()+longestLead.Duration().Milliseconds()) &&
 		r.plainRequestSawExpiry(at) && r.exempt(clockShiftsExpiry, 0)
 }
 
@@ -184,7 +184,7 @@ func (s *server) hearsFromNoPeer() bool {
 	m, memberFor := s.machine, (s.run.world.Now() - s.times.entered).Duration()
 	for i := range m.Configuration().Members {
 		life := m.Configuration().Members[i].Life
-		if life != 0 && life != m.Incarnation() && m.Up(i) && (m.Silent(i) < memberFor || memberFor < s.settings.HeartbeatInterval/2) {
+		if life != 0 && life != m.Incarnation() && m.IsMemberUp(i) && (m.MemberSilentFor(i) < memberFor || memberFor < s.settings.HeartbeatInterval/2) {
 			return false
 		}
 	}
@@ -206,7 +206,7 @@ var _ = expiryRules.define(rule{
 			return nil
 		}
 		for i := range s.adopted.Members {
-			if life := s.adopted.Members[i].Life; life != 0 && life != s.life && s.machine.Up(i) {
+			if life := s.adopted.Members[i].Life; life != 0 && life != s.life && s.machine.IsMemberUp(i) {
 				return fmt.Errorf("%s made a write before any member had confirmed its clock, although %s is up", r.names[s.index], s.adopted.Members[i].Address)
 			}
 		}
@@ -247,9 +247,9 @@ var _ = expiryRules.define(rule{
 	name: "tombstone.outlives_its_key", spec: 29, scenario: "expiring", at: atCollect,
 	description: "The tombstone of an expired key is collected only when all members have passed its expiry time.",
 	check: func(r *run, o *observation) error {
-		if at := r.expiryTime(o.newWrite); at > o.server.machine.Watermark().Clock {
+		if at := r.expiryTime(o.newWrite); at > o.server.machine.TombstoneWatermark().Clock {
 			return fmt.Errorf("%s collected the tombstone of %s, which expires at %s, but the other members are only known to have reached %s",
-				r.names[o.server.index], o.newWrite.key, at, o.server.machine.Watermark().Clock)
+				r.names[o.server.index], o.newWrite.key, at, o.server.machine.TombstoneWatermark().Clock)
 		}
 		return nil
 	},
@@ -265,9 +265,9 @@ var _ = expiryRules.define(rule{
 		if !ok {
 			return nil
 		}
-		from, own := r.servers[r.oracle.serverOf(r.received.From)], o.server.machine.Watermark()
+		from, own := r.servers[r.oracle.serverOf(r.received.From)], o.server.machine.TombstoneWatermark()
 		if pull.Cursor != 0 || pull.Boot != 0 || from == nil || from.life != r.received.From || o.server.adopted == nil ||
-			pull.Full && from.machine.Watermark().Clock >= own.Clock || !pull.Full && !requestsCollectedWrites(o.server.adopted, pull, own.Vector) {
+			pull.Full && from.machine.TombstoneWatermark().Clock >= own.Clock || !pull.Full && !requestsCollectedWrites(o.server.adopted, pull, own.Vector) {
 			return nil
 		}
 		for send := range sentBodies[*wire.State](r) {

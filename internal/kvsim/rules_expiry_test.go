@@ -76,7 +76,7 @@ func shiftWriteTime(status wire.Status, in netsim.Time) injector {
 
 var _ = injectDuringRun("write.waits_for_the_time", func(r *run, o *observation) func() {
 	s := o.server
-	if s.adopted == nil || !s.machine.Up((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
+	if s.adopted == nil || !s.machine.IsMemberUp((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
 		return nil
 	}
 	back := replace(&s.hot.receivedPeerClock, false)
@@ -118,14 +118,14 @@ var _ = injectDuringRun("copy.begins_at_the_watermark", pullBeforeWatermark)
 
 // pullBeforeWatermark makes a node request a full state transfer before it knows the source's watermark.
 func pullBeforeWatermark(r *run, o *observation) func() {
-	if o.server.machine.Watermark().Clock == 0 {
+	if o.server.machine.TombstoneWatermark().Clock == 0 {
 		return nil
 	}
 	for _, s := range r.servers {
-		if s == nil || s.machine.Watermark().Clock >= o.server.machine.Watermark().Clock {
+		if s == nil || s.machine.TombstoneWatermark().Clock >= o.server.machine.TombstoneWatermark().Clock {
 			continue
 		}
-		undo := replace(&r.output.Sends, []core.Send{{Message: &wire.Message{To: s.life, Body: &wire.State{}}}})
+		undo := replace(&r.output.Sends, []core.OutgoingMessage{{Message: &wire.Message{To: s.life, Body: &wire.State{}}}})
 		back := replace(&r.received, &wire.Message{From: s.life, Body: &wire.Pull{Full: true}})
 		return func() {
 			undo()
@@ -142,5 +142,5 @@ func promiseDuringRestore(r *run, o *observation) func() {
 	if r.scenario.Restores.Num == 0 || o.server.adopted == nil || o.server.machine.Stats().ToRestore == 0 {
 		return nil
 	}
-	return replace(&r.output.Sends, []core.Send{{Message: &wire.Message{Body: &wire.DurabilityReport{Promise: 1}}}})
+	return replace(&r.output.Sends, []core.OutgoingMessage{{Message: &wire.Message{Body: &wire.DurabilityReport{Promise: 1}}}})
 }

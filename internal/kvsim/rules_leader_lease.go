@@ -278,7 +278,7 @@ func (s *server) isActiveMember() bool {
 		return false
 	}
 	self := s.adopted.MemberOf(s.life)
-	return self >= 0 && !s.machine.Full(self)
+	return self >= 0 && !s.machine.IsMemberDiskFull(self)
 }
 
 // senderIndex returns the index of the member whose message the server received in this step. It returns -1 if there is
@@ -306,7 +306,7 @@ func (c *candidacy) silentOwner(r *run, s *server) view.IncarnationID {
 	}
 	for _, i := range s.adopted.Shard(s.machine.Shard()).Serving {
 		life := s.adopted.Members[i].Life
-		if life != s.life && s.machine.Up(i) && !s.machine.Full(i) && !c.responded[life] && (r.received == nil || r.received.From != life) {
+		if life != s.life && s.machine.IsMemberUp(i) && !s.machine.IsMemberDiskFull(i) && !c.responded[life] && (r.received == nil || r.received.From != life) {
 			return life
 		}
 	}

@@ -56,7 +56,7 @@ func clearPage(least func(r *run, o *observation) func(key int) *writeRecord) in
 				by := &r.plan[r.oracle.lookupWrite(dot).operation]
 				return by.Op == wire.OpDelete || by.TTL != 0
 			}) {
-				return replace(&o.response.Value, wire.AppendEnd(nil, "", true))
+				return replace(&o.response.Value, wire.AppendPartEnd(nil, "", true))
 			}
 		}
 		return nil

@@ -66,7 +66,7 @@ var _ = membersRules.define(rule{
 // nil.
 func (r *run) excludingConfig() *view.Configuration {
 	learns := slices.Contains(r.output.Probes, core.ProbeStartedOver) || slices.Contains(r.output.Probes, core.ProbeExcluded) ||
-		slices.ContainsFunc(r.output.Sends, func(s core.Send) bool { _, ok := s.Message.Body.(*wire.Enter); return ok })
+		slices.ContainsFunc(r.output.Sends, func(s core.OutgoingMessage) bool { _, ok := s.Message.Body.(*wire.Enter); return ok })
 	if r.received == nil || !learns {
 		return nil
 	}
@@ -106,7 +106,7 @@ var _ = membersRules.define(rule{
 		longest := time.Duration(-1)
 		for i := range c.Members {
 			if c.Members[i].Leaving {
-				longest = max(longest, s.machine.Silent(i))
+				longest = max(longest, s.machine.MemberSilentFor(i))
 			}
 		}
 		if longest < 0 || longest >= s.settings.ForwardTimeout {

@@ -18,7 +18,7 @@ var _ = injectDuringRun("search.asks_all_members", func(_ *run, o *observation) 
 
 var _ = injectDuringRun("place.is_taken_once", func(r *run, o *observation) func() {
 	if c := o.server.adopted; c != nil && slices.Contains(r.output.Probes, core.ProbeJoined) {
-		return replace(&c.Reports, []view.Reported{{Life: o.server.life}})
+		return replace(&c.Reports, []view.ReportedProgress{{Life: o.server.life}})
 	}
 	return nil
 })
@@ -48,9 +48,9 @@ var _ = injectDuringRun("deletion.waits_for_nobody_absent", func(r *run, o *obse
 })
 
 var _ = injectDuringRun("final.is_told_by_who_knows", corruptLastSeq(false, func(o *observation, _ *view.Assignment) func() {
-	return replace[view.Entry](&o.entry, view.Unseat{})
+	return replace[view.Entry](&o.entry, view.VoterRemoved{})
 }), corruptLastSeq(true, func(_ *observation, a *view.Assignment) func() {
-	return replace(&a.Finals, append([]view.Extent{{Slots: a.Finals[0].Slots, Seq: a.Finals[0].Seq + 1}}, a.Finals[1:]...))
+	return replace(&a.Finals, append([]view.FinalSeqInSlots{{Slots: a.Finals[0].Slots, Seq: a.Finals[0].Seq + 1}}, a.Finals[1:]...))
 }))
 
 // corruptLastSeq returns an injector for a log entry that fixes the last sequence number of a replica id.

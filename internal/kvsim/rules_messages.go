@@ -44,7 +44,7 @@ var _ = messagesRules.define(rule{
 })
 
 func coversAnywhere(have causal.Coverage, dot causal.Dot) bool {
-	return slices.ContainsFunc(have, func(p causal.Part) bool { return p.Vector.Covers(dot) })
+	return slices.ContainsFunc(have, func(p causal.SlotGroupVector) bool { return p.Vector.Covers(dot) })
 }
 
 var _ = messagesRules.define(rule{
@@ -87,7 +87,7 @@ type sentMessageCounts struct {
 }
 
 // counterFor returns the counter for a message, or nil if messages of its kind are not counted.
-func (m *sentMessageCounts) counterFor(s *server, send *core.Send) *messageCounter {
+func (m *sentMessageCounts) counterFor(s *server, send *core.OutgoingMessage) *messageCounter {
 	kind := classifyMessage(send.Message, s.adopted)
 	if kind.what == "" {
 		return nil
@@ -117,7 +117,7 @@ var _ = messagesRules.define(rule{
 			if l == nil {
 				continue
 			}
-			if _, ok := send.Message.Body.(*wire.Hello); ok && slices.ContainsFunc(r.output.Sends[:i], func(before core.Send) bool {
+			if _, ok := send.Message.Body.(*wire.Hello); ok && slices.ContainsFunc(r.output.Sends[:i], func(before core.OutgoingMessage) bool {
 				_, again := before.Message.Body.(*wire.Hello)
 				return again && before.To == send.To
 			}) {
@@ -159,7 +159,7 @@ var _ = messagesRules.define(rule{
 			if o.server.machine.Applied().CoversAll(heartbeat.Have) { // the common case
 				continue
 			}
-			claimed := heartbeat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
+			claimed := heartbeat.Have.Clone().RemoveReplicas(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
 			if has := o.server.machine.Applied(); !has.CoversAll(claimed) {
 				return fmt.Errorf("the heartbeat of %s reports the applied vector %s, but it has only applied %s", r.names[o.server.index], formatCoverage(claimed), formatCoverage(has))
 			}

@@ -56,7 +56,7 @@ func sendHelloTwice(r *run, _ *observation) func() {
 	if send == nil {
 		return nil
 	}
-	return replace(&r.output.Sends, []core.Send{*send, *send})
+	return replace(&r.output.Sends, []core.OutgoingMessage{*send, *send})
 }
 
 // exhaustMessageLimit raises a node's count of heartbeats to a peer to the limit.

@@ -117,13 +117,13 @@ var _ = ownersRules.define(rule{
 			return nil
 		}
 		c := s.adopted
-		seen := reshardProgress{c.Reshard.Started, c.Epoch, s.machine.Copied(), c.Prepared(), last.since}
+		seen := reshardProgress{c.Reshard.Started, c.Epoch, s.machine.ReshardKeysCopied(), c.PreparedMemberCount(), last.since}
 		if seen != *last || s.times.gap > 2*heartbeat {
 			seen.since = now
 			*last = seen
 			return nil
 		}
-		if most := netsim.Time(s.settings.ReshardPatience) + 3*heartbeat; now-seen.since > most && !s.machine.Full(c.MemberOf(s.life)) {
+		if most := netsim.Time(s.settings.ReshardPatience) + 3*heartbeat; now-seen.since > most && !s.machine.IsMemberDiskFull(c.MemberOf(s.life)) {
 			return fmt.Errorf("the leader %s has seen no progress of a reshard for %s, but has not rolled it back", r.names[s.index], formatSeconds(now-seen.since))
 		}
 		return nil

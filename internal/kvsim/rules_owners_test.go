@@ -39,7 +39,7 @@ func moveExtraSlots(r *run, o *observation) func() {
 	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
 		return nil
 	}
-	if other := shard.Initial(c.Reshard.Count); shard.Moves(c.Layout, other) > c.Reshard.Moves {
+	if other := shard.InitialLayout(c.Reshard.Count); shard.CountMovedSlots(c.Layout, other) > c.Reshard.Moves {
 		return replace(&c.Target, other)
 	}
 	return nil
@@ -79,7 +79,7 @@ var _ = injectDuringRun("report.counts_where_slots_stay", reportUnknownReplica)
 
 // reportUnknownReplica adds an unassigned replica id to a member's report.
 func reportUnknownReplica(_ *run, o *observation) func() {
-	i := slices.IndexFunc(o.after.Reports, func(r view.Reported) bool { return len(r.Have) > 0 })
+	i := slices.IndexFunc(o.after.Reports, func(r view.ReportedProgress) bool { return len(r.Have) > 0 })
 	if i < 0 {
 		return nil
 	}

@@ -19,7 +19,7 @@ const queriesRules ruleGroup = "questions"
 func hasVariety(s *Scenario) bool { return s.Workload.Variety }
 
 // isClusterQuery reports whether an operation is a query about the cluster.
-func isClusterQuery(op core.Op) bool { return !op.Follows() && !op.Administers() }
+func isClusterQuery(op core.Op) bool { return !op.IsCausallyConsistent() && !op.IsAdministrative() }
 
 // isShardQuery reports whether an operation is a query about one shard.
 func isShardQuery(op core.Op) bool { return op == wire.OpShardMembers || op == wire.OpKeyCount }
@@ -112,7 +112,7 @@ func describeQueryResponse(r *core.Response) string {
 	if len(r.Members) > 0 {
 		text += ": " + words.List(r.Members)
 	}
-	if p := r.Progress; p != (core.Progress{}) {
+	if p := r.Progress; p != (core.ReshardProgress{}) {
 		text += fmt.Sprintf(": %s, %d of %d keys moved", p.Phase, p.Moved, p.ToMove)
 	}
 	return text

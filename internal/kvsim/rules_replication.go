@@ -83,11 +83,11 @@ var _ = replicationRules.define(rule{
 		}
 		for a := range pointersTo(c.Assignments) {
 			member := c.MemberOf(a.Life)
-			if a.Life == s.life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.newWrite.slot) || !s.machine.Up(member) {
+			if a.Life == s.life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.newWrite.slot) || !s.machine.IsMemberUp(member) {
 				continue
 			}
 			address := c.Members[member].Address
-			if !slices.ContainsFunc(r.output.Sends, func(send core.Send) bool {
+			if !slices.ContainsFunc(r.output.Sends, func(send core.OutgoingMessage) bool {
 				batch, ok := send.Message.Body.(*wire.Batch)
 				return ok && send.To == address && batch.Replica == dot.Replica && batch.Slots.Has(o.newWrite.slot) &&
 					slices.ContainsFunc(batch.Writes, func(v store.Version) bool { return v.Dot == dot })
@@ -200,7 +200,7 @@ var _ = replicationRules.define(rule{
 		},
 		atAdopt: func(_ *run, o *observation) {
 			c, left := processState[receivedTransfers](o.server), o.server.slotsGivenUp()
-			c.completed = c.completed.Drop(&left)
+			c.completed = c.completed.RemoveSlots(&left)
 		},
 		atNewIncarnation: func(_ *run, o *observation) { *processState[receivedTransfers](o.server) = receivedTransfers{} },
 	},
@@ -284,7 +284,7 @@ var _ = replicationRules.define(rule{
 		if o.server.adopted != o.server.former {
 			return nil // it may have sent the request before the new configuration invalidated its transfer
 		}
-		complete := o.server.machine.Complete()
+		complete := o.server.machine.FullyCopiedSlots()
 		for _, pull := range sentBodies[*wire.Pull](r) {
 			if !pull.Full && pull.Boot == 0 && !complete.Contains(&pull.Slots) {
 				return fmt.Errorf("%s requested missing writes for slots of which it has not completed a full state transfer", r.names[o.server.index])

@@ -36,7 +36,7 @@ var _ = sessionsRules.define(rule{
 		plan := &r.plan[o.number]
 		status := equivalentReadStatus(o.response.Status, o.response.Value)
 		read := status == wire.StatusFound || status == wire.StatusNotFound
-		if !read || !plan.Op.OnKey() {
+		if !read || !plan.Op.AppliesToKey() {
 			return nil
 		}
 		newest := r.oracle.latestCoveredWrite(r.keyIndex(plan.Key), r.opStates[o.number].need.Vector)
@@ -71,7 +71,7 @@ var _ = sessionsRules.define(rule{
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
 		status := equivalentReadStatus(response.Status, response.Value)
-		if !status.Succeeded() || !plan.Op.OnKey() {
+		if !status.Succeeded() || !plan.Op.AppliesToKey() {
 			return nil
 		}
 		if response.Dot == (causal.Dot{}) {
@@ -135,7 +135,7 @@ var _ = sessionsRules.define(rule{
 	description: "The token of a response is the request's token merged with the causal context of the returned " +
 		"version.",
 	check: func(r *run, o *observation) error {
-		if !o.response.Status.RevealsState() || !r.plan[o.number].Op.OnKey() {
+		if !o.response.Status.RevealsState() || !r.plan[o.number].Op.AppliesToKey() {
 			return nil
 		}
 		want := r.opStates[o.number].need
@@ -155,7 +155,7 @@ var _ = sessionsRules.define(rule{
 				want.Clock = max(want.Clock, r.expiryTime(w))
 			}
 		}
-		want.Vector = r.oracle.newest.Trim(want.Vector, want.Epoch)
+		want.Vector = r.oracle.newest.RemoveRetiredReplicas(want.Vector, want.Epoch)
 		r.buffers.vector = want.Vector
 		if got := o.token; got.Epoch != want.Epoch || got.Clock != want.Clock || !slices.Equal(got.Vector, want.Vector) {
 			return fmt.Errorf("the response's token has epoch %d, time %s and vector %s, but the request and the version imply epoch %d, time %s and vector %s",

@@ -39,7 +39,7 @@ var _ = injectDuringRun("answer.tells_the_truth", responseInjectors()...)
 func responseInjectors() []injector {
 	on := func(status wire.Status, corrupt func(r *run, o *observation) func()) injector {
 		return func(r *run, o *observation) func() {
-			if o.response.Status != status || o.response.Dot == (causal.Dot{}) || !r.plan[o.number].Op.OnKey() {
+			if o.response.Status != status || o.response.Dot == (causal.Dot{}) || !r.plan[o.number].Op.AppliesToKey() {
 				return nil
 			}
 			return corrupt(r, o)
@@ -77,7 +77,7 @@ var _ = injectDuringRun("token.is_request_and_version", tokenInjectors()...)
 func tokenInjectors() []injector {
 	on := func(corrupt func(r *run, o *observation) func()) injector {
 		return func(r *run, o *observation) func() {
-			if !o.response.Status.Succeeded() || !r.plan[o.number].Op.OnKey() {
+			if !o.response.Status.Succeeded() || !r.plan[o.number].Op.AppliesToKey() {
 				return nil
 			}
 			return corrupt(r, o)

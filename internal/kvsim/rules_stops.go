@@ -53,7 +53,7 @@ var _ = stopsRules.define(rule{
 				continue
 			}
 			own, its := other.adopted.MemberOf(s.life), c.MemberOf(other.life)
-			if own >= 0 && its >= 0 && s.machine.Up(its) && other.machine.Up(own) &&
+			if own >= 0 && its >= 0 && s.machine.IsMemberUp(its) && other.machine.IsMemberUp(own) &&
 				!(other.times.entered >= s.stopping.since && r.exemptAt(restartedSinceNotice, s.stopping.since, netsim.Nodes(other.id()))) {
 				return fmt.Errorf("%s exited %s after the shutdown request, but %s has not received its shutdown notice", r.names[s.index], formatSeconds(took), r.names[other.index])
 			}
@@ -115,7 +115,7 @@ var _ = stopsRules.define(rule{
 	},
 	check: func(r *run, o *observation) error {
 		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
-		mustServe := r.rolling.orderly && runState[restartObligations](r).mustServe[o.number] && plan.Op.Follows() && !s.stopping.asked && r.servers[s.index] == s
+		mustServe := r.rolling.orderly && runState[restartObligations](r).mustServe[o.number] && plan.Op.IsCausallyConsistent() && !s.stopping.asked && r.servers[s.index] == s
 		if !mustServe || f.outcome == succeeded || r.wasDisturbedSince(f.invoked) || r.mayFailDuringRestart(o) {
 			return nil
 		}
@@ -191,7 +191,7 @@ var _ = stopsRules.define(rule{
 				continue
 			}
 			for _, b := range missed {
-				if member := c.MemberOf(b.peer.life); member < 0 || !s.machine.Up(member) || r.servers[b.peer.index] != b.peer {
+				if member := c.MemberOf(b.peer.life); member < 0 || !s.machine.IsMemberUp(member) || r.servers[b.peer.index] != b.peer {
 					continue
 				}
 				if dot, lacks := c.Missing(slot, s.machine.Applied().At(slot), b.have.At(slot)); lacks && !b.staleReportOmits(r, slot, dot) {

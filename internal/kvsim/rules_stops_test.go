@@ -53,7 +53,7 @@ func addMissedWrite(r *run, o *observation) func() {
 		return nil
 	}
 	for _, other := range r.servers {
-		if other == nil || other == s || other.machine.Shard() != s.machine.Shard() || !s.machine.Up(s.machine.Configuration().MemberOf(other.life)) {
+		if other == nil || other == s || other.machine.Shard() != s.machine.Shard() || !s.machine.IsMemberUp(s.machine.Configuration().MemberOf(other.life)) {
 			continue
 		}
 		have := other.machine.Applied().Clone()

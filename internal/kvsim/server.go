@@ -168,14 +168,14 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 	f.delivered, f.server, f.life = true, s.index, s.machine.Incarnation()
 	f.process = s
 	s.run.checkRules(atRequest, observation{server: s, number: number})
-	waiting := s.machine.Waiting()
+	waiting := s.machine.WaitingRequestCount()
 	s.run.explainToken(number)
 	if ask.request.Op == wire.OpList {
 		s.receiveListing(now, number, &ask.request, out)
 	} else {
 		s.step(now, core.Input{Kind: core.InputRequest, Request: ask.request}, out)
 	}
-	f.waited = f.replies == 0 && !f.forwarded && s.machine.Waiting() > waiting
+	f.waited = f.replies == 0 && !f.forwarded && s.machine.WaitingRequestCount() > waiting
 	if f.waited && s.run.shouldExplain(number) {
 		s.explainWait(number)
 		s.run.emitReasons(out)

@@ -25,9 +25,9 @@ const (
 // shellState holds the pending work of one process's IO layer: batches that are not yet sent, and listing pages that
 // are not yet complete.
 type shellState struct {
-	gathered []core.Send      // held batches, at most one per peer
-	flushAt  netsim.Time      // deadline for sending them
-	frames   []encodedMessage // messages of the latest step
+	gathered []core.OutgoingMessage // held batches, at most one per peer
+	flushAt  netsim.Time            // deadline for sending them
+	frames   []encodedMessage       // messages of the latest step
 
 	listings     []*pendingPage
 	partRequests uint64 // number of requests for listing parts so far
@@ -78,7 +78,7 @@ func (s *server) recordIncomingFrame(message *wire.Message, frame []byte) {
 }
 
 // sendOrBatch sends a message, or holds it briefly if it can be batched with later ones.
-func (s *server) sendOrBatch(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[Packet]) {
+func (s *server) sendOrBatch(now netsim.Clock, send *core.OutgoingMessage, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	if !r.scenario.VariesSettings {
 		s.transmit(send, outbox)
@@ -86,7 +86,7 @@ func (s *server) sendOrBatch(now netsim.Clock, send *core.Send, outbox *netsim.O
 	}
 	r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
 	s.shell.frames = append(s.shell.frames, encodedMessage{send.Message, r.buffers.arena.clone(r.buffers.scratch)})
-	at := slices.IndexFunc(s.shell.gathered, func(g core.Send) bool { return g.To == send.To })
+	at := slices.IndexFunc(s.shell.gathered, func(g core.OutgoingMessage) bool { return g.To == send.To })
 	if at >= 0 {
 		if tryMergeBatches(&s.shell.gathered[at], send) {
 			return
@@ -105,7 +105,7 @@ func (s *server) sendOrBatch(now netsim.Clock, send *core.Send, outbox *netsim.O
 }
 
 // transmit encodes a message and hands it to the network.
-func (s *server) transmit(send *core.Send, outbox *netsim.Outbox[Packet]) {
+func (s *server) transmit(send *core.OutgoingMessage, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	if r.scenario.VariesSettings { // merging changes bodies; these scenarios also test the encoding for earlier releases
 		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
@@ -132,7 +132,7 @@ func (s *server) flushBatches(now netsim.Clock, next netsim.Time, outbox *netsim
 
 // tryMergeBatches merges next into a held batch if it continues the same stream, and reports whether it did. The held
 // message is shared, so join copies it.
-func tryMergeBatches(waiting, next *core.Send) bool {
+func tryMergeBatches(waiting, next *core.OutgoingMessage) bool {
 	first, m := waiting.Message, next.Message
 	a, ok := first.Body.(*wire.Batch)
 	b, also := m.Body.(*wire.Batch)

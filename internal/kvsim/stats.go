@@ -72,10 +72,10 @@ func (r *run) computeStats(faults []netsim.FaultReport) Stats {
 	}
 	for number := range r.opStates[:r.audits] {
 		f := &r.opStates[number]
-		if r.plan[number].Op.Administers() {
+		if r.plan[number].Op.IsAdministrative() {
 			s.countAdminRequest(f)
 		}
-		if !f.sent || !r.plan[number].Op.Follows() {
+		if !f.sent || !r.plan[number].Op.IsCausallyConsistent() {
 			continue
 		}
 		s.Operations++

@@ -211,8 +211,8 @@ func describeTxnPhase(f *wire.Forward) string {
 }
 
 func describeSystemKey(key string) string {
-	name := key[shard.HiddenPrefix+1:]
-	switch store.KindOf(key) {
+	name := key[shard.SystemKeyPrefixLen+1:]
+	switch store.SystemKeyKind(key) {
 	case store.KindIntent:
 		of, _ := hidden.KeyOf(key)
 		return "an intent on " + of
@@ -230,7 +230,7 @@ func describeDecision(d *hidden.Decision) string {
 
 // describeSystemVersion describes a version of a system key.
 func describeSystemVersion(v *store.Version) string {
-	switch name, kind := describeSystemKey(v.Key), store.KindOf(v.Key); {
+	switch name, kind := describeSystemKey(v.Key), store.SystemKeyKind(v.Key); {
 	case v.Deleted:
 		return "the deletion of " + name
 	case kind == store.KindIntent:

@@ -65,7 +65,7 @@ func (s *Scenario) limitSyncTimeForLeases(disk netsim.DiskModel) netsim.DiskMode
 }
 
 // isPlainKey reports whether a key is neither a system key nor a transaction key.
-func isPlainKey(key string) bool { return !isTxnKey(key) && !shard.IsHidden(key) }
+func isPlainKey(key string) bool { return !isTxnKey(key) && !shard.IsSystemKey(key) }
 
 // planTxnVersions appends a placeholder operation to which all versions created by transactions are attributed.
 func (r *run) planTxnVersions(plan []Operation) []Operation {
@@ -76,7 +76,7 @@ func (r *run) planTxnVersions(plan []Operation) []Operation {
 }
 
 // txnVersion returns the version that a transaction phase created, or nil for a write to a plain key.
-func txnVersion(a *core.Accepted) *store.Version {
+func txnVersion(a *core.AcceptedWrite) *store.Version {
 	if a.Anew != nil && !isPlainKey(a.Anew.Key) {
 		return a.Anew
 	}
@@ -84,7 +84,7 @@ func txnVersion(a *core.Accepted) *store.Version {
 }
 
 // observeTxnVersion is like observeWrite, for a version created by a transaction.
-func (r *run) observeTxnVersion(s *server, a *core.Accepted, made *store.Version) {
+func (r *run) observeTxnVersion(s *server, a *core.AcceptedWrite, made *store.Version) {
 	v := *made
 	v.Value, v.Notes = bytes.Clone(v.Value), bytes.Clone(v.Notes)
 	w := &r.buffers.write
@@ -120,16 +120,16 @@ func (r *run) hasTxnVersion(s *server, w *writeRecord) bool {
 	case gone != nil && gone.order.clock >= w.order.clock:
 		return true
 	case v == nil: // machines do not report collecting the tombstones of system keys
-		return shard.IsHidden(w.key) && slices.ContainsFunc(r.oracle.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
+		return shard.IsSystemKey(w.key) && slices.ContainsFunc(r.oracle.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
 			end := r.oracle.lookupWrite(dot).version
 			return end.Compare(made) >= 0 && (end.Deleted || end.TTL != 0 && end.Expires().Millis() <= r.oracle.clock)
 		})
-	case v.Merges() && v.Writes(nil).Covers(made.Dot):
+	case v.IsCounterOrSet() && v.Writes(nil).Covers(made.Dot):
 		return true
-	case v.Merges() && made.Merges():
+	case v.IsCounterOrSet() && made.IsCounterOrSet():
 		held, state := v.State(), made.State()
 		return held.Floor.Compare(state.Floor) > 0
 	default:
-		return store.Join(v, made) == v
+		return store.MergeVersions(v, made) == v
 	}
 }

@@ -221,7 +221,7 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 	case plan.Op == wire.OpList:
 		return r.isConfigChangeStuck() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.isShardAbandoned(s.ID) }) ||
 			status == wire.StatusRefused && r.hasLostQuorum()
-	case !plan.Op.OnKey():
+	case !plan.Op.AppliesToKey():
 		return false
 	}
 	if owner := c.Layout.Owner(shard.SlotOf(plan.Key)); r.isShardAbandoned(owner) {

@@ -40,7 +40,7 @@ func (s *Scenario) diversifyRequests(seed netsim.Seed, plan []Operation) {
 	for o := range pointersTo(plan) {
 		draw := seed.Stream("variety", uint64(o.Client), uint64(o.Number))
 		switch {
-		case o.Op.Administers():
+		case o.Op.IsAdministrative():
 			diversifyAdminRequest(&draw, o)
 			continue
 		case o.Op == wire.OpGet && draw.Below(5) == 0:

@@ -76,7 +76,7 @@ func requestTimeout(c *core.Config, op core.Op) (time.Duration, bool) {
 	switch {
 	case op == wire.OpReshard:
 		return 0, false
-	case op.Administers():
+	case op.IsAdministrative():
 		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // the node polls for completion at this interval
 	case op == wire.OpChange: // the response to a commit waits a while for its keys
 		return c.DependencyWait + 2*c.ForwardTimeout + c.RetryInterval, true

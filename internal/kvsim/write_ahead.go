@@ -378,12 +378,12 @@ func (s *server) checkListingWaitsForSync(after core.Position, question *wire.Li
 		switch {
 		case question.Decisions:
 			return shown[key] != "" && p.at <= s.ledger.before
-		case r.isExpiryRecord(p), shard.IsHidden(key), p.at > s.ledger.before && isTxnKey(key):
+		case r.isExpiryRecord(p), shard.IsSystemKey(key), p.at > s.ledger.before && isTxnKey(key):
 			return false
 		case p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value):
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
-		return key > question.After && (told.Last || key <= told.Up) && question.Asks(key) &&
+		return key > question.After && (told.Last || key <= told.Up) && question.SelectsKey(key) &&
 			holdsSlotAtStage(s.machine.Configuration(), s.life, shard.SlotOf(key), view.Serving)
 	})
 }

@@ -60,7 +60,7 @@ func redactVersions(versions []store.Version) []store.Version {
 }
 
 // redactListingPart redacts the stored values in one shard's response to a key listing. value is that response, an
-// encoded wire.Part.
+// encoded wire.ListingPart.
 func redactListingPart(value []byte) []byte {
 	part, err := wire.ReadPart(value)
 	if err != nil {
@@ -76,10 +76,10 @@ func redactListingPart(value []byte) []byte {
 		}
 	}
 	for _, pending := range part.Pending {
-		masked = wire.AppendPending(masked, hidden.Mask(redactValue).Pending(pending))
+		masked = wire.AppendIntent(masked, hidden.Mask(redactValue).Pending(pending))
 	}
 	if part.Traces != 0 {
-		masked = wire.AppendTraces(masked, part.Traces)
+		masked = wire.AppendVersionKinds(masked, part.Traces)
 	}
-	return wire.AppendEnd(masked, part.Up, part.Last)
+	return wire.AppendPartEnd(masked, part.Up, part.Last)
 }

@@ -21,8 +21,8 @@ func TestHiddenPartsKeepAllButValues(t *testing.T) {
 		current := store.Version{Key: "pending", Value: []byte(value), Dot: dot, Context: causal.Pack(causal.Context{Clock: 5, Vector: causal.Vector{dot}})}
 		intent, kept := hidden.Intent{Writes: true, Next: current}, current
 		kept.Key, kept.Value = hidden.IntentKey(current.Key, 1), intent.Encode()
-		buf = wire.AppendTraces(wire.AppendPending(buf, (&hidden.Pending{Intent: kept, Current: &current}).Encode()), 2)
-		return wire.AppendEnd(buf, "up", true)
+		buf = wire.AppendVersionKinds(wire.AppendIntent(buf, (&hidden.Pending{Intent: kept, Current: &current}).Encode()), 2)
+		return wire.AppendPartEnd(buf, "up", true)
 	}
 	if got, want := redactListingPart(part(`"secret"`)), part(`"xxxxxx"`); !bytes.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)

@@ -149,7 +149,7 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	p.last.wall += unzigzag(r.Uint())
 	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
-		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.Memory(first &^ inputDiskFull >> memoryShift),
+		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
 		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
 	}
 	switch p.Input.Kind {
@@ -173,7 +173,7 @@ func (p *Replayer) decodeInput(payload []byte) error {
 // readRequest decodes a client request that appendRequest encoded.
 func readRequest(r *codec.Reader) core.Request {
 	request := core.Request{
-		ID: core.RequestID(r.Uint()), Op: core.Op(r.Byte()), Copies: core.Copies(r.Byte()),
+		ID: core.RequestID(r.Uint()), Op: core.Op(r.Byte()), Copies: core.WriteConcern(r.Byte()),
 		Key: r.String(), Value: bytes.Clone(r.Bytes()), Tokens: r.String(),
 		Shard: shard.ID(r.UintMax(math.MaxUint32)), Member: r.String(), Count: int(r.UintMax(math.MaxInt32)), TTL: uint32(r.UintMax(math.MaxUint32)),
 	}

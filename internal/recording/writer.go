@@ -51,7 +51,7 @@ func NewWriter(header Header, records []core.Record, emit func(block []byte) (ne
 	for i := range records {
 		record := records[i]
 		if w.redact {
-			record = record.Hide(redactValue)
+			record = record.RedactValues(redactValue)
 		}
 		w.appendItem(recordItem, codec.AppendBytes(codec.AppendBytes(w.item[:0], record.Key), record.Value))
 		if len(w.block) >= blockSize {

@@ -52,7 +52,7 @@ func describeRequest(call *oracle.Call, a *workload.Attempt) string {
 	if call.NoQuorum {
 		text += ", w=1"
 	}
-	text += map[core.Copies]string{core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
+	text += map[core.WriteConcern]string{core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
 	if a.Request.Tokens == "" {
 		text += ", no token"
 	}

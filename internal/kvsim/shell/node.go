@@ -208,7 +208,7 @@ func (n *Node) respond(r *Response, out *netsim.Outbox[Packet]) {
 }
 
 // MemoryOf returns the memory pressure to report to a machine.
-func MemoryOf[M any](out *netsim.Outbox[M]) core.Memory {
+func MemoryOf[M any](out *netsim.Outbox[M]) core.MemoryPressure {
 	switch {
 	case out.MemoryFull():
 		return core.MemoryFull

@@ -70,7 +70,7 @@ func (n *Node) advanceListing(now netsim.Clock, p *pendingListing, out *netsim.O
 		for i, id := range p.requested {
 			if id != 0 && late {
 				p.requested[i] = 0
-				p.Forgotten(&p.Sources[i])
+				p.MarkChangesUnavailable(&p.Sources[i])
 				n.cancelRequest(now, id, out)
 			}
 		}
@@ -78,7 +78,7 @@ func (n *Node) advanceListing(now netsim.Clock, p *pendingListing, out *netsim.O
 			return false // no other node may learn of a local write before it is durable
 		}
 		for i := range p.Sources {
-			if p.failure == nil && p.requested[i] == 0 && p.Sources[i].Lacks() {
+			if p.failure == nil && p.requested[i] == 0 && p.Sources[i].NeedsQuery() {
 				n.requestKeysFromShard(now, p, i, out)
 			}
 		}
@@ -87,15 +87,15 @@ func (n *Node) advanceListing(now netsim.Clock, p *pendingListing, out *netsim.O
 			return true
 		case slices.Max(p.requested) != 0:
 			return false
-		case slices.ContainsFunc(p.Sources, func(s page.Source) bool { return s.Lacks() }): // the last part had no keys
-		case !p.Proceed(false):
+		case slices.ContainsFunc(p.Sources, func(s page.ShardSource) bool { return s.NeedsQuery() }): // the last part had no keys
+		case !p.MergeResponses(false):
 			return true
 		}
 	}
 }
 
 func (n *Node) requestKeysFromShard(now netsim.Clock, p *pendingListing, source int, out *netsim.Outbox[Packet]) {
-	query := p.Question(&p.Sources[source])
+	query := p.NextQuery(&p.Sources[source])
 	if query.Since != nil && p.deadline == 0 {
 		p.deadline = now.Mono + completionTimeout
 	}
@@ -116,13 +116,13 @@ func (n *Node) handleShardResponse(r *core.Response) {
 		}
 		switch source := &p.Sources[i]; {
 		case r.Status == wire.StatusAnswered:
-			if err := source.Take(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock); err != nil {
+			if err := source.AddResponse(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock); err != nil {
 				panic(fmt.Errorf("decoding a shard's response to a key listing: %w", err))
 			}
-			p.See(string(r.Token))
+			p.MergeToken(string(r.Token))
 			p.after = max(p.after, r.After)
-		case p.Question(source).Since != nil:
-			p.Forgotten(source)
+		case p.NextQuery(source).Since != nil:
+			p.MarkChangesUnavailable(source)
 		default:
 			p.failure = &Response{Response: core.Response{ID: p.id, Status: r.Status, Reason: r.Reason}}
 		}
@@ -134,8 +134,8 @@ func (p *pendingListing) response() *Response {
 	if p.failure != nil {
 		return p.failure
 	}
-	_, _, token := p.End()
-	return &Response{Response: core.Response{ID: p.id, Status: wire.StatusAnswered, After: p.after, Token: token}, Entries: p.Entries(), Torn: p.Torn()}
+	_, _, token := p.RangeEndAndToken()
+	return &Response{Response: core.Response{ID: p.id, Status: wire.StatusAnswered, After: p.after, Token: token}, Entries: p.Entries(), Torn: p.MayLackDependencies()}
 }
 
 // cancelListing cancels the pending key listing with the given request ID, and reports whether there was one.

@@ -71,7 +71,7 @@ func shapesOf(t *testing.T, r *core.Request) (shapes []string) {
 	add("fields %v", fieldsOf(*r))
 	add("%s", tokensShape(r.Tokens))
 	add("shard %s, count %s", size(int(r.Shard), 0, shard.MaxShards), size(r.Count, 0, shard.MaxShards))
-	if r.Op.OnKey() {
+	if r.Op.AppliesToKey() {
 		add("key %s", keyShape(r.Key))
 		add("value of %s bytes", size(len(r.Value), 0, 1, 127, 16<<10))
 		add("ttl %s", size(int(r.TTL/2), 0, math.MaxInt32/2))
