@@ -45,7 +45,7 @@ type cdpMessage struct {
 func launch(t *testing.T, width, height int, flags ...string) *browser {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("a browser takes its time")
+		t.Skip("make test-with WHAT=browser runs it")
 	}
 	program := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {

@@ -43,7 +43,7 @@ func TestTabs(t *testing.T) {
 // program builds kvnode.
 func program(t *testing.T) string {
 	if testing.Short() {
-		t.Skip("a browser takes its time")
+		t.Skip("make test-with WHAT=browser runs it")
 	}
 	kvnode := filepath.Join(t.TempDir(), "kvnode")
 	if out, err := exec.Command("go", "build", "-o", kvnode, "../../../cmd/kvnode").CombinedOutput(); err != nil {
