@@ -148,12 +148,14 @@ func keys(t *testing.T, text string) []string {
 
 func TestRunJSON(t *testing.T) {
 	stdout, _, code := start(t, binary, "run", "--seed", "5", "--json")
-	want := []string{"digest", "events", "excused", "operations", "scenario", "seed", "verdict", "virtual_seconds"}
+	want := []string{"digest", "events", "operations", "scenario", "seed", "verdict", "virtual_seconds"}
 	if got := keys(t, stdout); code != command.ExitHolds || !slices.Equal(got, want) {
 		t.Errorf("exit code %d, members %v, want %v", code, got, want)
 	}
 	expect(t, stdout, `"seed": 5`, `"scenario": "standard"`, `"verdict": "holds"`, `"digest": "[0-9a-f]{16}"`,
 		`"events": [4-9]\d{3}`, `"operations": 300`, `"virtual_seconds": 90`)
+	wiped, _, _ := start(t, binary, "run", "--scenario", "membership", "--seed", "1", "--json")
+	expect(t, wiped, `"excused": \[`, `"lost-for-good, first at`)
 	again, _, _ := start(t, binary, "run", "--json", "--seed=5")
 	if again != stdout {
 		t.Errorf("the same seed gives another run:\n%s%s", stdout, again)

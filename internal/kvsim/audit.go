@@ -163,7 +163,7 @@ func (r *run) timedOutOnSlowSyncs(o *observation) bool {
 // configuration log with low limits and slow disks is still replacing lost voters.
 func (r *run) isAwaitingVoterStatus(notReadyReason string) bool {
 	return strings.HasPrefix(notReadyReason, "This node has no vote yet") && r.impact.destructive && r.scenario.VariesSettings &&
-		r.exempt(slowDisk, r.world.Now()) && r.exempt(lowLimits, 0)
+		r.impact.votersChanged >= r.world.Now()-r.recoveryPeriod() && r.exempt(slowDisk, r.world.Now()) && r.exempt(lowLimits, 0)
 }
 
 // normalizeEarlyExpiries replaces the values that some replica expired early with the tombstones they will become.

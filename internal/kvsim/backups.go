@@ -90,7 +90,7 @@ func (r *run) planImports(plan []Operation) []Operation {
 func (r *run) isImport(opIndex int32) bool { return opIndex >= r.backups.first }
 
 // resurrectsKey reports whether an import restores a key whose tombstone was collected while the importing node was
-// removed from the cluster (SPEC §27). Reads of that key are not checked.
+// removed from the cluster (SPEC §27). Later reads of that key are not checked.
 func (r *run) resurrectsKey(s *server, w *writeRecord) bool {
 	if r.isRewrite(w.operation) || !r.impact.removed.Has(netsim.NodeID(r.plan[w.operation].Node)) {
 		return false

@@ -31,11 +31,11 @@ type ruleCheck struct {
 }
 
 func newRuleCheck(rule *rule, number int) ruleCheck {
-	if !rule.needsHonestDisk && !rule.isLiveness {
+	if !rule.needsHonestDisk {
 		return ruleCheck{rule.check, number}
 	}
 	return ruleCheck{func(r *run, o *observation) error {
-		if rule.needsHonestDisk && r.impact.diskLied || rule.isLiveness && r.isConfigChangeStuck() {
+		if r.impact.diskLied {
 			return nil
 		}
 		return rule.check(r, o)

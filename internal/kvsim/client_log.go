@@ -35,7 +35,6 @@ type txn struct {
 	wire.Write
 	plan      *Operation // the first request
 	requests  []int32
-	sessions  []int // session of each request
 	responses []txnResponse
 
 	lease uint64 // fencing token that it renews, releases or requires
@@ -136,7 +135,7 @@ func (c *client) fillTxnRequest(opIndex int32) {
 		b.txns = append(b.txns, a)
 		b.recordAddends(a)
 	}
-	a.requests, a.sessions = append(a.requests, opIndex), append(a.sessions, c.session)
+	a.requests = append(a.requests, opIndex)
 	setMapEntry(&b.txnOf, opIndex, a)
 	write := a.Write
 	write.Alone = write.Alone && len(a.requests) == 1

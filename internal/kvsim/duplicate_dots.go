@@ -67,5 +67,5 @@ func (r *run) isOverwritten(key string, o writeOrder) bool {
 
 // withoutDisputedKeys removes the entries on which replicas may disagree.
 func (r *run) withoutDisputedKeys(list []checker.Entry) []checker.Entry {
-	return slices.DeleteFunc(list, func(e checker.Entry) bool { return r.mayReplicasDisagree(e.Key) || r.isKeyStuck(e.Key) })
+	return slices.DeleteFunc(list, func(e checker.Entry) bool { return r.mayReplicasDisagree(e.Key) })
 }

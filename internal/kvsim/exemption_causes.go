@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -19,6 +20,17 @@ const longestLead = 60 * second
 func (r *run) observeCauses(s *server) {
 	if s.adopted != nil && slices.Contains(r.output.Probes, core.ProbeExpired) && s.hearsFromNoPeer() {
 		r.recordEarlyExpiries(s)
+	}
+	if s.adopted != s.former && s.adopted != nil && slices.ContainsFunc(s.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
+		r.impact.hadSoleOwner = true
+	}
+	if r.impact.aheadAt == 0 && r.oracle.clock-r.rightTime() > int64(2*60*second/milli) {
+		r.impact.aheadAt = r.world.Now()
+	}
+	if r.scenario.VariesSettings && view.IncarnationID(s.log.Leader) == s.life {
+		if voters := slices.Concat(s.log.Voters, []consensus.ID{0}, s.log.Learners); !slices.Equal(voters, r.impact.voters) {
+			r.impact.voters, r.impact.votersChanged = voters, r.world.Now()
+		}
 	}
 	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
 		r.impact.tooOld = r.world.Now()

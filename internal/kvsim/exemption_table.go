@@ -54,7 +54,8 @@ var (
 	})
 	beyondRepair = defineExemption(exemption{
 		name: "beyond-repair", faults: destructiveFaults, permanent: true,
-		description: "If most voters or all owners of a shard are lost, the requests and ownership changes that need them need not complete.",
+		description: "If most voters or all owners of a shard are lost, the requests and ownership changes that need them need not complete. " +
+			"The final values of keys that are caught in such a change are not checked.",
 	})
 	backupRevives = defineExemption(exemption{
 		name: "backup-revives", condition: "an import from a backup, or a leaseholder's rewrite of a value",
@@ -69,14 +70,23 @@ var (
 		name: "stop-is-disturbed", faults: disruptions, grace: second,
 		description: "During a rolling restart, a request or a handover that overlaps another fault may fail.",
 	})
+	needsStoppedNode = defineExemption(exemption{
+		name: "needs-a-stopped-node", condition: "a rolling restart", holds: always,
+		description: "A listing, or a write with a condition, a time to live, several keys or w=, may be rejected or time out. Sweeps count such failures.",
+	})
 	restartedSinceNotice = defineExemption(exemption{
 		name: "heard-before-restart", faults: crashFaults, grace: milli,
 		description: "A member forgets a shutdown notice when it restarts.",
 	})
 	lowLimits = defineExemption(exemption{
 		name: "low-limits", condition: "the modifier limits, or a low limit on waiting requests",
-		holds:       func(r *run) bool { return r.scenario.VariesSettings || r.machineConfig().MaxWaiting != 0 },
-		description: "A request may be rejected or time out, and an import or a new voter may be late, if it reaches a limit that the scenario has lowered.",
+		holds: func(r *run) bool { return r.scenario.VariesSettings || r.machineConfig().MaxWaiting != 0 },
+		description: "With lowered limits, a request may be rejected as overloaded, a write that waits for other nodes may time out, " +
+			"and an import or a new voter may be late.",
+	})
+	_ = defineExemption(exemption{
+		name: "transaction-keys", condition: "the modifier changes", holds: always,
+		description: "The invariants that assume one plain write per request skip the keys of transactions. The oracle checks such operations.",
 	})
 	slowDisk = defineExemption(exemption{
 		name: "slow-disk", faults: kinds{netsim.SlowSync}, grace: milli,
@@ -98,6 +108,10 @@ var (
 	leaseIsAhead = defineExemption(exemption{
 		name: "lease-is-ahead", faults: clockFaults, permanent: true,
 		description: "Conditional writes fail until a leader lease ends that was granted while clocks were ahead.",
+	})
+	_ = defineExemption(exemption{
+		name: "short-syncs", condition: "the modifier changes", holds: always,
+		description: "Syncs take at most a fifth of the leader lease, because with slower disks no prepared transaction is ever resolved.",
 	})
 	uncommittedAddition = defineExemption(exemption{
 		name: "uncommitted-addition", condition: "an addition to a single counter that needs a quorum", holds: always,

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -76,7 +77,7 @@ func (r *run) recordInHistory(session int, opIndex int32, response *core.Respons
 }
 
 // checkedHistory returns the part of the history to which the guarantees apply. It omits lost writes, reads of them
-// and revived keys, and ends at the crash that exposed a false sync. of holds the plan indexes of the remaining operations.
+// and of revived keys, and ends at the crash that exposed a false sync. of holds the plan indexes of the remaining operations.
 func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
 	if !r.impact.diskLied && !r.oracle.hasLostWrites() && r.oracle.revived == nil {
 		return r.history.operations, r.history.of
@@ -93,7 +94,10 @@ func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
 			}
 			o.Outcome = checker.Indeterminate
 		}
-		if (version == (causal.Dot{}) || !r.oracle.isOmittedFromHistory(version)) && !slices.Contains(r.oracle.revived, o.Key) {
+		if at := r.oracle.revived[o.Key]; at != 0 && o.Kind == checker.Read && o.Returned >= int64(at) {
+			continue
+		}
+		if version == (causal.Dot{}) || !r.oracle.isOmittedFromHistory(version) {
 			kept, of = append(kept, o), append(of, r.history.of[i])
 		}
 	}
@@ -213,6 +217,8 @@ func (r *run) storedEntries(s *server) []checker.Entry {
 		})
 		return true
 	})
+	settled := r.settledSlotsOf(s)
+	list = slices.DeleteFunc(list, func(e checker.Entry) bool { return !settled.Has(shard.SlotOf(e.Key)) })
 	slices.SortFunc(list, func(a, b checker.Entry) int { return strings.Compare(a.Key, b.Key) })
 	return list
 }

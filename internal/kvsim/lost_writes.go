@@ -250,3 +250,13 @@ func (r *run) hasLostWriteInSlots(keys ...string) bool {
 	}
 	return false
 }
+
+// mayBeLost reports whether lost disks explain a wrong value in one of the keys. A write that a quorum has accepted
+// must survive the loss of any one disk.
+func (r *run) mayBeLost(usesQuorum bool, keys ...string) bool {
+	if r.oracle.newest == nil {
+		return false // the cluster never formed
+	}
+	losses := max(r.impact.wipes+r.world.Killed().Len(), len(r.oracle.newest.Ended))
+	return (!usesQuorum || losses > 1 || r.impact.hadSoleOwner) && r.hasLostWriteInSlots(keys...)
+}

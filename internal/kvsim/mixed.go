@@ -51,7 +51,7 @@ func oracleRules() (all []Rule) {
 // oracleExemptions describes the exemptions of the mixed scenarios.
 func oracleExemptions() (all []Exemption) {
 	for _, e := range mixed.Exemptions() {
-		all = append(all, Exemption{Name: e.Name, Description: e.Description, Faults: []string{}, Conditions: []string{"a mixed scenario; it covers single writes or responses"}})
+		all = append(all, Exemption{Name: e.Name, Description: e.Description, Faults: []string{}, Conditions: []string{"the oracle of the mixed scenarios; it covers single writes or responses"}})
 	}
 	return all
 }

@@ -112,6 +112,7 @@ func (r *run) observeBoot(s, old *server, boot *netsim.Boot[Packet]) {
 			r.checkRules(atWipe, observation{server: old})
 		}
 		if !boot.Ended {
+			r.checkRules(atKill, observation{server: old})
 			r.markDisorderly()
 		}
 		*processState[crashProbes](s) = probesOfCrash(old, s, boot)
@@ -262,8 +263,8 @@ func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
 	}
 	if r.isImport(w.operation) {
 		w.order.clock, when = r.plan[w.operation].Time, atImport
-		if r.resurrectsKey(s, w) {
-			r.oracle.revived = append(r.oracle.revived, w.key)
+		if r.resurrectsKey(s, w) && r.oracle.revived[w.key] == 0 {
+			setMapEntry(&r.oracle.revived, w.key, r.world.Now())
 		}
 	}
 	if !r.checkRules(when, observation{server: s, accepted: a, newWrite: w}) {

@@ -53,11 +53,11 @@ func (o writeOrder) compare(p writeOrder) int {
 // oracle holds global knowledge that no node has: every write ever made, and everything that was revealed to a peer
 // or client.
 type oracle struct {
-	writes    [][]writeRecord // by replica id, then by sequence number - 1
-	byKey     [][]causal.Dot  // by key index
-	others    map[string]int  // indexes of system keys and transaction keys
-	collected [][]causal.Dot  // by key index: deletions whose tombstones some node collected
-	revived   []string        // deleted keys that an import has restored; see resurrectsKey
+	writes    [][]writeRecord        // by replica id, then by sequence number - 1
+	byKey     [][]causal.Dot         // by key index
+	others    map[string]int         // indexes of system keys and transaction keys
+	collected [][]causal.Dot         // by key index: deletions whose tombstones some node collected
+	revived   map[string]netsim.Time // when an import first restored a deleted key; see resurrectsKey
 	shown     []causal.Coverage
 	// shown[server] is the applied vector that the server's current incarnation claimed in messages that were
 	// delivered. It must survive a crash.
@@ -285,7 +285,7 @@ func (g *oracle) latestCoveredWrite(key int, covered causal.Vector) *writeRecord
 			continue
 		}
 		w := g.lookupWrite(dot)
-		if w != nil && !slices.Contains(g.revived, w.key) && (best == nil || best.order.compare(w.order) < 0) {
+		if w != nil && g.revived[w.key] == 0 && (best == nil || best.order.compare(w.order) < 0) {
 			best = w
 		}
 	}

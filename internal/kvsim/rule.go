@@ -30,7 +30,6 @@ type rule struct {
 	only            func(s *Scenario) bool // selects the scenarios to which the rule applies; nil for all
 	severity        severity
 	needsHonestDisk bool // not checked after a crash loses records reported as durable
-	isLiveness      bool // not checked if a configuration change cannot complete; see isConfigChangeStuck
 
 	group ruleGroup // set by define
 }
@@ -80,6 +79,7 @@ const (
 	atRestored       // it took its first step
 	atNewIncarnation // it started a new incarnation, after the cluster ended the old one
 	atExit           // it shuts down gracefully
+	atKill           // it was killed or crashed, and the next process starts
 	atWipe           // it lost a disk that peers knew of, and the next process starts
 
 	atBootstrap    // the first node bootstraps a cluster

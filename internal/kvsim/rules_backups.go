@@ -79,11 +79,11 @@ var _ = backupsRules.define(rule{
 })
 
 var _ = backupsRules.define(rule{
-	name: "restore.ends", spec: 27, scenario: "restoring", at: atSettled, isLiveness: true,
+	name: "restore.ends", spec: 27, scenario: "restoring", at: atSettled,
 	description: "No member of a settled cluster has keys left to import.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
-			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.hasAbandonedShard() && !r.mayHaveIgnoredForward(r.world.Now()-r.recoveryPeriod()) {
+			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.hasAbandonedShard() && !r.isConfigChangeStuck() && !r.mayHaveIgnoredForward(r.world.Now()-r.recoveryPeriod()) {
 				return fmt.Errorf("%s has imported only %d of %s", r.names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
 			}
 		}

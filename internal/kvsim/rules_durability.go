@@ -361,5 +361,5 @@ var _ = durabilityRules.define(rule{
 
 // isKeyUnchecked reports whether the final value of a key is exempt from settled.nothing_lost.
 func (r *run) isKeyUnchecked(key string) bool {
-	return r.isKeyStuck(key) || slices.Contains(r.oracle.revived, key)
+	return r.isKeyStuck(key) || r.oracle.revived[key] != 0
 }

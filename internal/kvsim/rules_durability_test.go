@@ -199,11 +199,7 @@ func TestHangingDisks(t *testing.T) {
 }
 
 var _ = injectWhereDetected("loss.has_a_cause",
-	func(r *run, _ *observation) func() { // no fault has destroyed anything
-		quiet := r.impact
-		quiet.reports, quiet.reported, quiet.expelled = []netsim.FaultReport{}, r.world.Events(), false
-		return replace(&r.impact, quiet)
-	},
+	withoutFaults,
 	func(r *run, _ *observation) func() { // a member still had the write
 		for dot, w := range r.oracle.allWrites {
 			if w.told && r.oracle.isWriteLost(dot) {
@@ -212,3 +208,10 @@ var _ = injectWhereDetected("loss.has_a_cause",
 		}
 		return nil
 	})
+
+// withoutFaults makes a run look as if it had no faults.
+func withoutFaults(r *run, _ *observation) func() {
+	quiet := r.impact
+	quiet.reports, quiet.reported, quiet.expelled = []netsim.FaultReport{}, r.world.Events(), false
+	return replace(&r.impact, quiet)
+}

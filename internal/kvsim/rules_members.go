@@ -234,3 +234,23 @@ var _ = membersRules.define(rule{
 		return nil
 	},
 })
+
+var _ = membersRules.define(rule{
+	name: "life.ends_for_a_cause", spec: 19, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
+	description: "An owner's incarnation ends without a handover only if its disk or node was lost, or an operator removed it during a fault.",
+	check: func(r *run, o *observation) error {
+		for a := range pointersTo(o.before.Assignments) {
+			if !r.oracle.newest.HasEnded(a.Life) || o.before.HasEnded(a.Life) {
+				continue
+			}
+			m, after := &o.before.Members[o.before.MemberOf(a.Life)], r.oracle.newest.Assignment(a.Replica)
+			requested := r.removalRequestedAt(m.Address)
+			// An assignment that is already gone has retired in the same step, with or without a handover.
+			if handedOver := after != nil && !after.Dead || after == nil && (m.Leaving || requested != 0); !handedOver &&
+				!r.exemptAt(lostForGood, 0, netsim.Nodes(r.serverAt(m.Address))) && (requested == 0 || !r.exempt(removedWithoutHandover, requested)) {
+				return fmt.Errorf("the cluster ended the incarnation of %s without a handover, although no fault required that", m.Address)
+			}
+		}
+		return nil
+	},
+})

@@ -76,3 +76,5 @@ func skipRoundAfterDeath(r *run, o *observation) func() {
 		return replace(&a.Round, 0)
 	})(r, o)
 }
+
+var _ = injectWhereDetected("life.ends_for_a_cause", withoutFaults)

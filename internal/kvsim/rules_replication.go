@@ -295,12 +295,16 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "settled.vectors_are_equal", spec: 2, at: atSettled, isLiveness: true,
+	name: "settled.vectors_are_equal", spec: 2, at: atSettled,
 	description: "In a settled cluster, all replicas of a slot have the same applied vector for it.",
 	check: func(r *run, _ *observation) error {
+		settled := func(s *server) causal.Coverage {
+			slots := r.settledSlotsOf(s)
+			return s.machine.Applied().Within(&slots)
+		}
 		for i, s := range r.servers {
 			for j, other := range r.servers[:i] {
-				if r.isMember(i) && r.isMember(j) && !equalOnSharedSlots(s.machine.Applied(), other.machine.Applied()) {
+				if r.isMember(i) && r.isMember(j) && !equalOnSharedSlots(settled(s), settled(other)) {
 					return fmt.Errorf("the applied vectors of %s and %s differ on their common slots: %s has %s, and %s has %s",
 						r.names[i], r.names[j], r.names[i], formatCoverage(s.machine.Applied()), r.names[j], formatCoverage(other.machine.Applied()))
 				}

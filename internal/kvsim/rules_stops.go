@@ -104,7 +104,7 @@ func recordShardlessRemovals(r *run, o *observation) {
 
 var _ = stopsRules.define(rule{
 	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atOperationEnd, severity: severityMinor,
-	description: "During a rolling restart, a ready node serves all plain reads and writes, and leaves no write with an unknown outcome.",
+	description: "During a rolling restart, a ready node serves all plain reads and writes, and no node leaves a write with an unknown outcome.",
 	updates: stateUpdates{
 		atNewestConfig: recordShardlessRemovals,
 		atRequest: func(r *run, o *observation) {
@@ -115,14 +115,17 @@ var _ = stopsRules.define(rule{
 	},
 	check: func(r *run, o *observation) error {
 		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
-		mustServe := r.rolling.orderly && runState[restartObligations](r).mustServe[o.number] && plan.Op.IsCausallyConsistent() && !s.stopping.asked && r.servers[s.index] == s
-		if !mustServe || f.outcome == succeeded || r.wasDisturbedSince(f.invoked) || r.mayFailDuringRestart(o) {
+		mustServe := runState[restartObligations](r).mustServe[o.number] && r.servers[s.index] == s
+		if s.stopping.asked { // it may reject requests
+			mustServe = f.outcome == unknown
+		}
+		if !mustServe || !r.rolling.orderly || !plan.Op.IsCausallyConsistent() || f.outcome == succeeded || r.wasDisturbedSince(f.invoked) || r.mayFailDuringRestart(o) {
 			return nil
 		}
 		if f.outcome == timedOut {
 			return fmt.Errorf("%s was ready, but did not respond to %s for %s during a rolling restart", r.names[s.index], plan.name(), formatSeconds(f.returned-f.invoked))
 		}
-		return fmt.Errorf("%s was ready, but responded to %s with %q during a rolling restart", r.names[s.index], plan.name(), o.status())
+		return fmt.Errorf("%s responded to %s with %q during a rolling restart", r.names[s.index], plan.name(), o.status())
 	},
 })
 
@@ -136,10 +139,11 @@ func (r *run) mayFailDuringRestart(o *observation) bool {
 		return s.adopted == nil && slices.Contains(runState[restartObligations](r).shardless, f.life) && r.exempt(removedWithoutShard, f.invoked) ||
 			r.mayHaveIgnoredForward(f.invoked) ||
 			decided && (r.scenario.VariesSettings && r.exempt(lowLimits, f.invoked) || r.exempt(slowDisk, f.invoked))
-	case decided || plan.Op == wire.OpList || plan.TTL != 0 && o.status() == wire.StatusUnsatisfied:
-		return true
-	case f.outcome == timedOut:
-		return plan.Copies != core.CopiesOne || f.returned-f.invoked < 5*second
+	case decided || plan.Op == wire.OpList || plan.TTL != 0 && o.status() == wire.StatusUnsatisfied,
+		f.outcome == timedOut && plan.Copies != core.CopiesOne:
+		return r.exempt(needsStoppedNode, f.invoked)
+	case f.outcome == timedOut: // the client may have a very short timeout
+		return f.returned-f.invoked < 5*second
 	case o.status() == wire.StatusOverloaded: // requests that a fault has delayed may still fill the queue
 		return r.wasDisturbedSince(f.invoked-netsim.Time(s.settings.DependencyWait)) || r.exempt(lowLimits, f.invoked)
 	default:
@@ -277,6 +281,21 @@ var _ = stopsRules.define(rule{
 			if why := s.machine.NotReadyReason(); why != "" && r.isMember(i) && !r.hasLostQuorumOrShard() && !r.isAwaitingVoterStatus(why) {
 				return fmt.Errorf("%s is not ready after the cluster has settled: %s", r.names[i], why)
 			}
+		}
+		return nil
+	},
+})
+
+// maxShutdownTime is how long an undisturbed shutdown may take.
+const maxShutdownTime = 10 * second
+
+var _ = stopsRules.define(rule{
+	name: "stop.ends_in_time", spec: 32, scenario: "rolling-three", at: atKill,
+	description: "A process exits within 10 s of the request to stop, unless a fault disturbs it.",
+	check: func(r *run, o *observation) error {
+		stop := &o.server.stopping
+		if took := r.world.Now() - stop.since; r.rolling.orderly && stop.asked && took >= maxShutdownTime && !r.wasDisturbedSince(stop.since) {
+			return fmt.Errorf("%s had not exited %s after the request to stop, and was killed", r.names[o.server.index], formatSeconds(took))
 		}
 		return nil
 	},

@@ -98,3 +98,7 @@ func TestOrder(t *testing.T) {
 		}
 	}
 }
+
+var _ = injectAfterRun("stop.ends_in_time", func(_ *testing.T, r *run) {
+	r.servers[0].stopping = shutdownState{asked: true, since: r.world.Now() - maxShutdownTime}
+})

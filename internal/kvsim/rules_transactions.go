@@ -33,8 +33,8 @@ func (r *run) responseViolation(number int32, format string, args ...any) error 
 	})
 }
 
-// readSettledState returns the final value of each transaction key at its first owner. The result covers no key if the
-// cluster cannot settle.
+// readSettledState returns the final value of each transaction key at its first owner. The result omits the keys
+// that cannot settle.
 func (r *run) readSettledState() txnRead {
 	s := txnRead{number: -1, values: make([]string, len(txnKeys))}
 	for _, key := range txnKeys {
@@ -45,9 +45,10 @@ func (r *run) readSettledState() txnRead {
 	return s
 }
 
-// settledOwnersOf returns the members that serve a key in the settled cluster, or nil if a quorum or a shard is lost.
+// settledOwnersOf returns the members that serve a key in the settled cluster, or nil if they cannot agree on its value.
 func (r *run) settledOwnersOf(key string) (owners []*server) {
-	if r.hasLostQuorumOrShard() {
+	// A transaction stays undecided if any of its shards has no quorum.
+	if slices.ContainsFunc(writtenWith(key), r.isKeyBeyondRepair) {
 		return nil
 	}
 	for i, s := range r.servers {
@@ -80,10 +81,6 @@ var _ = transactionsRules.defineOnClientLog(rule{
 		"each event of a watch, and in the final state.",
 	updates: stateUpdates{
 		atSettled: func(r *run, _ *observation) { r.clientLog.reads = append(r.clientLog.reads, r.readSettledState()) },
-		atAdopt: func(r *run, o *observation) {
-			few := runState[fewOwners](r)
-			*few = *few || fewOwners(slices.ContainsFunc(o.server.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }))
-		},
 	},
 	check: func(r *run, _ *observation) error {
 		for s := range r.atomicReads {
@@ -128,7 +125,7 @@ var _ = transactionsRules.defineOnClientLog(rule{
 					switch has := slices.Contains(in, t.txn); {
 					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.usesQuorum(), writtenWith(key)...):
 						return r.responseViolation(e.number, "lacks %s in %s, although its session has made or seen that transaction", t.txn.plan.name(), key)
-					case has && !t.txn.mayVanish() && !slices.Contains(*knows, t.txn):
+					case has && !slices.Contains(*knows, t.txn) && (!t.txn.mayVanish() || !r.exempt(uncommittedAddition, 0)):
 						*knows = append(*knows, t.txn)
 					}
 				}
@@ -160,7 +157,7 @@ var _ = transactionsRules.defineOnClientLog(rule{
 func (r *run) checkSum(number int32, key, value string) error {
 	in, exact := r.clientLog.txnsIncludedIn(key, value)
 	if !exact {
-		if r.mayBeLost(true, writtenWith(key)...) || r.clocksRanAhead() {
+		if r.mayBeLost(true, writtenWith(key)...) || r.mayHaveForgottenID(key, number) {
 			return nil
 		}
 		return r.responseViolation(number, "has the value %s for %s, which is not a sum of distinct additions", formatSum(value), key)
@@ -169,7 +166,7 @@ func (r *run) checkSum(number int32, key, value string) error {
 		switch a, has := t.txn, slices.Contains(in, t.txn); {
 		case has && r.wasRefused(a):
 			return r.responseViolation(number, "includes %s in %s, although that transaction was rejected", a.plan.name(), key)
-		case has && a.failed() && (number < 0 || !a.mayVanish() || !r.exempt(uncommittedAddition, 0)) && !r.mayBeLost(true, writtenWith(key)...) && !r.clocksRanAhead():
+		case has && a.failed() && (number < 0 || !a.mayVanish() || !r.exempt(uncommittedAddition, 0)) && !r.mayBeLost(true, writtenWith(key)...) && !r.mayHaveForgottenID(key, number):
 			return r.responseViolation(number, "includes %s in %s, although that transaction failed", a.plan.name(), key)
 		case !has && number < 0 && a.succeeded() && !r.mayBeLost(a.usesQuorum(), writtenWith(key)...):
 			return r.responseViolation(number, "lacks %s in %s, although that transaction succeeded", a.plan.name(), key)
@@ -218,27 +215,37 @@ var _ = transactionsRules.defineOnClientLog(rule{
 	},
 })
 
-// fewOwners records that a shard has had a single owner.
-type fewOwners bool
-
-// mayBeLost reports whether lost disks explain a wrong value in one of the keys. A write that a quorum has accepted
-// must survive the loss of any one disk.
-func (r *run) mayBeLost(usesQuorum bool, keys ...string) bool {
-	losses := max(r.impact.wipes+r.world.Killed().Len(), len(r.oracle.newest.Ended))
-	return (!usesQuorum || losses > 1 || bool(*runState[fewOwners](r))) && r.hasLostWriteInSlots(keys...)
-}
-
-// clocksRanAhead reports whether a clock was so far ahead that idempotency keys may have expired early.
-func (r *run) clocksRanAhead() bool {
-	return r.oracle.clock-r.rightTime() > int64(2*60*second/milli) && r.exempt(clockShiftsExpiry, 0)
+// mayHaveForgottenID reports whether a write of a key may have been applied again by the time of a read, because a
+// clock was so far ahead that its idempotency key expired. read is negative for the settled cluster.
+func (r *run) mayHaveForgottenID(key string, read int32) bool {
+	ahead := r.impact.aheadAt
+	return ahead != 0 && (read < 0 || r.opStates[read].returned >= ahead) && slices.ContainsFunc(r.clientLog.addends[key], func(t addend) bool {
+		return t.txn.ID != "" && r.opStates[t.txn.requests[len(t.txn.requests)-1]].returned+txnLinger >= ahead
+	}) && r.exempt(clockShiftsExpiry, 0)
 }
 
 // writtenWith returns the keys whose transactions may also write the given key, including that key.
 func writtenWith(key string) []string {
-	for _, family := range append(slices.Clone(banks), leaseKeys) {
+	for _, family := range append(slices.Clone(banks), leaseKeys, groupKeys, overlappingKeys) {
 		if slices.Contains(family, key) {
 			return family
 		}
 	}
 	return []string{key}
 }
+
+var _ = transactionsRules.defineOnClientLog(rule{
+	name: "settled.deeds_agree", spec: 38,
+	description: "In a settled cluster, the owners of a counter, a set or a key of transactions have the same value.",
+	check: func(r *run, _ *observation) error {
+		for _, key := range txnKeys {
+			want, _ := r.clientLog.reads[len(r.clientLog.reads)-1].valueOf(key)
+			for _, s := range r.settledOwnersOf(key) {
+				if got := liveValue(s.machine.Lookup(key)); got != want && key != leaseKeys[0] { // a lease expires by each node's clock
+					return fmt.Errorf("%s has the value %s for %s, but another owner has %s", r.names[s.index], formatSum(got), key, formatSum(want))
+				}
+			}
+		}
+		return nil
+	},
+})

@@ -157,3 +157,5 @@ var _ = injectDuringRun("lease.fences_earlier_holders",
 		}
 		return nil
 	}))
+
+var _ = injectDuringRun("settled.deeds_agree", corruptRead(true, setKeys[0], func(*run, *txnRead, string) string { return `["other"]` }))

@@ -111,6 +111,7 @@ var rows = []Row{
 	{"rolling-two", "rolling", 0, "rolling restarts of two nodes: a lost disk removes half of the votes, and the other node decides alone", func(s *Scenario) {
 		s.Servers, s.Shards, s.Workload.Confirmed = 2, 1, netsim.Ratio{}
 	}},
+	{"rolling-quorums", "rolling+conditions+quorums+listings", 60, "the cost of a rolling restart for requests that need several nodes", nil},
 	{"abandoned", "standard", 90, "late writes: nodes are paused, clients disconnect, and other clients write the same keys", func(s *Scenario) {
 		s.MaxLateWriteDelay, s.ExtraFaults, s.Faults, s.Lags = 3*second, []faultGenerator{pauseFaults}, netsim.Swarm{}, netsim.Swarm{} // no clock faults
 		s.Workload.Keys, s.Workload.Gets, s.Workload.Puts = 4, ratio(35, 100), ratio(60, 100)

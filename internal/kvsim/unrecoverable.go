@@ -19,24 +19,28 @@ import (
 
 // faultImpact tracks the damage that the faults of a run have done or may do.
 type faultImpact struct {
-	schedule    netsim.Schedule
-	healed      bool // the chaos phase is over
-	destructive bool // the faults destroy something permanently
-	repaired    bool // an operator removes permanently dead nodes
-	stuck       bool // the audit found that the log has lost its quorum
-	wipes       int  // number of disks lost
-	explored    bool // the run is a path of an exploration, whose faults are in no schedule
-	forked      bool // a false sync has made the log commit different entries at one index
-	expelled    bool // a removed member ended without a handover, for a valid cause
+	schedule     netsim.Schedule
+	healed       bool // the chaos phase is over
+	destructive  bool // the faults destroy something permanently
+	repaired     bool // an operator removes permanently dead nodes
+	stuck        bool // the audit found that the log has lost its quorum
+	wipes        int  // number of disks lost
+	explored     bool // the run is a path of an exploration, whose faults are in no schedule
+	forked       bool // a false sync has made the log commit different entries at one index
+	hadSoleOwner bool // some shard has had fewer than two owners
+	expelled     bool // a removed member ended without a handover, for a valid cause
 
 	reports    []netsim.FaultReport // cached reports of the run's faults
 	reported   uint64               // event count at which reports was updated
 	exemptions []exemptionUse
 
-	removed  netsim.NodeSet // the servers that were ever removed from the cluster
-	tooOld   netsim.Time    // when a node last ignored a forwarded request as too old for its deduplication window
-	leaseEnd netsim.Time    // end of an earlier leader lease that is ahead of a candidate's clock
-	early    []earlyExpiry  // writes that a single node expired early
+	removed       netsim.NodeSet // the servers that were ever removed from the cluster
+	aheadAt       netsim.Time    // when a clock was first so far ahead that idempotency keys may expire; zero if never
+	voters        []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
+	votersChanged netsim.Time
+	tooOld        netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window
+	leaseEnd      netsim.Time   // end of an earlier leader lease that is ahead of a candidate's clock
+	early         []earlyExpiry // writes that a single node expired early
 
 	// diskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
 	// its peers, it may reuse a dot, lack data that it revealed, and execute a forwarded request twice. Rules with
@@ -362,9 +366,48 @@ func (r *run) hasQuorumWithout(absent netsim.NodeSet) bool {
 	})
 }
 
-// isKeyStuck reports whether a configuration change that cannot complete involves the slot of a key.
+// stuckSlots returns the slots whose change of owners cannot complete, because the log's quorum or their shard is lost.
+func (r *run) stuckSlots() (stuck shard.Set) {
+	if !r.isConfigChangeStuck() {
+		return stuck
+	}
+	c := r.oracle.newest
+	for a := range pointersTo(c.Assignments) {
+		if a.Stage != view.Serving || a.Target {
+			stuck = stuck.Union(&a.Slots)
+		}
+	}
+	for s := range pointersTo(c.Shards) {
+		if !r.hasLostQuorum() && !r.isShardAbandoned(s.ID) {
+			stuck = stuck.Minus(&s.Slots)
+		}
+	}
+	return stuck
+}
+
+// settledSlotsOf returns the slots in which a server must have converged. If a change of owners is stuck, that excludes
+// the stuck slots, and those that the server was copying for its next shard.
+func (r *run) settledSlotsOf(s *server) shard.Set {
+	if !r.isConfigChangeStuck() {
+		return shard.All()
+	}
+	own, stuck := r.oracle.newest.Shard(s.machine.Shard()), r.stuckSlots()
+	if own == nil {
+		return shard.Set{}
+	}
+	return own.Slots.Minus(&stuck)
+}
+
+// isKeyStuck reports whether a key is in one of stuckSlots.
 func (r *run) isKeyStuck(key string) bool {
-	return r.isConfigChangeStuck() && slices.ContainsFunc(r.oracle.newest.Assignments, func(a view.Assignment) bool {
-		return (a.Stage != view.Serving || a.Target) && a.Slots.Has(shard.SlotOf(key))
-	})
+	stuck := r.stuckSlots()
+	return stuck.Has(shard.SlotOf(key))
+}
+
+// isKeyBeyondRepair reports whether the shard of a key has permanently lost an owner that it cannot replace.
+func (r *run) isKeyBeyondRepair(key string) bool {
+	c := r.oracle.newest
+	s := c.Shard(c.Layout.Owner(shard.SlotOf(key)))
+	return r.isKeyStuck(key) || r.isShardAbandoned(s.ID) ||
+		r.hasLostQuorum() && slices.ContainsFunc(s.Serving, func(i int) bool { return r.isMemberLost(&c.Members[i]) })
 }

@@ -12,8 +12,6 @@ package mixed
 
 import (
 	"fmt"
-	"math/bits"
-	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -70,9 +68,11 @@ func (s Scenario) Cast() lab.Cast {
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
 	schedule := faults.Generate(netsim.Seed(seed), faults.Shape{Nodes: s.Nodes, Shards: s.Shards, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd})
-	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Failing: -1}
-	if at := slices.IndexFunc(schedule, func(f netsim.Fault) bool { return f.At+f.For == outageEnd }); at >= 0 {
-		shape.Failing = bits.TrailingZeros64(uint64(schedule[at].Nodes))
+	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes}
+	for _, f := range schedule {
+		if f.At+f.For == outageEnd {
+			shape.Failing |= f.Nodes
+		}
 	}
 	return lab.Case{
 		Seed: seed, Phases: lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: runEnd},

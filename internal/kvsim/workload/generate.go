@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strconv"
 	"time"
@@ -23,10 +24,10 @@ const (
 // Shape says when and where the operations are sent.
 type Shape struct {
 	Nodes    int
-	From, To netsim.Time // the period of the random operations
-	Round    netsim.Time // the time between two bursts of them
-	Probe    netsim.Time // when each client sends a few more in fresh sessions, to check liveness
-	Failing  int         // a node that a fault takes out at the start of the last round, or -1
+	From, To netsim.Time    // the period of the random operations
+	Round    netsim.Time    // the time between two bursts of them
+	Probe    netsim.Time    // when each client sends a few more in fresh sessions, to check liveness
+	Failing  netsim.NodeSet // the nodes that faults take out at the start of the last round
 }
 
 // ClientName returns the name of a client: A, B, …
@@ -51,7 +52,7 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g.reads, g.resets, g.conditions, g.transactions = g.drawPercentage(25, 45), g.drawPercentage(10, 30, 70), g.drawPercentage(0, 20, 50), g.drawPercentage(0, 15, 40)
 	g.ids, g.concerns, g.expiries, g.resends = g.drawPercentage(10, 50, 90), g.drawPercentage(0, 30, 70), g.drawPercentage(0, 0, 20), g.drawPercentage(0, 30)
 	g.reverses = g.Below(4) == 0
-	splits := shape.Failing >= 0 && g.Below(2) == 0
+	splits := shape.Failing != 0 && g.Below(2) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
 	for start := shape.From; start+shape.Round <= shape.To; start += shape.Round {
 		// Later writes hide mistakes, so the last round is the most revealing one.
@@ -136,23 +137,36 @@ func (g *generator) addContendedRound(key string, start netsim.Time) {
 	}
 }
 
-// addSplitRound adds a round with clients on both sides of a fault. The first client overwrites keys through the
-// healthy nodes. Each other client sends one command for one of those keys to the failing node, and does not retry.
+// addSplitRound adds a round with clients on both sides of a fault. The first client writes keys through a healthy node.
+// Each other client sends one command for one of those keys to a failing node, does not retry, and then reads the key.
+// Either plain resets meet conditional commands, or both sides send updates with idempotency keys.
 func (g *generator) addSplitRound(start netsim.Time) {
 	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
-	command := func(o lab.Operation, key string) {
-		g.resets, g.conditions = g.drawPercentage(0, 100), g.drawPercentage(100)
-		g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(key, g.nextName(o.Client), false)}, Once: true, Fresh: g.Below(2) == 0})
+	write := func(o lab.Operation, key string, resets, conditions uint32, r Request) {
+		g.resets, g.conditions = g.drawPercentage(resets), g.drawPercentage(conditions)
+		r.Kind, r.Changes = Write, []oracle.Change{g.drawChange(key, g.nextName(o.Client), false)}
+		g.add(o, r)
+	}
+	failing := bits.TrailingZeros64(uint64(g.Failing))
+	healthy := (failing + 1 + int(g.Below(uint64(g.Nodes-1)))) % g.Nodes
+	for g.Failing.Has(netsim.NodeID(healthy)) {
+		healthy = (healthy + 1) % g.Nodes
 	}
 	// A command comes first, so that the fault hits an active leader.
-	command(lab.Operation{Client: 1, At: start - 150*netsim.Millisecond, Node: g.Failing, Timeout: LongTimeout / 8}, "l0")
-	healthy := (g.Failing + 1 + int(g.Below(uint64(g.Nodes-1)))) % g.Nodes
-	for client, first := 1, int(g.Below(5)); client < Clients; client++ {
-		key := Keys()[1+(first+client)%5]
-		g.resets, g.conditions = g.drawPercentage(100), g.drawPercentage(0)
-		g.add(lab.Operation{At: start, Node: healthy, Timeout: LongTimeout / 4},
-			Request{Kind: Write, Changes: []oracle.Change{g.drawChange(key, g.nextName(0), false)}, Concern: pick(g, "", "majority", "majority"), Fresh: true})
-		command(lab.Operation{Client: client, At: start + netsim.Time(client)*g.Between(0, 120*netsim.Millisecond), Node: g.Failing, Timeout: LongTimeout * 3 / 4}, key)
+	write(lab.Operation{Client: 1, At: start - 150*netsim.Millisecond, Node: failing, Timeout: LongTimeout / 8}, "l0", 0, 0, Request{Once: true})
+	keys, updates := Keys()[1:], g.Below(4) == 0
+	for client, first := 1, int(g.Below(uint64(len(keys)))); client < Clients; client++ {
+		key := keys[(first+client)%len(keys)]
+		inside := lab.Operation{At: start, Node: healthy, Timeout: LongTimeout * 3 / 4}
+		outside := lab.Operation{Client: client, At: start + netsim.Time(client)*g.Between(0, 120*netsim.Millisecond), Node: failing, Timeout: inside.Timeout}
+		if updates {
+			write(inside, key, 0, 0, Request{ID: AutoID, Fresh: true})
+			write(outside, key, 0, 0, Request{ID: AutoID, Once: true, Fresh: true})
+		} else {
+			write(inside, key, 100, 0, Request{Concern: pick(g, "", "majority", "majority"), Fresh: true})
+			write(outside, key, 50, 100, Request{Once: true, Fresh: g.Below(2) == 0})
+		}
+		g.add(outside, Request{Kind: Read, Keys: []string{key}, Once: true})
 	}
 }
 
@@ -185,8 +199,12 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		return
 	}
 	o.Node = int(g.Below(uint64(g.Nodes)))
-	if len(keys) == 1 && g.Below(4) == 0 { // the same idempotency key with another change
-		g.add(o, Request{Kind: Write, ID: name, Changes: []oracle.Change{g.drawChange(key, g.nextName(o.Client), false)}, Fresh: fresh})
+	if g.Below(4) == 0 { // the same idempotency key with other changes
+		changes := make([]oracle.Change, len(keys))
+		for i, key := range keys {
+			changes[i] = g.drawChange(key, g.nextName(o.Client), i > 0)
+		}
+		g.add(o, Request{Kind: Write, ID: name, Changes: changes, Fresh: fresh})
 	} else {
 		g.add(o, Request{Kind: Resend, ID: name, Reversed: g.reverses && len(keys) > 1, Fresh: fresh || g.Below(4) == 0})
 	}
