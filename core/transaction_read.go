@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -143,7 +144,8 @@ func (l *keyLister) appendPending(part []byte, asks func(key string) bool, met *
 	return part, some
 }
 
-// decisions answers with those of some decisions that are commits. The reader's token does not grow by that.
+// decisions responds with those of the requested decisions that are commits, without extending the reader's token. The
+// response's clock is the latest time of an intent whose decision may have expired and been collected.
 func (l *keyLister) decisions(c *call, q *wire.Listing) {
 	var part []byte
 	after := Position(0)
@@ -153,5 +155,6 @@ func (l *keyLister) decisions(c *call, q *wire.Listing) {
 			part, after = wire.AppendEntry(part, key, hidden.AppendDecision(nil, &commit), 0), max(after, position)
 		}
 	}
-	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, "", true), after: after}, causal.Context{Vector: l.spare[:0]}, 0)
+	forgotten := hlc.At(max(0, l.collector.watermark.Clock.Millis()+1-l.config.RepeatWindow.Milliseconds()))
+	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, "", true), after: after, clock: forgotten}, causal.Context{Vector: l.spare[:0]}, 0)
 }

@@ -35,8 +35,11 @@ type ShardSource struct {
 	pending []hidden.Pending           // intents of unfinished transactions on its keys
 	lookups []string                   // keys of the transaction decisions requested from it
 	decided map[string]hidden.Decision // decisions that it has returned
-	skipped bool                       // it has not returned its changes
-	traces  store.VersionKinds
+
+	forgottenUpTo hlc.Time // it may have collected the decisions on intents up to this time
+	recheckedUpTo hlc.Time // its own intents up to this time were queried again after their decisions
+	skipped       bool     // it has not returned its changes
+	traces        store.VersionKinds
 }
 
 // NeedsQuery reports whether this shard must be queried again before the page can continue.
@@ -58,6 +61,7 @@ func (s *ShardSource) AddResponse(part, have []byte, now hlc.Time) error {
 	}
 	if len(s.lookups) > 0 {
 		s.addDecisions(&p)
+		s.forgottenUpTo = now
 		return nil
 	}
 	if s.pollsChanges {

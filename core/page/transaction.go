@@ -46,7 +46,7 @@ func keyOfIntent(p *hidden.Pending) string {
 }
 
 // addDecisions records the response to a query for transaction decisions. A transaction that the response omits has not
-// committed.
+// committed, unless its decision is gone; see recheckOldIntents.
 func (s *ShardSource) addDecisions(p *wire.ListingPart) {
 	if s.decided == nil {
 		s.decided = make(map[string]hidden.Decision)
@@ -70,8 +70,7 @@ func (p *Page) forEachVisibleTransactionIntent(yield func(pending *hidden.Pendin
 				continue
 			}
 			intent := hidden.IntentOf(&pending.Intent)
-			home := slices.IndexFunc(p.Sources, func(s ShardSource) bool { return s.slots.Has(shard.SlotOf(intent.Decision)) })
-			yield(pending, &intent, &p.Sources[home])
+			yield(pending, &intent, p.sourceOf(intent.Decision))
 		}
 	}
 }
@@ -97,11 +96,39 @@ func (p *Page) requestDecisions() (needsMore bool) {
 				home.lookups, home.pollsChanges, needsMore = append(home.lookups, intent.Decision), true, true
 			}
 		})
+		needsMore = needsMore || p.recheckOldIntents()
 	}
 	if needsMore {
 		p.tokens, p.requestedVector = string(p.readerToken()), p.seen.Vector.Clone()
 	}
 	return needsMore
+}
+
+// recheckOldIntents marks the shards for another query of their changes if they have listed an intent whose decision
+// may have been collected, and reports whether there are any. A decision is collected only after every replica has
+// resolved its intents, so the new response has the key's value if the transaction committed.
+func (p *Page) recheckOldIntents() (needsMore bool) {
+	p.forEachVisibleTransactionIntent(func(pending *hidden.Pending, intent *hidden.Intent, home *ShardSource) {
+		decision, written := home.decided[intent.Decision], pending.Intent.Clock()
+		if written > home.forgottenUpTo || decision.Verdict == hidden.Committed {
+			return
+		}
+		switch s := p.sourceOf(intent.Next.Key); {
+		case !s.hasVector || s.skipped:
+			p.torn = true
+		case written > s.recheckedUpTo:
+			s.recheckedUpTo, s.pollsChanges, s.after, needsMore = home.forgottenUpTo, true, "", true
+		}
+	})
+	if needsMore {
+		p.forgetDecisions()
+	}
+	return needsMore
+}
+
+// sourceOf returns the shard that stores a key.
+func (p *Page) sourceOf(key string) *ShardSource {
+	return &p.Sources[slices.IndexFunc(p.Sources, func(s ShardSource) bool { return s.slots.Has(shard.SlotOf(key)) })]
 }
 
 // forgetDecisions discards the commit and abort decisions of transactions received so far. They may be outdated,
