@@ -62,7 +62,7 @@ func disturb(v reflect.Value, notices func() bool) bool {
 func partsOf(v reflect.Value, found func(reflect.Value)) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		if name := v.Type().Elem().Name(); !v.IsNil() && (name == "Store" || name == "row" || name == "slotTable") {
+		if name := v.Type().Elem().Name(); !v.IsNil() && (name == "Store" || name == "slotTableRow" || name == "slotTable") {
 			partsOf(v.Elem(), found)
 		}
 	case reflect.Array, reflect.Slice:

@@ -8,8 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// TestSwarmFindsKnownDefects checks that the swarm reaches the worst known defects by itself. Each seed is the first
-// that shows its anomaly.
+// TestSwarmFindsKnownDefects checks that the swarm reaches the worst known defects by itself.
 func TestSwarmFindsKnownDefects(t *testing.T) {
 	for _, test := range []struct {
 		seed                uint64
@@ -17,10 +16,10 @@ func TestSwarmFindsKnownDefects(t *testing.T) {
 		trace               []string // parts of lines in the trace
 	}{
 		{16, "set-wiped", "does not include the insertion", nil},
-		{65, "change-order-matters", "", nil},
-		{344, "counter-reset-lost", "came later", nil},
-		{820, "uncommitted-command-visible", "does not include the addition", nil},
-		{1163, "old-value-rewritten", "came later", []string{"w=majority, no token -> ok", "Nothing was written"}},
+		{514, "change-order-matters", "", nil},
+		{362, "counter-reset-lost", "came later", nil},
+		{261, "uncommitted-command-visible", "does not include the addition", []string{"n2 = 20000050214573", "n2 = 20000021523320"}},
+		{266, "old-value-rewritten", "came later", []string{"w=majority, no token -> ok", "Nothing was written"}},
 	} {
 		system := Swarm().(lab.Swarm).Of(test.seed)
 		c := system.Draw(test.seed)

@@ -49,6 +49,7 @@ type Client struct {
 
 	session int
 	token   string
+	resume  func()            // restores the session after an operation with Request.Aside
 	seen    map[string]string // the last known value of each key
 	sent    map[string]*task  // writes by the idempotency key that the application chose
 
@@ -181,7 +182,14 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	if t.id = t.ID; t.ID == AutoID {
 		t.id = "random-" + t.name
 	}
-	if t.Fresh {
+	if c.resume != nil {
+		c.resume()
+	}
+	if c.resume = nil; t.Aside {
+		session, token := c.session, c.token
+		c.resume = func() { c.session, c.token = session, token }
+	}
+	if t.Fresh || t.Aside {
 		c.newSession()
 	}
 	return t

@@ -79,8 +79,14 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 		}
 	}
 	for client := range Clients {
+		first := len(g.plan[client])
 		for range 3 {
-			g.addOperation(lab.Operation{Client: client, At: shape.Probe, Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}, pick(&g, Keys()...), true)
+			g.addOperation(lab.Operation{Client: client, At: shape.Probe, Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}, pick(&g, Keys()...), false)
+		}
+		for i := first; i < len(g.plan[client]); i++ { // the final reads continue the session from before these
+			r := g.plan[client][i].Request.(Request)
+			r.Fresh, r.Aside = false, true
+			g.plan[client][i].Request = r
 		}
 	}
 	if shape.Nodes >= 4 && g.Below(3) == 0 {

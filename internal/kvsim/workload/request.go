@@ -50,6 +50,7 @@ type Request struct {
 	Reversed bool   // Resend: list the changes in reverse order
 	Shards   int
 	Fresh    bool // start a new session first
+	Aside    bool // use a new session for this operation only
 	Once     bool // do not retry
 }
 
@@ -77,6 +78,7 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.Concern != "", "w="+r.Concern)
 	options = appendIf(options, r.Reversed, "reversed")
 	options = appendIf(options, r.Fresh, "fresh")
+	options = appendIf(options, r.Aside, "aside")
 	options = appendIf(options, r.Once, "once")
 	return strings.Join(words, " "), strings.Join(options, " ")
 }
@@ -153,10 +155,12 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.Reversed = true
 		case flag == "fresh":
 			r.Fresh = true
+		case flag == "aside":
+			r.Aside = true
 		case flag == "once":
 			r.Once = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, reversed, fresh, once)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, reversed, fresh, aside, once)", flag)
 		}
 	}
 	return r, r.validate()
