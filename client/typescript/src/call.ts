@@ -5,7 +5,7 @@ import type { Node, Nodes } from "./nodes.js";
 import { RetryState } from "./idempotency.js";
 import { errorOf, isUntrusted, isUnsent, noReply, readReply, type Reply, type Request } from "./request.js";
 import { MAX_DISPLACED, type Session } from "./session.js";
-import { now, Scope, sleep } from "./time.js";
+import { abortable, now, Scope, sleep } from "./time.js";
 import { CLUSTER_PREFIX_LEN, type Token } from "./token.js";
 
 export const MIN_BACKOFF = 50; // bounds of the backoff, in ms, after a round in which all nodes failed
@@ -181,7 +181,7 @@ export class Call {
       if (writes) void this.nodes.monitorHealth(node, scope);
       sent = true;
       const response = await this.nodes.send(node, path, { method, body, headers, signal: scope.signal });
-      const reply = await readReply(response, writes);
+      const reply = await abortable(readReply(response, writes), scope.signal);
       const shard = reply.fields?.["shard-id"];
       if (shard) this.nodes.recordShard(key, shard);
       return reply;

@@ -6,6 +6,7 @@ import { pathOf } from "./escape.js";
 import type { Node, Nodes } from "./nodes.js";
 import { noReply, readReply, type Reply, type Request } from "./request.js";
 import type { Session } from "./session.js";
+import { abortable } from "./time.js";
 import { Scope } from "./time.js";
 
 export const TOKEN_HEADER = "X-Causal-Metadata";
@@ -56,7 +57,8 @@ export function merger(nodes: Nodes, node: Node, scope: string, signal: AbortSig
   return async (tokens) => {
     try {
       const headers = { [TOKEN_HEADER]: tokens.join(",") };
-      return await readReply(await nodes.send(node, pathOf(scope + MERGE_SUFFIX), { headers, signal }), false);
+      const response = await nodes.send(node, pathOf(scope + MERGE_SUFFIX), { headers, signal });
+      return await abortable(readReply(response, false), signal);
     } catch (error) {
       return noReply(error);
     }

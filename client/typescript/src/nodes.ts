@@ -1,6 +1,6 @@
 import { StoreError } from "./errors.js";
 import { Queue } from "./queue.js";
-import { now, Scope, sleep } from "./time.js";
+import { abortable, now, Scope, sleep } from "./time.js";
 
 const DISCOVERY_INTERVAL = 30_000; // ms between discoveries, while there are calls
 const DISCOVERY_RETRY_INTERVAL = 1000; // ms between discoveries after a failure
@@ -102,7 +102,7 @@ export class Nodes {
 
   async send(node: Node, path: string, init: RequestInit & { headers?: Record<string, string> }): Promise<Response> {
     const headers = { ...this.#headers, ...init.headers };
-    const response = await this.#fetch(node.base + path, { ...init, headers, redirect: "manual" });
+    const response = await abortable(this.#fetch(node.base + path, { ...init, headers, redirect: "manual" }), init.signal);
     node.recordContact(response);
     return response;
   }
@@ -111,7 +111,8 @@ export class Nodes {
   async fetchPath(node: Node, path: string, ms: number, signal?: AbortSignal): Promise<string> {
     const scope = new Scope(signal, ms);
     try {
-      return await (await this.send(node, path, { signal: scope.signal })).text();
+      const response = await this.send(node, path, { signal: scope.signal });
+      return await abortable(response.text(), scope.signal);
     } finally {
       scope.end();
     }

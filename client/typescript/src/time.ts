@@ -60,3 +60,17 @@ export class Scope {
     this.#controller.abort(reason);
   }
 }
+
+/**
+ * Rejects when `signal` aborts, even if `promise` stays pending. In Node 18, a garbage collection can detach a
+ * `fetch` from its signal, and the request would then wait forever for a node that hangs.
+ */
+export function abortable<T>(promise: Promise<T>, signal?: AbortSignal | null): Promise<T> {
+  if (!signal) return promise;
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    signal.addEventListener("abort", abort);
+    if (signal.aborted) abort();
+    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}

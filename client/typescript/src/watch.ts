@@ -4,7 +4,7 @@ import { entryOf, keyOf, type Entry, type ListedEntry } from "./entry.js";
 import type { Node, Nodes } from "./nodes.js";
 import { errorOf, isUntrusted, noReply, readReply, type Reply } from "./request.js";
 import type { Session } from "./session.js";
-import { now, Scope, sleep } from "./time.js";
+import { abortable, now, Scope, sleep } from "./time.js";
 import { CLUSTER_PREFIX_LEN } from "./token.js";
 
 const FIRST_EVENT_TIMEOUT = 15_000; // ms before the first event; a node may queue a new watcher
@@ -82,7 +82,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
         headers[TOKEN_HEADER] = seen.join(",");
       }
       const response = await this.nodes.send(node, this.path, { headers, signal: scope.signal });
-      if (response.status !== 200 || !response.body) return await readReply(response, false);
+      if (response.status !== 200 || !response.body) return await abortable(readReply(response, false), scope.signal);
       const idleTimeout = () => (hasHeartbeat() ? HEARTBEAT_TIMEOUT : FIRST_EVENT_TIMEOUT);
       yield* this.#read(node, lines(response.body, scope, idleTimeout));
       return { code: "unavailable", reason: "the node closed the watch stream" };
@@ -129,7 +129,7 @@ async function* lines(body: ReadableStream<Uint8Array>, scope: Scope, idleTimeou
   const decoder = new TextDecoder();
   for (let rest = ""; ; ) {
     scope.limit(idleTimeout());
-    const { done, value } = await reader.read();
+    const { done, value } = await abortable(reader.read(), scope.signal);
     scope.limit();
     if (done) return;
     const parts = decoder.decode(value, { stream: true }).split("\n");
