@@ -50,7 +50,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 	if s.Phases = r.phases; options.Phases != (lab.Phases{}) {
 		s.Phases = options.Phases
 	}
-	result := lab.RunSimulation(lab.SimulationHooks[Packet]{
+	result := lab.RunSimulation(lab.Setup[Packet]{
 		Config: func() netsim.Config[Packet] {
 			schedule := options.Schedule
 			if schedule == nil {

@@ -174,7 +174,7 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 }
 
 // simulatedMachines returns the simulated machines of all programs and servers, for the Nodes field of a lab.Plan.
-func (t *serviceCommand) simulatedMachines() (all []lab.NodeGroup[program.Message]) {
+func (t *serviceCommand) simulatedMachines() (all []lab.Machines[program.Message]) {
 	for i := range t.machines {
 		m := &t.machines[i]
 		all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)

@@ -92,20 +92,10 @@ type Composer = CaseComposer
 // Deprecated: use OptionalChecker.
 type Judged = OptionalChecker
 
-// Machines is the former name of NodeGroup.
-//
-// Deprecated: use NodeGroup.
-type Machines[M any] = NodeGroup[M]
-
-// Setup is the former name of SimulationHooks.
-//
-// Deprecated: use SimulationHooks.
-type Setup[M any] = SimulationHooks[M]
-
 // Play is the former name of RunSimulation.
 //
 // Deprecated: use RunSimulation.
-func Play[M any](s SimulationHooks[M], o Options) Result { return RunSimulation(s, o) }
+func Play[M any](s Setup[M], o Options) Result { return RunSimulation(s, o) }
 
 // Decided is the former name of FindInevitablePoint.
 //

@@ -18,7 +18,7 @@ type Plan[M any] struct {
 	// Name identifies the system in replay files (capsules). It must be one word.
 	Name string
 	// Nodes are the system under test. Faults hit them, and clients send requests to them.
-	Nodes []NodeGroup[M]
+	Nodes []Machines[M]
 	// Clients are outside the system and are not affected by faults.
 	Clients Clients[M]
 
@@ -59,16 +59,16 @@ type Plan[M any] struct {
 	Describe func(M) string
 }
 
-// NodeGroup describes a group of nodes that run the same state machine.
-type NodeGroup[M any] struct {
+// Machines describes a group of nodes that run the same state machine.
+type Machines[M any] struct {
 	Prefix string // prefix of the node names; "r" gives r1, r2, …
 	Count  int
 	Boot   func(boot netsim.Boot[M]) netsim.Node[M]
 }
 
 // Nodes describes count nodes of one kind, each created by boot. To combine several kinds, use slices.Concat.
-func Nodes[M any, N netsim.Node[M]](prefix string, count int, boot func(boot netsim.Boot[M]) N) []NodeGroup[M] {
-	return []NodeGroup[M]{{Prefix: prefix, Count: count, Boot: func(b netsim.Boot[M]) netsim.Node[M] { return boot(b) }}}
+func Nodes[M any, N netsim.Node[M]](prefix string, count int, boot func(boot netsim.Boot[M]) N) []Machines[M] {
+	return []Machines[M]{{Prefix: prefix, Count: count, Boot: func(b netsim.Boot[M]) netsim.Node[M] { return boot(b) }}}
 }
 
 // Clients describes the clients of a plan. Each client sends one request at a time.

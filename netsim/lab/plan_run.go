@@ -40,7 +40,7 @@ func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 	if o.Tell {
 		o.Observe = p.observeForTrace(o.Observe)
 	}
-	result := RunSimulation(SimulationHooks[M]{
+	result := RunSimulation(Setup[M]{
 		Config: func() netsim.Config[M] {
 			config := p.worldConfig(p.runCase, p.newClient)
 			config.Invariant = p.checkInvariant

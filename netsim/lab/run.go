@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// SimulationHooks holds the hooks with which RunSimulation builds, runs and checks a simulation.
-type SimulationHooks[M any] struct {
+// Setup holds the hooks with which RunSimulation builds, runs and checks a simulation.
+type Setup[M any] struct {
 	// Config returns the world's configuration. A panic in it fails the run.
 	Config func() netsim.Config[M]
 	// Begin, if not nil, is called before the first event.
@@ -24,7 +24,7 @@ type SimulationHooks[M any] struct {
 
 // RunSimulation builds a simulation from s, runs it to the end and checks it. The caller must fill in the result's
 // Seed, Scenario and Operations.
-func RunSimulation[M any](s SimulationHooks[M], o Options) (result Result) {
+func RunSimulation[M any](s Setup[M], o Options) (result Result) {
 	defer func() {
 		if cause := recover(); cause != nil { // in the harness; the world recovers its own panics
 			result.Verdict, result.Failure = Violated, NewPanicFailure(cause, debug.Stack())

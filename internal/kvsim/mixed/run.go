@@ -58,7 +58,7 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 		return lab.Result{Seed: c.Seed, Scenario: s.ID, Operations: len(c.Operations), Failure: failure}
 	}
 	r := &run{Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c), disks: make([]diskSummary, s.Nodes)}
-	result := lab.RunSimulation(lab.SimulationHooks[shell.Packet]{
+	result := lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
 		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
 		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },

@@ -14,7 +14,7 @@ import (
 )
 
 // withPrograms replaces the plan's clients with programs that use package client and check their own results.
-func withPrograms(p lab.Plan[program.Message], programs []lab.NodeGroup[program.Message]) lab.Plan[program.Message] {
+func withPrograms(p lab.Plan[program.Message], programs []lab.Machines[program.Message]) lab.Plan[program.Message] {
 	p.Clients, p.History, p.Ends = lab.Clients[program.Message]{}, nil, healTime+5*netsim.Second
 	p.Nodes = slices.Concat(p.Nodes, programs)
 	return p
