@@ -117,6 +117,11 @@ const exemptionPrefix = "excuse "
 
 // tallyExemptions counts the exemptions of a finished run, and describes the first use of each.
 func (r *run) tallyExemptions(result *lab.Result) {
+	if hasTxns(r.scenario) { // these follow from the scenario alone
+		for _, e := range []*exemption{transactionKeys, shortSyncs} {
+			r.impact.exemptions = append(r.impact.exemptions, exemptionUse{exemption: e, cause: e.condition})
+		}
+	}
 	uses := r.impact.exemptions
 	for i, use := range uses {
 		result.Tally.Count(exemptionPrefix+use.exemption.name+": "+use.cause, 1)
@@ -142,7 +147,7 @@ func (r *run) tallyExemptions(result *lab.Result) {
 func reviewExemptions(seeds uint64, t lab.Tally) lab.ReviewSection {
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "runs\t exemption: runs by cause")
+	fmt.Fprintln(w, "runs\t  exemption: runs by cause")
 	rows, used := slices.Sorted(maps.Keys(t)), 0
 	for _, e := range exemptions {
 		var causes []string
@@ -155,7 +160,7 @@ func reviewExemptions(seeds uint64, t lab.Tally) lab.ReviewSection {
 		if len(causes) > 0 {
 			used, line = used+1, line+": "+strings.Join(causes, ", ")
 		}
-		fmt.Fprintf(w, "%s\t %s\n", words.Grouped(t.At(exemptionPrefix+e.name, 0)), line)
+		fmt.Fprintf(w, "%s\t  %s\n", words.Grouped(t.At(exemptionPrefix+e.name, 0)), line)
 	}
 	_ = w.Flush()
 	return lab.ReviewSection{Name: "exemptions", Table: table.String(), Summary: fmt.Sprintf("%d of %d were used, each justified by a cause in its run; %s needed none",

@@ -84,7 +84,7 @@ var (
 		description: "With lowered limits, a request may be rejected as overloaded, a write that waits for other nodes may time out, " +
 			"and an import or a new voter may be late.",
 	})
-	_ = defineExemption(exemption{
+	transactionKeys = defineExemption(exemption{
 		name: "transaction-keys", condition: "the modifier changes", holds: always,
 		description: "The invariants that assume one plain write per request skip the keys of transactions. The oracle checks such operations.",
 	})
@@ -109,7 +109,7 @@ var (
 		name: "lease-is-ahead", faults: clockFaults, permanent: true,
 		description: "Conditional writes fail until a leader lease ends that was granted while clocks were ahead.",
 	})
-	_ = defineExemption(exemption{
+	shortSyncs = defineExemption(exemption{
 		name: "short-syncs", condition: "the modifier changes", holds: always,
 		description: "Syncs take at most a fifth of the leader lease, because with slower disks no prepared transaction is ever resolved.",
 	})

@@ -300,7 +300,7 @@ var _ = replicationRules.define(rule{
 	check: func(r *run, _ *observation) error {
 		settled := func(s *server) causal.Coverage {
 			slots := r.settledSlotsOf(s)
-			return s.machine.Applied().Within(&slots)
+			return s.machine.Applied().RestrictToSlots(&slots)
 		}
 		for i, s := range r.servers {
 			for j, other := range r.servers[:i] {
