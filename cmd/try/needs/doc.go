@@ -27,4 +27,5 @@
 //	startup_migrations.go  detecting whether the program creates its own tables
 //	schema_files.go        selecting and ordering the SQL files that create the tables
 //	sql_statements.go      extracting the runnable statements from an SQL file
+//	deprecated.go          former names
 package needs
