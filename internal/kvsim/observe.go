@@ -259,6 +259,7 @@ func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
 	if number := int(a.Request) - 1; number >= 0 && number < len(r.plan) {
 		w.operation, w.key = int32(number), r.plan[number].Key
 		w.slot = shard.SlotOf(w.key)
+		w.wasDestroyed = r.oracle.newest.HasEnded(s.life) // a removed node that is cut off keeps accepting writes
 		w.context, w.order = r.contextAndOrderOfNewWrite(s.machine, a.Dot, w.key)
 	}
 	if r.isImport(w.operation) {

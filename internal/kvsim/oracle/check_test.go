@@ -262,6 +262,12 @@ func defectCases() []testCase {
 			history: history(send(0, put("a", put1), put("b", put1)), send(0, put("a", put2)).creates())},
 		{name: "a reordered transaction is applied twice", rule: ruleOnce, defect: "change-order-matters",
 			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").gives(2*add1, 2*add1))},
+		{name: "a replayed command is lost", rule: ruleUpdate, defect: "undone-command-replayed",
+			history: history(send(0, insert("s", "a")).creates().id("x").with(replayed), read(0, "s", ""))},
+		{name: "a replayed command is lost although a quorum was up", rule: ruleUpdate,
+			history: history(send(0, insert("s", "a")).creates().id("x").with(replayed).with(quorumUp), read(0, "s", ""))},
+		{name: "a retry runs again after a concurrent plain write", rule: ruleOnce, defect: "idempotency-record-dropped",
+			history: history(send(0, put("k", put1)).id("x").at(0, 2), send(1, put("k", put2)).at(1, 3), send(0, put("k", put1)).id("x").at(4, 5))},
 		{name: "a known defect does not hide another bug", rule: ruleStale, history: history(
 			send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").gives(2*add1, 2*add1), send(1, put("c", put1)), read(1, "c", ""))},
 	}

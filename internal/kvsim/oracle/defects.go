@@ -11,12 +11,14 @@ import (
 // its entry and its uses.
 
 // defectSet is a bit set of the store's known defects.
-type defectSet uint8
+type defectSet uint16
 
 // One bit for each known defect, in the order in which Defects returns them. If several defects can explain a history,
 // Check prefers one that is later in this list.
 const (
-	missesMajorityWrite defectSet = 1 << iota
+	replaysUndoneCommand defectSet = 1 << iota
+	dropsIdempotencyRecord
+	missesMajorityWrite
 	showsUncommitted
 	rewritesOldValue
 	wipesSet
@@ -30,6 +32,8 @@ const (
 // Defects returns the known defects of the store.
 func Defects() []Rule {
 	return []Rule{
+		{"undone-command-replayed", "a command is acknowledged from the idempotency record of an attempt that had no quorum, and is then lost"},
+		{"idempotency-record-dropped", "a concurrent plain write drops the idempotency record of a command, so a retry after a failover runs again"},
 		{"majority-write-missed", "a command does not see a plain write that a majority has acknowledged"},
 		{"uncommitted-command-visible", "a read sees a command before a quorum has accepted it, and the command is then undone"},
 		{"old-value-rewritten", "a rejected request, a failed condition or a retry writes the old value again, which undoes concurrent plain writes and postpones expiry"},
@@ -159,28 +163,35 @@ func (r *valueCheck) mayMissTransaction(w *write) bool {
 		!r.reader.command && r.call.Changes != nil && (len(r.call.Changes) > 1 || r.call.Changes[0].Action == Put)
 }
 
-// mayBeAppliedTwice reports whether the defect change-order-matters may have applied the transaction e twice, because
-// it was retried with its changes in a different order.
-func (a *historyChecker) mayBeAppliedTwice(e *event) bool {
-	return a.tolerates(dependsOnChangeOrder) && a.firstReorderedRetryTime(e) != never
-}
+// mayBeAppliedTwice reports whether a known defect may have applied the command e twice.
+func (a *historyChecker) mayBeAppliedTwice(e *event) bool { return a.firstDuplicateTime(e) != never }
 
-// firstReorderedRetryTime returns the time at which the transaction e was first retried with its changes in a different
-// order. It returns the constant never if there was no such retry.
-func (a *historyChecker) firstReorderedRetryTime(e *event) Time {
+// firstDuplicateTime returns the time of the first retry of the command e that a known defect may have applied again, or
+// never. Either its changes are in another order, or a concurrent plain write has dropped the idempotency record.
+func (a *historyChecker) firstDuplicateTime(e *event) Time {
+	if len(e.calls) < 2 {
+		return never
+	}
+	first := &a.Calls[e.result]
+	dropsRecord := func(w *write) bool {
+		return !w.command && w.replacesWholeValue() && w.invoked < first.Returned && w.knownAt > e.invoked
+	}
 	for _, i := range e.calls {
 		c := &a.Calls[i]
-		if c.Status != Rejected && c.Status != Reused && !slices.Equal(c.Changes, a.Calls[e.calls[0]].Changes) {
+		reordered := c.Status != Rejected && c.Status != Reused && !slices.Equal(c.Changes, a.Calls[e.calls[0]].Changes)
+		ranAgain := i > e.result && c.Status.Definite() && !c.Replayed && a.mayHaveRunWithoutQuorum(e)
+		if reordered && a.tolerates(dependsOnChangeOrder) ||
+			ranAgain && a.tolerates(dropsIdempotencyRecord) && slices.ContainsFunc(a.writes[c.Changes[0].Key], dropsRecord) {
 			return c.Invoked
 		}
 	}
 	return never
 }
 
-// mayHaveDuplicateWrite reports whether a transaction that was applied twice may have written key by the given time.
-// The values of such a key are not checked.
+// mayHaveDuplicateWrite reports whether a command that was applied twice may have written key by the given time. The
+// values of such a key are not checked.
 func (a *historyChecker) mayHaveDuplicateWrite(key string, at Time) bool {
-	return a.tolerates(dependsOnChangeOrder) && slices.ContainsFunc(a.events, func(e *event) bool {
-		return len(e.calls) > 1 && a.firstReorderedRetryTime(e) < at && a.requestChangesKey(e, key)
+	return a.tolerates(dependsOnChangeOrder|dropsIdempotencyRecord) && slices.ContainsFunc(a.events, func(e *event) bool {
+		return a.firstDuplicateTime(e) < at && a.requestChangesKey(e, key)
 	})
 }

@@ -124,6 +124,9 @@ func (a *historyChecker) initEvent(e *event) {
 	if c.LostAt != 0 {
 		e.lostAt = c.LostAt
 	}
+	if a.tolerates(replaysUndoneCommand) && c.Replayed && a.mayHaveRunWithoutQuorum(e) {
+		e.lostAt = e.invoked
+	}
 	if e.status.Definite() {
 		e.knownAt = c.Returned
 		if e.command || c.Majority && e.status == OK && (c.All || !a.tolerates(missesMajorityWrite)) {

@@ -204,7 +204,7 @@ func (s *serialState) equal(other *serialState) bool {
 func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 	next := &serialState{keys: slices.Clone(s.keys), used: s.used}
 	for i := range o.found {
-		if !m.mayHaveDuplicateWrite(o.found[i].key, o.knownAt) && !m.canObserveValue(next, o, &o.found[i]) {
+		if !m.mayHaveDuplicateWrite(o.found[i].key, max(o.knownAt, m.Calls[o.result].Returned)) && !m.canObserveValue(next, o, &o.found[i]) {
 			return nil
 		}
 	}
