@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// timeout bounds the wait for each response from the browser.
-const timeout = 60 * time.Second
+// timeout bounds the wait for each response from the browser and for each condition. It only detects hangs.
+const timeout = 2 * time.Minute
 
 // browser is a page in Chromium, driven by the DevTools protocol over a pair of
 // pipes: messages are JSON and end with a zero byte.
@@ -75,6 +75,9 @@ func launch(t *testing.T, width, height int, flags ...string) *browser {
 	}
 	command := exec.Command(program, append(args, flags...)...)
 	command.ExtraFiles = []*os.File{toRead, fromWrite}
+	// With a pipe as stderr, Wait also waits for Chromium's child processes, which could otherwise still write to the
+	// profile directory while it is being removed.
+	command.Stderr, command.WaitDelay = io.Discard, 10*time.Second
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -239,6 +242,29 @@ func (b *browser) click(at point) {
 	button := map[string]any{"button": "left", "clickCount": 1}
 	b.mouse("mousePressed", at, button)
 	b.mouse("mouseReleased", at, button)
+}
+
+// clickOn clicks an element with the mouse. The page may move the element after its position has been read, so a click
+// that lands elsewhere is suppressed and repeated.
+func (b *browser) clickOn(selector string) {
+	b.t.Helper()
+	for begin := time.Now(); time.Since(begin) < timeout; {
+		eval[any](b, fmt.Sprintf(`globalThis.clickGuard = {
+			hit: false,
+			handleEvent(event) {
+				this.hit ||= document.querySelector(%q).contains(event.target);
+				if (this.hit) return;
+				event.preventDefault();
+				event.stopImmediatePropagation();
+			},
+		};
+		addEventListener("click", clickGuard, true)`, selector))
+		b.click(b.center(selector))
+		if eval[bool](b, `removeEventListener("click", clickGuard, true); clickGuard.hit`) {
+			return
+		}
+	}
+	b.t.Fatalf("no click reached %s within %v\n%s", selector, timeout, b.errorLog())
 }
 
 // center returns the center of an element.

@@ -28,13 +28,34 @@ func (b *browser) text(selector string) string {
 	return eval[string](b, fmt.Sprintf("document.querySelector(%q).innerText", selector))
 }
 
+// useManualFrames replaces the page's animation clock, so that playback advances only in playUntil. In real time, the
+// machine's speed would decide at which moment of the run an action happens, and whether a passing state is seen.
+func (b *browser) useManualFrames() {
+	b.t.Helper()
+	eval[any](b, `var frameCallbacks = [], frameTime = 0;
+		requestAnimationFrame = (callback) => frameCallbacks.push(callback);
+		function nextFrame() {
+			frameTime += 50;
+			for (const callback of frameCallbacks.splice(0)) callback(frameTime);
+		}`)
+}
+
+// playUntil waits for playback to start, and advances it frame by frame until a condition holds.
+func (b *browser) playUntil(condition string) {
+	b.t.Helper()
+	b.until("player.playing")
+	if !eval[bool](b, fmt.Sprintf("while (player.playing && !(%s)) nextFrame(); !!(%[1]s)", condition)) {
+		b.t.Fatalf("playback ended without: %s\n%s", condition, b.errorLog())
+	}
+}
+
 // TestLab follows the lesson on stale reads without a token, using the page as a visitor would.
 func TestLab(t *testing.T) {
 	b := launch(t, 1440, 900)
 	openLab(t, b)
-	b.click(b.center("#next"))
+	b.clickOn("#next")
 	b.until("document.querySelector('#story').textContent.includes('without a token: \"old\"')")
-	b.click(b.center("#story li:nth-child(5) button"))
+	b.clickOn("#story li:nth-child(5) button")
 	b.until("document.querySelector('.speaks')")
 	for selector, want := range map[string]string{
 		"#text":                    "Try this: ",
@@ -52,10 +73,11 @@ func TestLab(t *testing.T) {
 	}
 	b.settled()
 	b.screenshot("lab")
+	undoAt := b.center("#undo")
 
 	// Step back to before the response: n2 has the old value again.
 	for range 4 {
-		b.click(b.center("#earlier"))
+		b.clickOn("#earlier")
 	}
 	b.settled()
 	if got := b.text("#figures > :nth-child(2)"); !strings.Contains(got, `k0 = "old"`) {
@@ -63,32 +85,38 @@ func TestLab(t *testing.T) {
 	}
 
 	// Editing a line of the capsule changes the response; undo restores it.
+	b.useManualFrames()
 	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value = e.value.replace('B-1 n2', 'B-1 n3'); return true })()`)
-	b.click(b.center("#run"))
+	b.clickOn("#run")
 	b.until(`document.querySelector('#story').textContent.includes('at n3 without a token: "new"')`)
-	b.click(b.center("#undo"))
+	b.playUntil("frameTime >= 500")
+	if now := b.center("#undo"); now != undoAt {
+		t.Errorf("the Undo button moved from %v to %v", undoAt, now)
+	}
+	b.clickOn("#undo")
 	b.until(`document.querySelector('#story').textContent.includes('without a token: "old"')`)
 
 	// An action at the current moment becomes a capsule line, and the run continues from there.
-	b.click(b.center("#figures .node"))
-	b.click(b.center("#request button"))
+	b.clickOn("#figures .node")
+	b.clickOn("#request button")
 	b.until(`document.querySelector('#story').textContent.includes('A reads k0 at n1')`)
 
 	// The same holds after playback has ended. Undo reverts only the invalid edit.
 	eval[bool](b, "(() => { player.play(false); player.go(player.film.length); return true })()")
-	b.click(b.center("#request button"))
+	b.clickOn("#request button")
 	b.until(`document.querySelector('#story').textContent.split('A reads k0 at n1').length === 3`)
 	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value = e.value.replace('faults', 'faults\nnonsense'); return true })()`)
-	b.click(b.center("#run"))
+	b.clickOn("#run")
 	b.until("document.querySelector('#headline').className === 'bad'")
-	b.click(b.center("#undo"))
+	b.clickOn("#undo")
 	b.until(`document.querySelector('#headline').className === '' && document.querySelector('#story').textContent.split('A reads k0 at n1').length === 3`)
-	b.click(b.center("#fault button"))
+	b.clickOn("#fault button")
 	b.until(`document.querySelector('#capsule').value.includes(' crash n1')`)
-	b.until(`document.querySelector('.node.down')`)
+	b.until(`past.at(-1).includes(' crash n1')`) // the edited capsule has run
+	b.playUntil(`document.querySelector('.node.down')`)
 	b.press("Tab") // the keyboard still works during playback
 	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value += 'nonsense'; return true })()`)
-	b.click(b.center("#run"))
+	b.clickOn("#run")
 	b.until(`document.querySelector('#headline').textContent.includes('invalid operation')`)
 
 	b.measureLab()

@@ -27,15 +27,19 @@ func TestNodePage(t *testing.T) {
 	b := launch(t, 1280, 1100)
 	nodes := storetest.Start(t, 6, 2).Nodes
 	visit(t, b, nodes[0].Address)
+	b.until("document.querySelector('#health').className !== 'bad'")
 	if got := eval[string](b, "document.querySelector('#address').textContent + ' ' + document.querySelector('#health').textContent"); !strings.HasPrefix(got, nodes[0].Address+" serves shard ") {
 		t.Errorf("the page is headed %q", got)
 	}
+	// A rate is shown only until the next refresh, so record every text. Rates need a sample from before the requests.
+	b.until("counted")
+	eval[any](b, `var shownRates = ""; new MutationObserver(() => { shownRates += $("rates").textContent }).observe($("rates"), { childList: true })`)
 	const evil = `<img src=x onerror=alert(1)>`
 	b.fill("#key", evil)
 	b.fill("#value", evil)
-	b.click(b.center("button[value=PUT]"))
+	b.clickOn("button[value=PUT]")
 	b.until("document.querySelector('#response').textContent.includes('Status 201')")
-	b.click(b.center("#listing button"))
+	b.clickOn("#listing button")
 	b.until("document.querySelectorAll('#keys button').length === 1")
 	if eval[bool](b, "!!document.querySelector('img')") {
 		t.Error("what was stored has become a part of the page")
@@ -43,18 +47,18 @@ func TestNodePage(t *testing.T) {
 	if command := b.text("#listed"); !strings.HasPrefix(command, "curl ") || !strings.Contains(command, "/key-value-store-keys?") {
 		t.Errorf("a listing by hand is %s", command)
 	}
-	b.click(b.center("#follow"))
+	b.clickOn("#follow")
 	b.until("document.querySelector('#followed').textContent.endsWith('Waiting for updates')")
 	b.fill("#key", "greeting")
 	b.fill("#value", "12345678901234567890")
-	b.click(b.center("button[value=PUT]"))
+	b.clickOn("button[value=PUT]")
 	b.until(`document.querySelector('#followed li').textContent.endsWith('greeting is 12345678901234567890')`)
-	b.click(b.center("button[value=DELETE]"))
+	b.clickOn("button[value=DELETE]")
 	b.until("document.querySelector('#followed li').textContent.endsWith('greeting was deleted')")
 	if lines := eval[int](b, "document.querySelectorAll('#followed li').length"); lines != 3 {
 		t.Errorf("got %d lines for two updates, want 3: %s", lines, b.text("#followed"))
 	}
-	b.until("document.querySelector('#rates').textContent.includes('put requests per second')")
+	b.until("shownRates.includes('put requests per second')")
 	b.settled()
 	b.screenshot("node")
 	token := eval[string](b, "document.querySelector('#token').value")
@@ -62,7 +66,7 @@ func TestNodePage(t *testing.T) {
 	visit(t, b, nodes[5].Address)
 	b.fill("#token", token)
 	b.fill("#key", evil)
-	b.click(b.center("button[value=GET]"))
+	b.clickOn("button[value=GET]")
 	b.until("document.querySelector('#response').textContent.includes('Status 200')")
 	if command := eval[string](b, "document.querySelector('#response pre:last-child').textContent"); !strings.HasPrefix(command, "curl -H 'X-Causal-Metadata: "+token+"' 'http://"+nodes[5].Address) {
 		t.Errorf("the command is %s", command)

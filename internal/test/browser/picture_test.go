@@ -124,10 +124,11 @@ func (b *browser) saveFile(name, data string) {
 	}
 }
 
-// settled waits for animations to finish.
+// settled waits for animations to finish. On a busy machine, an animation's last step runs in the first frame after the
+// delay, and is painted in the second.
 func (b *browser) settled() {
 	b.t.Helper()
-	eval[bool](b, "new Promise((done) => setTimeout(() => requestAnimationFrame(() => done(true)), 300))")
+	eval[bool](b, "new Promise((done) => setTimeout(() => requestAnimationFrame(() => requestAnimationFrame(() => done(true))), 300))")
 }
 
 func TestPictureOfTenThousandEvents(t *testing.T) {
