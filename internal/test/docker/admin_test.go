@@ -4,6 +4,7 @@ package docker
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -35,7 +36,7 @@ func testSeventh(t *testing.T, c *cluster) {
 	first, second := c.keys(t, c.urls[0], "seventh")
 	token := c.write(t, c.urls[1], second, "before it", c.write(t, c.urls[0], first, "before it", ""))
 	c.startWith(t, seventh, "-e", "VIEW="+strings.Join(c.addresses, ","))
-	c.PollUntil(t, 5*time.Second, c.urls[0], api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
+	c.PollUntil(t, waitTimeout, c.urls[0], api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
 	c.since = time.Now()
 	c.everyView(t, "the start of a seventh node")
 	c.read(t, c.urls[seventh], first, "before it", token)
@@ -110,17 +111,34 @@ func testReshard(t *testing.T, c *cluster) {
 func (c *cluster) total(t *testing.T, shards int) (total int) {
 	t.Helper()
 	for shard := 1; shard <= shards; shard++ {
-		path := fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard)
-		count, ok := c.MustSend(t, c.urls[0], "GET", path, "").Members["shard-id-key-count"].(float64)
-		if !ok {
-			t.Fatalf("no key count of shard %d", shard)
-		}
-		total += int(count)
-		for _, url := range c.urls {
-			c.PollUntil(t, 10*time.Second, url, path, func(a api.Response) bool { return a.Members["shard-id-key-count"] == count })
-		}
+		total += int(c.keyCount(t, shard))
 	}
 	return total
+}
+
+// keyCount waits until all nodes report the same key count for a shard, and returns it. Any single replica may be
+// behind, so each attempt queries all nodes again.
+func (c *cluster) keyCount(t *testing.T, shard int) float64 {
+	t.Helper()
+	path := fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard)
+	for begin := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+		var counts []float64
+		for _, url := range c.urls {
+			a := c.MustSend(t, url, "GET", path, "")
+			count, ok := a.Members["shard-id-key-count"].(float64)
+			if a.Status == 200 && ok && a.Members["message"] == "Key count of shard ID retrieved successfully" {
+				counts = append(counts, count)
+			} else if url == c.urls[0] || time.Since(begin) > waitTimeout {
+				t.Fatalf("key count of shard %d at %s: %v", shard, url, a)
+			}
+		}
+		if len(counts) == len(c.urls) && slices.Min(counts) == slices.Max(counts) {
+			return counts[0]
+		}
+		if time.Since(begin) > waitTimeout {
+			t.Fatalf("the key counts of shard %d still differ after %v: %v", shard, waitTimeout, counts)
+		}
+	}
 }
 
 // testDeleted removes a running node from the cluster, adds it back, and removes it again after it has stopped.
@@ -130,7 +148,8 @@ func testDeleted(t *testing.T, c *cluster) {
 	c.administer(t, c.urls[1], "DELETE", api.ViewPath, c.member(seventh), 200, "Replica deleted successfully from the view")
 	c.since = time.Now()
 	c.everyView(t, "the deletion", seventh)
-	c.PollUntil(t, 5*time.Second, c.urls[seventh], "/readyz", func(a api.Response) bool { return a.Status == 503 })
+	// The node learns of its removal asynchronously. /readyz does not show that, since it has other reasons to fail.
+	c.PollUntil(t, waitTimeout, c.urls[seventh], api.ViewPath, func(a api.Response) bool { return a.Status == 503 })
 	api.RunCases(t, c.Client, c.urls[seventh:], nil, api.RemovedNodeCases())
 	for _, url := range c.urls[:seventh] {
 		c.read(t, url, first, "last words", token)
@@ -142,8 +161,8 @@ func testDeleted(t *testing.T, c *cluster) {
 	c.everyView(t, "its addition")
 	c.read(t, c.urls[seventh], first, "last words", token)
 
-	c.since = time.Now()
 	c.stop(t, c.node(seventh))
+	c.since = time.Now()
 	c.everyView(t, "its stop", seventh)
 	c.administer(t, c.urls[4], "DELETE", api.ViewPath, c.member(seventh), 200, "Replica deleted successfully from the view")
 	unknown := c.MustSend(t, c.urls[0], "DELETE", api.ViewPath, c.member(seventh))

@@ -4,6 +4,7 @@ package docker
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
@@ -40,15 +41,25 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-// freePort returns an unused port on the host.
+// The tests publish ports below the ephemeral range. Otherwise the kernel could assign a port to another socket while
+// its container is not running.
+const firstPort, portCount = 7000, 1000
+
+// portOffset is the offset of the last port that freePort tried.
+var portOffset = rand.IntN(portCount)
+
+// freePort returns an unused port on the host, a different one on each call.
 func freePort(t *testing.T) int {
 	t.Helper()
-	listener, err := net.Listen("tcp", ":0")
-	if err != nil {
-		t.Fatal(err)
+	for range portCount {
+		portOffset = (portOffset + 1) % portCount
+		if listener, err := net.Listen("tcp", ":"+strconv.Itoa(firstPort+portOffset)); err == nil {
+			listener.Close()
+			return firstPort + portOffset
+		}
 	}
-	defer listener.Close()
-	return listener.Addr().(*net.TCPAddr).Port
+	t.Fatalf("no free port from %d to %d", firstPort, firstPort+portCount-1)
+	return 0
 }
 
 // short returns the name of node i, counted from 0, without the prefix.
@@ -86,6 +97,9 @@ func (c *cluster) view(without ...int) string {
 	return strings.Join(up, ",")
 }
 
+// waitTimeout bounds the wait for a condition that has no required time limit. It only detects hangs.
+const waitTimeout = time.Minute
+
 // viewTime is how long a change may take to appear in the view.
 const viewTime = 10 * time.Second
 
@@ -96,11 +110,12 @@ func (c *cluster) untilView(t *testing.T, url string, without ...int) {
 	c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == want })
 }
 
-// fault runs a Docker command that starts or ends a fault, and records the time.
+// fault runs a Docker command that starts or ends a fault, and records when it returned. The command's own duration is
+// not counted against the nodes, because a busy engine can take seconds.
 func (c *cluster) fault(t *testing.T, args ...string) {
 	t.Helper()
-	c.since = time.Now()
 	c.docker(t, args...)
+	c.since = time.Now()
 }
 
 // everyView calls untilView for all nodes except the given ones, and checks that they agree within viewTime of the

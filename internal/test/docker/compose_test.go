@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
@@ -68,7 +67,7 @@ func TestCompose(t *testing.T) {
 	const all = "node1:8085,node2:8085,node3:8085,node4:8085,node5:8085,node6:8085"
 	c := newClient(rig.ctx)
 	for _, url := range urls {
-		c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
+		c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
 	}
 	put := c.MustSend(t, urls[0], "PUT", api.KeysPath+"greeting", `{"value":"hello","causal-metadata":""}`)
 	for _, url := range urls {
@@ -84,14 +83,15 @@ func TestCompose(t *testing.T) {
 			c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == left })
 		}
 	}
-	if a := c.MustSend(t, urls[1], "PUT", api.KeysPath+"greeting", `{"value":"hello again"}`, api.TokenHeader, put.Token()); a.Status != 200 {
-		t.Errorf("PUT without node 3: %v", a)
+	put = c.MustSend(t, urls[1], "PUT", api.KeysPath+"greeting", `{"value":"hello again"}`, api.TokenHeader, put.Token())
+	if put.Status != 200 {
+		t.Errorf("PUT without node 3: %v", put)
 	}
-	// The data survives a stop of all nodes.
+	// The data survives a stop of all nodes. Node 3 missed the second write, so the reads need that write's token.
 	must("stop")
 	must("start")
 	for _, url := range urls {
-		c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
+		c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
 		if a := c.MustSend(t, url, "GET", api.KeysPath+"greeting", "", api.TokenHeader, put.Token()); a.Members["value"] != "hello again" {
 			t.Errorf("GET at %s after all were stopped: %v", url, a)
 		}

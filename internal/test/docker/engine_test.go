@@ -43,7 +43,7 @@ func newEngine(ctx context.Context) (*engine, error) {
 	if _, err := exec.LookPath("docker"); err != nil {
 		return nil, errors.New("the program docker is not installed; these tests need it and an engine")
 	}
-	patience, cancel := context.WithTimeout(ctx, 20*time.Second)
+	patience, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	if _, err := command(patience, "docker", "version", "--format", "{{.Server.Version}}"); err != nil {
 		return nil, fmt.Errorf("no Docker engine answers; start one, or set DOCKER_HOST to where one listens: %w", err)

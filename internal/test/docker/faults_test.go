@@ -4,6 +4,7 @@ package docker
 
 import (
 	"context"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +15,7 @@ import (
 // testHealth waits for the first health check of every container.
 func testHealth(t *testing.T, c *cluster) {
 	for i := range c.urls {
-		eventually(t, 30*time.Second, "healthy", func() string {
+		eventually(t, waitTimeout, "healthy", func() string {
 			return c.docker(t, "inspect", "--format", "{{.State.Health.Status}}", c.node(i))
 		})
 	}
@@ -34,12 +35,26 @@ func eventually(t *testing.T, limit time.Duration, want string, look func() stri
 	}
 }
 
+// untilReplicated waits until every node has the writes to the keys that token covers. Replication is asynchronous, so
+// a fault could otherwise isolate their only copy.
+func (c *cluster) untilReplicated(t *testing.T, token string, keys ...string) {
+	t.Helper()
+	for _, url := range c.urls {
+		for _, key := range keys {
+			if a := c.MustSend(t, url, "GET", api.KeysPath+key, "", api.TokenHeader, token); a.Status != 200 {
+				t.Fatalf("GET %s at %s: %v", key, url, a)
+			}
+		}
+	}
+}
+
 // testDisconnected disconnects a node from the network and reconnects it. The node keeps running, but is unreachable.
 func testDisconnected(t *testing.T, c *cluster) {
 	const cut = 1
 	first, second := c.keys(t, c.urls[0], "disconnected")
 	token := c.write(t, c.urls[cut], first, "before", "")
 	token = c.write(t, c.urls[cut], second, "before", token)
+	c.untilReplicated(t, token, first, second)
 	c.fault(t, "network", "disconnect", c.network, c.node(cut))
 	c.everyView(t, "network disconnect", cut)
 	if a, err := c.Send(c.urls[cut], "GET", "/healthz", ""); err == nil {
@@ -71,6 +86,7 @@ func testTwoSides(t *testing.T, c *cluster) {
 	_, private := c.keys(t, c.urls[0], "private")
 	token := c.write(t, c.urls[0], key, "before", "")
 	c.read(t, beside, key, "before", token)
+	c.untilReplicated(t, token, key)
 	c.fault(t, "network", "disconnect", c.network, c.node(cut))
 
 	// Write immediately, before the nodes detect the partition.
@@ -122,19 +138,37 @@ func testPaused(t *testing.T, c *cluster) {
 // stopTime is how long a node may take to exit after SIGTERM.
 const stopTime = 2 * time.Second
 
-// stop sends SIGTERM to a container and checks that it exits with code 0 within stopTime.
+// stop sends SIGTERM to a container and checks that it exits with code 0 within stopTime. It uses the engine's
+// timestamps of the signal and the exit, because "docker wait" also waits until the container has been torn down.
 func (e *engine) stop(t *testing.T, name string) {
 	t.Helper()
-	patience, cancel := context.WithTimeout(e.ctx, 5*stopTime)
+	ctx, cancel := context.WithTimeout(e.ctx, waitTimeout)
 	defer cancel()
-	begin := time.Now()
 	e.docker(t, "kill", "--signal=TERM", name)
-	code, err := command(patience, "docker", "wait", name)
-	if took := time.Since(begin); err != nil || code != "0" || took > stopTime {
-		t.Errorf("%s ended with code %q (error: %v), %v after SIGTERM", name, code, err, took)
-	} else {
-		t.Logf("%s ended %.2f s after SIGTERM", name, took.Seconds())
+	code, err := command(ctx, "docker", "wait", name)
+	if err != nil {
+		t.Fatalf("%s did not exit after SIGTERM: %v", name, err)
 	}
+	if took := e.shutdownDuration(t, name); code != "0" || took > stopTime {
+		t.Errorf("%s exited with code %s, %v after SIGTERM; want code 0 within %v", name, code, took, stopTime)
+	} else {
+		t.Logf("%s exited %.2f s after SIGTERM", name, took.Seconds())
+	}
+}
+
+// shutdownDuration returns the time from the last signal that a stopped container received to the exit of its process.
+func (e *engine) shutdownDuration(t *testing.T, name string) time.Duration {
+	t.Helper()
+	exited, err := time.Parse(time.RFC3339Nano, e.docker(t, "inspect", "--format", "{{.State.FinishedAt}}", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	events := e.docker(t, "events", "--since=1", "--until=0s", "--filter=container="+name, "--filter=event=kill", "--format={{.TimeNano}}")
+	signaled, err := strconv.ParseInt(events[strings.LastIndex(events, "\n")+1:], 10, 64)
+	if err != nil {
+		t.Fatalf("no kill event for %s: %v", name, err)
+	}
+	return exited.Sub(time.Unix(0, signaled))
 }
 
 // testStopped stops a node right after it has acknowledged a write, and starts it again.
@@ -142,8 +176,8 @@ func testStopped(t *testing.T, c *cluster) {
 	const stopped = 5
 	_, second := c.keys(t, c.urls[0], "stopped")
 	token := c.write(t, c.urls[stopped], second, "last words", "")
-	c.since = time.Now()
 	c.stop(t, c.node(stopped))
+	c.since = time.Now()
 	c.read(t, c.urls[3], second, "last words", token)
 	c.everyView(t, "stop", stopped)
 	token = c.write(t, c.urls[0], second, "without it", token)
@@ -174,8 +208,8 @@ func testKilled(t *testing.T, c *cluster) {
 	if err := c.removeContainer(c.node(killed)); err != nil {
 		t.Fatal(err)
 	}
-	c.since = time.Now()
 	c.start(t, killed)
+	c.since = time.Now()
 	c.wantBack(t, killed, "1")
 	c.everyView(t, "its recreation")
 	for _, url := range c.urls {
@@ -198,10 +232,19 @@ func testAlone(t *testing.T, c *cluster) {
 	t.Logf("node 1 was alone in its view %.1f s after the last cut", time.Since(c.since).Seconds())
 	token = c.write(t, c.urls[0], first, "still alone", token)
 	for _, method := range []string{"GET", "PUT", "DELETE"} {
-		begin := time.Now()
-		a := c.MustSend(t, c.urls[0], method, api.KeysPath+second, `{"value":1}`)
-		if took := time.Since(begin); a.Status != 503 || a.Members["error"] != "Shard is down" || took > 100*time.Millisecond {
-			t.Errorf("%s of a key whose shard is down: %v after %v", method, a, took)
+		// A node that waits for the shard is slow on every attempt, whereas a busy machine delays only some.
+		const limit, attempts = 100 * time.Millisecond, 20
+		fastest := waitTimeout
+		for i := 0; i < attempts && fastest > limit; i++ {
+			begin := time.Now()
+			a := c.MustSend(t, c.urls[0], method, api.KeysPath+second, `{"value":1}`)
+			fastest = min(fastest, time.Since(begin))
+			if a.Status != 503 || a.Members["error"] != "Shard is down" {
+				t.Fatalf("%s of a key whose shard is down: %v", method, a)
+			}
+		}
+		if fastest > limit {
+			t.Errorf("%s of a key whose shard is down: the fastest of %d responses took %v, want at most %v", method, attempts, fastest, limit)
 		}
 	}
 	for i := 1; i < nodes; i++ {

@@ -16,7 +16,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
@@ -93,7 +92,7 @@ func TestOneNode(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "one", "-p", port+":8085", "--read-only", "-v", "/data", "--cap-drop=ALL", "--security-opt=no-new-privileges", rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
-	c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
+	c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
 	const key = api.KeysPath + "x"
 	api.RunCases(t, c, []string{url}, nil, []api.Case{
 		{Method: "PUT", Path: key, Body: `{"value":"1"}`, Status: 201, Want: api.AddedBody, Save: "a"},
@@ -107,7 +106,7 @@ func TestOneNode(t *testing.T) {
 	rig.docker(t, "exec", rig.name("one"), "/kvnode", "healthcheck")
 	rig.docker(t, "kill", rig.name("one"))
 	rig.docker(t, "start", rig.name("one"))
-	c.PollUntil(t, viewTime, url, key, func(a api.Response) bool { return a.Members["value"] == "1" })
+	c.PollUntil(t, waitTimeout, url, key, func(a api.Response) bool { return a.Members["value"] == "1" })
 	rig.stop(t, rig.name("one"))
 }
 
@@ -127,7 +126,7 @@ func TestSecuredNode(t *testing.T) {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, Protocols: new(http.Protocols)}
 	transport.Protocols.SetHTTP2(true)
 	defer transport.CloseIdleConnections()
-	api.NewClient(rig.ctx, transport).PollUntil(t, 20*time.Second, "https://127.0.0.1:"+port, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	api.NewClient(rig.ctx, transport).PollUntil(t, waitTimeout, "https://127.0.0.1:"+port, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	rig.docker(t, "exec", rig.name("closed"), "/kvnode", "healthcheck")
 }
 
@@ -137,7 +136,7 @@ func TestFullDisk(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "full", "-p", port+":8085", "-e", fmt.Sprintf("MIN_FREE=%d", reserve), "--tmpfs", fmt.Sprintf("/data:size=%d,uid=%d,gid=%d", room, user, user), rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
-	c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
+	c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
 	value := `{"value":"` + strings.Repeat("x", 64<<10) + `"}`
 	path := func(i int) string { return fmt.Sprintf("%s%d", api.KeysPath, i) }
 	written, refused := 0, ""

@@ -24,13 +24,17 @@ func TestLittleMemory(t *testing.T) {
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
 	var written, refused atomic.Int64
 	for round := range rounds {
-		c.PollUntil(t, 20*time.Second, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
+		c.PollUntil(t, waitTimeout, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 		end := time.Now().Add(roundTime)
+		// A slow machine needs longer to fill the memory, so a round continues until a write has been rejected.
+		writing := func() bool {
+			return time.Now().Before(end) || refused.Load() == 0 && time.Since(end) < waitTimeout
+		}
 		var all sync.WaitGroup
 		for w := range writers {
 			value := `{"value":"` + strings.Repeat("x", []int{10, 1000, 300_000}[(w+round)%3]) + `"}`
 			all.Go(func() {
-				for i := 0; time.Now().Before(end); i++ {
+				for i := 0; writing(); i++ {
 					key := fmt.Sprintf("%s%d-%d-%d", api.KeysPath, round, w, i)
 					a, err := c.Send(url, http.MethodPut, key, value)
 					switch {
@@ -62,7 +66,7 @@ func TestLittleMemory(t *testing.T) {
 		rig.docker(t, "kill", rig.name("little"))
 		rig.docker(t, "start", rig.name("little"))
 	}
-	c.PollUntil(t, 20*time.Second, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
+	c.PollUntil(t, waitTimeout, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 	t.Logf("%d values were taken, %d refused", written.Load(), refused.Load())
 	if refused.Load() == 0 {
 		t.Error("its memory was never full")

@@ -40,7 +40,7 @@ func testForming(t *testing.T, c *cluster) {
 	}
 	sentence := "Cluster is forming: 4 of 6 nodes seen; missing " + strings.Join(c.addresses[first:], ", ")
 	for i := range first {
-		c.PollUntil(t, 20*time.Second, c.urls[i], api.ViewPath, func(a api.Response) bool { return a.Members["error"] == sentence })
+		c.PollUntil(t, waitTimeout, c.urls[i], api.ViewPath, func(a api.Response) bool { return a.Members["error"] == sentence })
 	}
 	api.RunCases(t, c.Client, c.urls[:1], nil, api.BeforeBootstrapCases(sentence))
 	begin := time.Now()
@@ -48,9 +48,12 @@ func testForming(t *testing.T, c *cluster) {
 		c.start(t, i)
 	}
 	for _, url := range c.urls {
-		c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
+		c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
 	}
 	t.Logf("formed %.1f s after the last nodes were started", time.Since(begin).Seconds())
+	for _, url := range c.urls {
+		c.PollUntil(t, waitTimeout, url, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	}
 }
 
 func testAPI(t *testing.T, c *cluster) {
@@ -88,7 +91,7 @@ func testTokens(t *testing.T, c *cluster) {
 		path := fmt.Sprintf("%stoken-%d", api.KeysPath, i)
 		put := c.MustSend(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
 		for _, url := range c.urls {
-			c.PollUntil(t, 10*time.Second, url, path, func(a api.Response) bool { return a.Status == 200 && a.Token() == put.Token() })
+			c.PollUntil(t, waitTimeout, url, path, func(a api.Response) bool { return a.Status == 200 && a.Token() == put.Token() })
 			for _, body := range []string{`{}`, `{"causal-metadata":"` + put.Token() + `"}`} {
 				if got := c.MustSend(t, url, "GET", path, body); got.Token() != put.Token() {
 					t.Errorf("GET %s at %s: token %q, the PUT's is %q", body, url, got.Token(), put.Token())
@@ -120,15 +123,7 @@ func testCausality(t *testing.T, c *cluster) {
 // testKeyCounts writes key0 … key599 and checks the key counts. Each shard must be within 25 % of an even split.
 func testKeyCounts(t *testing.T, c *cluster) {
 	const keys = 600
-	count := func(shard int) (n float64) {
-		a := c.MustSend(t, c.urls[0], "GET", fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard), "")
-		n, ok := a.Members["shard-id-key-count"].(float64)
-		if a.Status != 200 || !ok || a.Members["message"] != "Key count of shard ID retrieved successfully" {
-			t.Fatalf("key count of shard %d: %v", shard, a)
-		}
-		return n
-	}
-	before := [3]float64{1: count(1), 2: count(2)}
+	before := [3]float64{1: c.keyCount(t, 1), 2: c.keyCount(t, 2)}
 	written := [3]float64{}
 	for i := range keys {
 		a := c.MustSend(t, c.urls[i%nodes], "PUT", fmt.Sprintf("%skey%d", api.KeysPath, i), `{"value":1}`)
@@ -146,7 +141,7 @@ func testKeyCounts(t *testing.T, c *cluster) {
 			t.Errorf("%v of %d keys are in shard %d", n, keys, shard)
 		}
 		for _, url := range c.urls {
-			c.PollUntil(t, 10*time.Second, url, fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard),
+			c.PollUntil(t, waitTimeout, url, fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard),
 				func(a api.Response) bool { return a.Members["shard-id-key-count"] == before[shard]+written[shard] })
 		}
 	}
