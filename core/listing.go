@@ -204,13 +204,27 @@ func (l *keyLister) trackDroppedWrites(message *wire.Message) {
 }
 
 // mayBeMissingKeys reports whether a listing could be incomplete because this node dropped writes while it was out of
-// space. It checks that this node has every write that the client or another owner is known to have. An owner that has
-// sent no heartbeat since this node started could have any write.
+// space. While it is out of space it cannot catch up, so it needs every write that the client or another owner is known
+// to have. Afterwards it needs only the writes of the owners that are up, and the request waits for its own
+// dependencies as usual.
 func (l *keyLister) mayBeMissingKeys(c *call) bool {
 	if !l.mayLackKeys { // the common case
 		return false
 	}
-	l.missed.Merge(c.context)
+	if l.isOutOfSpace() {
+		l.missed.Merge(c.context)
+	}
+	if l.lacksKnownWrites() {
+		// mayLackKeys stays set, so that the writes of an owner that is down count again when it returns.
+		return l.isOutOfSpace() || l.lacksWritesOfUpOwners()
+	}
+	l.mayLackKeys, l.missed = false, causal.Context{}
+	return false
+}
+
+// lacksKnownWrites adds the writes that the other owners have reported to l.missed, and reports whether this node lacks
+// any write in it. An owner that has sent no heartbeat since this node started could have any write.
+func (l *keyLister) lacksKnownWrites() bool {
 	for i := range l.sources {
 		s := &l.sources[i]
 		p := &l.peers[s.member]
@@ -222,11 +236,38 @@ func (l *keyLister) mayBeMissingKeys(c *call) bool {
 			l.missed.Vector = l.missed.Vector.RaiseAll(p.have[j].Vector)
 		}
 	}
-	if _, _, lacks := l.findMissingDependency(&l.servedShard.Slots, l.missed.Vector); lacks || l.missed.Epoch > l.configuration.Epoch {
-		return true
+	return l.lacksWrites(&l.servedShard.Slots, l.missed.Vector) || l.missed.Epoch > l.configuration.Epoch
+}
+
+// lacksWritesOfUpOwners reports whether an owner that is up may have a write that this node lacks.
+func (l *keyLister) lacksWritesOfUpOwners() bool {
+	for i := range l.sources {
+		s := &l.sources[i]
+		if !l.detector.Up(s.member) {
+			continue
+		}
+		p := &l.peers[s.member]
+		if peerSlots := p.have.Slots(); !peerSlots.Contains(&s.serves) || p.epoch > l.configuration.Epoch {
+			return true
+		}
+		for j := range p.have {
+			if common := p.have[j].Slots.Intersect(&l.servedShard.Slots); l.lacksWrites(&common, p.have[j].Vector) {
+				return true
+			}
+		}
+		for _, dot := range l.missed.Vector { // a dropped batch can be newer than its sender's last heartbeat
+			if l.memberOwnsReplicaID(s.member, dot.Replica) && l.lacksWrites(&l.servedShard.Slots, causal.Vector{dot}) {
+				return true
+			}
+		}
 	}
-	l.mayLackKeys, l.missed = false, causal.Context{}
 	return false
+}
+
+// lacksWrites reports whether this node lacks a write of vector in any of slots.
+func (l *keyLister) lacksWrites(slots *shard.Set, vector causal.Vector) bool {
+	_, _, lacks := l.findMissingDependency(slots, vector)
+	return lacks
 }
 
 // forwardIncompleteListing forwards a listing that would be incomplete here to another owner. It rejects a listing that

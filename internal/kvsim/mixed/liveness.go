@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
@@ -39,10 +38,6 @@ var (
 		Name:        "absent-owner-keeps-lock",
 		Description: "a transaction keeps a key locked while it waits for a write that only a node which is down has",
 	}
-	blocksPages = oracle.Rule{
-		Name:        "absent-owner-blocks-pages",
-		Description: "after their disks were full, the owners of a shard reject listings while one of them is down",
-	}
 )
 
 // Rules returns the correctness rules that are checked in every simulated run.
@@ -58,18 +53,12 @@ func Exemptions() []oracle.Rule {
 
 // Defects returns all known defects of the store. For each, testdata/defects has a saved run (capsule) that reproduces
 // it.
-func Defects() []oracle.Rule { return append(oracle.Defects(), blocksCommands, keepsLock, blocksPages) }
+func Defects() []oracle.Rule { return append(oracle.Defects(), blocksCommands, keepsLock) }
 
 // livenessDefect returns the name of the known defect that explains why an operation has failed while a node was
 // down, or "". call is its last attempt.
 func (r *run) livenessDefect(call int, began netsim.Time) string {
 	a := &r.log.Attempts[call]
-	wasFull := slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool { return f.Effect.Kind == netsim.FillDisk && f.Touched > 0 })
-	wasRejected := func(status wire.Status) bool {
-		return slices.ContainsFunc(r.log.Attempts, func(other workload.Attempt) bool {
-			return other.Operation == a.Operation && other.Response != nil && other.Response.Status == status
-		})
-	}
 	// Ordinary lock contention ends within a second of an operation's first attempt, so only later waits count.
 	waitsLong := func(t netsim.Time) bool { return began+second < t && t <= netsim.Time(r.log.Calls[call].Returned) }
 	switch c := &r.log.Calls[call]; {
@@ -77,8 +66,6 @@ func (r *run) livenessDefect(call int, began netsim.Time) string {
 		return blocksCommands.Name
 	case c.Changes != nil && slices.ContainsFunc(r.lockWaits, waitsLong):
 		return keepsLock.Name
-	case wasFull && a.Request.Op == wire.OpList && wasRejected(wire.StatusRefused):
-		return blocksPages.Name
 	}
 	return ""
 }
