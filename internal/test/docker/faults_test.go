@@ -163,7 +163,8 @@ func (e *engine) shutdownDuration(t *testing.T, name string) time.Duration {
 	if err != nil {
 		t.Fatal(err)
 	}
-	events := e.docker(t, "events", "--since=1", "--until=0s", "--filter=container="+name, "--filter=event=kill", "--format={{.TimeNano}}")
+	now := time.Now().UTC().Format(time.RFC3339Nano) // a relative time would be rounded down to a second
+	events := e.docker(t, "events", "--since=1", "--until="+now, "--filter=container="+name, "--filter=event=kill", "--format={{.TimeNano}}")
 	signaled, err := strconv.ParseInt(events[strings.LastIndex(events, "\n")+1:], 10, 64)
 	if err != nil {
 		t.Fatalf("no kill event for %s: %v", name, err)
