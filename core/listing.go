@@ -222,8 +222,8 @@ func (l *keyLister) mayBeMissingKeys(c *call) bool {
 	return false
 }
 
-// lacksKnownWrites adds the writes that the other owners have reported to l.missed, and reports whether this node lacks
-// any write in it. An owner that has sent no heartbeat since this node started could have any write.
+// lacksKnownWrites adds the writes that the other owners have reported to l.missed, and reports whether any of them
+// is missing here. An owner that has sent no heartbeat since this node started could have any write.
 func (l *keyLister) lacksKnownWrites() bool {
 	for i := range l.sources {
 		s := &l.sources[i]
@@ -239,7 +239,7 @@ func (l *keyLister) lacksKnownWrites() bool {
 	return l.lacksWrites(&l.servedShard.Slots, l.missed.Vector) || l.missed.Epoch > l.configuration.Epoch
 }
 
-// lacksWritesOfUpOwners reports whether an owner that is up may have a write that this node lacks.
+// lacksWritesOfUpOwners reports whether an owner that is up may have a write that is missing here.
 func (l *keyLister) lacksWritesOfUpOwners() bool {
 	for i := range l.sources {
 		s := &l.sources[i]
@@ -264,7 +264,7 @@ func (l *keyLister) lacksWritesOfUpOwners() bool {
 	return false
 }
 
-// lacksWrites reports whether this node lacks a write of vector in any of slots.
+// lacksWrites reports whether a write of vector is missing in any of slots.
 func (l *keyLister) lacksWrites(slots *shard.Set, vector causal.Vector) bool {
 	_, _, lacks := l.findMissingDependency(slots, vector)
 	return lacks
