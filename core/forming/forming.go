@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -136,7 +137,7 @@ func (f *Bootstrapper) Vote() (proposal view.BootstrapProposal, fresh, replaced,
 	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
 		return view.BootstrapProposal{}, false, false, false
 	}
-	proposal = view.BootstrapProposal{ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
+	proposal = view.BootstrapProposal{MinRelease: release.V050, ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
 	for i := range f.peers {
 		proposal.Founders[i] = f.peers[i].member
 	}

@@ -74,6 +74,8 @@ type State struct {
 type Mark struct {
 	Author causal.ReplicaID
 	Seq    uint64
+	// Time is the timestamp of an insertion into a set. It is zero in a cluster that still has members on release 0.4.0.
+	Time hlc.Time
 }
 
 // Decided is the author of all updates decided under the leader lease.

@@ -34,6 +34,7 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	draft := &pendingConfig{Configuration: *c, index: index, nextEpoch: c.Epoch + 1}
 	draft.Members = slices.Clone(c.Members)
 	draft.Assignments = slices.Clone(c.Assignments)
+	draft.Logs = slices.Clone(c.Logs)
 	draft.Reports = slices.Clone(c.Reports)
 	draft.Ended, draft.Retirements = slices.Clip(c.Ended), slices.Clip(c.Retirements) // these only grow
 	outcome := e.apply(draft)

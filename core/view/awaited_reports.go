@@ -1,6 +1,8 @@
 package view
 
-import "github.com/sequitur-kv/sequitur/core/causal"
+import (
+	"github.com/sequitur-kv/sequitur/core/causal"
+)
 
 // AwaitedReports lists the progress reports that a node must send before a membership change or reshard can continue.
 // The zero value means none.
@@ -21,8 +23,7 @@ func (c *Configuration) ReportsAwaitedFrom(incarnation IncarnationID, have causa
 	if last := c.lastReport(incarnation); last != nil {
 		r = *last
 	}
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range c.Writers {
 		switch {
 		case a.Dead && !a.Fixed:
 			w.Report = w.Report || r.Epoch < a.Round && c.mustReportOnDeadReplica(incarnation, a)

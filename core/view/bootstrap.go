@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
 )
@@ -37,15 +38,21 @@ type InitialMember struct {
 type BootstrapProposal struct {
 	ShardCount int             // at least 1
 	Founders   []InitialMember // sorted by address, without duplicates
+	// MinRelease is the minimum release of the new cluster. It is zero in a proposal of release 0.4.0, whose cluster has
+	// no shard logs until it is upgraded.
+	MinRelease release.Number
 }
 
 // Equal reports whether f and other are the same.
 func (f BootstrapProposal) Equal(other BootstrapProposal) bool {
-	return f.ShardCount == other.ShardCount && slices.Equal(f.Founders, other.Founders)
+	return f.ShardCount == other.ShardCount && f.MinRelease == other.MinRelease && slices.Equal(f.Founders, other.Founders)
 }
 
 // AppendBootstrapProposal appends the canonical encoding of f.
 func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
+	if f.MinRelease != 0 { // the zero is an invalid shard count, so release 0.4.0 rejects the proposal
+		buf = codec.AppendUint(codec.AppendUint(buf, 0), uint64(f.MinRelease))
+	}
 	buf = codec.AppendUint(buf, uint64(f.ShardCount))
 	buf = codec.AppendUint(buf, uint64(len(f.Founders)))
 	for _, m := range f.Founders {
@@ -59,6 +66,11 @@ func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 // ReadBootstrapProposal decodes the output of AppendBootstrapProposal.
 func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
 	f := BootstrapProposal{ShardCount: int(r.UintMax(shard.MaxShards))}
+	if f.ShardCount == 0 {
+		if f.MinRelease, f.ShardCount = readRelease(r), int(r.UintMax(shard.MaxShards)); f.MinRelease < release.V050 {
+			r.Fail()
+		}
+	}
 	n := r.Count(1 + 8 + 16)
 	f.Founders = make([]InitialMember, 0, n)
 	for ; n > 0; n-- {
@@ -91,6 +103,7 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 		Members:     make([]Member, len(f.Founders)),
 		Assignments: make([]Assignment, len(f.Founders)),
 		NextReplica: causal.ReplicaID(len(f.Founders) + 1),
+		MinRelease:  f.MinRelease,
 	}
 	for i, m := range f.Founders {
 		home := shard.ID(i*f.ShardCount/len(f.Founders) + 1)
@@ -100,6 +113,9 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 			Born: 1, Since: 1, Stage: Serving,
 		}
 	}
+	draft := pendingConfig{Configuration: *c, nextEpoch: c.Epoch, startsEpoch: true}
+	draft.replaceShardLogs()
+	c = &draft.Configuration
 	c.Tokens = token.NewCodec(c.Cluster, c.Secret)
 	c.computeDerivedFields()
 	return c

@@ -21,6 +21,7 @@
 //	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
 //	reshard.go                 placing members in a reshard; switching to the new layout (C3); rollback
 //	promote_retire.go          after every entry: learners become owners (C2), replica ids retire (C4)
+//	shard_log.go               the log of each shard: its voters, its seal, and the upgrade that creates it
 //	awaited_reports.go         the reports that the configuration is waiting for
 //	handover.go                when a leaving member may be removed
 //	failure_detector.go        when a silent member counts as down
@@ -36,6 +37,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
 )
@@ -78,14 +80,16 @@ type Configuration struct {
 	NextReplica causal.ReplicaID   // the next replica id to assign
 	Reports     []ReportedProgress // sorted by the member's incarnation
 	Rounds      uint64             // how often the last surviving write of a dead replica id has been determined
+	MinRelease  release.Number     // the oldest release that a member may run; zero in a cluster of release 0.4.0
+	Logs        []ShardLog         // unretired shard logs, sorted by replica id
 
 	// Derived from the fields above.
 	Tokens token.Codec
 	Shards []Shard // in order of id, starting at 1
 
-	first     causal.ReplicaID // lowest replica id in Assignments
+	first     causal.ReplicaID // lowest unretired replica id
 	byReplica []*Assignment    // indexed from first; nil if retired
-	settled   bool             // all assignments are Serving
+	settled   bool             // all assignments and logs are Serving
 }
 
 // maxReplicaTableSize limits the length of Configuration.byReplica. Replica ids beyond it are found by binary search.
@@ -97,7 +101,7 @@ type Shard struct {
 	Slots    shard.Set
 	Members  []int              // its owners and learners, as ascending indexes into Configuration.Members
 	Serving  []int              // the owners among Members
-	Replicas []causal.ReplicaID // every unretired replica id that was assigned any of its slots
+	Replicas []causal.ReplicaID // every unretired replica id of a node that was assigned any of its slots
 }
 
 // computeDerivedFields computes all derived fields except Tokens, which never changes.
@@ -132,19 +136,16 @@ func (c *Configuration) computeDerivedFields() {
 
 // buildReplicaTable builds the table of assignments by replica id.
 func (c *Configuration) buildReplicaTable() {
-	c.first, c.byReplica, c.settled = 0, nil, true
-	if len(c.Assignments) == 0 {
-		return
+	c.first, c.byReplica, c.settled = c.NextReplica, nil, true
+	for a := range c.Writers {
+		c.first = min(c.first, a.Replica)
+		c.settled = c.settled && a.Stage == Serving
 	}
-	c.first = c.Assignments[0].Replica
-	span := min(c.Assignments[len(c.Assignments)-1].Replica-c.first, maxReplicaTableSize) + 1
-	c.byReplica = make([]*Assignment, span)
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
-		if at := a.Replica - c.first; at < span {
+	c.byReplica = make([]*Assignment, min(c.NextReplica-c.first, maxReplicaTableSize))
+	for a := range c.Writers {
+		if at := a.Replica - c.first; int64(at) < int64(len(c.byReplica)) {
 			c.byReplica[at] = a
 		}
-		c.settled = c.settled && a.Stage == Serving
 	}
 }
 
@@ -199,7 +200,8 @@ func (c *Configuration) Shard(id shard.ID) *Shard {
 	return &c.Shards[id-1]
 }
 
-// Assignment returns the assignment of a replica id, or nil if the id is unknown or retired.
+// Assignment returns the assignment of a replica id, or nil if the id is unknown or retired. The assignment of a shard
+// log has no incarnation.
 func (c *Configuration) Assignment(replica causal.ReplicaID) *Assignment {
 	if i := uint64(replica) - uint64(c.first); i < uint64(len(c.byReplica)) { // wraps around if replica is below first
 		return c.byReplica[i]
@@ -211,10 +213,13 @@ func (c *Configuration) Assignment(replica causal.ReplicaID) *Assignment {
 // a pendingConfig, whose lookup table is out of date.
 func (c *Configuration) searchAssignment(replica causal.ReplicaID) *Assignment {
 	i, ok := sort.Find(len(c.Assignments), func(i int) int { return cmp.Compare(replica, c.Assignments[i].Replica) })
-	if !ok {
-		return nil
+	if ok {
+		return &c.Assignments[i]
 	}
-	return &c.Assignments[i]
+	if l := c.Log(replica); l != nil {
+		return &l.Assignment
+	}
+	return nil
 }
 
 // AssignmentsOf returns the assignments of an incarnation, sorted by replica id.

@@ -7,12 +7,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/token"
 )
 
-const configurationVersion = 1
+// The versions of the encoding. A cluster keeps the first one until it is upgraded, because release 0.4.0 must read it.
+const (
+	configurationVersion = 1
+	shardLogsVersion     = 2 // adds MinRelease and Logs
+)
 
 // AppendConfiguration appends the canonical encoding of c, for log snapshots and for peers. The encoding has
 // everything that Apply depends on, including the cluster's secret.
 func AppendConfiguration(buf []byte, c *Configuration) []byte {
-	buf = append(buf, configurationVersion)
+	version := byte(configurationVersion)
+	if c.MinRelease != 0 {
+		version = shardLogsVersion
+	}
+	buf = append(buf, version)
 	buf = codec.AppendFixed64(buf, uint64(c.Cluster))
 	buf = codec.AppendUint(buf, c.Index)
 	buf = append(buf, c.Secret[:]...)
@@ -48,13 +56,20 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 		buf = codec.AppendUint(buf, r.Epoch)
 		buf = causal.AppendCoverage(buf, r.Have)
 	}
-	return codec.AppendUint(buf, c.Rounds)
+	if buf = codec.AppendUint(buf, c.Rounds); version == configurationVersion {
+		return buf
+	}
+	buf = codec.AppendUint(codec.AppendUint(buf, uint64(c.MinRelease)), uint64(len(c.Logs)))
+	for i := range c.Logs {
+		buf = appendShardLog(buf, &c.Logs[i])
+	}
+	return buf
 }
 
 // ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
 // the reader has failed.
 func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
-	if r.Byte() != configurationVersion {
+	if version := r.Byte(); version != configurationVersion && version != shardLogsVersion {
 		r.Fail()
 	}
 	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
@@ -66,7 +81,7 @@ func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint
 
 // ReadConfiguration decodes the output of AppendConfiguration. It returns nil if the reader has failed.
 func ReadConfiguration(r *codec.Reader) *Configuration {
-	c := new(Configuration)
+	c, header := new(Configuration), *r
 	c.Cluster, c.Index = ReadClusterIDAndIndex(r)
 	copy(c.Secret[:], r.Raw(len(c.Secret)))
 	c.Epoch = r.Uint()
@@ -97,7 +112,14 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	for c.Reports = makeSliceWithCappedCapacity[ReportedProgress](n); n > 0 && r.Err() == nil; n-- {
 		c.Reports = append(c.Reports, ReportedProgress{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
-	c.Rounds = r.Uint()
+	if c.Rounds = r.Uint(); header.Byte() == shardLogsVersion {
+		if c.MinRelease = readRelease(r); !c.HasShardLogs() {
+			r.Fail()
+		}
+		for n := r.Count(8); n > 0 && r.Err() == nil; n-- {
+			c.Logs = append(c.Logs, readShardLog(r))
+		}
+	}
 	if r.Err() == nil && !c.isConsistent() {
 		r.Fail()
 	}
@@ -126,7 +148,13 @@ func (c *Configuration) isConsistent() bool {
 			return false
 		}
 	}
-	return isStrictlyAscending(c.Members, func(a, b *Member) bool { return a.Address < b.Address }) &&
+	for i := range c.Logs {
+		if l := &c.Logs[i]; l.Replica >= c.NextReplica || c.searchAssignment(l.Replica) != &l.Assignment {
+			return false
+		}
+	}
+	return isStrictlyAscending(c.Logs, func(a, b *ShardLog) bool { return a.Replica < b.Replica }) &&
+		isStrictlyAscending(c.Members, func(a, b *Member) bool { return a.Address < b.Address }) &&
 		isStrictlyAscending(c.Ended, func(a, b *IncarnationID) bool { return *a < *b }) &&
 		isStrictlyAscending(c.Assignments, func(a, b *Assignment) bool { return a.Replica < b.Replica }) &&
 		isStrictlyAscending(c.Retirements, func(a, b *Retirement) bool { return a.Replica < b.Replica }) &&

@@ -35,9 +35,12 @@ func (c *Configuration) NodesDelayingRemoval(leaver IncarnationID) (incarnations
 // some replica that lost its data or was expelled.
 func (c *Configuration) owesReportOnDeadReplica(a *Assignment) bool {
 	r := c.lastReport(a.Life)
-	return slices.ContainsFunc(c.Assignments, func(dead Assignment) bool {
-		return dead.Dead && !dead.Fixed && a.mayHoldWritesOf(&dead) && (r == nil || r.Epoch < dead.Round)
-	})
+	for dead := range c.Writers {
+		if dead.Dead && !dead.Fixed && a.mayHoldWritesOf(dead) && (r == nil || r.Epoch < dead.Round) {
+			return true
+		}
+	}
+	return false
 }
 
 // IsLeavingMemberReplicated reports whether the leaving member leaver can be removed although the nodes listed in

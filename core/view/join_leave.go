@@ -66,8 +66,9 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 			held = held.Union(&a.Slots)
 		}
 	}
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Dead && a.Slots.Intersects(&held) && !(a.Fixed && len(a.Finals) == 0) {
+	c.endLogsWithoutQuorum()
+	for a := range c.Writers {
+		if a.Dead && a.Slots.Intersects(&held) && !(a.Fixed && len(a.Finals) == 0) {
 			a.Fixed, a.Finals, a.Round = false, nil, c.nextEpoch
 		}
 	}

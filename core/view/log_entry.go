@@ -3,11 +3,13 @@ package view
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved or Expel. An entry only states
-// what was requested or observed. Configuration.Apply computes the changes that follow from it.
+// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal or Upgrade. An entry
+// only states what was requested or observed. Configuration.Apply computes the changes that follow from it.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -93,6 +95,8 @@ const (
 	kindReport    = 7
 	kindUnseat    = 8
 	kindExpel     = 9
+	kindSeal      = 10
+	kindUpgrade   = 11
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -105,6 +109,8 @@ func (e Enter) kind() byte        { return kindEnter }
 func (e Report) kind() byte       { return kindReport }
 func (e VoterRemoved) kind() byte { return kindUnseat }
 func (e Expel) kind() byte        { return kindExpel }
+func (e Seal) kind() byte         { return kindSeal }
+func (e Upgrade) kind() byte      { return kindUpgrade }
 
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
@@ -123,6 +129,10 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = VoterRemoved{Life: IncarnationID(r.Fixed64())}
 	case kindExpel:
 		e = Expel{Life: IncarnationID(r.Fixed64())}
+	case kindSeal:
+		e = Seal{Final: causal.Dot{Replica: readReplica(r), Seq: r.Uint()}, Time: hlc.Time(r.Uint())}
+	case kindUpgrade:
+		e = Upgrade{Release: readRelease(r), Epoch: r.Uint()}
 	case kindReport:
 		e = readReport(r)
 	default:
@@ -197,6 +207,14 @@ func (e Enter) append(buf []byte) []byte {
 func (e VoterRemoved) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
 
 func (e Expel) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
+
+func (e Seal) append(buf []byte) []byte {
+	return codec.AppendUint(codec.AppendUint(codec.AppendUint(buf, uint64(e.Final.Replica)), e.Final.Seq), uint64(e.Time))
+}
+
+func (e Upgrade) append(buf []byte) []byte {
+	return codec.AppendUint(codec.AppendUint(buf, uint64(e.Release)), e.Epoch)
+}
 
 func (e Report) append(buf []byte) []byte {
 	buf = codec.AppendFixed64(buf, uint64(e.Life))
@@ -274,3 +292,5 @@ func readNextReplica(r *codec.Reader, last causal.ReplicaID) causal.ReplicaID {
 }
 
 func readReplica(r *codec.Reader) causal.ReplicaID { return causal.ReplicaID(r.UintMax(1<<32 - 1)) }
+
+func readRelease(r *codec.Reader) release.Number { return release.Number(r.UintMax(1<<32 - 1)) }

@@ -14,6 +14,7 @@ func (c *pendingConfig) applyConsequences() {
 		changed = c.finalizeDeadReplicas()
 		changed = c.promoteLearners() || changed
 		changed = c.switchToTargetLayout() || changed
+		changed = c.replaceShardLogs() || changed
 		changed = c.retireClosedReplicas() || changed
 		changed = c.removeLeavingMembers() || changed
 	}
@@ -65,8 +66,7 @@ func (c *Configuration) slotsWithoutOwner(a *Assignment) shard.Set {
 // hasAllWritesOfClosedReplicas reports whether the applied vector have includes all surviving writes that former
 // replicas (closed replica ids) made to slots. It returns false while the last write of any of them is unknown.
 func (c *Configuration) hasAllWritesOfClosedReplicas(have causal.Coverage, slots *shard.Set) bool {
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range c.Writers {
 		if a.Stage == Closed && a.Slots.Intersects(slots) && (!a.Fixed || !a.allWritesIncludedIn(have, slots)) {
 			return false
 		}
@@ -119,8 +119,8 @@ func hasWriteInAllSlots(have causal.Coverage, slots shard.Set, dot causal.Dot) b
 // indirectly, retire together, so that learners have to restart their transfers only once.
 func (c *pendingConfig) retireClosedReplicas() (changed bool) {
 	closed := false
-	for i := range c.Assignments {
-		closed = closed || c.Assignments[i].Stage == Closed
+	for a := range c.Writers {
+		closed = closed || a.Stage == Closed
 	}
 	if !closed {
 		return false
@@ -162,13 +162,12 @@ func (c *Configuration) connectedSlots(slots shard.Set) shard.Set {
 // all these writes.
 func (c *Configuration) canRetire(component *shard.Set) bool {
 	closed, serving := false, c.servedSlots()
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range c.Writers {
 		if a.Stage != Closed || !a.Slots.Intersects(component) {
 			continue
 		}
 		closed = true
-		if !a.Fixed || !serving.Contains(&a.Slots) || !a.Dead && c.hasNotReportedSinceClosing(a) {
+		if !a.Fixed || !serving.Contains(&a.Slots) || a.hasLiveNode() && c.hasNotReportedSinceClosing(a) {
 			return false
 		}
 	}
@@ -184,6 +183,9 @@ func (c *Configuration) canRetire(component *shard.Set) bool {
 // nodes may rely on its data.
 func (a *Assignment) isServingOrPrepared() bool { return a.Stage == Serving || a.Stage == Prepared }
 
+// hasLiveNode reports whether a belongs to a node, not to a shard log, and that node's incarnation has not ended.
+func (a *Assignment) hasLiveNode() bool { return a.Life != 0 && !a.Dead }
+
 // hasNotReportedSinceClosing reports whether the node that gave up the shard assignment a has sent no progress report
 // since then.
 func (c *Configuration) hasNotReportedSinceClosing(a *Assignment) bool {
@@ -195,15 +197,14 @@ func (c *Configuration) hasNotReportedSinceClosing(a *Assignment) bool {
 // have, has received all their data: the writes of the former replicas of these slots, and all writes held by the nodes
 // that are leaving them.
 func (c *Configuration) hasReceivedHandedOverWrites(heir *Assignment, have causal.Coverage) bool {
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range c.Writers {
 		if a.Stage != Closed || !a.Slots.Intersects(&heir.Slots) {
 			continue
 		}
 		if a.Fixed && !a.allWritesIncludedIn(have, &heir.Slots) {
 			return false
 		}
-		if !a.Dead && !c.isHandoverComplete(a, heir, have) {
+		if a.hasLiveNode() && !c.isHandoverComplete(a, heir, have) {
 			return false
 		}
 	}
@@ -250,14 +251,16 @@ func (c *Configuration) retainedSlotsAsOf(incarnation IncarnationID, epoch uint6
 // the retired replica ids, since no version vector names these writes any more.
 func (c *pendingConfig) retireClosedReplicasInSlots(component *shard.Set) {
 	c.startEpoch()
-	c.Assignments = slices.DeleteFunc(c.Assignments, func(a Assignment) bool {
+	retire := func(a Assignment) bool {
 		if a.Stage != Closed || !a.Slots.Intersects(component) {
 			return false
 		}
 		at, _ := slices.BinarySearchFunc(c.Retirements, a.Replica, compareRetirement)
 		c.Retirements = slices.Insert(c.Retirements, at, Retirement{Replica: a.Replica, Epoch: c.nextEpoch})
 		return true
-	})
+	}
+	c.Assignments = slices.DeleteFunc(c.Assignments, retire)
+	c.Logs = slices.DeleteFunc(c.Logs, func(l ShardLog) bool { return retire(l.Assignment) })
 	c.invalidateTransfers(component)
 	for i := range c.Reports {
 		r := &c.Reports[i]

@@ -93,8 +93,7 @@ func (c *Configuration) assignedSlotsAsOf(incarnation IncarnationID, epoch uint6
 // finalizeDeadReplicas records the last surviving write of each replica that lost its data or was expelled, once all
 // other replicas have reported which of its writes they hold. It reports whether it recorded any.
 func (c *pendingConfig) finalizeDeadReplicas() (changed bool) {
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range c.Writers {
 		if !a.Dead || a.Fixed {
 			continue
 		}

@@ -16,8 +16,10 @@ type Write struct {
 	ID string
 	// Alone makes one replica apply the write without a quorum, even if one is available. It must be false if
 	// NeedsQuorum reports true.
-	Alone   bool
-	Changes []Change // 1 to MaxChanges, with distinct keys
+	Alone bool
+	// RequireQuorum forbids applying the write without a quorum, which a write that needs none otherwise may be.
+	RequireQuorum bool
+	Changes       []Change // 1 to MaxChanges, with distinct keys
 }
 
 // MaxChanges is the maximum number of keys in one atomic write.
@@ -60,8 +62,8 @@ type Change struct {
 // Bounds is the inclusive range in which a counter must lie after an increment.
 type Bounds struct{ Min, Max int64 }
 
-// NeedsQuorum reports whether the change depends on the key's current value, so that only the holder of the leader
-// lease can decide it.
+// NeedsQuorum reports whether the change depends on the key's current value, so that only the shard's log can
+// decide it.
 func (c *Change) NeedsQuorum() bool {
 	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire
 }
@@ -69,7 +71,7 @@ func (c *Change) NeedsQuorum() bool {
 // NeedsQuorum reports whether the write requires a quorum. Such a write must not set Alone.
 func (w *Write) NeedsQuorum() bool {
 	merges := func(c Change) bool { return c.Action == Add || c.Action == Amend }
-	if slices.ContainsFunc(w.Changes, func(c Change) bool { return c.NeedsQuorum() }) {
+	if w.RequireQuorum || slices.ContainsFunc(w.Changes, func(c Change) bool { return c.NeedsQuorum() }) {
 		return true
 	}
 	if len(w.Changes) > 1 {
@@ -102,7 +104,7 @@ func (c *Change) ConditionsHold(exists bool, value []byte) bool {
 
 // AppendWrite appends the encoding of w.
 func AppendWrite(buf []byte, w *Write) []byte {
-	buf = codec.AppendBool(codec.AppendString(buf, w.ID), w.Alone)
+	buf = appendFlags(codec.AppendString(buf, w.ID), w.Alone, w.RequireQuorum)
 	buf = codec.AppendUint(buf, uint64(len(w.Changes)))
 	for i := range w.Changes {
 		buf = AppendChangeOfKey(buf, &w.Changes[i])
@@ -113,7 +115,8 @@ func AppendWrite(buf []byte, w *Write) []byte {
 // ReadWrite decodes the output of AppendWrite; the values alias data. The error is codec.ErrMalformed.
 func ReadWrite(data []byte) (w Write, err error) {
 	r := codec.NewReader(data)
-	w.ID, w.Alone = r.String(), r.Bool()
+	w.ID = r.String()
+	w.Alone, w.RequireQuorum = readFlags(&r)
 	w.Changes = make([]Change, r.UintMax(MaxChanges))
 	for i := range w.Changes {
 		w.Changes[i] = ReadChangeOfKey(&r)
@@ -193,9 +196,10 @@ func readElements(r *codec.Reader) (elements [][]byte) {
 // Outcome is the result of a Write. It is the value of a response with StatusAnswered, StatusUnconfirmed, StatusUnmet
 // or StatusUnfit.
 type Outcome struct {
-	Repeated bool     // replayed from an earlier request with the same idempotency key
-	Failed   int      // StatusUnmet, StatusUnfit: index of the change that failed
-	Effects  []Effect // one for each change; StatusUnmet, StatusUnfit: only the failed one
+	Repeated  bool     // replayed from an earlier request with the same idempotency key
+	Committed bool     // a quorum decided the write; never set between nodes
+	Failed    int      // StatusUnmet, StatusUnfit: index of the change that failed
+	Effects   []Effect // one for each change; StatusUnmet, StatusUnfit: only the failed one
 }
 
 // Effect is the result of one Change of a Write.
@@ -215,7 +219,7 @@ func (e *Effect) Failed() bool { return e.Status == StatusUnmet || e.Status == S
 
 // AppendOutcome appends the encoding of o.
 func AppendOutcome(buf []byte, o *Outcome) []byte {
-	buf = codec.AppendUint(codec.AppendBool(buf, o.Repeated), uint64(o.Failed))
+	buf = codec.AppendUint(appendFlags(buf, o.Repeated, o.Committed), uint64(o.Failed))
 	buf = codec.AppendUint(buf, uint64(len(o.Effects)))
 	for i := range o.Effects {
 		buf = AppendEffect(buf, &o.Effects[i])
@@ -226,7 +230,8 @@ func AppendOutcome(buf []byte, o *Outcome) []byte {
 // ReadOutcome decodes the output of AppendOutcome; the values alias data. The error is codec.ErrMalformed.
 func ReadOutcome(data []byte) (o Outcome, err error) {
 	r := codec.NewReader(data)
-	o = Outcome{Repeated: r.Bool(), Failed: int(r.UintMax(MaxChanges - 1))}
+	o.Repeated, o.Committed = readFlags(&r)
+	o.Failed = int(r.UintMax(MaxChanges - 1))
 	for n := r.UintMax(MaxChanges); n > 0; n-- {
 		o.Effects = append(o.Effects, ReadEffect(&r))
 	}
@@ -245,4 +250,17 @@ func ReadEffect(r *codec.Reader) Effect {
 		e.Value = nil
 	}
 	return e
+}
+
+// appendFlags encodes two flags in one byte. Without the second one, that is the encoding of a single bool.
+func appendFlags(buf []byte, first, second bool) []byte {
+	if buf = codec.AppendBool(buf, first); second {
+		buf[len(buf)-1] |= 2
+	}
+	return buf
+}
+
+func readFlags(r *codec.Reader) (first, second bool) {
+	flags := r.UintMax(3)
+	return flags&1 != 0, flags&2 != 0
 }

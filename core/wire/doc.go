@@ -15,7 +15,8 @@
 //	listing.go            queries for keys or recent writes, and the parts that are returned
 //	durability.go         the durability report
 //	notice.go             a node's clocks, shutdown and release
-//	leader_lease.go       the leader lease for conditional writes
+//	shard_log.go          the entries and messages of a shard's log
+//	leader_lease.go       the leader lease of release 0.4.0, which a node decodes and ignores
 //	legacy_encoding.go    the legacy encoding for releases before 0.4.0
 //	deprecated.go         former names, kept for compatibility
 package wire

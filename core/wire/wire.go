@@ -73,7 +73,12 @@ const (
 	kindNotice           kind = 21
 	kindRelease          kind = 22
 
-	kindEnd kind = 23
+	// Since 0.5.0.
+	kindLogAppend kind = 23
+	kindLogAck    kind = 24
+	kindLogVote   kind = 25
+
+	kindEnd kind = 26
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -117,6 +122,12 @@ func newBody(k kind) Body {
 		return new(Notice)
 	case kindRelease:
 		return new(Release)
+	case kindLogAppend:
+		return new(LogAppend)
+	case kindLogAck:
+		return new(LogAck)
+	case kindLogVote:
+		return new(LogVote)
 	default:
 		return nil
 	}
