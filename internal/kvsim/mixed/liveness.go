@@ -1,7 +1,6 @@
 package mixed
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,18 +27,6 @@ var liveness = oracle.Rule{
 	Description: "an operation with a timeout of 4 s succeeds if a quorum of each shard has been undisturbed for 5 s",
 }
 
-// The known defects of the store that violate liveness.
-var (
-	blocksCommands = oracle.Rule{
-		Name:        "absent-owner-blocks-commands",
-		Description: "after the owners of a shard have changed, commands wait for a node that is down although a quorum is up",
-	}
-	keepsLock = oracle.Rule{
-		Name:        "absent-owner-keeps-lock",
-		Description: "a transaction keeps a key locked while it waits for a write that only a node which is down has",
-	}
-)
-
 // Rules returns the correctness rules that are checked in every simulated run.
 func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
 
@@ -49,25 +36,6 @@ func Exemptions() []oracle.Rule {
 		Name:        "needs-a-broken-node",
 		Description: "while a node is down, a request with a token or with w=all need not succeed",
 	})
-}
-
-// Defects returns all known defects of the store. For each, testdata/defects has a saved run (capsule) that reproduces
-// it.
-func Defects() []oracle.Rule { return append(oracle.Defects(), blocksCommands, keepsLock) }
-
-// livenessDefect returns the name of the known defect that explains why an operation has failed while a node was
-// down, or "". call is its last attempt.
-func (r *run) livenessDefect(call int, began netsim.Time) string {
-	a := &r.log.Attempts[call]
-	// Ordinary lock contention ends within a second of an operation's first attempt, so only later waits count.
-	waitsLong := func(t netsim.Time) bool { return began+second < t && t <= netsim.Time(r.log.Calls[call].Returned) }
-	switch c := &r.log.Calls[call]; {
-	case (c.IsCommand() || len(c.Changes) > 1) && r.layoutAt(a.At).Epoch != r.layouts[0].Epoch:
-		return blocksCommands.Name
-	case c.Changes != nil && slices.ContainsFunc(r.lockWaits, waitsLong):
-		return keepsLock.Name
-	}
-	return ""
 }
 
 // hasSteadyQuorum reports whether node and a majority of each shard were connected and free of faults for the whole
@@ -100,7 +68,7 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 }
 
 // checkLiveness returns a violation if an operation failed although it needed only nodes that were up.
-func (r *run) checkLiveness() (known *oracle.Violation) {
+func (r *run) checkLiveness() *oracle.Violation {
 	first, last := make([]*workload.Attempt, len(r.plan)), make([]int, len(r.plan))
 	for i := range r.log.Attempts {
 		a := &r.log.Attempts[i]
@@ -125,15 +93,8 @@ func (r *run) checkLiveness() (known *oracle.Violation) {
 		if !up || broken != 0 && (a.Request.Tokens != "" || a.Request.Copies == core.CopiesAll) {
 			continue
 		}
-		v := &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(
+		return &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(
 			"%s did not succeed at %s, although a quorum of each shard had been up for %v", call.Name, r.cast.Names[a.Node], recoveryTime)}
-		if broken != 0 {
-			v.Defect = r.livenessDefect(last[operation], a.At)
-		}
-		if v.Defect == "" {
-			return v
-		}
-		known = cmp.Or(known, v)
 	}
-	return known
+	return nil
 }

@@ -4,12 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -31,27 +29,24 @@ func parse(t *testing.T, text string) lab.Capsule {
 	return c
 }
 
-// TestKnownDefects replays the capsules of the known defects. It fails when a defect is fixed, so that the fix also
-// removes the defect from the oracle.
-func TestKnownDefects(t *testing.T) {
-	files, err := filepath.Glob("testdata/defects/*.capsule")
-	if err != nil {
-		t.Fatal(err)
+// TestRegressions replays the capsules in testdata/regressions. Each once violated a guarantee, and is named after the
+// cause.
+func TestRegressions(t *testing.T) {
+	files, err := filepath.Glob("testdata/regressions/*.capsule")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no capsules: %v", err)
 	}
-	missing := Defects()
 	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c := parse(t, string(text))
-		if r := c.Run(nil); c.DescribeMismatch(&r, true) != "" || r.Failure == nil || !r.Failure.Known {
-			t.Errorf("%s: got %v %q, want the known defect %q", file, r.Verdict, r.Failure.Rule(), c.Rule)
-		}
-		missing = slices.DeleteFunc(missing, func(d oracle.Rule) bool { return d.Name == c.Rule })
-	}
-	for _, d := range missing {
-		t.Errorf("the defect %s has no capsule", d.Name)
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".capsule"), func(t *testing.T) {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			c := parse(t, string(text))
+			if r := c.Run(nil); r.Verdict != lab.Holds {
+				t.Errorf("got %v: %+v", r.Verdict, r.Failure)
+			}
+		})
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -28,10 +27,9 @@ type run struct {
 	world   *netsim.World[shell.Packet]
 	faults  []netsim.FaultReport // set when the run is over
 
-	layouts   []timedConfiguration // in time order
-	disks     []diskSummary        // by node
-	losses    []diskLoss
-	lockWaits []netsim.Time // when a write found its key locked; only to recognize a known defect
+	layouts []timedConfiguration // in time order
+	disks   []diskSummary        // by node
+	losses  []diskLoss
 }
 
 // timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
@@ -142,9 +140,6 @@ func (r *run) afterStep(node int, n *shell.Node) {
 			newest.adoptedAt[node] = r.world.Now()
 		}
 	}
-	if slices.Contains(n.Probes(), core.ProbeKeyLocked) {
-		r.lockWaits = append(r.lockWaits, r.world.Now())
-	}
 	r.disks[node].update(n)
 }
 
@@ -166,7 +161,7 @@ func (r *run) layoutAt(t netsim.Time) (newest timedConfiguration) {
 	return newest
 }
 
-// check returns the failure of a finished run, or nil. It prefers a failure that no known defect explains.
+// check returns the failure of a finished run, or nil.
 func (r *run) check(violation error) *lab.Failure {
 	r.faults = r.world.Faults()
 	if stopped := (*netsim.Violation)(nil); errors.As(violation, &stopped) {
@@ -184,15 +179,13 @@ func (r *run) check(violation error) *lab.Failure {
 	}
 	r.log.ClockErrors = faults.ClockErrors(r.faults)
 	v := oracle.Check(&r.log.History)
-	if v == nil || v.Defect != "" {
-		if stuck := r.checkLiveness(); stuck != nil && (v == nil || stuck.Defect == "") {
-			v = stuck
-		}
+	if v == nil {
+		v = r.checkLiveness()
 	}
 	if v == nil {
 		return nil
 	}
-	f := &lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Guarantee: v.Defect, Known: v.Defect != "", Explanation: v.Explanation}
+	f := &lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Explanation: v.Explanation}
 	if v.Undecided {
 		f.Kind = lab.KindUndecided
 	}

@@ -54,9 +54,9 @@ func (a *historyChecker) checkCausalOrder() *Violation {
 }
 
 // isRegisterWrite reports whether checkCausalOrder can treat w as a write to a register: w must replace the whole
-// value, have exactly one position in the order of its key's writes, and be the only write of that value.
+// value, must not have been lost with a disk, and must be the only write of that value.
 func (a *historyChecker) isRegisterWrite(w *write) bool {
-	return w.replacesWholeValue() && w.label != "" && w.lostAt == never && !a.mayBeReordered(w) &&
+	return w.replacesWholeValue() && w.label != "" && w.lostAt == never &&
 		!slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other != w && other.replacesWholeValue() && other.label == w.label })
 }
 

@@ -51,58 +51,13 @@ type Violation struct {
 	Rule        string
 	Call        int // index in History.Calls of the response that shows it, or -1
 	Explanation string
-	// Defect is the name of the known defect that explains the violation, or "". If it is set, known defects also
-	// explain all other violations in the history.
-	Defect string
 	// Undecided is true if the checker reached its step limit before it had a verdict. The history may then be correct.
 	Undecided bool
 }
 
-// Check returns a violation in the history, or nil if there is none. It prefers a violation that no known defect
-// explains.
-func Check(h *History) *Violation {
-	if checkToleratingDefects(h, 0) == nil {
-		return nil
-	}
-	if v := checkToleratingDefects(h, allDefects); v != nil {
-		return v
-	}
-	needed := minimalExplainingDefects(h)
-	var first *Violation // of the defect that shows first
-	for i, known := range Defects() {
-		if d := defectSet(1) << i; needed&d != 0 {
-			if v := checkToleratingDefects(h, needed&^d); v != nil && (first == nil || first.Undecided || v.Call < first.Call && !v.Undecided) {
-				first, v.Defect = v, known.Name
-			}
-		}
-	}
-	if first.Undecided {
-		first.Defect = ""
-	}
-	return first
-}
-
-// minimalExplainingDefects returns a minimal set of the store's known defects that accounts for all violations in h. It
-// prefers a set with only one defect.
-func minimalExplainingDefects(h *History) defectSet {
-	for d := allDefects/2 + 1; d != 0; d >>= 1 {
-		if checkToleratingDefects(h, d) == nil {
-			return d
-		}
-	}
-	needed := allDefects
-	for d := defectSet(1); d < allDefects; d <<= 1 {
-		if checkToleratingDefects(h, needed&^d) == nil {
-			needed &^= d
-		}
-	}
-	return needed
-}
-
-// historyChecker holds the state of one pass of all checks over a history of requests and responses.
+// historyChecker holds the state of the checks over a history of requests and responses.
 type historyChecker struct {
 	*History
-	tolerated defectSet
 
 	events  []*event
 	eventOf []*event            // by call
@@ -110,10 +65,9 @@ type historyChecker struct {
 	total   int                 // number of writes
 }
 
-// checkToleratingDefects returns the first violation in h that is not caused by one of the known defects in tolerated,
-// or nil.
-func checkToleratingDefects(h *History, tolerated defectSet) *Violation {
-	a := &historyChecker{History: h, tolerated: tolerated}
+// Check returns the first violation in the history, or nil if there is none.
+func Check(h *History) *Violation {
+	a := &historyChecker{History: h}
 	a.groupCallsIntoEvents()
 	for _, step := range []func() *Violation{
 		a.checkResponses, a.checkIdempotency, a.checkVisibility, a.checkConvergence, a.checkSerializability, a.checkCausalOrder,

@@ -104,7 +104,6 @@ func (c call) with(options ...func(c *Call)) call {
 
 func final(c *Call)    { c.Final = true }
 func majority(c *Call) { c.Majority = true }
-func all(c *Call)      { c.Majority, c.All = true, true }
 func noQuorum(c *Call) { c.NoQuorum = true }
 func replayed(c *Call) { c.Replayed = true }
 func torn(c *Call)     { c.Torn = true }
@@ -128,12 +127,11 @@ func withClockError(h *History) *History {
 	return h
 }
 
-// testCase is a history with the rule that it violates, if any, and the defect that explains it, if any.
+// testCase is a history with the rule that it violates, if any.
 type testCase struct {
 	name    string
 	history *History
 	rule    Rule
-	defect  string
 }
 
 func readCases() []testCase {
@@ -228,66 +226,54 @@ func commandCases() []testCase {
 	}
 }
 
-func defectCases() []testCase {
+// anomalyCases returns the anomalies of a store that applies commands before they are committed, or merges them wrongly.
+func anomalyCases() []testCase {
 	transfer, reversed := []Change{add("a", add1), add("b", add1)}, []Change{add("b", add1), add("a", add1)}
 	return []testCase{
-		{name: "a command misses a majority write", rule: ruleStale, defect: "majority-write-missed",
+		{name: "a command misses a majority write", rule: ruleStale,
 			history: history(send(0, put("k", put1)).with(majority), send(1, Change{Key: "k", Action: Put, Value: fmt.Sprint(int64(put2)), If: IfAbsent}))},
-		{name: "a counter goes back", rule: ruleUpdate, defect: "uncommitted-command-visible",
+		{name: "a counter goes back", rule: ruleUpdate,
 			history: history(send(0, add("k", add1)).id("x").ends(Unknown), read(1, "k", add1), send(2, add("k", add2)).id("y").gives(add2), read(1, "k", add2))},
-		{name: "a counter goes back although a quorum was up", rule: ruleUpdate,
-			history: history(send(0, add("k", add1)).id("x").ends(Unknown).with(quorumUp), read(1, "k", add1), read(1, "k", ""))},
-		{name: "a rejected request undoes a majority write", rule: ruleStale, defect: "old-value-rewritten",
+		{name: "a rejected request undoes a majority write", rule: ruleStale,
 			history: history(send(0, put("k", put1)), send(0, put("k", put2)).with(majority), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), read(0, "k", put1))},
-		{name: "an earlier rejection does not explain that", rule: ruleStale,
-			history: history(send(0, put("k", put1)), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), send(0, put("k", put2)), read(0, "k", put1))},
-		{name: "nor does a condition that found the new value", rule: ruleStale,
+		{name: "a failed condition undoes a plain write", rule: ruleStale,
 			history: history(send(0, put("k", put1)), send(0, put("k", put2)), send(1, swap("k", 3*put1, 4*put1)).failsOn(put2), read(0, "k", put1))},
-		{name: "nor a rejection after all replicas had the new value", rule: ruleStale,
-			history: history(send(0, put("k", put1)), send(0, put("k", put2)).with(all), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), read(0, "k", put1))},
-		{name: "nor a timeout long before", rule: ruleStale,
-			history: history(send(0, put("k", put1)), send(1, swap("k", 3*put1, 4*put1)).ends(Unknown), send(0, put("k", put2)).at(9, 10), read(0, "k", put1))},
-		{name: "no defect explains part of a command", rule: ruleStale, history: history(send(0, put("a", put1), put("b", put1)).id("x").creates(), read(1, "a", put1, "b", ""))},
-		{name: "nor an acknowledged command that goes back", rule: ruleUpdate,
+		{name: "part of a command", rule: ruleStale, history: history(send(0, put("a", put1), put("b", put1)).id("x").creates(), read(1, "a", put1, "b", ""))},
+		{name: "an acknowledged command goes back", rule: ruleUpdate,
 			history: history(send(0, add("k", add1)).id("x").gives(add1), read(1, "k", add1).with(quorumUp), read(1, "k", ""))},
-		{name: "nor a lost insertion after a committed PUT", rule: ruleUpdate,
+		{name: "an insertion after a committed PUT is lost", rule: ruleUpdate,
 			history: history(send(0, put("s", InitialSetValue("p"))).id("x").creates(), send(1, insert("s", "a")).id("y").with(quorumUp), read(1, "s", `["=p"]`))},
-		{name: "nor a reordered retry that is rejected", rule: ruleOnce,
+		{name: "a reordered retry is rejected", rule: ruleOnce,
 			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").ends(Reused))},
-		{name: "an earlier deletion wipes a set", rule: ruleUpdate, defect: "set-wiped",
+		{name: "an earlier deletion wipes a set", rule: ruleUpdate,
 			history: history(send(0, Change{Key: "s", Action: Delete}), send(1, insert("s", "a")).id("x").creates().with(quorumUp), read(1, "s", ""))},
-		{name: "the reset of a busy counter is lost", rule: ruleStale, defect: "counter-reset-lost", history: history(send(0, add("k", add1)).id("x").gives(add1).with(quorumUp),
+		{name: "the reset of a busy counter is lost", rule: ruleStale, history: history(send(0, add("k", add1)).id("x").gives(add1).with(quorumUp),
 			send(0, put("k", put1)).at(2, 3).with(quorumUp), send(1, add("k", add2)).id("y").gives(add1+add2).at(2, 3).with(quorumUp), read(0, "k", add1+add2))},
-		{name: "a PUT ignores a transaction of its session", rule: ruleStale, defect: "put-ignores-transaction",
+		{name: "a PUT ignores a transaction of its session", rule: ruleStale,
 			history: history(send(0, put("a", put1), put("b", put1)), send(0, put("a", put2)).creates())},
-		{name: "a reordered transaction is applied twice", rule: ruleOnce, defect: "change-order-matters",
+		{name: "a reordered transaction is applied twice", rule: ruleOnce,
 			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").gives(2*add1, 2*add1))},
-		{name: "a replayed command is lost", rule: ruleUpdate, defect: "undone-command-replayed",
+		{name: "a replayed command is lost", rule: ruleUpdate,
 			history: history(send(0, insert("s", "a")).creates().id("x").with(replayed), read(0, "s", ""))},
-		{name: "a replayed command is lost although a quorum was up", rule: ruleUpdate,
-			history: history(send(0, insert("s", "a")).creates().id("x").with(replayed).with(quorumUp), read(0, "s", ""))},
-		{name: "a retry runs again after a concurrent plain write", rule: ruleOnce, defect: "idempotency-record-dropped",
+		{name: "a retry runs again after a concurrent plain write", rule: ruleOnce,
 			history: history(send(0, put("k", put1)).id("x").at(0, 2), send(1, put("k", put2)).at(1, 3), send(0, put("k", put1)).id("x").at(4, 5))},
-		{name: "a known defect does not hide another bug", rule: ruleStale, history: history(
-			send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").gives(2*add1, 2*add1), send(1, put("c", put1)), read(1, "c", ""))},
 	}
 }
 
-// TestCheck runs small histories that differ from a correct one in one respect. Together they violate every rule and
-// show every defect.
+// TestCheck runs small histories that differ from a correct one in one respect. Together they violate every rule.
 func TestCheck(t *testing.T) {
 	seen := make(map[string]bool)
-	for _, c := range slices.Concat(readCases(), durabilityCases(), updateCases(), commandCases(), defectCases()) {
+	for _, c := range slices.Concat(readCases(), durabilityCases(), updateCases(), commandCases(), anomalyCases()) {
 		got := Violation{}
 		if v := Check(c.history); v != nil {
 			got = *v
 		}
-		if got.Rule != c.rule.Name || got.Defect != c.defect || got.Undecided {
-			t.Errorf("%s: got %+v, want rule %q and defect %q", c.name, got, c.rule.Name, c.defect)
+		if got.Rule != c.rule.Name || got.Undecided {
+			t.Errorf("%s: got %+v, want rule %q", c.name, got, c.rule.Name)
 		}
-		seen[got.Rule], seen[got.Defect] = true, true
+		seen[got.Rule] = true
 	}
-	for _, r := range slices.Concat(Rules(), Defects()) {
+	for _, r := range Rules() {
 		if !seen[r.Name] {
 			t.Errorf("no history shows %s", r.Name)
 		}

@@ -32,6 +32,5 @@
 //	explain.go     whether a value is consistent with those writes
 //	serial.go      strict serializability of commands, with porcupine
 //	causal.go      one order of resets for all sessions, with package checker
-//	defects.go     the known defects of the store
 //	bitset.go      sets of small integers
 package oracle

@@ -34,7 +34,6 @@ type event struct {
 	// actsAsCommand is true for a PUT or DELETE of a counter that needs no quorum, but that concurrent additions still
 	// may not override.
 	actsAsCommand bool
-	shown         bool   // a response has shown one of its writes, perhaps uncommitted
 	prior         bitset // the causal past of the session at the first attempt
 	past          bitset // prior, and what the response has shown
 }
@@ -98,7 +97,6 @@ func (a *historyChecker) groupCallsIntoEvents() {
 		}
 		e.calls, a.eventOf = append(e.calls, i), append(a.eventOf, e)
 	}
-	a.addUncommittedAttempts()
 	for _, e := range a.events {
 		a.initEvent(e)
 	}
@@ -124,12 +122,9 @@ func (a *historyChecker) initEvent(e *event) {
 	if c.LostAt != 0 {
 		e.lostAt = c.LostAt
 	}
-	if a.tolerates(replaysUndoneCommand) && c.Replayed && a.mayHaveRunWithoutQuorum(e) {
-		e.lostAt = e.invoked
-	}
 	if e.status.Definite() {
 		e.knownAt = c.Returned
-		if e.command || c.Majority && e.status == OK && (c.All || !a.tolerates(missesMajorityWrite)) {
+		if e.command || c.Majority && e.status == OK {
 			e.durableAt = c.Returned
 		}
 	}

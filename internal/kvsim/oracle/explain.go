@@ -26,7 +26,7 @@ func (r *valueCheck) violation(rule Rule, format string, args ...any) *Violation
 // whyWriteMustBeVisible returns a phrase that says why the value must reflect a write, or "" if it need not.
 func (r *valueCheck) whyWriteMustBeVisible(w *write) string {
 	switch {
-	case w.event == r.reader || w.deletesAbsentKey || w.lostAt < r.call.Returned || r.mayMissTransaction(w):
+	case w.event == r.reader || w.deletesAbsentKey || w.lostAt < r.call.Returned:
 		return ""
 	case r.call.Torn && !r.call.Final && len(r.Calls[w.result].Changes) > 1:
 		return ""
@@ -57,7 +57,7 @@ func (r *valueCheck) checkRequiredWrites() *Violation {
 			}
 		default:
 			at := slices.IndexFunc(r.updates, func(u *write) bool { return u.label == w.label && w.mustObserve(u.event) })
-			if at >= 0 && !r.mayHaveRestoredOldValue(r.baseWriteLabel(), w) {
+			if at >= 0 {
 				return r.violation(ruleStale, "includes %s, although %s has deleted it and %s", r.updates[at], w, why)
 			}
 		}
@@ -71,7 +71,7 @@ func (r *valueCheck) checkKeyMayExist() *Violation {
 	writes := r.writes[r.key]
 	for _, w := range writes {
 		deletes := func(d *write) bool {
-			return d.Action == Delete && r.whyWriteMustBeVisible(d) != "" && r.isOlder(w, d) && !r.mayHaveRestoredOldValue(anyValue, d)
+			return d.Action == Delete && r.whyWriteMustBeVisible(d) != "" && r.isOlder(w, d)
 		}
 		if w.createsValue() && w.event != r.reader && w.invoked < r.call.Returned && !slices.ContainsFunc(writes, deletes) {
 			return nil
@@ -80,21 +80,12 @@ func (r *valueCheck) checkKeyMayExist() *Violation {
 	return r.violation(ruleStale, "was never written, or had been deleted")
 }
 
-// baseWriteLabel returns the string that identifies r.base, the write that the value is based on. It returns anyValue
-// if there is no such write, or if it may have expired.
-func (r *valueCheck) baseWriteLabel() string {
-	if r.base == nil || r.base.TTL != 0 { // it may have expired
-		return anyValue
-	}
-	return r.base.label
-}
-
 // describeWriteOlderThan describes a write that contributed to the value although it is certainly older than reset,
 // which should have replaced it. It returns "" if there is no such write.
 func (r *valueCheck) describeWriteOlderThan(reset *write) string {
 	for _, w := range append([]*write{r.base}, r.updates...) {
 		switch {
-		case w == reset || !r.isOlder(w, reset) || r.mayHaveRestoredOldValue(r.baseWriteLabel(), reset):
+		case w == reset || !r.isOlder(w, reset):
 		case w == nil:
 			return "the initial state"
 		default:
@@ -115,7 +106,7 @@ func (r *valueCheck) mayBeOverriddenByAddition(reset *write) bool {
 // mayHaveDiscardedUpdate reports whether another write may have discarded update, a counter addition or set insertion,
 // so that the value that was read need not include it.
 func (r *valueCheck) mayHaveDiscardedUpdate(update *write) bool {
-	if r.base != nil && !r.isOlder(r.base, update) || r.mayHaveLostSetInsertion(update) {
+	if r.base != nil && !r.isOlder(r.base, update) {
 		return true
 	}
 	plainAddition := update.Action == Add && !update.command
@@ -130,7 +121,7 @@ func (r *valueCheck) mayHaveDiscardedUpdate(update *write) bool {
 			return w.label == update.label
 		default: // the addition was made on a reset that did not last
 			return plainAddition && w.replacesWholeValue() && w != r.base && !r.isOlder(w, r.base) &&
-				(w.lostAt < r.call.Returned || r.mayBeOverriddenByAddition(w) || r.mayHaveRestoredOldValue(r.baseWriteLabel(), w) || r.mayBeUndone(w))
+				(w.lostAt < r.call.Returned || r.mayBeOverriddenByAddition(w))
 		}
 	})
 }

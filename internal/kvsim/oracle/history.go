@@ -31,7 +31,6 @@ type Call struct {
 	ID       string   // the idempotency key, or ""
 	NoQuorum bool     // w=1: the write is plain even if it has an idempotency key
 	Majority bool     // w=majority or w=all
-	All      bool     // w=all
 
 	Status   Status
 	Results  []Result // one for each key or change; only the failed change if Status is Failed

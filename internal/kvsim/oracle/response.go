@@ -66,7 +66,7 @@ func (a *historyChecker) checkIdempotency() *Violation {
 		if c.Status == Reused && !slices.ContainsFunc(a.Calls, sharesID) {
 			return a.violation(ruleOnce, i, "was rejected for reusing its idempotency key, which no other write has")
 		}
-		if c.ID == "" || !e.command || !c.Status.Definite() || a.mayBeAppliedTwice(e) {
+		if c.ID == "" || !e.command || !c.Status.Definite() {
 			continue
 		}
 		id := [2]string{c.ID, slices.MinFunc(c.Changes, func(x, y Change) int { return strings.Compare(x.Key, y.Key) }).Key}

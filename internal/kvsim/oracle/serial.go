@@ -90,6 +90,11 @@ func (a *historyChecker) checkSerializability() *Violation {
 	}
 }
 
+// requestChangesKey reports whether the request of e includes a change to key.
+func (a *historyChecker) requestChangesKey(e *event, key string) bool {
+	return slices.ContainsFunc(a.Calls[e.result].Changes, func(c Change) bool { return c.Key == key })
+}
+
 // firstUnserializableEvent returns the operation that ends the shortest prefix of the history that has no valid serial
 // order. The search must already have failed for the whole of ops.
 func (m *serialModel) firstUnserializableEvent(ops []serialOp) *event {
@@ -127,9 +132,9 @@ func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
 		// A write whose effect appears in no response can be left out, unless it can make a key absent or renew a
 		// lease.
 		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 }
-		if e.command && e.status != Rejected && (e.knownAt != never || e.shown || slices.ContainsFunc(e.writes, leavesNoTrace)) {
+		if e.command && e.status != Rejected && (e.knownAt != never || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
-			if !a.mayReplayUncommittedResult(e) && !a.mayFollowLostQuorumWrite(e) {
+			if !a.mayFollowLostQuorumWrite(e) {
 				o.found = m.toSerialObservedValues(e.observed)
 			}
 			ops = append(ops, o)
@@ -204,7 +209,7 @@ func (s *serialState) equal(other *serialState) bool {
 func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 	next := &serialState{keys: slices.Clone(s.keys), used: s.used}
 	for i := range o.found {
-		if !m.mayHaveDuplicateWrite(o.found[i].key, max(o.knownAt, m.Calls[o.result].Returned)) && !m.canObserveValue(next, o, &o.found[i]) {
+		if !m.canObserveValue(next, o, &o.found[i]) {
 			return nil
 		}
 	}
@@ -234,7 +239,7 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 	if v.present {
 		return slices.ContainsFunc(m.writes[v.key], func(w *write) bool {
 			inState := w == k.base || k.updates.has(w.id)
-			modeled := w.knownAt != never && (m.tracked.has(w.id) || w.command && w.replacesWholeValue() && !m.mayApplyLateWithoutQuorum(w))
+			modeled := w.knownAt != never && (m.tracked.has(w.id) || w.command && w.replacesWholeValue())
 			outside := !modeled && w.invoked <= o.knownAt && !m.isOlder(w, k.base)
 			return w.createsValue() && w.event != o.event && (inState || outside)
 		})
@@ -246,7 +251,7 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 		return false
 	}
 	isPlainReset := func(w *write) bool {
-		return w.replacesWholeValue() && (!w.command || m.mayApplyLateWithoutQuorum(w)) && !s.used.has(w.id)
+		return w.replacesWholeValue() && !w.command && !s.used.has(w.id)
 	}
 	hasExpired := func(w *write) bool { return v.base == "" && w != nil && w.TTL != 0 && m.earliestExpiry(w) <= o.knownAt }
 	// Among the PUTs and DELETEs without a quorum that match the value, choose the latest. That leaves the most choices

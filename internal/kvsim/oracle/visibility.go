@@ -46,7 +46,7 @@ func (a *historyChecker) recordInvocation(call int, sessions map[int]bitset) {
 		e.prior.intersect(sessions[c.Session])
 		e.past.intersect(e.prior)
 	}
-	if len(e.writes) == 1 && e.status == OK && c.QuorumUp && !c.Replayed && !a.tolerates(losesCounterReset) && a.resetsCounterWithQuorumAddition(e.writes[0]) {
+	if len(e.writes) == 1 && e.status == OK && c.QuorumUp && !c.Replayed && a.resetsCounterWithQuorumAddition(e.writes[0]) {
 		e.actsAsCommand, e.durableAt = true, e.knownAt
 	}
 }
@@ -90,9 +90,6 @@ func (a *historyChecker) checkSnapshot(e *event, observed []observedValue, past 
 	for grown := true; grown; {
 		grown = false
 		for i := range observed {
-			if a.mayHaveDuplicateWrite(observed[i].key, a.Calls[e.result].Returned) {
-				continue
-			}
 			seen, v := a.checkObservedValue(e, &observed[i], past)
 			if v != nil {
 				return v
@@ -175,7 +172,7 @@ func (r *valueCheck) identifyWrites(v *observedValue) (bases []*write, _ *Violat
 	for _, w := range sent {
 		switch {
 		case !w.replacesWholeValue():
-		case w.label == v.base && r.latestExpiry(w) < r.reader.invoked && r.call.QuorumUp && !r.mayHaveRestoredOldValue(w.label, nil):
+		case w.label == v.base && r.latestExpiry(w) < r.reader.invoked && r.call.QuorumUp:
 			expired = w
 		case w.label == v.base, v.base == "" && r.earliestExpiry(w) <= r.call.Returned:
 			bases = append(bases, w)
@@ -207,11 +204,7 @@ func (r *valueCheck) unwrittenValueViolation(label string) *Violation {
 // addWriteAndDependencies adds w, a write that the reader has observed, and the events that causally precede w to the
 // set events.
 func (r *valueCheck) addWriteAndDependencies(w *write, events bitset) {
-	switch {
-	case w == nil:
-	case r.mayBeUncommitted(w):
-		events.union(w.prior)
-	default:
+	if w != nil {
 		events.union(w.past)
 		events.add(w.index)
 	}
@@ -220,9 +213,6 @@ func (r *valueCheck) addWriteAndDependencies(w *write, events bitset) {
 // markApplied records that w has taken effect, because a response contains its value.
 func (r *valueCheck) markApplied(w *write) {
 	if w == nil {
-		return
-	}
-	if w.shown = true; r.mayBeUncommitted(w) {
 		return
 	}
 	if w.knownAt = min(w.knownAt, r.call.Returned); w.command {

@@ -128,7 +128,7 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	t := c.task
 	call := oracle.Call{
 		Name: t.name, Session: c.session, Invoked: now.Mono.Duration(), Returned: c.log.Phases.End.Duration(), Keys: t.Keys, Changes: t.Changes,
-		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all", All: t.Concern == "all",
+		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all",
 		Final: c.plan[t.operation].At >= c.log.Phases.Settled,
 	}
 	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.

@@ -215,7 +215,7 @@ func (s *mutantSearcher) runSeedWithMutant(found *searchResult, sc *simulationSc
 	s.begun = 0
 	s.mu.Unlock()
 	found.Seeds, found.Seconds = found.Seeds+1, found.Seconds+(processorTime()-begin).Seconds()
-	if on.Set(0); result.Verdict == lab.Violated && !result.Failure.Known && sc.runner.Run(seed).Verdict == lab.Holds {
+	if on.Set(0); result.Verdict == lab.Violated && sc.runner.Run(seed).Verdict == lab.Holds {
 		found.Rule, found.Scenario, found.Seed = result.Failure.Name, sc.system.Name(), seed
 	}
 	return result
