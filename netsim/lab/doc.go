@@ -22,7 +22,6 @@
 //	plan_encode.go                   the default encoding of messages for the digest
 //	sweep.go, pair_coverage.go       running many seeds; whether more seeds still add coverage
 //	sweep_review.go                  per-run counters, and checks of a whole sweep
-//	known_failures.go                counting the failures that known defects cause
 //	capsule.go, capsule_parse.go     writing and comparing capsules (replay files); parsing them
 //	shrink.go, shrink_weaken.go      removing faults and requests from a failure; weakening the rest
 //	interrupts.go                    generating and shrinking goroutine interruptions

@@ -58,9 +58,6 @@ type Failure struct {
 	Where       string      `json:"-"` // the node that saw the failure; "" for none
 	Slow        bool        `json:"-"` // each failing run takes seconds, so it is not shrunk
 	Plain       bool        `json:"-"` // the explanation's first line needs no rule name as a prefix
-	// Known marks a failure that is caused by a known defect of the system, named by Rule. A sweep counts such runs
-	// separately, and they do not fail it.
-	Known bool `json:"known,omitempty"`
 }
 
 // Error implements error, so that an invariant can return a Failure to end a simulation.

@@ -46,19 +46,18 @@ type SweepResult struct {
 	First, Last uint64
 	Progress
 	Passed, Undecided uint64
-	Operations        uint64        // total number of operations in all runs
-	Answered          uint64        // operations that got a response
-	Outcomes          []ProbeStats  // operations by outcome, sorted by name; see Result.Outcomes
-	Probes            []ProbeStats  // sorted by name
-	Unreached         []string      // required probes that were never hit
-	Ground            PairCoverage  // pairs of probes reached in the same run
-	Recovery          Histogram     // distribution of Result.Recovery over all runs
-	Failures          []Result      // violated and undecided runs, by seed
-	Known             KnownFailures // runs that failed because of a known defect; they count as neither passed nor failed
-	Tally             Tally         // sum of the counters of all runs
-	Review            Review        // the system's assessment of Tally
-	Interrupted       bool          // the context ended before all seeds had run
-	Stopped           bool          // SweepOptions.FirstFailure ended the sweep early
+	Operations        uint64       // total number of operations in all runs
+	Answered          uint64       // operations that got a response
+	Outcomes          []ProbeStats // operations by outcome, sorted by name; see Result.Outcomes
+	Probes            []ProbeStats // sorted by name
+	Unreached         []string     // required probes that were never hit
+	Ground            PairCoverage // pairs of probes reached in the same run
+	Recovery          Histogram    // distribution of Result.Recovery over all runs
+	Failures          []Result     // violated and undecided runs, by seed
+	Tally             Tally        // sum of the counters of all runs
+	Review            Review       // the system's assessment of Tally
+	Interrupted       bool         // the context ended before all seeds had run
+	Stopped           bool         // SweepOptions.FirstFailure ended the sweep early
 }
 
 // Verdict returns the verdict for the whole range of seeds. A violation (Violated) takes precedence over an
@@ -94,7 +93,7 @@ func Sweep(ctx context.Context, system System, options SweepOptions) SweepResult
 					return
 				}
 				result := runner.Run(options.First + offset)
-				if options.FirstFailure && result.Verdict != Holds && !result.isKnownFailure() {
+				if options.FirstFailure && result.Verdict != Holds {
 					found.Store(true)
 				}
 				mutex.Lock()
@@ -134,10 +133,6 @@ func (s *SweepResult) addRun(r *Result) {
 	case Holds:
 		s.Passed++
 	case Violated:
-		if r.isKnownFailure() {
-			s.Known.Add(KnownFailure{Name: r.Failure.Rule(), Seeds: 1, First: r.Seed})
-			break
-		}
 		s.Failed++
 		s.Failures = append(s.Failures, *r)
 	case Undecided:

@@ -60,14 +60,13 @@ combinations with the least recent coverage. The exit codes are the same as for 
 // huntResult accumulates the results of one scenario in the hunt command, which searches for failures by running random
 // seeds of each scenario in turn.
 type huntResult struct {
-	Scenario   string            `json:"scenario"`
-	Seeds      uint64            `json:"seeds"`
-	Failed     uint64            `json:"failed"`
-	Undecided  uint64            `json:"undecided"`
-	Known      lab.KnownFailures `json:"known,omitempty"`
-	Capsules   []string          `json:"capsules"`
-	Complaints []string          `json:"complaints,omitempty"` // exceeded bounds and missed coverage goals
-	Tally      lab.Tally         `json:"tally,omitempty"`
+	Scenario   string    `json:"scenario"`
+	Seeds      uint64    `json:"seeds"`
+	Failed     uint64    `json:"failed"`
+	Undecided  uint64    `json:"undecided"`
+	Capsules   []string  `json:"capsules"`
+	Complaints []string  `json:"complaints,omitempty"` // exceeded bounds and missed coverage goals
+	Tally      lab.Tally `json:"tally,omitempty"`
 
 	system lab.System
 	// unbiasedTally sums the counters of the seeds that ran without a bias toward rare features (see lab.Swarm.Toward).
@@ -126,9 +125,8 @@ func (c *commandState) finishHunt(all []*huntResult, duration time.Duration) err
 		x.Complaints = reviewProblems(review)
 		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
 		whole.Review = append(whole.Review, review...)
-		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Known) > 0 || len(x.Complaints) > 0 || len(c.sections) > 0 {
+		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Complaints) > 0 || len(c.sections) > 0 {
 			fmt.Fprintf(&reviews, "\n%s:\n", x.Scenario)
-			describeKnownFailures(&reviews, x.Known)
 			c.describeReview(&reviews, review)
 		}
 	}
@@ -177,7 +175,6 @@ func (x *huntResult) runRandomSeeds(ctx context.Context, c *commandState, system
 	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
 	x.Seeds += swept.Seeds
 	x.Failed += swept.Failed
-	x.Known.Add(swept.Known...)
 	x.Undecided += swept.Undecided
 	x.Tally.Add(swept.Tally)
 	x.recent.Add(swept.Tally)

@@ -35,7 +35,6 @@ type sweepJSON struct {
 	Probes          map[string]uint64 `json:"probes"`               // hits; required probes appear even if zero
 	Reached         map[string]uint64 `json:"reached"`              // number of seeds that hit each probe
 	Failures        []failureJSON     `json:"failures"`             // the violated and undecided seeds
-	Known           lab.KnownFailures `json:"known,omitempty"`      // seeds that failed because of known defects
 	Missing         []string          `json:"missing"`              // ranges that were not run
 	Whole           *seedRange        `json:"whole,omitempty"`      // range divided by --part; absent before 0.4.0
 	Tally           lab.Tally         `json:"tally,omitempty"`      // the system's counters for its review
@@ -68,7 +67,7 @@ func newSweepJSON(c *commandState, s *lab.SweepResult, whole *seedRange, elapsed
 		SeedsPerSecond: float64(s.Seeds) / seconds, EventsPerSecond: float64(s.Events) / seconds,
 		Probes: make(map[string]uint64), Reached: make(map[string]uint64),
 		Failures: make([]failureJSON, 0, len(s.Failures)), Missing: []string{}, Whole: whole,
-		Known: s.Known, Tally: s.Tally, Complaints: reviewProblems(s.Review),
+		Tally: s.Tally, Complaints: reviewProblems(s.Review),
 	}
 	if len(s.Tally) > 0 {
 		j.Tallied = s.Seeds
@@ -178,7 +177,6 @@ func (c *commandState) mergeSweeps(parts []sweepJSON) (whole sweepJSON, err erro
 		whole.Failed += p.Failed
 		whole.Undecided += p.Undecided
 		whole.Events += p.Events
-		whole.Known.Add(p.Known...)
 		whole.Tally.Add(p.Tally)
 		whole.Tallied += p.Tallied
 		whole.SeedsPerSecond += p.SeedsPerSecond
@@ -225,7 +223,7 @@ func (c *commandState) reportMergedSweeps(s *sweepJSON, parts int) error {
 	text := fmt.Sprintf("%s of %s, seeds %d..%d, in %s: ", words.Counted(s.Seeds, "seed"), s.Scenario, s.First, s.Last, words.Counted(parts, "part"))
 	switch verdict {
 	case lab.Holds:
-		text += passedVerdictText(s.Known)
+		text += inGreen("no violation")
 	case lab.Violated:
 		if s.Failed > 0 {
 			text += inBoldRed(words.Grouped(s.Failed) + " failed")
@@ -251,14 +249,13 @@ func (c *commandState) reportMergedSweeps(s *sweepJSON, parts int) error {
 		}
 		text += fmt.Sprintf("  seed %d: %s   %s\n", f.Seed, f.Name, f.Reproduce)
 	}
-	var known, review strings.Builder
-	describeKnownFailures(&known, s.Known)
+	var review strings.Builder
 	if s.Tallied > 0 || len(c.sections) > 0 {
 		c.describeReview(&review, swept.Review)
 	}
 	if s.Tallied < s.Seeds && review.Len() > 0 {
 		fmt.Fprintf(&review, "  not counted  %s from an earlier release, which did not record these statistics\n", words.Counted(s.Seeds-s.Tallied, "seed"))
 	}
-	_, err := io.WriteString(c.stdout, text+known.String()+review.String())
+	_, err := io.WriteString(c.stdout, text+review.String())
 	return exitWithVerdict(verdict, err)
 }

@@ -93,7 +93,6 @@ func (c *commandState) reportSweep(system lab.System, s *lab.SweepResult, whole 
 		b.WriteByte('\n')
 	}
 	b.WriteString(sweepHeadline(s))
-	describeKnownFailures(&b, s.Known)
 	b.WriteString(stats.Lines())
 	describeProbes(&b, system, s)
 	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), formatSparkline(s.Ground.NewPairsPerBlock()))
@@ -136,24 +135,7 @@ func sweepHeadline(s *lab.SweepResult) string {
 	case s.Verdict() == lab.Undecided:
 		return text + inBoldRed("undecided: ") + "no violation, but required coverage probes were never reached\n"
 	}
-	return text + passedVerdictText(s.Known) + "\n"
-}
-
-// passedVerdictText returns the verdict of a sweep that has passed.
-func passedVerdictText(known lab.KnownFailures) string {
-	if len(known) == 0 {
-		return inGreen("no violation")
-	}
-	return inGreen("no new violation") + ", " + words.Grouped(known.Seeds()) + " failed because of known defects"
-}
-
-// describeKnownFailures prints the number of runs that failed because of each known defect.
-func describeKnownFailures(b *strings.Builder, known lab.KnownFailures) {
-	head := "known"
-	for _, k := range known {
-		fmt.Fprintf(b, "  %-12s %s: %s (first: %d)\n", head, k.Name, words.Counted(k.Seeds, "seed"), k.First)
-		head = ""
-	}
+	return text + inGreen("no violation") + "\n"
 }
 
 // describeUnrecoverable prints any damage that exceeds the system's fault tolerance.
@@ -180,9 +162,6 @@ func describeFailure(b *strings.Builder, c *commandState, r *lab.Result) {
 		first = f.Name + ": " + first
 	}
 	fmt.Fprintf(b, "seed %d: %s\n", r.Seed, inBoldRed(first))
-	if f.Known {
-		fmt.Fprintf(b, "  caused by the known defect %s\n", f.Rule())
-	}
 	if r.Scenario != "" && c.scenario != "" && r.Scenario != c.scenario { // the seed of a swarm selected this scenario
 		fmt.Fprintf(b, "  in scenario %s\n", r.Scenario)
 	}
