@@ -15,6 +15,7 @@ var mixedRows = []struct {
 	{"mixed", 6, 2, "every kind of write on the same few keys, checked only by what clients observe; two shards of three nodes"},
 	{"mixed-three", 3, 1, "the same on one shard of three nodes, where every failover matters"},
 	{"mixed-four", 4, 2, "the same on two shards of two nodes, where a quorum is both nodes"},
+	{"mixed-five", 5, 1, "the same on one shard of five nodes, where the leader and one follower are not a quorum"},
 }
 
 // mixedRunsCounter is the row of a tally that counts the runs of these scenarios.
@@ -32,7 +33,7 @@ func findMixed(name string) lab.System {
 
 // pickMixed returns a mixed scenario for a third of the seeds, and otherwise nil.
 func pickMixed(seed uint64) lab.System {
-	names := []string{"mixed", "mixed-three", "mixed-three", "mixed-four"}
+	names := []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five"}
 	draw := netsim.Seed(seed).Stream("mixed")
 	if i := int(draw.Below(3 * uint64(len(names)))); i < len(names) {
 		return findMixed(names[i])

@@ -52,12 +52,14 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 	}
 	size := s.Nodes / s.Shards
 	for first := 0; first < s.Nodes && size >= 3; first += size {
-		node := netsim.NodeID(first + int(draw.Below(uint64(size))))
+		offset := int(draw.Below(uint64(size)))
 		if first == 0 && rotates {
-			node = 1
+			offset = 1
 		}
-		at := lastBurst - draw.Between(0, 20*milli)
-		schedule = append(schedule, outage(&draw, s, node, at, s.Heals-at))
+		for i := range (size - 1) / 2 { // the largest minority
+			node, at := netsim.NodeID(first+(offset+i)%size), lastBurst-draw.Between(0, 20*milli)
+			schedule = append(schedule, outage(&draw, s, node, at, s.Heals-at))
+		}
 	}
 	return schedule
 }

@@ -24,7 +24,7 @@ type diskLoss struct {
 	at          netsim.Time
 	incarnation view.IncarnationID
 	replicas    []causal.ReplicaID
-	survivors   []causal.Coverage // the writes on each other disk at that time
+	survivors   []causal.Coverage // the writes that each other disk had applied at that time
 }
 
 func (d *diskSummary) update(n *shell.Node) {
@@ -54,26 +54,68 @@ func (r *run) noteLosses() {
 	}
 }
 
-// lostAt returns the time at which the last disk that held the write of call i was destroyed, provided that the write
-// concern permits losing the write in that case. Otherwise it returns zero.
+// lostAt returns the time from which the guarantees permit losing the write of call i, or zero if they never do. A
+// plain write may be lost with the disks that held it, if its write concern required no more. A write that went through
+// a shard log may be lost only with more than half of the log's voters. Until then it must survive even if no remaining
+// voter has applied it, because one of them has the entry in its log.
 func (r *run) lostAt(i int) netsim.Time {
 	call := &r.log.Calls[i]
 	origin := call
 	if first := r.log.FirstAttempt(call); call.Replayed && first.NoQuorum {
 		origin = first
 	}
+	plain := !origin.IsCommand() && origin.Commit != oracle.Committed
 	var destroyed []causal.ReplicaID
 	count := 0
-	for _, l := range r.losses {
+	for n, l := range r.losses {
 		if l.at < netsim.Time(origin.Invoked) || call.Changes == nil {
 			continue
 		}
 		destroyed, count = append(destroyed, l.replicas...), count+1
-		if count >= r.promisedDisks(origin) && r.wasOwner(destroyed, call) && (!call.Status.Definite() || !r.survivesLoss(i, destroyed, l.survivors)) {
+		var lost []causal.ReplicaID // the replica ids under which the write is not guaranteed to survive
+		if r.destroysLogMajority(n, call) {
+			lost = r.logsUntil(l.at)
+		}
+		if plain && count >= r.promisedDisks(origin) && r.wasOwner(destroyed, call) {
+			lost = append(lost, destroyed...)
+		}
+		if lost != nil && (!call.Status.Definite() || !r.survivesLoss(i, lost, l.survivors)) {
 			return l.at
 		}
 	}
 	return 0
+}
+
+// destroysLogMajority reports whether r.losses[n] destroyed a voter of a log for a key that call writes, so that more
+// than half of that log's voters are gone.
+func (r *run) destroysLogMajority(n int, call *oracle.Call) bool {
+	c := r.layoutAt(r.losses[n].at).Configuration
+	return c != nil && slices.ContainsFunc(c.Logs, func(log view.ShardLog) bool {
+		gone := 0
+		for _, l := range r.losses[:n+1] {
+			if slices.Contains(log.Voters, l.incarnation) {
+				gone++
+			}
+		}
+		return 2*gone > len(log.Voters) && slices.Contains(log.Voters, r.losses[n].incarnation) && writesToSlots(call, &log.Slots)
+	})
+}
+
+// logsUntil returns the replica ids of all shard logs that were created by time t. They include retired logs, since the
+// voters of their successors hold their writes.
+func (r *run) logsUntil(t netsim.Time) (ids []causal.ReplicaID) {
+	for _, l := range r.layouts {
+		for i := range l.Logs {
+			if id := l.Logs[i].Replica; l.since <= t && !slices.Contains(ids, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
+}
+
+func writesToSlots(call *oracle.Call, slots *shard.Set) bool {
+	return slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slots.Has(shard.SlotOf(c.Key)) })
 }
 
 // wasOwner reports whether any of the replicas has ever been responsible for a key that call writes.
@@ -81,7 +123,7 @@ func (r *run) wasOwner(replicas []causal.ReplicaID, call *oracle.Call) bool {
 	for _, l := range r.layouts {
 		for i := range l.Assignments {
 			a := &l.Assignments[i]
-			if slices.Contains(replicas, a.Replica) && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return a.Slots.Has(shard.SlotOf(c.Key)) }) {
+			if slices.Contains(replicas, a.Replica) && writesToSlots(call, &a.Slots) {
 				return true
 			}
 		}
@@ -89,10 +131,10 @@ func (r *run) wasOwner(replicas []causal.ReplicaID, call *oracle.Call) bool {
 	return false
 }
 
-// promisedDisks returns the minimum number of disks that must hold the write of call once it is acknowledged.
+// promisedDisks returns the minimum number of disks that must hold the plain write of call once it is acknowledged.
 func (r *run) promisedDisks(call *oracle.Call) int {
 	c := r.layoutAt(netsim.Time(call.Returned)).Configuration
-	if c == nil || !call.IsCommand() && (!call.Majority || call.Status != oracle.OK) {
+	if c == nil || !call.Majority || call.Status != oracle.OK {
 		return 1
 	}
 	owners := r.Nodes
@@ -102,8 +144,8 @@ func (r *run) promisedDisks(call *oracle.Call) int {
 	return owners/2 + 1
 }
 
-// survivesLoss reports whether everything that the acknowledged call i wrote at the destroyed replicas is also on a
-// surviving disk. The causal token in the response identifies what the call wrote.
+// survivesLoss reports whether everything that the acknowledged call i wrote under the replica ids in destroyed is
+// applied on a surviving disk. The causal token in the response identifies what the call wrote.
 func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []causal.Coverage) bool {
 	attempt, tokens := &r.log.Attempts[i], r.layouts[0].Tokens
 	var before, after causal.Context

@@ -4,18 +4,25 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 func find(name string) (lab.System, error) {
 	s := Scenario{ID: name, Nodes: 6, Shards: 2, Describe: func(m *wire.Message) string { return fmt.Sprintf("%T", m.Body) }}
-	if name == "mixed-three" {
+	switch name {
+	case "mixed-three":
 		s.Nodes, s.Shards = 3, 1
+	case "mixed-four":
+		s.Nodes, s.Shards = 4, 2
+	case "mixed-five":
+		s.Nodes, s.Shards = 5, 1
 	}
 	return s, nil
 }
@@ -85,6 +92,22 @@ func TestLostWriteExemption(t *testing.T) {
 	}
 }
 
+// TestFiveOwners checks that the outage at the end of a run leaves a bare majority of a shard with five owners.
+func TestFiveOwners(t *testing.T) {
+	s, _ := find("mixed-five")
+	for seed := range uint64(20) {
+		var down netsim.NodeSet
+		for _, f := range s.Draw(seed).Faults {
+			if f.At+f.For == outageEnd {
+				down |= f.Nodes
+			}
+		}
+		if down.Len() != 2 {
+			t.Errorf("seed %d: %d nodes stay down, want 2", seed, down.Len())
+		}
+	}
+}
+
 // TestMisleadingCapsules checks that a capsule which cannot be checked neither passes nor blames the store.
 func TestMisleadingCapsules(t *testing.T) {
 	for _, c := range []struct{ faults, operations, want string }{
@@ -111,7 +134,13 @@ func TestLiveness(t *testing.T) {
 	request := c.Operations[0].Request.(workload.Request)
 	request.Concern, request.ID = "1", "x"
 	c.Operations[0].Request = request
-	if r := c.Run(nil); r.Failure.Rule() != liveness.Name {
+	r := c.System.Runner().Replay(&c.Case, lab.Options{Tell: true})
+	if r.Failure.Rule() != liveness.Name {
 		t.Errorf("an operation that is always rejected gives %v %q, want %s", r.Verdict, r.Failure.Rule(), liveness.Name)
+	}
+	if !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool {
+		return e.Mark != "" && strings.Contains(e.Text, "w=1, no token -> rejected")
+	}) {
+		t.Errorf("the trace does not mark the rejected request: %+v", r.Story)
 	}
 }

@@ -52,6 +52,9 @@ func describeRequest(call *oracle.Call, a *workload.Attempt) string {
 	if call.NoQuorum {
 		text += ", w=1"
 	}
+	if call.RequireQuorum {
+		text += ", quorum"
+	}
 	text += map[core.WriteConcern]string{core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
 	if a.Request.Tokens == "" {
 		text += ", no token"
@@ -67,6 +70,9 @@ func describeResponse(call *oracle.Call, a *workload.Attempt) string {
 		return fmt.Sprintf("rejected (%s)", cmp.Or(a.Response.Reason, a.Response.Status.String()))
 	}
 	words := []string{call.Status.String()}
+	if call.Commit == oracle.Committed {
+		words = append(words, "committed")
+	}
 	if call.Replayed {
 		words = append(words, "replayed")
 	}

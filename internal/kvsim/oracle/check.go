@@ -14,6 +14,7 @@ var (
 	ruleWritten      = Rule{"oracle.value_was_written", "every value results from writes that were sent before it was read"}
 	ruleRejected     = Rule{"oracle.rejected_has_no_effect", "a rejected request or a failed condition changes no key"}
 	ruleResponse     = Rule{"oracle.response_fits_request", "a condition or a bound fails exactly if the value in the response violates it"}
+	ruleCommitted    = Rule{"oracle.command_is_committed", "the response to a successful command says that a quorum committed it"}
 	ruleOnce         = Rule{"oracle.exactly_once", "a write takes effect once, and every retry with its idempotency key gets the same response"}
 	ruleStale        = Rule{"oracle.no_stale_value", "no request sees a value that a write in its causal past, or an earlier command, has replaced"}
 	ruleUpdate       = Rule{"oracle.no_lost_update", "an addition or insertion stays until a later write removes it"}
@@ -25,13 +26,13 @@ var (
 
 // Rules returns all rules.
 func Rules() []Rule {
-	return []Rule{ruleWritten, ruleRejected, ruleResponse, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable, ruleCausal}
+	return []Rule{ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable, ruleCausal}
 }
 
 // DestroyedDisks is the exemption that allows a write to be lost when the disks that held it are destroyed. It applies
 // to the writes that have Call.LostAt set.
-var DestroyedDisks = Rule{"write-on-destroyed-disks", "an acknowledged write may be lost once every disk that held it is destroyed, if its write concern " +
-	"required no more disks; an unacknowledged one once a disk of its shard is"}
+var DestroyedDisks = Rule{"write-on-destroyed-disks", "an acknowledged plain write may be lost once every disk that held it is destroyed, if its write concern " +
+	"required no more disks; an unacknowledged one once a disk of its shard is; a command once more than half of its shard's disks are"}
 
 // Exemptions returns the exceptions to the store's guarantees. Each one exempts individual writes or responses from a
 // check, never a whole simulated run.

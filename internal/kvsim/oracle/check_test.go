@@ -110,6 +110,9 @@ func torn(c *Call)     { c.Torn = true }
 func quorumUp(c *Call) { c.QuorumUp = true }
 func lost(c *Call)     { c.LostAt = 1500 * time.Millisecond }
 
+func requireQuorum(c *Call) { c.RequireQuorum = true }
+func notCommitted(c *Call)  { c.Commit = NotCommitted }
+
 func history(calls ...call) *History {
 	h, now := &History{}, Time(0)
 	for i, c := range calls {
@@ -212,6 +215,14 @@ func commandCases() []testCase {
 			history: history(send(0, add("k", add1)).id("x").gives(add1), send(1, add("k", add2)).id("y").gives(add2))},
 		{name: "an unknown command explains an absent key",
 			history: history(setup, send(1, Change{Key: "a", Action: Delete, If: IfPresent}).ends(Unknown), send(2, swap("a", put1, put2)).failsOn(""))},
+		{name: "a plain transaction need not be committed", history: history(send(0, put("a", put1), put("b", put1)).with(notCommitted))},
+		{name: "one that requires a quorum must be", rule: ruleCommitted,
+			history: history(send(0, put("a", put1), put("b", put1)).creates().with(requireQuorum, notCommitted))},
+		{name: "a command misses a plain transaction", history: history(send(0, put("a", put1), put("b", put1)), send(1, swap("a", put1, put2)).failsOn(""))},
+		{name: "a command misses a transaction that required a quorum", rule: ruleStale,
+			history: history(send(0, put("a", put1), put("b", put1)).creates().with(requireQuorum), send(1, swap("a", put1, put2)).failsOn(""))},
+		{name: "a retry replays an attempt with w=1", history: history(
+			send(0, put("k", put1)).id("x").with(noQuorum).ends(Unknown), send(0, put("k", put1)).id("x").with(replayed, notCommitted))},
 		{name: "a condition fails although it holds", history: history(setup, send(1, swap("a", put1, put2)).failsOn(put1)), rule: ruleResponse},
 		{name: "a bound is exceeded", history: history(send(0, Change{Key: "k", Action: Add, Value: "9", Max: 3}).gives(add3)), rule: ruleResponse},
 		{name: "a lease after another has expired", history: history(acquire(0, "a", 1), acquire(1, "b", 2).at(4, 5))},

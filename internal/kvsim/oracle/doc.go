@@ -2,14 +2,14 @@
 // see, and knows nothing about the protocol. Its only other inputs are facts about the injected faults: how wrong the
 // clocks were, whether a quorum was reachable, and which writes were on destroyed disks only.
 //
-// A command is a write that a quorum decides: one with a condition, a bound or an idempotency key, or a transaction
-// with a counter or a set. All other writes are plain. A reset is a PUT, a DELETE or the acquisition of a lease. An
-// update is an addition to a counter or an insertion into a set. The guarantees are:
+// A command is a write that a quorum decides: one with a condition, a bound or an idempotency key, a transaction with a
+// counter or a set, or one whose request requires a quorum. All other writes are plain. A reset is a PUT, a DELETE or
+// the acquisition of a lease. An update is an addition to a counter or an insertion into a set. The guarantees are:
 //
 //  1. A session never reads older data than it has seen, directly or through the writes that it has read.
 //  2. An acknowledged write is not lost. Of two resets of a key, the one with the later timestamp wins.
 //  3. Commands are strictly serializable, and the fencing tokens of a lease increase.
-//  4. A command becomes visible only once it is committed.
+//  4. A command becomes visible only once it is committed, and its response says that it is.
 //  5. A command sees every plain write that its session has seen or that a majority has acknowledged.
 //  6. A write with an idempotency key takes effect once.
 //  7. A reader sees all of a transaction or none of it.

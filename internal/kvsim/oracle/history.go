@@ -31,9 +31,12 @@ type Call struct {
 	ID       string   // the idempotency key, or ""
 	NoQuorum bool     // w=1: the write is plain even if it has an idempotency key
 	Majority bool     // w=majority or w=all
+	// RequireQuorum makes the write a command, whatever its changes are.
+	RequireQuorum bool
 
 	Status   Status
 	Results  []Result // one for each key or change; only the failed change if Status is Failed
+	Commit   Commit   // whether a quorum committed the write, according to the response
 	Replayed bool     // the response repeats that of an earlier call with the same idempotency key
 	Torn     bool     // the response says that its keys may not be consistent with each other
 
@@ -41,8 +44,7 @@ type Call struct {
 
 	Final    bool // a read after the cluster has settled, which must see every write
 	QuorumUp bool // a majority of each shard was continuously reachable during the call, and for a while before
-	// LostAt is the time at which the last disk that held this write was destroyed, provided that the write concern
-	// permits losing the write in that case. Otherwise it is zero.
+	// LostAt is the time at which so many disks were destroyed that this write may be lost (see DestroyedDisks), or zero.
 	LostAt Time
 }
 
@@ -66,6 +68,16 @@ func (s Status) String() string {
 
 // Definite reports whether the request is known to have been executed, so that its response contains results.
 func (s Status) Definite() bool { return s == OK || s == Unconfirmed || s == Failed }
+
+// Commit is the part of a response that says whether a quorum committed the write.
+type Commit uint8
+
+// The values of Commit.
+const (
+	NotReported Commit = iota // the response has no such field
+	Committed
+	NotCommitted
+)
 
 // Result is the response for one key.
 type Result struct {
@@ -123,7 +135,9 @@ func NeedsQuorum(changes []Change) bool {
 }
 
 // IsCommand reports whether the call is a command: a write that a quorum of replicas must accept.
-func (c *Call) IsCommand() bool { return NeedsQuorum(c.Changes) || c.ID != "" && !c.NoQuorum }
+func (c *Call) IsCommand() bool {
+	return c.RequireQuorum || NeedsQuorum(c.Changes) || c.ID != "" && !c.NoQuorum
+}
 
 // FirstAttempt returns the first call with the idempotency key of c, which is c itself if it has none.
 func (h *History) FirstAttempt(c *Call) *Call {

@@ -12,6 +12,9 @@ func (a *historyChecker) checkResponses() *Violation {
 		if c.Changes == nil || !c.Status.Definite() {
 			continue
 		}
+		if a.eventOf[i].command && c.Status != Failed && c.Commit == NotCommitted {
+			return a.violation(ruleCommitted, i, "needs a quorum, but its response says that none committed it")
+		}
 		for _, r := range c.Results {
 			switch change := c.change(r.Key); {
 			case c.Status == Failed && !a.mayFailOnValue(change, r.Value):

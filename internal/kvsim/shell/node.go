@@ -106,9 +106,6 @@ func Boot(boot netsim.Boot[Packet], config core.Config, observe func(n *Node)) *
 // IsSynced reports whether all records that the node's state machine has written are durable.
 func (n *Node) IsSynced() bool { return n.durable >= n.output.Position }
 
-// Probes returns the coverage probes (markers of rare code paths) that the node reached while handling its last input.
-func (n *Node) Probes() []core.Probe { return n.output.Probes }
-
 // Start implements netsim.Node.
 func (n *Node) Start(now netsim.Clock, out *netsim.Outbox[Packet]) { n.Wake(now, out) }
 

@@ -129,10 +129,10 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	call := oracle.Call{
 		Name: t.name, Session: c.session, Invoked: now.Mono.Duration(), Returned: c.log.Phases.End.Duration(), Keys: t.Keys, Changes: t.Changes,
 		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all",
-		Final: c.plan[t.operation].At >= c.log.Phases.Settled,
+		RequireQuorum: t.Quorum, Final: c.plan[t.operation].At >= c.log.Phases.Settled,
 	}
 	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.
-	if t.ID == AutoID && t.id != "" && t.Concern == "" && !t.maybeApplied && isPlainReset(t.Changes) {
+	if t.ID == AutoID && t.id != "" && t.Concern == "" && !t.Quorum && !t.maybeApplied && isPlainReset(t.Changes) {
 		call.NoQuorum = true
 	}
 	c.log.requests++
@@ -164,7 +164,8 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	case original != nil && now >= original.idExpires, original == nil && t.Kind == Resend:
 		return nil
 	case t.Kind == Resend:
-		if t.Changes, t.Concern, t.idExpires = slices.Clone(original.Changes), original.Concern, original.idExpires; t.Reversed {
+		t.Concern, t.Quorum, t.idExpires = original.Concern, original.Quorum, original.idExpires
+		if t.Changes = slices.Clone(original.Changes); t.Reversed {
 			slices.Reverse(t.Changes)
 		}
 	case t.Kind == Write:
@@ -242,7 +243,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 		c.rememberValues(call)
 	case call.Status == oracle.Unknown:
 		t.maybeApplied, retry = true, t.Changes == nil || t.id != ""
-	case response.Status == wire.StatusNoMajority && t.ID == AutoID && t.id != "" && !t.maybeApplied && !oracle.NeedsQuorum(t.Changes):
+	case response.Status == wire.StatusNoMajority && t.ID == AutoID && t.id != "" && !t.maybeApplied && !t.Quorum && !oracle.NeedsQuorum(t.Changes):
 		if t.id = ""; c.wake < t.deadline { // only the idempotency key needed a quorum, so resend without it
 			return
 		}

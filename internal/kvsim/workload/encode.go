@@ -32,12 +32,12 @@ func encode(call *oracle.Call, planned *Request) *shell.Request {
 	case len(call.Keys) == 1:
 		r.Op, r.Key = wire.OpGet, call.Keys[0]
 	default:
-		write := wire.Write{ID: call.ID, Alone: call.NoQuorum}
+		write := wire.Write{ID: call.ID, Alone: call.NoQuorum, RequireQuorum: call.RequireQuorum}
 		for i := range call.Changes {
 			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
 		}
 		c := &write.Changes[0]
-		switch single := call.ID == "" && len(write.Changes) == 1 && c.Lease == 0; {
+		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && c.Lease == 0; {
 		case single && c.Action == wire.Put:
 			r.Op, r.Key, r.Value, r.TTL, r.If = wire.OpPut, c.Key, c.Value, c.TTL, c.If
 		case single && c.Action == wire.Delete:
@@ -107,7 +107,10 @@ func decode(r *shell.Response, op core.Op, call *oracle.Call) {
 		if err != nil {
 			panic(fmt.Errorf("decoding the response to %s: %w", call.Name, err))
 		}
-		call.Replayed = outcome.Repeated
+		call.Replayed, call.Commit = outcome.Repeated, oracle.NotCommitted
+		if outcome.Committed {
+			call.Commit = oracle.Committed
+		}
 		for i, e := range outcome.Effects {
 			if e.Failed() {
 				i = outcome.Failed

@@ -192,12 +192,13 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	for i, key := range keys {
 		r.Changes = append(r.Changes, g.drawChange(key, name, i > 0))
 	}
+	r.Quorum = len(keys) > 1 && !oracle.NeedsQuorum(r.Changes) && g.Below(3) == 0
 	if g.Chance(g.concerns) {
 		r.Concern = pick(g, "majority", "majority", "all")
 	}
 	if g.Chance(g.ids) {
 		r.ID = pick(g, AutoID, name)
-	} else if r.Concern == "" && !oracle.NeedsQuorum(r.Changes) && g.Below(2) == 0 {
+	} else if r.Concern == "" && !r.Quorum && !oracle.NeedsQuorum(r.Changes) && g.Below(2) == 0 {
 		r.Concern = "1"
 	}
 	g.add(o, r)

@@ -47,6 +47,7 @@ type Request struct {
 	Changes  []oracle.Change
 	ID       string // the idempotency key: "", AutoID, or one that the application chose
 	Concern  string // the write concern: "", "1", "majority" or "all"
+	Quorum   bool   // require a quorum even if the changes need none
 	Reversed bool   // Resend: list the changes in reverse order
 	Shards   int
 	Fresh    bool // start a new session first
@@ -76,6 +77,7 @@ func (r Request) Text() (request, flags string) {
 	var options []string
 	options = appendIf(options, r.ID != "", "id="+r.ID)
 	options = appendIf(options, r.Concern != "", "w="+r.Concern)
+	options = appendIf(options, r.Quorum, "quorum")
 	options = appendIf(options, r.Reversed, "reversed")
 	options = appendIf(options, r.Fresh, "fresh")
 	options = appendIf(options, r.Aside, "aside")
@@ -106,7 +108,7 @@ func appendIf(words []string, condition bool, word string) []string {
 
 // Simpler implements lab.Simplifier.
 func (r Request) Simpler() []lab.Request {
-	simpler := make([]lab.Request, 5)
+	simpler := make([]lab.Request, 6)
 	try := func(i int, applies bool, change func(r *Request)) {
 		if less := r; applies {
 			change(&less)
@@ -120,6 +122,7 @@ func (r Request) Simpler() []lab.Request {
 	try(2, r.ID != "", func(r *Request) { r.ID = "" })
 	try(3, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[1:] })
 	try(4, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[:len(r.Changes)-1] })
+	try(5, r.Quorum, func(r *Request) { r.Quorum = false })
 	return simpler
 }
 
@@ -151,6 +154,8 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.ID = value
 		case name == "w" && slices.Contains([]string{"1", "majority", "all"}, value):
 			r.Concern = value
+		case flag == "quorum":
+			r.Quorum = true
 		case flag == "reversed":
 			r.Reversed = true
 		case flag == "fresh":
@@ -160,7 +165,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "once":
 			r.Once = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, reversed, fresh, aside, once)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, quorum, reversed, fresh, aside, once)", flag)
 		}
 	}
 	return r, r.validate()
@@ -212,12 +217,12 @@ func (r *Request) validate() error {
 		return fmt.Errorf("unknown key %q (known: %s)", keys[unknown], strings.Join(Keys(), ", "))
 	case r.Kind == Read && len(keys) == 0:
 		return errors.New("read needs at least one key")
-	case r.Kind != Write && (r.Concern != "" || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend:
-		return fmt.Errorf("the option id, w or reversed does not apply to %s", r.Kind)
+	case r.Kind != Write && (r.Concern != "" || r.Quorum || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend:
+		return fmt.Errorf("the option id, w, quorum or reversed does not apply to %s", r.Kind)
 	case r.Kind == Resend && (r.ID == "" || r.ID == AutoID):
 		return errors.New("resend needs the option id=NAME of an earlier write")
-	case r.Concern == "1" && (oracle.NeedsQuorum(r.Changes) || r.ID != ""):
-		return errors.New("w=1 cannot be combined with an idempotency key or with changes that need a quorum")
+	case r.Concern == "1" && (oracle.NeedsQuorum(r.Changes) || r.Quorum || r.ID != ""):
+		return errors.New("w=1 cannot be combined with an idempotency key, the option quorum or changes that need a quorum")
 	}
 	return nil
 }

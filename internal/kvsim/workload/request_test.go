@@ -61,6 +61,19 @@ func TestKeysGetEveryKindOfWrite(t *testing.T) {
 	}
 }
 
+// TestTransactionsOfValues checks that transactions which need no quorum are sent both with and without RequireQuorum.
+func TestTransactionsOfValues(t *testing.T) {
+	seen := make(map[bool]bool)
+	for _, r := range generated(30) {
+		if len(r.Changes) > 1 && r.ID == "" && !oracle.NeedsQuorum(r.Changes) {
+			seen[r.Quorum] = true
+		}
+	}
+	if !seen[true] || !seen[false] {
+		t.Errorf("generated values of Quorum: %v, want both", seen)
+	}
+}
+
 func TestParseErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "missing",
@@ -74,6 +87,8 @@ func TestParseErrors(t *testing.T) {
 		"write n0 delete and n0 add 1":  "changed twice",
 		`write l0 acquire "a" ttl=99`:   "unexpected",
 		"write n0 delete if-absent|w=1": "w=1",
+		"write n0 delete|w=1 quorum":    "w=1",
+		"read n0|quorum":                "does not apply",
 		"write n0 delete|w=2":           "unknown option",
 		"read n0|id=x":                  "does not apply",
 		"resend":                        "id=NAME",
