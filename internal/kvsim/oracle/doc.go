@@ -9,7 +9,7 @@
 //  1. A session never reads older data than it has seen, directly or through the writes that it has read.
 //  2. An acknowledged write is not lost. Of two resets of a key, the one with the later timestamp wins.
 //  3. Commands are strictly serializable, and the fencing tokens of a lease increase.
-//  4. A command becomes visible only once it is committed, and its response says that it is.
+//  4. A command becomes visible only once it is committed, and its response reports that.
 //  5. A command sees every plain write that its session has seen or that a majority has acknowledged.
 //  6. A write with an idempotency key takes effect once.
 //  7. A reader sees all of a transaction or none of it.

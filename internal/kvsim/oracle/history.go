@@ -44,7 +44,7 @@ type Call struct {
 
 	Final    bool // a read after the cluster has settled, which must see every write
 	QuorumUp bool // a majority of each shard was continuously reachable during the call, and for a while before
-	// LostAt is the time at which so many disks were destroyed that this write may be lost (see DestroyedDisks), or zero.
+	// LostAt is the time from which this write may be lost with destroyed disks (see DestroyedDisks), or zero.
 	LostAt Time
 }
 
@@ -69,7 +69,7 @@ func (s Status) String() string {
 // Definite reports whether the request is known to have been executed, so that its response contains results.
 func (s Status) Definite() bool { return s == OK || s == Unconfirmed || s == Failed }
 
-// Commit is the part of a response that says whether a quorum committed the write.
+// Commit is the part of a response that reports whether a quorum committed the write.
 type Commit uint8
 
 // The values of Commit.

@@ -13,7 +13,7 @@ func (a *historyChecker) checkResponses() *Violation {
 			continue
 		}
 		if a.eventOf[i].command && c.Status != Failed && c.Commit == NotCommitted {
-			return a.violation(ruleCommitted, i, "needs a quorum, but its response says that none committed it")
+			return a.violation(ruleCommitted, i, "needs a quorum, but its response reports that none committed it")
 		}
 		for _, r := range c.Results {
 			switch change := c.change(r.Key); {
