@@ -56,7 +56,7 @@ func hasExpectedResultCount(o *wire.Outcome, changes []wire.Change) bool {
 	return len(o.Effects) == len(changes)
 }
 
-// executeChange executes a POST or an idempotent write on a single key, and writes the HTTP response.
+// executeChange executes req.Write, which changes a single key, and writes the HTTP response.
 func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *keyRequest) {
 	if req.oversized != nil {
 		k.rejectOversizedInsert(w, r, req)
@@ -75,7 +75,7 @@ func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *
 	if value := valueAfterChange(&req.Changes[0], &outcome.Effects[0]); value != nil {
 		setETag(w, value)
 	}
-	k.writeKeyResponse(w, r, req.request.Op, c)
+	k.writeKeyResponse(w, r, req.request.Op, c, &outcome)
 }
 
 // valueAfterChange returns the key's value after a change, or nil if there is none or it is unknown.
@@ -109,7 +109,7 @@ func (k *keyHandler) executeTransaction(w http.ResponseWriter, r *http.Request, 
 	if response.Status == wire.StatusUnconfirmed {
 		status, out = http.StatusServiceUnavailable, appendError(out[:0], r.Method, codeTookEffect, response.Reason)
 	}
-	out = append(out, `,"results":[`...)
+	out = append(appendCommittedField(out, &outcome), `,"results":[`...)
 	for i := range req.Changes {
 		if i > 0 {
 			out = append(out, ',')

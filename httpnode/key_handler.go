@@ -3,6 +3,7 @@ package httpnode
 import (
 	"math"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -58,7 +59,7 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 		k.stats.recordInvalid(request.Op)
 		return
 	}
-	if req.ID != "" {
+	if len(req.Changes) > 0 {
 		k.executeChange(w, r, &req)
 		return
 	}
@@ -69,7 +70,7 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
 		setETag(w, req.request.Value)
 	}
-	k.writeKeyResponse(w, r, request.Op, c)
+	k.writeKeyResponse(w, r, request.Op, c, nil)
 }
 
 // checkKey reports whether key is non-empty and not a system key. If not, it writes the error response.
@@ -110,9 +111,15 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if request.Op == wire.OpPut {
 		action, request.Value = wire.Put, opts.value.compactCopy()
 	}
-	if opts.id != "" {
+	if opts.id != "" || opts.quorum {
 		req.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: opts.ttl, If: opts.cond}}
 		opts.applyToWrite(&req.Write)
+	}
+	if opts.quorum { // unlike an idempotency key, this option is not known before the body is read
+		if f = changeEstimator; !req.memory.TryGrow(f.estimateRequest(req)) {
+			writeBodyError(w, r, errBodyBusy)
+			return false
+		}
 	}
 	req.memory.Shrink(f.estimateRequest(req))
 	switch {
@@ -140,8 +147,9 @@ func hybridToWallTime(t hlc.Time) time.Time {
 	return time.UnixMilli(t.Millis())
 }
 
-// writeKeyResponse writes the HTTP response to a request on one key, whether the request succeeded or failed.
-func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
+// writeKeyResponse writes the HTTP response to a request on one key, whether the request succeeded or failed. outcome
+// is nil unless the request was submitted as a wire.Write.
+func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall, outcome *wire.Outcome) {
 	response := &c.response
 	buf := getBuffer()
 	defer putBuffer(buf)
@@ -165,13 +173,13 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 	case wire.StatusCreated:
 		status = http.StatusCreated
 		out = append(out, `{"message":"Added successfully","replaced":false`...)
-		out = appendVersionFields(appendValueField(out, made), response)
+		out = appendVersionFields(appendCommittedField(appendValueField(out, made), outcome), response)
 	case wire.StatusReplaced:
 		out = append(out, `{"message":"Updated successfully","replaced":true`...)
-		out = appendVersionFields(appendValueField(out, made), response)
+		out = appendVersionFields(appendCommittedField(appendValueField(out, made), outcome), response)
 	case wire.StatusDeleted:
 		out = append(out, `{"message":"Deleted successfully","doesExist":true`...)
-		out = appendVersionFields(out, response)
+		out = appendVersionFields(appendCommittedField(out, outcome), response)
 	case wire.StatusNotFound:
 		status = http.StatusNotFound
 		out = append(appendError(out, r.Method, codeNotFound, "Key does not exist"), `,"doesExist":false`...)
@@ -184,7 +192,8 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 		}
 	case wire.StatusUnconfirmed:
 		status = http.StatusServiceUnavailable
-		out = appendVersionFields(appendValueField(appendError(out, r.Method, codeTookEffect, response.Reason), made), response)
+		out = appendError(out, r.Method, codeTookEffect, response.Reason)
+		out = appendVersionFields(appendCommittedField(appendValueField(out, made), outcome), response)
 	default:
 		k.writeRejection(w, r, op, c)
 		return
@@ -206,6 +215,14 @@ func appendValueField(buf, value []byte) []byte {
 		return buf
 	}
 	return append(append(buf, `,"value":`...), value...)
+}
+
+// appendCommittedField appends the "committed" field, unless outcome is nil.
+func appendCommittedField(buf []byte, outcome *wire.Outcome) []byte {
+	if outcome == nil {
+		return buf
+	}
+	return strconv.AppendBool(append(buf, `,"committed":`...), outcome.Committed)
 }
 
 func appendVersionFields(buf []byte, response *core.Response) []byte {

@@ -69,6 +69,7 @@ paths:
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
+        - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
@@ -83,6 +84,7 @@ paths:
                 value: {$ref: "#/components/schemas/Value"}
                 ttl: {$ref: "#/components/schemas/TTL"}
                 w: {$ref: "#/components/schemas/W"}
+                quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
@@ -104,6 +106,7 @@ paths:
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
+        - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -113,6 +116,7 @@ paths:
               type: object
               properties:
                 w: {$ref: "#/components/schemas/W"}
+                quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
@@ -136,6 +140,7 @@ paths:
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
+        - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
@@ -154,6 +159,7 @@ paths:
                 lease: {$ref: "#/components/schemas/Holder"}
                 ttl: {$ref: "#/components/schemas/TTL"}
                 w: {$ref: "#/components/schemas/W"}
+                quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
@@ -265,6 +271,7 @@ paths:
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
+        - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/TokenHeader"
@@ -282,6 +289,7 @@ paths:
               properties:
                 changes: {type: array, minItems: 1, maxItems: 128, items: {$ref: "#/components/schemas/KeyChange"}}
                 w: {$ref: "#/components/schemas/W"}
+                quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
@@ -690,6 +698,7 @@ components:
       description: Printable ASCII without spaces, quotes or backslashes. It appears in the response and the log.
       schema: {type: string, minLength: 1, maxLength: 128}
     W: {name: w, in: query, schema: {$ref: "#/components/schemas/W"}}
+    Quorum: {name: quorum, in: query, schema: {$ref: "#/components/schemas/Quorum"}}
     Until: {name: until, in: query, schema: {$ref: "#/components/schemas/Until"}}
     ShardId: {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/ShardId"}}
 
@@ -867,6 +876,16 @@ components:
     Expires: {type: string, format: date-time, description: When the key expires. Absent if it never does.}
     TTL: {type: integer, minimum: 1, maximum: 4294967295, description: The time to live of the key in seconds.}
     W: {type: string, enum: ["1", majority, all], description: How many replicas must have the write before the response.}
+    Quorum:
+      type: boolean
+      description: >-
+        If true, a quorum must commit the write. Without a quorum it is rejected with 503 and has no
+        effect. It cannot be combined with `w=1`. Release 0.4.0 rejects this option with 400.
+    Committed:
+      type: boolean
+      description: >-
+        Whether a quorum committed the write. If false, it is only as durable as a plain write. A PUT
+        or DELETE has this field only if it has an `Idempotency-Key` or `quorum=true`.
     Until: {type: string, format: date-time, description: "A deadline. A write that arrives later is rejected with 503 and has no effect."}
     Amount:
       type: integer
@@ -916,9 +935,10 @@ components:
         if-lease: {type: integer, format: int64, minimum: 1, description: The key must be a lease with this fencing token.}
     Results:
       type: object
-      required: [message, results, causal-metadata]
+      required: [message, committed, results, causal-metadata]
       properties:
         message: {$ref: "#/components/schemas/Message"}
+        committed: {$ref: "#/components/schemas/Committed"}
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Result:
@@ -963,6 +983,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         needs: {type: string, enum: [quorum, release], description: The unmet requirement of this write.}
         key: {$ref: "#/components/schemas/Key"}
+        committed: {$ref: "#/components/schemas/Committed"}
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         doesExist: {type: boolean}
         value: {$ref: "#/components/schemas/Value"}
@@ -985,6 +1006,7 @@ components:
       properties:
         message: {$ref: "#/components/schemas/Message"}
         replaced: {type: boolean}
+        committed: {$ref: "#/components/schemas/Committed"}
         value: {description: The new value of a counter or a lease.}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         expires: {$ref: "#/components/schemas/Expires"}
@@ -995,6 +1017,7 @@ components:
       properties:
         message: {$ref: "#/components/schemas/Message"}
         doesExist: {type: boolean, const: true}
+        committed: {$ref: "#/components/schemas/Committed"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Page:

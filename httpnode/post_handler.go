@@ -13,7 +13,8 @@ import (
 )
 
 // keyRequest is a parsed HTTP request on one key, or a parsed transaction. The embedded Write holds the changes of a
-// POST, a transaction or an idempotent write. Any other request is held in the request field.
+// POST, a transaction, or a write with an idempotency key or quorum=true. Any other request is held in the request
+// field.
 type keyRequest struct {
 	wire.Write
 	request core.Request // Op follows the HTTP method; a transaction has no Key
@@ -90,7 +91,7 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 		case string(name) == "changes":
 			list = value
 		case m == optUnknown || m == optCondition:
-			opts.recordError("%.100q is not a field of a transaction; the fields are changes, causal-metadata, w and until", name)
+			opts.recordError("%.100q is not a field of a transaction; the fields are changes, causal-metadata, w, quorum and until", name)
 		default:
 			opts.parseBodyField(name, value)
 		}

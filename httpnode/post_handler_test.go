@@ -56,6 +56,12 @@ func TestWritesSentToMachine(t *testing.T) {
 		{"DELETE", keyX, ``, append([]string{ifMatch, "*"}, id...), wire.Write{ID: "7f", Changes: changes{{Key: "x", Action: wire.Delete, If: wire.Condition{Asked: true}}}}},
 		{"POST", listingPath, plain, id, wire.Write{ID: "7f", Changes: both}},
 		{"POST", listingPath + "?w=1", plain, nil, wire.Write{Alone: true, Changes: both}},
+		{"POST", listingPath + "?quorum=true", plain, nil, wire.Write{RequireQuorum: true, Changes: both}},
+		{"POST", listingPath + "?quorum=false&w=1", plain, nil, wire.Write{Alone: true, Changes: both}},
+		{"POST", listingPath + "?w=all", `{"quorum":true,` + plain[1:], id, wire.Write{ID: "7f", RequireQuorum: true, Changes: both}},
+		{"POST", keyX + "?Quorum=True", `{"add":1,"quorum":null}`, nil, wire.Write{RequireQuorum: true, Changes: add}},
+		{"PUT", keyX, `{"value":1,"quorum":true}`, nil, wire.Write{RequireQuorum: true, Changes: changes{{Key: "x", Action: wire.Put, Value: []byte("1")}}}},
+		{"DELETE", keyX + "?quorum=true", ``, nil, wire.Write{RequireQuorum: true, Changes: changes{{Key: "x", Action: wire.Delete}}}},
 		{"POST", listingPath, list(
 			`{"key":{"url":"%FF"}, "if-value": { "a": [ 2 ] }, "if-lease":7}`,
 			`{"key":"a","value":{ "b": 1 },"ttl":9,"if-none-match":"*"}`,
@@ -195,7 +201,15 @@ func TestBadWrites(t *testing.T) {
 		refused(400, "has 0 characters", method, target, body, idempotencyKeyHeader, `""`)
 		refused(400, "has 256 characters", method, target, body, idempotencyKeyHeader, strings.Repeat("i", 256))
 		refused(400, "printable ASCII", method, target, body, idempotencyKeyHeader, "é")
+		refused(400, `quorum must be true or false, got ""`, method, target+"?quorum", body)
+		refused(400, `quorum must be true or false, got "2"`, method, target+"?quorum=2", body)
+		refused(400, "quorum is given twice", method, target+"?quorum=true&quorum=false", body)
+		refused(400, "cannot be combined with w=1", method, target+"?quorum=true&w=1", body)
 	}
+	refused(400, `quorum must be true or false, got "majority"`, "PUT", keyX, `{"value":1,"quorum":"majority"}`)
+	refused(400, "quorum is given twice", "POST", keyX+"?quorum=true", `{"add":1,"quorum":false}`)
+	refused(400, "cannot be combined with w=1", "PUT", keyX, `{"value":1,"quorum":true,"w":1}`, idempotencyKeyHeader, "1")
+	refused(400, `"quorum" is not a field of a change`, "POST", listingPath, list(`{"key":"a","value":1,"quorum":true}`))
 	refused(400, "so omit w", "POST", keyX+"?w=1", `{"add":1}`, idempotencyKeyHeader, "1")
 	refused(400, "so omit w", "PUT", keyX, `{"value":1,"w":1}`, idempotencyKeyHeader, "1", ifMatch, "*")
 	refused(400, "so omit w", "POST", listingPath+"?w=1", list(one, `{"key":"b","value":1}`), idempotencyKeyHeader, "1")

@@ -27,6 +27,7 @@ const (
 	optMetadata                       // causal-metadata
 	optWriteConcern                   // w
 	optUntil                          // until
+	optQuorum                         // quorum
 	optTTL                            // ttl
 	optCondition                      // another store's name for a condition
 	optForeignW                       // another store's name for the write concern
@@ -36,7 +37,7 @@ const (
 // optionKinds maps normalized names of request options to their kinds. It includes the option names of other databases,
 // such as Redis, only if their meaning is unambiguous.
 var optionKinds = map[string]optionKind{
-	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "until": optUntil,
+	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "until": optUntil, "quorum": optQuorum,
 
 	"nx": optCondition, "xx": optCondition, "cas": optCondition, "acquire": optCondition,
 	"ifabsent": optCondition, "ifnotexists": optCondition, "ifnotexist": optCondition, "putifabsent": optCondition, "onlyifabsent": optCondition,
@@ -45,7 +46,7 @@ var optionKinds = map[string]optionKind{
 	"prevexist": optCondition, "prevvalue": optCondition, "previndex": optCondition, "conditionexpression": optCondition,
 	"ifvalue": optCondition, "iflease": optCondition,
 
-	"writeconcern": optForeignW, "durability": optForeignW, "consistency": optForeignW, "quorum": optForeignW, "acks": optForeignW, "dw": optForeignW, "pw": optForeignW,
+	"writeconcern": optForeignW, "durability": optForeignW, "consistency": optForeignW, "acks": optForeignW, "dw": optForeignW, "pw": optForeignW,
 
 	"ex": optForeignTTL, "px": optForeignTTL, "exat": optForeignTTL, "pxat": optForeignTTL, "pttl": optForeignTTL, "ttlms": optForeignTTL, "ttlseconds": optForeignTTL, "timetolive": optForeignTTL,
 	"expire": optForeignTTL, "expires": optForeignTTL, "expiresat": optForeignTTL, "expireat": optForeignTTL, "expiresin": optForeignTTL, "expirein": optForeignTTL,
@@ -93,6 +94,8 @@ type requestOptions struct {
 	cookie    bool     // session=cookie was given
 	copies    core.WriteConcern
 	hasCopies bool // w was given
+	quorum    bool // the write must be committed by a quorum
+	hasQuorum bool // quorum was given
 	ttl       uint32
 	cond      core.Condition
 	id        string // the idempotency key, or ""
@@ -120,7 +123,7 @@ func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
 	case m == optMetadata:
 		opts.token = value
 	case value.isNull(), m > optTTL && string(value.text) == "false":
-	case (m == optWriteConcern || m == optUntil) && value.isString():
+	case (m == optWriteConcern || m == optUntil || m == optQuorum) && value.isString():
 		opts.setWriteOption(m, string(name), value.stringValue())
 	default:
 		opts.setWriteOption(m, string(name), string(value.text))
@@ -138,7 +141,7 @@ func (opts *requestOptions) parseQuery(raw string) {
 	for name, texts := range parameters {
 		m := optionKindOf(name)
 		if m == optUnknown && opts.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
-			opts.recordError("%.100q is not a parameter of a POST; the parameters are w, until, ttl, causal-metadata and session", name)
+			opts.recordError("%.100q is not a parameter of a POST; the parameters are w, quorum, until, ttl, causal-metadata and session", name)
 		}
 		for _, text := range texts {
 			if m == optMetadata {
@@ -187,15 +190,18 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 	request.Copies = opts.copies
 }
 
-// applyToWrite copies the idempotency key and the write concern w=1 (one replica suffices) from the options to write.
-// Normally w=1 sets write.Alone. A write that needs a quorum, such as a conditional PUT, uses one despite w=1. If such
-// a write also has an idempotency key, w=1 is an error.
+// applyToWrite copies the idempotency key, the quorum option and the write concern w=1 (one replica suffices) from the
+// options to write. Normally w=1 sets write.Alone. A write that needs a quorum, such as a conditional PUT, uses one
+// despite w=1. If such a write also has an idempotency key or the quorum option, w=1 is an error.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
-	write.ID = opts.id
+	write.ID, write.RequireQuorum = opts.id, opts.quorum
 	if !opts.hasCopies || opts.copies != core.CopiesOne || opts.problem != "" {
 		return
 	}
-	if write.Alone = !write.NeedsQuorum(); !write.Alone && opts.id != "" {
+	switch write.Alone = !write.NeedsQuorum(); {
+	case opts.quorum:
+		opts.recordError("quorum=true cannot be combined with w=1, which writes without a quorum; omit one of them")
+	case !write.Alone && opts.id != "":
 		opts.recordError("w=1 can be combined with an Idempotency-Key only in an unconditional PUT or DELETE; this write needs a quorum, so omit w")
 	}
 }
@@ -243,6 +249,8 @@ func (opts *requestOptions) setWriteOption(kind optionKind, name, text string) {
 	case !opts.op.Writes():
 	case kind == optWriteConcern:
 		opts.setWriteConcern(text)
+	case kind == optQuorum:
+		opts.setQuorum(text)
 	case kind == optUntil:
 		opts.checkDeadline(text)
 	case kind == optCondition:
@@ -266,6 +274,17 @@ func (opts *requestOptions) setWriteConcern(text string) {
 		opts.recordError("Write concern w is given twice")
 	}
 	opts.copies, opts.hasCopies = copies, true
+}
+
+func (opts *requestOptions) setQuorum(text string) {
+	required := strings.EqualFold(text, "true")
+	switch {
+	case !required && !strings.EqualFold(text, "false"):
+		opts.recordError("quorum must be true or false, got %.100q", text)
+	case opts.hasQuorum && opts.quorum != required:
+		opts.recordError("quorum is given twice, as both true and false")
+	}
+	opts.quorum, opts.hasQuorum = required, true
 }
 
 // checkDeadline parses the "until" option, the deadline of a write, and records whether it has passed. The deadline

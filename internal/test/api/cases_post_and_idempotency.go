@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -34,6 +35,12 @@ func withIdempotentRetry(id string, r Case) []Case {
 	return []Case{r, again}
 }
 
+// withCommitted returns r with the field "committed" added to its expected response.
+func withCommitted(committed bool, r Case) Case {
+	r.Want = fmt.Sprintf(`{"committed":%t,%s`, committed, r.Want[1:])
+	return r
+}
+
 func successfulGetCase(key, value string) Case {
 	return Case{Method: "GET", Path: key, Status: 200, Want: `{"message":"Retrieved successfully","doesExist":true,"value":` + value + `,` + tokenAndShardFields + `}`}
 }
@@ -54,13 +61,13 @@ func postCase(key, body string, status int, extraFields string) Case {
 
 func idempotentWriteCases() []Case {
 	const key = KeysPath + "once-{node}"
-	put := withIdempotentRetry("put", Case{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: AddedBody})
-	alone := withIdempotentRetry("alone", Case{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: AddedBody})
+	put := withIdempotentRetry("put", withCommitted(true, Case{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: AddedBody}))
+	alone := withIdempotentRetry("alone", withCommitted(false, Case{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: AddedBody}))
 	alone[0].Path += "?w=1"
 	return slices.Concat(
 		withIdempotentRetry("nothing", Case{Method: "DELETE", Path: key, Status: 404, Want: MissingKeyBody("DELETE", "*")}), put,
 		[]Case{{Method: "PUT", Path: key, Body: `{"value":2}`, Header: `Idempotency-Key: "put"`, Status: 422, Want: ErrorBody("*", "PUT")}},
-		withIdempotentRetry("delete", successfulDeleteCase(key)), put[1:],
+		withIdempotentRetry("delete", withCommitted(true, successfulDeleteCase(key))), put[1:],
 		[]Case{{Method: "GET", Path: key, Status: 404, Want: MissingKeyBody("GET", "*")}},
 		alone, []Case{successfulDeleteCase(key)},
 	)
@@ -69,15 +76,15 @@ func idempotentWriteCases() []Case {
 func counterAndSetCases() []Case {
 	const counter, set = KeysPath + "counter-{node}", KeysPath + "set-{node}"
 	return slices.Concat(
-		[]Case{postCase(counter, `{"add":5}`, 201, `"value":5,`)},
-		withIdempotentRetry("add", postCase(counter, `{"add":2,"max":7}`, 200, `"value":7,`)),
+		[]Case{postCase(counter, `{"add":5}`, 201, `"value":5,"committed":false,`)},
+		withIdempotentRetry("add", postCase(counter, `{"add":2,"max":7}`, 200, `"value":7,"committed":true,`)),
 		withIdempotentRetry("bound", postCase(counter, `{"add":-8,"min":0}`, 412, `"error":"Condition does not hold: the sum would be out of bounds","value":7,`)),
 		withIdempotentRetry("unfit", postCase(counter, `{"insert":[1]}`, 409, `"error":"*","value":7,`)),
 		[]Case{
 			postCase(counter, `{"add":9007199254740991}`, 409, `"error":"*","value":7,`),
 			successfulGetCase(counter, "7"), successfulDeleteCase(counter),
-			postCase(set, `{"insert":["tea", "milk", { "a": 1 }]}`, 201, ``),
-			postCase(set+"?w=all", `{"remove":["milk","tea"],"insert":["tea"]}`, 200, ``),
+			postCase(set, `{"insert":["tea", "milk", { "a": 1 }]}`, 201, `"committed":false,`),
+			postCase(set+"?w=all", `{"remove":["milk","tea"],"insert":["tea"]}`, 200, `"committed":false,`),
 			postCase(set, `{"add":1}`, 409, `"error":"*","value":["tea",{"a":1}],`),
 			successfulGetCase(set, `["tea",{"a":1}]`), successfulDeleteCase(set),
 		},
@@ -86,7 +93,7 @@ func counterAndSetCases() []Case {
 
 func leaseCases() []Case {
 	const key, take = KeysPath + "lease-{node}", `{"lease":"ada","ttl":600}`
-	return append(withIdempotentRetry("take", postCase(key, take, 201, `"value":"{}","expires":"*",`)),
+	return append(withIdempotentRetry("take", postCase(key, take, 201, `"value":"{}","expires":"*","committed":true,`)),
 		postCase(key, take, 412, `"error":"Condition does not hold: the key exists","value":"{}","expires":"*",`),
 		Case{Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"lease-{node}","if-lease":1},{"key":"fenced-{node}","value":1}]}`, Status: 412,
 			Want: `{"error":"Condition does not hold: the key is not a lease with this fencing token","message":"Error in POST",` +
@@ -104,7 +111,7 @@ func transactionCases() []Case {
 	several := func(changes string, status int, members string) Case {
 		begin := `{"message":"Error in POST","error":"*",`
 		if status == 200 {
-			begin = `{"message":"Written successfully",`
+			begin = `{"message":"Written successfully","committed":true,`
 		}
 		return Case{Method: "POST", Path: transactionPath, Body: names.Replace(`{"changes":[` + changes + `]}`), Status: status,
 			Want: names.Replace(begin + members + `,"causal-metadata":"*"}`)}
@@ -134,6 +141,9 @@ func badPostCases(key string) []Case {
 	change := `{"key":"` + strings.TrimPrefix(key, KeysPath) + `","value":1}`
 	for _, second := range []string{change, `{"key":"other","valeu":1}`} {
 		cases = append(cases, errorCase("POST", transactionPath, `{"changes":[`+change+`,`+second+`]}`, 400, "*"))
+	}
+	for _, query := range []string{"?quorum=2", "?quorum=true&w=1"} {
+		cases = append(cases, errorCase("POST", transactionPath+query, `{"changes":[`+change+`]}`, 400, "*"))
 	}
 	return cases
 }
