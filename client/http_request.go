@@ -28,12 +28,13 @@ type request struct {
 	slot   int    // slot of the first key; -1 if there is no key
 
 	// The remaining fields apply to writes only.
-	condition   [2]string // name and value of a conditional header; empty if unconditional
-	replicas    string    // the query parameter w; "" if unset
-	repeatable  bool      // applying the write twice is harmless
-	needsQuorum bool      // the write needs a quorum even without an idempotency key
-	idSource    idempotencyKeySource
-	id          string // the idempotency key, if idSource is callerIdempotencyKey
+	condition     [2]string // name and value of a conditional header; empty if unconditional
+	replicas      string    // the query parameter w; "" if unset
+	requireQuorum bool      // send quorum=true
+	repeatable    bool      // applying the write twice is harmless
+	needsQuorum   bool      // the write needs a quorum even without an idempotency key
+	idSource      idempotencyKeySource
+	id            string // the idempotency key, if idSource is callerIdempotencyKey
 }
 
 // isWrite reports whether the request may modify data.
@@ -59,6 +60,7 @@ type nodeResponse struct {
 		Value   json.RawMessage
 		Expires time.Time
 	}
+	Committed bool // a quorum committed the write
 
 	status     int
 	retryAfter bool // the response has a Retry-After header
@@ -133,6 +135,9 @@ func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens [
 		query = append(query, "w=1")
 	} else if r.replicas != "" {
 		query = append(query, "w="+r.replicas)
+	}
+	if r.requireQuorum {
+		query = append(query, "quorum=true")
 	}
 	if until := s.nodes.writeDeadline(n); until != "" {
 		query = append(query, "until="+until)

@@ -60,7 +60,9 @@ func (s *Store) newRetryState(r *request) retryState {
 }
 
 // isUnsupportedByOldNodes reports whether r is a kind of request that releases before 0.4.0 do not support.
-func (r *request) isUnsupportedByOldNodes() bool { return r.method == http.MethodPost }
+func (r *request) isUnsupportedByOldNodes() bool {
+	return r.method == http.MethodPost || r.requireQuorum
+}
 
 // nextAttempt returns the parameters for the next attempt of a write. An unconditional Put or Delete asks for the
 // acknowledgment of a single replica (w=1), and so needs no quorum, as long as no earlier attempt has had an unknown

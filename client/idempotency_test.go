@@ -71,8 +71,10 @@ func (l *writeRecorder) line(r *http.Request) string {
 			words = append(words, fmt.Sprint("id", 1+slices.Index(l.ids, values[0])))
 		}
 	}
-	if w := r.URL.Query().Get("w"); w != "" {
-		words = append(words, "w="+w)
+	for _, name := range []string{"w", "quorum"} {
+		if value := r.URL.Query().Get(name); value != "" {
+			words = append(words, name+"="+value)
+		}
 	}
 	l.begin = cmp.Or(l.begin, time.Now())
 	l.requests = append(l.requests, strings.Join(append(words, time.Since(l.begin).String()), " "))
@@ -98,6 +100,7 @@ func errOf[T any](_ T, err error) error { return err }
 // TestWriteRetries gives one write a sequence of responses and checks each attempt.
 func TestWriteRetries(t *testing.T) {
 	absent, own, repeatable := client.IfAbsent(), client.IdempotencyKey("own"), client.Repeatable()
+	quorum := client.RequireQuorum()
 	batch := func(ctx context.Context, s *client.Store) error { return s.PutAll(ctx, map[string]any{"x": 1}) }
 	for _, test := range []struct {
 		name  string
@@ -129,6 +132,13 @@ func TestWriteRetries(t *testing.T) {
 		{"copies go on", put(client.WaitForMajority()), nil, []string{noQuorum, tookEffect}, "id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
 		{"a repeatable write goes on after a doubt", put(repeatable), nil, []string{"broken", noQuorum, done}, "id1 w=1 0s, id1 3s, 3s", nil, 3 * time.Second},
 		{"once the doubt is settled", add(repeatable), nil, []string{"broken", noQuorum, done}, "id1 0s, id1 0s, 3s", nil, 3 * time.Second},
+
+		{"RequireQuorum omits w=1", put(quorum), nil, []string{noQuorum, done}, "id1 quorum=true 0s, id1 quorum=true 0s", nil, 0},
+		{"RequireQuorum prevents the fallback", write(client.Put("a", 1), client.Delete("b"), quorum), nil, []string{noQuorum, written},
+			"id1 quorum=true 0s, id1 quorum=true 0s", nil, 0},
+		{"RequireQuorum needs no id", put(quorum, client.WithoutIdempotencyKey()), nil, []string{done}, "quorum=true 0s", nil, 0},
+		{"RequireQuorum is kept after a rejection", put(quorum), nil, []string{invalid, done}, "id1 quorum=true 0s", client.Invalid, 0},
+		{"RequireQuorum skips old nodes", put(quorum), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
 
 		{"an own id may be a repetition", put(own), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
 		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},

@@ -20,6 +20,10 @@ type Result struct {
 	Count   int64     // after Add, the new value of the counter
 	Tag     string    // after Put or Add, the ETag of the new value, for IfMatch
 	Expires time.Time // zero if the key does not expire
+
+	// Committed reports whether a quorum committed the transaction, and is the same for all of its keys. If it is
+	// false, the transaction is atomic but only as durable as a plain write. Nodes of release 0.4.0 never set it.
+	Committed bool
 }
 
 // Write runs a transaction that changes up to 128 keys in any shards, and returns a result for each key. It is
@@ -27,7 +31,7 @@ type Result struct {
 //
 // If a condition or a bound fails, Write fails with [NotMet], and the error's Key identifies the change. A
 // transaction with a condition, a counter or a set needs a quorum in the shard of every key. Other transactions
-// proceed without a quorum.
+// proceed without a quorum if there is none, unless they have the option [RequireQuorum].
 func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, error) {
 	w := newWrite(parts)
 	w.asTransaction = true
@@ -42,7 +46,7 @@ func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, er
 func (w *writeBuilder) resultsByKey(resp *nodeResponse) map[string]Result {
 	results := make(map[string]Result, len(w.changes))
 	for i, got := range resp.Results {
-		c, result := &w.changes[i], Result{Existed: got.Existed, Expires: got.Expires}
+		c, result := &w.changes[i], Result{Existed: got.Existed, Expires: got.Expires, Committed: resp.Committed}
 		switch {
 		case c.Add != nil:
 			result.Count, result.Tag = parseCounter(got.Value), etagOf(got.Value)
@@ -65,6 +69,7 @@ type writeBuilder struct {
 	changes       []keyChange
 	asTransaction bool   // send it as a transaction, even if it has only one key
 	replicas      string // the query parameter w; "" if unset
+	requireQuorum bool
 	repeatable    bool
 	idSource      idempotencyKeySource
 	id            string // the idempotency key, if idSource is callerIdempotencyKey
@@ -171,7 +176,8 @@ func (w *writeBuilder) buildRequest() *request {
 	first := &w.changes[0]
 	r := newSingleKeyRequest(http.MethodPost, first.key)
 	r.replicas, r.repeatable, r.idSource, r.id = w.replicas, w.repeatable, w.idSource, w.id
-	r.needsQuorum = slices.ContainsFunc(w.changes, func(c keyChange) bool { return c.isConditional() || len(w.changes) > 1 && !c.isPutOrDelete() })
+	r.requireQuorum = w.requireQuorum
+	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool { return c.isConditional() || len(w.changes) > 1 && !c.isPutOrDelete() })
 	if w.asTransaction || len(w.changes) > 1 || first.lease != nil {
 		changes := make([]transactionChange, len(w.changes))
 		for i := range changes {

@@ -64,6 +64,15 @@ func writeConcernOption(replicas string) Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.replicas = replicas }}
 }
 
+// RequireQuorum makes a write wait for a quorum to commit it, even if it could otherwise proceed without one. If there
+// is no quorum within [Config].Patience, the write fails with [Unavailable], and nothing is written. In contrast,
+// [WaitForMajority] may apply the write first and then fail with [TookEffect].
+//
+// Nodes of release 0.4.0 do not support this option, and reject the write as [Invalid].
+func RequireQuorum() Option {
+	return Option{applyWrite: func(w *writeBuilder) { w.requireQuorum = true }}
+}
+
 // Repeatable declares that it is safe to apply the write twice, even some time apart, for example because the key has
 // a single writer or all writers write the same value. If the outcome of an attempt is unknown, the client then
 // retries at another node even without an idempotency key.

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -79,6 +80,60 @@ func TestBothSidesWrite(t *testing.T) {
 	}
 	nodes.Heal()
 	wantValues(client.WithSession(t.Context(), seen...), t, nodes.Client(), map[string]string{"count": "2", "set": `["few","many"]`, "few/2": "2", "many/2": "2"})
+}
+
+// TestRequireQuorum stops one of a shard's two replicas. A transaction of plain values then proceeds without a quorum,
+// unless it has the option RequireQuorum.
+func TestRequireQuorum(t *testing.T) {
+	t.Parallel()
+	nodes := storetest.Start(t, 2, 1)
+	store, ctx := nodes.Nodes[0].Client(), t.Context()
+	wantCommitted := func(value int, option client.Option, want bool) {
+		t.Helper()
+		results, err := store.Write(ctx, client.Put("a", value), client.Put("b", value), option)
+		if err != nil || results["a"].Committed != want || results["b"].Committed != want {
+			t.Fatalf("writing %d: got %+v, %v; want Committed = %v", value, results, err, want)
+		}
+	}
+	wantCommitted(1, client.RequireQuorum(), true)
+	wantCommitted(2, client.WaitForAllReplicas(), true)
+
+	nodes.Nodes[1].Stop()
+	wantCommitted(3, client.Option{}, false)
+	// The client retries until its timeout. Interrupting an attempt would make the outcome unknown, so this transport
+	// instead ends the call after the first rejection.
+	var cancel context.CancelFunc
+	once := open(t, client.Config{Nodes: []string{nodes.Nodes[0].Address}, Transport: handlerTransport(func(r *http.Request) (int, string) {
+		response, err := http.DefaultTransport.RoundTrip(r)
+		if err != nil {
+			return http.StatusBadGateway, err.Error()
+		}
+		defer response.Body.Close()
+		body, _ := io.ReadAll(response.Body) // a truncated body fails the checks below
+		if r.Method != http.MethodGet && strings.Contains(string(body), `"needs":"quorum"`) {
+			cancel()
+		}
+		return response.StatusCode, string(body)
+	})})
+	for _, rejected := range []call{
+		write(client.Put("a", 4), client.Put("c", 4), client.RequireQuorum()),
+		write(client.Put("a", 4), client.Put("c", 4), client.RequireQuorum(), client.WithoutIdempotencyKey()),
+		put(client.RequireQuorum(), client.WithoutIdempotencyKey()),
+	} {
+		var callCtx context.Context
+		callCtx, cancel = context.WithCancel(ctx)
+		wantErr(t, rejected(callCtx, once), client.Unavailable)
+		if callCtx.Err() == nil {
+			t.Error("no response named the missing quorum")
+		}
+		cancel()
+	}
+	wantValues(ctx, t, store, map[string]string{"a": "3", "b": "3", "c": "", "x": ""})
+
+	// The rejected writes must not take effect when the quorum returns.
+	nodes.Heal()
+	wantErr(t, store.Put(ctx, "d", 5, client.RequireQuorum()), nil)
+	wantValues(ctx, t, store, map[string]string{"a": "3", "b": "3", "c": "", "d": "5", "x": ""})
 }
 
 func TestWrite(t *testing.T) {

@@ -50,6 +50,8 @@ class Result:
     value: Any = None
     tag: str = ""
     expires: datetime | None = None
+    committed: bool | None = None
+    """Whether a quorum committed the transaction. None if the node runs release 0.4.0."""
 
 
 def fields_of(change: Change) -> dict[str, Any]:
@@ -79,9 +81,9 @@ def needs_quorum(changes: list[dict[str, Any]]) -> bool:
     return any(len(change) == 1 or not free.issuperset(change) for change in changes)
 
 
-def result_of(fields: dict[str, Any]) -> Result:
+def result_of(fields: dict[str, Any], committed: bool | None) -> Result:
     key, existed = key_of(fields["key"]), fields["existed"]
-    return Result(key, existed, fields.get("value"), fields.get("tag", ""), expiry_of(fields))
+    return Result(key, existed, fields.get("value"), fields.get("tag", ""), expiry_of(fields), committed)
 
 
 def as_list(name: str, items: Iterable[Any] | None) -> list[Any] | None:

@@ -37,7 +37,7 @@ class RetryState:
 
     def skip_reason(self, node: Node) -> str:
         """Return why the write must not be sent to node, or "" if it may be."""
-        if node.old_release and (self._id_required or self._request.method == "POST"):
+        if node.old_release and (self._id_required or self._request.method == "POST" or self._request.quorum):
             return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
         if self._id_required and not (self._id and node.window):
             return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable"
@@ -46,11 +46,13 @@ class RetryState:
     def attempt(self, node: Node) -> tuple[str, dict[str, str]]:
         """Return the path and the extra headers of the next attempt."""
         request, self._sent = self._request, time.monotonic()
-        simple = request.method != "POST" and not self._id_required
+        simple = request.method != "POST" and not (self._id_required or request.quorum)
         omit_id = not self._id or simple and self._sent < self._nodes.mixed_until
         self._window = 0 if omit_id else node.window or 0
         self.single_replica = simple and self._window > 0 and not (request.needs_quorum or request.replicas)
         query = {"w": "1"} if self.single_replica else {"w": request.replicas} if request.replicas else {}
+        if request.quorum:
+            query["quorum"] = "true"
         if node.clock_offset is not None:
             late = datetime.fromtimestamp(self._sent + node.clock_offset + 1 + MAX_WRITE_DELAY, timezone.utc)
             query["until"] = f"{late:%Y-%m-%dT%H:%M:%S.%fZ}"
@@ -61,7 +63,7 @@ class RetryState:
         """Return whether the write was rejected only for its idempotency key, and can be resent without
         it.
         """
-        needs = reply.fields.get("needs") if self._window and not self._id_required else None
+        needs = reply.fields.get("needs") if self._window and not (self._id_required or self._request.quorum) else None
         if needs == "release" and self._request.method != "POST":
             self._nodes.mixed_until = time.monotonic() + MIXED_VERSION_PERIOD
             return True

@@ -21,6 +21,7 @@ class Request:
     replicas: str | None = None
     id: str | bool = False  # the idempotency key; True: a random one
     needs_quorum: bool = False  # even without an idempotency key
+    quorum: bool = False  # send quorum=true
     scope: str = ""  # if key is empty: a key or prefix that the request needs permission for
 
     @property

@@ -46,6 +46,10 @@ class Store:
     Each write carries a random idempotency key, and is retried until its outcome is known. Pass a
     string as id to set your own key, so that a later call with the same id receives the original
     response. With id=False, a write that may have been applied is never retried.
+
+    A write with quorum=True must be committed by a quorum, even if it could otherwise proceed without
+    one. If there is none until the timeout, it raises Unavailable, and nothing is written. Nodes of
+    release 0.4.0 reject such a write as Invalid.
     """
 
     def __init__(
@@ -107,6 +111,7 @@ class Store:
     def put(
         self, key: str, value: Any, *, ttl: float | None = None, if_absent: bool = False,
         if_match: str | None = None, replicas: Replicas | None = None, id: str | bool = True,
+        quorum: bool = False,
     ) -> str:
         """Write a value and return its ETag, which is empty if a proxy drops the header.
 
@@ -117,19 +122,20 @@ class Store:
         fields = {"value": value}
         if ttl is not None:
             fields["ttl"] = seconds(ttl)
-        request = _write("PUT", key, if_absent, if_match, replicas, id)
+        request = _write("PUT", key, if_absent, if_match, replicas, id, quorum)
         request.body = _encode(key, fields)
         return self._call(request).tag
 
     def delete(
         self, key: str, *, if_match: str | None = None, replicas: Replicas | None = None,
-        id: str | bool = True,
+        id: str | bool = True, quorum: bool = False,
     ) -> bool:
         """Delete a key and return whether it existed. The options are the same as for put."""
-        return not self._call(_write("DELETE", key, False, if_match, replicas, id)).code
+        return not self._call(_write("DELETE", key, False, if_match, replicas, id, quorum)).code
 
     def write(
-        self, changes: Iterable[Change], *, replicas: Replicas | None = None, id: str | bool = True
+        self, changes: Iterable[Change], *, replicas: Replicas | None = None, id: str | bool = True,
+        quorum: bool = False,
     ) -> list[Result]:
         """Apply the changes as one atomic transaction, and return their results.
 
@@ -140,28 +146,31 @@ class Store:
             raise Invalid("a write must have at least one change")
         key, fields = changes[0].key, [fields_of(change) for change in changes]
         body = _encode(key, {"changes": fields})
-        request = Request("POST", LIST_PATH, key, body, {}, replicas, _id(id), needs_quorum(fields))
-        return [result_of(result) for result in self._call(request).fields["results"]]
+        request = Request("POST", LIST_PATH, key, body, {}, replicas, _id(id), needs_quorum(fields), quorum)
+        response = self._call(request).fields
+        return [result_of(result, response.get("committed")) for result in response["results"]]
 
     def add(
         self, key: str, amount: int, *, min: int | None = None, max: int | None = None,
-        replicas: Replicas | None = None, id: str | bool = True,
+        replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
     ) -> int:
         """Add to a counter and return the new value. Raise NotMet if it would be below min or above max."""
         change = Change(key, add=amount, min=min, max=max)
-        return int(self.write([change], replicas=replicas, id=id)[0].value)
+        return int(self.write([change], replicas=replicas, id=id, quorum=quorum)[0].value)
 
     def insert(
-        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True
+        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True,
+        quorum: bool = False,
     ) -> None:
         """Add an element to a set. Two elements are equal if their JSON text is equal."""
-        self.write([Change(key, insert=[element])], replicas=replicas, id=id)
+        self.write([Change(key, insert=[element])], replicas=replicas, id=id, quorum=quorum)
 
     def remove(
-        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True
+        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True,
+        quorum: bool = False,
     ) -> None:
         """Remove an element from a set."""
-        self.write([Change(key, remove=[element])], replicas=replicas, id=id)
+        self.write([Change(key, remove=[element])], replicas=replicas, id=id, quorum=quorum)
 
     def try_acquire(self, key: str, holder: Any, *, ttl: float) -> Lease:
         """Acquire a lease, which a thread renews until it ends. Raise NotMet if it is already held."""
@@ -242,12 +251,12 @@ class Store:
 
 def _write(
     method: str, key: str, if_absent: bool, if_match: str | None, replicas: Replicas | None,
-    id: str | bool,
+    id: str | bool, quorum: bool,
 ) -> Request:
     headers = {} if if_match is None else {"If-Match": _header("tag", tag_for(key, if_match))}
     if if_absent:
         headers["If-None-Match"] = "*"
-    return Request(method, path_of(key), key, None, headers, replicas, _id(id), bool(headers))
+    return Request(method, path_of(key), key, None, headers, replicas, _id(id), bool(headers), quorum)
 
 
 def _id(id: str | bool) -> str | bool:

@@ -36,9 +36,11 @@ export interface Result {
   value?: unknown;
   tag?: string;
   expires?: Date;
+  /** Whether a quorum committed the transaction. Absent if the node runs release 0.4.0. */
+  committed?: boolean;
 }
 
-export type ListedResult = Omit<Result, "key" | "expires"> & { key: ListedKey; expires?: string };
+export type ListedResult = Omit<Result, "key" | "expires" | "committed"> & { key: ListedKey; expires?: string };
 
 /** Encodes a change. Unknown fields are passed through, so that the node rejects them. */
 export function fieldsOf(change: Change): object {
@@ -80,8 +82,11 @@ export function needsQuorum(changes: object[]): boolean {
   return changes.map(Object.keys).some((names) => names.length === 1 || names.some((name) => !free.includes(name)));
 }
 
-export function resultOf({ key, expires, ...same }: ListedResult): Result {
-  return { key: keyOf(key), ...same, ...(expires ? { expires: new Date(expires) } : {}) };
+export function resultOf({ key, expires, ...same }: ListedResult, committed?: boolean): Result {
+  const result: Result = { key: keyOf(key), ...same };
+  if (expires) result.expires = new Date(expires);
+  if (committed !== undefined) result.committed = committed;
+  return result;
 }
 
 export const seconds = (ttl: number): number => Math.ceil(positive("ttl", ttl));

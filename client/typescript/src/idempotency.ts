@@ -35,7 +35,7 @@ export class RetryState {
 
   /** Returns why the write must not be sent to `node`, or "" if it may be. */
   skipReason(node: Node): string {
-    if (node.oldRelease && (this.#idRequired || this.request.method === "POST")) {
+    if (node.oldRelease && (this.#idRequired || this.request.method === "POST" || this.request.quorum)) {
       return "the node runs a release before 0.4.0, which does not support this write; upgrade the node";
     }
     if (this.#idRequired && !(this.#id && node.window)) {
@@ -46,13 +46,14 @@ export class RetryState {
 
   /** Returns the path and the extra headers of the next attempt. */
   attempt(node: Node): [string, Record<string, string>] {
-    const { method, path, needsQuorum, replicas } = this.request;
+    const { method, path, needsQuorum, quorum, replicas } = this.request;
     this.#sent = now();
-    const simple = method !== "POST" && !this.#idRequired;
+    const simple = method !== "POST" && !this.#idRequired && !quorum;
     const omitId = !this.#id || (simple && this.#sent < this.nodes.mixedUntil);
     this.#window = omitId ? 0 : node.window ?? 0;
     this.singleReplica = simple && this.#window > 0 && !needsQuorum && !replicas;
     const query = new URLSearchParams(this.singleReplica ? { w: "1" } : replicas ? { w: replicas } : {});
+    if (quorum) query.set("quorum", "true");
     if (node.clockOffset !== undefined) {
       query.set("until", new Date(this.#sent + node.clockOffset + 1000 + MAX_WRITE_DELAY).toISOString());
     }
@@ -61,7 +62,7 @@ export class RetryState {
 
   /** Reports whether the write was rejected only for its idempotency key, and can be resent without it. */
   retryWithoutId({ fields }: Reply): boolean {
-    if (!this.#window || this.#idRequired) return false;
+    if (!this.#window || this.#idRequired || this.request.quorum) return false;
     if (fields?.needs === "release" && this.request.method !== "POST") this.nodes.mixedUntil = now() + MIXED_VERSION_PERIOD;
     else if (fields?.needs === "quorum" && !this.request.needsQuorum) this.#id = "";
     else return false;

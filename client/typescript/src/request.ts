@@ -13,6 +13,7 @@ export interface Request {
   replicas?: string;
   id?: string | boolean; // the idempotency key; true: a random one
   needsQuorum?: boolean; // even without an idempotency key
+  quorum?: boolean; // send quorum=true
 }
 
 /** The JSON body of a response. */
@@ -28,6 +29,7 @@ export interface Fields {
   keys?: ListedKey[];
   entries?: ListedEntry[];
   results?: ListedResult[];
+  committed?: boolean;
   next?: string;
   "shard-id"?: string;
   "causal-metadata"?: string;

@@ -34,6 +34,12 @@ export interface WriteOptions extends CallOptions {
    * `false`, a write that may have been applied is never retried.
    */
   id?: string | boolean;
+  /**
+   * If `true`, a quorum must commit the write, even if it could otherwise proceed without one. If there
+   * is none until the timeout, the write fails with "unavailable", and nothing is written. Nodes of
+   * release 0.4.0 reject such a write as "invalid".
+   */
+  quorum?: boolean;
 }
 
 export interface DeleteOptions extends WriteOptions {
@@ -142,9 +148,10 @@ export class Store {
     const fields = changes.map(fieldsOf);
     const request: Request = {
       method: "POST", path: LIST_PATH, key, body: encode(key, { changes: fields }),
-      replicas: options.replicas, id: idOf(options), needsQuorum: needsQuorum(fields),
+      replicas: options.replicas, id: idOf(options), needsQuorum: needsQuorum(fields), quorum: options.quorum,
     };
-    return ((await this.#call(request, options)).fields?.results ?? []).map(resultOf);
+    const { results = [], committed } = (await this.#call(request, options)).fields ?? {};
+    return results.map((result) => resultOf(result, committed));
   }
 
   /** Adds to a counter and returns the new value. */
@@ -260,11 +267,12 @@ export class Store {
 }
 
 function write(method: Request["method"], key: string, options: PutOptions): Request {
-  const { ifAbsent, replicas } = options;
+  const { ifAbsent, quorum, replicas } = options;
   const ifMatch = tagFor(key, options);
   const headers: Record<string, string> = ifMatch === undefined ? {} : { "If-Match": header("tag", ifMatch) };
   if (ifAbsent) headers["If-None-Match"] = "*";
-  return { method, path: pathOf(key), key, headers, replicas, id: idOf(options), needsQuorum: ifAbsent || ifMatch !== undefined };
+  const needsQuorum = ifAbsent || ifMatch !== undefined;
+  return { method, path: pathOf(key), key, headers, replicas, id: idOf(options), needsQuorum, quorum };
 }
 
 function idOf({ id = true }: WriteOptions): string | boolean {

@@ -23,7 +23,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"late write": testLateWrite, "refusals": testRejectedWrites, "took effect": testTookEffect,
 	"lost answers": testLostResponses, "plain write": testPlainWrite, "own id": testCallerID, "hang after a write": testHangAfterWrite,
 	"stays unknown": testStaysUnknown, "majority gone": testMajorityGone, "window": testWindow,
-	"earlier release": testEarlierRelease, "partition": testPartition,
+	"earlier release": testEarlierRelease, "partition": testPartition, "require quorum": testRequireQuorum,
 	"counters and sets": testCountersAndSets, "several keys": testTransactions, "lease": testLease, "lease cut off": testLeaseCutOff,
 	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testPartialStep,
 	"missing tag": testMissingTag, "no JSON": testNonJSONValues, "elements of Go": testElementsOfGo, "long lease": testLongLease,

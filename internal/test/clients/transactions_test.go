@@ -65,6 +65,35 @@ func testTransactions(t *testing.T, d *driver) {
 	}
 }
 
+// testRequireQuorum stops one of a shard's two replicas. Writes that need no quorum then proceed without one, unless
+// they have the option quorum.
+func testRequireQuorum(t *testing.T, d *driver) {
+	store := storetest.Start(t, 2, 1)
+	node := store.Nodes[0]
+	f := newFaultProxy(t, node)
+	c, quorum := d.openPinned("a", 20, f.url), object{"quorum": true}
+	both := func(value int) list {
+		return list{object{"key": "a", "value": value}, object{"key": "b", "value": value}}
+	}
+	c.do("put", "a", 0, quorum).succeeds()
+	f.wantAttempts(t, "id1")
+	c.do("committed", both(1), quorum).returns(list{true, true})
+
+	store.Nodes[1].Stop()
+	awaitAlone(t, node)
+	c.do("committed", both(2), object{}).returns(list{false, false})
+	impatient := d.openPinned("b", 1, node.Address)
+	for _, command := range []list{
+		{"committed", both(3), quorum}, {"put", "a", 3, object{"quorum": true, "id": false}}, {"delete", "b", quorum},
+		{"add", "n", 1, quorum}, {"insert", "s", 1, quorum}, {"remove", "s", 1, quorum},
+	} {
+		if o := impatient.do(command...); o.Error != "unknown" { // the timeout may expire during an attempt
+			o.fails("unavailable")
+		}
+	}
+	c.do("read", list{"a", "b", "n", "s"}).returns(object{"a": 2, "b": 2})
+}
+
 // testMissingTag sends conditional writes with a missing ETag. None of them may be applied.
 func testMissingTag(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)

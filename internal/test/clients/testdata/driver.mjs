@@ -51,9 +51,10 @@ const commands = {
   update: (n, key, more) => stores[n].update(key, (old = 0) => old + more),
   "update away": async (n, key) => (await stores[n].update(key, () => undefined)) === undefined,
   add: (n, key, amount, options) => stores[n].add(key, amount, options),
-  insert: (n, key, element) => stores[n].insert(key, element),
-  remove: (n, key, element) => stores[n].remove(key, element),
+  insert: (n, key, element, options) => stores[n].insert(key, element, options),
+  remove: (n, key, element, options) => stores[n].remove(key, element, options),
   write,
+  committed: async (n, changes, options) => (await stores[n].write(changes, options)).map((r) => r.committed ?? null),
   async "as read"(n, key, how) {
     const ifMatch = (await stores[n].read([key])).get(key).tag;
     if (how === "write") await stores[n].write([{ key, value: "stale", ifMatch }]);

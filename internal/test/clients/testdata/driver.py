@@ -108,9 +108,12 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "update": lambda n, key, more: stores[n].update(key, lambda old: old + more, default=0),
     "update away": lambda n, key: stores[n].update(key, lambda _: sequitur.DELETE) is sequitur.DELETE,
     "add": lambda n, key, amount, options={}: stores[n].add(key, amount, **options),
-    "insert": lambda n, key, element: stores[n].insert(key, element),
-    "remove": lambda n, key, element: stores[n].remove(key, element),
+    "insert": lambda n, key, element, options={}: stores[n].insert(key, element, **options),
+    "remove": lambda n, key, element, options={}: stores[n].remove(key, element, **options),
     "write": write,
+    "committed": lambda n, changes, options: [
+        r.committed for r in stores[n].write([sequitur.Change(**snake(change)) for change in changes], **options)
+    ],
     "as read": as_read,
     "write no JSON": write_no_json,
     "read": lambda n, keys: {key: entry.value for key, entry in stores[n].read(keys).items()},
