@@ -11,6 +11,10 @@ import (
 )
 
 // Append appends the encoding of s. Writes comes first, so that it can be decoded without the rest.
+//
+// The timestamps of the marks come last, and are omitted if all are zero, which gives the encoding of release 0.4.0.
+// Each is stored as the change in Time-Seq from the previous mark. That takes one byte in a run of decided insertions,
+// or of insertions by one update.
 func Append(buf []byte, s *State) []byte {
 	buf = causal.AppendVector(buf, s.Writes)
 	buf = codec.AppendUint(codec.AppendUint(buf, uint64(s.Floor.Clock)), s.Floor.Joint)
@@ -30,14 +34,42 @@ func Append(buf []byte, s *State) []byte {
 			buf = appendMark(buf, m)
 		}
 	}
+	if s.hasTimes() {
+		var previous uint64
+		for m := range s.updates {
+			offset := uint64(m.Time) - m.Seq
+			buf, previous = codec.AppendInt(buf, int64(offset-previous)), offset
+		}
+	}
 	return buf
+}
+
+// updates yields the marks of the shares and then those of the elements, except for the marks of the base write.
+func (s *State) updates(yield func(*Mark) bool) {
+	for i := range s.Shares {
+		if !yield(&s.Shares[i].Mark) {
+			return
+		}
+	}
+	for _, e := range s.Elements {
+		for i := range e.Marks {
+			if e.Marks[i].Seq != 0 && !yield(&e.Marks[i]) {
+				return
+			}
+		}
+	}
+}
+
+// hasTimes reports whether s includes an insertion with a timestamp.
+func (s *State) hasTimes() bool {
+	return slices.ContainsFunc(s.Shares, func(share Share) bool { return share.Time != 0 })
 }
 
 func appendMark(buf []byte, m Mark) []byte {
 	return codec.AppendUint(codec.AppendUint(buf, uint64(m.Author)), m.Seq)
 }
 
-// Read decodes the output of Append. The texts of the elements alias the input.
+// Read decodes the output of Append, which must be the rest of the input. The texts of the elements alias the input.
 func Read(r *codec.Reader) State {
 	s := State{Writes: causal.ReadVector(r, nil)}
 	s.Floor = Rank{Clock: hlc.Time(r.Uint()), Joint: r.Uint(), Replica: readReplica(r)}
@@ -53,6 +85,16 @@ func Read(r *codec.Reader) State {
 			marks = append(marks, readMark(r))
 		}
 		s.Elements = append(s.Elements, Element{Text: text, Marks: marks[begin:len(marks):len(marks)]})
+	}
+	if r.Err() == nil && r.Remaining() > 0 {
+		var offset uint64
+		for m := range s.updates {
+			offset += uint64(r.Int())
+			m.Time = hlc.Time(offset + m.Seq)
+		}
+		if !s.hasTimes() {
+			r.Fail()
+		}
 	}
 	return s
 }

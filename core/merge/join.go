@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
 // Outlives reports whether s survives a plain write with the given rank. empty is true if that write left the key
@@ -12,8 +14,8 @@ func (s *State) Outlives(write Rank, empty bool) bool {
 	return write.Compare(s.Floor) <= 0 || empty && write.Clock <= s.Since
 }
 
-// Meet prepares a and b for Join, possibly modifying one of them. It returns false if they cannot be joined, in which
-// case the state with the later Floor replaces the other.
+// Meet prepares a and b for Join: from the state with the earlier Floor, it removes the updates that the base write of
+// the other discards. If none would remain, it modifies nothing and returns false, and the other state wins.
 func Meet(a, b *State) bool {
 	if a.Floor.Compare(b.Floor) > 0 {
 		a, b = b, a
@@ -21,12 +23,26 @@ func Meet(a, b *State) bool {
 	if a.Outlives(b.Floor, !b.OnValue) {
 		return true
 	}
-	at, decided := a.find(Decided)
-	if !decided || a.DecidedAt() <= b.Floor.Clock || a.Shares[at].Kind == Set {
+	earlier := func(m Mark) bool { return m.Time <= b.Floor.Clock }
+	shares := slices.DeleteFunc(slices.Clone(a.Shares), func(share Share) bool {
+		if share.Author == Decided {
+			return share.Kind == Set || hlc.Time(share.Seq) <= b.Floor.Clock
+		}
+		return earlier(share.Mark)
+	})
+	if len(shares) == 0 {
 		return false
 	}
-	a.Floor, a.OnValue, a.Base, a.Absorbed = b.Floor, b.OnValue, a.Base+a.Absorbed, 0
-	a.Shares, a.Elements = a.Shares[at:at+1], nil
+	if shares[0].Author == Decided { // the counter replaces the value of the later base write
+		a.Floor, a.OnValue, a.Base, a.Absorbed = b.Floor, b.OnValue, a.Base+a.Absorbed, 0
+	}
+	var elements []Element
+	for _, e := range a.Elements {
+		if e.Marks = slices.DeleteFunc(slices.Clone(e.Marks), earlier); len(e.Marks) > 0 {
+			elements = append(elements, e)
+		}
+	}
+	a.Shares, a.Elements = shares, elements
 	return true
 }
 
@@ -45,7 +61,7 @@ func Join(a, b *State) State {
 		}
 	}
 	later := a
-	if b.DecidedAt() > a.DecidedAt() {
+	if b.last(Decided) > a.last(Decided) {
 		later = b
 	}
 	s.Founded, s.Base, s.Absorbed = later.Founded, later.Base, later.Absorbed
@@ -74,7 +90,8 @@ func compareHeads(left, right []Element) int {
 	return bytes.Compare(left[0].Text, right[0].Text)
 }
 
-// joinElement keeps the insertions that neither state has removed. An element that a state lacks is the zero value.
+// joinElement keeps the insertions that neither state has removed. An element missing from a state is the zero
+// value. If b has an earlier Floor than a, it has not seen the base write of a, and cannot have removed its elements.
 func joinElement(a, b *State, inA, inB Element) Element {
 	if slices.Equal(inA.Marks, inB.Marks) {
 		return inA
@@ -84,7 +101,7 @@ func joinElement(a, b *State, inA, inB Element) Element {
 		e.Text = inB.Text
 	}
 	for _, m := range inA.Marks {
-		if m.Seq > b.last(m.Author) || slices.Contains(inB.Marks, m) {
+		if m.Seq > b.last(m.Author) || slices.Contains(inB.Marks, m) || m == (Mark{}) && a.Floor != b.Floor {
 			e.Marks = append(e.Marks, m)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
@@ -33,7 +34,9 @@ func again(t *rapid.T, s *merge.State) merge.State {
 	data := merge.Append(nil, s)
 	r := codec.NewReader(data)
 	read := merge.Read(&r)
-	if r.Close() != nil || !bytes.Equal(merge.Append(nil, &read), data) {
+	sameMarks := func(a, b merge.Element) bool { return slices.Equal(a.Marks, b.Marks) }
+	if r.Close() != nil || !bytes.Equal(merge.Append(nil, &read), data) ||
+		!slices.Equal(read.Shares, s.Shares) || !slices.EqualFunc(read.Elements, s.Elements, sameMarks) {
 		t.Fatalf("%+v is read back as %+v", s, read)
 	}
 	return read
@@ -69,6 +72,9 @@ func TestAgainstChanges(t *testing.T) {
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
 			at := rapid.IntRange(0, 2).Draw(t, "at")
 			r, mark := &replicas[at], merge.Mark{Author: causal.ReplicaID(at + 1), Seq: uint64(len(changes))}
+			if isSet && rapid.Bool().Draw(t, "timestamp") {
+				mark.Time = hlc.Time(1000 + len(changes))
+			}
 			var c change
 			switch kind := rapid.IntRange(0, 3).Draw(t, "kind"); {
 			case kind < 2 && len(sent) > 0:
@@ -129,6 +135,25 @@ func TestUnconfirmedDecisionLoses(t *testing.T) {
 	second.Amend(merge.Mark{Seq: 20}, [][]byte{[]byte("2")}, nil)
 	if joined := merge.Join(&first, &second); string(joined.Value()) != "[2]" {
 		t.Errorf("the set is %s", joined.Value())
+	}
+}
+
+// TestTimestampEncoding checks that timestamps only add a suffix to the encoding of release 0.4.0, and that a suffix
+// of zero timestamps is rejected.
+func TestTimestampEncoding(t *testing.T) {
+	const old = "\x00\x01\x00\x00\x00\x01\x02\x00\x00" + "\x01\x03\x04\x02\x00" + "\x02\x011\x01\x00\x00\x012\x01\x03\x04"
+	for time, want := range map[hlc.Time]string{0: old, 9: old + "\x0a\x00"} {
+		s, _ := merge.Found(merge.Rank{Clock: 1}, []byte("[1]"))
+		s.Amend(merge.Mark{Author: 3, Seq: 4, Time: time}, [][]byte{[]byte("2")}, nil)
+		if got := merge.Append(nil, &s); string(got) != want {
+			t.Errorf("time %d: got %x, want %x", time, got, want)
+		}
+	}
+	for _, suffix := range []string{"\x07\x00", "\x0a", "\x0a\x00\x00", "\x8a\x00\x00"} {
+		r := codec.NewReader([]byte(old + suffix))
+		if merge.Read(&r); r.Close() == nil {
+			t.Errorf("the suffix %x is accepted", suffix)
+		}
 	}
 }
 

@@ -2,25 +2,28 @@
 // other (SPEC §38).
 //
 // A state is based on a plain write of its key, or on no write. Each replica updates only its own share, so a later
-// version of a share includes the earlier one. Updates decided under the leader lease form one additional share,
-// ordered by timestamp. A decision that never reached a quorum therefore loses to the next one, and a retried write
-// does not count twice.
-//
-// A plain write resets the key, and discards the shares that did not see it. The exception is a counter with a later
-// decision, which keeps the value of that decision. This keeps an unconfirmed write of an earlier leaseholder from
-// undoing confirmed additions.
+// version of a share includes the earlier one. Updates that a quorum decides form one additional share, ordered by
+// timestamp.
 //
 // A set is an observed-remove set without tombstones (Bieniusa and others, 2012). Each element lists the updates that
-// inserted it. A state that includes such an update but lacks the element has removed it.
+// inserted it. A state that includes such an update but not the element has removed it.
 //
-//	state.go     the state, its updates and its value
-//	join.go      whether two states can be merged, and merging them
-//	encoding.go  the binary encoding
+// A plain write resets the key, and discards the updates that did not see it, with two exceptions:
+//
+//   - Insertions with a later timestamp are kept, and so are their removals. They apply to the array that was written,
+//     or to the empty set if the write left anything else or has a TTL.
+//
+//   - A counter with a later decision keeps the value of that decision, which replaces the written value.
+//
+//     state.go     the state, its updates and its value
+//     join.go      whether two states can be merged, and merging them
+//     encoding.go  the binary encoding
 package merge
 
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 
@@ -59,7 +62,7 @@ type State struct {
 	// state.
 	Since hlc.Time
 
-	// These fields belong to the leaseholders' share.
+	// These fields belong to the share of Decided.
 	Founded  Kind  // kind of the initial value
 	Base     int64 // initial value of a counter
 	Absorbed int64 // sum of the other shares, as seen by the last decision
@@ -74,12 +77,18 @@ type State struct {
 type Mark struct {
 	Author causal.ReplicaID
 	Seq    uint64
-	// Time is the timestamp of an insertion into a set. It is zero in a cluster that still has members on release 0.4.0.
+	// Time is the timestamp of an insertion into a set. It is zero in a cluster that still has members on release
+	// 0.4.0. In a Share, it is the timestamp of the author's latest insertion, even if that has been removed.
 	Time hlc.Time
 }
 
-// Decided is the author of all updates decided under the leader lease.
+// Decided is the author of all updates that a quorum decides. Each must be applied to a state that includes the
+// previous one, which it otherwise undoes.
 const Decided causal.ReplicaID = 0
+
+// decidedSet replaces Decided in set updates that have a timestamp. A reset treats them differently from decided
+// additions, so the two kinds must not overwrite each other's share if a counter and a set are merged.
+const decidedSet causal.ReplicaID = math.MaxUint32
 
 // Share is one author's contribution, up to its last update.
 type Share struct {
@@ -182,7 +191,7 @@ func (s *State) textSize() (size int) {
 }
 
 // DecidedAt returns the timestamp of the last decision, or zero if there is none.
-func (s *State) DecidedAt() hlc.Time { return hlc.Time(s.last(Decided)) }
+func (s *State) DecidedAt() hlc.Time { return hlc.Time(max(s.last(Decided), s.last(decidedSet))) }
 
 func (s *State) last(author causal.ReplicaID) uint64 {
 	if at, found := s.find(author); found {
@@ -203,6 +212,7 @@ func (s *State) Touch(by Mark) *Share {
 		s.Shares = slices.Insert(s.Shares, at, Share{})
 	}
 	share := &s.Shares[at]
+	by.Time = max(by.Time, share.Time)
 	if share.Mark = by; by.Author == Decided {
 		share.Kind, s.Absorbed = s.Kind(), s.Sum()-s.Base-share.Amount
 	}
@@ -217,6 +227,12 @@ func (s *State) Add(by Mark, amount int64) {
 
 // Amend removes elements from a set and then inserts others.
 func (s *State) Amend(by Mark, insert, remove [][]byte) {
+	if by.Author == Decided && by.Time != 0 {
+		by.Author = decidedSet
+	}
+	if len(insert) == 0 {
+		by.Time = 0 // a removal alone does not survive a reset
+	}
 	s.Touch(by).Kind = Set
 	gone := make([]bool, len(s.Elements)) // a long list of removals is not copied
 	for _, texts := range [...][][]byte{insert, remove} {

@@ -9,7 +9,7 @@ import (
 )
 
 // MergeVersions resolves a conflict between here, the local version of a key, and another version v. It returns the
-// winner of the two, or a new version if they are counters or sets that merge. The result does not depend on which of
+// winner of the two, or a new version if they merge into a counter or set. The result does not depend on which of
 // them arrived first. For equal versions it returns here.
 func MergeVersions(here, v *Version) *Version {
 	mine, theirs := here.IsCounterOrSet(), v.IsCounterOrSet()
@@ -35,17 +35,22 @@ func MergeVersions(here, v *Version) *Version {
 }
 
 // mergeState returns v as a CRDT state, so that it can be merged with a counter or set. If v is an ordinary value, the
-// state holds only its last-writer-wins sort key, in the field Floor.
+// state is based on it and has no updates.
 func (v *Version) mergeState() merge.State {
 	if v.IsCounterOrSet() {
 		return v.State()
 	}
 	// Do not treat a value with a TTL as the base of a counter or set: it may have expired at some replicas but not at
 	// others.
-	return merge.State{Floor: v.Rank(), OnValue: !v.Deleted && v.TTL == 0}
+	onValue := !v.Deleted && v.TTL == 0
+	if s, ok := merge.Found(v.Rank(), v.Value); ok && onValue {
+		return s
+	}
+	return merge.State{Floor: v.Rank(), OnValue: onValue}
 }
 
-// joinStates returns a new version that merges two counters or sets: here with its state a, and v with its state b.
+// joinStates returns a new version that merges here, with its state a, and v, with its state b. Its context and its
+// Writes cover both, even if one is a plain write.
 func joinStates(here, v *Version, a, b merge.State) *Version {
 	joined := &Version{Key: v.Key, Dot: here.Dot}
 	if cmp.Or(cmp.Compare(v.Clock(), here.Clock()), cmp.Compare(v.Dot.Replica, here.Dot.Replica), cmp.Compare(v.Dot.Seq, here.Dot.Seq)) > 0 {
