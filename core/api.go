@@ -174,13 +174,15 @@ type OutgoingMessage struct {
 type Record struct{ Key, Value []byte }
 
 // AcceptedWrite maps the dot (replica id and sequence number) of a new write to the request that caused it. It is used
-// for logging, and by history checkers to identify writes whose outcome the client never learned.
+// for logging, and by history checkers to identify writes whose outcome the client never learned. The write of
+// a command is reported when the leader logs it, and may never be committed.
 type AcceptedWrite struct {
 	Dot     causal.Dot
 	Life    view.IncarnationID // incarnation of the node that received the request from the client
 	Request RequestID          // id of the request at that node
-	// Anew is set if the holder of the leader lease wrote a key's current version again, without a client requesting it
-	// (SPEC §34). It is nil for a client's write.
+	// Anew is always nil.
+	//
+	// Deprecated: a node no longer writes a key's current version again.
 	Anew *store.Version
 	// Made is set if the write belongs to an OpChange request or stores an idempotency record. It is the version that
 	// was written, under a system key or a client's key. Request is then zero.

@@ -16,6 +16,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old := m.configuration
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	if next != m.restored {
+		if next.HasShardLogs() {
+			m.requireSchema(shardLogSchema)
+		}
 		m.adoptedAt = m.addRecord(recordConfiguration, nil, m.scratch)
 		if old == nil {
 			m.counters.reserveBlock() // reserve request numbers now, in case the disk hangs later
@@ -52,7 +55,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.updateOwnAssignments()
 	m.updateHeldSlots(old)
 	m.updateReplicationPeers(m.store.Applied().Slots())
-	m.lease.adopt()
+	m.logs.adopt()
 	m.rebuildReplicationStreams()
 	if old == nil {
 		m.clocks.requireClockConfirmation()
@@ -110,6 +113,7 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 		}
 		m.active = m.active.Union(&a.Slots)
 	}
+	m.active = m.active.Union(new(m.unsealedLogSlots()))
 	had, complete := m.store.Applied().Slots(), m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
@@ -196,7 +200,7 @@ func (m *Machine) rerouteWaitingCalls() {
 				m.respond(c, callResult{status: wire.StatusMoved})
 			}
 		case callAwaitingVotes:
-			if !c.decided && c.contest == nil { // a queued call continues when the leader lease ends
+			if !c.decided && c.contest == nil { // a queued call continues when the leadership ends
 				m.routeCall(c)
 			}
 		case callRunning, callAwaitingReplicas:

@@ -9,8 +9,8 @@ import (
 )
 
 // Clients that update one key learn its new value from a failed condition, and try again. If all of
-// them learn it at once, one succeeds, and nearly always the one nearest to the leaseholder. So the
-// leaseholder of a contended key answers one loser after the other, and holds the winners' answers
+// them learn it at once, one succeeds, and nearly always the one nearest to the leader. So the
+// leader of a contended key answers one loser after the other, and holds the winners' answers
 // back meanwhile. Only answers wait: a write whose condition holds is made when it arrives.
 
 // contests is the part that gives turns to the clients of contended keys.
@@ -19,9 +19,8 @@ type contests struct {
 	host interface {
 		routeCall(*call)
 		respondWhenConfirmed(*call, callResult)
-		awaitVotes(*call) *call
 	}
-	lease   *lease
+	logs    *shardLogs
 	waiting *waitingCalls
 
 	all   []*contest // of the keys on which a condition has failed lately
@@ -29,7 +28,7 @@ type contests struct {
 	news  bool // a turn has ended since the last look at the queued calls
 }
 
-// contest is what the leaseholder knows of a key on which conditions fail.
+// contest is what the leader knows of a key on which conditions fail.
 type contest struct {
 	key   string
 	met   causal.Dot // the version that the last loser has met
@@ -87,7 +86,7 @@ func (d *contests) noteWrite(key string) {
 // queuesWinner takes a call that has its votes, and tells whether its answer waits until no loser does.
 // A winner that is answered at once would compete with the loser whose turn it is.
 func (d *contests) queuesWinner(c *call) bool {
-	if !c.decided || c.wasQueued && c.made() || !d.lease.isDeciding() {
+	if !c.decided || c.wasQueued && c.made() || !d.logs.isLeading() {
 		return false
 	}
 	k := d.byKey[c.key]
@@ -110,17 +109,12 @@ func (d *contests) queue(c *call, k *contest) bool {
 		return false
 	}
 	end := d.mono + min(d.config.RetryInterval/2, d.config.ForwardTimeout/5)
-	if c.state != callRunning {
-		end = min(end, c.deadline-d.config.ForwardTimeout*2/5) // the votes need the rest
-	}
-	if end <= d.mono {
+	if end = min(end, c.deadline-d.config.ForwardTimeout*2/5); end <= d.mono { // the commit needs the rest
 		return false
 	}
-	if c = d.host.awaitVotes(c); c != nil {
-		d.probe(ProbeConditionQueued)
-		c.contest, c.queuedUntil, c.wasQueued = k, end, true
-		d.waiting.reschedule(c, min(k.until, end))
-	}
+	d.probe(ProbeConditionQueued)
+	c.contest, c.queuedUntil, c.wasQueued = k, end, true
+	d.waiting.reschedule(c, min(k.until, end))
 	return true
 }
 
@@ -157,11 +151,11 @@ func (d *contests) look(c *call) {
 }
 
 // advance gives each free turn to the loser that came first, and answers the winners where no loser is left.
-// All contests end with the lease.
-func (d *contests) advance() {
-	over := len(d.byKey) > 0 && !d.lease.isDeciding()
+// All contests end with the leadership. It reports whether it continued any calls.
+func (d *contests) advance() bool {
+	over := len(d.byKey) > 0 && !d.logs.isLeading()
 	if !d.news && !over {
-		return
+		return false
 	}
 	if over {
 		d.all = nil
@@ -170,6 +164,9 @@ func (d *contests) advance() {
 	calls := d.waiting.deciding.all()
 	for _, c := range calls {
 		if c.contest != nil && !c.made() && (over || c.contest.turn != turnGiven) {
+			if k := c.contest; k.lost == d.config.Limits.Contended && d.mono >= k.rests {
+				k.turn, k.until = turnGiven, d.mono+d.turnTime()
+			}
 			d.dequeue(c)
 		}
 	}
@@ -179,6 +176,7 @@ func (d *contests) advance() {
 		}
 	}
 	d.news = false
+	return true
 }
 
 // forget drops the contests of keys that have been quiet for a while.

@@ -50,15 +50,15 @@ const (
 	ProbeForwardLate        Probe = "forward.late"                   // returns a late forwarded write to its sender (§9)
 	ProbeClockOff           Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§31)
 	ProbeConditionUnmet     Probe = "condition.unmet"                // rejects a write because its condition fails (§34)
-	ProbeConditionAnew      Probe = "condition.written_anew"         // rewrites a key so that no older write can replace it
-	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has made a conditional write that no quorum confirmed
-	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a conditional write to the leaseholder
+	ProbeConditionAnew      Probe = "condition.written_anew"         // no longer reached
+	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has logged a command, and cannot tell whether it was committed
+	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a command to the leader of the shard's log
 	ProbeConditionQueued    Probe = "condition.queued"               // puts a request in a key's contention queue
 	ProbeTurnMissed         Probe = "condition.turn_missed"          // drains a contention queue because a client missed its turn
-	ProbeMandateSought      Probe = "mandate.sought"                 // requests the leader lease
-	ProbeMandateLost        Probe = "mandate.lost"                   // loses the leader lease
-	ProbeMandateLevel       Probe = "mandate.owners_level"           // is in sync after a change of owners, and votes
-	ProbeMandateForeign     Probe = "mandate.of_other_owners"        // drops a leader lease message for another set of owners
+	ProbeMandateSought      Probe = "mandate.sought"                 // campaigns in a shard's log
+	ProbeMandateLost        Probe = "mandate.lost"                   // stops leading a shard's log
+	ProbeMandateLevel       Probe = "mandate.owners_level"           // reports the seal of a closed log
+	ProbeMandateForeign     Probe = "mandate.of_other_owners"        // drops a message for a log that is sealed or unknown
 )
 
 // The coverage probes for changes of membership and slot ownership.
@@ -98,7 +98,7 @@ const (
 	ProbeJointFenced    Probe = "joint.fenced"         // learns that the owners have aborted its attempt
 	ProbeJointRecovered Probe = "joint.recovered"      // tries to resolve an intent or a decision that has stayed open
 	ProbeIntentMet      Probe = "joint.intent_met"     // blocks a request on the decision of an intent that it depends on
-	ProbeIntentHelped   Probe = "joint.intent_helped"  // writes a committed key on behalf of a reader
+	ProbeIntentHelped   Probe = "joint.intent_helped"  // reads the value of a committed intent
 )
 
 // The coverage probes for a full or hanging disk.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/mandate"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -32,7 +33,7 @@ func (m *Machine) Have() causal.Coverage { return m.Applied() }
 
 // Mandate is the former name of LeaderLease.
 //
-// Deprecated: use LeaderLease.
+// Deprecated: use LeadsLog.
 func (m *Machine) Mandate() (owners uint64, b mandate.Ballot) { return m.LeaderLease() }
 
 // Obstacle is the former name of NotServingReason.
@@ -189,3 +190,14 @@ func (m *Machine) Full(member int) bool { return m.IsMemberDiskFull(member) }
 //
 // Deprecated: use TombstoneWatermark.
 func (m *Machine) Watermark() causal.Context { return m.TombstoneWatermark() }
+
+// LeaderLease describes the shard log that this node leads in the terms of the former leader lease: owners is the log's
+// replica id, and b holds its term. b is zero if this node leads none.
+//
+// Deprecated: use LeadsLog.
+func (m *Machine) LeaderLease() (owners uint64, b mandate.Ballot) {
+	if log, term := m.LeadsLog(); log != 0 {
+		return uint64(log), mandate.Ballot{Time: hlc.Time(term), Replica: m.replica}
+	}
+	return 0, b
+}

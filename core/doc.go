@@ -23,7 +23,7 @@
 //
 // # Reading order
 //
-// Four types hold the shared state: nodeEnv, journal, placement and replicaState. Components such as lease and
+// Four types hold the shared state: nodeEnv, journal, placement and replicaState. Components such as shardLogs and
 // transferManager keep their own state, and see only the parts that Machine.reset gives them. Machine routes requests
 // and messages. Section numbers such as §8 refer to SPEC.md.
 //
@@ -64,17 +64,22 @@
 //
 // Conditional writes and transactions:
 //
-//	conditional_write.go        deciding a conditional write (wire/condition.go evaluates the condition)
-//	leader_lease.go             the choice of the leaseholder, and voting
-//	leader_lease_holder.go      acquiring and renewing the leader lease, counting votes
-//	leader_lease_handover.go    passing the leader lease to another owner
+//	shard_log.go                the Raft log of a shard: its state, and its messages
+//	shard_log_election.go       terms, campaigns and votes
+//	shard_log_leader.go         barriers, appending and committing entries, and the seal
+//	shard_log_follower.go       accepting entries
+//	shard_log_apply.go          applying and persisting entries
+//	command_queue.go            routing commands to the leader, and their wait there
+//	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
 //	contention_queue.go         fairness for the clients of a contended key
 //	internal_request.go         requests that a node makes itself
-//	write_coordinator.go        running a wire.Write, retries, checks for older releases
-//	write_execution.go          changing a key, counter or set at its owner; leases and fencing tokens
+//	write_coordinator.go        running a wire.Write, and its retries
+//	write_execution.go          changing a key, counter or set
 //	idempotency.go              idempotency records
 //	transaction_coordinator.go  the coordinator of the two-phase commit
-//	transaction_participant.go  decisions, locks and settling at the owners
+//	transaction_outcome.go      the response to a transaction, and the resolution of its intents
+//	transaction_log.go          locks, decisions and resolutions as commands
+//	transaction_participant.go  decisions and resolutions without a quorum
 //	transaction_read.go         reads that meet an intent
 //	transaction_recovery.go     intents and decisions that stay open
 //

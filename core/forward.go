@@ -1,11 +1,11 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -20,8 +20,8 @@ import (
 func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
 	start := int(c.slot) + tries
-	if c.condition.Asked || c.step != nil && c.step.Kind == hidden.Settle && c.step.Attempt.Arbiter == 0 {
-		start = 0 // one owner decides for all keys
+	if c.condition.Asked {
+		start = 0 // the first owner usually leads the log
 	}
 	full = -1
 	for i := range members {
@@ -58,8 +58,8 @@ func (m *Machine) forwardToOwner(c *call) {
 		m.respond(c, callResult{status: wire.StatusShardDown})
 		return
 	}
-	if c.condition.Asked && m.peers[target].release < release.V030 {
-		m.respond(c, callResult{status: wire.StatusNoMajority, reason: m.olderAt(target) + nothingWritten})
+	if c.condition.Asked && !m.configuration.HasShardLogs() {
+		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reasonUpgrading + nothingWritten})
 		return
 	}
 	m.forwardToMember(c, target, false)
@@ -87,7 +87,7 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 	m.waiting.addForward(c, forwardAttempt{counter: counter, target: m.incarnationOf(target)})
 	origin, client := uint64(c.request), view.IncarnationID(0)
 	if c.isForwardedByMember() {
-		origin, client = c.origin, c.forwarder
+		origin, client = c.origin, cmp.Or(c.client, c.forwarder)
 	}
 	if c.isForwardedByMember() && c.op.Writes() { // persist first, or a duplicate could be forwarded or rejected after a crash
 		after = m.dedup.persistAccepted(c.forwarder, c.counter)
@@ -109,8 +109,8 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 // still runs at most once. The first attempt may have gone to a process that was not listening yet.
 func (m *Machine) resendForwardedWrite(c *call) {
 	m.waiting.reschedule(c, c.deadline)
-	if c.isFromLocalRestore() || c.condition.Asked && !c.forward.Final {
-		return // imports have their own retries; an older release passes a conditional write on without a deduplication record
+	if c.isFromLocalRestore() {
+		return // imports have their own retries
 	}
 	if target := m.configuration.MemberOf(c.lastForwardTarget()); target >= 0 && m.detector.Up(target) && m.isWriteDelayAfterPauseOver() {
 		m.sendToMember(target, c.after, c.forward)
@@ -203,7 +203,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	}
 	switch {
 	case err != nil:
-		m.respond(c, callResult{status: wire.StatusInvalid, reason: "The step is malformed"})
+		m.respond(c, callResult{status: wire.StatusInvalid, reason: malformedStep})
 	case m.shouldSendBackDuringShutdown(c):
 		m.returnToForwarder(c)
 	case m.stage == stageEnding:
@@ -306,7 +306,7 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count
 		}
-		if r.isWrite() && !c.condition.Asked { // a conditional write may have been passed to the leaseholder
+		if r.isWrite() && !c.condition.Asked { // a conditional write may have been passed to the leader
 			c.writer = m.incarnationOf(from) // its replica id may have retired by now
 		}
 		m.respondWhenConfirmed(c, r)

@@ -53,6 +53,10 @@ func carriesValues(body wire.Body) bool {
 		versions = body.Writes
 	case *wire.State:
 		versions = body.Versions
+	case *wire.LogAppend:
+		if body.Entry != nil {
+			versions = body.Entry.Versions
+		}
 	}
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return !v.Deleted })
 }

@@ -115,7 +115,7 @@ type internalRequest struct {
 	key     string
 	step    *hidden.Step // nil for a read
 	context causal.Context
-	decided bool // decided by the leaseholder, with a quorum
+	decided bool // a command, which goes through the shard's log
 	copies  WriteConcern
 }
 
@@ -167,11 +167,14 @@ func (m *Machine) submitInternalCall(c call) {
 	m.routeCall(&m.current)
 }
 
-// runInternalTasks runs the internal tasks at the end of a Step. It loops because tasks can unblock other calls, whose
-// results can in turn resume tasks.
+// runInternalTasks runs the internal tasks and the shard logs at the end of a Step. It loops because tasks can unblock
+// other calls, whose results can in turn resume tasks.
 func (m *Machine) runInternalTasks() {
-	for m.releaseHeld() || m.tasks.runDueCallbacks() {
-		m.contests.advance()
+	for more := true; more; {
+		m.logs.advance()
+		more = m.contests.advance()
 		m.lister.pollWatchesIfChanged()
+		more = m.releaseHeld() || more
+		more = m.tasks.runDueCallbacks() || more
 	}
 }

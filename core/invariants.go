@@ -29,7 +29,7 @@ func (m *Machine) Check() error {
 		return err
 	}
 	return cmp.Or(
-		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.lease.check(), m.contests.check(),
+		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.logs.checkEntries(), m.contests.check(),
 		m.lister.checkWaitingWatches(), m.lister.checkIdleIndexReleased(),
 		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkNoReuseAfterRestart(),
 		m.advertised.checkNotAheadOfAppliedWrites(m.store.Applied(), m.position, m.durable, m.isRetired),
@@ -68,12 +68,10 @@ func (m *Machine) CheckRestored(next *Machine) error {
 		return fmt.Errorf("restart changes the tombstone collection watermark from %s to %s", here.Clock, there.Clock)
 	case m.collector.expiredUpTo > next.collector.expiredUpTo:
 		return fmt.Errorf("restart lowers the time up to which expired keys may have been dropped from %s to %s", m.collector.expiredUpTo, next.collector.expiredUpTo)
-	case m.lease.Voter != next.lease.Voter || m.lease.voted != next.lease.voted:
-		return fmt.Errorf("restart changes the leader lease vote from %+v to %+v", m.lease.Voter, next.lease.Voter)
 	case m.counters.reserved != next.counters.last:
 		return fmt.Errorf("counters for forwarded requests are reserved up to %d, but a restart continues after %d", m.counters.reserved, next.counters.last)
 	}
-	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next))
+	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next), m.logs.checkRestored(&next.logs))
 }
 
 func (m *Machine) checkRestoredVersions(restarted *Machine) (err error) {

@@ -17,6 +17,8 @@ type Limits struct {
 	Executed      int // size of the deduplication window per incarnation; must be the same in all boots; 65,536
 	AdminRequests int // waiting administrative requests; 64
 	Changes       int // versions examined for a watcher in one step; 1,024
+	Uncommitted   int // entries that the leader of a shard's log has in flight; 2
+	CommandBytes  int // size of the versions that a transaction writes to one shard, which must fit into a message; 56 MiB
 	Recoveries    int // intents and decisions that an owner recovers concurrently; 64
 
 	// ReadOnlyCounters is how many request numbers a read-only node reserves on disk at a time, in place of Counters.
@@ -46,7 +48,7 @@ type Limits struct {
 	Callers int // most recent Hello senders that a node without a cluster contacts; 64
 
 	LogBytes            int // size of configuration log entries that triggers compaction; 1 MiB
-	LogMessageBytes     int // size of the entries in one Raft message, which one entry may exceed; 256 KiB
+	LogMessageBytes     int // size of the entries in one Raft message, or of a shard log's entry; a soft limit; 256 KiB
 	LogUncommittedBytes int // size of the uncommitted entries that a leader accepts; 4 MiB
 	LogInflight         int // unacknowledged messages with entries to one follower; 64
 }
@@ -60,6 +62,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Executed, 1<<16)
 	setDefault(&l.AdminRequests, 64)
 	setDefault(&l.Changes, 1024)
+	setDefault(&l.Uncommitted, 2)
+	setDefault(&l.CommandBytes, 56<<20)
 	setDefault(&l.Recoveries, 64)
 	setDefault(&l.ReadOnlyCounters, 1<<20)
 	setDefault(&l.Confirming, 100)

@@ -38,7 +38,7 @@ type Machine struct {
 	administration adminHandler
 	discovery      peerDiscovery
 	clocks         clockTracker
-	lease          lease
+	logs           shardLogs
 	contests       contests
 	confirmer      writeConcernTracker
 	lister         keyLister
@@ -83,7 +83,6 @@ type Machine struct {
 	reply, newVersionContext causal.Context
 	spare, vector            causal.Vector
 	expired                  []int
-	receipts                 [][]byte
 	batchedWrites            []store.Version // writes collected by writeInOneBatch; nil outside it
 }
 
@@ -126,23 +125,20 @@ func (m *Machine) reset(e nodeEnv) {
 		administration: adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
 		discovery:      peerDiscovery{nodeEnv: env, journal: journal, placement: placement},
 		clocks:         clockTracker{replicaState: state},
-		lease: lease{
-			replicaState: state, host: m, deciding: &m.waiting.deciding,
-			numbers: &m.counters, copier: &m.transfers, collector: &m.collector, confirmer: &m.confirmer,
-		},
-		contests:  contests{nodeEnv: env, host: m, lease: &m.lease, waiting: &m.waiting, byKey: make(map[string]*contest)},
-		confirmer: writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
-		lister:    keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
-		transfers: transferManager{replicaState: state, host: m, collector: &m.collector},
-		collector: tombstoneCollector{replicaState: state, imports: &m.imports},
-		expirer:   keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
-		imports:   backupImporter{journal: journal, submit: m.importKey},
-		tasks:     newTaskRunner(env, m.submitInternalCall),
-		changer:   writeCoordinator{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*coordinatedWrite)},
-		recoverer: recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
-		counters:  requestNumberAllocator{journal: journal},
-		dedup:     forwardDeduplicator{journal: journal},
-		waiting:   newWaitingCalls(),
+		logs:           shardLogs{replicaState: state, host: m, commands: &m.waiting.deciding, transfers: &m.transfers, raft: &m.raft},
+		contests:       contests{nodeEnv: env, host: m, logs: &m.logs, waiting: &m.waiting, byKey: make(map[string]*contest)},
+		confirmer:      writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
+		lister:         keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
+		transfers:      transferManager{replicaState: state, host: m, collector: &m.collector},
+		collector:      tombstoneCollector{replicaState: state, logs: &m.logs, imports: &m.imports},
+		expirer:        keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
+		imports:        backupImporter{journal: journal, submit: m.importKey},
+		tasks:          newTaskRunner(env, m.submitInternalCall),
+		changer:        writeCoordinator{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*coordinatedWrite)},
+		recoverer:      recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
+		counters:       requestNumberAllocator{journal: journal},
+		dedup:          forwardDeduplicator{journal: journal},
+		waiting:        newWaitingCalls(),
 	}
 	journal.nodeEnv, placement.nodeEnv = env, env
 	state.nodeEnv, state.journal, state.placement, state.store = env, journal, placement, store.New()
@@ -185,9 +181,11 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.receiveMessage(input.Message)
 	case InputStop:
 		m.stopRequested = true
-		m.lease.supersede()
 	}
-	m.contests.advance()
+	if m.stopRequested {
+		m.logs.advance() // the shutdown may be waiting for a commit
+		m.contests.advance()
+	}
 	m.beginShutdownIfRequested()
 	if m.stage == stageEnding && !m.readOnly {
 		m.restartAsNewIncarnation(m.configuration)
@@ -198,13 +196,8 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.lister.pollWatchesIfChanged()
 	m.imports.startImportBatch()
 	m.collector.dropTombstoneBatch()
-	m.rescueReceipts()
 	m.processConfigLogOutput()
 	m.runInternalTasks()
-	m.lease.finish()
-	m.lease.campaignOnceInSync()
-	m.lease.askWanted()
-	m.lease.yield()
 	m.updateVotingReadiness()
 	if len(m.administration.requests) > 0 && m.CanExit() {
 		m.administration.respondAllBeforeExit()

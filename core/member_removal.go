@@ -16,10 +16,9 @@ import (
 const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
 
 // hasUnfinishedWrites reports whether this node has writes in progress that would end with an unknown outcome if it
-// finished handing over its slots now. These are conditional writes waiting for the votes of former owners, and all
-// writes that a leaving member has forwarded.
+// finished handing over its slots now. These are the writes that a leaving member has forwarded or logged.
 func (m *Machine) hasUnfinishedWrites() bool {
-	return m.lease.holder.superseded || m.configuration.Members[m.self].Leaving &&
+	return m.configuration.Members[m.self].Leaving &&
 		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.isImport() })
 }
 

@@ -59,6 +59,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	m.dispatchMessage(from, message)
 	if caughtUp {
 		m.transfers.resendPulls(from)
+		m.logs.resendSoon()
 	}
 }
 
@@ -84,8 +85,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receiveNotice(from, body)
 	case *wire.Release:
 		m.changer.receiveRelease(from, body)
-	case *wire.LeaderLease:
-		m.lease.receive(from, message.Epoch, body)
+	case interface{ Header() *wire.LogHeader }:
+		m.logs.receive(from, message.Epoch, body.Header(), message.Body)
 	case *wire.Raft:
 		m.receiveRaft(message.From, body)
 	case *wire.Propose:

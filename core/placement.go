@@ -25,7 +25,7 @@ type placement struct {
 	serving       *view.Assignment   // the assignment that it serves and writes under, or nil
 	servedShard   *view.Shard        // the shard that it serves, or nil
 	replica       causal.ReplicaID   // replica id of serving, or zero
-	active        shard.Set          // slots of the assignments that are not closed
+	active        shard.Set          // slots of the assignments that are not closed, and unsealedLogSlots
 	recipients    []siblingReplica   // members that receive this node's writes
 	sources       []siblingReplica   // other members that hold some of this node's slots
 	others        []int              // other members that have an incarnation
@@ -63,6 +63,17 @@ func (pl *placement) updateOwnAssignments() {
 			pl.serving, pl.servedShard, pl.replica = a, pl.configuration.Shard(a.Shard), a.Replica
 		}
 	}
+}
+
+// unsealedLogSlots returns the slots of the closed shard logs that may need this node's vote for their seal. The node
+// must keep fetching the writes to these slots, even if it no longer serves them.
+func (pl *placement) unsealedLogSlots() (slots shard.Set) {
+	for i := range pl.configuration.Logs {
+		if l := &pl.configuration.Logs[i]; l.Stage == view.Closed && !l.Fixed && !l.Dead && slices.Contains(l.Voters, pl.identity.Life) {
+			slots = slots.Union(&l.Slots)
+		}
+	}
+	return slots
 }
 
 // updateReplicationPeers recomputes which other members are replicas of some of this node's slots.
@@ -243,7 +254,7 @@ func (m *Machine) checkPlacement() error {
 	again.others, again.recipients, again.sources = make([]int, 0, len(m.others)), make([]siblingReplica, 0, len(m.recipients)), make([]siblingReplica, 0, len(m.sources))
 	again.updateOwnAssignments()
 	again.updateReplicationPeers(has)
-	var held, growing shard.Set
+	held, growing := shard.Set{}, again.unsealedLogSlots()
 	for _, a := range again.own {
 		held = held.Union(&a.Slots)
 		if a.Stage != view.Closed {

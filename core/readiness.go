@@ -43,7 +43,7 @@ func (m *Machine) updateVotingReadiness() {
 			return
 		}
 	}
-	m.votingReady = !m.lease.isSyncing()
+	m.votingReady = !m.logs.isHandoverInProgress()
 }
 
 // isCopyingOwnShard reports whether this node is still fetching the data of the shard that it is assigned to. Slots

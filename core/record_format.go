@@ -23,7 +23,8 @@ const (
 	recordExecutedForward = 'x' // + incarnation + index in the window: the counter of a forwarded write that must not run again
 	recordVersion         = 'v' // + key: the current version of a key
 	recordWatermark       = 'w' // the tombstone watermark
-	recordLeaseVote       = 'q' // this node's vote for a leader lease
+	recordLeaseVote       = 'q' // a vote for the leader lease of release 0.4.0, which is ignored
+	recordShardLog        = 'h' // + log id: the term and vote; + log id + entry id: an entry that is not applied yet
 	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports
 )
 
@@ -33,11 +34,9 @@ const (
 	firstSchema     = 1
 	watermarkSchema = 2 // tombstones are dropped
 	expiringSchema  = 3 // keys expire
-	// conditionalSchema is the record format for conditional writes. An older release must reject it, because it would
-	// forget the node's vote for a leader lease.
-	conditionalSchema = 4
-	metadataSchema    = 5 // system keys or version metadata
-	newestSchema      = metadataSchema
+	metadataSchema  = 5 // system keys or version metadata
+	shardLogSchema  = 6 // the configuration has shard logs
+	newestSchema    = shardLogSchema
 )
 
 func (m *Machine) persistIncarnation() {

@@ -154,7 +154,9 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.collector.setWatermark(causal.ReadContext(&r, nil))
 		m.collector.expiredUpTo = m.collector.watermark.Clock
 	case recordLeaseVote:
-		m.lease.restore(&r)
+		r.Raw(r.Remaining())
+	case recordShardLog:
+		m.logs.restore(&id, &r)
 	case recordCounters:
 		m.counters.reserved = r.Uint()
 	case recordExecutedForward:

@@ -22,9 +22,10 @@ type replicationStream struct {
 	size     int           // bytes of their keys and values
 }
 
-func batchBytes(b *wire.Batch) (size int) {
-	for i := range b.Writes {
-		size += len(b.Writes[i].Key) + len(b.Writes[i].Value) + len(b.Writes[i].Notes)
+// versionBytes returns the size of the keys, values and metadata of versions.
+func versionBytes(versions []store.Version) (size int) {
+	for i := range versions {
+		size += len(versions[i].Key) + len(versions[i].Value) + len(versions[i].Notes)
 	}
 	return size
 }
@@ -96,7 +97,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	}
 	s.buffered = slices.Insert(s.buffered, at, b)
 	s.count += len(b.Writes)
-	s.size += batchBytes(b)
+	s.size += versionBytes(b.Writes)
 	m.applyBufferedBatches()
 	switch {
 	case len(s.buffered) == 0 && m.classifyBatch(b) == batchAfterGap: // the batch was in order in only some of its slots
@@ -201,7 +202,7 @@ func (m *Machine) applyStreamBuffer(s *replicationStream) (moved bool) {
 			}
 		}
 		s.count -= len(b.Writes)
-		s.size -= batchBytes(b)
+		s.size -= versionBytes(b.Writes)
 		s.buffered[0] = nil
 		s.buffered = s.buffered[1:]
 	}
@@ -250,15 +251,15 @@ func (m *Machine) applyReplicatedWrite(v *store.Version) {
 }
 
 // mergeVersion merges v into the local store, and persists the key's version if it changed.
-func (m *Machine) mergeVersion(v *store.Version, position Position) {
-	switch m.store.PutIfNewer(v, uint64(position)) {
+func (rs *replicaState) mergeVersion(v *store.Version, position Position) {
+	switch rs.store.PutIfNewer(v, uint64(position)) {
 	case store.Stored:
-		m.persistVersion(v)
+		rs.persistVersion(v)
 	case store.Joined:
-		joined, _ := m.store.Lookup(v.Key)
-		m.persistVersion(joined)
+		joined, _ := rs.store.Lookup(v.Key)
+		rs.persistVersion(joined)
 	case store.Loser:
-		m.probe(ProbeConcurrentResolved)
+		rs.probe(ProbeConcurrentResolved)
 	case store.Present:
 	}
 }
@@ -289,7 +290,7 @@ func (s *replicationStream) checkBuffer() error {
 	count, size := 0, 0
 	for i, b := range s.buffered {
 		count += len(b.Writes)
-		size += batchBytes(b)
+		size += versionBytes(b.Writes)
 		if i > 0 && b.From < s.buffered[i-1].From {
 			return fmt.Errorf("replication stream of replica id %d is out of order: the batch from sequence number %d is buffered after the batch from %d", s.replica, b.From, s.buffered[i-1].From)
 		}

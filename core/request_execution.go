@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/token"
@@ -66,7 +67,10 @@ func (m *Machine) importKey(id RequestID, s BackupEntry) {
 // routeCall sends a call to a node that can serve it in the current configuration.
 func (m *Machine) routeCall(c *call) {
 	if c.hold != nil {
-		c.hold.waits = false
+		if c.hold.waits = false; c.hold.needs != nil {
+			c.addDependencies(c.hold.needs)
+			c.hold.needs = nil
+		}
 	}
 	if c.op == wire.OpList {
 		m.routeListing(c)
@@ -98,7 +102,7 @@ func (m *Machine) routeCall(c *call) {
 			m.postponeCall(c, m.config.RetryInterval)
 			return
 		}
-		if c.step != nil && m.forwardsStep(c) || c.condition.Asked && m.forwardsToLeaseholder(c) {
+		if c.condition.Asked && m.forwardsToLeader(c) || !c.condition.Asked && c.step != nil && c.step.Kind == hidden.Decide && m.forwardsToArbiter(c) {
 			return
 		}
 		m.serveWhenDependenciesMet(c)
@@ -116,15 +120,20 @@ func (m *Machine) executeCall(c *call) {
 		return
 	}
 	if c.condition.Asked {
-		m.decideOn(c)
+		m.submitCommand(c)
 		return
 	}
 	if c.step != nil {
 		m.executeWritePhase(c)
 		return
 	}
+	if store.SystemKeyKind(c.key) == store.KindDecision {
+		m.readDecision(c)
+		return
+	}
 	current, after := m.expirer.lookupWithExpiry(c)
 	switch {
+	case c.op != wire.OpGet && current != nil && current.IsCounterOrSet() && m.promoteCounterReset(c, new(*current)):
 	case c.isImport() && current != nil && current.Clock() >= c.importTime:
 		m.probe(ProbeImportSuperseded)
 		m.respondWhenConfirmed(c, resultForVersion(wire.StatusAnswered, current, after))
@@ -151,14 +160,16 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 	} else if current == nil || current.Deleted {
 		status = wire.StatusCreated
 	}
-	receipts := m.unrecorded(c, current)
-	if c.condition.Asked {
-		c.pendingReceipts = receipts
-	}
 	v, position := m.createVersion(c, store.Version{
-		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: receipts}.Encode(),
+		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: m.inheritedReceipts(current)}.Encode(),
 	})
-	accepted := AcceptedWrite{Dot: v.Dot, Life: m.identity.Life, Request: c.request}
+	m.reportAcceptedWrite(c, v.Dot)
+	m.respondWhenConfirmed(c, resultForVersion(status, &v, position))
+}
+
+// reportAcceptedWrite adds the write that was made for the client request c to Output.Accepted.
+func (m *Machine) reportAcceptedWrite(c *call, dot causal.Dot) {
+	accepted := AcceptedWrite{Dot: dot, Life: m.identity.Life, Request: c.request}
 	if c.isForwardedByMember() {
 		accepted.Life, accepted.Request = c.forwarder, RequestID(c.origin)
 		if c.client != 0 {
@@ -166,7 +177,6 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 		}
 	}
 	m.out.Accepted = append(m.out.Accepted, accepted)
-	m.respondWhenConfirmed(c, resultForVersion(status, &v, position))
 }
 
 // createVersion gives v this replica's next dot (replica id and sequence number), a timestamp and the causal context of

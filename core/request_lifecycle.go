@@ -36,32 +36,36 @@ type call struct {
 	noWait    bool               // respond from local data, without waiting
 	sent      wire.Stamp         // send time of a forwarded write, by this node's clock; zero if unknown
 	copies    WriteConcern       // write concern; local requests only
-	condition Condition          // precondition of a write; Asked also marks a step that the leaseholder decides
+	condition Condition          // precondition of a write; Asked marks a command
 
 	// The following fields are used while the request is waiting.
-	deadline        time.Duration
-	maxDeadline     time.Duration      // upper bound on deadline, however often an owner extends it
-	due             time.Duration      // time of the next retry, or the deadline
-	timerIndex      int                // index in waitingCalls.timers, or -1
-	missing         causal.Dot         // the write that it is parked for; zero if it waits for something else, such as a configuration
-	waitIndex       int                // index in the replicaWaitList of missing.Replica, or -1
-	listIndex       int                // index in its callList
-	epoch           uint64             // lowest epoch in which it may run
-	attempts        []forwardAttempt   // forwarded copies in flight; any of them may bring the reply
-	forward         *wire.Forward      // the last message that forwarded the call
-	after           Position           // position that must be durable before that message is sent
-	tries           int                // number of times that the call has been forwarded
-	waitsAtOwner    bool               // an owner has replied that the call is waiting there
-	result          callResult         // result of a write that waits for its write concern
-	since           time.Duration      // when that wait began
-	writer          view.IncarnationID // the incarnation that made the write
-	decided         bool               // a conditional write has been decided; see result
-	round           uint64             // first round of vote requests that can confirm the decision
-	dedupRecordAt   Position           // position of its deduplication record; zero if that is persisted with the reply
-	hold            *hold              // nil unless the call has waited for a transaction's intent
-	locked          bool               // blocked by an intent at the leaseholder's last check
-	wasLocked       bool               // has been blocked by an intent at some time
-	pendingReceipts []byte             // idempotency records that become permanent once a quorum has the result
+	deadline      time.Duration
+	maxDeadline   time.Duration      // upper bound on deadline, however often an owner extends it
+	due           time.Duration      // time of the next retry, or the deadline
+	timerIndex    int                // index in waitingCalls.timers, or -1
+	missing       causal.Dot         // the write that it is parked for; zero if it waits for something else, such as a configuration
+	waitIndex     int                // index in the replicaWaitList of missing.Replica, or -1
+	listIndex     int                // index in its callList
+	epoch         uint64             // lowest epoch in which it may run
+	attempts      []forwardAttempt   // forwarded copies in flight; any of them may bring the reply
+	forward       *wire.Forward      // the last message that forwarded the call
+	after         Position           // position that must be durable before that message is sent
+	tries         int                // number of times that the call has been forwarded
+	waitsAtOwner  bool               // an owner has replied that the call is waiting there
+	result        callResult         // result of a write that waits for its write concern
+	since         time.Duration      // when that wait began
+	writer        view.IncarnationID // the incarnation that made the write
+	dedupRecordAt Position           // position of its deduplication record; zero if that is persisted with the reply
+	hold          *hold              // nil unless the call has waited for a transaction's intent
+
+	// State of a command.
+	barrier   uint64    // the first barrier that began after its arrival; zero if it needs none
+	decided   bool      // it has been evaluated; see result
+	log       *shardLog // the log in which it was evaluated
+	entry     uint64    // the result is valid once this sequence number of the log is committed; zero if it is already
+	locked    bool      // an intent blocked its last evaluation
+	wasLocked bool      // an intent has blocked it at some time
+	reset     resetMode
 
 	// State of a conditional write to a contended key.
 	contest     *contest      // the contention queue that it is in, or nil
@@ -91,7 +95,7 @@ const (
 	callForwarded                         // waiting for a reply from another node
 	callAwaitingReplicas                  // written, and waiting for its write concern
 	callWatching                          // waiting for a watch event
-	callAwaitingVotes                     // waiting for the votes of other owners
+	callAwaitingVotes                     // a command that is waiting for its shard's log
 )
 
 // forwardAttempt identifies one message in which a call was forwarded to another member.
@@ -109,7 +113,15 @@ func (c *call) lastForwardTarget() view.IncarnationID {
 	return c.attempts[len(c.attempts)-1].target
 }
 
-func (c *call) payloadBytes() int { return len(c.key) + len(c.value) }
+func (c *call) payloadBytes() int {
+	size := len(c.key) + len(c.value)
+	if c.step != nil && !c.isForwardedByMember() { // otherwise value is the encoded step
+		for i := range c.step.Changes {
+			size += len(c.step.Changes[i].Value)
+		}
+	}
+	return size
+}
 
 // isWaiting reports whether the call is still waiting.
 func (c *call) isWaiting() bool { return c.timerIndex >= 0 }
@@ -130,9 +142,9 @@ type callResult struct {
 	reason  string
 }
 
-func (r *callResult) isWrite() bool {
-	return r.status >= wire.StatusCreated && r.status <= wire.StatusDeleted
-}
+func (r *callResult) isWrite() bool { return isWriteStatus(r.status) }
+
+func isWriteStatus(s Status) bool { return s >= wire.StatusCreated && s <= wire.StatusDeleted }
 
 // resultForVersion returns a result with the given status that describes v.
 func resultForVersion(status Status, v *store.Version, after Position) callResult {
@@ -221,15 +233,9 @@ func (m *Machine) cancelRequest(id RequestID) {
 }
 
 // respondWhenConfirmed handles the result of a request that has been executed. The response may have to wait: a
-// conditional write waits for a quorum and for its turn among competing writes to the key, and any write waits until as
+// conditional write waits for its turn among competing writes to the key, and any write waits until as
 // many replicas have it as the client requested.
 func (m *Machine) respondWhenConfirmed(c *call, r callResult) {
-	if m.awaitsQuorum(c, &r) {
-		return
-	}
-	if c.decided {
-		m.confirmed(c, &r)
-	}
 	if !m.contests.queuesWinner(c) && !m.confirmer.holdResponseIfUnconfirmed(c, &r) {
 		m.respond(c, r)
 	}
@@ -237,6 +243,9 @@ func (m *Machine) respondWhenConfirmed(c *call, r callResult) {
 
 // respond finishes c without further waiting, and delivers r to the client, member or internal task that made it.
 func (m *Machine) respond(c *call, r callResult) {
+	if m.demoteCounterReset(c, r.status) {
+		return
+	}
 	m.removeWaitingCall(c)
 	r.after = max(r.after, m.adoptedAt)
 	switch {
@@ -311,7 +320,7 @@ func (m *Machine) timeOutCall(c *call) {
 	case c.state == callWatching:
 		m.lister.pollWatch(c)
 	case c.state == callAwaitingVotes:
-		m.lease.giveUp(c)
+		m.logs.giveUp(c)
 	case c.state == callParked:
 		m.probe(ProbeUnsatisfied)
 		m.respond(c, callResult{status: wire.StatusUnsatisfied})
@@ -337,9 +346,8 @@ func (m *Machine) retryCall(c *call) {
 	case c.state == callAwaitingVotes:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
 		if !c.decided {
-			m.routeCall(c) // another owner may hold the leader lease by now
+			m.routeCall(c) // another owner may be the leader by now
 		}
-		m.lease.countVotes()
 	case c.state == callParked && c.missing == causal.Dot{} && (c.ttl != 0 || c.hold != nil):
 		m.routeCall(c)
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats already show peers that this node needs a newer configuration

@@ -18,9 +18,9 @@ import (
 
 // beginShutdownIfRequested begins a graceful shutdown once it has been requested. Peers stop forwarding to this node,
 // and waiting calls that have not run are rejected so that they can be retried elsewhere. A peer would take over the
-// leader lease at once, so the shutdown first waits until a quorum has confirmed this node's conditional writes.
+// shard's log at once, so the shutdown first waits until the commands that this node has logged are committed.
 func (m *Machine) beginShutdownIfRequested() {
-	if !m.stopRequested || m.stopping || m.lease.hasUnconfirmed() {
+	if !m.stopRequested || m.stopping || m.logs.hasUncommittedWrites() {
 		return
 	}
 	m.stopping, m.nextHeartbeat, m.oldPeersWaitUntil = true, m.mono, m.mono+m.config.HeartbeatInterval/2
@@ -62,7 +62,7 @@ func (m *Machine) rejectDuringShutdown(c *call) {
 	}
 }
 
-// forwardInternalRequestDuringShutdown forwards an internal task's request that needs the leader lease to another
+// forwardInternalRequestDuringShutdown forwards an internal task's command to another
 // owner, because this node is shutting down. This node finishes the task before it exits.
 func (m *Machine) forwardInternalRequestDuringShutdown(c *call) {
 	if target, _ := m.pickOwner(c, 0); target >= 0 {
@@ -97,14 +97,14 @@ func (m *Machine) CanExit() bool {
 }
 
 // needsStoppingMember reports whether this node needs a member that is shutting down to keep running: to reply to a
-// forwarded call, to vote on a conditional write decided before the shutdown was announced, or to report its applied
-// vector after a change of owners.
+// forwarded call, to commit a command that was logged before the shutdown was announced, or to seal a log after a
+// change of owners.
 func (m *Machine) needsStoppingMember(member int) bool {
 	life, since := m.incarnationOf(member), m.peers[member].stopsAt
 	waits := func(c *call) bool {
 		return c.lastForwardTarget() == life || c.state == callAwaitingVotes && c.decided && c.since <= since
 	}
-	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.lease.isSyncing()
+	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.logs.isHandoverInProgress()
 }
 
 // UnreplicatedWarning returns a warning if stopping this node would make some writes unavailable, because no other

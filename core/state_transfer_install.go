@@ -180,7 +180,7 @@ func (tm *transferManager) installTransfer(t *stateTransfer) {
 // resumeAfterTransfer resumes everything that may have been waiting for a state transfer: this node's progress report
 // to the Raft log, buffered replicated writes, and client requests.
 func (m *Machine) resumeAfterTransfer() {
-	m.raft.nextReport = m.mono
+	m.raft.nextReport, m.logs.evaluate = m.mono, true
 	m.applyBufferedBatches()
 	for _, list := range m.waiting.missing {
 		m.wakeCallsWaitingFor(list.replica)
@@ -292,8 +292,7 @@ func (tm *transferManager) prioritizeTransferSlots(t *stateTransfer) {
 // findMissingWriteOfFormerReplica returns the last write of a former replica, one that has given up its shard, if this
 // node should have that write but lacks it.
 func (tm *transferManager) findMissingWriteOfFormerReplica() (missing causal.Dot, slot shard.Slot, ok bool) {
-	for i := range tm.configuration.Assignments {
-		a := &tm.configuration.Assignments[i]
+	for a := range tm.configuration.Writers {
 		for j := range a.Finals { // empty until the replica id is closed and its last write is known
 			f := &a.Finals[j]
 			for k := range tm.store.Applied() {

@@ -8,7 +8,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/mandate"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -55,11 +54,12 @@ func (m *Machine) Incarnation() view.IncarnationID { return m.identity.Life }
 // Replica returns the replica id that the node writes under, or zero if it serves no shard.
 func (m *Machine) Replica() causal.ReplicaID { return m.replica }
 
-// LeaderLease returns the identity of the leader lease (the right to decide a shard's conditional writes) that this
-// node holds or is requesting. owners is a hash of the shard's serving replicas. The ballot b is zero if there is no
-// such lease.
-func (m *Machine) LeaderLease() (owners uint64, b mandate.Ballot) {
-	return m.lease.owners, m.lease.holder.ballot
+// LeadsLog returns the shard log whose commands this node evaluates, and its term. Both are zero if there is none.
+func (m *Machine) LeadsLog() (log causal.ReplicaID, term uint64) {
+	if l := m.logs.open; m.configuration != nil && m.logs.isLeading() {
+		return l.id, l.term
+	}
+	return 0, 0
 }
 
 // Shard returns the shard that the node serves, or zero.
@@ -226,7 +226,7 @@ func (m *Machine) describeWait(c *call) string {
 	case c.contest != nil:
 		return "the key is contended, and the request is queued"
 	case c.made():
-		return "the write is applied, but a quorum has not confirmed it yet"
+		return "the write is logged, but a quorum has not committed it yet"
 	case c.state == callAwaitingVotes:
 		return "the request needs the votes of a quorum of replicas"
 	case c.state == callForwarded:

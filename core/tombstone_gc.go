@@ -23,6 +23,7 @@ import (
 type tombstoneCollector struct {
 	*replicaState
 	imports *backupImporter
+	logs    *shardLogs
 
 	watermark        causal.Context // persisted; all replicas durably cover its vector; zero if none yet
 	watermarkSavedAt Position       // position of the watermark's record
@@ -44,8 +45,6 @@ type tombstoneCollector struct {
 	due          time.Duration // when the scan continues
 	progressAt   time.Duration // last time there was progress, or nothing to do
 	expiredUpTo  hlc.Time      // keys that expired up to this time may have left no tombstone
-
-	droppedWithMetadata []*store.Version // tombstones with version metadata that this Step dropped
 }
 
 // hasTombstones reports whether this node has tombstones that it should collect.
@@ -69,9 +68,9 @@ func (c *tombstoneCollector) canPromiseTimestamp() bool {
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
 	if first := c.firstIntent(); first != 0 {
-		return first - 1
+		return c.logs.promisedTimestamp(first - 1)
 	}
-	return c.clock.Highest()
+	return c.logs.promisedTimestamp(c.clock.Highest())
 }
 
 // advanceWatermark advances the time up to which tombstones may be garbage collected, if possible, and starts dropping
@@ -128,6 +127,11 @@ func (c *tombstoneCollector) nextWatermark() causal.Context {
 		if a := c.configuration.Assignment(member.Replica); a != nil {
 			slot, _ := a.Slots.First()
 			next.Vector = next.Vector.Raise(causal.Dot{Replica: a.Replica, Seq: have.At(slot).Get(a.Replica)})
+			for _, dot := range have.At(slot) {
+				if c.configuration.Log(dot.Replica) != nil {
+					next.Vector = next.Vector.Raise(dot)
+				}
+			}
 		}
 	}
 	if next.Clock <= c.watermark.Clock {
@@ -243,9 +247,6 @@ func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 	}
 	c.expiredUpTo = max(c.expiredUpTo, v.Expires())
 	c.out.Collected = append(c.out.Collected, CollectedTombstone{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
-	if len(v.Notes) > 0 {
-		c.droppedWithMetadata = append(c.droppedWithMetadata, v)
-	}
 }
 
 // checkWatermarkState returns an error if the state derived from the tombstone watermark is inconsistent with it.

@@ -1,76 +1,137 @@
 package core
 
 import (
+	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A write of several keys first puts an intent on each key. Then one more write commits it, and names all intents in its
-// context. Last, each key gets its value, under the time and the context of the commit. So whoever has seen one key follows
-// all intents, and waits for what is named like any reader. SPEC §37 has the rules.
+// A transaction that spans shards first puts an intent on each key. Then one more write commits it, and names all intents
+// in its context. Last, each key gets its value, with the time and the context of the commit. So whoever has seen one key
+// depends on all intents (§37).
 
-// joint is a write of several keys at the node that its client has asked.
+// joint is a transaction at the node that its client has contacted.
 type joint struct {
 	*coordinatedWrite
-	tries    int
-	try      hidden.Attempt // the current one
-	prepared []callResult   // of its intents, by change; the zero value: not asked
-	fence    hlc.Time       // up to which attempts are known to be in vain
+	tries  int
+	try    hidden.Attempt // the current attempt
+	groups []keyGroup     // its changes, in the order in which their locks are taken
+	fence  hlc.Time       // attempts up to this time are known to be aborted
 }
 
-func newJoint(w *coordinatedWrite) *joint { return &joint{coordinatedWrite: w} }
+// keyGroup is the part of a transaction that one request prepares: the keys of one shard or, without a quorum, one key.
+type keyGroup struct {
+	indexes []int      // into Changes, ascending
+	result  callResult // the zero value until it is prepared
+}
 
-// attempt puts intents on all keys. The first attempt does that at once, and gives way to any lock. Later ones wait for locks,
-// and take them in the order of the keys, so that no two wait for each other.
+// startTransaction runs a write of several keys.
+func startTransaction(w *coordinatedWrite) {
+	j, c := &joint{coordinatedWrite: w}, w.changer.configuration
+	if w.ID == "" || c == nil || c.UpgradedAt == 0 || w.wall-c.UpgradedAt.Millis() > w.config.RepeatWindow.Milliseconds() {
+		j.attempt()
+		return
+	}
+	// Release 0.4.0 kept the decision under the first key of the request, with a fingerprint of the request's order.
+	first := w.Changes[0].Key
+	query := hidden.Decision{Attempt: hidden.Attempt{Decision: hidden.DecisionKey(first, hidden.IDOf(first, w.ID))}}
+	j.decide(&query, j.seen, func(d *hidden.Decision, r callResult) {
+		switch {
+		case d == nil && r.status == wire.StatusUnknown:
+			j.respondToClient(callResult{status: wire.StatusBusy, reason: reasonNoResponse})
+		case d == nil:
+			j.respondToClient(r)
+		case d.Verdict != hidden.Undecided && d.Attempt.Arbiter == 0:
+			j.respondWithDecision(d, r)
+		default:
+			j.attempt()
+		}
+	})
+}
+
+const reasonNoResponse = "A replica of one of the transaction's keys did not respond in time" + nothingWritten
+
+// attempt begins an attempt. The first one prepares all keys at once, and gives way to any lock. Later ones wait for
+// locks, and take them in the order of the shards, so that no two wait for each other.
 func (j *joint) attempt() {
 	ch := j.changer
-	if j.gone || j.abandoned {
+	if j.gone || j.abandoned || ch.configuration == nil {
 		j.respondToClient(callResult{status: wire.StatusUnsatisfied})
 		return
 	}
 	j.tries++
 	j.try = hidden.Attempt{
 		Time: max(hlc.At(j.wall), ch.clock.Highest(), j.seen.Clock, j.fence, j.try.Time) + 1, Nonce: j.random.Uint64() | 1, Life: j.identity.Life,
+		Arbiter: hidden.ByLog,
 	}
-	id := hidden.IDOf(j.Changes[0].Key, j.ID)
-	if j.ID == "" {
+	home := slices.MinFunc(j.Changes, compareKeys).Key
+	var id hidden.ID
+	if j.ID != "" {
+		id = hidden.IDOf(home, j.ID)
+	} else {
 		binary.BigEndian.PutUint64(id[:], j.try.Nonce)
 	}
-	j.try.Decision = hidden.DecisionKey(j.Changes[0].Key, id)
-	if j.Alone {
-		if j.try.Arbiter = ch.arbiterOf(shard.SlotOf(j.try.Decision)); j.try.Arbiter == 0 {
+	j.try.Decision = hidden.DecisionKey(home, id)
+	if j.Alone = j.Alone || !ch.configuration.HasShardLogs() && !j.NeedsQuorum(); j.Alone {
+		if j.try.Arbiter = ch.arbiterOf(shard.SlotOf(home)); j.try.Arbiter == 0 {
 			j.respondToClient(callResult{status: wire.StatusShardDown})
 			return
 		}
-	}
-	j.prepared = make([]callResult, len(j.Changes))
-	order := make([]int, len(j.Changes))
-	for i := range order {
-		order[i] = i
-	}
-	if j.tries > 1 && !j.Alone {
-		slices.SortFunc(order, func(a, b int) int { return strings.Compare(j.Changes[a].Key, j.Changes[b].Key) })
-		j.prepareInTurn(order)
+	} else if !ch.configuration.HasShardLogs() {
+		j.respondToClient(callResult{status: wire.StatusNoMajority, reason: reasonUpgrading + nothingWritten})
 		return
 	}
-	left := len(order)
-	for _, i := range order {
-		j.prepare(i, false, func() {
-			if left--; left == 0 {
-				j.judge()
-			}
-		})
+	j.groups = j.groups[:0:0]
+	for _, indexes := range ch.groupKeys(len(j.Changes), func(i int) string { return j.Changes[i].Key }, j.Alone) {
+		j.groups = append(j.groups, keyGroup{indexes: indexes})
+	}
+	switch {
+	case len(j.groups) == 1 && j.NeedsQuorum(): // any other transaction is prepared first, so that it can still fall back
+		j.transact(home, id)
+	case j.tries > 1 && !j.Alone:
+		j.prepareInTurn(0)
+	default:
+		left := len(j.groups)
+		for i := range j.groups {
+			j.prepare(&j.groups[i], false, func() {
+				if left--; left == 0 {
+					j.judge()
+				}
+			})
+		}
 	}
 }
 
-// arbiterOf picks a replica of a slot that can write; zero: none is up.
+func compareKeys(a, b wire.Change) int { return strings.Compare(a.Key, b.Key) }
+
+// groupKeys groups the indexes of count keys by shard, in the order of the shards. If singly is set, each key is a group
+// of its own.
+func (pl *placement) groupKeys(count int, keyAt func(int) string, singly bool) (groups [][]int) {
+	byShard := make(map[shard.ID][]int)
+	for i := range count {
+		if singly || pl.configuration == nil {
+			groups = append(groups, []int{i})
+			continue
+		}
+		id := pl.configuration.Layout.Owner(shard.SlotOf(keyAt(i)))
+		byShard[id] = append(byShard[id], i)
+	}
+	for _, id := range slices.Sorted(maps.Keys(byShard)) {
+		groups = append(groups, byShard[id])
+	}
+	return groups
+}
+
+// arbiterOf picks a replica of a slot that can write. It returns zero if none is up.
 func (pl *placement) arbiterOf(slot shard.Slot) causal.ReplicaID {
 	owner, _ := pl.pickOwner(&call{op: wire.OpStep, slot: slot, shard: pl.configuration.Layout.Owner(slot)}, 0)
 	if pl.servesSlot(slot) && !pl.readOnly {
@@ -82,15 +143,39 @@ func (pl *placement) arbiterOf(slot shard.Slot) causal.ReplicaID {
 	return pl.configuration.Members[owner].Replica
 }
 
-func (j *joint) prepare(i int, waits bool, then func()) {
+// transact runs a transaction within one shard as a single command.
+func (j *joint) transact(home string, id hidden.ID) {
+	step := &hidden.Step{Kind: hidden.Transact, Changes: j.Changes, Attempt: j.try, Print: j.print}
+	if j.ID != "" {
+		step.ID = id
+	}
+	j.pending = j.sendRequest(internalRequest{key: home, step: step, context: j.follows, decided: true}, func(r callResult) {
+		j.pending, j.doubt = 0, j.doubt || r.status == wire.StatusUnknown
+		if r.status.Succeeded() {
+			d := hidden.DecisionOf(r.value)
+			j.respondWithDecision(&d, r)
+		} else if j.doubt && j.ID == "" {
+			j.respondToClient(r)
+		} else {
+			j.giveWay(r)
+		}
+	})
+}
+
+func (j *joint) prepare(g *keyGroup, waits bool, then func()) {
 	context := j.follows
 	context.Clock = max(context.Clock, j.try.Time)
+	step := &hidden.Step{Kind: hidden.Lock, Attempt: j.try, Waits: waits}
 	if j.Alone { // an owner has to know the arbiter
 		context.Epoch = max(context.Epoch, j.changer.epoch())
+		step.Kind, step.Change = hidden.Prepare, j.Changes[g.indexes[0]]
+	} else {
+		for _, i := range g.indexes {
+			step.Changes = append(step.Changes, j.Changes[i])
+		}
 	}
-	step := &hidden.Step{Kind: hidden.Prepare, Change: j.Changes[i], Attempt: j.try, Waits: waits}
-	j.sendRequest(internalRequest{key: step.Change.Key, step: step, context: context, decided: !j.Alone}, func(r callResult) {
-		j.prepared[i] = r
+	j.sendRequest(internalRequest{key: j.Changes[g.indexes[0]].Key, step: step, context: context, decided: !j.Alone}, func(r callResult) {
+		g.result = r
 		then()
 	})
 }
@@ -102,60 +187,91 @@ func (pl *placement) epoch() uint64 {
 	return pl.configuration.Epoch
 }
 
-func (j *joint) prepareInTurn(order []int) {
-	j.prepare(order[0], true, func() {
-		if len(order) == 1 || !j.prepared[order[0]].isWrite() || j.gone {
+func (j *joint) prepareInTurn(i int) {
+	j.prepare(&j.groups[i], true, func() {
+		if i == len(j.groups)-1 || !j.groups[i].result.isWrite() || j.gone {
 			j.judge()
-			return
+		} else {
+			j.prepareInTurn(i + 1)
 		}
-		j.prepareInTurn(order[1:])
 	})
 }
 
-// judge goes on once no intent is under way.
+// judge continues an attempt once all its requests to prepare keys have returned.
 func (j *joint) judge() {
-	failed := slices.IndexFunc(j.prepared, func(r callResult) bool { return r.status == wire.StatusUnmet })
-	refused := slices.IndexFunc(j.prepared, func(r callResult) bool { return r.status != 0 && !r.isWrite() })
+	outcome := wire.Outcome{Effects: make([]wire.Effect, len(j.Changes))}
+	failure, refusal := wire.Outcome{Failed: len(j.Changes)}, callResult{}
+	for _, g := range j.groups {
+		part, _ := wire.ReadOutcome(g.result.value)
+		switch {
+		case g.result.isWrite() && len(part.Effects) == len(g.indexes):
+			for k, i := range g.indexes {
+				outcome.Effects[i] = part.Effects[k]
+			}
+		case g.result.status == wire.StatusUnmet && part.Failed < len(g.indexes):
+			if part.Failed = g.indexes[part.Failed]; part.Failed < failure.Failed {
+				failure = part
+			}
+		case refusal.status == 0:
+			refusal = g.result
+		}
+	}
 	switch {
-	case failed >= 0:
+	case failure.Effects != nil:
 		j.undo()
-		j.fail(failed)
-	case refused >= 0:
-		j.giveWay(j.prepared[refused])
+		j.fail(failure)
+	case refusal.status != 0:
+		j.giveWay(refusal)
 	case j.gone:
 		j.giveWay(callResult{status: wire.StatusUnsatisfied})
+	case !j.Alone && j.isDependencyMissing():
+		j.follows = j.seen.Clone() // the next attempt waits for it before it takes any lock
+		j.giveWay(callResult{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys is missing a write that the transaction depends on" + nothingWritten})
 	default:
-		proposal := hidden.Decision{Verdict: hidden.Committed, Attempt: j.try, Print: j.print}
-		var outcome wire.Outcome
+		proposal := newDecision(j.try, j.print, j.Changes, outcome)
 		for i := range j.Changes {
 			proposal.Keys = append(proposal.Keys, j.Changes[i].Key)
-			outcome.Effects = append(outcome.Effects, effectOf(&j.prepared[i]))
 		}
-		proposal.Outcome = wire.AppendOutcome(nil, &outcome)
-		j.propose(&proposal, nil)
+		j.propose(&proposal, nil, false)
 	}
 }
 
-func effectOf(r *callResult) wire.Effect {
-	if outcome, _ := wire.ReadOutcome(r.value); len(outcome.Effects) > 0 {
-		return outcome.Effects[0]
+// isDependencyMissing reports whether the values that one shard has read depend on a plain write that another shard has
+// not reported. That write may be on a single node, and the keys must not stay locked while that node is down.
+func (j *joint) isDependencyMissing() bool {
+	c := j.changer.configuration
+	if c == nil || len(j.groups) == 1 {
+		return false
 	}
-	return wire.Effect{}
+	plain := slices.DeleteFunc(j.seen.Vector.Clone(), func(dot causal.Dot) bool { return c.Log(dot.Replica) != nil })
+	return slices.ContainsFunc(j.groups, func(g keyGroup) bool {
+		r := codec.NewReader(g.result.have)
+		have := causal.ReadVector(&r, nil).RaiseAll(j.follows.Vector)
+		return slices.ContainsFunc(g.indexes, func(i int) bool {
+			_, missing := c.Missing(shard.SlotOf(j.Changes[i].Key), have, plain)
+			return missing
+		})
+	})
 }
 
-// undo deletes the intents of an attempt that will never commit. Owners find those that are still under way.
+// undo removes the intents of an attempt that will never commit. Owners recover those that are still in flight.
 func (j *joint) undo() {
-	for i := range j.prepared {
-		if r := &j.prepared[i]; r.isWrite() || r.status == wire.StatusUnknown {
-			j.settle(j.Changes[i].Key, j.try, 0, r.context.Unpack(), CopiesOne, func(callResult) {})
+	for _, g := range j.groups {
+		if r := &g.result; r.isWrite() || r.status == wire.StatusUnknown {
+			keys := make([]string, len(g.indexes))
+			for k, i := range g.indexes {
+				keys[k] = j.Changes[i].Key
+			}
+			j.resolve(j.changer.placement, keys, j.try, 0, r.context.Unpack(), CopiesOne, func(callResult) {})
 		}
 	}
+	j.groups = nil
 }
 
-// giveWay ends an attempt that was refused, and makes another one if that may go better.
+// giveWay ends an attempt that was rejected, and makes another one if that may succeed.
 func (j *joint) giveWay(r callResult) {
 	j.undo()
-	again := r.status == wire.StatusBusy || r.status == wire.StatusUnknown || r.status == wire.StatusForming
+	again := r.status == wire.StatusBusy || r.status == wire.StatusUnknown || r.status == wire.StatusForming || j.doubt && r.status != wire.StatusReused
 	if r.status == wire.StatusNoMajority && !j.Alone && !j.NeedsQuorum() {
 		j.probe(ProbeJointAlone)
 		j.Alone, again = true, true
@@ -165,149 +281,46 @@ func (j *joint) giveWay(r callResult) {
 		j.probe(ProbeJointAgain)
 		j.attempt()
 	case again && j.scheduleRetry(j.attempt):
-	case r.status == wire.StatusUnknown: // an intent is no write
-		j.respondToClient(callResult{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys did not respond in time" + nothingWritten})
+	case r.status == wire.StatusUnknown: // an intent is not a write
+		j.respondToClient(callResult{status: wire.StatusBusy, reason: reasonNoResponse})
 	default:
 		j.respondToClient(r)
 	}
 }
 
-// fail answers that a change could not be made. With an id that has to be the decision: an earlier request may have committed,
-// and a late one must not.
-func (j *joint) fail(i int) {
-	outcome := wire.Outcome{Failed: i, Effects: []wire.Effect{effectOf(&j.prepared[i])}}
-	whole := wire.AppendOutcome(nil, &outcome)
-	if j.prepared = nil; j.ID == "" {
-		j.respondWithOutcome(callResult{value: whole})
+// fail responds that a change could not be made. With an idempotency key, that has to be the decision: an earlier
+// request may have committed, and a late one must not.
+func (j *joint) fail(outcome wire.Outcome) {
+	if j.ID == "" {
+		j.respondWithOutcome(callResult{value: wire.AppendOutcome(nil, &outcome)})
 		return
 	}
-	proposal := hidden.Decision{Verdict: hidden.Failed, Attempt: j.try, Print: j.print, Outcome: whole}
-	if proposal.Large = len(outcome.Effects[0].Value) > hidden.MaxShown; proposal.Large {
-		outcome.Effects[0].Value = nil
-		proposal.Outcome = wire.AppendOutcome(nil, &outcome)
-	}
-	j.propose(&proposal, whole)
+	whole := newDecision(j.try, j.print, j.Changes, outcome)
+	proposal := withoutLargeValue(whole)
+	j.propose(&proposal, &whole, false)
 }
 
-// propose asks for the decision until it is known. whole is the outcome of a failure, with its value however large.
-func (j *joint) propose(proposal *hidden.Decision, whole []byte) {
+// propose requests the decision until it is known. For a failure, whole is the proposal with its value, however large.
+// inDoubt is set if an earlier request may have been executed.
+func (j *joint) propose(proposal, whole *hidden.Decision, inDoubt bool) {
 	j.decide(proposal, j.seen, func(d *hidden.Decision, r callResult) {
-		j.doubt = j.doubt || r.status == wire.StatusUnknown
+		inDoubt = inDoubt || r.status == wire.StatusUnknown
 		switch {
-		case d == nil && !j.doubt:
+		case d == nil && (!inDoubt || r.status == wire.StatusReused):
 			j.giveWay(r)
-		case d == nil && j.scheduleRetry(func() { j.propose(proposal, whole) }):
+		case d == nil && j.scheduleRetry(func() { j.propose(proposal, whole, true) }):
 			j.probe(ProbeWriteRepeated)
 		case d == nil:
 			j.respondToClient(callResult{status: wire.StatusUnknown})
 		case d.Verdict == hidden.Undecided:
 			j.probe(ProbeJointFenced)
-			j.fence, j.doubt = d.Fence, false
+			j.fence = d.Fence
 			j.giveWay(callResult{status: wire.StatusBusy, reason: "The transaction took too long and was aborted" + nothingWritten})
-		case d.Commits(&j.try):
-			j.complete(d, r, j.resultOf(d, r, false))
-		case d.Attempt.Nonce == j.try.Nonce:
-			j.respondWithOutcome(callResult{value: whole})
-		default:
+		case d.Attempt.Nonce != j.try.Nonce:
 			j.undo()
-			j.repeat(d, r)
+			j.respondWithDecision(d, r)
+		default:
+			j.respondWithDecision(cmp.Or(whole, d), r)
 		}
 	})
-}
-
-// complete writes the keys of a commit. The answer waits for that, so that readers without a token find them too; but not for
-// long, unless the client has asked for more replicas than the commit has.
-func (j *joint) complete(d *hidden.Decision, commit, answer callResult) {
-	needed := j.copies == CopiesAll || j.Alone && j.copies == CopiesMajority
-	var impatient *delayedFunc
-	if !needed {
-		impatient = j.schedule(j.config.RetryInterval, func() { j.respondWithOutcome(answer) })
-	}
-	j.settleAll(d, commit.context.Unpack(), j.copies, func(done bool) {
-		if j.unschedule(impatient); needed && !done {
-			answer.status = wire.StatusUnconfirmed
-			answer.reason = "The write took effect, but fewer replicas than requested have confirmed it. It may still reach the others"
-		}
-		j.respondWithOutcome(answer)
-	})
-}
-
-// repeat gives the answer of an earlier request with the same id.
-func (j *joint) repeat(d *hidden.Decision, r callResult) {
-	if d.Print != j.print {
-		j.respondToClient(callResult{status: wire.StatusReused, reason: reused})
-		return
-	}
-	j.probe(ProbeWriteReplayed)
-	answer := j.resultOf(d, r, true)
-	switch outcome, _ := wire.ReadOutcome(answer.value); {
-	case d.Verdict == hidden.Committed: // the node of that request may be gone
-		j.complete(d, r, answer)
-	case d.Large && outcome.Failed < len(j.Changes):
-		j.sendRequest(internalRequest{key: j.Changes[outcome.Failed].Key, context: j.seen}, func(now callResult) {
-			outcome.Effects[0].Value = now.value
-			answer.value = wire.AppendOutcome(nil, &outcome)
-			j.respondWithOutcome(answer)
-		})
-	default:
-		j.respondWithOutcome(answer)
-	}
-}
-
-// resultOf is the answer that a decision stands for.
-func (j *joint) resultOf(d *hidden.Decision, r callResult, repeated bool) callResult {
-	outcome, _ := wire.ReadOutcome(d.Outcome)
-	outcome.Repeated = repeated
-	for i := range min(len(outcome.Effects), len(j.Changes)) {
-		if ttl := j.Changes[i].TTL; ttl != 0 && d.Verdict == hidden.Committed {
-			outcome.Effects[i].Expires = d.Context.Clock + hlc.At(int64(ttl)*1000)
-		}
-	}
-	return callResult{value: wire.AppendOutcome(nil, &outcome), dot: r.dot, clock: d.Context.Clock}
-}
-
-// decide asks for the decision on a proposal. then gets nil if the answer tells none.
-func (e *internalTask) decide(proposal *hidden.Decision, context causal.Context, then func(*hidden.Decision, callResult)) {
-	step := &hidden.Step{Kind: hidden.Decide, Proposal: *proposal}
-	e.sendRequest(internalRequest{key: proposal.Attempt.Decision, step: step, context: context, decided: proposal.Attempt.Arbiter == 0}, func(r callResult) {
-		if !r.status.Succeeded() {
-			then(nil, r)
-			return
-		}
-		d := hidden.DecisionOf(r.value)
-		then(&d, r)
-	})
-}
-
-// settle ends the intent of an attempt on a key: by the commit at a time, or without one if that is zero.
-func (e *internalTask) settle(key string, a hidden.Attempt, at hlc.Time, context causal.Context, copies WriteConcern, then func(callResult)) {
-	step := &hidden.Step{Kind: hidden.Settle, Attempt: a, At: at}
-	e.sendRequest(internalRequest{key: key, step: step, context: context, copies: copies}, func(r callResult) {
-		if r.status.RevealsState() || !e.scheduleRetry(func() { e.settle(key, a, at, context, copies, then) }) {
-			then(r)
-		}
-	})
-}
-
-// settleAll writes all keys of a commit, which the context covers, and then lets the decision expire. then learns whether all keys
-// have enough replicas. An intent that a quorum has needs its decision until a quorum has its end. What is left of the decision
-// follows all these ends, so a replica that still has an intent then waits for them.
-func (e *internalTask) settleAll(d *hidden.Decision, context causal.Context, copies WriteConcern, then func(done bool)) {
-	if d.Attempt.Arbiter == 0 {
-		copies = max(copies, CopiesMajority)
-	}
-	left, done, ends := len(d.Keys), true, context.Clone()
-	for _, key := range d.Keys {
-		e.settle(key, d.Attempt, d.Context.Clock, context, copies, func(r callResult) {
-			if done = done && r.status.Succeeded(); done {
-				r.context.MergeInto(&ends)
-			}
-			if left--; left > 0 {
-				return
-			}
-			if then(done); done {
-				e.sendRequest(internalRequest{key: d.Attempt.Decision, step: &hidden.Step{Kind: hidden.Finish}, context: ends}, func(callResult) {})
-			}
-		})
-	}
 }

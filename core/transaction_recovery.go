@@ -71,12 +71,16 @@ func (rc *recoverer) recover(v *store.Version) {
 		case d == nil:
 			done()
 		case isIntent && d.Commits(&intent.Attempt):
-			e.settle(intent.Next.Key, intent.Attempt, d.Context.Clock, r.context.Unpack(), CopiesOne, func(callResult) { done() })
+			context = r.context.Unpack()
+			if intent.Arbiter == hidden.ByLog {
+				context = d.Context
+			}
+			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, d.Context.Clock, context, CopiesOne, func(callResult) { done() })
 		case isIntent:
 			r.context.MergeInto(&context) // the decision may be a commit that has expired
-			e.settle(intent.Next.Key, intent.Attempt, 0, context, CopiesOne, func(callResult) { done() })
-		case d.Verdict == hidden.Committed:
-			e.settleAll(d, r.context.Unpack(), CopiesOne, func(bool) { done() })
+			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, 0, context, CopiesOne, func(callResult) { done() })
+		case d.Verdict == hidden.Committed && len(d.Keys) > 0:
+			e.finishCommit(rc.placement, d, d.Keys, r.context.Unpack(), CopiesOne, func(bool) { done() })
 		default:
 			done()
 		}

@@ -30,6 +30,10 @@ func (e *keyExpirer) lookupWithExpiry(c *call) (*store.Version, Position) {
 
 func (e *keyExpirer) lookupWithExpiryInto(c *call, into *store.Version) (*store.Version, Position) {
 	v, position := e.store.LookupInto(c.key, into)
+	if c.hold != nil {
+		stored, _ := e.store.Lookup(c.key) // a second lookup, so that into does not escape to the heap
+		v, position = c.hold.addCommitted(c.key, stored), uint64(e.latestPosition())
+	}
 	if v == nil || !v.ExpiredBy(max(e.clocks.timeForExpiry(), c.context.Clock)) {
 		return v, Position(position)
 	}

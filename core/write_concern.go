@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -45,6 +46,9 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	if c.copies == CopiesOne || c.state == callAwaitingReplicas || r.status > wire.StatusDeleted {
 		return false
 	}
+	if c.copies == CopiesMajority && c.condition.Asked && r.isWrite() { // a quorum has committed it
+		return false
+	}
 	if have, want := cf.countReplicas(c, r); have >= want {
 		return false
 	}
@@ -71,17 +75,23 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	if writer != nil {
 		c.writer = writer.Life
 	}
-	found := c.writer == 0 && r.status == wire.StatusNotFound // a deletion made before its replica id retired
+	found := c.writer == 0 && (r.status == wire.StatusNotFound || c.condition.Asked) // an earlier deletion, or a write of a shard log
 	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
+	owners, ownersHave := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving, 0
 	for _, i := range replicas {
 		if everywhere || writer != nil && (cf.incarnationOf(i) == writer.Life || cf.isWriteDurableAt(i, c, r.dot)) {
-			have++
+			if have++; slices.Contains(owners, i) {
+				ownersHave++
+			}
 		}
 	}
 	want = max(1, len(replicas)) // there may be no replicas left
 	if c.copies == CopiesMajority {
 		want = len(replicas)/2 + 1
+		if len(owners) > 0 { // the barrier of a command asks only owners, so learners cannot stand in for them
+			want = max(want, have-ownersHave+len(owners)/2+1)
+		}
 	}
 	return have, want
 }
@@ -92,7 +102,11 @@ func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.
 	if member == cf.self {
 		return cf.advertised.have.At(c.slot).Covers(dot)
 	}
-	return cf.peers[member].hasDurableWrite(c.slot, dot)
+	p := &cf.peers[member]
+	if p.epoch > cf.configuration.Epoch { // it may have received the write after the owners changed, and the log was sealed
+		return p.report != nil && p.report.Have.At(c.slot).Covers(dot)
+	}
+	return p.hasDurableWrite(c.slot, dot)
 }
 
 // pollReplicas requests durability reports from the replicas that have not confirmed the write. Each replica gets one

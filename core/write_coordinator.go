@@ -40,9 +40,10 @@ type coordinatedWrite struct {
 	copies  WriteConcern
 	print   uint32
 
+	decided bool      // the write of one key was last sent as a command
 	gone    bool      // the client has disconnected
 	doubt   bool      // an earlier attempt may have taken effect
-	pending RequestID // the request in flight for a write of one key, or zero
+	pending RequestID // the request in flight for a write that takes only one, or zero
 }
 
 // startWrite validates a client's OpChange request and starts an internal task for it. The call c ends here, and the
@@ -68,7 +69,7 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		until: ch.mono + 2*ch.config.ForwardTimeout, limit: ch.mono + ch.config.DependencyWait + 2*ch.config.ForwardTimeout,
 	}
 	if w.ID != "" {
-		w.print = hidden.PrintOf(w.Changes)
+		w.print = fingerprintOf(w.Changes)
 	}
 	ch.running[w.request] = w
 	w.enqueue(w.start)
@@ -111,7 +112,7 @@ func (w *coordinatedWrite) start() {
 	case len(w.Changes) == 1:
 		w.sendSingleKeyWrite()
 	default:
-		newJoint(w).attempt()
+		startTransaction(w)
 	}
 }
 
@@ -179,8 +180,8 @@ func (w *coordinatedWrite) sendSingleKeyWrite() {
 		w.respondToClient(callResult{status: wire.StatusUnknown})
 		return
 	}
-	decided := change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
-	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: decided, copies: w.copies}, w.handleSingleKeyResult)
+	w.decided = w.RequireQuorum || change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
+	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: w.decided, copies: w.copies}, w.handleSingleKeyResult)
 }
 
 func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
@@ -201,6 +202,9 @@ func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
 // the response from that outcome.
 func (w *coordinatedWrite) respondWithOutcome(r callResult) {
 	outcome, _ := wire.ReadOutcome(r.value)
+	if outcome.Committed = w.decided || len(w.Changes) > 1 && !w.Alone; outcome.Committed {
+		r.value = wire.AppendOutcome(nil, &outcome)
+	}
 	switch {
 	case len(outcome.Effects) > 0 && outcome.Effects[0].Failed():
 		r.status, r.reason = outcome.Effects[0].Status, ""
@@ -232,6 +236,9 @@ func (w *coordinatedWrite) respondToClient(r callResult) {
 		return
 	}
 	delete(ch.running, w.request)
+	if w.doubt && !r.status.RevealsState() && r.status != wire.StatusReused {
+		r = callResult{status: wire.StatusUnknown}
+	}
 	c := &ch.answered
 	*c = call{op: wire.OpChange, request: w.request, timerIndex: -1, waitIndex: -1}
 	if len(w.Changes) == 1 && ch.configuration != nil {

@@ -21,23 +21,29 @@ const (
 
 // Decision is the single record of whether a transaction commits. The first verdict is binding.
 type Decision struct {
-	Final   bool     // confirmed by a quorum or made by the arbiter; until then a new leaseholder may overrule it
+	Final   bool     // false only if release 0.4.0 made the decision and no quorum has confirmed it
 	Fence   hlc.Time // no attempt with a time up to this one can commit
 	Verdict Verdict
 
 	Attempt Attempt // the attempt with the verdict; without a verdict, only Arbiter is meaningful
 	Print   uint32
-	Outcome []byte // an encoded wire.Outcome
+	Outcome []byte // an encoded wire.Outcome; for an attempt with ByLog, in the order of the keys
 	Large   bool   // Outcome omits the current value of the key that failed
 
 	// Set for a commit.
 	Context causal.Context // covers all intents, the dependencies and the commit; its time is the transaction's
-	Keys    []string       // the keys that have intents
+	Keys    []string       // the keys that may still have intents
 }
 
-// DecisionKey returns the system key of a decision. It is in the slot of the transaction's first key.
-func DecisionKey(first string, id ID) string {
-	return shard.SystemKey(shard.SlotOf(first), append([]byte{store.KindDecision}, id[:]...))
+// DecisionKey returns the system key of a decision. It is in the slot of home, the transaction's smallest key.
+func DecisionKey(home string, id ID) string {
+	return shard.SystemKey(shard.SlotOf(home), append([]byte{store.KindDecision}, id[:]...))
+}
+
+// KeyOfKind returns the system key with the given kind that has the slot and the id of key, which must be the key of a
+// decision, an outcome or a receipt.
+func KeyOfKind(kind byte, key string) string {
+	return key[:shard.SystemKeyPrefixLen] + string(rune(kind)) + key[shard.SystemKeyPrefixLen+1:]
 }
 
 // Commits reports whether d commits the attempt a.
@@ -55,8 +61,12 @@ func AppendDecision(buf []byte, d *Decision) []byte {
 	buf = append(codec.AppendUint(codec.AppendBool(buf, d.Final), uint64(d.Fence)), byte(d.Verdict))
 	buf = codec.AppendUint(appendAttempt(buf, &d.Attempt), uint64(d.Print))
 	buf = causal.AppendContext(codec.AppendBool(codec.AppendBytes(buf, d.Outcome), d.Large), d.Context)
-	buf = codec.AppendUint(buf, uint64(len(d.Keys)))
-	for _, key := range d.Keys {
+	return appendKeys(buf, d.Keys)
+}
+
+func appendKeys(buf []byte, keys []string) []byte {
+	buf = codec.AppendUint(buf, uint64(len(keys)))
+	for _, key := range keys {
 		buf = codec.AppendString(buf, key)
 	}
 	return buf
@@ -71,8 +81,13 @@ func DecisionOf(value []byte) Decision {
 func readDecision(r *codec.Reader) Decision {
 	d := Decision{Final: r.Bool(), Fence: hlc.Time(r.Uint()), Verdict: Verdict(r.UintMax(uint64(Failed))), Attempt: readAttempt(r)}
 	d.Print, d.Outcome, d.Large, d.Context = uint32(r.Uint()), r.Bytes(), r.Bool(), causal.ReadContext(r, nil)
-	for n := r.UintMax(wire.MaxChanges); n > 0; n-- {
-		d.Keys = append(d.Keys, r.String())
-	}
+	d.Keys = readKeys(r)
 	return d
+}
+
+func readKeys(r *codec.Reader) (keys []string) {
+	for n := r.UintMax(wire.MaxChanges); n > 0; n-- {
+		keys = append(keys, r.String())
+	}
+	return keys
 }

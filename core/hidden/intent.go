@@ -17,10 +17,16 @@ type Attempt struct {
 	Time     hlc.Time // greater for later attempts, if their nodes have communicated
 	Nonce    uint64   // identifies the attempt; never zero
 	Life     view.IncarnationID
-	// Arbiter is the one replica that decides, without a quorum. If it is zero, the leaseholder decides, and the
-	// intents lock their keys.
+	// Arbiter is the one replica that decides, without a quorum. Otherwise it is ByLog, or zero for an attempt that
+	// release 0.4.0 made with a quorum.
 	Arbiter causal.ReplicaID
 }
+
+// ByLog is the Arbiter of an attempt whose intents and decision are kept by shard logs.
+const ByLog causal.ReplicaID = math.MaxUint32
+
+// NeedsQuorum reports whether a quorum decides the attempt. Its intents then lock their keys.
+func (a *Attempt) NeedsQuorum() bool { return a.Arbiter == 0 || a.Arbiter == ByLog }
 
 func appendAttempt(buf []byte, a *Attempt) []byte {
 	buf = codec.AppendUint(codec.AppendString(buf, a.Decision), uint64(a.Time))

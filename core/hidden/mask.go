@@ -25,7 +25,13 @@ func (m Mask) Version(v store.Version) store.Version {
 		intent := IntentOf(&v)
 		intent.Next = m.Version(intent.Next)
 		v.Value = intent.Encode()
-	case kind == store.KindDecision:
+	case kind == store.KindTable:
+		table := store.TransactionTableOf(&v)
+		for i := range table.Open {
+			table.Open[i] = m.Version(table.Open[i])
+		}
+		v.Value = table.Encode()
+	case kind == store.KindDecision || kind == store.KindOutcome:
 		d := m.decision(DecisionOf(v.Value))
 		v.Value = AppendDecision(nil, &d)
 	default:
@@ -64,6 +70,9 @@ func (m Mask) Request(op wire.Op, value []byte) []byte {
 			return nil
 		}
 		m.change(&s.Change)
+		for i := range s.Changes {
+			m.change(&s.Changes[i])
+		}
 		s.Print, s.Proposal = blurred(s.Print), m.decision(s.Proposal)
 		return s.Encode()
 	default:

@@ -24,7 +24,7 @@ import (
 // ID is the hash of a key and an idempotency key. It is zero for a write without an idempotency key.
 type ID [12]byte
 
-// IDOf returns the ID of a write whose first key is key and whose idempotency key is id.
+// IDOf returns the ID of a write whose smallest key is key and whose idempotency key is id.
 func IDOf(key, id string) (hash ID) {
 	sum := sha256.Sum256(append(codec.AppendString(make([]byte, 0, 128), key), id...))
 	copy(hash[:], sum[:])

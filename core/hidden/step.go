@@ -16,6 +16,11 @@ const (
 	Decide                  // on a decision's key: records Proposal unless a decision exists, and returns the decision
 	Settle                  // on a key with an intent: writes the key if the attempt committed, and deletes the intent
 	Finish                  // on a commit's key, once its intents are gone: lets it expire
+
+	// The remaining kinds always go through a shard's log, and need all their keys in that shard.
+	Transact // applies Changes atomically, and returns the decision
+	Lock     // stores Changes as intents, and returns a wire.Outcome
+	Resolve  // like Settle, for the intents that Lock has stored on Keys
 )
 
 // Step is a request to an owner that executes one phase of a wire.Write. It is the value of an OpStep.
@@ -23,13 +28,16 @@ type Step struct {
 	Kind   Kind
 	Change wire.Change // Apply, Prepare
 
-	ID    ID     // Apply
-	Print uint32 // Apply
+	Changes []wire.Change // Transact, Lock
+	Keys    []string      // Resolve
 
-	Attempt Attempt  // Prepare, Settle
-	Waits   bool     // Prepare: wait for a locked key instead of returning StatusBusy
-	At      hlc.Time // Settle: the commit timestamp; zero if the attempt aborted
-	Here    bool     // Settle: a reader is waiting at this owner, so do not forward to the leaseholder
+	ID    ID     // Apply, Transact
+	Print uint32 // Apply, Transact
+
+	Attempt Attempt  // all but Apply, Decide and Finish
+	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
+	At      hlc.Time // Settle, Resolve: the commit timestamp; zero if the attempt aborted
+	Here    bool     // used only by release 0.4.0
 
 	Proposal Decision // Decide. The verdict Undecided requests a fence that aborts its attempt
 }
@@ -47,6 +55,14 @@ func (s *Step) Encode() []byte {
 	case Settle:
 		buf = codec.AppendBool(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Here)
 	case Finish:
+	case Transact, Lock:
+		buf = codec.AppendUint(codec.AppendBool(appendAttempt(buf, &s.Attempt), s.Waits), uint64(len(s.Changes)))
+		for i := range s.Changes {
+			buf = wire.AppendChangeOfKey(buf, &s.Changes[i])
+		}
+		buf = codec.AppendUint(append(buf, s.ID[:]...), uint64(s.Print))
+	case Resolve:
+		buf = appendKeys(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Keys)
 	}
 	return buf
 }
@@ -67,6 +83,15 @@ func ReadStep(data []byte) (*Step, error) {
 	case Settle:
 		s.Attempt, s.At, s.Here = readAttempt(&r), hlc.Time(r.Uint()), r.Bool()
 	case Finish:
+	case Transact, Lock:
+		s.Attempt, s.Waits, s.Changes = readAttempt(&r), r.Bool(), make([]wire.Change, r.UintMax(wire.MaxChanges))
+		for i := range s.Changes {
+			s.Changes[i] = wire.ReadChangeOfKey(&r)
+		}
+		copy(s.ID[:], r.Raw(len(s.ID)))
+		s.Print = uint32(r.Uint())
+	case Resolve:
+		s.Attempt, s.At, s.Keys = readAttempt(&r), hlc.Time(r.Uint()), readKeys(&r)
 	default:
 		r.Fail()
 	}

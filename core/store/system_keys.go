@@ -1,9 +1,9 @@
 package store
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
@@ -17,6 +17,8 @@ const (
 	KindReceipt  = 'r' // an idempotency record; leaves no tombstone, since any version that it replaced has expired too
 	KindIntent   = 'i'
 	KindDecision = 'd'
+	KindTable    = 't' // a TransactionTable
+	KindOutcome  = 'o' // the decision of a finished transaction of a shard's log; leaves no tombstone either
 )
 
 // SystemKeyKind returns the kind of a system key, or 0 for a client's key.
@@ -41,7 +43,7 @@ func (h *systemKeys) update(e *entry, v *Version, isNew, hadValue bool) {
 		h.all++
 	}
 	h.live += oneIfLive(v.Deleted) - oneIfLive(!hadValue)
-	switch at, open := slices.Index(h.unresolved, e), !v.Deleted && v.TTL == 0; {
+	switch at, open := slices.Index(h.unresolved, e), isOpenTransaction(SystemKeyKind(v.Key), v); {
 	case open && at < 0:
 		h.unresolved = append(h.unresolved, e)
 	case !open && at >= 0:
@@ -53,8 +55,8 @@ func (h *systemKeys) update(e *entry, v *Version, isNew, hadValue bool) {
 // name ends with that key. The tombstone of such a key must stay, because the intent may hold a counter or set from
 // before the deletion.
 func (h *systemKeys) hasIntentOn(e *entry) bool {
-	return slices.ContainsFunc(h.unresolved, func(open *entry) bool {
-		return SystemKeyKind(open.key()) == KindIntent && bytes.HasSuffix(open.key(), e.key())
+	return slices.ContainsFunc(h.appendUnresolved(nil), func(open *Version) bool {
+		return SystemKeyKind(open.Key) == KindIntent && strings.HasSuffix(open.Key, string(e.key()))
 	})
 }
 
@@ -73,7 +75,7 @@ const (
 // must have metadata or a system key.
 func versionKindsOf(v *Version) VersionKinds {
 	switch kind := SystemKeyKind(v.Key); {
-	case kind == KindIntent || kind == KindDecision || v.Metadata().Joint != 0:
+	case kind == KindIntent || kind == KindDecision || kind == KindTable || kind == KindOutcome || v.Metadata().Joint != 0:
 		return TraceAny | TraceIntents
 	case v.IsCounterOrSet():
 		return TraceAny | TraceMerges
@@ -126,8 +128,15 @@ func (s *Store) OpenTransactions(slots *shard.Set) (open []*Version) {
 func (h *systemKeys) appendUnresolved(open []*Version) []*Version {
 	for _, e := range h.unresolved {
 		v := e.version()
-		v.Key = string(e.key())
-		open = append(open, &v)
+		if SystemKeyKind(e.key()) != KindTable {
+			v.Key = string(e.key())
+			open = append(open, &v)
+			continue
+		}
+		table := TransactionTableOf(&v)
+		for i := range table.Open {
+			open = append(open, &table.Open[i])
+		}
 	}
 	return open
 }
@@ -140,7 +149,7 @@ func (h *systemKeys) checkInvariants(s *slotTable) error {
 			continue
 		}
 		all, live = all+1, live+oneIfLive(e.deleted)
-		if !e.deleted && e.version().TTL == 0 {
+		if v := e.version(); isOpenTransaction(SystemKeyKind(e.key()), &v) {
 			if open++; !slices.Contains(h.unresolved, e) {
 				return fmt.Errorf("system key %q belongs to an unfinished transaction, but is missing from the list of such keys", e.key())
 			}

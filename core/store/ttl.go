@@ -152,7 +152,7 @@ func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*V
 			v := e.version()
 			v.Key = string(e.key()) // a copy, since expiryLog retains it
 			s.live--
-			if SystemKeyKind(v.Key) == KindReceipt && !e.inTombstoneList {
+			if kind := SystemKeyKind(v.Key); (kind == KindReceipt || kind == KindOutcome) && !e.inTombstoneList {
 				st.discardIdempotencyRecord(e)
 				s.keys--
 				limit--

@@ -37,6 +37,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
@@ -81,6 +82,7 @@ type Configuration struct {
 	Reports     []ReportedProgress // sorted by the member's incarnation
 	Rounds      uint64             // how often the last surviving write of a dead replica id has been determined
 	MinRelease  release.Number     // the oldest release that a member may run; zero in a cluster of release 0.4.0
+	UpgradedAt  hlc.Time           // when MinRelease was last raised; zero if never
 	Logs        []ShardLog         // unretired shard logs, sorted by replica id
 
 	// Derived from the fields above.

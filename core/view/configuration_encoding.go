@@ -3,6 +3,7 @@ package view
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
 )
@@ -10,7 +11,7 @@ import (
 // The versions of the encoding. A cluster keeps the first one until it is upgraded, because release 0.4.0 must read it.
 const (
 	configurationVersion = 1
-	shardLogsVersion     = 2 // adds MinRelease and Logs
+	shardLogsVersion     = 2 // adds MinRelease, UpgradedAt and Logs
 )
 
 // AppendConfiguration appends the canonical encoding of c, for log snapshots and for peers. The encoding has
@@ -59,7 +60,8 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	if buf = codec.AppendUint(buf, c.Rounds); version == configurationVersion {
 		return buf
 	}
-	buf = codec.AppendUint(codec.AppendUint(buf, uint64(c.MinRelease)), uint64(len(c.Logs)))
+	buf = codec.AppendUint(codec.AppendUint(buf, uint64(c.MinRelease)), uint64(c.UpgradedAt))
+	buf = codec.AppendUint(buf, uint64(len(c.Logs)))
 	for i := range c.Logs {
 		buf = appendShardLog(buf, &c.Logs[i])
 	}
@@ -113,7 +115,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 		c.Reports = append(c.Reports, ReportedProgress{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
 	if c.Rounds = r.Uint(); header.Byte() == shardLogsVersion {
-		if c.MinRelease = readRelease(r); !c.HasShardLogs() {
+		if c.MinRelease, c.UpgradedAt = readRelease(r), hlc.Time(r.Uint()); !c.HasShardLogs() {
 			r.Fail()
 		}
 		for n := r.Count(8); n > 0 && r.Err() == nil; n-- {

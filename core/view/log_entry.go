@@ -132,7 +132,7 @@ func ReadEntry(r *codec.Reader) Entry {
 	case kindSeal:
 		e = Seal{Final: causal.Dot{Replica: readReplica(r), Seq: r.Uint()}, Time: hlc.Time(r.Uint())}
 	case kindUpgrade:
-		e = Upgrade{Release: readRelease(r), Epoch: r.Uint()}
+		e = Upgrade{Release: readRelease(r), Epoch: r.Uint(), Time: hlc.Time(r.Uint())}
 	case kindReport:
 		e = readReport(r)
 	default:
@@ -213,7 +213,7 @@ func (e Seal) append(buf []byte) []byte {
 }
 
 func (e Upgrade) append(buf []byte) []byte {
-	return codec.AppendUint(codec.AppendUint(buf, uint64(e.Release)), e.Epoch)
+	return codec.AppendUint(codec.AppendUint(codec.AppendUint(buf, uint64(e.Release)), e.Epoch), uint64(e.Time))
 }
 
 func (e Report) append(buf []byte) []byte {

@@ -40,7 +40,8 @@ type Seal struct {
 // epoch has changed, since a new member may run an older release, and while data is moving between nodes.
 type Upgrade struct {
 	Release release.Number
-	Epoch   uint64 // in which the proposer saw that all members run Release
+	Epoch   uint64   // in which the proposer saw that all members run Release
+	Time    hlc.Time // the proposer's clock
 }
 
 // HasShardLogs reports whether the cluster has shard logs. It has none until all members have left release 0.4.0.
@@ -88,7 +89,7 @@ func (e Upgrade) apply(c *pendingConfig) Outcome {
 		return Outcome{}
 	}
 	hadLogs := c.HasShardLogs()
-	c.MinRelease = e.Release
+	c.MinRelease, c.UpgradedAt = e.Release, e.Time
 	c.startEpoch()
 	c.replaceShardLogs()
 	for i := range c.Logs {

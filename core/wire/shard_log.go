@@ -45,36 +45,34 @@ func ReadLogEntry(r *codec.Reader) *LogEntry {
 // LogHeader begins every message between the voters of a shard's log.
 type LogHeader struct {
 	Log  causal.ReplicaID
-	Term uint64   // the sender's current term
-	Time hlc.Time // the sender's hybrid clock, which is not behind any entry that it has accepted
+	Term uint64 // the sender's current term
 }
 
 // Header returns h. It gives access to the header of any message that embeds one.
 func (h *LogHeader) Header() *LogHeader { return h }
 
 func (h *LogHeader) append(buf []byte) []byte {
-	return codec.AppendUint(codec.AppendUint(codec.AppendUint(buf, uint64(h.Log)), h.Term), uint64(h.Time))
+	return codec.AppendUint(codec.AppendUint(buf, uint64(h.Log)), h.Term)
 }
 
 func (h *LogHeader) read(r *codec.Reader) {
-	h.Log, h.Term, h.Time = causal.ReplicaID(r.UintMax(math.MaxUint32)), r.UintMax(math.MaxUint64/IDsPerTerm-2), hlc.Time(r.Uint())
+	h.Log, h.Term = causal.ReplicaID(r.UintMax(math.MaxUint32)), r.UintMax(math.MaxUint64/IDsPerTerm-2)
 }
 
-// LogAppend is the message of a leader to a follower. It carries entries, a barrier, or only the commit index.
+// LogAppend is the message of a leader to a follower. It carries an entry, a barrier, or only the commit index.
 type LogAppend struct {
 	LogHeader
-	Commit  uint64 // id of the last entry that the leader has applied
-	Barrier uint64 // if not zero, the follower responds at once with its applied vector
-	Entries []*LogEntry
+	Commit  uint64    // id of the last entry that the leader has applied
+	Barrier uint64    // if not zero, the follower responds at once with its applied vector
+	Entry   *LogEntry // or nil
 }
 
 func (*LogAppend) kind() kind { return kindLogAppend }
 
 func (b *LogAppend) append(buf []byte) []byte {
 	buf = codec.AppendUint(codec.AppendUint(b.LogHeader.append(buf), b.Commit), b.Barrier)
-	buf = codec.AppendUint(buf, uint64(len(b.Entries)))
-	for _, e := range b.Entries {
-		buf = AppendLogEntry(buf, e)
+	if buf = codec.AppendBool(buf, b.Entry != nil); b.Entry != nil {
+		buf = AppendLogEntry(buf, b.Entry)
 	}
 	return buf
 }
@@ -82,8 +80,8 @@ func (b *LogAppend) append(buf []byte) []byte {
 func (b *LogAppend) read(r *codec.Reader) {
 	b.LogHeader.read(r)
 	b.Commit, b.Barrier = r.Uint(), r.Uint()
-	for n := r.Count(5); n > 0 && r.Err() == nil; n-- {
-		b.Entries = append(b.Entries, ReadLogEntry(r))
+	if r.Bool() {
+		b.Entry = ReadLogEntry(r)
 	}
 }
 
@@ -111,7 +109,8 @@ func (b *LogAck) read(r *codec.Reader) {
 // LogVote is a candidate's request for a vote in a shard's log, or the response to one.
 type LogVote struct {
 	LogHeader
-	Last     uint64 // id of the sender's last entry
+	Last     uint64   // id of the sender's last entry
+	Time     hlc.Time // the sender's hybrid clock, which is not behind any entry that it has accepted
 	Response bool
 	Granted  bool
 }
@@ -119,11 +118,11 @@ type LogVote struct {
 func (*LogVote) kind() kind { return kindLogVote }
 
 func (b *LogVote) append(buf []byte) []byte {
-	return appendFlags(codec.AppendUint(b.LogHeader.append(buf), b.Last), b.Response, b.Granted)
+	return appendFlags(codec.AppendUint(codec.AppendUint(b.LogHeader.append(buf), b.Last), uint64(b.Time)), b.Response, b.Granted)
 }
 
 func (b *LogVote) read(r *codec.Reader) {
 	b.LogHeader.read(r)
-	b.Last = r.Uint()
+	b.Last, b.Time = r.Uint(), hlc.Time(r.Uint())
 	b.Response, b.Granted = readFlags(r)
 }

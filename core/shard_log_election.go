@@ -1,0 +1,150 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// voterState is what a candidate or a leader knows about a voter in the current term.
+type voterState struct {
+	granted, refused bool
+
+	match   uint64          // the voter durably holds the log up to this id
+	barrier uint64          // the last barrier that it has responded to
+	have    causal.Coverage // its applied vector in that response
+}
+
+func (v *voterState) record(ack *wire.LogAck) {
+	v.match = max(v.match, ack.Match)
+	if ack.Barrier != 0 && ack.Barrier >= v.barrier {
+		v.barrier, v.have = ack.Barrier, ack.Have
+	}
+}
+
+// enterTerm makes this node a follower in a later term, and persists its vote.
+func (s *shardLogs) enterTerm(l *shardLog, term uint64, vote view.IncarnationID) {
+	s.stepDown(l)
+	l.term, l.vote, l.leader, l.pending, l.ackDue, l.repairAt = term, vote, 0, nil, false, 0
+	s.persistVote(l)
+}
+
+// stepDown makes a leader or candidate a follower. Commands that it has logged keep waiting, since the next leader may
+// commit them.
+func (s *shardLogs) stepDown(l *shardLog) {
+	if l.role == roleLeader {
+		s.probe(ProbeMandateLost)
+		l.leader, l.rest = 0, s.mono+s.jitter(s.config.HeartbeatInterval/4)
+	}
+	if l.role != roleFollower {
+		l.role, l.due, l.voters, l.leaderState = roleFollower, 0, nil, leaderState{}
+	}
+}
+
+func (s *shardLogs) jitter(most time.Duration) time.Duration {
+	return time.Duration(s.random.Uint64() % uint64(most+1))
+}
+
+// availableLeader returns the member that leads the log, if it is another node that can take commands; otherwise -1.
+func (s *shardLogs) availableLeader(l *shardLog) int {
+	if member := s.configuration.MemberOf(l.leader); member >= 0 && s.canPeerAcceptWrites(member) {
+		return member
+	}
+	return -1
+}
+
+// preferredCandidate returns the member that should campaign if the log has no leader: the first available voter.
+// Agreeing on one avoids split votes.
+func (s *shardLogs) preferredCandidate(l *shardLog) int {
+	first := s.self
+	for _, voter := range l.Voters {
+		if member := s.configuration.MemberOf(voter); member >= 0 && member < first && s.canPeerAcceptWrites(member) {
+			first = member
+		}
+	}
+	return first
+}
+
+// isVoterAvailable reports whether the node with the given incarnation can be expected to vote and to accept entries.
+func (s *shardLogs) isVoterAvailable(voter view.IncarnationID) bool {
+	member := s.configuration.MemberOf(voter)
+	return member == s.self || member >= 0 && s.canPeerAcceptWrites(member)
+}
+
+// isQuorumAvailable reports whether a quorum of the log's voters appears to be available.
+func (s *shardLogs) isQuorumAvailable(l *view.ShardLog) bool {
+	return s.configuration.IsQuorum(l, func(voter int) bool { return s.isVoterAvailable(l.Voters[voter]) })
+}
+
+// campaignIfDue starts or continues an election if the log needs a leader. A node that sees no quorum does not campaign,
+// so it cannot disturb the others when it returns from a partition.
+func (s *shardLogs) campaignIfDue(l *shardLog) {
+	isUrgent := false
+	if s.availableLeader(l) < 0 {
+		hasCommands := l == s.open && slices.ContainsFunc(s.commands.calls, (*call).awaitsLeader)
+		isUrgent = hasCommands || l.hasWork() && (l.wanted || s.preferredCandidate(l) == s.self)
+	}
+	if !isUrgent && !l.hasWork() || s.stopRequested || !s.isQuorumAvailable(l.ShardLog) {
+		l.due = 0
+		return
+	}
+	if isUrgent && l.role == roleFollower || l.due == 0 && l.role == roleCandidate {
+		l.due = max(s.mono, l.rest)
+	} else if l.due == 0 {
+		l.due = s.mono + s.config.RetryInterval + s.jitter(s.config.RetryInterval)
+	}
+	if s.mono < l.due {
+		return
+	}
+	// A new term takes two syncs, which may be slow. So a candidate repeats its request until a voter refuses.
+	if l.role == roleFollower || slices.ContainsFunc(l.voters, func(v voterState) bool { return v.refused }) {
+		s.probe(ProbeMandateSought)
+		s.enterTerm(l, l.term+1, s.identity.Life)
+		l.role, l.wanted, l.voters = roleCandidate, false, make([]voterState, len(l.Voters))
+		l.voters[l.self].granted = true
+	}
+	l.due = s.mono + s.config.RetryInterval/4 + s.jitter(s.config.RetryInterval/4)
+	for voter := range l.voters {
+		if member := s.memberOfVoter(l, voter); member >= 0 && !l.voters[voter].granted {
+			s.sendToMember(member, l.savedAt, &wire.LogVote{LogHeader: l.header(), Last: l.lastID()})
+		}
+	}
+	s.countVotes(l)
+}
+
+// receiveVote handles a request for a vote in the current term, or the response to one.
+func (s *shardLogs) receiveVote(l *shardLog, from, voter int, v *wire.LogVote) {
+	if v.Response {
+		if l.role == roleCandidate {
+			s.advanceClock(v.Time) // the new leader's entries must be later than all committed ones
+			l.voters[voter].granted, l.voters[voter].refused = v.Granted, !v.Granted
+			s.countVotes(l)
+		}
+		if l.role != roleLeader && v.Last > l.lastID() { // an idle voter with a longer log does not campaign itself
+			slot, _ := l.Slots.First()
+			s.transfers.startRepair(causal.Dot{Replica: l.id, Seq: v.Last}, slot, from)
+		}
+		return
+	}
+	candidate := l.Voters[voter]
+	granted := (l.vote == 0 || l.vote == candidate) && v.Last >= l.lastID()
+	if granted && l.vote == 0 {
+		l.vote, l.leader, l.due = candidate, cmp.Or(l.leader, candidate), 0
+		s.persistVote(l)
+	}
+	l.wanted = l.vote == 0 && l.leader == 0
+	s.sendToMember(from, s.latestPosition(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: s.clock.Highest(), Response: true, Granted: granted})
+}
+
+// countVotes makes a candidate the leader if a quorum has voted for it.
+func (s *shardLogs) countVotes(l *shardLog) {
+	if s.configuration.IsQuorum(l.ShardLog, func(voter int) bool { return l.voters[voter].granted }) {
+		l.role, l.leader, l.due, l.repairAt = roleLeader, s.identity.Life, 0, 0
+		l.leaderState = leaderState{nextSeq: l.term*wire.IDsPerTerm + 1, overlay: make(map[string]overlayVersion)}
+		s.sendToFollowers(l, 0, nil) // the other voters learn where to send commands
+	}
+}

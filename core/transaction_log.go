@@ -1,0 +1,286 @@
+package core
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// The phases of a transaction that go through shard logs (§37). A transaction within one shard takes one command.
+// Otherwise each shard locks its keys with intents, the log of the smallest key records the decision, and each shard
+// resolves its intents. Intents and open decisions are kept in the table of their slot.
+
+// runTransactionStep runs a step on several keys, or on a decision.
+func (cmd *command) runTransactionStep() {
+	step := cmd.call.step
+	isElsewhere := func(key string) bool { return !cmd.log.Slots.Has(shard.SlotOf(key)) }
+	if slices.ContainsFunc(step.Keys, isElsewhere) || slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return isElsewhere(c.Key) }) {
+		cmd.respond(cmd.call, callResult{status: wire.StatusBusy, reason: "A reshard has moved some of the keys" + nothingWritten})
+		return
+	}
+	switch step.Kind {
+	case hidden.Transact:
+		cmd.transact()
+	case hidden.Lock:
+		cmd.lock()
+	case hidden.Decide:
+		cmd.decideInLog()
+	case hidden.Resolve:
+		cmd.resolve()
+	case hidden.Finish:
+		cmd.finishInLog()
+	default:
+		cmd.respond(cmd.call, callResult{status: wire.StatusInvalid, reason: malformedStep})
+	}
+}
+
+// table returns the transaction table of a slot. Changes to it are discarded unless it is from changeTable.
+func (cmd *command) table(slot shard.Slot) *store.TransactionTable {
+	if t := cmd.tables[slot]; t != nil {
+		return t
+	}
+	t := store.TransactionTableOf(cmd.lookup(store.TransactionTableKey(slot)))
+	return &t
+}
+
+// changeTable returns the transaction table of the slot of key, and makes the command write it.
+func (cmd *command) changeTable(key string) *store.TransactionTable {
+	slot := shard.SlotOf(key)
+	if cmd.tables == nil {
+		cmd.tables = make(map[shard.Slot]*store.TransactionTable)
+	}
+	cmd.tables[slot] = cmd.table(slot)
+	return cmd.tables[slot]
+}
+
+// findDecision returns the decision with the given key, and the version that holds it. Both are zero if there is none.
+func (cmd *command) findDecision(key string) (hidden.Decision, *store.Version) {
+	return findDecision(key, cmd.lookup)
+}
+
+// evaluateAll evaluates the changes of a transaction in one shard. next holds the version that each change writes. ok is
+// false if the call has to wait or was rejected.
+func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, ok bool) {
+	step := cmd.call.step
+	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.isLocked(c.Key) }) {
+		return nil, outcome, false
+	}
+	cmd.advanceForLeases(step.Changes...)
+	for i := range step.Changes {
+		v, effect := cmd.evaluate(&step.Changes[i], cmd.read(step.Changes[i].Key))
+		if effect.Failed() {
+			cmd.probe(ProbeConditionUnmet)
+			return nil, wire.Outcome{Failed: i, Effects: []wire.Effect{effect}}, true
+		}
+		if cmd.rejectIfMemoryShort(&v, &effect) {
+			return nil, outcome, false
+		}
+		next, outcome.Effects = append(next, withTransactionID(v, step.Attempt.Nonce)), append(outcome.Effects, effect)
+	}
+	if size := versionBytes(next); size > cmd.config.Limits.CommandBytes {
+		cmd.respond(cmd.call, callResult{status: wire.StatusInvalid, reason: fmt.Sprintf(
+			"The transaction would write %d bytes to one shard; the limit is %d%s", size, cmd.config.Limits.CommandBytes, nothingWritten)})
+		return nil, outcome, false
+	}
+	// Each write depends on all keys that were read. After a reshard, a slot may not have those dependencies yet.
+	for i := range next {
+		slot := shard.SlotOf(next[i].Key)
+		if missing, ok := cmd.configuration.Missing(slot, cmd.store.Applied().At(slot).Clone().Raise(cmd.firstDot()), cmd.context.Vector); ok {
+			cmd.transfers.startRepair(missing, slot, -1)
+			return nil, outcome, false
+		}
+	}
+	return next, outcome, true
+}
+
+// withTransactionID returns v, marked as a write of the attempt with the given nonce.
+func withTransactionID(v store.Version, nonce uint64) store.Version {
+	notes := v.Metadata()
+	notes.Joint = nonce
+	v.Notes = notes.Encode()
+	return v
+}
+
+// transact runs a whole transaction whose keys are in this shard.
+func (cmd *command) transact() {
+	step := cmd.call.step
+	hasID := step.ID != hidden.ID{}
+	if hasID && (cmd.replayDecision(step.Attempt.Decision) || cmd.rejectIfUsedBySingleWrite(step.Attempt.Decision)) {
+		return
+	}
+	next, outcome, ok := cmd.evaluateAll()
+	if !ok {
+		return
+	}
+	d := newDecision(step.Attempt, step.Print, step.Changes, outcome)
+	d.Final = true
+	for i := range next {
+		if step.Changes[i].Action != wire.Check {
+			cmd.writes = append(cmd.writes, commandWrite{Version: next[i]})
+		}
+	}
+	if d.Context = cmd.context; hasID || len(cmd.writes) > 0 {
+		d.Context = cmd.contextAt(cmd.time, cmd.log.nextSeq)
+	}
+	if hasID {
+		cmd.keepOutcome(withoutLargeValue(d))
+	}
+	cmd.submitDecision(&d)
+}
+
+// lock stores an intent on each key of a transaction in this shard. The response includes the applied vector, so that
+// the coordinator can check that this shard has the dependencies of the whole transaction.
+func (cmd *command) lock() {
+	step := cmd.call.step
+	next, outcome, ok := cmd.evaluateAll()
+	if !ok {
+		return
+	}
+	r := callResult{status: wire.StatusUnmet, context: causal.Pack(cmd.context), joined: true, value: wire.AppendOutcome(nil, &outcome)}
+	if next != nil {
+		var slots shard.Set
+		r.status, r.dot, r.context = wire.StatusCreated, cmd.firstDot(), causal.Pack(cmd.contextAt(cmd.time, cmd.log.nextSeq))
+		for i := range next {
+			key, intent := next[i].Key, hidden.Intent{Attempt: step.Attempt}
+			if intent.Writes = step.Changes[i].Action != wire.Check; intent.Writes {
+				intent.Next = next[i]
+			}
+			t := cmd.changeTable(key)
+			t.Open = append(t.Open, store.Version{Key: hidden.IntentKey(key, step.Attempt.Nonce), Dot: r.dot, Context: r.context, Value: intent.Encode()})
+			slots.Add(shard.SlotOf(key))
+		}
+		r.have = causal.AppendVector(nil, cmd.store.Applied().MinVector(&slots))
+	}
+	cmd.appendWrites()
+	cmd.submit(r)
+}
+
+// replayDecision responds with the verdict that is recorded under a decision's key, and reports whether there is one.
+func (cmd *command) replayDecision(key string) bool {
+	d, v := cmd.findDecision(key)
+	if d.Verdict == hidden.Undecided {
+		return false
+	}
+	if !d.Final { // the first entry of the log has collected the unconfirmed decisions of release 0.4.0
+		d.Final = true
+		v.Context.MergeInto(&cmd.context)
+		cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, false, cmd.config.RepeatWindow)})
+	}
+	cmd.submitDecision(&d)
+	return true
+}
+
+// decideInLog makes a proposal the decision, unless the transaction has a verdict or the attempt was aborted. A proposal
+// without a verdict aborts its attempt. A commit also resolves the intents in this shard.
+func (cmd *command) decideInLog() {
+	c := cmd.call
+	if cmd.replayDecision(c.key) {
+		return
+	}
+	d := c.step.Proposal
+	d.Final = true
+	switch floor := cmd.table(c.slot).Floor; {
+	case d.Verdict != hidden.Failed && d.Attempt.Time <= floor:
+		d = hidden.Decision{Final: true, Fence: floor}
+	case d.Verdict == hidden.Undecided:
+		cmd.changeTable(c.key).Floor, d.Fence = d.Attempt.Time, d.Attempt.Time
+	case cmd.rejectIfUsedBySingleWrite(c.key):
+		return
+	default:
+		d.Context = cmd.contextAt(cmd.time, cmd.log.nextSeq)
+		d.Keys = slices.DeleteFunc(slices.Clone(d.Keys), func(key string) bool {
+			isHere := cmd.log.Slots.Has(shard.SlotOf(key))
+			if isHere {
+				cmd.resolveIntent(key, d.Attempt.Nonce, cmd.time)
+			}
+			return isHere
+		})
+		if len(d.Keys) == 0 {
+			cmd.keepOutcome(d)
+		} else {
+			t := cmd.changeTable(c.key)
+			t.Open = append(t.Open, store.Version{Key: c.key, Dot: cmd.firstDot(), Context: causal.Pack(d.Context), Value: hidden.AppendDecision(nil, &d)})
+		}
+	}
+	cmd.submitDecision(&d)
+}
+
+// rejectIfUsedBySingleWrite rejects a transaction if a write of one key has used its idempotency key, and reports
+// whether it did.
+func (cmd *command) rejectIfUsedBySingleWrite(decisionKey string) bool {
+	if receipt := cmd.lookup(hidden.KeyOfKind(store.KindReceipt, decisionKey)); receipt == nil || receipt.Deleted {
+		return false
+	}
+	cmd.submit(callResult{status: wire.StatusReused, reason: reused})
+	return true
+}
+
+// keepOutcome stores the decision of a finished transaction, until its idempotency key expires.
+func (cmd *command) keepOutcome(d hidden.Decision) {
+	d.Keys = nil
+	key := hidden.KeyOfKind(store.KindOutcome, d.Attempt.Decision)
+	cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, true, cmd.config.RepeatWindow)})
+}
+
+// submitDecision logs the command's writes, and responds with d.
+func (cmd *command) submitDecision(d *hidden.Decision) {
+	r := callResult{status: wire.StatusFound, context: causal.Pack(d.Context), joined: true, value: hidden.AppendDecision(nil, d)}
+	if written := cmd.appendWrites(); len(written) > 0 {
+		r.status, r.dot, r.context = wire.StatusReplaced, written[0].Dot, written[len(written)-1].Context
+	}
+	cmd.submit(r)
+}
+
+// resolveIntent removes the intent of an attempt on key, if it is still there. If the attempt committed, at is the
+// time of the commit, and the key is written with that timestamp.
+func (cmd *command) resolveIntent(key string, nonce uint64, at hlc.Time) {
+	intentKey := hidden.IntentKey(key, nonce)
+	v := cmd.table(shard.SlotOf(key)).Find(intentKey)
+	if v == nil {
+		return
+	}
+	if intent := hidden.IntentOf(v); at != 0 && intent.Writes {
+		intent.Next.Value, intent.Next.Notes = bytes.Clone(intent.Next.Value), bytes.Clone(intent.Next.Notes)
+		cmd.writes = append(cmd.writes, commandWrite{Version: intent.Next, at: at})
+	}
+	cmd.changeTable(key).Remove(intentKey)
+	cmd.logs.evaluate = true // commands may be waiting for the lock
+}
+
+// resolve removes the intents of a transaction in this shard. The response depends on their removal, even if that was
+// earlier.
+func (cmd *command) resolve() {
+	step := cmd.call.step
+	for _, key := range step.Keys {
+		cmd.resolveIntent(key, step.Attempt.Nonce, step.At)
+	}
+	cmd.appendWrites()
+	if len(cmd.writes) == 0 {
+		cmd.logs.reserveSeqs(cmd.log, 1, cmd.time)
+		cmd.readUnapplied = true
+	}
+	last := causal.Dot{Replica: cmd.log.id, Seq: cmd.log.nextSeq - 1}
+	cmd.submit(callResult{status: wire.StatusDeleted, dot: last, context: causal.Pack(cmd.contextAt(step.At, last.Seq))})
+}
+
+// finishInLog moves a commit out of the table. The request depends on the removal of all its intents.
+func (cmd *command) finishInLog() {
+	c := cmd.call
+	if v := cmd.table(c.slot).Find(c.key); v != nil {
+		cmd.keepOutcome(hidden.DecisionOf(v.Value))
+		t := cmd.changeTable(c.key)
+		t.Remove(c.key)
+		t.Finished.Merge(cmd.context)
+		t.Finished.Epoch = cmd.configuration.Epoch
+		t.Finished.Vector = slices.DeleteFunc(t.Finished.Vector, func(dot causal.Dot) bool { return cmd.configuration.Log(dot.Replica) == nil })
+	}
+	cmd.appendWrites()
+	cmd.submit(callResult{status: wire.StatusFound})
+}
