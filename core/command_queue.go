@@ -67,6 +67,7 @@ func (m *Machine) submitCommand(c *call) {
 	if c.state == callAwaitingVotes {
 		return
 	}
+	m.out.Queued = m.logs.isLeading()
 	wait := m.config.ForwardTimeout * 3 / 5 // less than the timeout of a node that has forwarded the command
 	if c = m.suspendCall(c, callAwaitingVotes, wait, m.config.HeartbeatInterval/4); c != nil {
 		c.deadline = min(c.maxDeadline, m.mono+wait)

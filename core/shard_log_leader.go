@@ -207,6 +207,9 @@ func (s *shardLogs) sendToFollowers(l *shardLog, barrier uint64, e *wire.LogEntr
 	}
 }
 
+// transferTimePerByte delays the repetition of large entries, which take a while to send and to sync.
+const transferTimePerByte = 100 * time.Nanosecond
+
 // resendIfDue repeats the current barrier and the uncommitted entries if the log has made no progress for a while. The
 // leader of a closed log keeps sending until the seal is recorded, so that no other voter campaigns.
 func (s *shardLogs) resendIfDue(l *shardLog) {
@@ -227,6 +230,9 @@ func (s *shardLogs) resendIfDue(l *shardLog) {
 		return
 	}
 	l.due = s.mono + s.config.RetryInterval/4
+	for _, e := range l.entries {
+		l.due += time.Duration(versionBytes(e.Versions)) * transferTimePerByte
+	}
 }
 
 // resendSoon makes the leaders repeat their messages in this Step. It is called when this node or a peer has reached a

@@ -149,7 +149,7 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 		return
 	}
 	e.calls[c.id] = c
-	revocable := request.Op.Writes() && !appliedOrForwardedWrite(&e.output)
+	revocable := request.Op.Writes() && !e.output.Queued && !appliedOrForwardedWrite(&e.output)
 	e.mu.Unlock()
 
 	if revocable { // the write must not happen after its client has disconnected

@@ -8,11 +8,10 @@ import (
 )
 
 // appendRecords appends the records in the state machine's output to the log, and returns the position up to which the
-// log is durable. cause is the peer message that produced the output, if any. If it is a replication batch, the log may
-// delay the sync, because no client waits for those records. If a later output does depend on them, requestSync ends
-// the delay.
+// log is durable. cause is the peer message that produced the output, if any. The log may delay the sync of records
+// that no client waits for. If an output does depend on them, requestSync ends the delay.
 func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Position {
-	if log, ok := e.log.(DelayedSyncLog); ok && isReplicationBatch(cause) && !out.Forget {
+	if log, ok := e.log.(DelayedSyncLog); ok && canPostponeSync(cause) && !out.Forget {
 		log.Postpone()
 	} else {
 		e.syncRequested = out.Position
@@ -20,11 +19,18 @@ func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Posit
 	return e.log.Append(out.Forget, out.Records, out.Position)
 }
 
-func isReplicationBatch(message *wire.Message) (ok bool) {
-	if message != nil {
-		_, ok = message.Body.(*wire.Batch)
+// canPostponeSync reports whether message is a replication batch, or lets the leader of a shard's log apply entries
+// that are durable already.
+func canPostponeSync(message *wire.Message) bool {
+	if message == nil {
+		return false
 	}
-	return ok
+	switch message.Body.(type) {
+	case *wire.Batch, *wire.LogAck:
+		return true
+	default:
+		return false
+	}
 }
 
 // requestSync ends any delay of the next disk sync (see DelayedSyncLog), because a response or message is waiting for

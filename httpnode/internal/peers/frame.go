@@ -132,6 +132,11 @@ func estimateSize(message *wire.Message) int {
 		return overhead + estimateVersionsSize(b.Writes)
 	case *wire.State:
 		return overhead + estimateVersionsSize(b.Versions)
+	case *wire.LogAppend:
+		if b.Entry == nil {
+			return overhead
+		}
+		return overhead + estimateVersionsSize(b.Entry.Versions)
 	case *wire.Forward:
 		return overhead + len(b.Key) + len(b.Value)
 	case *wire.Reply:
@@ -145,7 +150,7 @@ func estimateVersionsSize(versions []store.Version) int {
 	const perVersion = 64
 	n := 0
 	for i := range versions {
-		n += perVersion + len(versions[i].Key) + len(versions[i].Value)
+		n += perVersion + len(versions[i].Key) + len(versions[i].Value) + len(versions[i].Notes)
 	}
 	return n
 }

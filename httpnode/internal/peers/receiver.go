@@ -95,7 +95,8 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 			messages, size = messages[:0], 0
 			in.releaseMemory(&rc.Frames)
 		}
-		frame, err := in.readFrame(func(n int64) bool { return rc.Frames.TryAcquire(&in.held, n) })
+		// A frame that exceeds the budget takes all of it. Rejecting it for good would block the shard's log.
+		frame, err := in.readFrame(func(n int64) bool { return rc.Frames.TryAcquire(&in.held, min(n, rc.Frames.Limit)) })
 		if errors.Is(err, io.EOF) {
 			return nil // earlier messages were fed above, since no frame was ready
 		}

@@ -64,6 +64,12 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 	for i := range l.Shards {
 		up = up && connected(l.Shards[i].Serving)
 	}
+	// After a change of owners, the former ones are a quorum of the shard too, until they have sealed its log.
+	for _, log := range l.Logs {
+		if log.Stage == view.Closed && !log.Fixed {
+			up = up && l.IsQuorum(&log, func(voter int) bool { return connected([]int{l.MemberOf(log.Voters[voter])}) })
+		}
+	}
 	return broken, up
 }
 

@@ -63,13 +63,13 @@ func allBenchmarkRows() []benchmarkRow {
 			{"conditional write, 64 clients increment one key", "/s", performanceGoal{}},
 			{"… fairness: successes of the least successful client ÷ mean", "", performanceGoal{everyRound: true}},
 		}},
-		{"add", []systemColumn{colTree, colEtcd, colRedis}, longRounds, counterAddBench{defaultClients, true}.setup, []reportedMetric{
+		{"add", with(colEtcd, colRedis), longRounds, counterAddBench{defaultClients, true}.setup, []reportedMetric{
 			{"64 clients increment one counter, with idempotency keys", "/s", performanceGoal{bound: 3000}},
 		}},
-		{"add-no-id", []systemColumn{colTree, colRedis}, longRounds, counterAddBench{defaultClients, false}.setup, []reportedMetric{
+		{"add-no-id", with(colRedis), longRounds, counterAddBench{defaultClients, false}.setup, []reportedMetric{
 			{"64 clients increment one counter, without idempotency keys", "/s", performanceGoal{}},
 		}},
-		{"transfer", []systemColumn{colTree}, longRounds, setupTransferBench, []reportedMetric{
+		{"transfer", ours, longRounds, setupTransferBench, []reportedMetric{
 			{"transaction between two shards, 64 clients", "/s", performanceGoal{}},
 		}},
 		{"watch", with(colEtcd, colRedis), longRounds, setupWatchLatency, []reportedMetric{
