@@ -62,8 +62,9 @@ func postCase(key, body string, status int, extraFields string) Case {
 func idempotentWriteCases() []Case {
 	const key = KeysPath + "once-{node}"
 	put := withIdempotentRetry("put", withCommitted(true, Case{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: AddedBody}))
-	alone := withIdempotentRetry("alone", withCommitted(false, Case{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: AddedBody}))
+	alone := withIdempotentRetry("alone", Case{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: AddedBody})
 	alone[0].Path += "?w=1"
+	alone[0], alone[1] = withCommitted(false, alone[0]), withCommitted(true, alone[1]) // the retry waits for a quorum
 	return slices.Concat(
 		withIdempotentRetry("nothing", Case{Method: "DELETE", Path: key, Status: 404, Want: MissingKeyBody("DELETE", "*")}), put,
 		[]Case{{Method: "PUT", Path: key, Body: `{"value":2}`, Header: `Idempotency-Key: "put"`, Status: 422, Want: ErrorBody("*", "PUT")}},
