@@ -99,8 +99,8 @@ func kindOf(body wire.Body) string {
 		return "vote"
 	case *wire.DurabilityReport:
 		return "report"
-	case *wire.LeaderLease:
-		return "leader-lease"
+	case *wire.LogVote, *wire.LogAppend, *wire.LogAck:
+		return logKindOf(body)
 	}
 	return strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", body), "*wire."))
 }
@@ -274,6 +274,9 @@ func (c *cluster) encode(s *core.OutgoingMessage) []byte {
 	}
 	if r, ok := m.Body.(*wire.Reply); ok && r.Expires != 0 {
 		r.Count = uint64(r.Expires) // 0.3.0 stores it in this field
+	}
+	if r, ok := m.Body.(*wire.Reply); ok && r.Status != wire.StatusAnswered {
+		r.Have = nil // only the reply to a Lock has it, and releases before 0.5.0 never request one
 	}
 	if other, err := wire.Decode(disguised); err != nil || !bytes.Equal(wire.AppendFor(nil, other, release.Current), wire.AppendFor(nil, m, release.Current)) {
 		c.t.Fatalf("the legacy encoding changes %+v: %v", m.Body, err)

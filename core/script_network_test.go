@@ -22,7 +22,7 @@ func (s *script) links(d directive) map[string]bool {
 	}
 	set := map[string]bool{}
 	for _, link := range links {
-		kinds := d.words()[1:]
+		kinds := expandKinds(d.words()[1:])
 		if len(kinds) == 0 {
 			set[link] = true
 		}
@@ -136,7 +136,7 @@ func (s *script) cmdInflight(directive) {
 
 // trace KIND…|off: prints deliveries that are hidden by default.
 func (s *script) cmdTrace(d directive) {
-	for _, kind := range d.words() {
+	for _, kind := range expandKinds(d.words()) {
 		if kind == "off" {
 			clear(s.traced)
 		} else {

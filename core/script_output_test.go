@@ -16,7 +16,10 @@ import (
 )
 
 // hidden are the kinds of messages that are printed only when traced.
-var hidden = map[string]bool{"heartbeat": true, "hello": true, "welcome": true, "vote": true, "raft": true, "report": true, "notice": true, "release": true}
+var hidden = map[string]bool{
+	"heartbeat": true, "hello": true, "welcome": true, "vote": true, "raft": true, "report": true, "notice": true, "release": true,
+	"log-vote": true, "barrier": true, "append": true, "ack": true,
+}
 
 // describe formats a message.
 func (s *script) describe(m *wire.Message) string {
@@ -65,8 +68,12 @@ func (s *script) describe(m *wire.Message) string {
 		return text
 	case *wire.Release:
 		return "release " + b.Number.String()
-	case *wire.LeaderLease:
-		return describeLeaderLease(b)
+	case *wire.LogVote:
+		return describeLogVote(b)
+	case *wire.LogAppend:
+		return describeLogAppend(b)
+	case *wire.LogAck:
+		return s.describeLogAck(b)
 	case *wire.Batch:
 		return fmt.Sprintf("batch %d.(%d,%d]: %s", b.Replica, b.From, b.To, describeVersions(b.Writes))
 	case *wire.Pull:
@@ -115,24 +122,6 @@ func describeState(b *wire.State) string {
 	return text
 }
 
-func describeLeaderLease(b *wire.LeaderLease) string {
-	switch {
-	case b.Ballot.Replica != 0:
-	case b.Answer:
-		return "leader-lease: no vote"
-	default:
-		return "leader-lease: yield"
-	}
-	text := fmt.Sprintf("leader-lease for replica %d, up to %s", b.Ballot.Replica, clockText(b.Until))
-	if !b.Answer {
-		return text + "?"
-	}
-	if b.Before != 0 {
-		text += ", after " + clockText(b.Before)
-	}
-	return text + ": yes, have " + b.Have.String()
-}
-
 func describeForward(b *wire.Forward) string {
 	text := fmt.Sprintf("forward #%s: %s", counterText(b.Counter), b.Op)
 	switch {
@@ -154,7 +143,7 @@ func describeForward(b *wire.Forward) string {
 	}
 	switch {
 	case b.If.Asked && b.Final:
-		text += " if, for the leaseholder"
+		text += " if, for the leader"
 	case b.If.Asked:
 		text += " if"
 	case b.Final:
@@ -305,6 +294,16 @@ func (s *script) incarnationName(id view.IncarnationID) string {
 		return name
 	}
 	return "unknown"
+}
+
+// incarnationNames names incarnations, in the order of their nodes.
+func (s *script) incarnationNames(ids []view.IncarnationID) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = s.incarnationName(id)
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
 }
 
 func (s *script) founding(f view.BootstrapProposal) string {

@@ -24,8 +24,8 @@ import (
 // Run with -rewrite to accept new output, then review the diff.
 //
 // The output shows deliveries (n1 -> n2 batch …), responses (a: created 1.1, token 1.1), probes (n2 ! stream.gap) and
-// logs. Heartbeats and bootstrap messages are hidden unless traced. Nothing happens on its own: after each command
-// all messages that are not held are delivered, and time passes only in advance.
+// logs. Heartbeats, bootstrap messages and Raft messages are hidden unless traced. Nothing happens on its own: after
+// each command all messages that are not held are delivered, and time passes only in advance.
 func TestScripts(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
@@ -114,6 +114,7 @@ func (s *script) handlers() map[string]func(directive) {
 
 		"have": s.cmdHave, "store": s.cmdStore, "equal": s.cmdEqual, "unsynced": s.cmdUnsynced, "waiting": s.cmdWaiting,
 		"token": s.cmdToken, "obstacle": s.cmdObstacle, "probes": s.cmdProbes, "configuration": s.cmdConfiguration, "leader": s.cmdLeader, "delay": s.cmdDelay,
+		"logs": s.cmdLogs,
 	}
 }
 
@@ -133,7 +134,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	if s.out.Len() == 0 {
 		return "ok\n"
 	}
-	return s.out.String()
+	return shortenEntryIDs(s.out.String())
 }
 
 // reset starts a new cluster of count nodes, which all boot at once.
@@ -176,7 +177,7 @@ func (s *script) shows(kind string) bool {
 
 func (s *script) probed(name string, p core.Probe) {
 	s.reached[p]++
-	if !s.muted[string(p)] {
+	if !s.muted[string(p)] && (s.traced["log-vote"] || !slices.Contains(logProbes, p)) {
 		s.print("%s ! %s\n", name, p)
 	}
 }

@@ -147,6 +147,12 @@ func describeHidden(v *store.Version) string {
 		return ""
 	case kind == store.KindReceipt:
 		return "receipt"
+	case kind == store.KindTable:
+		var open []string
+		for _, item := range store.TransactionTableOf(v).Open {
+			open = append(open, describeHidden(&item))
+		}
+		return "table [" + strings.Join(open, ", ") + "]"
 	case kind == store.KindIntent:
 		key, _ := inner.KeyOf(v.Key)
 		if v.Deleted {
@@ -173,7 +179,7 @@ func describeStep(f *wire.Forward) string {
 	if err != nil {
 		return err.Error()
 	}
-	text := [...]string{"", "apply", "prepare", "decide", "settle", "finish"}[step.Kind]
+	text := [...]string{"", "apply", "prepare", "decide", "settle", "finish", "transact", "lock", "resolve"}[step.Kind]
 	if store.SystemKeyKind(f.Key) == 0 {
 		text += " " + keyName(f.Key)
 	}

@@ -170,7 +170,8 @@ func (tm *transferManager) installTransfer(t *stateTransfer) {
 	if n.Skipped {
 		tm.probe(ProbeInstallCovered)
 	}
-	if !t.full && !t.gotWant && !had && to.At(t.wantSlot).Covers(t.want) {
+	isEntry := tm.configuration.Log(t.want.Replica) != nil // an entry of a shard log may have no version at all
+	if !t.full && !t.gotWant && !had && !isEntry && to.At(t.wantSlot).Covers(t.want) {
 		tm.probe(ProbePullOverwritten)
 	}
 	tm.host.resumeAfterTransfer()
