@@ -130,7 +130,7 @@ type Response struct {
 	Clock   hlc.Time   // timestamp of that version; OpList: the time at which expiry was evaluated
 	Expires hlc.Time   // expiry time of the value read or written; zero means never
 	Count   uint64     // OpKeyCount
-	Have    []byte     // OpList: the vector that the part covers (causal.AppendVector); nil from an older release
+	Have    []byte     // OpList: the vector that the part covers (causal.AppendVector)
 	Members []string   // OpView, OpShardMembers: addresses, sorted; OpShardIDs: ids in numeric order
 	Reason  string     // message for StatusForming, StatusRefused, StatusBadToken, StatusNoMajority, StatusFull, StatusUnconfirmed
 

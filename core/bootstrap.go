@@ -77,6 +77,7 @@ func (m *Machine) castBootstrapVote() {
 		m.probe(ProbeFormLifeChanged)
 	}
 	if fresh {
+		m.requireSchema(shardLogSchema) // release 0.4.0 cannot decode the vote
 		m.addRecord(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
 	}
 	body := &wire.BootstrapVote{Founding: proposal}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // A restarted node may have missed writes, and could give its own writes earlier timestamps, by any amount if some
@@ -28,30 +27,26 @@ func (m *Machine) beginCatchUp(deadline time.Duration) {
 // after a restart or pause. It skips those that have already sent an up-to-date list (a durability report).
 func (m *Machine) requestReportsFromReplicas() {
 	for i := range m.sources {
-		if p := &m.peers[m.sources[i].member]; m.catchingUp && !p.hasFreshDurabilityReport() && p.release != release.V010 {
+		if p := &m.peers[m.sources[i].member]; m.catchingUp && !p.hasFreshDurabilityReport() {
 			m.collector.sendDurabilityReport(m.sources[i].member, true)
 		}
 	}
 }
 
-// endCatchUpIfComplete ends the catch-up if this node has all the writes of the other replicas that are up. A replica
-// on release 0.1.0 sends no durability reports, so its heartbeats are used instead.
+// endCatchUpIfComplete ends the catch-up if this node has all the writes of the other replicas that are up.
 func (m *Machine) endCatchUpIfComplete() {
 	if !m.catchingUp || m.configuration == nil {
 		return
 	}
 	for i := range m.sources {
 		p := &m.peers[m.sources[i].member]
-		peerHas := p.have
-		switch {
-		case !m.detector.Up(m.sources[i].member):
+		if !m.detector.Up(m.sources[i].member) {
 			continue
-		case p.hasFreshDurabilityReport():
-			peerHas = p.report.Have
-		case p.release != release.V010:
+		}
+		if !p.hasFreshDurabilityReport() {
 			return
 		}
-		if _, _, lacks := m.findMissingPeerWrite(peerHas); lacks || peerHas == nil {
+		if _, _, lacks := m.findMissingPeerWrite(p.report.Have); lacks || p.report.Have == nil {
 			return
 		}
 	}

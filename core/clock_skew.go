@@ -103,7 +103,7 @@ func (c *clockTracker) agreeOnMedianTime() {
 	slices.Sort(known)
 	earlier, later := known[(len(known)-1)/2], known[len(known)/2]
 	if open := absent >= len(known) || absent > 0 && clocksDisagree(earlier, later); open && c.mono-c.unconfirmedAt < c.config.SuspectAfter {
-		return // wait at most SuspectAfter: the others may run an older release that sends no notices
+		return // wait at most SuspectAfter: the others' notices may never arrive in time
 	}
 	c.confirmed, c.agreed = true, earlier
 	c.useLocalClockIfClose()

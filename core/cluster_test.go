@@ -1,7 +1,6 @@
 package core_test
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/outbox"
@@ -47,22 +45,22 @@ type hooks struct {
 }
 
 type node struct {
-	name       string
-	config     core.Config
-	machine    *core.Machine // nil while down
-	boots      byte
-	skew       time.Duration
-	wake       time.Duration
-	manual     bool // syncs only on request
-	paused     bool // neither wakes nor receives
-	full       bool // its disk is full
-	oldRelease bool // imitates release 0.1.0, which mistakes a durability report for a key count request
-	memory     core.MemoryPressure
-	log        [][]core.Record
-	before     [][]core.Record // the log before the last wipe
-	durable    core.Position
-	sends      outbox.Queue[core.Position, core.OutgoingMessage]
-	answers    outbox.Queue[core.Position, answer]
+	name    string
+	config  core.Config
+	machine *core.Machine // nil while down
+	boots   byte
+	skew    time.Duration
+	wake    time.Duration
+	manual  bool // syncs only on request
+	paused  bool // neither wakes nor receives
+	full    bool // its disk is full
+
+	memory  core.MemoryPressure
+	log     [][]core.Record
+	before  [][]core.Record // the log before the last wipe
+	durable core.Position
+	sends   outbox.Queue[core.Position, core.OutgoingMessage]
+	answers outbox.Queue[core.Position, answer]
 }
 
 // answer is a response with a copy of its token, whose buffer the machine reuses.
@@ -242,9 +240,8 @@ func (c *cluster) sync(name string) {
 
 func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.OutgoingMessage) bool {
-		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: c.encode(s)}
-		unknown := n.oldRelease && (e.kind == "report" || e.kind == "notice" || e.kind == "release")
-		if !e.in(c.cut) && !unknown {
+		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: wire.Append(nil, s.Message)}
+		if !e.in(c.cut) {
 			c.inflight = append(c.inflight, e)
 		}
 		return true
@@ -261,42 +258,11 @@ func (c *cluster) flush(n *node) {
 	})
 }
 
-// encode encodes a message in the form that its receiver reads. It also checks that the other form has the same
-// meaning.
-func (c *cluster) encode(s *core.OutgoingMessage) []byte {
-	plain, disguised := wire.AppendFor(nil, s.Message, release.Current), wire.Append(nil, s.Message)
-	m, err := wire.Decode(plain)
-	if err != nil {
-		c.t.Fatalf("%+v: %v", s.Message.Body, err)
-	}
-	if f, ok := m.Body.(*wire.Forward); ok && f.Sent != 0 {
-		f.Shard = 0 // the receiver derives it from the key
-	}
-	if r, ok := m.Body.(*wire.Reply); ok && r.Expires != 0 {
-		r.Count = uint64(r.Expires) // 0.3.0 stores it in this field
-	}
-	if r, ok := m.Body.(*wire.Reply); ok && r.Status != wire.StatusAnswered {
-		r.Have = nil // only the reply to a Lock has it, and releases before 0.5.0 never request one
-	}
-	if other, err := wire.Decode(disguised); err != nil || !bytes.Equal(wire.AppendFor(nil, other, release.Current), wire.AppendFor(nil, m, release.Current)) {
-		c.t.Fatalf("the legacy encoding changes %+v: %v", m.Body, err)
-	}
-	if to := c.nodes[s.To]; to != nil && to.oldRelease {
-		return disguised
-	}
-	return plain
-}
-
 // deliver delivers one message.
 func (c *cluster) deliver(e envelope) {
 	m, err := wire.Decode(e.data)
 	if err != nil {
 		c.t.Fatalf("%s: %v", e.link(), err)
-	}
-	if _, ok := m.Body.(*wire.DurabilityReport); ok && c.nodes[e.to] != nil && c.nodes[e.to].oldRelease {
-		answer := wire.Append(nil, &wire.Message{Cluster: m.Cluster, Epoch: m.Epoch, From: m.To, To: m.From, Body: &wire.NotUnderstood{}})
-		c.inflight = append(c.inflight, envelope{from: e.to, to: e.from, kind: "reply", data: answer})
-		return
 	}
 	if c.hooks.delivered != nil {
 		c.hooks.delivered(e, m, c.nodes[e.to] == nil || c.nodes[e.to].machine == nil)

@@ -48,6 +48,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		for _, line := range view.DescribeChanges(old, next) {
 			m.log("%s", line)
 		}
+		if next.MinRelease > old.MinRelease {
+			m.log("the cluster is upgraded: its minimum release is now %v, and no node can be rolled back", next.MinRelease)
+		}
 	}
 	m.self = next.MemberOf(m.identity.Life)
 	m.discovery.notifyRemovedMembers(old)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -73,11 +72,10 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	if epoch != m.configuration.Epoch {
 		return // a report is meaningful only within its epoch
 	}
-	m.peers[from].applyDurabilityReport(report, m.mono, m.isWriteDelayAfterPauseOver())
+	m.peers[from].applyDurabilityReport(report, m.isWriteDelayAfterPauseOver())
 	if m.detectDataLoss(report.Have) {
 		return
 	}
-	m.resumeTTLWrites()
 	m.confirmer.recheck = true
 	raised := m.collector.applyReportedWatermark(report)
 	if missing, ok := m.findLostDurableWrite(m.collector.watermark.Vector); ok {
@@ -110,14 +108,6 @@ func (m *Machine) findLostDurableWrite(vector causal.Vector) (missing causal.Dot
 	return causal.Dot{}, false
 }
 
-// receiveUnknownMessageReply handles a member's reply that it did not understand a message. That shows that the member
-// runs release 0.1.0, which has no durability reports.
-func (m *Machine) receiveUnknownMessageReply(from int) {
-	p := &m.peers[from]
-	p.release, p.reportAt, p.reportPending = release.V010, 0, false
-	m.resumeTTLWrites()
-}
-
 // withholdTransferIfBehind checks whether the node that requests a state transfer is behind the tombstone watermark,
 // the time up to which tombstones may have been dropped. If so, it sends the watermark instead of the data, and returns
 // true. A new replica must first know up to which time tombstones are omitted from the transfer. A replica that has
@@ -126,14 +116,10 @@ func (m *Machine) receiveUnknownMessageReply(from int) {
 func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull) bool {
 	p := &c.peers[from]
 	switch {
-	case c.watermark.Clock == 0 || p.release == release.V010 || pull.Cursor != 0:
+	case c.watermark.Clock == 0 || pull.Cursor != 0:
 		return false
-	case pull.Watermark != 0: // ignore earlier reports: the requester's disk may have lost data since
+	case pull.Full: // ignore earlier reports: the requester's disk may have lost data since
 		if pull.Watermark >= c.watermark.Clock {
-			return false
-		}
-	case pull.Full: // releases before 0.3.0 send no watermark in a pull
-		if p.hasWatermarkAtLeast(c.watermark.Clock) {
 			return false
 		}
 	case pull.Boot == c.boot:

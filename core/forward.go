@@ -204,7 +204,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	switch {
 	case err != nil:
 		m.respond(c, callResult{status: wire.StatusInvalid, reason: malformedStep})
-	case m.shouldSendBackDuringShutdown(c):
+	case m.stopping && c.op.AppliesToKey():
 		m.returnToForwarder(c)
 	case m.stage == stageEnding:
 		m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
@@ -282,9 +282,6 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case c.state == callParked && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
 		m.probe(ProbeProxyUncovered)
 		m.waiting.dropForward(c, reply.Counter)
-	case c.op == wire.OpList && m.isListingUnsupported(c, epoch, reply):
-		m.waiting.dropForward(c, reply.Counter)
-		m.retryListingAtNextOwner(c, from)
 	case reply.Status == wire.StatusMoved:
 		m.waiting.dropForward(c, reply.Counter)
 		m.retryAfterMovedReply(c, epoch)

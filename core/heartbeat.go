@@ -47,6 +47,7 @@ func (m *Machine) sendHeartbeats() {
 		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites()) // if the configuration needs one
 	}
 	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
+	m.raft.requestReleases()
 	m.administration.removeLeavingMembersBlockedByDownPeers()
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavingMembers()

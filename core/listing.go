@@ -284,24 +284,3 @@ func (m *Machine) forwardIncompleteListing(c *call) {
 	m.respond(c, callResult{status: wire.StatusRefused, reason: fmt.Sprintf(
 		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
 }
-
-// isListingUnsupported reports whether reply shows that the owner runs a release that does not support the listing
-// query. Such an owner replies without data, or with StatusMoved although it has the query's epoch.
-func (m *Machine) isListingUnsupported(c *call, epoch uint64, reply *wire.Reply) bool {
-	if reply.Status != wire.StatusMoved {
-		return reply.Status == wire.StatusAnswered && len(reply.Value) == 0
-	}
-	q, err := wire.ReadListing(c.value)
-	return err == nil && q.Epoch == epoch && epoch == m.configuration.Epoch
-}
-
-// retryListingAtNextOwner sends a listing that one owner does not support to the next owner, which may run a newer
-// release.
-func (m *Machine) retryListingAtNextOwner(c *call, from int) {
-	if c.tries < len(m.configuration.Shard(c.shard).Serving) {
-		m.retryReadAtNextOwner(c)
-		return
-	}
-	m.respond(c, callResult{status: wire.StatusRefused, reason: fmt.Sprintf(
-		"Shard %v cannot list its keys: %s runs an earlier release; update it", c.shard, m.addressOf(from))})
-}

@@ -3,7 +3,6 @@ package core_test
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,62 +17,6 @@ import (
 func (c *cluster) part(name string, l wire.Listing) core.RequestID {
 	l.Epoch = c.nodes[name].machine.Configuration().Epoch
 	return c.do(name, core.Request{Op: wire.OpList, Shard: 2, Value: wire.AppendListing(nil, &l)})
-}
-
-// replyAsOldRelease rewrites the replies to listings as an older release would send them: 0.1.0 replies with a key
-// count, and 0.2.0 replies "moved" to a query for changes.
-func (c *cluster) replyAsOldRelease(t *testing.T, status wire.Status, names ...string) {
-	for i, e := range c.inflight {
-		m, err := wire.Decode(e.data)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if reply, ok := m.Body.(*wire.Reply); ok && slices.Contains(names, e.from) {
-			reply.Status, reply.Value, reply.Context, reply.Count = status, nil, nil, 7
-			c.inflight[i].data = wire.Append(nil, m)
-		}
-	}
-}
-
-// During an upgrade, an owner on the new release serves a listing. If no such owner has the keys, the error explains
-// why.
-func TestListingAmongEarlierReleases(t *testing.T) {
-	t.Run("count", func(t *testing.T) { listWithOldReleases(t, wire.StatusAnswered) })
-	t.Run("moved", func(t *testing.T) { listWithOldReleases(t, wire.StatusMoved) })
-}
-
-func listWithOldReleases(t *testing.T, status wire.Status) {
-	for _, test := range []struct{ asked, earlier, full, want string }{
-		{"n1", "n3", "", "answered"},
-		{"n1", "n3 n4", "", "refused: Shard 2 cannot list its keys: "},
-		{"n3", "n4", "n3", "refused: Shard 2 cannot list its keys: n4 runs an earlier release"},
-	} {
-		c := newCluster(t, 4, 2, nil)
-		c.advance(time.Second)
-		if test.full != "" {
-			c.nodes[test.full].full = true
-			c.advance(time.Second)
-			for _, key := range []string{"a", "b", "c", "d"} { // some belong to shard 2
-				c.put("n4", key, "1", "")
-			}
-			c.settle()
-		}
-		c.held["*->"+test.asked+" reply"] = true
-		id := c.part(test.asked, wire.Listing{Limit: 10})
-		for range 4 {
-			c.settle()
-			c.replyAsOldRelease(t, status, strings.Fields(test.earlier)...)
-			held := c.inflight
-			c.inflight = nil
-			for _, e := range held {
-				c.deliver(e)
-			}
-		}
-		r, ok := c.replies[id]
-		if got := r.Status.String() + ": " + r.Reason; !ok || !strings.HasPrefix(got, test.want) {
-			t.Errorf("%s of an earlier release, asked %s: %s, want %s", test.earlier, test.asked, got, test.want)
-		}
-	}
 }
 
 // After the first part of changes, later parts are returned at once, even if they are empty.

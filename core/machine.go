@@ -68,15 +68,14 @@ type Machine struct {
 	intentWaitProgressed bool                // one of those calls has made progress since
 
 	// State for handling process pauses, restarts and shutdown; see pause_detection.go, catchup.go and shutdown.go.
-	disk              diskHangDetector
-	dueAt             time.Duration // the last Output.WakeAt; zero before the first step
-	pauseDelayUntil   time.Duration // client writes wait until then after a pause
-	catchingUp        bool          // this node was away, and may have missed writes
-	catchUpBy         time.Duration // writes wait for the catch-up until then
-	postponed         bool          // some calls are waiting until this node accepts writes
-	votingReady       bool          // this node has been able to vote on conditional writes during this boot
-	oldPeersWaitUntil time.Duration // a shutdown waits until then for members that send no notices
-	stoppedAt         time.Duration // when this node announced its shutdown
+	disk            diskHangDetector
+	dueAt           time.Duration // the last Output.WakeAt; zero before the first step
+	pauseDelayUntil time.Duration // client writes wait until then after a pause
+	catchingUp      bool          // this node was away, and may have missed writes
+	catchUpBy       time.Duration // writes wait for the catch-up until then
+	postponed       bool          // some calls are waiting until this node accepts writes
+	votingReady     bool          // this node has been able to vote on conditional writes during this boot
+	stoppedAt       time.Duration // when this node announced its shutdown
 
 	// Buffers that are reused between steps.
 	current                  call // the call being handled, unless it has been suspended

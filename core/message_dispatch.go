@@ -77,14 +77,12 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receiveForward(from, message.Epoch, body)
 	case *wire.DurabilityReport:
 		m.receiveDurabilityReport(from, message.Epoch, body)
-	case *wire.NotUnderstood:
-		m.receiveUnknownMessageReply(from)
 	case *wire.Reply:
 		m.receiveReply(from, message.Epoch, body)
 	case *wire.Notice:
 		m.receiveNotice(from, body)
 	case *wire.Release:
-		m.changer.receiveRelease(from, body)
+		m.raft.receiveRelease(from, body)
 	case interface{ Header() *wire.LogHeader }:
 		m.logs.receive(from, message.Epoch, body.Header(), message.Body)
 	case *wire.Raft:

@@ -2,7 +2,6 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -14,7 +13,7 @@ func (m *Machine) sendNotices() {
 		p := &m.peers[i]
 		// Also ask a member that has not sent a notice (a clock report) yet. Conditional writes wait for its first one,
 		// and the earlier request may have been lost.
-		if due || p.restoreStateKnown && m.detector.Up(i) && p.release != release.V010 && p.release < release.V030 {
+		if due || p.restoreStateKnown && m.detector.Up(i) && p.latest == 0 {
 			m.sendNotice(i, p.estimatePeerClockAt(m.mono), doubtful || m.stopping || !p.clockKnown)
 		}
 	}

@@ -17,13 +17,7 @@ type peerState struct {
 	nextConfigAt time.Duration // earliest time to send it the configuration again
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 
-	// release is the oldest software release that the peer may be running, judging by the types of messages that it
-	// sends: durability reports imply 0.2.0, and notices 0.3.0. It is reset to 0.1.0 if the peer does not understand a
-	// durability report. Zero means unknown.
-	release          release.Number
-	releaseAsked     time.Duration // when its release was last requested; 0 if never
-	releaseDoubted   time.Duration // when the first of these requests was sent
-	releaseIsEarlier bool          // they went unanswered for so long that the peer must run an earlier release
+	release release.Number // what it has announced since the last request; see upgrade.go
 
 	// The following fields are set from the peer's heartbeats.
 	have, lastHave    causal.Coverage // durable applied vectors in the last two heartbeats
@@ -53,7 +47,6 @@ type peerState struct {
 	// The following fields are set from the peer's durability reports, which list the writes that it has on disk.
 	report            *wire.DurabilityReport // its last report in this epoch, or nil
 	stale             bool                   // report predates a pause of this node
-	reportAt          time.Duration          // when the last report arrived, which shows its release; 0 if never
 	ready             bool                   // it no longer imports writes with old timestamps
 	reportRequestedAt time.Duration          // when a report was last requested
 	reportPending     bool                   // that request is unanswered
@@ -81,18 +74,6 @@ func (p *peerState) durableCoverage() causal.Coverage {
 // hasFreshDurabilityReport reports whether the peer's list of its durable writes is up to date: it belongs to the
 // current configuration epoch, and was sent after this process was last paused.
 func (p *peerState) hasFreshDurabilityReport() bool { return p.report != nil && !p.stale }
-
-func (p *peerState) hasWatermarkAtLeast(t hlc.Time) bool {
-	return p.report != nil && p.report.Watermark.Clock >= t
-}
-
-func (p *peerState) hasReportedWithin(now, d time.Duration) bool {
-	return p.reportAt != 0 && now-p.reportAt < d
-}
-
-func (p *peerState) wasReportRequestedWithin(now, d time.Duration) bool {
-	return p.reportRequestedAt != 0 && now-p.reportRequestedAt < d
-}
 
 // mayBeRestoringBackup reports whether the peer is importing a backup, or is up and has not yet reported whether it is.
 func (p *peerState) mayBeRestoringBackup(up bool) bool {
@@ -155,9 +136,9 @@ func (p *peerState) applyHeartbeat(b *wire.Heartbeat) {
 
 // applyDurabilityReport stores the peer's list of its durable writes. awake is false shortly after this process was
 // paused. The report then counts as stale, since it may have been queued during the pause.
-func (p *peerState) applyDurabilityReport(report *wire.DurabilityReport, now time.Duration, awake bool) {
+func (p *peerState) applyDurabilityReport(report *wire.DurabilityReport, awake bool) {
 	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
-	p.reportAt, p.release, p.reportPending = now, max(p.release, release.V020), false
+	p.reportPending = false
 }
 
 // applyNotice records whether the peer is shutting down. It returns false if a newer notice has already arrived.
@@ -172,7 +153,7 @@ func (p *peerState) applyNotice(n *wire.Notice, now wire.Stamp) bool {
 		p.stoppedProcessStamp = 0 // there was no new process after all
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
-	p.release, p.latest, p.latestWall, p.unverified = release.V030, n.Stamp, n.Wall, false
+	p.latest, p.latestWall, p.unverified = n.Stamp, n.Wall, false
 	return true
 }
 

@@ -33,7 +33,7 @@ func (m *Machine) NotReadyReason() string {
 
 // updateVotingReadiness sets votingReady once this node can vote on conditional writes, so that its shard could decide
 // them without one of the other owners. That also requires that the members know that this node is back. It does not
-// wait for members that are down or run an older release.
+// wait for members that are down.
 func (m *Machine) updateVotingReadiness() {
 	if m.votingReady || m.configuration == nil || m.catchingUp || !m.clocks.confirmed || m.isCopyingOwnShard() {
 		return

@@ -76,9 +76,6 @@ func (m *Machine) routeCall(c *call) {
 		m.routeListing(c)
 		return
 	}
-	if c.ttl != 0 && !c.isForwardedByMember() && !m.checkTTLSupport(c) {
-		return
-	}
 	c.shard = m.configuration.Layout.Owner(c.slot)
 	if m.rejectIfLate(c) {
 		return
@@ -250,7 +247,7 @@ func (m *Machine) respondToClusterQuery(c *call, id shard.ID) {
 		case asked == m.servedShard:
 			response.Count, response.After = m.store.LiveKeyCountIn(&asked.Slots), m.latestPosition()
 		default:
-			c.shard, c.key, c.value = id, "", nil // older releases would misread a count request that has a key or value
+			c.shard, c.key, c.value = id, "", nil
 			m.forwardToOwner(c)
 			return
 		}

@@ -118,9 +118,6 @@ func (s *script) cmdWipe(d directive) {
 // disk NODE manual|auto: sets whether records become durable only through sync.
 func (s *script) cmdDisk(d directive) { s.nodes[d.word(0)].manual = d.has("manual") }
 
-// earlier NODE [not]: makes the node imitate release 0.1.0, or stop doing so.
-func (s *script) cmdEarlier(d directive) { s.nodes[d.word(0)].oldRelease = !d.has("not") }
-
 // full NODE…: fills the disk.
 func (s *script) cmdFull(d directive) { s.setFull(d, true) }
 

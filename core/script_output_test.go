@@ -52,8 +52,6 @@ func (s *script) describe(m *wire.Message) string {
 			text += "; reply requested"
 		}
 		return text
-	case *wire.NotUnderstood:
-		return "not understood"
 	case *wire.Notice:
 		text := "notice: clock " + clockText(hlc.At(int64(b.Wall)))
 		if b.Stopping {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -23,8 +22,7 @@ func (m *Machine) beginShutdownIfRequested() {
 	if !m.stopRequested || m.stopping || m.logs.hasUncommittedWrites() {
 		return
 	}
-	m.stopping, m.nextHeartbeat, m.oldPeersWaitUntil = true, m.mono, m.mono+m.config.HeartbeatInterval/2
-	m.stoppedAt = m.mono
+	m.stopping, m.nextHeartbeat, m.stoppedAt = true, m.mono, m.mono
 	if m.configuration != nil {
 		m.sendNotices() // at once: the process may exit after this step
 	}
@@ -55,7 +53,7 @@ func (m *Machine) rejectDuringShutdown(c *call) {
 	switch {
 	case !c.isForwardedByMember():
 		m.respond(c, callResult{status: wire.StatusForming, reason: reasonStopping})
-	case c.op == wire.OpList: // "moved" would be mistaken for a new layout or an older release
+	case c.op == wire.OpList: // "moved" would be mistaken for a new layout
 		m.respond(c, callResult{status: wire.StatusRefused, reason: reasonStopping})
 	default:
 		m.returnToForwarder(c)
@@ -74,21 +72,13 @@ func (m *Machine) forwardInternalRequestDuringShutdown(c *call) {
 
 const reasonStopping = "This node stops; ask another one. Nothing was done"
 
-// shouldSendBackDuringShutdown reports whether a forwarded request should be returned to its sender because this node
-// is shutting down. Requests from nodes on older releases are served instead, since those nodes would only retry at
-// this node.
-func (m *Machine) shouldSendBackDuringShutdown(c *call) bool {
-	from := m.configuration.MemberOf(c.forwarder)
-	return m.stopping && c.op.AppliesToKey() && from >= 0 && m.peers[from].release >= release.V030
-}
-
 // CanExit reports whether a graceful shutdown (InputStop) is complete, so that the process may exit.
 func (m *Machine) CanExit() bool {
 	if !m.stopping || m.configuration == nil {
 		return m.stopping
 	}
 	for i := range m.peers {
-		if p := &m.peers[i]; m.isPeerAvailable(i) && !p.ackedStop && (p.release >= release.V030 || m.mono < m.oldPeersWaitUntil) {
+		if p := &m.peers[i]; m.isPeerAvailable(i) && !p.ackedStop {
 			return false // a forward from that member may still be in flight
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -127,6 +128,8 @@ type Stats struct {
 	Leader   string          // address of the Raft leader as far as this node knows, or ""
 	Voters   int             // number of Raft voters
 	VotersUp int             // number of Raft voters presumed up
+
+	MinRelease release.Number // oldest release that a member may run; zero without a cluster
 }
 
 // Stats returns the machine's statistics. It takes time proportional to the number of members of the shard, and
@@ -155,7 +158,7 @@ func (m *Machine) Stats() Stats {
 }
 
 func (m *Machine) addLogStats(f *Stats) {
-	f.Progress = m.transfers.reshardStatus()
+	f.Progress, f.MinRelease = m.transfers.reshardStatus(), max(m.configuration.MinRelease, release.V040)
 	status := m.raft.Status()
 	if leader := m.configuration.MemberOf(view.IncarnationID(status.Leader)); status.Leader != 0 && leader >= 0 {
 		f.Leader = m.addressOf(leader)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -288,8 +287,6 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		case i == c.self:
 		case !c.detector.Up(i):
 			return members[i].Address, "is down"
-		case p.release == release.V010:
-			return members[i].Address, "runs an earlier release"
 		case p.restoring:
 			return members[i].Address, "restores a backup"
 		case p.report != nil && !p.report.Ready:

@@ -1,13 +1,10 @@
 package core
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A key with a time to live expires at each replica when the time there reaches the write's timestamp plus the TTL.
@@ -78,46 +75,4 @@ func (e *keyExpirer) nextExpiryTime() time.Duration {
 		return e.nextHeartbeat
 	}
 	return max(e.resume, e.mono+time.Duration(min(left, 1000))*time.Millisecond)
-}
-
-// checkTTLSupport reports whether a write with a TTL may proceed. A member on release 0.1.0 would never expire the key,
-// so the write is rejected if there is one. A member that has not sent a durability report recently may have been
-// downgraded to that release. The node requests a report from it, and the call waits for at most RetryInterval, since
-// they may not respond.
-func (m *Machine) checkTTLSupport(c *call) bool {
-	if c == &m.current {
-		c.since = m.mono
-	}
-	waits := false
-	for _, i := range m.others {
-		p := &m.peers[i]
-		if p.hasReportedWithin(c.since, m.config.SuspectAfter) { // measured from the call's arrival, or waiting could make reports too old again
-			continue
-		}
-		if m.detector.Up(i) && !p.wasReportRequestedWithin(m.mono, m.config.RetryInterval) {
-			m.collector.requestDurabilityReport(i)
-		}
-		switch {
-		case p.reportPending && m.detector.Up(i) && m.mono-c.since < m.config.RetryInterval:
-			waits = true
-		case p.release == release.V010:
-			m.respond(c, callResult{status: wire.StatusRefused, reason: fmt.Sprintf(
-				"No key can expire yet: %s runs an earlier release, which would keep it; update it. Nothing was written", m.addressOf(i))})
-			return false
-		}
-	}
-	if waits {
-		m.postponeCall(c, c.since+m.config.RetryInterval-m.mono)
-	}
-	return !waits
-}
-
-// resumeTTLWrites continues the writes with a TTL that were waiting to learn whether all members support expiry; see
-// checkTTLSupport.
-func (m *Machine) resumeTTLWrites() {
-	for _, c := range m.waiting.ahead.all() {
-		if c.ttl != 0 && c.timerIndex >= 0 {
-			m.routeCall(c)
-		}
-	}
 }

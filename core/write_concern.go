@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -111,12 +110,11 @@ func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.
 
 // pollReplicas requests durability reports from the replicas that have not confirmed the write. Each replica gets one
 // request at a time, which serves all waiting writes; writes that arrive meanwhile trigger the next request as soon
-// as it responds. A replica that lacks the write when it responds, or runs an older release, confirms it in a later
-// heartbeat.
+// as it responds. A replica that lacks the write when it responds confirms it in a later heartbeat.
 func (cf *writeConcernTracker) pollReplicas(c *call) {
 	for _, i := range cf.replicaMembersFor(c) {
 		p := &cf.peers[i]
-		if i == cf.self || p.release == release.V010 || cf.isWriteDurableAt(i, c, c.result.dot) {
+		if i == cf.self || cf.isWriteDurableAt(i, c, c.result.dot) {
 			continue
 		}
 		again := cf.mono - p.reportRequestedAt

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -25,9 +24,7 @@ type writeCoordinator struct {
 	errands *taskRunner
 
 	running  map[RequestID]*coordinatedWrite
-	upgraded bool           // all members that were up support these writes
-	starts   []*delayedFunc // writes that wait for members to report their release numbers
-	answered call           // reused for each response
+	answered call // reused for each response
 }
 
 // coordinatedWrite is a client's wire.Write that this node is coordinating.
@@ -98,75 +95,16 @@ func invalidWriteReason(w *wire.Write, err error) string {
 
 const reservedKey = "The key begins with a prefix that is reserved for system keys"
 
-// start waits until all members that are up are known to support this kind of write, and then sends its first request.
-// It rejects the write if a member runs a release that is too old.
+// start sends the first request of the write.
 func (w *coordinatedWrite) start() {
-	old, waits := w.changer.findMemberOnOldRelease()
 	switch {
 	case w.gone:
 		w.respondToClient(callResult{status: wire.StatusUnsatisfied})
-	case old != "":
-		w.respondToClient(callResult{status: wire.StatusTooOld, reason: old + " runs an earlier release, which does not support this kind of write; update it" + nothingWritten})
-	case waits:
-		w.changer.resumeOnReleaseReport(w.schedule(w.config.RetryInterval/4, w.start))
 	case len(w.Changes) == 1:
 		w.sendSingleKeyWrite()
 	default:
 		startTransaction(w)
 	}
-}
-
-// findMemberOnOldRelease returns the address of a member that is up but has long ignored requests for its release
-// number, and so must run a release before 0.4.0. waits is true if some member has yet to respond. The check is skipped
-// once the local store holds data that needs 0.4.0, since an older release could not replicate it anyway.
-func (ch *writeCoordinator) findMemberOnOldRelease() (address string, waits bool) {
-	if ch.upgraded || ch.store.VersionKindsSeen() != 0 || ch.configuration == nil || ch.errands.abandoned {
-		return "", false
-	}
-	for _, i := range ch.others {
-		p := &ch.peers[i]
-		if !ch.isPeerAvailable(i) || ch.incarnationOf(i) == 0 || p.release >= release.V040 {
-			p.releaseAsked = 0
-			continue
-		}
-		// A member's silence indicates an old release only while this node keeps requesting its release number. That
-		// conclusion expires after a while, because the member may have been upgraded.
-		gap := ch.mono - p.releaseAsked
-		if p.releaseAsked == 0 || gap > ch.config.DependencyWait || gap > ch.config.RetryInterval && !p.releaseIsEarlier {
-			p.releaseDoubted, p.releaseIsEarlier = ch.mono, false
-		}
-		if p.releaseAsked == 0 || ch.mono-p.releaseAsked >= ch.config.RetryInterval/4 {
-			p.releaseAsked = max(ch.mono, 1)
-			ch.sendToMember(i, 0, &wire.Release{Number: release.Current, Asked: true})
-		}
-		if waits = true; ch.mono-p.releaseDoubted > ch.config.SuspectAfter+ch.config.HeartbeatInterval {
-			address, p.releaseIsEarlier = ch.addressOf(i), true
-		}
-	}
-	ch.upgraded = !waits
-	return address, waits
-}
-
-// receiveRelease records the release number that a member reports, and resumes the writes that were waiting for it.
-func (ch *writeCoordinator) receiveRelease(from int, said *wire.Release) {
-	p := &ch.peers[from]
-	p.release, p.releaseAsked = max(p.release, said.Number), 0 // a notice can lower the release again; the next request then starts a new wait
-	if said.Asked {
-		ch.sendToMember(from, 0, &wire.Release{Number: release.Current})
-	}
-	for _, start := range ch.starts {
-		if start.then != nil {
-			ch.errands.enqueue(start.then)
-			ch.errands.unschedule(start)
-		}
-	}
-	ch.starts = nil
-}
-
-// resumeOnReleaseReport arranges for the delayed function start to run early, as soon as a member reports its release
-// number.
-func (ch *writeCoordinator) resumeOnReleaseReport(start *delayedFunc) {
-	ch.starts = append(slices.DeleteFunc(ch.starts, func(p *delayedFunc) bool { return p.then == nil }), start)
 }
 
 // sendSingleKeyWrite sends a write that changes only one key to an owner of that key.

@@ -237,6 +237,11 @@ func (f *Bootstrapper) NotServingReason() string {
 // MissingVotesMessage returns a message that names the peers whose votes are missing. It applies once NotServingReason
 // returns "".
 func (f *Bootstrapper) MissingVotesMessage() string {
+	for i := range f.peers {
+		if vote := &f.peers[i].vote; i != f.self && len(vote.Founders) > 0 && vote.MinRelease < release.V050 {
+			return fmt.Sprintf("Cluster cannot form: %s runs a release before %v; start all nodes with the same release", f.view[i], release.V050)
+		}
+	}
 	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(f.peersWithoutMatchingVote(), ", "))
 }
 

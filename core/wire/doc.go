@@ -17,6 +17,6 @@
 //	notice.go             a node's clocks, shutdown and release
 //	shard_log.go          the entries and messages of a shard's log
 //	leader_lease.go       the leader lease of release 0.4.0, which a node decodes and ignores
-//	legacy_encoding.go    the legacy encoding for releases before 0.4.0
+//	legacy_encoding.go    decoding the messages of earlier releases
 //	deprecated.go         former names, kept for compatibility
 package wire

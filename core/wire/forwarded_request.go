@@ -109,7 +109,7 @@ const (
 	// OpStep requests that carry it out. Reason has the details.
 	StatusUnfit   // the key's value has the wrong type or size for Add or Amend. Never between nodes
 	StatusReused  // the idempotency key belongs to a different write
-	StatusTooOld  // a member's release does not support this write. Never between nodes
+	StatusTooOld  // no longer used: every supported release supports all writes
 	StatusBusy    // another transaction has locked a key
 	StatusInvalid // the Write is malformed, or contradicts itself
 	statusEnd

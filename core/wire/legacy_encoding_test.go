@@ -1,7 +1,9 @@
 package wire_test
 
 import (
+	"bytes"
 	"encoding/hex"
+	"fmt"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -9,7 +11,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/mandate"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -17,13 +18,13 @@ import (
 // header is the encoded header after the kind, for all messages below.
 const header = "00000000000000070100000000000000010000000000000002"
 
-// TestReleasedBytes pins both encodings of each body that has a legacy one. The legacy bytes are those that 0.3.0
-// writes.
+// TestReleasedBytes pins the encoding of each body that has a legacy one, and checks that both encodings are decoded.
+// The legacy bytes are those that 0.3.0 writes, and 0.4.0 on a new connection.
 func TestReleasedBytes(t *testing.T) {
 	none := causal.Pack(causal.Context{})
 	for _, test := range []struct {
-		body             wire.Body
-		disguised, plain string // the kind, and the body
+		body            wire.Body
+		legacy, current string // the kind, and the body
 	}{
 		{&wire.Pull{Transfer: 3, Full: true, Watermark: 9}, "060301800800000000000000000900", "10030180080000000000000000000009"},
 		{&wire.Pull{Transfer: 3, Full: true, Boot: 8, Cursor: 4}, "060301800800000000000000000804", "10030180080000000000000000080400"},
@@ -39,41 +40,44 @@ func TestReleasedBytes(t *testing.T) {
 		{&wire.Notice{Wall: 1000, Stamp: wire.StampAt(6), Stopping: true}, "09ffffffffffffffffff01060be8078680808008000001000000000000000000", "15e807868080800800000100"},
 	} {
 		m := &wire.Message{Cluster: 7, Epoch: 1, From: 1, To: 2, Body: test.body}
-		for _, r := range append(release.All(), release.Release{}, release.Release{Number: release.Current + 1}) {
-			want := test.plain
-			if r.Number < release.V040 {
-				want = test.disguised
-			}
-			data := wire.AppendFor(nil, m, r.Number)
-			if got := hex.EncodeToString(data); got != "01"+want[:2]+header+want[2:] {
-				t.Errorf("%+v for %v is %s", test.body, r.Number, got)
-			}
-			got, err := wire.Decode(data)
+		if got := wire.Append(nil, m); !bytes.Equal(got, withHeader(t, test.current)) {
+			t.Errorf("%+v is encoded as %x", test.body, got)
+		}
+		for _, encoded := range []string{test.legacy, test.current} {
+			got, err := wire.Decode(withHeader(t, encoded))
 			if diff := cmp.Diff(m, got, cmpopts.EquateEmpty(), cmp.Comparer(func(a, b shard.Set) bool { return a == b })); err != nil || diff != "" {
-				t.Errorf("%T for %v: %v (-sent +received):\n%s", test.body, r.Number, err, diff)
+				t.Errorf("%s: %v (-want +got):\n%s", encoded, err, diff)
 			}
 		}
 	}
 }
 
-// TestNotUnderstood decodes the replies of 0.1.0 to a durability report, which it takes for a key count.
+// withHeader returns the message whose kind and body are given in hexadecimal.
+func withHeader(t *testing.T, kindAndBody string) []byte {
+	data, err := hex.DecodeString("01" + kindAndBody[:2] + header + kindAndBody[2:])
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// A recording may contain the reply of 0.1.0 to a durability report, which it took for a key count.
 func TestNotUnderstood(t *testing.T) {
-	for _, said := range []wire.Body{&wire.Reply{Status: wire.StatusMoved}, &wire.Reply{Status: wire.StatusAnswered, Count: 7}, &wire.NotUnderstood{}} {
-		m, err := wire.Decode(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: said}))
+	for _, data := range [][]byte{withHeader(t, "090006000000000000000700"), wire.Append(nil, &wire.Message{From: 1, To: 2, Body: &wire.NotUnderstood{}})} {
+		m, err := wire.Decode(data)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if _, ok := m.Body.(*wire.NotUnderstood); !ok {
-			t.Errorf("%+v is read as %T", said, m.Body)
+			t.Errorf("%x is decoded as %T", data, m.Body)
 		}
 	}
 }
 
-// Only key counts carry disguised messages, so a client may use "holdings" or "mandate" as a key.
+// Only key counts carry embedded messages, so a client may use "holdings" or "mandate" as a key.
 func TestKeysThatNameMessages(t *testing.T) {
 	for _, key := range []string{"holdings", "mandate"} {
-		sent := &wire.Message{Cluster: 7, Epoch: 1, From: 1, To: 2, Body: &wire.Forward{Counter: 5, Op: wire.OpGet, Key: key}}
-		got, err := wire.Decode(wire.AppendFor(nil, sent, release.V030))
+		got, err := wire.Decode(withHeader(t, fmt.Sprintf("08050000%02x%02x%x000000000000", byte(wire.OpGet), len(key), key)))
 		if err != nil {
 			t.Fatalf("%s: %v", key, err)
 		}

@@ -72,20 +72,3 @@ func TestListingRoundTrip(t *testing.T) {
 		}
 	})
 }
-
-// A release without listings must see a key count, whose value it ignores.
-func TestListingIsAKeyCountToEarlierReleases(t *testing.T) {
-	message := func(op wire.Op, value []byte) []byte {
-		return wire.Append(nil, &wire.Message{From: 1, To: 2, Body: &wire.Forward{Counter: 1, Op: op, Value: value}})
-	}
-	value := wire.AppendListing(nil, &wire.Listing{})
-	const operation = 2 + 8 + 1 + 8 + 8 + 1 + 1 + 1 // offset: after the header, two varints and a bool
-	list, count := message(wire.OpList, value), message(wire.OpKeyCount, nil)
-	if list[operation] != byte(wire.OpKeyCount) || list[operation] != count[operation] {
-		t.Errorf("the operation is %d in % x", list[operation], list)
-	}
-	list[operation] = byte(wire.OpList)
-	if _, err := wire.Decode(list); !errors.Is(err, codec.ErrMalformed) {
-		t.Errorf("a list has two encodings: %v", err)
-	}
-}

@@ -36,7 +36,7 @@ func (b *Notice) read(r *codec.Reader) {
 	}
 }
 
-// Release reports which release the sender runs. Releases before 0.4.0 do not reply.
+// Release reports which release the sender runs.
 type Release struct {
 	Number release.Number
 	Asked  bool // requests a Release in return

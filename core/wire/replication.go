@@ -79,7 +79,7 @@ type Pull struct {
 	Cursor   uint64
 
 	// Watermark is the persisted time up to which the sender knows that tombstones may have been dropped, or 1 if it
-	// has no such time. It is set only in the first pull of a full transfer, and only by 0.3.0 and later.
+	// has no such time. It is set only in the first pull of a full transfer.
 	Watermark hlc.Time
 }
 

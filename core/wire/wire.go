@@ -36,14 +36,9 @@ type Message struct {
 
 // Body is a pointer to one of the message types of this package.
 type Body interface {
-	encoder
-	read(r *codec.Reader)
-}
-
-// encoder is a message body that can encode itself, in either the current format or that of older releases.
-type encoder interface {
 	kind() kind
 	append(buf []byte) []byte
+	read(r *codec.Reader)
 }
 
 // kind is the type of a message, as encoded in its header.
@@ -133,42 +128,41 @@ func newBody(k kind) Body {
 	}
 }
 
-// Append appends an encoding of m that every release can decode.
-func Append(buf []byte, m *Message) []byte { return AppendFor(buf, m, 0) }
+// Append appends the encoding of m.
+func Append(buf []byte, m *Message) []byte { return m.Body.append(appendHeader(buf, m)) }
 
-// AppendFor appends the encoding of m for a receiver that runs the release to, which is zero if unknown.
-func AppendFor(buf []byte, m *Message, to release.Number) []byte {
-	body := encodingFor(m.Body, to)
-	return body.append(appendHeader(buf, m, body.kind()))
-}
+// AppendFor is equivalent to Append.
+//
+// Deprecated: all supported releases decode the same encoding. Use Append.
+func AppendFor(buf []byte, m *Message, _ release.Number) []byte { return Append(buf, m) }
 
 // Encoder encodes messages. If consecutive messages share a body, it encodes the body only once. The zero value is
 // ready to use.
 type Encoder struct {
-	To release.Number // the release of all receivers, as for AppendFor; must not change
+	// Deprecated: To has no effect.
+	To release.Number
 
 	body    Body
 	encoded []byte
 }
 
-// Append is equivalent to AppendFor(buf, m, e.To).
+// Append is equivalent to the function Append.
 func (e *Encoder) Append(buf []byte, m *Message) []byte {
-	form := encodingFor(m.Body, e.To)
 	if e.body != m.Body {
-		e.body, e.encoded = m.Body, form.append(e.encoded[:0])
+		e.body, e.encoded = m.Body, m.Body.append(e.encoded[:0])
 	}
-	return append(appendHeader(buf, m, form.kind()), e.encoded...)
+	return append(appendHeader(buf, m), e.encoded...)
 }
 
-func appendHeader(buf []byte, m *Message, k kind) []byte {
-	buf = append(buf, Version, byte(k))
+func appendHeader(buf []byte, m *Message) []byte {
+	buf = append(buf, Version, byte(m.Body.kind()))
 	buf = codec.AppendFixed64(buf, uint64(m.Cluster))
 	buf = codec.AppendUint(buf, m.Epoch)
 	buf = codec.AppendFixed64(buf, uint64(m.From))
 	return codec.AppendFixed64(buf, uint64(m.To))
 }
 
-// Decode decodes the output of Append or AppendFor. The result shares no memory with data. The error is a
+// Decode decodes the output of Append, or a legacy encoding. The result shares no memory with data. The error is a
 // *VersionError for another wire version, ErrUnknownKind for an unknown kind, and otherwise codec.ErrMalformed.
 func Decode(data []byte) (*Message, error) {
 	m := new(Message)

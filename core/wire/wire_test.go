@@ -15,7 +15,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/mandate"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/token"
@@ -154,7 +153,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 				b.Have, b.Count = []byte(text), number(t)
 			} else {
 				b.Reason, b.Count = text, number(t)
-				b.Expires = hlc.Time(b.Count) // the encoding of 0.3.0 has one field for both
+				b.Expires = hlc.Time(number(t))
 			}
 			return b
 		},
@@ -199,33 +198,34 @@ func drawMessage(t *rapid.T) *wire.Message {
 	}
 }
 
-// drawRelease picks the receiver's release, which determines the encoding.
-func drawRelease(t *rapid.T) release.Number {
-	return rapid.SampledFrom([]release.Number{release.V030, release.Current}).Draw(t, "release")
-}
-
-// isWritten reports whether data is one of the two encodings of m.
+// isWritten reports whether data is the encoding of m. A legacy encoding is only decoded, so for it isWritten reports
+// whether the current encoding of m is canonical: a recording stores that one.
 func isWritten(m *wire.Message, data []byte) bool {
-	return bytes.Equal(wire.Append(nil, m), data) || bytes.Equal(wire.AppendFor(nil, m, release.Current), data)
+	encoded := wire.Append(nil, m)
+	if kind := data[1]; kind == 6 || kind == 8 || kind == 9 {
+		again, err := wire.Decode(encoded)
+		return err == nil && bytes.Equal(wire.Append(nil, again), encoded)
+	}
+	return bytes.Equal(encoded, data)
 }
 
 func TestRoundTrip(t *testing.T) {
 	sets := cmp.Comparer(func(a, b shard.Set) bool { return a == b })
 	rapid.Check(t, func(t *rapid.T) {
-		m, to := drawMessage(t), drawRelease(t)
-		data := wire.AppendFor(nil, m, to)
+		m := drawMessage(t)
+		data := wire.Append(nil, m)
 		got, err := wire.Decode(data)
 		if err != nil {
 			t.Fatalf("%T: %v", m.Body, err)
 		}
-		again := wire.AppendFor(nil, got, to)
+		again := wire.Append(nil, got)
 		for i := range data {
 			data[i] = 0xff // the message must not share memory with the bytes
 		}
 		if diff := cmp.Diff(m, got, cmpopts.EquateEmpty(), sets); diff != "" {
 			t.Fatalf("%T (-sent +received):\n%s", m.Body, diff)
 		}
-		if fresh := wire.AppendFor(nil, m, to); !bytes.Equal(again, fresh) {
+		if fresh := wire.Append(nil, m); !bytes.Equal(again, fresh) {
 			t.Fatalf("%T is written as %x and as %x", m.Body, fresh, again)
 		}
 	})
@@ -235,7 +235,7 @@ func TestRoundTrip(t *testing.T) {
 func TestRepeated(t *testing.T) {
 	sets := cmp.Comparer(func(a, b shard.Set) bool { return a == b })
 	rapid.Check(t, func(t *rapid.T) {
-		encoder := wire.Encoder{To: drawRelease(t)}
+		var encoder wire.Encoder
 		var decoder wire.Decoder
 		messages := []*wire.Message{drawMessage(t), drawMessage(t), drawMessage(t)}
 		var last *wire.Message
@@ -244,7 +244,7 @@ func TestRepeated(t *testing.T) {
 			m := *messages[rapid.IntRange(0, len(messages)-1).Draw(t, "message")]
 			m.To = view.IncarnationID(rapid.Uint64Min(1).Draw(t, "receiver"))
 			data := encoder.Append(nil, &m)
-			if want := wire.AppendFor(nil, &m, encoder.To); !bytes.Equal(data, want) {
+			if want := wire.Append(nil, &m); !bytes.Equal(data, want) {
 				t.Fatalf("%T is written as %x and as %x", m.Body, want, data)
 			}
 			got, err := decoder.Decode(data)
@@ -264,7 +264,7 @@ func TestRepeated(t *testing.T) {
 
 func TestPiecesAreRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		data := wire.AppendFor(nil, drawMessage(t), drawRelease(t))
+		data := wire.Append(nil, drawMessage(t))
 		for end := range data {
 			if m, err := wire.Decode(data[:end]); err == nil {
 				t.Fatalf("the first %d of %d bytes are accepted as %T", end, len(data), m.Body)
@@ -279,7 +279,7 @@ func TestPiecesAreRefused(t *testing.T) {
 // The encoding is canonical: changing any byte of a message yields either an error or a different message.
 func TestOneEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		data := wire.AppendFor(nil, drawMessage(t), drawRelease(t))
+		data := wire.Append(nil, drawMessage(t))
 		at := rapid.IntRange(0, len(data)-1).Draw(t, "at")
 		for _, with := range []byte{0, 1, 0x80, 0xff, data[at] + 1, rapid.Byte().Draw(t, "byte")} {
 			changed := bytes.Clone(data)
@@ -333,20 +333,17 @@ func TestRangesAreChecked(t *testing.T) {
 		"founder twice":                      &wire.BootstrapVote{Founding: view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a"}, {Address: "a"}}}},
 		"version that does not cover itself": &wire.Batch{Writes: []store.Version{{Key: "x", Dot: causal.Dot{Replica: 1, Seq: 2}}}},
 	} {
-		for _, to := range []release.Number{release.V030, release.Current} {
-			_, err := wire.Decode(wire.AppendFor(nil, &wire.Message{From: 1, To: 2, Body: body}, to))
-			if !errors.Is(err, codec.ErrMalformed) {
-				t.Errorf("%s, for %v: %v", name, to, err)
-			}
+		if _, err := wire.Decode(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body})); !errors.Is(err, codec.ErrMalformed) {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// FuzzDecode checks that Decode never panics, and accepts only the two encodings of a message.
+// FuzzDecode checks that Decode never panics, and accepts only canonical and legacy encodings.
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
 	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.DurabilityReport{}, &wire.LeaderLease{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
-		f.Add(wire.AppendFor(nil, &wire.Message{From: 1, To: 2, Body: body}, release.Current))
+		f.Add(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body}))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := wire.Decode(data)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -71,7 +70,7 @@ func newRun(s *Scenario) *run {
 		scenario: s, names: append(s.nodeNames(), "repairer"), keys: s.Workload.keys(), ruleSet: newRuleSet(s, rules),
 		servers: make([]*server, s.Servers), removing: make([]bool, s.Servers),
 		clients:  make([]client, s.Workload.Clients+max(1, s.Administration.Clients)),
-		forwards: make(map[forwardID]forwardedRequest), buffers: scratchBuffers{encoder: wire.Encoder{To: release.Current}, decoders: make([]wire.Decoder, s.Servers)},
+		forwards: make(map[forwardID]forwardedRequest), buffers: scratchBuffers{decoders: make([]wire.Decoder, s.Servers)},
 	}
 }
 

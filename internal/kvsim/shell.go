@@ -107,7 +107,7 @@ func (s *server) sendOrBatch(now netsim.Clock, send *core.OutgoingMessage, outbo
 // transmit encodes a message and hands it to the network.
 func (s *server) transmit(send *core.OutgoingMessage, outbox *netsim.Outbox[Packet]) {
 	r := s.run
-	if r.scenario.VariesSettings { // merging changes bodies; these scenarios also test the encoding for earlier releases
+	if r.scenario.VariesSettings { // merging changes bodies, so the encoder's cache cannot be used
 		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
 	} else {
 		r.buffers.scratch = r.buffers.encoder.Append(r.buffers.scratch[:0], send.Message)
