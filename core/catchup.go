@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A restarted node may have missed writes, and could give its own writes earlier timestamps, by any amount if some
@@ -16,6 +17,10 @@ import (
 // catch-up, but not past deadline.
 func (m *Machine) beginCatchUp(deadline time.Duration) {
 	m.catchingUp, m.catchUpBy = len(m.sources) > 0, deadline
+	m.catchUpFrom = m.serial.Counter
+	for i := range m.peers {
+		m.peers[i].fresh = false
+	}
 	if m.serving != nil {
 		slot, _ := m.serving.Slots.First()
 		m.transfers.startRepair(causal.Dot{}, slot, -1)
@@ -31,6 +36,15 @@ func (m *Machine) requestReportsFromReplicas() {
 			m.collector.sendDurabilityReport(m.sources[i].member, true)
 		}
 	}
+}
+
+// wasMadeDuringCatchUp reports whether a durability report is known to be newer than the start of the catch-up. A
+// report without a serial counts unless it arrives right after a pause, during which it may have been queued.
+func (m *Machine) wasMadeDuringCatchUp(report *wire.DurabilityReport) bool {
+	if report.Serial.Boot == 0 {
+		return m.isWriteDelayAfterPauseOver()
+	}
+	return report.InReplyTo.Boot == m.serial.Boot && report.InReplyTo.Counter > m.catchUpFrom
 }
 
 // endCatchUpIfComplete ends the catch-up if this node has all the writes of the other replicas that are up.

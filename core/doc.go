@@ -44,6 +44,7 @@
 //	message_dispatch.go  dispatch of peer messages; exchange of configurations
 //	heartbeat.go         heartbeats, periodic maintenance and failure detection
 //	notice.go            the messages that report a node's clock and announce its shutdown
+//	boot_number.go       recognizing messages from an earlier process of a member
 //	coverage_probes.go   the rare events that the simulator and the metrics count
 //	invariants.go        Check, which recomputes derived state
 //

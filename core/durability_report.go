@@ -36,7 +36,7 @@ func (c *tombstoneCollector) broadcastDurabilityReport() {
 func (c *tombstoneCollector) newDurabilityReport(wantReply bool) *wire.DurabilityReport {
 	report := &wire.DurabilityReport{
 		Have: c.store.Applied().Clone(), Ready: c.allowsCollection(), Wanted: c.hasTombstones(), Asked: wantReply,
-		Watermark: c.watermark,
+		Watermark: c.watermark, Serial: c.nextSerial(),
 	}
 	if c.canPromiseTimestamp() {
 		report.Promise = c.promisedTimestamp()
@@ -48,6 +48,13 @@ func (c *tombstoneCollector) newDurabilityReport(wantReply bool) *wire.Durabilit
 // report in return.
 func (c *tombstoneCollector) sendDurabilityReport(member int, wantReply bool) {
 	c.sendToMember(member, c.latestPosition(), c.newDurabilityReport(wantReply))
+}
+
+// respondToReport sends this node's durability report to a member that has requested it.
+func (c *tombstoneCollector) respondToReport(member int, request *wire.DurabilityReport) {
+	report := c.newDurabilityReport(false)
+	report.InReplyTo = request.Serial
+	c.sendToMember(member, c.latestPosition(), report)
 }
 
 // requestDurabilityReport exchanges durability reports with a member, and marks the request as pending until the member
@@ -69,10 +76,10 @@ func (c *tombstoneCollector) applyReportedWatermark(report *wire.DurabilityRepor
 
 // receiveDurabilityReport handles a member's durability report.
 func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.DurabilityReport) {
-	if epoch != m.configuration.Epoch {
+	if !m.checkBootNumber(from, report.Serial) || epoch != m.configuration.Epoch {
 		return // a report is meaningful only within its epoch
 	}
-	m.peers[from].applyDurabilityReport(report, m.isWriteDelayAfterPauseOver())
+	m.peers[from].applyDurabilityReport(report, m.wasMadeDuringCatchUp(report))
 	if m.detectDataLoss(report.Have) {
 		return
 	}
@@ -84,7 +91,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	}
 	m.advanceClock(report.Promise) // a node with a slow clock would otherwise delay the watermark
 	if report.Asked {
-		m.collector.sendDurabilityReport(from, false)
+		m.collector.respondToReport(from, report)
 	}
 	if t := m.transfers.full; raised && t != nil && m.detector.Up(t.source) {
 		m.transfers.resendPulls(t.source) // the source may have been withholding the transfer

@@ -70,7 +70,7 @@ func (m *Machine) handleDroppedMessage(message *wire.Message) {
 	if from := m.configuration.MemberOf(message.From); from >= 0 && from != m.self {
 		m.markHeardFrom(from)
 		if report, ok := message.Body.(*wire.DurabilityReport); ok && report.Asked {
-			m.collector.sendDurabilityReport(from, false)
+			m.collector.respondToReport(from, report)
 		}
 	}
 }

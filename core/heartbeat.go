@@ -21,7 +21,7 @@ func (m *Machine) sendHeartbeats() {
 		}
 		return
 	}
-	m.broadcast(m.newHeartbeat())
+	m.broadcast(m.currentHeartbeat())
 	m.sendNotices()
 	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleIndex()
@@ -59,10 +59,23 @@ func (m *Machine) newHeartbeat() *wire.Heartbeat {
 	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
 }
 
+// currentHeartbeat returns the heartbeat to send. It reuses the previous one, with its serial, if nothing has changed.
+func (m *Machine) currentHeartbeat() *wire.Heartbeat {
+	b, last := m.newHeartbeat(), m.heartbeat
+	if last == nil || last.Serial.Boot != m.serial.Boot || !last.Have.Equal(b.Have) ||
+		last.Copied != b.Copied || last.ToCopy != b.ToCopy || last.Full != b.Full || last.Restoring != b.Restoring {
+		b.Serial, m.heartbeat = m.nextSerial(), b
+	}
+	return m.heartbeat
+}
+
 // receiveHeartbeat handles a peer's heartbeat. If two consecutive heartbeats show a write that this node lacks,
 // replication has lost that write, and this node starts a state transfer to fetch it.
 func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	p := &m.peers[from]
+	if !m.checkBootNumber(from, heartbeat.Serial) || heartbeat.Serial.Counter < p.heartbeatCounter {
+		return
+	}
 	p.applyHeartbeat(heartbeat)
 	m.confirmer.recheck = true
 	m.setPeerDiskFull(from, heartbeat.Full)
@@ -76,15 +89,15 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 }
 
 // markHeardFrom records that a message arrived from a member. After the member's shutdown the message may be a delayed
-// one, so no requests are forwarded to the member until a wire.Notice or a wire.Welcome from it shows that it has
-// restarted.
+// one, so no requests are forwarded to the member until a higher boot number shows that it has restarted. Without
+// boot numbers, a wire.Notice or a wire.Welcome shows that.
 func (m *Machine) markHeardFrom(from int) {
 	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
 		m.discovery.markClusterReached(m.addressOf(from))
 	}
 	p := &m.peers[from]
 	if m.detector.MarkHeardFrom(from, m.mono) {
-		p.unverified, p.ackedStop = p.stopping, false
+		p.unverified, p.ackedStop = p.stopping && p.boot == 0, false
 		m.probe(ProbePeerReturned)
 		m.log("%s is up again", m.addressOf(from))
 		if !p.clockKnown || p.stopping {

@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // Errors returned by New.
@@ -62,6 +63,7 @@ type Machine struct {
 	loggedNotServingReason string                 // the last logged reason for not serving
 	nextConfigRequest      time.Duration          // earliest time to request a newer configuration again
 
+	heartbeat            *wire.Heartbeat // the last heartbeat sent
 	waiting              waitingCalls
 	streams              []replicationStream // incoming replication streams, by replica id
 	seenIntentChanges    uint64              // store.Turns when the calls blocked by intents were last checked
@@ -73,6 +75,7 @@ type Machine struct {
 	pauseDelayUntil time.Duration // client writes wait until then after a pause
 	catchingUp      bool          // this node was away, and may have missed writes
 	catchUpBy       time.Duration // writes wait for the catch-up until then
+	catchUpFrom     uint64        // serial.Counter when the catch-up began
 	postponed       bool          // some calls are waiting until this node accepts writes
 	votingReady     bool          // this node has been able to vote on conditional writes during this boot
 	stoppedAt       time.Duration // when this node announced its shutdown

@@ -115,7 +115,7 @@ func (m *Machine) requestConfiguration() {
 		return
 	}
 	m.nextConfigRequest = m.mono + m.config.HeartbeatInterval/8
-	b := m.newHeartbeat()
+	b := m.currentHeartbeat()
 	for _, i := range m.others {
 		if m.detector.Up(i) {
 			m.sendToMember(i, 0, b)

@@ -11,10 +11,10 @@ func (m *Machine) sendNotices() {
 	due, doubtful := m.clocks.scheduleClockReports()
 	for _, i := range m.others {
 		p := &m.peers[i]
-		// Also ask a member that has not sent a notice (a clock report) yet. Conditional writes wait for its first one,
-		// and the earlier request may have been lost.
-		if due || p.restoreStateKnown && m.detector.Up(i) && p.latest == 0 {
-			m.sendNotice(i, p.estimatePeerClockAt(m.mono), doubtful || m.stopping || !p.clockKnown)
+		// Also ask a member whose current process has not sent a notice yet. Until it does, the send times of the
+		// writes that are forwarded to it are wrong or missing.
+		if due || p.latest == 0 && p.restoreStateKnown && m.detector.Up(i) {
+			m.sendNotice(i, p.estimatePeerClockAt(m.mono), doubtful || m.stopping || !p.isCurrentClockKnown())
 		}
 	}
 }
@@ -26,21 +26,16 @@ func (m *Machine) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	m.sendToMember(member, 0, &wire.Notice{
 		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.currentClockStamp(), Sent: peerTime, Asked: wantReply, Stopping: m.stopping,
 		Parted: m.peers[member].stopping && !m.needsStoppingMember(member),
+		Serial: m.nextSerial(), SeenBoot: m.peers[member].boot,
 	})
 }
 
-// isStaleShutdownNotice reports whether the shutdown announcement n appears to be outdated: the peer has been seen to
-// restart since, or n was sent before this node's own last restart.
-func (m *Machine) isStaleShutdownNotice(p *peerState, n *wire.Notice) bool {
-	return p.isNoticeFromStoppedProcess(n, m.currentClockStamp()) || n.Stopping && p.isNoticeFromOtherProcess(n) && n.Sent != 0 && !m.isTimestampFromThisProcess(n.Sent)
-}
-
-// isNoticeFromBeforeShutdown reports whether the clock report n appears to have been sent before its sender shut down,
-// although its monotonic time suggests a restarted process. That is so if n echoes a time of this node from before the
-// shutdown or, if it echoes none, if its wall clock is earlier than the shutdown.
-func (m *Machine) isNoticeFromBeforeShutdown(p *peerState, n *wire.Notice) bool {
+// looksOutdated reports whether n, a notice without a serial, would wrongly begin or end a shutdown. That is assumed if
+// it comes from another process than the last notice, and was sent before the last such change. The send time is the
+// time of this node that n echoes or, if it echoes none, its wall clock.
+func (m *Machine) looksOutdated(p *peerState, n *wire.Notice) bool {
 	switch {
-	case !p.stopping || n.Stopping || !p.isNoticeFromOtherProcess(n):
+	case p.boot != 0 || n.Stopping == p.stopping || p.latest == 0 || !clocksDisagree(p.latest.Since(n.Stamp), 0):
 		return false
 	case n.Sent == 0:
 		return n.Wall < p.latestWall
@@ -53,7 +48,11 @@ func (m *Machine) isNoticeFromBeforeShutdown(p *peerState, n *wire.Notice) bool 
 // is recorded only if the message arrived promptly.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
-	if m.isStaleShutdownNotice(p, n) || m.isNoticeFromBeforeShutdown(p, n) {
+	m.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
+	if !m.checkBootNumber(from, n.Serial) {
+		return
+	}
+	if m.looksOutdated(p, n) {
 		// The message looks old, but perhaps only because the sender's estimate of this node's clock is wrong. Request
 		// its time: the response echoes this node's clock reading exactly.
 		if p.allowTimeRequest(m.mono, m.config.HeartbeatInterval) {
@@ -62,17 +61,19 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 		return
 	}
 	wasStopping := p.stopping
-	overtaken := !p.applyNotice(n, m.currentClockStamp())
+	overtaken := !p.applyNotice(n)
 	if !overtaken {
 		p.ackedStop = n.Parted && (p.ackedStop || m.wasSentAfterShutdownBegan(n.Sent))
 	}
-	if p.stopping && !wasStopping {
+	if p.stopping != wasStopping {
 		p.stopsAt = m.mono
+	}
+	if p.stopping && !wasStopping {
 		m.raft.ExpectShutdown(consensus.ID(m.incarnationOf(from)))
 	}
 	p.knowsUs = p.knowsUs || m.isTimestampFromThisProcess(n.Sent)
 	if n.Asked {
-		m.sendNotice(from, n.Stamp, !p.clockKnown && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval))
+		m.sendNotice(from, n.Stamp, !p.isCurrentClockKnown() && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval))
 	}
 	if !overtaken && !n.Asked && n.Sent != 0 && m.wasInFlightTooLong(n.Sent) && p.allowClockResync(m.mono, m.config.HeartbeatInterval) {
 		m.sendNotice(from, n.Stamp, true)

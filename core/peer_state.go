@@ -19,6 +19,10 @@ type peerState struct {
 
 	release release.Number // what it has announced since the last request; see upgrade.go
 
+	// boot is the peer's highest known boot number, or zero if it sends none. The counters are those of the newest
+	// message of each kind from that boot.
+	boot, heartbeatCounter, noticeCounter, reportCounter uint64
+
 	// The following fields are set from the peer's heartbeats.
 	have, lastHave    causal.Coverage // durable applied vectors in the last two heartbeats
 	copied, toCopy    uint64          // keys of its full transfers since the last reshard began
@@ -27,26 +31,24 @@ type peerState struct {
 	restoring         bool            // it is still importing a backup
 
 	// The following fields are set from the peer's notices, which report its clock and announce its shutdown.
-	latest              wire.Stamp    // stamp of the last notice
-	latestWall          uint64        // wall clock in the last notice
-	stoppedProcessStamp wire.Stamp    // last stamp of its previous process, once a new process has been seen
-	newProcessSeenAt    wire.Stamp    // local stamp at which the new process was seen
-	stopping            bool          // it is shutting down, and accepts no new requests
-	stopsAt             time.Duration // when its shutdown notice arrived
-	unverified          bool          // heard from again after a shutdown, but has sent no notice since
-	ackedStop           bool          // it knows that this node is shutting down, and awaits no reply
-	knowsUs             bool          // it has received a notice from this process
-	clockKnown          bool          // clock and stamp are known
-	clock               int64         // offset of its wall clock from the local monotonic clock, in milliseconds
-	stamp               wire.Stamp    // offset of its stamps from the local monotonic clock
-	timeRequests        int           // responses that requested its time, in the interval ending at timeRequestsUntil
-	timeRequestsUntil   time.Duration
-	clockNoticeStamp    wire.Stamp    // stamp of the notice that set clock and stamp
-	nextResync          time.Duration // earliest time to respond to an old-looking notice again
+	latest            wire.Stamp    // stamp of the last notice; zero if this boot has sent none
+	latestWall        uint64        // wall clock in the last notice
+	stopping          bool          // it is shutting down, and accepts no new requests
+	stopsAt           time.Duration // when a notice last changed stopping
+	unverified        bool          // heard from again after a shutdown, but has sent no notice since
+	ackedStop         bool          // it knows that this node is shutting down, and awaits no reply
+	knowsUs           bool          // it has received a notice from this process
+	clockKnown        bool          // clock and stamp are known
+	clock             int64         // offset of its wall clock from the local monotonic clock, in milliseconds
+	stamp             wire.Stamp    // offset of its stamps from the local monotonic clock
+	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
+	timeRequestsUntil time.Duration
+	clockNoticeStamp  wire.Stamp    // stamp of the notice that set clock and stamp
+	nextResync        time.Duration // earliest time to respond to an old-looking notice again
 
 	// The following fields are set from the peer's durability reports, which list the writes that it has on disk.
 	report            *wire.DurabilityReport // its last report in this epoch, or nil
-	stale             bool                   // report predates a pause of this node
+	fresh             bool                   // report was made after this node's last catch-up began
 	ready             bool                   // it no longer imports writes with old timestamps
 	reportRequestedAt time.Duration          // when a report was last requested
 	reportPending     bool                   // that request is unanswered
@@ -72,8 +74,8 @@ func (p *peerState) durableCoverage() causal.Coverage {
 }
 
 // hasFreshDurabilityReport reports whether the peer's list of its durable writes is up to date: it belongs to the
-// current configuration epoch, and was sent after this process was last paused.
-func (p *peerState) hasFreshDurabilityReport() bool { return p.report != nil && !p.stale }
+// current configuration epoch, and was made after this node returned from a restart or pause.
+func (p *peerState) hasFreshDurabilityReport() bool { return p.report != nil && p.fresh }
 
 // mayBeRestoringBackup reports whether the peer is importing a backup, or is up and has not yet reported whether it is.
 func (p *peerState) mayBeRestoringBackup(up bool) bool {
@@ -89,19 +91,14 @@ func (p *peerState) estimatePeerClockAt(now time.Duration) wire.Stamp {
 	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
 }
 
-// isNoticeFromStoppedProcess reports whether n is a delayed shutdown notice from the peer's previous process. A very
-// old notice can itself be mistaken for the first notice of a new process. So a shutdown notice is accepted again if it
-// was sent after the supposed new process was seen.
-func (p *peerState) isNoticeFromStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
-	sentSince := n.Sent != 0 && n.Sent.Since(p.newProcessSeenAt) > 0 && now.Since(n.Sent) >= -pauseThreshold.Milliseconds()
-	return n.Stopping && p.stoppedProcessStamp != 0 && !clocksDisagree(p.stoppedProcessStamp.Since(n.Stamp), 0) && !sentSince
+// beginBoot records that the peer has started a new process, which is not shutting down and has a new monotonic clock.
+func (p *peerState) beginBoot(boot uint64) {
+	p.boot, p.heartbeatCounter, p.noticeCounter, p.reportCounter = boot, 0, 0, 0
+	p.latest, p.clockNoticeStamp, p.stopping, p.ackedStop = 0, 0, false, false
 }
 
-// isNoticeFromOtherProcess reports whether the clock report n comes from a different process than the peer's previous
-// report, as it does after a restart.
-func (p *peerState) isNoticeFromOtherProcess(n *wire.Notice) bool {
-	return p.latest != 0 && clocksDisagree(p.latest.Since(n.Stamp), 0)
-}
+// isCurrentClockKnown reports whether the estimate of the peer's clocks comes from its latest known boot.
+func (p *peerState) isCurrentClockKnown() bool { return p.clockNoticeStamp != 0 }
 
 // allowTimeRequest reports whether a response to this peer's notice may itself request the peer's time, and counts that
 // request. On a slow link no response arrives in time to be used. Without this rate limit two nodes would query each
@@ -129,30 +126,29 @@ func (p *peerState) allowClockResync(now, interval time.Duration) bool {
 
 func (p *peerState) applyHeartbeat(b *wire.Heartbeat) {
 	p.lastHave, p.have, p.copied, p.toCopy = p.have, b.Have, b.Copied, b.ToCopy
+	p.heartbeatCounter = b.Serial.Counter
 	if !b.Full {
 		p.restoreStateKnown, p.restoring = true, b.Restoring
 	}
 }
 
-// applyDurabilityReport stores the peer's list of its durable writes. awake is false shortly after this process was
-// paused. The report then counts as stale, since it may have been queued during the pause.
-func (p *peerState) applyDurabilityReport(report *wire.DurabilityReport, awake bool) {
-	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
-	p.reportPending = false
+// applyDurabilityReport stores the peer's list of its durable writes, unless a newer list has already arrived. If
+// report is fresh, so is that newer list.
+func (p *peerState) applyDurabilityReport(report *wire.DurabilityReport, fresh bool) {
+	if report.Serial.Counter >= p.reportCounter {
+		p.report, p.reportCounter = report, report.Serial.Counter
+	}
+	p.ready, p.fresh, p.reportPending = p.ready || report.Ready, p.fresh || fresh, false
 }
 
 // applyNotice records whether the peer is shutting down. It returns false if a newer notice has already arrived.
-func (p *peerState) applyNotice(n *wire.Notice, now wire.Stamp) bool {
+// Notices without a serial are ordered by their stamps, if those are close enough to be from one process.
+func (p *peerState) applyNotice(n *wire.Notice) bool {
 	older := p.latest.Since(n.Stamp)
-	if p.latest != 0 && older > 0 && !clocksDisagree(older, 0) {
+	if n.Serial.Counter < p.noticeCounter || p.boot == 0 && p.latest != 0 && older > 0 && !clocksDisagree(older, 0) {
 		return false
 	}
-	if p.stopping && !n.Stopping && clocksDisagree(older, 0) {
-		p.stoppedProcessStamp, p.newProcessSeenAt = p.latest, now
-	} else if n.Stopping && !clocksDisagree(p.stoppedProcessStamp.Since(n.Stamp), 0) {
-		p.stoppedProcessStamp = 0 // there was no new process after all
-	}
-	p.stopping = n.Stopping || older == 0 && p.stopping
+	p.noticeCounter, p.stopping = n.Serial.Counter, n.Stopping || older == 0 && p.stopping
 	p.latest, p.latestWall, p.unverified = n.Stamp, n.Wall, false
 	return true
 }
@@ -160,7 +156,7 @@ func (p *peerState) applyNotice(n *wire.Notice, now wire.Stamp) bool {
 // updateClockOffsets records how far the peer's clocks differ from the local monotonic clock. n is a clock report from
 // the peer that arrived promptly.
 func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration) {
-	if p.clockKnown && n.Stamp == p.clockNoticeStamp {
+	if n.Stamp == p.clockNoticeStamp {
 		return // a duplicate, which was in flight for longer
 	}
 	p.clockKnown, p.clockNoticeStamp = true, n.Stamp

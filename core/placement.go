@@ -31,6 +31,7 @@ type placement struct {
 	others        []int              // other members that have an incarnation
 	peers         []peerState        // by member index
 	detector      *view.Detector
+	serial        wire.Serial // this node's boot number, and the last counter that it used
 }
 
 func (pl *placement) addressOf(member int) string { return pl.configuration.Members[member].Address }

@@ -15,11 +15,21 @@ type DurabilityReport struct {
 	Wanted    bool            // the sender has tombstones
 	Asked     bool            // requests the receiver's report, once its current state is durable
 	Watermark causal.Context  // the sender has persisted that tombstones up to here may be dropped; zero for none
+	Serial    Serial
+	InReplyTo Serial // the Serial of the report that requested this one, or zero; sent only with a Serial
 }
 
-func (*DurabilityReport) kind() kind { return kindDurabilityReport }
+func (b *DurabilityReport) kind() kind {
+	if b.Serial.Boot != 0 {
+		return kindNumberedReport
+	}
+	return kindDurabilityReport
+}
 
 func (b *DurabilityReport) append(buf []byte) []byte {
+	if b.Serial.Boot != 0 {
+		buf = appendSerial(appendSerial(buf, b.Serial), b.InReplyTo)
+	}
 	buf = causal.AppendCoverage(buf, b.Have)
 	buf = codec.AppendUint(buf, uint64(b.Promise))
 	buf = codec.AppendBool(buf, b.Ready)
@@ -29,6 +39,9 @@ func (b *DurabilityReport) append(buf []byte) []byte {
 }
 
 func (b *DurabilityReport) read(r *codec.Reader) {
+	if b.Serial == numbered {
+		b.Serial, b.InReplyTo = readSerial(r), Serial{Boot: r.Uint(), Counter: r.Uint()}
+	}
 	b.Have, b.Promise = causal.ReadCoverage(r), hlc.Time(r.Uint())
 	b.Ready, b.Wanted, b.Asked = r.Bool(), r.Bool(), r.Bool()
 	b.Watermark = causal.ReadContext(r, nil)

@@ -15,11 +15,21 @@ type Notice struct {
 	Asked    bool   // requests a notice in return
 	Stopping bool   // the sender is shutting down and accepts no new requests
 	Parted   bool   // the sender knows that the receiver is stopping, and awaits no reply from it
+	Serial   Serial
+	SeenBoot uint64 // the highest boot number that the sender has seen from the receiver; sent only with a Serial
 }
 
-func (*Notice) kind() kind { return kindNotice }
+func (b *Notice) kind() kind {
+	if b.Serial.Boot != 0 {
+		return kindNumberedNotice
+	}
+	return kindNotice
+}
 
 func (b *Notice) append(buf []byte) []byte {
+	if b.Serial.Boot != 0 {
+		buf = codec.AppendUint(appendSerial(buf, b.Serial), b.SeenBoot)
+	}
 	buf = codec.AppendUint(buf, b.Wall)
 	buf = codec.AppendUint(buf, uint64(b.Stamp))
 	buf = codec.AppendUint(buf, uint64(b.Sent))
@@ -29,6 +39,9 @@ func (b *Notice) append(buf []byte) []byte {
 }
 
 func (b *Notice) read(r *codec.Reader) {
+	if b.Serial == numbered {
+		b.Serial, b.SeenBoot = readSerial(r), r.Uint()
+	}
 	b.Wall, b.Stamp, b.Sent = r.Uint(), readStamp(r), readStamp(r)
 	b.Asked, b.Stopping, b.Parted = r.Bool(), r.Bool(), r.Bool()
 	if b.Stamp == 0 {

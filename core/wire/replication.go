@@ -16,12 +16,18 @@ type Heartbeat struct {
 	ToCopy uint64 // total number of keys to receive, as far as the sender knows; not less than Copied
 	Full   bool   // the sender's disk is full, so it is read-only
 
-	// Restoring is set while the sender has keys from a backup that are not yet imported. It is not transmitted while
+	// Restoring is set while the sender has keys from a backup that are not yet imported. Receivers ignore it while
 	// Full is set.
 	Restoring bool
+
+	// Serial changes only when another field does, so that an idle node repeats the same body.
+	Serial Serial
 }
 
 func (b *Heartbeat) kind() kind {
+	if b.Serial.Boot != 0 {
+		return kindNumberedHeartbeat
+	}
 	if b.Full {
 		return kindFullHeartbeat
 	}
@@ -32,12 +38,18 @@ func (b *Heartbeat) kind() kind {
 }
 
 func (b *Heartbeat) append(buf []byte) []byte {
+	if b.Serial.Boot != 0 {
+		buf = codec.AppendBool(codec.AppendBool(appendSerial(buf, b.Serial), b.Full), b.Restoring)
+	}
 	buf = causal.AppendCoverage(buf, b.Have)
 	buf = codec.AppendUint(buf, b.Copied)
 	return codec.AppendUint(buf, b.ToCopy)
 }
 
 func (b *Heartbeat) read(r *codec.Reader) {
+	if b.Serial == numbered {
+		b.Serial, b.Full, b.Restoring = readSerial(r), r.Bool(), r.Bool()
+	}
 	b.Have = causal.ReadCoverage(r)
 	b.Copied, b.ToCopy = r.Uint(), r.Uint()
 }

@@ -73,7 +73,12 @@ const (
 	kindLogAck    kind = 24
 	kindLogVote   kind = 25
 
-	kindEnd kind = 26
+	// Since 0.5.0: the forms with a Serial.
+	kindNumberedHeartbeat kind = 26
+	kindNumberedNotice    kind = 27
+	kindNumberedReport    kind = 28
+
+	kindEnd kind = 29
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -123,6 +128,12 @@ func newBody(k kind) Body {
 		return new(LogAck)
 	case kindLogVote:
 		return new(LogVote)
+	case kindNumberedHeartbeat:
+		return &Heartbeat{Serial: numbered}
+	case kindNumberedNotice:
+		return &Notice{Serial: numbered}
+	case kindNumberedReport:
+		return &DurabilityReport{Serial: numbered}
 	default:
 		return nil
 	}

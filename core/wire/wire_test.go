@@ -88,11 +88,15 @@ func bodies() []func(t *rapid.T) wire.Body {
 			return w
 		},
 		func(t *rapid.T) wire.Body {
-			return &wire.Notice{Wall: number(t), Stamp: wire.StampAt(number(t)), Sent: wire.StampAt(number(t)), Asked: rapid.Bool().Draw(t, "asked"), Stopping: rapid.Bool().Draw(t, "stopping"), Parted: rapid.Bool().Draw(t, "parted")}
+			b := &wire.Notice{Serial: drawSerial(t), Wall: number(t), Stamp: wire.StampAt(number(t)), Sent: wire.StampAt(number(t)), Asked: rapid.Bool().Draw(t, "asked"), Stopping: rapid.Bool().Draw(t, "stopping"), Parted: rapid.Bool().Draw(t, "parted")}
+			if b.Serial.Boot != 0 {
+				b.SeenBoot = number(t)
+			}
+			return b
 		},
 		func(t *rapid.T) wire.Body { return &wire.BootstrapVote{Founding: drawFounding(t)} },
 		func(t *rapid.T) wire.Body {
-			b := &wire.Heartbeat{Have: drawCoverage(t), Copied: number(t), ToCopy: number(t), Full: rapid.Bool().Draw(t, "full")}
+			b := &wire.Heartbeat{Serial: drawSerial(t), Have: drawCoverage(t), Copied: number(t), ToCopy: number(t), Full: rapid.Bool().Draw(t, "full")}
 			b.Restoring = !b.Full && rapid.Bool().Draw(t, "restoring")
 			return b
 		},
@@ -158,10 +162,14 @@ func bodies() []func(t *rapid.T) wire.Body {
 			return b
 		},
 		func(t *rapid.T) wire.Body {
-			return &wire.DurabilityReport{
+			b := &wire.DurabilityReport{
 				Have: drawCoverage(t), Promise: hlc.Time(number(t)), Ready: rapid.Bool().Draw(t, "ready"), Wanted: rapid.Bool().Draw(t, "wanted"),
-				Asked: rapid.Bool().Draw(t, "asked"), Watermark: drawContext(t),
+				Asked: rapid.Bool().Draw(t, "asked"), Watermark: drawContext(t), Serial: drawSerial(t),
 			}
+			if b.Serial.Boot != 0 {
+				b.InReplyTo = drawSerial(t)
+			}
+			return b
 		},
 		func(t *rapid.T) wire.Body {
 			return &wire.LeaderLease{
@@ -196,6 +204,14 @@ func drawMessage(t *rapid.T) *wire.Message {
 		From: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "from")), To: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "to")),
 		Body: all[rapid.IntRange(0, len(all)-1).Draw(t, "kind")](t),
 	}
+}
+
+// drawSerial picks a serial, or zero for the encoding of release 0.4.0.
+func drawSerial(t *rapid.T) wire.Serial {
+	if rapid.Bool().Draw(t, "numbered") {
+		return wire.Serial{Boot: rapid.Uint64Min(1).Draw(t, "boot"), Counter: rapid.Uint64().Draw(t, "counter")}
+	}
+	return wire.Serial{}
 }
 
 // isWritten reports whether data is the encoding of m. A legacy encoding is only decoded, so for it isWritten reports
@@ -302,10 +318,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 26, 255} {
+	for _, kind := range []byte{0, 10, 29, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 26) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 29) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}

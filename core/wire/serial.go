@@ -1,0 +1,26 @@
+package wire
+
+import "github.com/sequitur-kv/sequitur/core/codec"
+
+// Serial orders the heartbeats, notices and durability reports of one incarnation. A message with the zero Serial is
+// encoded as in release 0.4.0. Any other Serial selects a message kind that needs release 0.5.0.
+type Serial struct {
+	Boot    uint64 // the boot number, which increases with each process of the incarnation; never zero
+	Counter uint64 // increases within a boot
+}
+
+// numbered marks an empty body whose encoding includes a Serial.
+var numbered = Serial{Boot: 1}
+
+func appendSerial(buf []byte, s Serial) []byte {
+	return codec.AppendUint(codec.AppendUint(buf, s.Boot), s.Counter)
+}
+
+// readSerial decodes the Serial of a message's sender.
+func readSerial(r *codec.Reader) Serial {
+	s := Serial{Boot: r.Uint(), Counter: r.Uint()}
+	if s.Boot == 0 {
+		r.Fail()
+	}
+	return s
+}
