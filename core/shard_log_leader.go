@@ -18,9 +18,8 @@ import (
 
 // leaderState is the state of a leader in its term.
 type leaderState struct {
-	barrier       uint64 // the last barrier that was begun
-	confirmed     uint64 // the last barrier that is complete
-	wantedBarrier uint64 // a barrier with at least this number is needed
+	barrier   uint64 // the last barrier that was begun
+	confirmed uint64 // the last barrier that is complete
 
 	nextSeq  uint64                    // the next sequence number of this term
 	building *wire.LogEntry            // the entry that commands are being added to, or nil
@@ -47,39 +46,37 @@ func (s *shardLogs) isLeading() bool {
 // lead does the leader's work: it commits entries, runs barriers, and appends new entries.
 func (s *shardLogs) lead(l *shardLog) {
 	s.commitAcknowledgedEntries(l)
-	// Entries of earlier terms are committed by one of this term. The empty entry of a closed log is its seal.
-	inherited := len(l.entries) > 0 && termOf(l.lastID()) < l.term
-	needsEmptyEntry := l.Stage == view.Closed && l.seal == nil || inherited || l.needsFirstEntry()
-	if needsEmptyEntry && l.emptyEntryBarrier == 0 {
-		l.emptyEntryBarrier = s.lastBarrier + 1
-	}
-	l.wantedBarrier = l.emptyEntryBarrier
-	if l == s.open {
-		for _, c := range s.commands.calls {
-			if c.awaitsLeader() {
-				l.wantedBarrier = max(l.wantedBarrier, c.barrier)
-			}
+	for more := true; more; more = s.beginBarrierIfNeeded(l) {
+		s.completeBarrier(l)
+		s.appendEmptyEntryIfNeeded(l)
+		if l == s.open {
+			s.evaluateCommands(l)
 		}
-	}
-	s.runBarriers(l)
-	if needsEmptyEntry && l.confirmed >= l.emptyEntryBarrier {
-		l.emptyEntryBarrier = 0
-		s.reserveSeqs(l, 1, s.clock.Next(s.wall, l.After))
-		if l.Stage == view.Closed {
-			l.seal = l.building
-		}
-		s.appendEntry(l)
-	}
-	if l == s.open {
-		s.evaluateCommands(l)
 	}
 	if l.announced < l.applied && len(l.Voters) > 3 { // otherwise the followers commit on append
 		s.sendToFollowers(l, 0, nil)
 	}
 	s.reportSeal(l)
 	s.resendIfDue(l)
-	if l.nextSeq%wire.IDsPerTerm > wire.IDsPerTerm/2 && len(l.entries) == 0 || termOf(l.nextSeq+wire.IDsPerTerm/4) > l.term {
+	if l.nextSeq%wire.IDsPerTerm > wire.IDsPerTerm/2 && len(l.entries) == 0 {
 		s.stepDown(l) // the term is running out of sequence numbers
+	}
+}
+
+// appendEmptyEntryIfNeeded appends an entry without commands, after a barrier. Such an entry commits the entries of
+// earlier terms, collects the writes of release 0.4.0, or seals a closed log.
+func (s *shardLogs) appendEmptyEntryIfNeeded(l *shardLog) {
+	switch {
+	case (l.Stage != view.Closed || l.seal != nil) && !l.needsFirstEntry() && (len(l.entries) == 0 || termOf(l.lastID()) == l.term):
+		l.emptyEntryBarrier = 0
+	case l.emptyEntryBarrier == 0:
+		l.emptyEntryBarrier = s.lastBarrier + 1
+	case l.confirmed >= l.emptyEntryBarrier:
+		l.emptyEntryBarrier = 0
+		if s.reserveSeqs(l, 1, s.clock.Next(s.wall, l.After)); l.Stage == view.Closed {
+			l.seal = l.building
+		}
+		s.appendEntry(l)
 	}
 }
 
@@ -95,27 +92,30 @@ func (s *shardLogs) commitAcknowledgedEntries(l *shardLog) {
 	}
 }
 
-// runBarriers completes the current barrier if it can, and then begins the next one if that is needed.
-func (s *shardLogs) runBarriers(l *shardLog) {
-	for l.confirmed < l.wantedBarrier {
-		if l.confirmed == l.barrier {
-			s.lastBarrier++
-			l.barrier = s.lastBarrier
-			s.sendToFollowers(l, l.barrier, nil)
-		}
-		if !s.isBarrierComplete(l) {
-			return
-		}
-		l.confirmed, l.repairAt, s.evaluate = l.barrier, 0, true
-		if len(l.entries) == 0 {
-			l.due = 0
-		}
-	}
-	l.repairAt = 0
+// isBarrierWanted reports whether a command or an empty entry is waiting for a barrier.
+func (s *shardLogs) isBarrierWanted(l *shardLog) bool {
+	return l.emptyEntryBarrier > l.confirmed ||
+		l == s.open && slices.ContainsFunc(s.commands.calls, func(c *call) bool { return c.awaitsLeader() && c.barrier > l.confirmed })
 }
 
-// isBarrierComplete reports whether a quorum has responded to the current barrier, and this node has their writes.
-func (s *shardLogs) isBarrierComplete(l *shardLog) bool {
+// beginBarrierIfNeeded begins a barrier, and reports whether it did. Barriers and entries take turns, so that under load
+// each serves many commands.
+func (s *shardLogs) beginBarrierIfNeeded(l *shardLog) bool {
+	isInFlight := l.confirmed < l.barrier && l.due != 0 // otherwise nothing is waiting for it any more
+	if isInFlight || len(l.entries) > 0 && termOf(l.lastID()) == l.term || !s.isBarrierWanted(l) {
+		return false
+	}
+	s.lastBarrier++
+	l.barrier, l.due = s.lastBarrier, s.mono+s.config.RetryInterval/4
+	s.sendToFollowers(l, l.barrier, nil)
+	return true
+}
+
+// completeBarrier ends the current barrier once a quorum has responded to it, and this node has their writes.
+func (s *shardLogs) completeBarrier(l *shardLog) {
+	if l.confirmed == l.barrier {
+		return
+	}
 	all, waits := true, false
 	isQuorum := s.configuration.IsQuorum(l.ShardLog, func(voter int) bool {
 		v, member := &l.voters[voter], s.memberOfVoter(l, voter)
@@ -124,10 +124,12 @@ func (s *shardLogs) isBarrierComplete(l *shardLog) bool {
 		all, waits = all && complete, waits || responded && !complete
 		return complete
 	})
+	if isQuorum && (all || !l.needsFirstEntry()) {
+		l.confirmed, l.due, s.evaluate, waits = l.barrier, 0, true, false
+	}
 	if !waits {
 		l.repairAt = 0
 	}
-	return isQuorum && (all || !l.needsFirstEntry())
 }
 
 // evaluateCommands runs the waiting commands whose barrier is complete, and appends their effects to the log.
@@ -213,25 +215,24 @@ const transferTimePerByte = 100 * time.Nanosecond
 // resendIfDue repeats the current barrier and the uncommitted entries if the log has made no progress for a while. The
 // leader of a closed log keeps sending until the seal is recorded, so that no other voter campaigns.
 func (s *shardLogs) resendIfDue(l *shardLog) {
-	if !l.hasWork() && l.confirmed >= l.wantedBarrier {
+	switch {
+	case !l.hasWork() && !s.isBarrierWanted(l):
 		l.due = 0
 		return
-	}
-	if l.due != 0 && s.mono >= l.due {
-		if l.confirmed < l.wantedBarrier {
-			s.sendToFollowers(l, l.barrier, nil)
-		} else if len(l.entries) == 0 {
-			s.sendToFollowers(l, 0, nil)
-		}
-		for _, e := range l.entries {
-			s.sendToFollowers(l, 0, e)
-		}
-	} else if l.due != 0 {
+	case l.due == 0:
+	case s.mono < l.due:
 		return
+	case l.confirmed < l.barrier:
+		s.sendToFollowers(l, l.barrier, nil)
+	case len(l.entries) == 0:
+		s.sendToFollowers(l, 0, nil)
 	}
+	repeats := l.due != 0
 	l.due = s.mono + s.config.RetryInterval/4
 	for _, e := range l.entries {
-		l.due += time.Duration(versionBytes(e.Versions)) * transferTimePerByte
+		if l.due += time.Duration(versionBytes(e.Versions)) * transferTimePerByte; repeats {
+			s.sendToFollowers(l, 0, e)
+		}
 	}
 }
 
