@@ -23,7 +23,7 @@ const auditTimeout = 2 * netsim.Second
 // auditWriteGap before the end of the run.
 const auditWriteGap = 50 * netsim.Millisecond
 
-// longSync is the sync time above which the leader lease for a conditional write may not be acquired in time.
+// longSync is the sync time above which an election and a commit may outlast the timeout of a conditional write.
 const longSync = 200 * netsim.Millisecond
 
 // auditGap returns the delay between the starts of successive clients' audits.
@@ -137,13 +137,6 @@ func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 	}
 }
 
-// awaitsClock reports whether a conditional write has failed during a leader lease that was granted by clocks that
-// were ahead.
-func (r *run) awaitsClock(o *observation) bool {
-	fits := o.status() == wire.StatusUnknown || o.status() == wire.StatusNoMajority && strings.HasPrefix(o.response.Reason, "An earlier lease")
-	return fits && r.plan[o.number].If != unconditional && r.impact.leaseEnd > r.opStates[o.number].invoked && r.exempt(leaseIsAhead, 0)
-}
-
 // forwardSyncs is the number of syncs that a forwarded write may wait for. The sender must persist the request's
 // sequence number, and the owner must persist the write. Each may wait for the sync in progress and for the next one.
 const forwardSyncs = 4
@@ -178,7 +171,7 @@ func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
 }
 
 // mayOverloadNode reports whether more than MaxWaiting audit writes may queue at a node that handles the given write.
-// All conditional writes go to the leaseholder, which can be any owner.
+// All conditional writes go to the leader of the shard's log, which can be any owner.
 func (r *run) mayOverloadNode(last *Operation) bool {
 	together, owner := 0, r.oracle.newest.Layout.Owner(shard.SlotOf(last.Key))
 	mayDecide := func(node int) bool {

@@ -6,7 +6,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
@@ -38,13 +37,11 @@ func (s *Scenario) generateBackupWrite(seed netsim.Seed, number int, keys []stri
 	return o
 }
 
-// importState tracks the writes of a run that no client requested: imports from backups, and rewrites by leaseholders.
+// importState tracks the imports from backups.
 type importState struct {
-	first        int32   // plan index of the first import; imports follow all client operations
-	of           []int32 // plan index of each server's first import, plus an end index; empty without imports
-	recorded     map[causal.Dot]bool
-	firstRewrite int32 // plan index of the first rewrite; see recordRewrite
-	rewrites     int32 // number of rewrites so far
+	first    int32   // plan index of the first import; imports follow all client operations
+	of       []int32 // plan index of each server's first import, plus an end index; empty without imports
+	recorded map[causal.Dot]bool
 }
 
 // planImports appends the imports of each node. No import is newer than the start of its node.
@@ -85,14 +82,13 @@ func (r *run) planImports(plan []Operation) []Operation {
 	return plan
 }
 
-// isImport reports whether a planned operation is an import from a backup or a leaseholder's rewrite of a value, rather
-// than a client request.
+// isImport reports whether a planned operation is an import from a backup rather than a client request.
 func (r *run) isImport(opIndex int32) bool { return opIndex >= r.backups.first }
 
 // resurrectsKey reports whether an import restores a key whose tombstone was collected while the importing node was
 // removed from the cluster (SPEC §27). Later reads of that key are not checked.
 func (r *run) resurrectsKey(s *server, w *writeRecord) bool {
-	if r.isRewrite(w.operation) || !r.impact.removed.Has(netsim.NodeID(r.plan[w.operation].Node)) {
+	if !r.impact.removed.Has(netsim.NodeID(r.plan[w.operation].Node)) {
 		return false
 	}
 	gone := r.droppedTombstone(s, w.key)
@@ -171,36 +167,4 @@ func (r *run) planNumberOfRequest(incarnation view.IncarnationID, request uint64
 		return uint64(from) + number
 	}
 	return 0
-}
-
-// maxRewrites is the maximum number of rewrites in a run. A new leaseholder rewrites a value so that others can rely
-// on the value with which its leader lease began.
-const maxRewrites = 400
-
-// planRewrites reserves plan entries for rewrites. Like imports, they appear in the history as writes of sessions
-// that have read nothing.
-func (r *run) planRewrites(plan []Operation) []Operation {
-	if r.backups.firstRewrite = int32(len(plan)); r.scenario.Workload.Conditional == 0 {
-		return plan
-	}
-	if r.backups.recorded == nil {
-		r.backups.recorded = make(map[causal.Dot]bool)
-	}
-	return append(plan, make([]Operation, maxRewrites)...)
-}
-
-// isRewrite reports whether a planned operation stands for a new leaseholder's rewrite of an existing value.
-func (r *run) isRewrite(opIndex int32) bool { return opIndex >= r.backups.firstRewrite }
-
-// recordRewrite records a write that a node made on its own, and returns its plan index.
-func (r *run) recordRewrite(s *server, v *store.Version) int32 {
-	b := &r.backups
-	number := b.firstRewrite + min(b.rewrites, maxRewrites-1)
-	b.rewrites++
-	o := Operation{Node: s.index, Number: int(b.rewrites), Op: wire.OpPut, Key: v.Key, Value: string(v.Value), TTL: v.TTL, Time: v.Clock()}
-	if v.Deleted {
-		o.Op = wire.OpDelete
-	}
-	r.plan[number] = o
-	return number
 }

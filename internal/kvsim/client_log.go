@@ -83,10 +83,6 @@ func (a *txn) failed() bool {
 // usesQuorum reports whether a quorum holds the transaction by the time of its response.
 func (a *txn) usesQuorum() bool { return a.NeedsQuorum() || a.ID != "" && !a.Alone }
 
-// mayVanish reports whether a reader may see the transaction and later not see it, which happens when a leaseholder
-// applies it but fails to reach a quorum.
-func (a *txn) mayVanish() bool { return a.usesQuorum() && len(a.Changes) == 1 }
-
 // wasRefused reports whether every request for a transaction was rejected without effect.
 func (r *run) wasRefused(a *txn) bool {
 	return !slices.ContainsFunc(a.requests, func(number int32) bool { return r.opStates[number].outcome != refused })

@@ -16,7 +16,7 @@ const (
 	ifSeen                       // it has the value that the client last saw, or none if it saw none
 	ifAny                        // it has a value
 	ifOther                      // it has no value, or not the one that the client last saw
-	ifDecided                    // a transaction that a leaseholder decides, with or without a condition
+	ifDecided                    // a transaction that may go through a shard's log, with or without a condition
 )
 
 // tagList describes a condition that lists several entity tags (hashes of values). At most one is the tag of a real

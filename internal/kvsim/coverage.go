@@ -104,9 +104,7 @@ func holdsSlotAtStage(c *view.Configuration, incarnation view.IncarnationID, slo
 // checkHasAllWritesOf returns an error if a server lacks a write of replica id that is not lost and falls into the
 // slots of a.
 func (r *run) checkHasAllWritesOf(s *server, a *view.Assignment, id causal.ReplicaID) error {
-	for seq := uint64(1); seq <= r.oracle.countWritesOf(id); seq++ {
-		dot := causal.Dot{Replica: id, Seq: seq}
-		w := r.oracle.lookupWrite(dot)
+	for dot, w := range r.oracle.writesOf(id, 0) {
 		if !a.Slots.Has(w.slot) || r.oracle.isWriteLost(dot) {
 			continue
 		}
@@ -121,13 +119,14 @@ func (r *run) checkHasAllWritesOf(s *server, a *view.Assignment, id causal.Repli
 // checkWritesApplied returns an error unless s has applied the writes of dot's replica in (from, dot.Seq] that fall
 // into the given slots.
 func (r *run) checkWritesApplied(s *server, slots *shard.Set, from uint64, dot causal.Dot) error {
-	for seq := from + 1; seq <= dot.Seq; seq++ {
-		covered := causal.Dot{Replica: dot.Replica, Seq: seq}
-		w := r.oracle.lookupWrite(covered)
-		switch {
-		case w == nil:
-			return fmt.Errorf("%s covers %s, which was never written", r.names[s.index], covered)
-		case !slots.Has(w.slot) || s.have.At(w.slot).Covers(covered):
+	if r.oracle.log(dot.Replica) == nil && dot.Seq > max(from, r.oracle.lastSeqOf(dot.Replica)) {
+		return fmt.Errorf("%s covers %s, which was never written", r.names[s.index], dot)
+	}
+	for covered, w := range r.oracle.writesOf(dot.Replica, from) {
+		if covered.Seq > dot.Seq {
+			break
+		}
+		if !slots.Has(w.slot) || s.have.At(w.slot).Covers(covered) {
 			continue
 		}
 		v := s.machine.Lookup(w.key)

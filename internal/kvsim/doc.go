@@ -44,7 +44,7 @@
 //	rules_sessions.go           causality, tokens, correct responses, w=
 //	rules_requests.go           exactly one timely response; forwarding
 //	rules_conditions.go         conditional writes
-//	rules_leader_lease.go       the leader lease under which they are decided
+//	rules_shard_log.go          the Raft log of each shard, which orders them
 //	rules_transactions.go       transfers, counters and fencing tokens
 //	rules_listings.go           listings and watches
 //	rules_queries.go            cluster queries; invalid tokens
@@ -73,6 +73,7 @@
 //
 //	oracle.go, history.go       every write that was made; the history that clients observed
 //	client_log.go               the clients' transactions and their responses
+//	shard_log.go                the proposed and the committed writes of each shard's log
 //	txn_versions.go             the versions that transactions create
 //	write_ahead.go              a process's disk records, and the outputs that must wait for them
 //	coverage.go                 comparisons of applied vectors

@@ -35,7 +35,8 @@ type effortCounters struct {
 	sent                []messageCount
 	heartbeats          uint64 // half of all messages; added to sent at the end of the run
 	steps, syncs, bytes uint64
-	elections, leases   uint64
+	elections           uint64 // in the configuration log
+	campaigns           uint64 // in shard logs; the baseline calls them leases
 	times               lab.Tally
 }
 
@@ -56,11 +57,11 @@ func (e *effortCounters) countStep(s *server) {
 		if _, beat := out.Sends[i].Message.Body.(*wire.Heartbeat); beat {
 			e.heartbeats++
 		} else {
-			e.countMessage(reflect.TypeOf(out.Sends[i].Message.Body))
+			e.countMessage(countedType(out.Sends[i].Message.Body))
 		}
 	}
 	if slices.Contains(out.Probes, core.ProbeMandateSought) {
-		e.leases++
+		e.campaigns++
 	}
 	if leads := s.log.Leader != 0 && uint64(s.log.Leader) == uint64(s.life); leads != s.leads {
 		if s.leads = leads; leads {
@@ -75,6 +76,18 @@ func (e *effortCounters) countStep(s *server) {
 		}
 		e.recordDuration(what, s.times.ready-s.times.started)
 	}
+}
+
+// countedType returns the type under which a message is counted. The messages of a shard's log are compared with those
+// that did the same work in release 0.4.0: an entry with a batch of writes, and all others with those of the lease.
+func countedType(body wire.Body) reflect.Type {
+	if b, ok := body.(*wire.LogAppend); ok && b.Entry != nil {
+		return reflect.TypeFor[*wire.Batch]()
+	}
+	if _, ok := body.(interface{ Header() *wire.LogHeader }); ok {
+		return reflect.TypeFor[*wire.LogAppend]()
+	}
+	return reflect.TypeOf(body)
 }
 
 // countMessage counts a message. Frequent types move to the front, to shorten the search.
@@ -138,7 +151,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 	t.Count(effortPrefix+"bytes per operation", e.bytes)
 	t.Count(effortPrefix+"records per operation", e.syncs)
 	t.Count(effortPrefix+"elections per operation", e.elections)
-	t.Count(effortPrefix+"leases per operation", e.leases)
+	t.Count(effortPrefix+"leases per operation", e.campaigns)
 	t.Count(effortPrefix+"failures per operation", failed)
 }
 
@@ -149,7 +162,7 @@ func messageLabel(kind reflect.Type) string {
 		return "Pledge"
 	case reflect.TypeFor[*wire.DurabilityReport]():
 		return "Holdings"
-	case reflect.TypeFor[*wire.LeaderLease]():
+	case reflect.TypeFor[*wire.LogAppend]():
 		return "Mandate"
 	}
 	return kind.Elem().Name()

@@ -13,9 +13,6 @@ import (
 
 // This file records the events that limit an exemption to particular writes or responses.
 
-// longestLead is the longest that a leaseholder waits for its clock to pass an earlier leader lease.
-const longestLead = 60 * second
-
 // observeCauses records the causes of exemptions that a server's latest step shows.
 func (r *run) observeCauses(s *server) {
 	if s.adopted != nil && slices.Contains(r.output.Probes, core.ProbeExpired) && s.hearsFromNoPeer() {
@@ -34,11 +31,6 @@ func (r *run) observeCauses(s *server) {
 	}
 	if slices.Contains(r.output.Probes, core.ProbeForwardTooOld) {
 		r.impact.tooOld = r.world.Now()
-	}
-	if vote, ok := receivedBody[*wire.LeaderLease](r); ok && vote.Answer {
-		if left := netsim.Time(vote.Before.Millis()-s.input.Wall) * milli; left > netsim.Time(r.scenario.Core.RetryInterval) && left <= longestLead {
-			r.impact.leaseEnd = max(r.impact.leaseEnd, r.world.Now()+left)
-		}
 	}
 }
 

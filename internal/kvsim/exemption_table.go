@@ -58,8 +58,8 @@ var (
 			"The final values of keys that are caught in such a change are not checked.",
 	})
 	backupRevives = defineExemption(exemption{
-		name: "backup-revives", condition: "an import from a backup, or a leaseholder's rewrite of a value",
-		holds:       func(r *run) bool { return int(r.backups.first) < len(r.plan) },
+		name: "backup-revives", condition: "an import from a backup",
+		holds:       func(r *run) bool { return len(r.backups.of) > 0 },
 		description: "An import may restore a deleted key whose tombstone has been collected.",
 	})
 	clockShiftsExpiry = defineExemption(exemption{
@@ -104,17 +104,5 @@ var (
 	readyByOldReport = defineExemption(exemption{
 		name: "ready-by-old-holdings", condition: "a durability report that was sent before a node returned, and arrived after it", holds: always,
 		description: "The node becomes ready without the writes that the report omits, because reports carry no time.",
-	})
-	leaseIsAhead = defineExemption(exemption{
-		name: "lease-is-ahead", faults: clockFaults, permanent: true,
-		description: "Conditional writes fail until a leader lease ends that was granted while clocks were ahead.",
-	})
-	shortSyncs = defineExemption(exemption{
-		name: "short-syncs", condition: "the modifier changes", holds: always,
-		description: "Syncs take at most a fifth of the leader lease, because with slower disks no prepared transaction is ever resolved.",
-	})
-	uncommittedAddition = defineExemption(exemption{
-		name: "uncommitted-addition", condition: "an addition to a single counter that needs a quorum", holds: always,
-		description: "A read may see the addition before a quorum has accepted it, and a later read may not.",
 	})
 )

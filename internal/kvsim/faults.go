@@ -88,7 +88,7 @@ func stallFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 func shutdownFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	schedule := s.generateFaults(netsim.Swarm{
 		Count: 6, Kinds: kinds{netsim.Stop}, Triggered: ratio(1, 2),
-		Situations: slices.Concat(exchangeTriggers(), configurationTriggers(), leaseTriggers(), []string{probeRestores, probeWaitsForChange, probeNextPage}),
+		Situations: slices.Concat(exchangeTriggers(), configurationTriggers(), commandTriggers(), []string{probeRestores, probeWaitsForChange, probeNextPage}),
 	}, netsim.Seed(seed.Draw("stops")), netsim.FirstNodes(s.Servers))
 	if last := &schedule[len(schedule)-1]; s.Servers > 1 && last.Nodes.Len() == 1 && seed.Draw("new disk")%3 == 0 {
 		last.Kind = netsim.Replace

@@ -157,11 +157,7 @@ func (r *run) recordImport(dot causal.Dot, w *writeRecord) {
 	if plan.Value == "" {
 		o.Kind = checker.Delete
 	}
-	from := "the backup of "
-	if r.isRewrite(w.operation) {
-		from = "the lease of "
-	}
-	r.history.beginSession(from + r.names[plan.Node])
+	r.history.beginSession("the backup of " + r.names[plan.Node])
 	r.history.add(o, w.operation, dot)
 }
 

@@ -14,7 +14,7 @@ var (
 	groupKeys       = []string{"xg0", "xg1", "xg2"}        // written and deleted together
 	overlappingKeys = []string{"xt0", "xt1", "xt2", "xt3"} // any two or three are written together
 	leaseKeys       = []string{"xl0", "xl1"}               // a lease, and a counter that only its holder adds to
-	registerKeys    = []string{"xr0", "xr1"}               // written only by leaseholders; also by any owner
+	registerKeys    = []string{"xr0", "xr1"}               // written only through the log; also by any owner
 	setKeys         = []string{"xs0"}
 
 	banks   = [][]string{addedAccounts, swappedAccounts, mixedAccounts}

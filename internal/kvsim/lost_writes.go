@@ -16,7 +16,7 @@ import (
 // recordLastSeqs records the last sequence numbers that a configuration has fixed for dead replicas. Their later writes
 // are lost.
 func (g *oracle) recordLastSeqs(c *view.Configuration) {
-	for a := range pointersTo(c.Assignments) {
+	for a := range c.Writers {
 		if !a.Dead || !a.Fixed {
 			continue
 		}
@@ -31,16 +31,17 @@ func (g *oracle) recordLastSeqs(c *view.Configuration) {
 // recordRetiredDeadReplicas handles dead replicas that retired as soon as their last sequence numbers were fixed, so
 // that no observed configuration contains those numbers. Only the writes that some member held survive.
 func (r *run) recordRetiredDeadReplicas(before, now *view.Configuration) {
-	for i := range before.Assignments {
-		id := before.Assignments[i].Replica
-		of := r.oracle.replica(id)
-		if of.fixed || now.Assignment(id) != nil || !now.HasEnded(of.life) {
+	for a := range before.Writers {
+		of := r.oracle.replica(a.Replica)
+		isDead := now.HasEnded(of.life)
+		if l := before.Log(a.Replica); l != nil {
+			isDead = !now.IsQuorum(l, func(int) bool { return true })
+		}
+		if of.fixed || now.Assignment(a.Replica) != nil || !isDead {
 			continue
 		}
-		of.fixed, of.finals = true, []view.FinalSeqInSlots{{Slots: shard.All(), Seq: r.oracle.countWritesOf(id)}}
-		for seq := uint64(1); seq <= r.oracle.countWritesOf(id); seq++ {
-			dot := causal.Dot{Replica: id, Seq: seq}
-			w := r.oracle.lookupWrite(dot)
+		of.fixed, of.finals = true, []view.FinalSeqInSlots{{Slots: shard.All(), Seq: r.oracle.lastSeqOf(a.Replica)}}
+		for dot, w := range r.oracle.writesOf(a.Replica, 0) {
 			w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool {
 				return s != nil && now.MemberOf(s.life) >= 0 && !s.isWiped() && s.have.At(w.slot).Covers(dot)
 			})
@@ -106,7 +107,7 @@ func (r *run) isWriteSafeOn(s *server, w *writeRecord, dot causal.Dot) bool {
 	if s.synced.At(w.slot).Covers(dot) {
 		return true
 	}
-	if of := r.oracle.replica(dot.Replica); of != nil && of.life == s.life && r.world.Up(s.id()) && s.machine.Applied().At(w.slot).Covers(dot) {
+	if of := r.oracle.replica(dot.Replica); of != nil && of.isWritableBy(s.life) && r.world.Up(s.id()) && s.machine.Applied().At(w.slot).Covers(dot) {
 		return true // just written; if a crash loses it, it was never revealed
 	}
 	c := s.syncedUnder

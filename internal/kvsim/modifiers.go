@@ -66,7 +66,7 @@ var modifiers = []Modifier{
 	{"conditions", "half of the keys, including the hottest, get only conditional writes; half of those are locks with a TTL", true, 4, func(s *Scenario) {
 		s.Workload.Conditional, s.Workload.Puts = s.Workload.Keys/2, ratio(40, 100)
 		s.MaxEvents *= 2
-		s.requireProbes(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost)
+		s.requireProbes(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeMandateLost)
 	}},
 	{"quorums", "half of the writes wait for a majority of the replicas, or for all", true, 4, func(s *Scenario) {
 		s.Workload.Confirmed = ratio(1, 2)

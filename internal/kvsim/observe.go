@@ -42,8 +42,14 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	for i := range out.Accepted {
 		r.observeWrite(s, &out.Accepted[i])
 	}
+	r.observeLogEntries()
+	have := s.machine.Applied()
+	changed := !s.have.Equal(have) || s.adopted != s.former
+	if changed {
+		r.observeAppliedEntries(s)
+	}
 	r.observeCollectedTombstones(s, out.Collected)
-	if have := s.machine.Applied(); !s.have.Equal(have) || s.adopted != s.former {
+	if changed {
 		r.recordWriteArrivals(s.index, s.have, have)
 		r.runHooks(atAppliedChange, o)
 		s.have = have.CopyInto(s.have)
@@ -165,8 +171,9 @@ func (r *run) observeRecoveredState(s *server) {
 		g.founded = false
 	}
 	for id := range r.oracle.replicas {
-		own := causal.ReplicaID(id)
-		if r.oracle.replicas[id].life != s.machine.Incarnation() || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
+		own, l := causal.ReplicaID(id), r.oracle.replicas[id].log
+		isSoleVoter := l != nil && len(l.voters) == 1 && l.voters[0] == s.life
+		if r.oracle.replicas[id].life != s.life && !isSoleVoter || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
 			continue
 		}
 		kept := uint64(0)
@@ -179,6 +186,9 @@ func (r *run) observeRecoveredState(s *server) {
 			}
 		}
 		r.oracle.dropWritesAfter(own, max(kept, r.oracle.replicas[id].shown)) // peers may hold more writes of an ended incarnation
+		if isSoleVoter {
+			l.rewind(max(kept, r.oracle.replicas[id].shown))
+		}
 	}
 }
 
@@ -246,16 +256,13 @@ func (s *server) forgetSlotsGivenUp() {
 
 // observeWrite records a write that a step accepted.
 func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
-	if made := txnVersion(a); made != nil {
-		r.observeTxnVersion(s, a, made)
+	if a.Made != nil {
+		r.observeTxnVersion(s, a)
 		return
 	}
 	w, when := &r.buffers.write, atNewWrite
 	*w = writeRecord{at: s.position, made: r.world.Now()}
 	a.Request = core.RequestID(r.planNumberOfRequest(a.Life, uint64(a.Request)))
-	if a.Anew != nil {
-		a.Request = core.RequestID(r.recordRewrite(s, a.Anew) + 1)
-	}
 	if number := int(a.Request) - 1; number >= 0 && number < len(r.plan) {
 		w.operation, w.key = int32(number), r.plan[number].Key
 		w.slot = shard.SlotOf(w.key)
@@ -268,27 +275,48 @@ func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
 			setMapEntry(&r.oracle.revived, w.key, r.world.Now())
 		}
 	}
-	if !r.checkRules(when, observation{server: s, accepted: a, newWrite: w}) {
-		return
-	}
-	if r.oracle.checkNextDot(a.Dot) != nil { // possible after a false sync
+	r.recordNewWrite(when, s, a, w)
+}
+
+// recordNewWrite runs the rules of the hook when for a write that has just been assigned its dot, and records the write.
+func (r *run) recordNewWrite(when hook, s *server, a *core.AcceptedWrite, w *writeRecord) {
+	switch l := r.oracle.log(a.Dot.Replica); {
+	case !r.checkRules(when, observation{server: s, accepted: a, newWrite: w}):
+	case r.oracle.checkNextDot(a.Dot) != nil: // possible after a false sync
 		r.recordDuplicateDot(w.key, w.order)
-		return
+	case l != nil:
+		l.propose(w)
+	default:
+		r.recordEffect(s, w)
 	}
-	r.oracle.addWrite(a.Dot, *w, r.keyIndex(w.key))
-	r.oracle.dotOf[w.operation] = a.Dot
+}
+
+// recordEffect records a write that the server s is the first to apply.
+func (r *run) recordEffect(s *server, w *writeRecord) {
+	if w.version == nil {
+		r.checkRules(atEffect.onlyIf(!r.isImport(w.operation)), observation{server: s, newWrite: w})
+		r.oracle.dotOf[w.operation] = w.order.dot
+	}
+	r.oracle.addWrite(w.order.dot, *w, r.keyIndex(w.key))
 }
 
 // contextAndOrderOfNewWrite returns the context and order of a write made in this step. The version is in the local
-// store, unless it was overwritten in the same step, in which case it may be in the outgoing messages.
+// store or in a log entry. If it was overwritten in the same step, it may be in the outgoing messages.
 func (r *run) contextAndOrderOfNewWrite(m *core.Machine, dot causal.Dot, key string) (causal.Context, writeOrder) {
 	if v := m.Lookup(key); v != nil && v.Dot == dot {
 		return v.Context.Unpack(), orderOf(v)
 	}
+	var made []store.Version
 	for _, batch := range sentBodies[*wire.Batch](r) {
-		if at := slices.IndexFunc(batch.Writes, func(v store.Version) bool { return v.Dot == dot }); at >= 0 {
-			return batch.Writes[at].Context.Unpack(), orderOf(&batch.Writes[at])
+		made = append(made, batch.Writes...)
+	}
+	for _, record := range r.buffers.logRecords {
+		if record.entry != nil {
+			made = append(made, record.entry.Versions...)
 		}
+	}
+	if at := slices.IndexFunc(made, func(v store.Version) bool { return v.Dot == dot }); at >= 0 {
+		return made[at].Context.Unpack(), orderOf(&made[at])
 	}
 	_, clock := r.responseAboutWrite(dot)
 	return causal.Context{}, writeOrder{clock, dot}
@@ -337,7 +365,7 @@ type forwardID struct {
 // forwardedRequest holds the details of a forwarded request.
 type forwardedRequest struct {
 	op      core.Op
-	decided bool       // decided by the leaseholder
+	decided bool       // a command for the shard's log
 	request uint64     // request ID at the forwarding node
 	gone    causal.Dot // the deletion behind a "not found" reply
 	listing *wire.Listing

@@ -3,7 +3,9 @@ package kvsim
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
+	"sort"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -53,7 +55,7 @@ func (o writeOrder) compare(p writeOrder) int {
 // oracle holds global knowledge that no node has: every write ever made, and everything that was revealed to a peer
 // or client.
 type oracle struct {
-	writes    [][]writeRecord        // by replica id, then by sequence number - 1
+	writes    [][]writeRecord        // by replica id, sorted by sequence number
 	byKey     [][]causal.Dot         // by key index
 	others    map[string]int         // indexes of system keys and transaction keys
 	collected [][]causal.Dot         // by key index: deletions whose tombstones some node collected
@@ -104,11 +106,17 @@ type incarnationRecord struct {
 
 // replicaRecord is the history of a replica id.
 type replicaRecord struct {
-	life   view.IncarnationID // zero if not yet assigned
+	life   view.IncarnationID // zero for a shard log, or if not yet assigned
+	log    *logHistory        // set for a shard log
 	server int                // server of that incarnation
 	shown  uint64             // highest sequence number that was revealed
 	fixed  bool               // the replica is dead, and finals holds its last valid sequence numbers
 	finals []view.FinalSeqInSlots
+}
+
+// isWritableBy reports whether an incarnation may write under the replica id.
+func (of *replicaRecord) isWritableBy(life view.IncarnationID) bool {
+	return of.life == life || of.log != nil && slices.Contains(of.log.voters, life)
 }
 
 func (g *oracle) reset(servers, keys, operations int) {
@@ -152,12 +160,38 @@ func resetLists[T any](lists [][]T, n int) [][]T {
 // allWrites yields every write that was made.
 func (g *oracle) allWrites(yield func(causal.Dot, *writeRecord) bool) {
 	for id := range g.writes {
-		for i := range g.writes[id] {
-			if !yield(causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}, &g.writes[id][i]) {
+		for dot, w := range g.writesOf(causal.ReplicaID(id), 0) {
+			if !yield(dot, w) {
 				return
 			}
 		}
 	}
+}
+
+// writesOf yields the writes of a replica id whose sequence numbers are greater than after, in order.
+func (g *oracle) writesOf(id causal.ReplicaID, after uint64) iter.Seq2[causal.Dot, *writeRecord] {
+	return func(yield func(causal.Dot, *writeRecord) bool) {
+		if int(id) >= len(g.writes) {
+			return
+		}
+		for w := range pointersTo(g.writes[id][g.countWritesUpTo(id, after):]) {
+			if !yield(w.order.dot, w) {
+				return
+			}
+		}
+	}
+}
+
+// countWritesUpTo returns the number of writes of a replica id up to seq. Only a shard log skips sequence numbers.
+func (g *oracle) countWritesUpTo(id causal.ReplicaID, seq uint64) int {
+	if int(id) >= len(g.writes) {
+		return 0
+	}
+	all := g.writes[id]
+	if g.log(id) == nil {
+		return int(min(seq, uint64(len(all))))
+	}
+	return sort.Search(len(all), func(i int) bool { return all[i].order.dot.Seq > seq })
 }
 
 // addIncarnation records the current incarnation of a server.
@@ -203,46 +237,51 @@ func (g *oracle) recordAdoptedConfig(server int, c *view.Configuration) {
 		return
 	}
 	g.newest = c
-	for a := range pointersTo(c.Assignments) {
+	for a := range c.Writers {
 		for int(a.Replica) >= len(g.replicas) {
 			g.replicas = append(g.replicas, replicaRecord{})
 		}
-		if of := &g.replicas[a.Replica]; of.life == 0 {
-			*of = replicaRecord{life: a.Life, server: g.serverOf(a.Life)}
+		if g.replica(a.Replica) != nil {
+			continue
+		}
+		g.replicas[a.Replica] = replicaRecord{life: a.Life, server: g.serverOf(a.Life)}
+		if l := c.Log(a.Replica); l != nil {
+			g.replicas[a.Replica].log = &logHistory{id: l.Replica, voters: l.Voters}
 		}
 	}
 }
 
 // replica returns the history of a replica id, or nil if it was never assigned.
 func (g *oracle) replica(id causal.ReplicaID) *replicaRecord {
-	if int(id) >= len(g.replicas) || g.replicas[id].life == 0 {
+	if int(id) >= len(g.replicas) || g.replicas[id].life == 0 && g.replicas[id].log == nil {
 		return nil
 	}
 	return &g.replicas[id]
 }
 
-// countWritesOf returns the number of writes made under a replica id.
-func (g *oracle) countWritesOf(id causal.ReplicaID) uint64 {
-	if int(id) >= len(g.writes) {
+// lastSeqOf returns the sequence number of the last write of a replica id, or zero if it has none.
+func (g *oracle) lastSeqOf(id causal.ReplicaID) uint64 {
+	if int(id) >= len(g.writes) || len(g.writes[id]) == 0 {
 		return 0
 	}
-	return uint64(len(g.writes[id]))
+	return g.writes[id][len(g.writes[id])-1].order.dot.Seq
 }
 
 // lookupWrite returns the write with the given dot, or nil if there is none.
 func (g *oracle) lookupWrite(dot causal.Dot) *writeRecord {
-	if int(dot.Replica) >= len(g.writes) || dot.Seq == 0 || dot.Seq > uint64(len(g.writes[dot.Replica])) {
-		return nil
+	if n := g.countWritesUpTo(dot.Replica, dot.Seq); n > 0 && g.writes[dot.Replica][n-1].order.dot == dot {
+		return &g.writes[dot.Replica][n-1]
 	}
-	return &g.writes[dot.Replica][dot.Seq-1]
+	return nil
 }
 
-// checkNextDot returns an error unless dot is the next in its replica's sequence.
+// checkNextDot returns an error unless dot is the next in its replica's sequence, or an unused one of a shard log.
 func (g *oracle) checkNextDot(dot causal.Dot) error {
-	switch made := g.countWritesOf(dot.Replica); {
+	switch made, l := g.lastSeqOf(dot.Replica), g.log(dot.Replica); {
 	case dot.Replica == 0 || dot.Seq == 0:
 		return fmt.Errorf("a write has the invalid dot %s", dot)
-	case dot.Seq <= made:
+	case l != nil && g.lookupWrite(dot) == nil && l.lookupProposal(dot.Seq) == nil: // a deposed leader may propose lower ones
+	case l != nil || dot.Seq <= made:
 		return fmt.Errorf("two writes have the dot %s", dot)
 	case dot.Seq != made+1:
 		return fmt.Errorf("a write has the dot %s, but only %s came before it", dot, words.Counted(int(made), "write"))
@@ -255,22 +294,23 @@ func (g *oracle) addWrite(dot causal.Dot, w writeRecord, key int) {
 	for int(dot.Replica) >= len(g.writes) {
 		g.writes = append(g.writes, nil)
 	}
+	w.order.dot = dot
 	g.writes[dot.Replica], g.byKey[key] = append(g.writes[dot.Replica], w), append(g.byKey[key], dot)
 }
 
 // dropWritesAfter drops the writes of a replica after seq, which a crash lost before they were revealed.
 func (g *oracle) dropWritesAfter(replica causal.ReplicaID, seq uint64) {
-	if int(replica) >= len(g.writes) || uint64(len(g.writes[replica])) <= seq {
+	if g.lastSeqOf(replica) <= seq {
 		return
 	}
-	stream := g.writes[replica]
-	for _, w := range stream[seq:] {
+	stream, kept := g.writes[replica], g.countWritesUpTo(replica, seq)
+	for _, w := range stream[kept:] {
 		if g.dotOf[w.operation].Replica == replica && g.dotOf[w.operation].Seq > seq {
 			g.dotOf[w.operation] = causal.Dot{}
 		}
 	}
-	clear(stream[seq:])
-	g.writes[replica] = stream[:seq]
+	clear(stream[kept:])
+	g.writes[replica] = stream[:kept]
 	gone := func(dot causal.Dot) bool { return dot.Replica == replica && dot.Seq > seq }
 	for key := range g.byKey {
 		g.byKey[key], g.collected[key] = slices.DeleteFunc(g.byKey[key], gone), slices.DeleteFunc(g.collected[key], gone)
@@ -352,8 +392,10 @@ func (g *oracle) observeMessage(from int, m *wire.Message) {
 	case *wire.DurabilityReport:
 		claims(b.Have, true)
 		g.recordRevealedDots(b.Watermark.Vector)
-	case *wire.LeaderLease:
-		claims(b.Have, b.Answer)
+	case *wire.LogAppend:
+		if b.Entry != nil {
+			claims(b.Entry.Needs, false)
+		}
 	case *wire.Batch:
 		g.recordRevealedDot(causal.Dot{Replica: b.Replica, Seq: b.To})
 		for i := range b.Writes {

@@ -115,14 +115,18 @@ func describeMessage(m *wire.Message) string {
 		return "heartbeat, applied " + b.Have.String()
 	case *wire.DurabilityReport:
 		return fmt.Sprintf("durability report, applied %s, next write after %s, ready to collect %t, has tombstones %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
-	case *wire.LeaderLease:
-		if !b.Answer && b.Ballot.Replica == 0 {
-			return fmt.Sprintf("leader lease: request to yield, round %d", b.Round)
+	case *wire.LogAppend:
+		if e := b.Entry; e != nil {
+			return fmt.Sprintf("%sentry %d of log %d after %d, term %d, commit %d", describeFirstWrite(e.Versions), e.ID, b.Log, e.Prev, b.Term, b.Commit)
 		}
-		if b.Answer {
-			return fmt.Sprintf("leader lease: vote for replica %d from %s until %s, timestamps after %s, applied %s, round %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Before, b.Have, b.Round)
+		return fmt.Sprintf("leader of log %d, term %d, commit %d, barrier %d", b.Log, b.Term, b.Commit, b.Barrier)
+	case *wire.LogAck:
+		return fmt.Sprintf("follower of log %d, term %d, match %d, barrier %d, applied %s", b.Log, b.Term, b.Match, b.Barrier, b.Have)
+	case *wire.LogVote:
+		if b.Response {
+			return fmt.Sprintf("vote in log %d, term %d, last entry %d, granted %t", b.Log, b.Term, b.Last, b.Granted)
 		}
-		return fmt.Sprintf("leader lease: request by replica %d from %s until %s, round %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Round)
+		return fmt.Sprintf("vote request in log %d, term %d, last entry %d", b.Log, b.Term, b.Last)
 	case *wire.Batch:
 		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots", describeFirstWrite(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
 	case *wire.Pull:

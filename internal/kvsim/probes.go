@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -72,8 +71,8 @@ func configurationTriggers() []string {
 		probeMemberLeft, probeLearns, probeServes, probeRetired, probeKilled, probeRoundComplete, probeLeads)
 }
 
-// leaseTriggers returns fault triggers that fire during conditional writes.
-func leaseTriggers() []string {
+// commandTriggers returns fault triggers that fire during conditional writes.
+func commandTriggers() []string {
 	return probeNames(core.ProbeMandateSought, core.ProbeConditionHandedOn, core.ProbeConditionUnmet, core.ProbePeerDown)
 }
 
@@ -276,8 +275,8 @@ func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 
 // hasLostWritesOf reports whether any write of a dead replica is lost.
 func (r *run) hasLostWritesOf(a *view.Assignment) bool {
-	for seq := uint64(1); seq <= r.oracle.countWritesOf(a.Replica); seq++ {
-		if r.oracle.isWriteLost(causal.Dot{Replica: a.Replica, Seq: seq}) {
+	for dot := range r.oracle.writesOf(a.Replica, 0) {
+		if r.oracle.isWriteLost(dot) {
 			return true
 		}
 	}

@@ -207,7 +207,7 @@ func (s *Scenario) slowdownFaults() netsim.Swarm {
 	}
 }
 
-// diskModel returns the disk model for the run's seed. A change of leaseholder or a page takes about ten consecutive
+// diskModel returns the disk model for the run's seed. A change of leader or a page takes about ten consecutive
 // syncs, and during a rolling restart these must fit within a request's timeout.
 func (r *run) diskModel() netsim.DiskModel {
 	disk := r.scenario.chooseDiskModel(r.seed)

@@ -71,8 +71,10 @@ const (
 	atSendWork                       // sent a message other than a heartbeat or Raft message
 	atSendTransfer                   // sent a request for a state transfer, or part of one
 	atNewWrite                       // a client's write was assigned its dot: accepted, newWrite
-	atImport                         // like atNewWrite, for an import or a leaseholder's rewrite
+	atImport                         // like atNewWrite, for an import
 	atTxnVersion                     // like atNewWrite, for a version created by a transaction
+	atCommit                         // a node is the first to apply some entries of a shard's log: commit
+	atEffect                         // a node is the first to apply a client's write: newWrite
 	atCollect                        // a machine collected a tombstone: newWrite
 
 	atBoot           // a process was created from its disk
@@ -116,6 +118,7 @@ type observation struct {
 	entry         view.Entry
 	accepted      *core.AcceptedWrite
 	newWrite      *writeRecord
+	commit        *logCommit
 
 	number   int32 // index into run.plan and run.opStates
 	response *core.Response
@@ -176,7 +179,7 @@ var rules []*rule
 
 // groupOrder lists all groups in the order in which their rules are checked.
 var groupOrder = []ruleGroup{
-	backupsRules, conditionsRules, leaderLeaseRules, configurationRules, transactionsRules, durabilityRules, expiryRules,
+	backupsRules, conditionsRules, shardLogRules, configurationRules, transactionsRules, durabilityRules, expiryRules,
 	listingsRules, membersRules, messagesRules, ownersRules, queriesRules, replicationRules, requestsRules, sessionsRules,
 	stopsRules,
 }

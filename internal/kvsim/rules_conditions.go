@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// conditionsRules check that the conditional writes of a key are linearizable. One owner, the leaseholder, decides them
-// with the votes of a quorum. The rules about its lease are in rules_leader_lease.go.
+// conditionsRules check that the conditional writes of a key are linearizable. The shard's log orders them; its rules
+// are in rules_shard_log.go.
 const conditionsRules ruleGroup = "conditions"
 
 var _ = conditionsRules.define(rule{

@@ -28,7 +28,7 @@ var _ = injectDuringRun("crash.keeps_what_was_shown", func(r *run, o *observatio
 	if own == 0 {
 		return nil
 	}
-	return replace(&r.oracle.replicas[own].shown, r.oracle.countWritesOf(own)+1)
+	return replace(&r.oracle.replicas[own].shown, r.oracle.lastSeqOf(own)+1)
 })
 
 var _ = injectDuringRun("crash.keeps_what_was_answered", func(r *run, o *observation) func() {

@@ -71,6 +71,9 @@ func (r *run) isIsolatedSinceClockJump(s *server) bool {
 	return heard != 0 && r.exemptAt(clockShiftsExpiry, heard, netsim.Nodes(s.id()))
 }
 
+// longestLead is how far a token can advance a node's hybrid clock beyond its wall clock.
+const longestLead = 60 * second
+
 // expiresTooFarAhead reports whether an expiry time is so far ahead of a server's clock that it binds only the sessions
 // whose tokens have reached it, and not the server that has seen those tokens. Only another node can have issued such a
 // token.

@@ -95,7 +95,7 @@ func addUnappliedOlderWrite(r *run, o *observation) func() {
 	if a := o.server.machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.newWrite.slot) {
 		return nil
 	}
-	key, dot := r.keyIndex(o.newWrite.key), causal.Dot{Replica: owner, Seq: r.oracle.countWritesOf(owner) + 1}
+	key, dot := r.keyIndex(o.newWrite.key), causal.Dot{Replica: owner, Seq: r.oracle.lastSeqOf(owner) + 1}
 	forget := replace(&r.oracle.writes[owner], append(r.oracle.writes[owner], writeRecord{key: o.newWrite.key, slot: o.newWrite.slot, order: writeOrder{clock: 1, dot: dot}}))
 	unlist := replace(&r.oracle.byKey[key], append(r.oracle.byKey[key], dot))
 	return func() {

@@ -152,7 +152,7 @@ var _ = listingsRules.define(rule{
 				o.token.Epoch, o.token.Clock, need.Epoch, need.Clock)
 		}
 		return r.checkPageKeys(o, r.lowerBoundsOf(o.number), func(key string, least, shown, _ *writeRecord) error {
-			// Imports and leaseholders write the same value again, and a page does not identify which of those writes
+			// Imports may write the same value again, and a page does not identify which of those writes
 			// it shows.
 			if shown != nil && !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
 				w := r.oracle.lookupWrite(dot)

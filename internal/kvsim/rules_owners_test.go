@@ -110,7 +110,7 @@ func postdateRetiredWrite(r *run, o *observation) func() {
 		return nil
 	}
 	for _, retired := range c.Retirements {
-		for seq := uint64(1); seq <= r.oracle.countWritesOf(retired.Replica); seq++ {
+		for seq := uint64(1); seq <= r.oracle.lastSeqOf(retired.Replica); seq++ {
 			dot := causal.Dot{Replica: retired.Replica, Seq: seq}
 			w := r.oracle.lookupWrite(dot)
 			for i := range c.Assignments {

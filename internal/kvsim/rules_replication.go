@@ -20,10 +20,10 @@ const replicationRules ruleGroup = "replication"
 
 var _ = replicationRules.define(rule{
 	name: "dot.belongs_to_its_minter", spec: 8, at: atNewWrite | atImport | atTxnVersion, severity: severityGuard,
-	description: "A node writes only under its own replica id.",
+	description: "A node writes only under its own replica id, or that of a shard log in which it votes.",
 	check: func(r *run, o *observation) error {
 		life := o.server.machine.Incarnation()
-		if of := r.oracle.replica(o.accepted.Dot.Replica); of == nil || of.life != life {
+		if of := r.oracle.replica(o.accepted.Dot.Replica); of == nil || !of.isWritableBy(life) {
 			return fmt.Errorf("%s (incarnation %s) made the write %s under a replica id that is not its own", r.names[o.server.index], life, o.accepted.Dot)
 		}
 		return nil
@@ -39,7 +39,8 @@ var _ = replicationRules.define(rule{
 			if c == nil {
 				continue
 			}
-			if a := c.Assignment(dot.Replica); a != nil && a.Stage == view.Serving && a.Life == o.server.life && a.Slots.Has(o.newWrite.slot) {
+			if a := c.Assignment(dot.Replica); a != nil && a.Stage == view.Serving && a.Slots.Has(o.newWrite.slot) &&
+				holdsSlotAtStage(c, o.server.life, o.newWrite.slot, view.Serving) {
 				return nil
 			}
 		}
@@ -67,14 +68,14 @@ var _ = replicationRules.define(rule{
 
 var _ = replicationRules.define(rule{
 	name: "dot.is_new", spec: 8, at: atNewWrite | atImport | atTxnVersion, needsHonestDisk: true,
-	description: "A dot identifies one write, and the writes of a replica id are numbered without gaps.",
+	description: "A dot identifies one write, and the writes of a node are numbered without gaps.",
 	check:       func(r *run, o *observation) error { return r.oracle.checkNextDot(o.accepted.Dot) },
 })
 
 var _ = replicationRules.define(rule{
 	name: "write.is_sent_to_every_holder", spec: 22, at: atNewWrite | atImport | atTxnVersion,
 	description: "The step that makes a write also sends it to all replicas of its slot that the writer considers " +
-		"up.",
+		"up. The leader of a shard's log sends it to the voters.",
 	check: func(r *run, o *observation) error {
 		s, dot := o.server, o.accepted.Dot
 		c := s.adopted
@@ -86,11 +87,17 @@ var _ = replicationRules.define(rule{
 			if a.Life == s.life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.newWrite.slot) || !s.machine.IsMemberUp(member) {
 				continue
 			}
+			if r.oracle.log(dot.Replica) != nil && a.Stage != view.Serving {
+				continue // it gets the entry in a state transfer
+			}
 			address := c.Members[member].Address
+			isWrite := func(v store.Version) bool { return v.Dot == dot }
 			if !slices.ContainsFunc(r.output.Sends, func(send core.OutgoingMessage) bool {
+				if b, ok := send.Message.Body.(*wire.LogAppend); ok {
+					return send.To == address && b.Entry != nil && slices.ContainsFunc(b.Entry.Versions, isWrite)
+				}
 				batch, ok := send.Message.Body.(*wire.Batch)
-				return ok && send.To == address && batch.Replica == dot.Replica && batch.Slots.Has(o.newWrite.slot) &&
-					slices.ContainsFunc(batch.Writes, func(v store.Version) bool { return v.Dot == dot })
+				return ok && send.To == address && batch.Replica == dot.Replica && batch.Slots.Has(o.newWrite.slot) && slices.ContainsFunc(batch.Writes, isWrite)
 			}) {
 				return fmt.Errorf("%s wrote %s as %s but did not send it to %s, which is up and replicates the slot", r.names[s.index], o.newWrite.key, dot, address)
 			}

@@ -82,11 +82,11 @@ var _ = requestsRules.define(rule{
 })
 
 var _ = requestsRules.define(rule{
-	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atNewWrite, needsHonestDisk: true,
+	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atEffect, needsHonestDisk: true,
 	description: "A request results in at most one write.",
 	check: func(r *run, o *observation) error {
-		if first := r.oracle.dotOf[o.accepted.Request-1]; first != (causal.Dot{}) {
-			return fmt.Errorf("%s was executed twice, as the writes %s and %s", r.plan[o.accepted.Request-1].name(), first, o.accepted.Dot)
+		if first := r.oracle.dotOf[o.newWrite.operation]; first != (causal.Dot{}) {
+			return fmt.Errorf("%s was executed twice, as the writes %s and %s", r.plan[o.newWrite.operation].name(), first, o.newWrite.order.dot)
 		}
 		return nil
 	},
@@ -97,7 +97,7 @@ var _ = requestsRules.define(rule{
 	description: "The step that executes a forwarded write also persists a record of that execution.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if o.accepted.Anew != nil || r.opStates[o.accepted.Request-1].life == s.life || r.impact.diskLied {
+		if r.opStates[o.accepted.Request-1].life == s.life || r.impact.diskLied {
 			return nil
 		}
 		for i := range s.ledger.pending {
@@ -168,7 +168,7 @@ var _ = requestsRules.define(rule{
 			return fmt.Errorf("%s did not respond to the request for %s within %s, although all faults have ended", node, describeQuery(plan), formatSeconds(waited))
 		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.oracle.newest.Shards), plan.Op.Writes() && r.mayAuditWriteFail(plan, status):
 			return nil
-		case r.awaitsClock(o), r.timedOutOnSlowSyncs(o):
+		case r.timedOutOnSlowSyncs(o):
 			return nil
 		}
 		return fmt.Errorf("%s responded with \"%s\" to the request for %s, although all faults have ended%s", node, status, describeQuery(plan), reasonSuffix(o.response.Reason))

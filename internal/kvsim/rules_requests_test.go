@@ -53,7 +53,7 @@ func backdateWait(r *run, o *observation) func() {
 }
 
 var _ = injectDuringRun("forward.runs_once", func(r *run, o *observation) func() {
-	return replace(&r.oracle.dotOf[o.accepted.Request-1], causal.Dot{Replica: 1, Seq: 1})
+	return replace(&r.oracle.dotOf[o.newWrite.operation], causal.Dot{Replica: 1, Seq: 1})
 })
 
 var _ = injectDuringRun("forward.is_marked_with_its_write", func(r *run, o *observation) func() {

@@ -120,11 +120,11 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "refusal.is_final", spec: 2, at: atNewWrite, needsHonestDisk: true,
+	name: "refusal.is_final", spec: 2, at: atEffect, needsHonestDisk: true,
 	description: "A rejected request is not executed later.",
 	check: func(r *run, o *observation) error {
-		if f := &r.opStates[o.accepted.Request-1]; f.outcome == refused || f.denied {
-			return fmt.Errorf("%s was rejected, but was later executed as the write %s", r.plan[o.accepted.Request-1].name(), o.accepted.Dot)
+		if f := &r.opStates[o.newWrite.operation]; f.outcome == refused || f.denied {
+			return fmt.Errorf("%s was rejected, but was later executed as the write %s", r.plan[o.newWrite.operation].name(), o.newWrite.order.dot)
 		}
 		return nil
 	},
@@ -187,6 +187,11 @@ var _ = sessionsRules.define(rule{
 				continue
 			}
 			w := r.oracle.lookupWrite(past)
+			if l := r.oracle.log(past.Replica); w == nil && l != nil {
+				if w = l.lookupProposal(past.Seq); w == nil && l.includes(l.head, past.Seq) {
+					continue // an entry without writes
+				}
+			}
 			if w == nil {
 				return fmt.Errorf("the write %s depends on %s, which was never written", dot, past)
 			}

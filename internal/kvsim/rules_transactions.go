@@ -102,8 +102,7 @@ var _ = transactionsRules.defineOnClientLog(rule{
 var _ = transactionsRules.defineOnClientLog(rule{
 	name: "session.keeps_its_additions", spec: 37,
 	description: "Every later read of a session includes the additions and transfers that the session has made. It " +
-		"also includes the transfers that the session has seen in either account, and the additions without " +
-		"a quorum that it has seen.",
+		"also includes those that the session has seen.",
 	check: func(r *run, _ *observation) error {
 		b, known := &r.clientLog, make([][]*txn, len(r.history.sessions))
 		for _, e := range b.entries {
@@ -125,7 +124,7 @@ var _ = transactionsRules.defineOnClientLog(rule{
 					switch has := slices.Contains(in, t.txn); {
 					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.usesQuorum(), writtenWith(key)...):
 						return r.responseViolation(e.number, "lacks %s in %s, although its session has made or seen that transaction", t.txn.plan.name(), key)
-					case has && !slices.Contains(*knows, t.txn) && (!t.txn.mayVanish() || !r.exempt(uncommittedAddition, 0)):
+					case has && !slices.Contains(*knows, t.txn):
 						*knows = append(*knows, t.txn)
 					}
 				}
@@ -166,7 +165,7 @@ func (r *run) checkSum(number int32, key, value string) error {
 		switch a, has := t.txn, slices.Contains(in, t.txn); {
 		case has && r.wasRefused(a):
 			return r.responseViolation(number, "includes %s in %s, although that transaction was rejected", a.plan.name(), key)
-		case has && a.failed() && (number < 0 || !a.mayVanish() || !r.exempt(uncommittedAddition, 0)) && !r.mayBeLost(true, writtenWith(key)...) && !r.mayHaveForgottenID(key, number):
+		case has && a.failed() && !r.mayBeLost(true, writtenWith(key)...) && !r.mayHaveForgottenID(key, number):
 			return r.responseViolation(number, "includes %s in %s, although that transaction failed", a.plan.name(), key)
 		case !has && number < 0 && a.succeeded() && !r.mayBeLost(a.usesQuorum(), writtenWith(key)...):
 			return r.responseViolation(number, "lacks %s in %s, although that transaction succeeded", a.plan.name(), key)

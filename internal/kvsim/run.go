@@ -55,13 +55,14 @@ type run struct {
 
 // scratchBuffers holds scratch memory that is reused across seeds.
 type scratchBuffers struct {
-	arena    arena
-	scratch  []byte
-	encoder  wire.Encoder
-	decoders []wire.Decoder // by sending server
-	records  []core.Record
-	vector   causal.Vector
-	write    writeRecord
+	arena      arena
+	scratch    []byte
+	encoder    wire.Encoder
+	decoders   []wire.Decoder // by sending server
+	records    []core.Record
+	logRecords []logRecord // those that the current step has written
+	vector     causal.Vector
+	write      writeRecord
 }
 
 // newRun allocates the state that all seeds of a scenario share.
@@ -87,7 +88,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.repairs = int32(len(r.plan))
 	r.plan = r.planRepairs(r.plan)
 	r.audits = int32(len(r.plan))
-	r.plan = r.planTxnVersions(r.planRewrites(r.planImports(r.planAudit(r.plan))))
+	r.plan = r.planTxnVersions(r.planImports(r.planAudit(r.plan)))
 	r.opStates, r.requests, r.responses = resize(r.opStates, len(r.plan)), resize(r.requests, len(r.plan)), resize(r.responses, len(r.plan))
 	for f := range pointersTo(r.opStates) {
 		*f = opState{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}

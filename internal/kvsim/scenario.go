@@ -208,7 +208,7 @@ func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 // chooseDiskModel picks the disk model for a seed.
 func (s *Scenario) chooseDiskModel(seed netsim.Seed) netsim.DiskModel {
 	if s.SlowDisks.Hits(seed.Draw("slow disks")) {
-		return s.limitSyncTimeForLeases(s.SlowDisk)
+		return s.SlowDisk
 	}
 	return s.Disk
 }

@@ -172,28 +172,28 @@ var rows = []Row{
 	{"collecting-restoring", "restoring+deletions", 0, "tombstones must be kept while initial members import backups", func(s *Scenario) {
 		s.Founders, s.Late = 0, netsim.Range{}
 	}},
-	{"conditional", "standard+deletions+conditions", 120, "conditional writes race to replace the same value, while faults target the leaseholder", func(s *Scenario) {
+	{"conditional", "standard+deletions+conditions", 120, "conditional writes race to replace the same value, while faults target the leader of the log", func(s *Scenario) {
 		s.Servers, s.MaxEvents = 5, 200_000 // shards of three and two nodes
 		w := &s.Workload
 		w.Conditional, w.Gets, w.Puts, w.Hot, w.InStep = 2, ratio(25, 100), ratio(70, 100), ratio(70, 100), ratio(3, 4)
-		// Other nodes take over before a leader lease ends, on disks fast enough for an election.
+		// Other nodes take over while the old leader is still retrying, on disks fast enough for an election.
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter, s.Core.RetryInterval = 400*time.Millisecond, 1200*time.Millisecond, 2*time.Second
 		s.Lags.Longest, s.SlowDisk.Sync.Max = 10*second, 100*milli
 		s.Faults = netsim.Swarm{
-			Count: 40, Longest: 6 * second, Strongest: 2 * second, Situations: leaseTriggers(), Triggered: ratio(1, 2),
+			Count: 40, Longest: 6 * second, Strongest: 2 * second, Situations: commandTriggers(), Triggered: ratio(1, 2),
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Skew, netsim.Delay, netsim.Reorder, netsim.Duplicate},
 		}
 		s.RequiredProbes = slices.DeleteFunc(s.RequiredProbes, func(p core.Probe) bool { return p == core.ProbeProxyUncovered })
 	}},
 	{"conditional-membership", "membership+deletions+conditions", 0, "conditional writes during ownership changes and disk losses", nil},
 	{"conditional-disks", "disks-membership+deletions+conditions", 0, "conditional writes, with crashes at any disk write", nil},
-	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes compete for the leader lease, while clients contend for two keys", func(s *Scenario) {
-		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, leaseTriggers(), ratio(1, 2)
+	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes compete to lead the log, while clients contend for two keys", func(s *Scenario) {
+		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, commandTriggers(), ratio(1, 2)
 		w := &s.Workload
 		w.Clients, w.Keys, w.Conditional, s.Core.Limits.Contended = 5, 2, 2, 1
 		w.Gets, w.Puts, w.Hot, w.InStep = ratio(15, 100), ratio(75, 100), ratio(90, 100), ratio(3, 4)
 		s.RequiredProbes = []core.Probe{
-			core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost, probeLeft,
+			core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeMandateLost, probeLeft,
 			core.ProbeConditionQueued, core.ProbeTurnMissed,
 		}
 	}},

@@ -223,6 +223,7 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 // appendRecords appends the records of a step to the disk.
 func (s *server) appendRecords(out *core.Output, outbox *netsim.Outbox[Packet]) {
 	b := &s.run.buffers
+	b.logRecords = decodeLogRecords(b.logRecords[:0], out.Records)
 	if s.ledger.before = s.position; len(out.Records) == 0 {
 		return
 	}

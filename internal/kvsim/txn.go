@@ -61,7 +61,7 @@ var txnProbes = []core.Probe{
 }
 
 // txnTriggers returns the probes that trigger faults in the middle of writes that use a quorum.
-func txnTriggers() []string { return slices.Concat(probeNames(txnProbes...), leaseTriggers()) }
+func txnTriggers() []string { return slices.Concat(probeNames(txnProbes...), commandTriggers()) }
 
 func hasTxns(s *Scenario) bool { return s.Workload.TxnBursts > 0 }
 
@@ -81,7 +81,7 @@ func (o *Operation) isTxn() bool { return o.Op == wire.OpChange || isTxnKey(o.Ke
 // changedKeys returns the keys of a transaction, in the order of its changes.
 func (o *Operation) changedKeys() []string { return strings.Split(o.Key, ",") }
 
-// setTxn turns o into a transaction. A leaseholder may decide it, unless it is marked Alone or is an unbounded
+// setTxn turns o into a transaction. It may go through a shard's log, unless it is marked Alone or is an unbounded
 // counter or set update without an idempotency key.
 func (o *Operation) setTxn(d txnSpec, keys ...string) {
 	o.Op, o.Txn, o.Key, o.If = wire.OpChange, d, strings.Join(keys, ","), ifDecided

@@ -8,7 +8,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // The phases of a transaction create versions that correspond to no single request: system keys, parts of commits,
@@ -51,19 +50,6 @@ func raiseLimitsForTxns(c *core.Config) {
 	c.MaxBuffered, c.Limits.Changes = 8*c.MaxBuffered, 8*c.Limits.Changes
 }
 
-// limitSyncTimeForLeases caps the sync time in scenarios with transactions, so that a vote arrives within the shortest
-// leader lease. Without a leader lease, no prepared transaction would ever be resolved.
-func (s *Scenario) limitSyncTimeForLeases(disk netsim.DiskModel) netsim.DiskModel {
-	lease := netsim.Time(s.Core.RetryInterval)
-	if s.VariesSettings {
-		lease = min(lease*5/6, 200*milli)
-	}
-	if hasTxns(s) {
-		disk.Sync.Max = min(disk.Sync.Max, lease/5)
-	}
-	return disk
-}
-
 // isPlainKey reports whether a key is neither a system key nor a transaction key.
 func isPlainKey(key string) bool { return !isTxnKey(key) && !shard.IsSystemKey(key) }
 
@@ -75,31 +61,16 @@ func (r *run) planTxnVersions(plan []Operation) []Operation {
 	return append(plan, Operation{})
 }
 
-// txnVersion returns the version that a transaction phase created, or nil for a write to a plain key.
-func txnVersion(a *core.AcceptedWrite) *store.Version {
-	if a.Anew != nil && !isPlainKey(a.Anew.Key) {
-		return a.Anew
-	}
-	return a.Made
-}
-
 // observeTxnVersion is like observeWrite, for a version created by a transaction.
-func (r *run) observeTxnVersion(s *server, a *core.AcceptedWrite, made *store.Version) {
-	v := *made
+func (r *run) observeTxnVersion(s *server, a *core.AcceptedWrite) {
+	v := *a.Made
 	v.Value, v.Notes = bytes.Clone(v.Value), bytes.Clone(v.Notes)
 	w := &r.buffers.write
 	*w = writeRecord{
 		operation: int32(len(r.plan) - 1), key: v.Key, slot: shard.SlotOf(v.Key), order: orderOf(&v), version: &v,
 		at: s.position, made: r.world.Now(),
 	}
-	if !r.checkRules(atTxnVersion, observation{server: s, accepted: a, newWrite: w}) {
-		return
-	}
-	if r.oracle.checkNextDot(a.Dot) != nil { // possible after a false sync
-		r.recordDuplicateDot(w.key, w.order)
-		return
-	}
-	r.oracle.addWrite(a.Dot, *w, r.keyIndex(w.key))
+	r.recordNewWrite(atTxnVersion, s, a, w)
 }
 
 // indexOfNonPlainKey is like run.keyIndex, for a system key or transaction key. It allocates an index on first use.

@@ -39,7 +39,6 @@ type faultImpact struct {
 	voters        []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
 	votersChanged netsim.Time
 	tooOld        netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window
-	leaseEnd      netsim.Time   // end of an earlier leader lease that is ahead of a candidate's clock
 	early         []earlyExpiry // writes that a single node expired early
 
 	// diskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
@@ -95,7 +94,7 @@ func (r *run) rollBackConfiguration(s *server) {
 	known := runState[configFingerprints](r)
 	*known = slices.DeleteFunc(*known, func(v configFingerprint) bool { return v.index > c.Index })
 	g.grantedEntries = slices.DeleteFunc(g.grantedEntries, func(made grantedEntry) bool { return made.at.to > c.Index })
-	for a := range pointersTo(c.Assignments) {
+	for a := range c.Writers {
 		if !a.Fixed {
 			g.replicas[a.Replica].fixed = false
 		}

@@ -2,6 +2,7 @@ package kvsim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,6 +30,7 @@ const (
 	recordCounters      = 'c'
 	recordExecuted      = 'x'
 	recordVersion       = 'v'
+	recordShardLog      = 'h'
 )
 
 // unsyncedRecord is a record that is not known to be durable.
@@ -157,6 +159,8 @@ func describeBody(b wire.Body) string {
 		return "a message of the configuration log"
 	case *wire.Configuration, *wire.Welcome:
 		return "its configuration"
+	case *wire.LogAppend, *wire.LogAck, *wire.LogVote:
+		return "a message of a shard's log"
 	case *wire.Notice:
 		return "a notice"
 	default:
@@ -217,6 +221,12 @@ func (s *server) checkMessageWaitsForSync(r *run, after core.Position, m *wire.M
 		return l.checkCounterReserved(after, b.Counter)
 	case *wire.Reply:
 		return s.checkReplyWaitsForSync(r, after, m, b)
+	case *wire.LogVote:
+		return s.checkLogMessageWaitsForSync(after, b.LogHeader, 0)
+	case *wire.LogAck:
+		return s.checkLogMessageWaitsForSync(after, b.LogHeader, b.Match)
+	case *wire.LogAppend:
+		return s.checkLogMessageWaitsForSync(after, b.LogHeader, cmp.Or(b.Entry, &wire.LogEntry{}).ID)
 	case *wire.Raft:
 		if err := l.checkWaitsForRecords(after, "the state of its configuration log", func(p *unsyncedRecord) bool { return p.key[0] == recordLog }); err != nil {
 			return err
@@ -284,6 +294,9 @@ func (s *server) checkWaitsForVersion(r *run, after core.Position, dot causal.Do
 	own := r.oracle.replica(dot.Replica)
 	if w := r.oracle.lookupWrite(dot); w != nil && own != nil && own.life == s.life && w.at > max(after, s.durable) && !r.impact.diskLied {
 		return prematureOutputError(after, "the write "+dot.String(), w.at)
+	}
+	if own != nil && own.log != nil && s.isEntryDurableAt(after, dot) {
+		return nil
 	}
 	for i := range s.ledger.pending {
 		if p := &s.ledger.pending[i]; p.at > after && p.decodeDot() == dot && !r.isExpiryRecord(p) && !s.isWriteDurableAt(after, dot) {
@@ -388,7 +401,9 @@ func (s *server) checkListingWaitsForSync(after core.Position, question *wire.Li
 	})
 }
 
-// isWriteOnDisk reports whether a write is durable on a server's disk, whether or not the process knows it.
+// isWriteOnDisk reports whether a write is durable on a server's disk, in its store or in a log entry, whether or not
+// the process knows it.
 func (s *server) isWriteOnDisk(slot shard.Slot, dot causal.Dot) bool {
-	return s.ledger.durableVectorAt(core.Position(s.run.world.Durable(s.id()))).At(slot).Covers(dot)
+	durable := core.Position(s.run.world.Durable(s.id()))
+	return s.ledger.durableVectorAt(durable).At(slot).Covers(dot) || s.isEntryDurableAt(durable, dot)
 }
