@@ -101,8 +101,4 @@ var (
 		name: "deleted-without-shard", condition: "the removal of a member that has no shard", holds: always,
 		description: "Such a member stops at once, so the writes that it has forwarded have an unknown outcome.",
 	})
-	readyByOldReport = defineExemption(exemption{
-		name: "ready-by-old-holdings", condition: "a durability report that was sent before a node returned, and arrived after it", holds: always,
-		description: "The node becomes ready without the writes that the report omits, because reports carry no time.",
-	})
 )

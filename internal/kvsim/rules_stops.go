@@ -7,7 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -153,16 +152,14 @@ func (r *run) mayFailDuringRestart(o *observation) bool {
 
 // catchUp records the writes that a process may have missed when it started, or resumed after a long pause.
 type catchUp struct {
-	at                netsim.Time
-	trustsReportsFrom netsim.Time    // from this time on, it cannot distinguish old durability reports from new ones
-	missed            []peerSnapshot // cleared once the process is ready
+	at     netsim.Time
+	missed []peerSnapshot // cleared once the process is ready
 }
 
 // peerSnapshot records the writes that a peer had on disk when a process returned.
 type peerSnapshot struct {
-	peer        *server
-	have        causal.Coverage
-	staleReport causal.Coverage // the peer's last durability report that arrived after the snapshot, but predates it
+	peer *server
+	have causal.Coverage
 }
 
 var _ = stopsRules.define(rule{
@@ -174,9 +171,7 @@ var _ = stopsRules.define(rule{
 		atStep: func(r *run, o *observation) {
 			if s := o.server; s.times.gap > netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval) && r.hasOnlyPauses() {
 				startCatchUp(r, o)
-				s.hot.catchUp.trustsReportsFrom += netsim.Time(s.settings.HeartbeatInterval) / 4
 			}
-			o.server.hot.catchUp.recordStaleReport(r)
 		},
 	},
 	check: func(r *run, o *observation) error {
@@ -198,7 +193,7 @@ var _ = stopsRules.define(rule{
 				if member := c.MemberOf(b.peer.life); member < 0 || !s.machine.IsMemberUp(member) || r.servers[b.peer.index] != b.peer {
 					continue
 				}
-				if dot, lacks := c.Missing(slot, s.machine.Applied().At(slot), b.have.At(slot)); lacks && !b.staleReportOmits(r, slot, dot) {
+				if dot, lacks := c.Missing(slot, s.machine.Applied().At(slot), b.have.At(slot)); lacks {
 					return fmt.Errorf("%s reports ready but lacks the write %s, which %s had when this node returned", r.names[s.index], dot, r.names[b.peer.index])
 				}
 			}
@@ -210,7 +205,7 @@ var _ = stopsRules.define(rule{
 // startCatchUp records the writes that a process may have missed.
 func startCatchUp(r *run, o *observation) {
 	state := &o.server.hot.catchUp
-	*state = catchUp{at: r.world.Now(), trustsReportsFrom: r.world.Now()}
+	*state = catchUp{at: r.world.Now()}
 	if !r.rolling.orderly && !r.hasOnlyPauses() || o.server.machine.Configuration() == nil {
 		return
 	}
@@ -219,25 +214,6 @@ func startCatchUp(r *run, o *observation) {
 			state.missed = append(state.missed, peerSnapshot{peer: other, have: other.synced.Clone()})
 		}
 	}
-}
-
-// recordStaleReport records a durability report that the step received, if it lacks writes that are in the snapshot of
-// its sender.
-func (state *catchUp) recordStaleReport(r *run) {
-	report, ok := receivedBody[*wire.DurabilityReport](r)
-	if !ok || r.world.Now() < state.trustsReportsFrom {
-		return
-	}
-	for b := range pointersTo(state.missed) {
-		if b.peer.life == r.received.From && !report.Have.CoversAll(b.have) {
-			b.staleReport = report.Have.Clone()
-		}
-	}
-}
-
-// staleReportOmits reports whether an outdated durability report of the peer has concealed a write.
-func (b *peerSnapshot) staleReportOmits(r *run, slot shard.Slot, dot causal.Dot) bool {
-	return b.staleReport != nil && !b.staleReport.At(slot).Covers(dot) && r.exempt(readyByOldReport, 0)
 }
 
 // hasOnlyPauses reports whether all faults of the run are pauses.
