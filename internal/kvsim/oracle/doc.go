@@ -7,9 +7,9 @@
 // the acquisition of a lease. An update is an addition to a counter or an insertion into a set. The guarantees are:
 //
 //  1. A session never reads older data than it has seen, directly or through the writes that it has read.
-//  2. An acknowledged write is not lost. Of two resets of a key, the one with the later timestamp wins.
+//  2. An acknowledged write is not lost. Of concurrent writes the later timestamp wins, but counters and sets merge.
 //  3. Commands are strictly serializable, and the fencing tokens of a lease increase.
-//  4. A command becomes visible only once it is committed, and its response reports that.
+//  4. A command becomes visible only once it is committed.
 //  5. A command sees every plain write that its session has seen or that a majority has acknowledged.
 //  6. A write with an idempotency key takes effect once.
 //  7. A reader sees all of a transaction or none of it.
@@ -17,7 +17,8 @@
 //
 // A reset of a set removes the earlier insertions and keeps the later ones. A reset of a counter also discards later
 // plain additions that did not see it. An addition by a command can override a plain reset that it did not see, unless
-// the counter already had such an addition and a quorum was up. Exemptions lists the remaining exceptions.
+// the counter already had such an addition and a quorum was up. The response to a command must report that it was
+// committed. docs/store/guarantees.md lists all exceptions, and Exemptions those that the checks have to allow for.
 //
 // Values must identify the writes that produced them; value.go explains how.
 //

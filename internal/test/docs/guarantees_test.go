@@ -1,0 +1,53 @@
+package docs
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+var numbered = regexp.MustCompile(`(?m)^(\d+)\. .*`)
+
+// numberedItems returns the first line of each numbered item between a heading and the next heading of level 2.
+func numberedItems(t *testing.T, file, heading string) (items []string) {
+	t.Helper()
+	_, section, _ := strings.Cut("\n"+prose(t, "../../../"+file), "\n"+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for i, item := range numbered.FindAllStringSubmatch(section, -1) {
+		if item[1] != strconv.Itoa(i+1) {
+			t.Errorf("%s: item %d of %q has the number %s", file, i+1, heading, item[1])
+		}
+		items = append(items, item[0])
+	}
+	if len(items) == 0 {
+		t.Fatalf("%s has no numbered list under %q", file, heading)
+	}
+	return items
+}
+
+// TestGuaranteesAgree checks that every page that states the guarantees uses the same words, and the same number of
+// exceptions.
+func TestGuaranteesAgree(t *testing.T) {
+	const page = "docs/store/guarantees.md"
+	want := numberedItems(t, page, "# Guarantees")
+	for file, heading := range map[string]string{"README.md": "## Guarantees", "SPEC.md": "## 2. Guarantees"} {
+		if got := numberedItems(t, file, heading); !slices.Equal(got, want) {
+			t.Errorf("%s states the guarantees\n%s\nwant, as in %s:\n%s", file, strings.Join(got, "\n"), page, strings.Join(want, "\n"))
+		}
+	}
+	oracle := prose(t, "../../../internal/kvsim/oracle/doc.go")
+	for _, guarantee := range want {
+		if !strings.Contains(oracle, " "+guarantee+"\n") {
+			t.Errorf("the documentation of package oracle does not state the guarantee %q", guarantee)
+		}
+	}
+	count := fmt.Sprintf("%d exceptions", len(numberedItems(t, page, "## Exceptions")))
+	for _, file := range []string{page, "README.md"} {
+		if !strings.Contains(prose(t, "../../../"+file), count) {
+			t.Errorf("%s does not mention the %s", file, count)
+		}
+	}
+}
