@@ -142,7 +142,7 @@ func appendOwners(buf []byte, c *view.Configuration) []byte {
 		buf = codec.AppendBool(buf, m.Leaving)
 	}
 	buf = shard.AppendLayout(buf, c.Layout)
-	for a := range pointersTo(c.Assignments) {
+	for a := range c.Writers {
 		buf = codec.AppendUint(buf, uint64(a.Replica))
 		buf = codec.AppendFixed64(buf, uint64(a.Life))
 		buf = shard.AppendSet(buf, &a.Slots)
@@ -221,6 +221,11 @@ func (w *logFuzzer) quiesce() {
 				return
 			}
 		}
+		for l := range pointersTo(w.c.Logs) {
+			if l.Stage == view.Closed && !l.Fixed && !l.Dead && !w.applyEntry(w.sealOf(l)) {
+				return
+			}
+		}
 		if w.c == before {
 			break
 		}
@@ -244,12 +249,22 @@ func (w *logFuzzer) randomEntry() view.Entry {
 		}
 	case 4, 5:
 		return view.VoterRemoved{Life: m.Life}
+	case 6, 7:
+		if len(w.c.Logs) > 0 {
+			return w.sealOf(&w.c.Logs[w.draw.Below(uint64(len(w.c.Logs)))])
+		}
 	default:
 		if m.Life != 0 {
 			return w.randomReport(m.Life, false)
 		}
 	}
 	return nil
+}
+
+// sealOf returns the entry that reports the seal of a shard's log. Like every entry, a seal uses a sequence number.
+func (w *logFuzzer) sealOf(l *view.ShardLog) view.Seal {
+	w.wrote[l.Replica] = max(1, w.totalWritesOf(&l.Assignment))
+	return view.Seal{Final: causal.Dot{Replica: l.Replica, Seq: w.wrote[l.Replica]}}
 }
 
 func (w *logFuzzer) randomAdminOperation() view.Operation {
@@ -309,7 +324,7 @@ func (w *logFuzzer) randomReport(incarnation view.IncarnationID, complete bool) 
 	}
 	held := slotsHeldSince(w.c, incarnation, e.Epoch)
 	e.Have = e.Have.AddSlots(&held)
-	for a := range pointersTo(w.c.Assignments) {
+	for a := range w.c.Writers {
 		own, n := a.Life == incarnation, w.totalWritesOf(a)
 		if common := a.Slots.Intersect(&held); !common.IsEmpty() && n > 0 {
 			if !own && !complete && w.draw.Below(3) == 0 {

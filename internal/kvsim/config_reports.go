@@ -23,9 +23,9 @@ func lastReportOf(c *view.Configuration, incarnation view.IncarnationID) *view.R
 
 // assignmentOf returns the assignment of a replica id, or nil if it has retired.
 func assignmentOf(c *view.Configuration, replica causal.ReplicaID) *view.Assignment {
-	for i := range c.Assignments {
-		if c.Assignments[i].Replica == replica {
-			return &c.Assignments[i]
+	for a := range c.Writers {
+		if a.Replica == replica {
+			return a
 		}
 	}
 	return nil
@@ -65,8 +65,11 @@ func coversInAllSlots(applied causal.Coverage, slots shard.Set, dot causal.Dot) 
 }
 
 // checkLastSeqOfLiveReplica checks that the last sequence number decided for a closed replica id is the one that its
-// own incarnation reported.
+// own incarnation reported, or the seal of a shard's log.
 func checkLastSeqOfLiveReplica(o *observation, a *view.Assignment) error {
+	if seal, ok := o.entry.(view.Seal); ok && seal.Final == (causal.Dot{Replica: a.Replica, Seq: a.Finals[0].Seq}) {
+		return nil
+	}
 	e, ok := o.entry.(view.Report)
 	if !ok || e.Life != a.Life || e.Epoch < a.Round {
 		return errors.New("the replica's incarnation has not reported that sequence number since the id was closed")
@@ -120,7 +123,8 @@ func coversAllValidWrites(applied causal.Coverage, a *view.Assignment, slots *sh
 // checkSafeToRetire returns an error unless the replicas that take over the slots of assignment a have all its writes,
 // so that it can retire.
 func checkSafeToRetire(o *observation, a *view.Assignment) error {
-	dead := a.Dead || isEndedByEntry(o.entry, a.Life, o.before)
+	isLog := o.before.Log(a.Replica) != nil
+	dead := a.Dead || isLog || isEndedByEntry(o.entry, a.Life, o.before) // no incarnation hands over
 	epoch, left := lastReportedProgress(o, a.Life)
 	switch {
 	case !dead && a.Stage == view.Closed && epoch < a.Round:

@@ -45,7 +45,11 @@ func (r *run) describeAssignment(a *view.Assignment) string {
 	default:
 		what = "has stopped writing and its last sequence number is decided, but it has not retired"
 	}
-	return fmt.Sprintf("%s, as replica %d of shard %s, %s", r.names[r.oracle.serverOf(a.Life)], a.Replica, a.Shard, what)
+	who := "a log"
+	if a.Life != 0 {
+		who = r.names[r.oracle.serverOf(a.Life)]
+	}
+	return fmt.Sprintf("%s, as replica %d of shard %s, %s", who, a.Replica, a.Shard, what)
 }
 
 // describeQuery describes the data that a read-only operation requests.

@@ -163,7 +163,7 @@ func (r *run) observeRecoveredState(s *server) {
 	if !r.checkRules(atRestored, observation{server: s}) {
 		return
 	}
-	c, have := s.machine.Configuration(), s.machine.Applied()
+	c, have := s.machine.Configuration(), s.ledger.have // without the writes of this step
 	r.rollBackConfiguration(s)
 	// No node knows of the cluster: its first member had not persisted it, or all nodes that heard of it have been
 	// wiped.
@@ -179,11 +179,6 @@ func (r *run) observeRecoveredState(s *server) {
 		kept := uint64(0)
 		if c != nil && own < c.NextReplica {
 			kept, _ = minAppliedSeq(have, c.Assignment(own))
-		}
-		for i := range r.output.Accepted { // created in this step, by resumed imports
-			if dot := r.output.Accepted[i].Dot; dot.Replica == own {
-				kept = min(kept, dot.Seq-1)
-			}
 		}
 		r.oracle.dropWritesAfter(own, max(kept, r.oracle.replicas[id].shown)) // peers may hold more writes of an ended incarnation
 		if isSoleVoter {

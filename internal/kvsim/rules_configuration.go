@@ -93,8 +93,8 @@ var _ = configurationRules.define(rule{
 				return errors.New(r.describeStaleMember(m))
 			}
 		}
-		for i := range c.Assignments {
-			if a := &c.Assignments[i]; a.Stage != view.Serving || a.Target {
+		for a := range c.Writers {
+			if a.Stage != view.Serving || a.Target {
 				return errors.New(r.describeAssignment(a))
 			}
 		}
@@ -112,8 +112,8 @@ var _ = configurationRules.define(rule{
 	description: "A replica id is never assigned to a second incarnation.",
 	check: func(r *run, o *observation) error {
 		c := o.server.adopted
-		for i := range c.Assignments {
-			if a, of := &c.Assignments[i], r.oracle.replica(c.Assignments[i].Replica); c == r.oracle.newest && of.life != a.Life {
+		for a := range c.Writers {
+			if of := r.oracle.replica(a.Replica); c == r.oracle.newest && of.life != a.Life {
 				if r.impact.forked = r.impact.diskLied && r.exempt(diskHasLied, 0); r.impact.forked {
 					return nil
 				}

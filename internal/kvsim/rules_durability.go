@@ -69,7 +69,7 @@ var _ = durabilityRules.define(rule{
 
 var _ = durabilityRules.define(rule{
 	name: "crash.keeps_what_was_answered", spec: 2, at: atRestored, needsHonestDisk: true,
-	description: "A restarted node has every version that it has returned to a client.",
+	description: "A restarted node has every version that it has returned to a client, in its store or in its copy of a shard's log.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		for _, dot := range r.oracle.answers[s.index] {
@@ -81,7 +81,8 @@ var _ = durabilityRules.define(rule{
 				gone := r.oracle.lookupWrite(c.Dot)
 				return gone != nil && gone.key == w.key && gone.order.compare(w.order) >= 0
 			})
-			if !dropped && !r.hasWriteOrNewer(s, w) {
+			// The leader of a log responds when the entry is committed, and applies it again after a crash.
+			if !dropped && !r.hasWriteOrNewer(s, w) && !s.holdsEntryWith(dot) {
 				return fmt.Errorf("after a crash, %s lacks %s, a write of %s that it had returned to a client", r.names[s.index], dot, w.key)
 			}
 		}

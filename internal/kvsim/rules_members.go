@@ -193,7 +193,7 @@ var _ = membersRules.define(rule{
 	description: "The last sequence number of a closed replica id is reported by its incarnation. If that " +
 		"incarnation has ended, it is derived from the reports of all members that may have its writes.",
 	check: func(_ *run, o *observation) error {
-		for a := range pointersTo(o.after.Assignments) {
+		for a := range o.after.Writers {
 			was := assignmentOf(o.before, a.Replica)
 			switch {
 			case !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
@@ -224,7 +224,7 @@ var _ = membersRules.define(rule{
 			if o.before.HasEnded(lost.Life) || !o.after.HasEnded(lost.Life) {
 				continue
 			}
-			for a := range pointersTo(o.after.Assignments) {
+			for a := range o.after.Writers {
 				was := assignmentOf(o.before, a.Replica)
 				if a.Dead && a.Slots.Intersects(&lost.Slots) && a.Round != o.after.Epoch && !(was != nil && was.Fixed && len(was.Finals) == 0) {
 					return fmt.Errorf("log entry %d ends incarnation %s, but does not ask the members which writes of replica id %d remain", o.after.Index, lost.Life, a.Replica)

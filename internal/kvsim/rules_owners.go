@@ -171,7 +171,7 @@ var _ = ownersRules.define(rule{
 				continue
 			}
 			_, have := lastReportedProgress(o, a.Life)
-			for other := range pointersTo(o.after.Assignments) {
+			for other := range o.after.Writers {
 				common := other.Slots.Intersect(&orphans)
 				switch {
 				case common.IsEmpty():
@@ -269,7 +269,7 @@ var _ = ownersRules.define(rule{
 	description: "A replica id retires only when all ready owners of its slots have its writes, and all other writes " +
 		"that its incarnation holds.",
 	check: func(_ *run, o *observation) error {
-		for a := range pointersTo(o.before.Assignments) {
+		for a := range o.before.Writers {
 			if assignmentOf(o.after, a.Replica) != nil {
 				continue
 			}

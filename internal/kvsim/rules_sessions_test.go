@@ -69,7 +69,7 @@ var _ = injectDuringRun("answer.refused_did_not_run", func(r *run, o *observatio
 })
 
 var _ = injectDuringRun("refusal.is_final", func(r *run, o *observation) func() {
-	return replace(&r.opStates[o.accepted.Request-1].outcome, refused)
+	return replace(&r.opStates[o.newWrite.operation].outcome, refused)
 })
 
 var _ = injectDuringRun("token.is_request_and_version", tokenInjectors()...)

@@ -7,8 +7,10 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
 // shardLogRules check the safety of the Raft logs that order the commands of each shard. They are listed as part of the
@@ -253,4 +255,21 @@ func (s *server) checkLogMessageWaitsForSync(after core.Position, h wire.LogHead
 func (s *server) isEntryDurableAt(after core.Position, write causal.Dot) bool {
 	at, ok := (*runState[entryCopies](s.run))[entryCopy{write, s.life}]
 	return ok && at <= max(after, s.durable)
+}
+
+// holdsEntryWith reports whether the server's disk has a log entry with the given write, or had one until this step.
+func (s *server) holdsEntryWith(write causal.Dot) (holds bool) {
+	var id uint64
+	for _, step := range s.run.world.Log(s.id()) {
+		for _, record := range decodeLogRecords(nil, shell.ReadRecords(step, nil)) {
+			switch e := record.entry; {
+			case record.log != write.Replica:
+			case e != nil && slices.ContainsFunc(e.Versions, func(v store.Version) bool { return v.Dot == write }):
+				id, holds = e.ID, true
+			case e == nil && record.id == id && id != 0:
+				holds = false
+			}
+		}
+	}
+	return holds
 }

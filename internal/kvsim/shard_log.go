@@ -127,7 +127,10 @@ func (r *run) observeAppliedEntries(s *server) {
 			// A leader that is a quorum by itself applies its entries without persisting them. They follow the entries
 			// that it had applied, and those whose records it now deletes.
 			if _, known := l.before[termOf(dot.Seq)]; !known {
-				previous := minAppliedSeqInSlots(s.have, &part.Slots, l.id)
+				previous := s.ledger.have.MinVector(&part.Slots).Get(l.id)
+				if applied := minAppliedSeqInSlots(s.have, &part.Slots, l.id); applied < dot.Seq { // not in a process's first step
+					previous = max(previous, applied)
+				}
 				for _, record := range r.buffers.logRecords {
 					if record.log == l.id {
 						previous = max(previous, record.id)
