@@ -188,6 +188,8 @@ func ReadBackupEntry(r *codec.Reader) BackupEntry {
 
 // BackupEntryOf extracts the backup entry from a node's record. ok is false if the record has none. A node that is
 // importing may yield a key twice. Errors wrap ErrRecords.
+//
+// It ignores the unapplied entries of shard logs. Use a BackupScanner for a complete backup.
 func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 	if len(record.Key) == 0 {
 		return BackupEntry{}, false, fmt.Errorf("%w: empty key", ErrRecords)
@@ -196,12 +198,11 @@ func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 	switch kind := record.Key[0]; {
 	case kind == recordVersion:
 		v := store.ReadVersion(&r)
-		s = (BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, TTL: v.TTL})
 		if r.Err() == nil && shard.IsSystemKey(v.Key) {
 			return BackupEntry{}, false, nil
 		}
 		if r.Err() == nil {
-			s.Time = v.Clock()
+			s = backupEntryOfVersion(&v)
 		}
 	case kind == recordImport && len(record.Key) > 1:
 		s = ReadBackupEntry(&r)
@@ -209,7 +210,7 @@ func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 		return BackupEntry{}, false, nil
 	}
 	if r.Close() != nil || s.Time == 0 {
-		return BackupEntry{}, false, fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
+		return BackupEntry{}, false, malformedRecordError(record)
 	}
 	return s, true, nil
 }
@@ -246,6 +247,11 @@ func (r Record) RedactValues(hide func(value []byte) []byte) Record {
 		if v := store.ReadVersion(&reader); reader.Close() == nil {
 			v = hidden.Mask(hide).Version(v)
 			r.Value = store.AppendVersion(nil, &v)
+		}
+	case isLogEntryRecord(r.Key):
+		if e := wire.ReadLogEntry(&reader); reader.Close() == nil {
+			e.Versions = hidden.Mask(hide).Versions(e.Versions)
+			r.Value = wire.AppendLogEntry(nil, e)
 		}
 	case kind == recordImport && len(r.Key) > 1:
 		if s := ReadBackupEntry(&reader); reader.Close() == nil {

@@ -92,6 +92,7 @@
 //	tombstone_gc.go            the watermark, and dropping tombstones (--keep-deletions)
 //	durability_report.go       the reports that advance the watermark and confirm writes
 //	backup_import.go           the keys of a backup, and their import
+//	backup_scan.go             turning a node's disk records into a backup
 //	full_disk_or_memory.go     a full or hanging disk, and full memory
 //	data_loss_detection.go     detecting that the disk has lost durable writes
 //	clock_skew.go              wrong wall clocks: the time that a node uses, and the alarms

@@ -15,18 +15,19 @@ func (s *script) cmdBackup(d directive) {
 		records = append(records, unit...)
 	}
 	var saved []core.BackupEntry
-	for _, r := range compacted(records) {
-		if len(r.Value) == 0 {
-			continue
-		}
-		one, ok, err := core.BackupEntryOf(r)
-		if err != nil {
+	scanner := core.BackupScanner{Emit: func(one *core.BackupEntry) error {
+		saved = append(saved, *one)
+		s.print("%s\n", describeSaved(one))
+		return nil
+	}}
+	records = slices.DeleteFunc(compacted(records), func(r core.Record) bool { return len(r.Value) == 0 })
+	for _, r := range records {
+		if err := scanner.Add(r); err != nil {
 			d.fail("%v", err)
 		}
-		if ok {
-			saved = append(saved, one)
-			s.print("%s\n", describeSaved(&one))
-		}
+	}
+	if err := scanner.Finish(); err != nil {
+		d.fail("%v", err)
 	}
 	s.saved[d.option("as")] = saved
 }

@@ -54,19 +54,17 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 	ctx, done := b.node.guard.ContextWhileAuthorized(r, auth.Read, "")
 	defer done()
 	var writer *backup.Writer
+	scanner := core.BackupScanner{Emit: func(entry *core.BackupEntry) error { return writer.Add(entry) }}
 	err := log.Snapshot(ctx, func(position core.Position) (err error) {
 		header := b.backupHeader(position)
 		w.Header()["Content-Type"] = []string{"application/octet-stream"}
 		setNoStore(w.Header())
 		writer, err = backup.NewWriter(&deadlineWriter{w, http.NewResponseController(w)}, header)
 		return err
-	}, func(record core.Record) error {
-		saved, ok, err := core.BackupEntryOf(record)
-		if err != nil || !ok {
-			return err
-		}
-		return writer.Add(&saved)
-	})
+	}, scanner.Add)
+	if err == nil {
+		err = scanner.Finish()
+	}
 	if err == nil {
 		err = writer.Close()
 	}

@@ -27,9 +27,7 @@ func (m Mask) Version(v store.Version) store.Version {
 		v.Value = intent.Encode()
 	case kind == store.KindTable:
 		table := store.TransactionTableOf(&v)
-		for i := range table.Open {
-			table.Open[i] = m.Version(table.Open[i])
-		}
+		table.Open = m.Versions(table.Open)
 		v.Value = table.Encode()
 	case kind == store.KindDecision || kind == store.KindOutcome:
 		d := m.decision(DecisionOf(v.Value))
@@ -48,6 +46,15 @@ func (m Mask) Version(v store.Version) store.Version {
 	}
 	v.Notes = notes.Encode()
 	return v
+}
+
+// Versions masks each of versions.
+func (m Mask) Versions(versions []store.Version) []store.Version {
+	masked := make([]store.Version, len(versions))
+	for i := range versions {
+		masked[i] = m.Version(versions[i])
+	}
+	return masked
 }
 
 // Request masks the value of a request or a forward.

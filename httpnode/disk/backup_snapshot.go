@@ -18,7 +18,8 @@ var ErrClosed = errors.New("disk: the log is not open")
 const cancelCheckInterval = 256
 
 // Snapshot reads a consistent, durable snapshot while the node keeps writing. It calls begin with the snapshot's
-// position, and then record for each record. The argument of record is valid only during the call.
+// position, and then record for each record, in the order of their keys. The argument of record is valid only during
+// the call.
 //
 // Snapshot stops at the first error from a callback, when ctx ends, or when the log is closed. It returns that error,
 // ErrClosed or an operating system error.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -28,12 +27,18 @@ func redactMessage(message *wire.Message) *wire.Message {
 	switch body := message.Body.(type) {
 	case *wire.Batch:
 		b := *body
-		b.Writes = redactVersions(b.Writes)
+		b.Writes = hidden.Mask(redactValue).Versions(b.Writes)
 		masked.Body = &b
 	case *wire.State:
 		b := *body
-		b.Versions = redactVersions(b.Versions)
+		b.Versions = hidden.Mask(redactValue).Versions(b.Versions)
 		masked.Body = &b
+	case *wire.LogAppend:
+		if body.Entry != nil {
+			b, entry := *body, *body.Entry
+			entry.Versions = hidden.Mask(redactValue).Versions(entry.Versions)
+			b.Entry, masked.Body = &entry, &b
+		}
 	case *wire.Forward:
 		b := *body
 		b.Value = hidden.Mask(redactValue).Request(b.Op, b.Value)
@@ -48,15 +53,6 @@ func redactMessage(message *wire.Message) *wire.Message {
 		masked.Body = &b
 	}
 	return &masked
-}
-
-// redactVersions returns a copy of versions with their values redacted.
-func redactVersions(versions []store.Version) []store.Version {
-	masked := make([]store.Version, len(versions))
-	for i := range versions {
-		masked[i] = hidden.Mask(redactValue).Version(versions[i])
-	}
-	return masked
 }
 
 // redactListingPart redacts the stored values in one shard's response to a key listing. value is that response, an

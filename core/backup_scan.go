@@ -1,0 +1,101 @@
+package core
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// BackupScanner turns a snapshot of a node's disk records into the entries of a backup (§27).
+//
+// The backup includes the writes of shard log entries that are not applied yet. The records do not show whether such an
+// entry is committed, and it may have been acknowledged: a leader responds before it has synced the applied entry, and
+// a follower may not have learned of the commit. If the other voters are lost, it is the only copy.
+type BackupScanner struct {
+	// Emit receives each entry, which is valid only during the call. An error stops the scan.
+	Emit func(*BackupEntry) error
+
+	logged    []store.Version           // the writes of the unapplied entries
+	unapplied map[string]*store.Version // the result of those that are still needed, by key
+}
+
+// Add scans the next record. Records must be added in the order of their keys, which puts log entries before the
+// replica state, and that before the versions. The error is that of Emit, or wraps ErrRecords.
+func (b *BackupScanner) Add(record Record) error {
+	r := codec.NewReader(record.Value)
+	switch {
+	case isLogEntryRecord(record.Key):
+		b.logged = append(b.logged, wire.ReadLogEntry(&r).Versions...)
+	case string(record.Key) == string(rune(recordReplicaState)):
+		r.Uint()          // the clock
+		shard.ReadSet(&r) // the complete slots
+		b.mergeLoggedWrites(causal.ReadCoverage(&r))
+	default:
+		return b.addKey(record)
+	}
+	if r.Close() != nil {
+		return malformedRecordError(record)
+	}
+	return nil
+}
+
+// mergeLoggedWrites fills b.unapplied. It skips the slots in which a state transfer has applied or replaced an entry.
+func (b *BackupScanner) mergeLoggedWrites(applied causal.Coverage) {
+	b.unapplied = make(map[string]*store.Version)
+	for i := range b.logged {
+		if v := &b.logged[i]; !shard.IsSystemKey(v.Key) && !applied.At(shard.SlotOf(v.Key)).Covers(v.Dot) {
+			b.unapplied[v.Key] = mergeOptional(b.unapplied[v.Key], v)
+		}
+	}
+}
+
+// addKey emits the key in a record, if it has one.
+func (b *BackupScanner) addKey(record Record) error {
+	entry, ok, err := BackupEntryOf(record)
+	if !ok {
+		return err
+	}
+	if logged := b.unapplied[entry.Key]; logged != nil && record.Key[0] == recordVersion {
+		delete(b.unapplied, entry.Key)
+		r := codec.NewReader(record.Value)
+		entry = backupEntryOfVersion(store.MergeVersions(new(store.ReadVersion(&r)), logged))
+	}
+	return b.Emit(&entry)
+}
+
+// Finish emits the keys that exist only in unapplied entries. Call it after the last record.
+func (b *BackupScanner) Finish() error {
+	for i := range b.logged {
+		v := b.unapplied[b.logged[i].Key]
+		if v == nil {
+			continue
+		}
+		delete(b.unapplied, v.Key)
+		if err := b.Emit(new(backupEntryOfVersion(v))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func backupEntryOfVersion(v *store.Version) BackupEntry {
+	return BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, Time: v.Clock(), TTL: v.TTL}
+}
+
+// isLogEntryRecord reports whether key is that of the record of a shard log's entry, and not of its vote.
+func isLogEntryRecord(key []byte) bool {
+	if len(key) == 0 || key[0] != recordShardLog {
+		return false
+	}
+	id := codec.NewReader(key[1:])
+	id.Uint() // the log
+	return id.Remaining() > 0
+}
+
+func malformedRecordError(record Record) error {
+	return fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
+}
