@@ -79,12 +79,13 @@ func (j *joint) respondWithDecision(d *hidden.Decision, r callResult) {
 	if d.Attempt.Arbiter == 0 {
 		print = hidden.PrintOf(j.Changes)
 	}
-	if d.Print != print {
+	repeated := d.Attempt.Nonce != j.try.Nonce
+	if repeated && d.Print != print { // a redacted recording alters even the fingerprint of this attempt
 		j.respondToClient(callResult{status: wire.StatusReused, reason: reused})
 		return
 	}
 	outcome := outcomeOf(d, j.Changes)
-	if outcome.Repeated = d.Attempt.Nonce != j.try.Nonce; outcome.Repeated {
+	if outcome.Repeated = repeated; repeated {
 		j.probe(ProbeWriteReplayed)
 	}
 	switch {
