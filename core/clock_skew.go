@@ -162,10 +162,18 @@ func (c *clockTracker) hybridClockLead() time.Duration {
 // observeWriteTimestamp advances the hybrid clock past the timestamp of a replicated write. If that puts the clock far
 // ahead of the wall clock, it remembers the write's author for the alarm.
 func (c *clockTracker) observeWriteTimestamp(v *store.Version) {
+	var author view.IncarnationID // unknown for a write of a shard's log
+	if a := c.configuration.Assignment(v.Dot.Replica); a != nil {
+		author = a.Life
+	}
+	c.observeTimestamp(v.ObservedTime(), author)
+}
+
+// observeTimestamp is like observeWriteTimestamp, for a timestamp that author has assigned.
+func (c *clockTracker) observeTimestamp(t hlc.Time, author view.IncarnationID) {
 	before := c.hybridClockLead()
-	c.clock.Observe(v.ObservedTime())
-	if a := c.configuration.Assignment(v.Dot.Replica); a != nil && before < maxClockLead && c.hybridClockLead() >= maxClockLead {
-		c.leadBy = a.Life
+	if c.clock.Observe(t); before < maxClockLead && c.hybridClockLead() >= maxClockLead {
+		c.leadBy = author
 	}
 }
 

@@ -127,7 +127,7 @@ func (m *Machine) reset(e nodeEnv) {
 		administration: adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
 		discovery:      peerDiscovery{nodeEnv: env, journal: journal, placement: placement},
 		clocks:         clockTracker{replicaState: state},
-		logs:           shardLogs{replicaState: state, host: m, commands: &m.waiting.deciding, transfers: &m.transfers, raft: &m.raft},
+		logs:           shardLogs{replicaState: state, host: m, commands: &m.waiting.deciding, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks},
 		contests:       contests{nodeEnv: env, host: m, logs: &m.logs, waiting: &m.waiting, byKey: make(map[string]*contest)},
 		confirmer:      writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
 		lister:         keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},

@@ -34,6 +34,7 @@ type shardLogs struct {
 	commands  *callList // calls that wait for a leader, a barrier, a lock or a commit
 	transfers *transferManager
 	raft      *configLog
+	clocks    *clockTracker
 
 	all         []*shardLog
 	open        *shardLog // the log of the shard that this node serves, or nil

@@ -94,6 +94,6 @@ func (s *shardLogs) acceptEntry(l *shardLog, e *wire.LogEntry, leader int) bool 
 	}
 	s.truncate(l, keep)
 	l.entries = append(l.entries, e)
-	s.clock.Observe(e.Time) // persisted with the entry, or when it is applied
+	s.clocks.observeTimestamp(e.Time, l.leader) // persisted with the entry, or when it is applied
 	return true
 }
