@@ -109,11 +109,13 @@ func (m *Machine) rejectWriteDiskFull(c *call, member int) {
 	m.respond(c, callResult{status: wire.StatusFull, reason: m.describeOutOfSpace(member) + "; nothing was written. Writes go on by themselves once there is room"})
 }
 
-// rejectWriteLowMemory rejects a PUT because memory is short.
+// rejectWriteLowMemory rejects a PUT because memory is short. If a member delays the removal of tombstones, the message
+// begins with it, because deleting keys would then free little memory.
 func (m *Machine) rejectWriteLowMemory(c *call) {
 	reason := m.describeOutOfSpace(m.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
 	if address, why := m.collector.findDelayingMember(); address != "" {
-		reason += fmt.Sprintf(". Deleted keys take memory, too, as long as %s %s", address, why)
+		reason = fmt.Sprintf("While %s %s, %s cannot remove %s. %s",
+			address, why, m.config.Address, formatCount(int(m.store.Tombstones()), "tombstone"), reason)
 	}
 	m.respond(c, callResult{status: wire.StatusFull, reason: reason})
 }

@@ -273,7 +273,7 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 	}
 	members := c.configuration.Members
 	if c.config.KeepTombstones {
-		return members[c.self].Address, "is to keep them"
+		return members[c.self].Address, "is set to keep deletions"
 	}
 	if c.mono-c.progressAt < 20*c.config.HeartbeatInterval {
 		return "", ""
@@ -290,7 +290,7 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		case p.restoring:
 			return members[i].Address, "restores a backup"
 		case p.report != nil && !p.report.Ready:
-			return members[i].Address, "is to keep them"
+			return members[i].Address, "is set to keep deletions"
 		}
 	}
 	if c.imports.inProgress {
