@@ -19,7 +19,7 @@ import (
 const (
 	version        = 1
 	macLength      = 8
-	maxTokenLength = 16 << 10 // far above any valid token: a thousand replicas need 12 KiB
+	maxTokenLength = 16 << 10 // a thousand replicas need about 5 KiB, and the logs of 500 shards 4 KiB more
 )
 
 // Errors returned by Merge. Clients see these messages.
