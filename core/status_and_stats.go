@@ -12,6 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // This file has the accessors that the code driving a Machine may call between two calls to Step.
@@ -122,6 +123,7 @@ type Stats struct {
 	Restored     uint64        // keys of ToRestore that are durable at an owner
 	ToRestore    uint64        // keys to import from a backup; zero when all are done
 	Expiring     bool          // this node has or had keys with a TTL
+	LeadsShard   bool          // this node is the leader of its shard's log
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 
 	Progress ReshardProgress // progress of the last reshard
@@ -146,6 +148,7 @@ func (m *Machine) Stats() Stats {
 	}
 	if m.configuration != nil {
 		m.addLogStats(&f)
+		f.LeadsShard = m.logs.isLeading()
 		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}
 	for _, list := range m.waiting.missing {
@@ -181,13 +184,19 @@ func (m *Machine) IsMemberUp(member int) bool {
 // belong to a cluster.
 func (m *Machine) MemberSilentFor(member int) time.Duration { return m.timeSinceHeardFrom(member) }
 
-// UnconfirmedWriteCount returns the number of this node's writes that a member has not reported as durable. It returns
-// zero for this node, for members that share no slots with it, and before bootstrap.
+// UnconfirmedWriteCount returns the number of this node's writes that a member has not reported as durable. At the
+// leader of a shard's log, that includes the committed writes of its term. It returns zero for this node, for members
+// that share no slots with it, and before bootstrap.
 func (m *Machine) UnconfirmedWriteCount(member int) uint64 {
 	for i := range m.recipients {
 		if a := &m.recipients[i]; a.member == member {
 			peerHas := m.peers[member].have.MinVector(&a.slots)
-			return m.lastWriteSeq - min(m.lastWriteSeq, peerHas.Get(m.replica))
+			count := m.lastWriteSeq - min(m.lastWriteSeq, peerHas.Get(m.replica))
+			if l := m.logs.open; m.logs.isLeading() {
+				confirmed := max(peerHas.Get(l.id), l.term*wire.IDsPerTerm) // sequence numbers have gaps between terms
+				count += l.applied - min(l.applied, confirmed)
+			}
+			return count
 		}
 	}
 	return 0
@@ -231,7 +240,7 @@ func (m *Machine) describeWait(c *call) string {
 	case c.made():
 		return "the write is logged, but a quorum has not committed it yet"
 	case c.state == callAwaitingVotes:
-		return "the request needs the votes of a quorum of replicas"
+		return "the request is waiting for the shard's log: for a leader, a quorum or a locked key"
 	case c.state == callForwarded:
 		return "the request was forwarded to " + asked
 	case c.missing != causal.Dot{}:
@@ -258,10 +267,12 @@ func (m *Machine) describeForwardTargets(c *call) string {
 	return strings.Join(addresses, " or ")
 }
 
-// describeWrite describes a write, and its author if that is still a member.
+// describeWrite describes a write, and its author if that is a shard's log or still a member.
 func (m *Machine) describeWrite(dot causal.Dot) string {
 	text := "write " + dot.String()
-	if a := m.configuration.Assignment(dot.Replica); a != nil {
+	if l := m.configuration.Log(dot.Replica); l != nil {
+		text += " of the log of shard " + l.Shard.String()
+	} else if a := m.configuration.Assignment(dot.Replica); a != nil {
 		if i := m.configuration.MemberOf(a.Life); i >= 0 {
 			text += " of " + m.addressOf(i)
 		}

@@ -1091,6 +1091,7 @@ components:
         voters: {type: integer}
         shard-id: {type: string, description: Empty if the node has no shard.}
         shard-count: {type: integer}
+        shard-leader: {type: boolean, description: The node is the leader of its shard's log.}
         reshard:
           type: object
           properties:
@@ -1099,7 +1100,7 @@ components:
             keys-to-move: {type: integer}
         life: {type: string, description: The incarnation of the node.}
         replica: {type: integer}
-        have: {type: object, additionalProperties: {type: integer}, description: The number of applied writes by replica id.}
+        have: {type: object, additionalProperties: {type: integer}, description: The sequence number of the last applied write of each replica id.}
         members: {type: array, items: {$ref: "#/components/schemas/MemberStatus"}}
         keys: {type: integer}
         tombstones: {type: integer}

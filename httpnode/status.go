@@ -32,8 +32,10 @@ type Status struct {
 	Reshard ReshardStatus     `json:"reshard"`
 	Life    string            `json:"life"`
 	Replica uint32            `json:"replica"`
-	Have    map[string]uint64 `json:"have"` // the applied vector: writes applied here, by replica id
+	Have    map[string]uint64 `json:"have"` // the applied vector: the last sequence number, by replica id
 	Members []MemberStatus    `json:"members"`
+
+	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log
 
 	Keys       uint64 `json:"keys"`
 	Tombstones uint64 `json:"tombstones"`
@@ -90,8 +92,8 @@ func (n *Node) Status() Status {
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
-		CertificateEnd: n.guard.CertificateExpiry(),
-		Have:           make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
+		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard,
+		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
 	if s.life != 0 {

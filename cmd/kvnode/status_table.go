@@ -116,6 +116,9 @@ func (n *nodeStatus) noteColumnText(leader string) string {
 	if n.Address == leader && n.Up { // nodes report a leader that is down until they elect another
 		notes = append(notes, "leader")
 	}
+	if n.Status != nil && n.Status.LeadsShard {
+		notes = append(notes, "shard leader")
+	}
 	if n.State == "learning" || n.State == "leaving" {
 		notes = append(notes, n.State)
 	}

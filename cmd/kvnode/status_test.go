@@ -131,7 +131,7 @@ func TestTable(t *testing.T) {
 	s := &clusterStatus{Cluster: "7f3a000000000000", Epoch: 4, Shards: 2, Leader: "10.10.0.2:8085", Reshard: httpnode.ReshardStatus{Phase: "copying", Moved: 1204, ToMove: 9000}, Nodes: []nodeStatus{
 		{Address: "j:1", State: "invited"},
 		{Address: "10.10.0.2:8085", Shard: "1", State: "serving", Up: true, Status: &httpnode.Status{
-			Serving: true, Keys: 301204, Waiting: 2, Copying: true,
+			Serving: true, Keys: 301204, Waiting: 2, Copying: true, LeadsShard: true,
 			Members: []httpnode.MemberStatus{{Address: "x:1"}, {Address: "10.10.0.5:8085", Unconfirmed: 1204}, {Address: "i:1"}},
 		}},
 		{Address: "h:1", State: "unassigned", Up: true, Status: &httpnode.Status{
@@ -146,7 +146,7 @@ func TestTable(t *testing.T) {
 	s.aggregateNodeReports()
 	want := `cluster 7f3a000000000000 epoch 4, 6 nodes, 2 shards, leader 10.10.0.2:8085        reshard: copying, 1,204 of 9,000 keys
   shard  node            up   keys     replicas behind  waiting  release  note
-  1      10.10.0.2:8085  yes  301,204  1                2        earlier  leader; catching up
+  1      10.10.0.2:8085  yes  301,204  1                2        earlier  leader; shard leader; catching up
   2      10.10.0.5:8085  no   –        –                –        –        down 2 h; at least 1,204 writes behind
   2      i:1             yes  –        –                –        –        leaving; no answer
   10     k:1             yes  0        1                0        earlier  learning; clock 2 d behind the newest write

@@ -1,0 +1,39 @@
+package core_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// The statistics name a shard's leader, count the committed writes that a follower is missing, and attribute a missing
+// write to the log.
+func TestShardLogStats(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(time.Second)
+	c.cut["*->n3"] = true
+	var last core.RequestID
+	for _, key := range []string{"x", "y"} {
+		last = c.do("n1", core.Request{Op: wire.OpPut, Key: key, Value: []byte("1"), If: core.Condition{Asked: true, Not: true}})
+		c.advance(600 * time.Millisecond)
+	}
+	leader := c.nodes["n1"].machine
+	if !leader.Stats().LeadsShard || c.nodes["n2"].machine.Stats().LeadsShard {
+		t.Error("n1 is not the only leader")
+	}
+	if n2, n3 := leader.UnconfirmedWriteCount(1), leader.UnconfirmedWriteCount(2); n2 != 0 || n3 != 2 {
+		t.Errorf("n2 and n3 are %d and %d writes behind, want 0 and 2", n2, n3)
+	}
+	read := c.get("n3", "y", c.tokens[last])
+	if why := c.nodes["n3"].machine.WaitsFor(read).Why; !strings.Contains(why, "of the log of shard 1 has not arrived") {
+		t.Errorf("the read waits because %q", why)
+	}
+	clear(c.cut)
+	c.advance(5 * time.Second)
+	if n3 := leader.UnconfirmedWriteCount(2); n3 != 0 {
+		t.Errorf("n3 is still %d writes behind", n3)
+	}
+}
