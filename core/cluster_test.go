@@ -34,6 +34,7 @@ type cluster struct {
 	output       core.Output
 	observe      func(format string, args ...any)
 	hooks        hooks
+	unnumbered   bool // deliver removes the serials of messages
 }
 
 // hooks are optional callbacks for events in the cluster.
@@ -263,6 +264,9 @@ func (c *cluster) deliver(e envelope) {
 	m, err := wire.Decode(e.data)
 	if err != nil {
 		c.t.Fatalf("%s: %v", e.link(), err)
+	}
+	if c.unnumbered {
+		removeSerial(m.Body)
 	}
 	if c.hooks.delivered != nil {
 		c.hooks.delivered(e, m, c.nodes[e.to] == nil || c.nodes[e.to].machine == nil)

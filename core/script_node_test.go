@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// cluster nodes=N shards=S [LIMIT=VALUE …]: starts N nodes at once and lets them bootstrap; N may be 0.
+// cluster nodes=N shards=S [unnumbered] [LIMIT=VALUE …]: starts N nodes at once and lets them bootstrap; N may be 0.
+// With unnumbered, messages arrive without boot numbers, as from release 0.4.0.
 func (s *script) cmdCluster(d directive) {
 	s.reset(d.t, d.number("nodes"), d.number("shards"), d.limits())
+	s.unnumbered = d.has("unnumbered")
 	if len(s.names) == 0 {
 		return
 	}
@@ -198,4 +201,16 @@ func (s *script) cmdInsert(d directive) {
 		s.nodes[name].config.View = strings.Split(d.option("view"), ",")
 	}
 	s.cluster.boot(name, disk.log, disk.durable)
+}
+
+// removeSerial turns a message into the form that release 0.4.0 sends.
+func removeSerial(body wire.Body) {
+	switch b := body.(type) {
+	case *wire.Heartbeat:
+		b.Serial = wire.Serial{}
+	case *wire.Notice:
+		b.Serial, b.SeenBoot = wire.Serial{}, 0
+	case *wire.DurabilityReport:
+		b.Serial, b.InReplyTo = wire.Serial{}, wire.Serial{}
+	}
 }
