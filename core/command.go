@@ -172,7 +172,7 @@ func (cmd *command) writeIfConditionHolds() {
 // applyChange runs a write of one key that may have an idempotency key.
 func (cmd *command) applyChange() {
 	c := cmd.call
-	if c.step.ID != (hidden.ID{}) && cmd.replayReceipt() {
+	if c.step.ID != (hidden.ID{}) && (cmd.replayReceipt() || cmd.rejectIfOutdated()) {
 		return
 	}
 	current, effect, ok := cmd.evaluateSingleChange(&c.step.Change)
@@ -204,6 +204,18 @@ func (cmd *command) replayReceipt() bool {
 		cmd.submit(r)
 	}
 	return found
+}
+
+// rejectIfOutdated rejects a command with an idempotency key if it was sent so long ago that the record of an earlier
+// execution may have expired, and reports whether it did. A coordinator that is still waiting sends it again, with the
+// time from the response.
+func (cmd *command) rejectIfOutdated() bool {
+	sent := cmd.call.step.Attempt.Time
+	if sent == 0 || cmd.time.Millis()-sent.Millis() <= cmd.config.RepeatWindow.Milliseconds()/2 {
+		return false
+	}
+	cmd.respond(cmd.call, callResult{status: wire.StatusBusy, clock: cmd.time, reason: "The write was delayed for too long" + nothingWritten})
+	return true
 }
 
 // firstDot returns the dot that identifies the command itself. It is that of its first write.

@@ -168,7 +168,7 @@ func (s *shardLogs) advance() {
 		case s.readOnly:
 			s.stepDown(l)
 			l.pending, l.due, l.repairAt = nil, 0, 0
-		case l.hasWork() || len(l.pending) > 0 || l.ackDue || l == s.open && s.commands.len() > 0:
+		case l.hasWork() || l.wanted || len(l.pending) > 0 || l.ackDue || l == s.open && s.commands.len() > 0:
 			s.advanceLog(l)
 		default:
 			l.due, l.repairAt = 0, 0

@@ -86,10 +86,10 @@ func (s *shardLogs) campaignIfDue(l *shardLog) {
 	isUrgent := false
 	if s.availableLeader(l) < 0 {
 		hasCommands := l == s.open && slices.ContainsFunc(s.commands.calls, (*call).awaitsLeader)
-		isUrgent = hasCommands || l.hasWork() && (l.wanted || s.preferredCandidate(l) == s.self)
+		isUrgent = hasCommands || l.wanted || l.hasWork() && s.preferredCandidate(l) == s.self
 	}
 	if !isUrgent && !l.hasWork() || s.stopRequested || !s.isQuorumAvailable(l.ShardLog) {
-		l.due = 0
+		l.due, l.wanted = 0, false
 		return
 	}
 	if isUrgent && l.role == roleFollower || l.due == 0 && l.role == roleCandidate {
@@ -124,7 +124,7 @@ func (s *shardLogs) receiveVote(l *shardLog, from, voter int, v *wire.LogVote) {
 			l.voters[voter].granted, l.voters[voter].refused = v.Granted, !v.Granted
 			s.countVotes(l)
 		}
-		if l.role != roleLeader && v.Last > l.lastID() { // an idle voter with a longer log does not campaign itself
+		if l.role != roleLeader && v.Last > l.lastID() { // that voter may be unable to campaign itself
 			slot, _ := l.Slots.First()
 			s.transfers.startRepair(causal.Dot{Replica: l.id, Seq: v.Last}, slot, from)
 		}

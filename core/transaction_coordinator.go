@@ -10,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -25,7 +24,6 @@ type joint struct {
 	tries  int
 	try    hidden.Attempt // the current attempt
 	groups []keyGroup     // its changes, in the order in which their locks are taken
-	fence  hlc.Time       // attempts up to this time are known to be aborted
 }
 
 // keyGroup is the part of a transaction that one request prepares: the keys of one shard or, without a quorum, one key.
@@ -70,7 +68,7 @@ func (j *joint) attempt() {
 	}
 	j.tries++
 	j.try = hidden.Attempt{
-		Time: max(hlc.At(j.wall), ch.clock.Highest(), j.seen.Clock, j.fence, j.try.Time) + 1, Nonce: j.random.Uint64() | 1, Life: j.identity.Life,
+		Time: max(j.attemptTime(), j.try.Time+1), Nonce: j.random.Uint64() | 1, Life: j.identity.Life,
 		Arbiter: hidden.ByLog,
 	}
 	home := slices.MinFunc(j.Changes, compareKeys).Key
@@ -150,7 +148,7 @@ func (j *joint) transact(home string, id hidden.ID) {
 		step.ID = id
 	}
 	j.pending = j.sendRequest(internalRequest{key: home, step: step, context: j.follows, decided: true}, func(r callResult) {
-		j.pending, j.doubt = 0, j.doubt || r.status == wire.StatusUnknown
+		j.recordResult(&r)
 		if r.status.Succeeded() {
 			d := hidden.DecisionOf(r.value)
 			j.respondWithDecision(&d, r)

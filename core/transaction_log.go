@@ -112,7 +112,7 @@ func withTransactionID(v store.Version, nonce uint64) store.Version {
 func (cmd *command) transact() {
 	step := cmd.call.step
 	hasID := step.ID != hidden.ID{}
-	if hasID && (cmd.replayDecision(step.Attempt.Decision) || cmd.rejectIfUsedBySingleWrite(step.Attempt.Decision)) {
+	if hasID && (cmd.replayDecision(step.Attempt.Decision) || cmd.rejectIfUsedBySingleWrite(step.Attempt.Decision) || cmd.rejectIfOutdated()) {
 		return
 	}
 	next, outcome, ok := cmd.evaluateAll()

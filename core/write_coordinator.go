@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -40,6 +41,7 @@ type coordinatedWrite struct {
 	decided bool      // the write of one key was last sent as a command
 	gone    bool      // the client has disconnected
 	doubt   bool      // an earlier attempt may have taken effect
+	fence   hlc.Time  // attempts up to this time are known to be rejected
 	pending RequestID // the request in flight for a write that takes only one, or zero
 }
 
@@ -119,12 +121,29 @@ func (w *coordinatedWrite) sendSingleKeyWrite() {
 		return
 	}
 	w.decided = w.RequireQuorum || change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
+	if w.decided && w.ID != "" && w.changer.configuration != nil && w.changer.configuration.HasShardLogs() {
+		step.Attempt.Time = w.attemptTime()
+	}
 	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: w.decided, copies: w.copies}, w.handleSingleKeyResult)
 }
 
-func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
+// attemptTime returns the time of a new attempt.
+func (w *coordinatedWrite) attemptTime() hlc.Time {
+	return max(hlc.At(w.wall), w.changer.clock.Highest(), w.seen.Clock, w.fence) + 1
+}
+
+// recordResult records the result of the request in flight, and reports whether the leader has rejected it as outdated.
+func (w *coordinatedWrite) recordResult(r *callResult) (outdated bool) {
 	w.pending, w.doubt = 0, w.doubt || r.status == wire.StatusUnknown
-	switch {
+	if outdated = r.status == wire.StatusBusy && r.clock != 0; outdated {
+		w.fence = r.clock
+	}
+	return outdated
+}
+
+func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
+	switch outdated := w.recordResult(&r); {
+	case outdated && !w.gone && w.scheduleRetry(w.sendSingleKeyWrite):
 	case r.status.RevealsState():
 		w.respondWithOutcome(r)
 	case r.status == wire.StatusReused || !w.doubt:

@@ -34,7 +34,7 @@ type Step struct {
 	ID    ID     // Apply, Transact
 	Print uint32 // Apply, Transact
 
-	Attempt Attempt  // all but Apply, Decide and Finish
+	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
 	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
 	At      hlc.Time // Settle, Resolve: the commit timestamp; zero if the attempt aborted
 	Here    bool     // used only by release 0.4.0
@@ -48,6 +48,9 @@ func (s *Step) Encode() []byte {
 	switch s.Kind {
 	case Apply:
 		buf = codec.AppendUint(append(wire.AppendChangeOfKey(buf, &s.Change), s.ID[:]...), uint64(s.Print))
+		if s.Attempt.Time != 0 { // release 0.4.0 cannot read it
+			buf = codec.AppendUint(buf, uint64(s.Attempt.Time))
+		}
 	case Prepare:
 		buf = codec.AppendBool(appendAttempt(wire.AppendChangeOfKey(buf, &s.Change), &s.Attempt), s.Waits)
 	case Decide:
@@ -75,7 +78,11 @@ func ReadStep(data []byte) (*Step, error) {
 	case Apply:
 		s.Change = wire.ReadChangeOfKey(&r)
 		copy(s.ID[:], r.Raw(len(s.ID)))
-		s.Print = uint32(r.Uint())
+		if s.Print = uint32(r.Uint()); r.Remaining() > 0 {
+			if s.Attempt.Time = hlc.Time(r.Uint()); s.Attempt.Time == 0 {
+				r.Fail()
+			}
+		}
 	case Prepare:
 		s.Change, s.Attempt, s.Waits = wire.ReadChangeOfKey(&r), readAttempt(&r), r.Bool()
 	case Decide:

@@ -101,6 +101,9 @@ func decode(r *shell.Response, op core.Op, call *oracle.Call) {
 		call.Results = []oracle.Result{resultOf(call.Changes[0].Key, r.Status, r.Value)}
 		if r.Status == wire.StatusUnconfirmed { // the response does not say whether the key existed
 			call.Results[0].Existed = call.Changes[0].If != oracle.IfAbsent
+			if c := &call.Changes[0]; c.Action == oracle.Delete && c.If == oracle.Always { // it may have found nothing to delete
+				call.Status, call.Results = oracle.Unknown, nil
+			}
 		}
 	default:
 		outcome, err := wire.ReadOutcome(r.Value)
