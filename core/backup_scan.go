@@ -24,7 +24,7 @@ type BackupScanner struct {
 }
 
 // Add scans the next record. Records must be added in the order of their keys, which puts log entries before the
-// replica state, and that before the versions. The error is that of Emit, or wraps ErrRecords.
+// replica state, and the replica state before the versions. The error comes from Emit, or wraps ErrRecords.
 func (b *BackupScanner) Add(record Record) error {
 	r := codec.NewReader(record.Value)
 	switch {
@@ -86,7 +86,7 @@ func backupEntryOfVersion(v *store.Version) BackupEntry {
 	return BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, Time: v.Clock(), TTL: v.TTL}
 }
 
-// isLogEntryRecord reports whether key is that of the record of a shard log's entry, and not of its vote.
+// isLogEntryRecord reports whether the record with the given key holds a shard log entry.
 func isLogEntryRecord(key []byte) bool {
 	if len(key) == 0 || key[0] != recordShardLog {
 		return false
