@@ -1,7 +1,6 @@
 package core
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -23,7 +22,9 @@ type command struct {
 	time    hlc.Time       // the timestamp of its writes, and the time at which it judges expiry
 	context causal.Context // the request's dependencies, and the versions that it has read
 	writes  []commandWrite
-	tables  map[shard.Slot]*store.TransactionTable // the tables that it changes
+
+	tables       map[shard.Slot]*store.TransactionTable // the tables that it changes
+	changedSlots []shard.Slot                           // the keys of tables
 
 	readUnapplied bool // its result rests on an entry that may not be committed
 	needsEntry    bool // it needs an entry even if it writes nothing
@@ -234,7 +235,7 @@ func (cmd *command) contextAt(t hlc.Time, seq uint64) causal.Context {
 // versions. Each depends on all of them, so that a reader sees all or none.
 func (cmd *command) appendWrites() []store.Version {
 	l, c := cmd.log, cmd.call
-	for _, slot := range slices.Sorted(maps.Keys(cmd.tables)) {
+	for _, slot := range cmd.changedSlots {
 		cmd.writes = append(cmd.writes, commandWrite{Version: store.Version{Key: store.TransactionTableKey(slot), Value: cmd.tables[slot].Encode()}})
 	}
 	if len(cmd.writes) == 0 {

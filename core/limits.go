@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // Limits bounds a machine's memory and its work per step. These are not user settings: production nodes use the
@@ -28,6 +29,12 @@ type Limits struct {
 	// Confirming is how many writes may wait for acknowledgments from replicas before the scans of these writes are
 	// rate limited. The pause between scans is then about ten times as long as a scan. The default is 100.
 	Confirming int
+	// TermWrites is how many sequence numbers the leader of a shard's log uses before it steps down, so that its term
+	// never runs out of them. The default is half of wire.IDsPerTerm.
+	TermWrites int
+	// ResendPerByte delays the repetition of large entries of a shard's log, which take a while to send and to sync.
+	// The default is 100 ns.
+	ResendPerByte time.Duration
 	// Contended is how many versions of a key must cause conditional writes to fail before further conditional writes
 	// to that key are queued. The default is 8.
 	Contended int
@@ -67,6 +74,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Recoveries, 64)
 	setDefault(&l.ReadOnlyCounters, 1<<20)
 	setDefault(&l.Confirming, 100)
+	setDefault(&l.TermWrites, wire.IDsPerTerm/2)
+	setDefault(&l.ResendPerByte, 100*time.Nanosecond)
 	setDefault(&l.Contended, 8)
 	setDefault(&l.Sorted, ofStore.Sorted)
 	setDefault(&l.Listed, ofStore.Listed)

@@ -51,6 +51,7 @@ func (d directive) limits() func(*core.Config) {
 		c.Limits.Changes = d.number("changes-looked")
 		c.Limits.Tombstones = d.number("tombstones-looked")
 		c.Limits.Contended = d.number("contended")
+		c.Limits.TermWrites = d.number("term-writes")
 		c.CopyPause = d.duration(d.option("copy-pause"))
 		c.Volatile = d.has("volatile")
 		c.KeepTombstones = !d.has("collects")

@@ -49,8 +49,8 @@ func TestScripts(t *testing.T) {
 		return // some scripts were skipped or failed
 	}
 	for _, p := range declaredProbes(t) {
-		if reached[p] == 0 {
-			t.Errorf("no script reaches the probe %s", p)
+		if retired := p == core.ProbeConditionAnew; retired != (reached[p] == 0) { // a metric that must stay at zero
+			t.Errorf("scripts reach the probe %s %d times", p, reached[p])
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (s *shardLogs) lead(l *shardLog) {
 	}
 	s.reportSeal(l)
 	s.resendIfDue(l)
-	if l.nextSeq%wire.IDsPerTerm > wire.IDsPerTerm/2 && len(l.entries) == 0 {
+	if l.nextSeq%wire.IDsPerTerm > uint64(s.config.Limits.TermWrites) && len(l.entries) == 0 {
 		s.stepDown(l) // the term is running out of sequence numbers
 	}
 }
@@ -209,9 +209,6 @@ func (s *shardLogs) sendToFollowers(l *shardLog, barrier uint64, e *wire.LogEntr
 	}
 }
 
-// transferTimePerByte delays the repetition of large entries, which take a while to send and to sync.
-const transferTimePerByte = 100 * time.Nanosecond
-
 // resendIfDue repeats the current barrier and the uncommitted entries if the log has made no progress for a while. The
 // leader of a closed log keeps sending until the seal is recorded, so that no other voter campaigns.
 func (s *shardLogs) resendIfDue(l *shardLog) {
@@ -230,7 +227,7 @@ func (s *shardLogs) resendIfDue(l *shardLog) {
 	repeats := l.due != 0
 	l.due = s.mono + s.config.RetryInterval/4
 	for _, e := range l.entries {
-		if l.due += time.Duration(versionBytes(e.Versions)) * transferTimePerByte; repeats {
+		if l.due += time.Duration(versionBytes(e.Versions)) * s.config.Limits.ResendPerByte; repeats {
 			s.sendToFollowers(l, 0, e)
 		}
 	}

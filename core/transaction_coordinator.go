@@ -3,7 +3,6 @@ package core
 import (
 	"cmp"
 	"encoding/binary"
-	"maps"
 	"slices"
 	"strings"
 
@@ -114,17 +113,18 @@ func compareKeys(a, b wire.Change) int { return strings.Compare(a.Key, b.Key) }
 // groupKeys groups the indexes of count keys by shard, in the order of the shards. If singly is set, each key is a group
 // of its own.
 func (pl *placement) groupKeys(count int, keyAt func(int) string, singly bool) (groups [][]int) {
-	byShard := make(map[shard.ID][]int)
+	var shards []shard.ID // parallel to groups
 	for i := range count {
 		if singly || pl.configuration == nil {
 			groups = append(groups, []int{i})
 			continue
 		}
 		id := pl.configuration.Layout.Owner(shard.SlotOf(keyAt(i)))
-		byShard[id] = append(byShard[id], i)
-	}
-	for _, id := range slices.Sorted(maps.Keys(byShard)) {
-		groups = append(groups, byShard[id])
+		at, found := slices.BinarySearch(shards, id)
+		if !found {
+			shards, groups = slices.Insert(shards, at, id), slices.Insert(groups, at, nil)
+		}
+		groups[at] = append(groups[at], i)
 	}
 	return groups
 }

@@ -56,7 +56,9 @@ func (cmd *command) changeTable(key string) *store.TransactionTable {
 	if cmd.tables == nil {
 		cmd.tables = make(map[shard.Slot]*store.TransactionTable)
 	}
-	cmd.tables[slot] = cmd.table(slot)
+	if cmd.tables[slot] == nil {
+		cmd.tables[slot], cmd.changedSlots = cmd.table(slot), append(cmd.changedSlots, slot)
+	}
 	return cmd.tables[slot]
 }
 

@@ -38,11 +38,11 @@ func (t *TransactionTable) Remove(key string) {
 
 // Encode returns the value to store under the table's key. It begins with the number of open intents and decisions.
 func (t *TransactionTable) Encode() []byte {
-	size := 64
+	size := 0
 	for i := range t.Open {
 		size += 24 + len(t.Open[i].Key) + len(t.Open[i].Context) + len(t.Open[i].Value)
 	}
-	buf := codec.AppendUint(make([]byte, 0, size), uint64(len(t.Open)))
+	buf := codec.AppendUint(make([]byte, 0, size+64), uint64(len(t.Open)))
 	for i := range t.Open {
 		buf = AppendVersion(buf, &t.Open[i])
 	}

@@ -28,7 +28,7 @@ var fixedNumbers = []struct {
 		"codec/codec.go *", "hlc/hlc.go *", "peer_state.go updateClockOffsets *", "record_format.go *Schema", "view/log_entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/shard_source.go boot",
-		"hidden/intent.go *", "write_execution.go leaseBits",
+		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
 	}},
 	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
@@ -47,6 +47,7 @@ var fixedNumbers = []struct {
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
+	{"the most voters of which two are a majority", []string{"shard_log_leader.go lead 3"}},
 	{"not a limit", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never"}},
 }
 
