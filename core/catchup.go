@@ -17,10 +17,6 @@ import (
 // catch-up, but not past deadline.
 func (m *Machine) beginCatchUp(deadline time.Duration) {
 	m.catchingUp, m.catchUpBy = len(m.sources) > 0, deadline
-	m.catchUpFrom = m.serial.Counter
-	for i := range m.peers {
-		m.peers[i].fresh = false
-	}
 	if m.serving != nil {
 		slot, _ := m.serving.Slots.First()
 		m.transfers.startRepair(causal.Dot{}, slot, -1)
@@ -38,13 +34,13 @@ func (m *Machine) requestReportsFromReplicas() {
 	}
 }
 
-// wasMadeDuringCatchUp reports whether a durability report is known to be newer than the start of the catch-up. A
+// wasMadeAfterReturn reports whether a durability report is known to postdate this node's last restart or pause. A
 // report without a serial counts unless it arrives right after a pause, during which it may have been queued.
-func (m *Machine) wasMadeDuringCatchUp(report *wire.DurabilityReport) bool {
+func (m *Machine) wasMadeAfterReturn(report *wire.DurabilityReport) bool {
 	if report.Serial.Boot == 0 {
 		return m.isWriteDelayAfterPauseOver()
 	}
-	return report.InReplyTo.Boot == m.serial.Boot && report.InReplyTo.Counter > m.catchUpFrom
+	return report.InReplyTo.Boot == m.serial.Boot && report.InReplyTo.Counter > m.resumedAt
 }
 
 // endCatchUpIfComplete ends the catch-up if this node has all the writes of the other replicas that are up.

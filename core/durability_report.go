@@ -79,7 +79,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	if !m.checkBootNumber(from, report.Serial) || epoch != m.configuration.Epoch {
 		return // a report is meaningful only within its epoch
 	}
-	m.peers[from].applyDurabilityReport(report, m.wasMadeDuringCatchUp(report))
+	m.peers[from].applyDurabilityReport(report, m.wasMadeAfterReturn(report))
 	if m.detectDataLoss(report.Have) {
 		return
 	}

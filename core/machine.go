@@ -75,7 +75,7 @@ type Machine struct {
 	pauseDelayUntil time.Duration // client writes wait until then after a pause
 	catchingUp      bool          // this node was away, and may have missed writes
 	catchUpBy       time.Duration // writes wait for the catch-up until then
-	catchUpFrom     uint64        // serial.Counter when the catch-up began
+	resumedAt       uint64        // serial.Counter at the end of the last long pause
 	postponed       bool          // some calls are waiting until this node accepts writes
 	votingReady     bool          // this node has been able to vote on conditional writes during this boot
 	stoppedAt       time.Duration // when this node announced its shutdown

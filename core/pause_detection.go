@@ -21,6 +21,10 @@ func (m *Machine) detectPause(wall int64) {
 	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
 		// The pause was so long that the other members have treated this node as down, so contact them at once.
 		m.discovery.wasAway, m.nextHeartbeat = true, m.mono
+		m.resumedAt = m.serial.Counter
+		for i := range m.peers {
+			m.peers[i].fresh = false
+		}
 		m.beginCatchUp(m.pauseDelayUntil)
 	}
 }

@@ -48,7 +48,7 @@ type peerState struct {
 
 	// The following fields are set from the peer's durability reports, which list the writes that it has on disk.
 	report            *wire.DurabilityReport // its last report in this epoch, or nil
-	fresh             bool                   // report was made after this node's last catch-up began
+	fresh             bool                   // report was made after this node's last restart or pause
 	ready             bool                   // it no longer imports writes with old timestamps
 	reportRequestedAt time.Duration          // when a report was last requested
 	reportPending     bool                   // that request is unanswered
