@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -45,7 +46,7 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	if c.copies == CopiesOne || c.state == callAwaitingReplicas || r.status > wire.StatusDeleted {
 		return false
 	}
-	if c.copies == CopiesMajority && c.condition.Asked && r.isWrite() { // a quorum has committed it
+	if c.copies == CopiesMajority && r.isWrite() && cf.isCommitQuorumAMajority(c, r.dot) {
 		return false
 	}
 	if have, want := cf.countReplicas(c, r); have >= want {
@@ -63,6 +64,13 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	cf.probe(ProbeConfirming)
 	cf.pollReplicas(c)
 	return true
+}
+
+// isCommitQuorumAMajority reports whether dot is a write of the shard's open log, and the quorum that has committed it is
+// a majority of all replicas. It may be too small while the shard has learners.
+func (cf *writeConcernTracker) isCommitQuorumAMajority(c *call, dot causal.Dot) bool {
+	l := cf.configuration.Log(dot.Replica)
+	return l != nil && l.Stage == view.Serving && len(l.Voters)/2 >= len(cf.replicaMembersFor(c))/2
 }
 
 // countReplicas returns the number of replicas known to hold the write durably, and the number that c requires. If the
