@@ -76,7 +76,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.raft.reportAwaited, m.raft.nextReport = true, m.mono
 	m.raft.markEndedIncarnationsDead()
 	m.dedup.windows = slices.DeleteFunc(m.dedup.windows, func(e *dedupWindow) bool { return next.HasEnded(e.life) })
-	if m.catchingUp {
+	if m.catchingUp && (old == nil || old.Epoch != next.Epoch) {
 		m.beginCatchUp(m.catchUpBy) // start again: transfers and durability reports are valid only within one epoch
 	}
 	m.rerouteWaitingCalls()
