@@ -81,6 +81,7 @@
 //	config_reports.go           the members' reports in that log
 //	lost_writes.go              lost writes and collected tombstones
 //	duplicate_dots.go           writes that share a dot after a false sync
+//	fault_impact.go             what the faults of a run have done
 //	unrecoverable.go            faults beyond the store's guarantees
 //	admin_check.go, admin_model.go, admin_search.go
 //	                            linearizability of admin requests
