@@ -41,6 +41,7 @@ func (m *Machine) sendHeartbeats() {
 	}
 	if usual {
 		m.discovery.sendHelloToSilentMembers()
+		m.shareFinalsOfLogs()
 	}
 	m.transfers.fetchMissingData() // fetch the data of newly assigned slots
 	if usual || m.mono >= m.raft.nextReport {

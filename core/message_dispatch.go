@@ -1,6 +1,9 @@
 package core
 
 import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -127,4 +130,22 @@ func (m *Machine) requestConfiguration() {
 func (m *Machine) sendConfiguration(member int) {
 	m.probe(ProbeConfigurationHanded)
 	m.sendToMember(member, m.latestPosition(), &wire.Configuration{Encoded: m.encoded})
+}
+
+// shareFinalsOfLogs sends the configuration to the other members if it holds the final of a shard log, and the
+// configuration log has no quorum to deliver it. A final starts no epoch, so they would not notice that they have missed
+// it, and their commands would wait.
+func (m *Machine) shareFinalsOfLogs() {
+	if !slices.ContainsFunc(m.configuration.Logs, func(l view.ShardLog) bool { return l.Fixed }) {
+		return
+	}
+	if hasMajority, _ := m.raft.majorityStatus(); hasMajority {
+		return
+	}
+	for _, member := range m.others {
+		if p := &m.peers[member]; m.detector.Up(member) && m.mono >= p.nextFinalsAt {
+			p.nextFinalsAt = m.mono + m.config.SuspectAfter
+			m.sendConfiguration(member)
+		}
+	}
 }

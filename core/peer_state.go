@@ -15,6 +15,7 @@ import (
 type peerState struct {
 	epoch        uint64        // highest epoch that it is known to have
 	nextConfigAt time.Duration // earliest time to send it the configuration again
+	nextFinalsAt time.Duration // the same for shareFinalsOfLogs
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 
 	release release.Number // what it has announced since the last request; see upgrade.go

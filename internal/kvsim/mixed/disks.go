@@ -158,3 +158,47 @@ func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []caus
 			})
 	})
 }
+
+// noteDisksAtTransactions extends r.disksAtCall for the calls that the most recent simulator event has made.
+func (r *run) noteDisksAtTransactions() {
+	for i := len(r.disksAtCall); i < len(r.log.Calls); i++ {
+		var disks []causal.Coverage
+		if len(r.log.Calls[i].Changes) > 1 {
+			for _, d := range r.disks {
+				disks = append(disks, d.applied.Clone())
+			}
+		}
+		r.disksAtCall = append(r.disksAtCall, disks)
+	}
+}
+
+// readsDependencyOnBrokenNodes reports whether call i is a transaction that reads a key whose value may depend on a
+// write which only broken nodes have. Its own writes inherit that dependency, as if it had been in the request's token.
+func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
+	var onBroken, onOthers, needed causal.Context
+	for node, disk := range r.disksAtCall[i] {
+		of := &onOthers
+		if broken.Has(netsim.NodeID(node)) {
+			of = &onBroken
+		}
+		for _, part := range disk {
+			of.Vector = of.Vector.RaiseAll(part.Vector)
+		}
+	}
+	isRead := func(c oracle.Change) bool {
+		return slices.ContainsFunc(r.log.Calls[i].Changes, func(own oracle.Change) bool { return own.Key == c.Key })
+	}
+	for earlier, a := range r.log.Attempts[:i] {
+		if slices.ContainsFunc(r.log.Calls[earlier].Changes, isRead) && r.log.Calls[earlier].Status != oracle.Rejected {
+			_, _, _ = r.layouts[0].Tokens.Merge(&needed, a.Request.Tokens, nil, nil) // the tokens are from this cluster
+			if a.Response != nil {
+				_, _, _ = r.layouts[0].Tokens.Merge(&needed, string(a.Response.Token), nil, nil)
+			}
+		}
+	}
+	return slices.ContainsFunc(needed.Vector, func(dot causal.Dot) bool {
+		a := r.layoutAt(r.log.Attempts[i].At).Assignment(dot.Replica)
+		elsewhere := func(c oracle.Change) bool { return !a.Slots.Has(shard.SlotOf(c.Key)) }
+		return a != nil && a.Life != 0 && slices.ContainsFunc(r.log.Calls[i].Changes, elsewhere) && onBroken.Vector.Covers(dot) && !onOthers.Vector.Covers(dot)
+	})
+}

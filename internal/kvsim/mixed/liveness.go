@@ -34,7 +34,7 @@ func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
 func Exemptions() []oracle.Rule {
 	return append(oracle.Exemptions(), oracle.Rule{
 		Name:        "needs-a-broken-node",
-		Description: "while a node is down, a request with a token or with w=all need not succeed",
+		Description: "while a node is down, a request with a token or with w=all need not succeed, nor a transaction between shards that reads a dependency on a write which only that node has",
 	})
 }
 
@@ -96,7 +96,7 @@ func (r *run) checkLiveness() *oracle.Violation {
 				"%s did not succeed at %s after the faults had ended (disks destroyed: %d, nodes killed: %d)", call.Name, r.cast.Names[a.Node], len(r.losses), r.world.Killed().Len())}
 		}
 		// The request may fail if its causal token refers to a write that only an unavailable node has.
-		if !up || broken != 0 && (a.Request.Tokens != "" || a.Request.Copies == core.CopiesAll) {
+		if !up || broken != 0 && (a.Request.Tokens != "" || a.Request.Copies == core.CopiesAll || r.readsDependencyOnBrokenNodes(last[operation], broken)) {
 			continue
 		}
 		return &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(

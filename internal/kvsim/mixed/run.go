@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -27,9 +28,10 @@ type run struct {
 	world   *netsim.World[shell.Packet]
 	faults  []netsim.FaultReport // set when the run is over
 
-	layouts []timedConfiguration // in time order
-	disks   []diskSummary        // by node
-	losses  []diskLoss
+	layouts     []timedConfiguration // in time order
+	disks       []diskSummary        // by node
+	disksAtCall [][]causal.Coverage  // by call and node: what was on the disks when a transaction was sent
+	losses      []diskLoss
 }
 
 // timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
@@ -148,6 +150,7 @@ func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
 		return fmt.Errorf("more than %d events: the nodes are in a message storm", maxEvents)
 	}
 	r.noteLosses()
+	r.noteDisksAtTransactions()
 	return nil
 }
 
