@@ -198,6 +198,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.lister.pollWatchesIfChanged()
 	m.imports.startImportBatch()
 	m.collector.dropTombstoneBatch()
+	m.rescueInheritedReceipts()
 	m.processConfigLogOutput()
 	m.runInternalTasks()
 	m.updateVotingReadiness()

@@ -44,6 +44,8 @@ type tombstoneCollector struct {
 	due          time.Duration // when the scan continues
 	progressAt   time.Duration // last time there was progress, or nothing to do
 	expiredUpTo  hlc.Time      // keys that expired up to this time may have left no tombstone
+
+	droppedWithMetadata []*store.Version // tombstones dropped in this Step, which may carry receipts
 }
 
 // hasTombstones reports whether this node has tombstones that it should collect.
@@ -246,6 +248,9 @@ func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 	}
 	c.expiredUpTo = max(c.expiredUpTo, v.Expires())
 	c.out.Collected = append(c.out.Collected, CollectedTombstone{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
+	if len(v.Notes) > 0 {
+		c.droppedWithMetadata = append(c.droppedWithMetadata, v)
+	}
 }
 
 // checkWatermarkState returns an error if the state derived from the tombstone watermark is inconsistent with it.

@@ -166,15 +166,12 @@ func (cmd *command) lock() {
 
 // replayDecision responds with the verdict that is recorded under a decision's key, and reports whether there is one.
 func (cmd *command) replayDecision(key string) bool {
-	d, v := cmd.findDecision(key)
+	cmd.confirmInheritedDecision(key)
+	d, _ := cmd.findDecision(key)
 	if d.Verdict == hidden.Undecided {
 		return false
 	}
-	if !d.Final { // the first entry of the log has collected the unconfirmed decisions of release 0.4.0
-		d.Final = true
-		v.Context.MergeInto(&cmd.context)
-		cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, false, cmd.config.RepeatWindow)})
-	}
+	d.Final = true
 	cmd.submitDecision(&d)
 	return true
 }
@@ -190,7 +187,7 @@ func (cmd *command) decideInLog() {
 	d.Final = true
 	switch floor := cmd.table(c.slot).Floor; {
 	case d.Verdict != hidden.Failed && d.Attempt.Time <= floor:
-		d = hidden.Decision{Final: true, Fence: floor}
+		d = hidden.Decision{Final: true, Fence: floor, Context: cmd.context}
 	case d.Verdict == hidden.Undecided:
 		cmd.changeTable(c.key).Floor, d.Fence = d.Attempt.Time, d.Attempt.Time
 	case cmd.rejectIfUsedBySingleWrite(c.key):

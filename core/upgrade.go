@@ -1,8 +1,11 @@
 package core
 
 import (
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -46,4 +49,37 @@ func (l *configLog) proposeUpgradeIfReady() {
 		}
 	}
 	l.proposeEntry(view.Upgrade{Release: release.V050, Epoch: l.configuration.Epoch, Time: hlc.At(l.wall)})
+}
+
+// confirmInheritedDecision makes the verdict or abort under key final, if release 0.4.0 has left it unconfirmed. The
+// first entry of the log has collected these from all voters, so none can be superseded any more.
+func (cmd *command) confirmInheritedDecision(key string) {
+	v := cmd.lookup(key)
+	if v == nil {
+		return
+	}
+	d := hidden.DecisionOf(v.Value)
+	if d.Final {
+		return
+	}
+	v.Context.MergeInto(&cmd.context) // for a decision that has expired, this includes the removal of its intents
+	if d.Final = true; !v.Deleted {
+		cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, false, cmd.config.RepeatWindow)})
+	}
+}
+
+// rescueInheritedReceipts gives the receipts in the metadata of dropped tombstones their own keys. All replicas had
+// these tombstones, so the writes that the receipts describe have taken effect.
+func (m *Machine) rescueInheritedReceipts() {
+	for _, v := range m.collector.droppedWithMetadata {
+		slot := shard.SlotOf(v.Key)
+		for id, receipt, rest := hidden.Next(m.inheritedReceipts(v)); len(receipt) > 0 && m.servesSlot(slot); id, receipt, rest = hidden.Next(rest) {
+			key := hidden.ReceiptKey(slot, id)
+			if kept, _ := m.store.Lookup(key); kept != nil && !kept.Deleted && new(hidden.ReadReceipt(kept.Value)).Wrote() {
+				continue
+			}
+			m.createAndReportVersion(&call{context: v.Context.Unpack()}, store.Version{Key: key, Value: receipt, TTL: secondsOf(m.config.RepeatWindow)})
+		}
+	}
+	m.collector.droppedWithMetadata = nil
 }
