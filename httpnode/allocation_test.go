@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
@@ -81,7 +80,7 @@ func routeShapes(size int) map[string]routeRow {
 	for i := range versions {
 		versions[i] = store.Version{Key: "k", Dot: dot, Context: causal.Pack(causal.Context{Vector: causal.Vector{dot}}), Deleted: true}
 	}
-	frame, _ := peers.AppendFrame(nil, &wire.Message{From: 1, To: 2, Body: &wire.State{Versions: versions}}, release.Current)
+	frame, _ := peers.AppendFrame(nil, &wire.Message{From: 1, To: 2, Body: &wire.State{Versions: versions}})
 	const shards = " /key-value-store-shard/"
 	return map[string]routeRow{
 		"GET " + keyPathPrefix + "*key":    {size: size},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
@@ -30,6 +31,7 @@ type engine struct {
 	flushDirectly func()                                 // like flush, but may write itself; called without the mutex
 	setPeers      func(members []string)                 // called on a new configuration; must not block
 
+	setMinRelease   func(release.Number)      // like setPeers
 	rejectedByPeers func(stateMachine) string // returns a message if peers reject this node, else ""; must not block
 
 	mu      sync.Mutex
@@ -81,7 +83,8 @@ type engine struct {
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	return &engine{
-		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {}, calls: make(map[core.RequestID]*machineCall),
+		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
+		setMinRelease: func(release.Number) {}, calls: make(map[core.RequestID]*machineCall),
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
 		rejectedByPeers: func(stateMachine) string { return "" }, memory: newMemoryMonitor(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
@@ -342,6 +345,7 @@ func (e *engine) updatePeers() {
 		members[i] = configuration.Members[i].Address
 	}
 	e.setPeers(members)
+	e.setMinRelease(configuration.MinRelease)
 }
 
 // deliverResponse hands a response to the call that waits for it. If the response depends on records that are not

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -129,7 +128,7 @@ func FuzzPeer(f *testing.F) {
 		&wire.Batch{Replica: 1, To: 1, Writes: []store.Version{{Key: "x", Value: []byte("1"), Dot: causal.Dot{Replica: 1, Seq: 1}}}},
 		&wire.Forward{Counter: 1, Op: wire.OpPut, Key: "x", Value: []byte("1")}, &wire.Reply{Counter: 1, Status: wire.StatusFound},
 	} {
-		frame, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: body}, release.Current)
+		frame, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: body})
 		f.Add(frame)
 		f.Add(append(frame, frame[:len(frame)-1]...))
 	}

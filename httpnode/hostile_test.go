@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
@@ -302,8 +301,8 @@ func TestFrameBudget(t *testing.T) {
 	received := make(chan uint64, 3)
 	n := fakeNode(t, epochsOf(received), Config{})
 	n.receiver.Frames.Limit = 64 << 10
-	large, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 100<<10)}}, release.Current)
-	small, _ := peers.AppendFrame(nil, heartbeat(2), release.Current)
+	large, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 100<<10)}})
+	small, _ := peers.AppendFrame(nil, heartbeat(2))
 	w := do(n.Handler(), "POST", peers.Path, string(small)+string(large))
 	wantJSON(t, w, 503, `{"error":"Too many large frames are under way; try again later","message":"Error in POST"}`)
 	if got := <-received; got != 2 {

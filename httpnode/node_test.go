@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
@@ -254,7 +253,7 @@ func TestStopFinishesRequests(t *testing.T) {
 	for !n.draining.Load() {
 		runtime.Gosched()
 	}
-	body, _ := peers.AppendFrame(nil, heartbeat(1), release.Current)
+	body, _ := peers.AppendFrame(nil, heartbeat(1))
 	w, err := client.Post("http://"+n.Address()+peers.Path, "", bytes.NewReader(body))
 	if err != nil {
 		t.Fatal(err)

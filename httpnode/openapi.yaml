@@ -1106,6 +1106,8 @@ components:
         tombstones: {type: integer}
         tombstones-kept-for: {type: string, description: The member that is delaying the removal of tombstones.}
         tombstones-kept-why: {type: string}
+        min-release: {type: string}
+        upgrade-waits-for: {type: array, items: {type: string}}
         waiting: {type: integer, description: Requests waiting for dependencies or other nodes.}
         parked: {type: integer, description: Requests waiting for dependencies.}
         forwarded: {type: integer, description: Requests waiting for other nodes.}

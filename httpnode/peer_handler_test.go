@@ -14,7 +14,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
@@ -142,7 +141,7 @@ func TestRefusedWhileDraining(t *testing.T) {
 	if w.Header().Get("Connection") != "close" {
 		t.Error("the connection is kept")
 	}
-	body, _ := peers.AppendFrame(nil, heartbeat(7), release.Current)
+	body, _ := peers.AppendFrame(nil, heartbeat(7))
 	if w := do(n.Handler(), "POST", peers.Path, string(body)); w.Code != http.StatusNoContent || <-received != 7 {
 		t.Errorf("peers are refused: %d %s", w.Code, w.Body)
 	}
@@ -169,15 +168,15 @@ func TestPeerStream(t *testing.T) {
 		}
 	}
 	for i := range uint64(3) {
-		frame, _ := peers.AppendFrame(nil, heartbeat(i), release.Current)
+		frame, _ := peers.AppendFrame(nil, heartbeat(i))
 		write(frame[:7])
 		write(frame[7:])
 		if got := <-received; got != i {
 			t.Errorf("received %d, want %d", got, i)
 		}
 	}
-	large, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 3, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 40<<10)}}, release.Current)
-	small, _ := peers.AppendFrame(nil, heartbeat(4), release.Current)
+	large, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 3, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 40<<10)}})
+	small, _ := peers.AppendFrame(nil, heartbeat(4))
 	write(append(large, small...))
 	if first, second := <-received, <-received; first != 3 || second != 4 {
 		t.Errorf("received %d and %d", first, second)

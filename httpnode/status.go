@@ -10,6 +10,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // Status is the response to GET /sequitur/status. Members is empty before the cluster has bootstrapped.
@@ -36,6 +37,9 @@ type Status struct {
 	Members []MemberStatus    `json:"members"`
 
 	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log
+
+	MinRelease      string   `json:"min-release"`       // oldest release that a member may run; "" before bootstrap
+	UpgradeWaitsFor []string `json:"upgrade-waits-for"` // members that keep MinRelease from rising: down, or not yet upgraded
 
 	Keys       uint64 `json:"keys"`
 	Tombstones uint64 `json:"tombstones"`
@@ -92,7 +96,7 @@ func (n *Node) Status() Status {
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
-		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard,
+		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{},
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
@@ -100,7 +104,7 @@ func (n *Node) Status() Status {
 		status.Life = s.life.String()
 	}
 	if s.cluster != 0 {
-		status.Cluster = fmt.Sprintf("%016x", uint64(s.cluster))
+		status.Cluster, status.MinRelease = fmt.Sprintf("%016x", uint64(s.cluster)), s.MinRelease.String()
 	}
 	if s.shard != 0 {
 		status.Shard = s.shard.String()
@@ -111,6 +115,9 @@ func (n *Node) Status() Status {
 	for i, m := range s.members {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
 		status.Members[i].Release = n.memberSoftwareVersion(m.Address)
+		if s.MinRelease < release.V050 && m.Life != 0 && (!m.up || release.Parse(status.Members[i].Release) < release.V050) {
+			status.UpgradeWaitsFor = append(status.UpgradeWaitsFor, m.Address)
+		}
 		if m.Shard != 0 {
 			status.Members[i].Shard = m.Shard.String()
 		}

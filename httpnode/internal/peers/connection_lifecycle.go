@@ -7,7 +7,6 @@ import (
 	"net"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -212,10 +211,10 @@ func (l *peerLink) ensureConnected() error {
 
 // useConn starts using a new connection.
 func (l *peerLink) useConn(conn net.Conn) {
-	results, peerRelease := make(chan error, maxPendingRequests+1), new(atomic.Uint32)
-	l.conn, l.responses, l.peerRelease, l.writeDeadline, l.responded, l.dialled = conn, results, peerRelease, time.Time{}, false, time.Now()
+	results := make(chan error, maxPendingRequests+1)
+	l.conn, l.responses, l.writeDeadline, l.responded, l.dialled = conn, results, time.Time{}, false, time.Now()
 	l.stopAfterFunc = context.AfterFunc(l.ctx, func() { conn.Close() })
-	l.readers.Go(func() { readResponses(conn, results, peerRelease) })
+	l.readers.Go(func() { readResponses(conn, results) })
 }
 
 // dialAndAuthenticate opens a connection to the peer and authenticates it. Closing the channel giveUp aborts the

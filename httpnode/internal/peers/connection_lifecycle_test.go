@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -377,7 +376,7 @@ func TestPeerStops(t *testing.T) {
 	server.Start()
 	defer server.Close()
 	l := testLink(t, server.Listener.Addr().String())
-	frame, _ := AppendFrame(nil, heartbeat(1), release.Current)
+	frame, _ := AppendFrame(nil, heartbeat(1))
 	if err := l.send(frame, 1, longTimeout); err != nil {
 		t.Fatal(err)
 	}
@@ -468,7 +467,7 @@ func TestTransportTooLarge(t *testing.T) {
 func TestPeerPaused(t *testing.T) {
 	n := fakeNode(t, ignore)
 	n.receiver.timeout = 20 * time.Millisecond
-	frame, _ := AppendFrame(nil, heartbeat(1), release.Current)
+	frame, _ := AppendFrame(nil, heartbeat(1))
 	for _, part := range [][]byte{frame, frame[:7]} {
 		l := testLink(t, startServer(t, n.ServeHTTP))
 		if err := l.send(part, 1, longTimeout); err != nil {

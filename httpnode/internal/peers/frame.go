@@ -9,7 +9,6 @@ import (
 	"net"
 	"sync"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
@@ -30,11 +29,11 @@ var (
 	ErrBusy = errors.New("peers: too many large frames are under way; try again later")
 )
 
-// AppendFrame appends message to buf as one length-prefixed frame. to is the software release of the receiving node,
-// which determines the encoding. If the message is too large to send, it returns buf unchanged and false.
-func AppendFrame(buf []byte, message *wire.Message, to release.Number) (_ []byte, ok bool) {
+// AppendFrame appends message to buf as one length-prefixed frame. If the message is too large to send, it returns buf
+// unchanged and false.
+func AppendFrame(buf []byte, message *wire.Message) (_ []byte, ok bool) {
 	start := len(buf)
-	buf = wire.AppendFor(append(buf, 0, 0, 0, 0), message, to)
+	buf = wire.Append(append(buf, 0, 0, 0, 0), message)
 	size := len(buf) - start - frameHeader
 	if size > maxFrame {
 		return buf[:start], false

@@ -10,10 +10,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"sync/atomic"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
@@ -23,7 +21,6 @@ type peerConn struct {
 
 	conn          net.Conn       // nil if not connected
 	stopAfterFunc func() bool    // cancels the callback that closes conn when the transport closes
-	peerRelease   *atomic.Uint32 // the peer's release, from its last response; nil if not connected
 	responses     <-chan error   // one result per request, in order, then the error that ended conn
 	responded     bool           // a response has arrived on conn
 	deferredErr   error          // error from recordResponse, returned by drainResponses
@@ -73,16 +70,6 @@ var (
 )
 
 const endOfRequest = "0\r\n\r\n"
-
-// remoteRelease returns the software version that the peer reported on this connection, or zero if it has not responded
-// yet or is older than 0.4.0. The result holds for this connection only: the next one may reach a node that was
-// downgraded.
-func (c *peerConn) remoteRelease() release.Number {
-	if c.peerRelease == nil {
-		return 0
-	}
-	return release.Number(c.peerRelease.Load())
-}
 
 // finishRequests ends the last request and waits up to timeout for each outstanding response. Unlike
 // peerLink.finishRequests, it keeps waiting on this connection when the peer becomes reachable again.
@@ -210,7 +197,7 @@ func (c *peerConn) close() {
 		_ = conn.SetLinger(0) // discard unsent data: the kernel would retry for minutes and deliver a write late
 	}
 	c.conn.Close()
-	c.conn, c.responses, c.stopAfterFunc, c.peerRelease = nil, nil, nil, nil
+	c.conn, c.responses, c.stopAfterFunc = nil, nil, nil
 }
 
 // parseRejection extracts the reason from a response whose status is not 204.
@@ -233,7 +220,7 @@ const (
 
 // readResponses reads HTTP responses from conn, and sends nil to results for each 204. The last value that it sends is
 // the error that ended the connection.
-func readResponses(conn net.Conn, results chan<- error, peerRelease *atomic.Uint32) {
+func readResponses(conn net.Conn, results chan<- error) {
 	defer conn.Close()
 	bound := &io.LimitedReader{R: conn}
 	reader := bufio.NewReader(bound)
@@ -247,7 +234,7 @@ func readResponses(conn net.Conn, results chan<- error, peerRelease *atomic.Uint
 	}
 	for {
 		bound.N = maxResponseBytes
-		last, err := readResponse(conn, reader, peerRelease)
+		last, err := readResponse(conn, reader)
 		if !report(err) || err != nil {
 			return
 		}
@@ -259,13 +246,12 @@ func readResponses(conn net.Conn, results chan<- error, peerRelease *atomic.Uint
 }
 
 // readResponse reads one response. last is true if no more will follow.
-func readResponse(conn net.Conn, reader *bufio.Reader, peerRelease *atomic.Uint32) (last bool, err error) {
+func readResponse(conn net.Conn, reader *bufio.Reader) (last bool, err error) {
 	response, err := http.ReadResponse(reader, nil)
 	if err != nil {
 		return true, err
 	}
 	if response.StatusCode == http.StatusNoContent {
-		peerRelease.Store(uint32(release.Parse(response.Header.Get(ReleaseHeader))))
 		return response.Close, response.Body.Close()
 	}
 	// The response body is not closed, because Close would read all of it, however long it is.

@@ -61,9 +61,10 @@ func testReturn(t *testing.T, itself bool) {
 		from = to
 		n.transport.anyPeer.recordMessage() // other peers were never silent
 	}
-	frame, _ := AppendFrame(nil, heartbeat(0), release.Current)
+	frame, _ := AppendFrame(nil, heartbeat(0))
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(frame))
 	r.Header.Set(FromHeader, from)
+	r.Header.Set(ReleaseHeader, release.Current.String())
 	if n.ServeHTTP(w, r); w.Code != http.StatusNoContent {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}

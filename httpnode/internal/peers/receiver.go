@@ -54,7 +54,7 @@ const maxWarnedPeers = 1024
 
 // Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
 // response, which is 204 if there is no error. The error is ErrBusy, an error from feed, or the reason why a message
-// is malformed.
+// is malformed or its sender is outdated.
 func (rc *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	// If w does not support deadlines, the server's own timeout still applies.
 	connection := http.NewResponseController(w)
@@ -88,6 +88,9 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 		if !in.hasBufferedFrame() || len(messages) == maxFeedBatch || size > maxBodyBytes {
 			if len(messages) > 0 {
 				rc.transport.RecordMessageFrom(from, peerVersion) // before feeding, because the machine may respond
+				if from != "" && rc.transport.isOutdated(peerVersion) {
+					return &outdatedError{runs: peerVersion, needs: rc.transport.oldestAccepted()}
+				}
 			}
 			if err := rc.deliverAndFlush(messages); err != nil {
 				return err
@@ -122,11 +125,11 @@ func (rc *Receiver) deliverAndFlush(messages []*wire.Message) error {
 	return rc.feed(messages)
 }
 
-// logRejectedRequest logs a rejected request. A protocol version mismatch is a warning, once per peer; other errors are
-// debug messages.
+// logRejectedRequest logs a rejected request. A protocol version mismatch or an outdated release is a warning, once per
+// peer; other errors are debug messages.
 func (rc *Receiver) logRejectedRequest(r *http.Request, err error) {
 	from, logger := r.Header.Get(FromHeader), rc.transport.logger
-	if version := (*wire.VersionError)(nil); !errors.As(err, &version) {
+	if version := (*wire.VersionError)(nil); !errors.As(err, &version) && !errors.As(err, new(*outdatedError)) {
 		logger.Debug("rejected messages from a peer", "peer", from, "remote", r.RemoteAddr, "error", err)
 	} else if rc.isFirstWarningForPeer(from) {
 		logger.Warn(strings.TrimPrefix(err.Error(), "wire: "), "peer", from, "remote", r.RemoteAddr)

@@ -2,60 +2,41 @@ package peers
 
 import (
 	"bytes"
-	"io"
-	"log/slog"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"sync/atomic"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestEncodingFollowsPeerRelease checks that the message encoding follows a peer that is upgraded and downgraded.
-func TestEncodingFollowsPeerRelease(t *testing.T) {
-	var peerVersion atomic.Value
-	bodies := make(chan []byte, 1)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(r.Body)
-		if told := r.Header.Get(ReleaseHeader); err != nil || told != release.Current.String() {
-			t.Errorf("the sender names the release %q: %v", told, err)
-		}
-		if number := peerVersion.Load().(string); number != "" {
-			w.Header().Set(ReleaseHeader, number)
-		}
-		w.WriteHeader(http.StatusNoContent)
-		bodies <- body
-	}))
-	defer server.Close()
-	to, tr := server.Listener.Addr().String(), newTransport(testAddress, slog.New(slog.DiscardHandler))
-	defer tr.Close(time.Second)
-	message := &wire.Message{From: 1, To: 2, Body: &wire.DurabilityReport{Ready: true}}
-	for _, process := range []struct {
-		runs  string
-		forms []release.Number // expected encodings of the first messages
+// TestOutdatedPeers checks that no messages are exchanged with a peer below the minimum release, until it is upgraded.
+func TestOutdatedPeers(t *testing.T) {
+	fed := 0
+	n := fakeNode(t, func(*wire.Message) { fed++ })
+	n.transport.cancel() // prevent dialing
+	n.transport.Queue("peer:1", heartbeat(0))
+	frame, _ := AppendFrame(nil, heartbeat(1))
+	for _, test := range []struct {
+		minimum      release.Number
+		runs, reason string
 	}{
-		{"", []release.Number{0, 0}},
-		{"0.4.0", []release.Number{0, release.V040, release.V040}},
-		{"", []release.Number{0, 0}},
-		{"1.2.3", []release.Number{0, release.V040}},
-		{"nonsense", []release.Number{0, 0}},
+		{0, "0.4.0", ""},
+		{0, "", "stop all nodes"},
+		{release.V050, "0.4.0", "start it with 0.5.0 or later"},
+		{release.V050, "0.5.0", ""},
 	} {
-		peerVersion.Store(process.runs)
-		for i, form := range process.forms {
-			tr.send(to, message)
-			tr.senders.Wait()
-			want, _ := AppendFrame(nil, message, form)
-			if got := <-bodies; !bytes.Equal(got, want) {
-				t.Errorf("message %d to a process of %q is %x, want %x", i+1, process.runs, got, want)
-			}
-		}
-		server.CloseClientConnections() // simulate the end of the process
-		for len(tr.peers[to].link.responses) == 0 {
-			time.Sleep(time.Millisecond)
+		n.transport.SetMinRelease(test.minimum)
+		r := httptest.NewRequest("POST", Path, bytes.NewReader(frame))
+		r.Header.Set(FromHeader, "peer:1")
+		r.Header.Set(ReleaseHeader, test.runs)
+		fed = 0
+		err := n.receiver.Receive(httptest.NewRecorder(), r)
+		if accepted := test.reason == ""; accepted != (fed == 1) || accepted != (err == nil) || !strings.Contains(fmt.Sprint(err), test.reason) {
+			t.Errorf("%+v: %d messages were fed, error: %v", test, fed, err)
 		}
 	}
 }
@@ -66,7 +47,7 @@ func TestUnknownKindsAreSkipped(t *testing.T) {
 	n := fakeNode(t, func(m *wire.Message) { epochs = append(epochs, m.Epoch) })
 	var body []byte
 	for epoch, unknown := range []bool{true, false, true, true, false, true} {
-		frame, _ := AppendFrame(nil, heartbeat(uint64(epoch)), release.Current)
+		frame, _ := AppendFrame(nil, heartbeat(uint64(epoch)))
 		if unknown {
 			frame[frameHeader+1] = 200
 		}

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -45,6 +46,8 @@ type Transport struct {
 	network Dialer          // nil means the system's network
 	ctx     context.Context // canceling it aborts all deliveries
 	cancel  context.CancelFunc
+
+	minRelease atomic.Uint32 // see SetMinRelease
 
 	mu      sync.Mutex
 	peers   map[string]*peer
@@ -108,7 +111,7 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p
 	}
-	if !t.closed && p.enqueue(message) {
+	if !t.closed && !(p.contacted && t.isOutdated(p.release)) && p.enqueue(message) {
 		t.waiting = append(t.waiting, p)
 	}
 }
@@ -272,7 +275,7 @@ func (t *Transport) encodeBody(p *peer, messages []queuedMessage) (n int) {
 	for n < len(messages) && len(p.body) < maxBodyBytes {
 		message, joined := p.merger.merge(messages[n:])
 		var ok bool
-		if p.body, ok = AppendFrame(p.body, message, p.link.remoteRelease()); !ok {
+		if p.body, ok = AppendFrame(p.body, message); !ok {
 			t.logger.Error("a message is too large for the peer protocol", "bytes", estimateSize(message))
 		}
 		n += joined

@@ -18,7 +18,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -342,7 +341,7 @@ func TestTransportPeersBounded(t *testing.T) {
 func TestFrames(t *testing.T) {
 	var body []byte
 	for i := range uint64(3) {
-		body, _ = AppendFrame(body, heartbeat(i), release.Current)
+		body, _ = AppendFrame(body, heartbeat(i))
 	}
 	all := func(int64) bool { return true }
 	in := &frameReader{reader: bufio.NewReader(bytes.NewReader(body))}

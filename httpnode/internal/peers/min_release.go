@@ -1,0 +1,31 @@
+package peers
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+)
+
+// A node whose release is below the cluster's minimum would skip the configuration changes that it cannot decode, and
+// so diverge from the others. The transport exchanges no messages with it, so that it counts as down. Its requests are
+// rejected with a reason, which both nodes log.
+
+// SetMinRelease sets the oldest release that a peer may run. Releases before 0.4.0 are never accepted.
+func (t *Transport) SetMinRelease(n release.Number) { t.minRelease.Store(uint32(n)) }
+
+func (t *Transport) oldestAccepted() release.Number {
+	return max(release.V040, release.Number(t.minRelease.Load()))
+}
+
+func (t *Transport) isOutdated(n release.Number) bool { return n < t.oldestAccepted() }
+
+// outdatedError is the reason for rejecting a peer whose release is too old.
+type outdatedError struct{ runs, needs release.Number }
+
+func (e *outdatedError) Error() string {
+	if e.runs == 0 {
+		return fmt.Sprintf("a node of a release before %v cannot run beside %v; stop all nodes and start them with %[2]v, or upgrade them to %[1]v first",
+			release.V040, release.Current)
+	}
+	return fmt.Sprintf("a node of release %v cannot be a member of this cluster, whose minimum release is %v; start it with %[2]v or later", e.runs, e.needs)
+}
