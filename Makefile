@@ -58,7 +58,7 @@ lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, clients, browser, docker, servers, kubernetes or histories
 	./scripts/test-with $(WHAT)
 
-test-releases: ## check compatibility with each release: WHAT=names (Go API, flags) or upgrade (mixed-version cluster); default: both
+test-releases: ## check compatibility with each release: WHAT=names (Go API, flags) or upgrade (clusters of real processes); default: both
 	$(if $(filter-out names upgrade,$(WHAT)),$(error WHAT is names or upgrade))
 	$(if $(filter names,$(or $(WHAT),names)),cd internal/test/compat && go test -count=1)
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)

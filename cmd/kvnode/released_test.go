@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/internal/recording"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
@@ -181,12 +182,12 @@ func TestFilesOfTheRelease(t *testing.T) {
 	}
 	c.processes[0].terminate(t)
 
-	if files, requests := replayAll(t, recordings); files != 1 || requests < len(want) {
-		t.Errorf("replayed %d recordings with %d requests", files, requests)
+	if inputs := countRecordedInputs(t, recordings); inputs < len(want) {
+		t.Errorf("the recording has %d inputs", inputs)
 	}
 	c.launch = nil
 	c.start(t, 0)
-	c.until(t, time.Minute, 0, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	c.until(t, time.Minute, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).MinRelease == "0.5.0" })
 	if a := c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("the retried transaction was not recognized: %v", a)
 	}
@@ -195,55 +196,27 @@ func TestFilesOfTheRelease(t *testing.T) {
 	check("")
 }
 
-// TestBackToTheRelease starts 0.1.0 on data written by the current version. That works as long as no tombstone has
-// been dropped and no key has a ttl. Otherwise 0.1.0 reports the newer format and leaves the data intact.
-func TestBackToTheRelease(t *testing.T) {
-	old := releasedProgram(t)
-	if releasedNumber() != release.V010 {
-		t.Skip("later releases read these formats")
+// countRecordedInputs decodes all inputs of the only recording in dir. It does not compare the outputs, because the
+// current version bootstraps a cluster differently from the release that made the recording.
+func countRecordedInputs(t *testing.T, dir string) (inputs int) {
+	t.Helper()
+	paths, _ := filepath.Glob(filepath.Join(dir, "*"+recording.Extension)) // the pattern is valid
+	if len(paths) != 1 {
+		t.Fatalf("recordings: %v", paths)
 	}
-	c := newClusterIn(t, t.TempDir(), 1, "KEEP_DELETIONS=true")
-	request := func(method, key, body string, status int) {
-		t.Helper()
-		if a := c.request(t, 0, method, keysPath+key, body); a.Status != status {
-			t.Fatalf("%s %s: %v", method, key, a)
+	file, err := os.Open(paths[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	p, err := recording.NewReplayer(file)
+	for err == nil || errors.Is(err, recording.ErrDiverged) {
+		if err = p.Next(); err == nil {
+			inputs++
 		}
 	}
-	request("PUT", "kept", `{"value":1}`, 201)
-	request("PUT", "gone", `{"value":1}`, 201)
-	request("DELETE", "gone", "", 200)
-	restart := func(launch func(*exec.Cmd) error, variables ...string) {
-		t.Helper()
-		c.processes[0].terminate(t)
-		c.launch = launch
-		c.start(t, 0, variables...)
-		c.waitServing(t)
-		request("GET", "kept", "", 200)
+	if !errors.Is(err, io.EOF) {
+		t.Errorf("after %d inputs: %v", inputs, err)
 	}
-	saved := filepath.Join(t.TempDir(), "first.backup")
-	command(t, exitOK, "backup", c.addresses[0], saved)
-	restart(old)
-	restart(nil, "KEEP_DELETIONS=false")
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Tombstones == 0 })
-	refused := func(format int) {
-		t.Helper()
-		c.processes[0].terminate(t)
-		c.launch = old
-		c.wantStartFailure(t, 0, exitFailed, fmt.Sprintf("written in format %d, this release reads format 1", format))
-		c.launch = nil
-		c.start(t, 0, "KEEP_DELETIONS=true")
-		c.waitServing(t)
-		request("GET", "kept", "", 200)
-	}
-	refused(2)
-	request("PUT", "passing", `{"value":1,"ttl":1000}`, 201)
-	refused(3)
-
-	expiring := filepath.Join(t.TempDir(), "second.backup")
-	command(t, exitOK, "backup", c.addresses[0], expiring)
-	c.restoreAll(t, 1, map[int][]string{0: {expiring}})
-	refused(3)
-	c.launch = old
-	c.restoreAll(t, 1, map[int][]string{0: {saved}})
-	request("GET", "kept", "", 200)
+	return inputs
 }

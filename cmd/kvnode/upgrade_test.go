@@ -4,57 +4,236 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
-// mixedCluster is a cluster with nodes of an earlier release and of the current version, and one client session.
+// These tests need the binary of an earlier release in RELEASED, and its number in RELEASED_NUMBER. scripts/test-upgrade
+// builds the binaries and runs the tests.
+
+// mixedCluster is a cluster of two shards with nodes of an earlier release and of the current version, and one client
+// session. The first half of the nodes serves shard 1.
 type mixedCluster struct {
 	*cluster
-	released func(*exec.Cmd) error
-	isOld    [4]bool // by node
-	token    string
-	written  int
-	added    int // number of additions by useTransactions
+	released   func(*exec.Cmd) error
+	restarting []sync.RWMutex // by node; clients hold a read lock during a request
+	token      string
+	written    int
 }
 
-// TestBesideTheRelease bootstraps a cluster from nodes of a release and of the current version, and upgrades them one
-// by one. RELEASED is the released binary, which scripts/test-upgrade builds. RELEASED_NUMBER is its release.
-func TestBesideTheRelease(t *testing.T) {
-	m := &mixedCluster{released: releasedProgram(t)}
-	m.cluster = &cluster{owner: t, addresses: loopbackAddresses(t, 4), processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
+// newMixedCluster returns a cluster whose nodes are not started yet.
+func newMixedCluster(t *testing.T, nodes int) *mixedCluster {
+	m := &mixedCluster{released: releasedProgram(t), restarting: make([]sync.RWMutex, nodes)}
+	m.cluster = &cluster{owner: t, addresses: loopbackAddresses(t, nodes), processes: make([]*process, nodes), data: t.TempDir(), client: newClient(t)}
 	m.variables = []string{"VIEW=" + strings.Join(m.addresses, ","), "SHARD_COUNT=2"}
-	for i := range m.addresses {
-		m.run(t, i, i%2 == 0)
+	return m
+}
+
+// newOldCluster starts a cluster of the earlier release.
+func newOldCluster(t *testing.T, nodes int) *mixedCluster {
+	m := newMixedCluster(t, nodes)
+	for i := range nodes {
+		m.run(t, i, true)
 	}
 	m.waitServing(t)
-	m.use(t)
-	for i, count := range []int{1, 2} { // sent to a new node, then to an old one
-		if a := m.request(t, 1-i, "PUT", shardsPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, count)); a.Status != 200 {
-			t.Fatalf("reshard to %d: %v", count, a)
-		}
-		m.use(t)
+	return m
+}
+
+func skipUnlessRollingUpgrade(t *testing.T) {
+	if releasedNumber() < release.V040 {
+		t.Skip("rolling upgrades start from 0.4.0")
 	}
-	m.replace(t, 0, false)
-	m.forgetDeletions(t)
-	m.replace(t, 0, true) // downgrade
-	m.replace(t, 0, false)
-	m.replace(t, 2, false)
+}
+
+// TestRollingUpgradeFromTheRelease replaces one node after the other under load, and rolls one back on the way.
+func TestRollingUpgradeFromTheRelease(t *testing.T) {
+	skipUnlessRollingUpgrade(t)
+	m := newOldCluster(t, 6)
+	load := newUpgradeLoad(t, m)
+	load.startPlainClient()
+	load.startQuorumClients()
+	for _, step := range []struct {
+		node int
+		old  bool
+	}{{0, false}, {3, false}, {0, true}, {0, false}, {1, false}, {4, false}, {2, false}} {
+		m.replace(t, step.node, step.old)
+		m.use(t, true)
+		load.awaitProgress(&load.plain)
+	}
+	m.awaitStatus(t, 0, func(s httpnode.Status) bool {
+		return s.MinRelease == "0.4.0" && slices.Equal(s.UpgradeWaitsFor, m.addresses[5:])
+	})
+	m.replace(t, 5, false)
+	m.awaitUpgrade(t)
+	load.finish()
+	m.use(t, true)
 	for i := range m.addresses {
 		m.stop(t, i)
 	}
 }
 
+// TestCrashOfTheRelease kills all nodes under load, which leaves transactions at arbitrary stages, and starts them with
+// the current version.
+func TestCrashOfTheRelease(t *testing.T) {
+	skipUnlessRollingUpgrade(t)
+	m := newOldCluster(t, 6)
+	load := newUpgradeLoad(t, m)
+	load.startQuorumClients()
+	for _, p := range m.processes {
+		p.signal(t, syscall.SIGKILL)
+	}
+	for i, p := range m.processes {
+		p.kill()
+		m.run(t, i, false)
+	}
+	m.awaitUpgrade(t)
+	load.finish()
+}
+
+// TestOpenIntentOfTheRelease kills the coordinator of a transfer that has locked its key in shard 2. The decision
+// belongs to shard 1, where the earlier release has lost its quorum, so the intent stays open until the upgrade.
+func TestOpenIntentOfTheRelease(t *testing.T) {
+	skipUnlessRollingUpgrade(t)
+	m := newOldCluster(t, 6)
+	load := newUpgradeLoad(t, m)
+	from, to := load.pairs[0].keys[0], load.pairs[0].keys[1]
+	transfer := fmt.Sprintf(`{"changes":[{"key":%q,"add":-5},{"key":%q,"add":5}]}`, from, to)
+	if a := load.retry("POST", transactionsPath, transfer, "Idempotency-Key", "before"); a.Status != 200 {
+		t.Fatalf("transfer: %v", a)
+	}
+	m.replace(t, 0, false)
+	m.replace(t, 1, false)
+	writes := func(s httpnode.Status) (sum uint64) {
+		for _, count := range s.Have {
+			sum += count
+		}
+		return sum
+	}
+	before := writes(statusOf(t, m.request(t, 4, "GET", "/sequitur/status", "")))
+	paused := time.Now()
+	for _, p := range m.processes[:3] {
+		p.signal(t, syscall.SIGSTOP)
+	}
+	load.clients.Go(func() { _, _ = m.try(3, "POST", transactionsPath, transfer, "Idempotency-Key", "open") }) // ends with its node
+	m.awaitStatus(t, 4, func(s httpnode.Status) bool { return writes(s) > before })
+	m.processes[3].kill()
+	inTime := time.Since(paused) < time.Second // later, the coordinator may have suspected shard 1 and aborted
+	m.run(t, 3, false)
+	for _, p := range m.processes[:3] {
+		p.signal(t, syscall.SIGCONT)
+	}
+	for _, i := range []int{2, 4, 5} {
+		m.replace(t, i, false)
+	}
+	m.awaitUpgrade(t)
+	for _, id := range []string{"open", "before"} {
+		a := load.retry("POST", transactionsPath, transfer, "Idempotency-Key", id)
+		if replayed := a.Header.Get("Idempotent-Replayed") == "true"; a.Status != 200 || replayed != (id == "before") {
+			t.Errorf("retry of %q: %v, replayed: %t", id, a, replayed)
+		}
+		if id == "open" {
+			m.token = a.Token()
+		}
+	}
+	for key, want := range map[string]float64{from: -10, to: 10} {
+		if a := m.do(t, 0, "GET", keysPath+key, "", 200); a.Members["value"] != want {
+			t.Errorf("%s: %v, want %v", key, a, want)
+		}
+	}
+	hasRecovered := func(i int) bool {
+		metrics, _ := m.try(i, "GET", "/metrics", "") // the error says that this is not JSON
+		return strings.Contains(metrics.Text, string(core.ProbeJointRecovered))
+	}
+	if inTime && !slices.ContainsFunc([]int{3, 4, 5}, hasRecovered) {
+		t.Error("no node of shard 2 has recovered an intent")
+	}
+}
+
+// TestRestartAfterTheRelease upgrades from any release by stopping all nodes. Afterwards a node of that release can
+// neither open its data directory nor join with an empty one.
+func TestRestartAfterTheRelease(t *testing.T) {
+	m := newOldCluster(t, 4)
+	m.use(t, false)
+	for i := range m.addresses {
+		m.stop(t, i)
+	}
+	for i := range m.addresses {
+		m.run(t, i, false)
+	}
+	m.awaitUpgrade(t)
+	m.use(t, true)
+	m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*")
+
+	m.stop(t, 3)
+	m.launch = m.released
+	m.wantStartFailure(t, 3, exitFailed, "written in format 6")
+	m.start(t, 3, "DATA_DIR="+t.TempDir())
+	m.wantRejected(t, 3, 0)
+	m.run(t, 3, false)
+	m.run(t, 0, false)
+	m.awaitUpgrade(t)
+	m.use(t, true)
+}
+
+// TestBootstrapBesideTheRelease checks that nodes of different releases form no cluster until all are upgraded.
+func TestBootstrapBesideTheRelease(t *testing.T) {
+	m := newMixedCluster(t, 2)
+	m.variables = append(m.variables, "SHARD_COUNT=1")
+	m.run(t, 0, false)
+	m.run(t, 1, true)
+	if releasedNumber() < release.V040 {
+		m.wantRejected(t, 1, 0)
+		m.run(t, 0, false)
+	} else {
+		m.awaitStatus(t, 0, func(s httpnode.Status) bool {
+			return strings.Contains(s.Obstacle, m.addresses[1]+" runs a release before 0.5.0")
+		})
+		m.processes[1].kill()
+	}
+	m.run(t, 1, false)
+	m.awaitUpgrade(t)
+}
+
+// wantRejected waits until the node current logs what to do about the node old. It then kills both.
+func (m *mixedCluster) wantRejected(t *testing.T, old, current int) {
+	t.Helper()
+	advice := "start it with 0.5.0 or later"
+	if releasedNumber() < release.V040 {
+		advice = "stop all nodes"
+	}
+	m.processes[current].kill()
+	log, err := os.Create(t.TempDir() + "/log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	m.launch = func(command *exec.Cmd) error {
+		command.Stderr = log
+		return command.Start()
+	}
+	m.start(t, current)
+	m.awaitStatus(t, current, func(httpnode.Status) bool {
+		text, _ := os.ReadFile(log.Name())
+		return strings.Contains(string(text), advice)
+	})
+	m.processes[current].kill()
+	m.processes[old].kill()
+}
+
 func (m *mixedCluster) run(t *testing.T, i int, old bool) {
 	t.Helper()
-	if m.launch, m.isOld[i] = nil, old; old {
+	if m.launch = nil; old {
 		m.launch = m.released
 	}
 	m.start(t, i)
@@ -69,131 +248,70 @@ func (m *mixedCluster) stop(t *testing.T, i int) {
 	}
 }
 
+// replace restarts a node with the earlier release or the current version, and waits until it is ready.
 func (m *mixedCluster) replace(t *testing.T, i int, old bool) {
 	t.Helper()
+	m.restarting[i].Lock()
+	defer m.restarting[i].Unlock()
 	m.stop(t, i)
 	m.run(t, i, old)
 	m.until(t, time.Minute, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
-	m.use(t)
 }
 
-// do sends a request in the session, and checks the status. A conditional write, which has a header, is retried after
-// a 503, because a replica that has just started cannot vote yet.
-func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, status int, header ...string) (a api.Response) {
+func (m *mixedCluster) awaitStatus(t *testing.T, i int, ok func(httpnode.Status) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		a = m.request(t, i, method, path, fmt.Sprintf(`{%s"causal-metadata":%q}`, members, m.token), header...)
-		if len(header) == 0 || a.Status != 503 || time.Now().After(deadline) {
-			break
-		}
+	m.until(t, time.Minute, i, "/sequitur/status", func(a api.Response) bool { return ok(statusOf(t, a)) })
+}
+
+// awaitUpgrade waits until all nodes are ready, see each other, and report the new minimum release.
+func (m *mixedCluster) awaitUpgrade(t *testing.T) {
+	t.Helper()
+	isMissing := func(member httpnode.MemberStatus) bool {
+		return !member.Up || member.Release != release.Current.String()
 	}
+	for i := range m.addresses {
+		m.awaitStatus(t, i, func(s httpnode.Status) bool {
+			return s.MinRelease == "0.5.0" && s.Unready == "" && len(s.UpgradeWaitsFor) == 0 && !slices.ContainsFunc(s.Members, isMissing)
+		})
+	}
+}
+
+// do sends a request in the session, and checks the status.
+func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, status int, header ...string) api.Response {
+	t.Helper()
+	a := m.request(t, i, method, path, fmt.Sprintf(`{%s"causal-metadata":%q}`, members, m.token), header...)
 	if a.Status != status {
 		t.Fatalf("%s %s at node %d: %v", method, path, i+1, a)
 	}
-	m.token, _ = a.Members["causal-metadata"].(string)
+	m.token = a.Token()
 	return a
 }
 
-// use exercises, at each node, every feature that the oldest running release supports.
-func (m *mixedCluster) use(t *testing.T) {
+// use writes a key at each node, and reads all earlier ones. If recent is set, it also uses the features that came after
+// 0.1.0 and need no quorum.
+func (m *mixedCluster) use(t *testing.T, recent bool) {
 	t.Helper()
-	least := release.Current
-	if slices.Contains(m.isOld[:], true) {
-		least = releasedNumber()
-	}
 	for i := range m.addresses {
 		m.do(t, i, "PUT", fmt.Sprint(keysPath, "k", m.written), fmt.Sprintf(`"value":%d,`, m.written), 201)
 		m.written++
 	}
-	for i := range m.addresses {
-		for n := range m.written {
-			if a := m.do(t, i, "GET", fmt.Sprint(keysPath, "k", n), "", 200); a.Members["value"] != float64(n) {
-				t.Fatalf("k%d at node %d: %v", n, i+1, a)
-			}
-		}
-		if least >= release.V020 {
-			m.listAndExpire(t, i)
-		}
-		if least >= release.V030 {
-			key := fmt.Sprint(keysPath, "once", m.written, "-", i)
-			m.do(t, i, "PUT", key, `"value":1,`, 201, "If-None-Match", "*")
-			m.do(t, (i+1)%4, "PUT", key, `"value":2,`, 412, "If-None-Match", "*")
-		}
-		if least >= release.V040 {
-			m.useTransactions(t, i)
-		}
-		if !m.isOld[i] {
-			m.wantReleases(t, i)
+	for n := range m.written {
+		if a := m.do(t, (n+1)%len(m.addresses), "GET", fmt.Sprint(keysPath, "k", n), "", 200); a.Members["value"] != float64(n) {
+			t.Fatalf("k%d: %v", n, a)
 		}
 	}
-}
-
-func (m *mixedCluster) listAndExpire(t *testing.T, i int) {
-	t.Helper()
-	if keys, _ := m.do(t, i, "GET", "/key-value-store-keys?prefix=k", "", 200).Members["keys"].([]any); len(keys) != m.written {
-		t.Errorf("node %d lists %v, want %d keys", i+1, keys, m.written)
-	}
-	key := fmt.Sprint(keysPath, "passing", m.written, "-", i)
-	expires := m.do(t, i, "PUT", key, `"value":1,"ttl":600,`, 201).Members["expires"]
-	for other := range m.addresses {
+	for i := 0; recent && i < len(m.addresses); i++ {
+		other, key := (i+1)%len(m.addresses), fmt.Sprint(keysPath, m.written, "-", i)
+		if keys, _ := m.do(t, i, "GET", "/key-value-store-keys?prefix=k", "", 200).Members["keys"].([]any); len(keys) != m.written {
+			t.Errorf("node %d lists %v, want %d keys", i+1, keys, m.written)
+		}
+		expires := m.do(t, i, "PUT", key, `"value":1,"ttl":600,`, 201).Members["expires"]
 		if a := m.do(t, other, "GET", key, "", 200); expires == nil || a.Members["expires"] != expires {
-			t.Errorf("a key expires at %v, and node %d answers %v", expires, other+1, a)
+			t.Errorf("a key expires at %v, but node %d returns %v", expires, other+1, a)
+		}
+		m.do(t, i, "POST", key+"-set", `"insert":[1],`, 201)
+		if a := m.do(t, other, "GET", key+"-set", "", 200); fmt.Sprint(a.Members["value"]) != "[1]" {
+			t.Errorf("set at node %d: %v", other+1, a)
 		}
 	}
-}
-
-// useTransactions adds to a counter and a set in one transaction with an idempotency key. It then retries the very
-// first transaction, whose record another release may have written, and checks that each one was applied once.
-func (m *mixedCluster) useTransactions(t *testing.T, i int) {
-	t.Helper()
-	send := func(node, n int) api.Response {
-		changes := fmt.Sprintf(`"changes":[{"key":"total","add":1},{"key":"members","insert":[%d]}],`, n)
-		return m.do(t, node, "POST", "/key-value-store-keys", changes, 200, "Idempotency-Key", fmt.Sprint("add-", n))
-	}
-	send(i, m.added)
-	m.added++
-	other := (i + 1) % len(m.addresses)
-	if a := send(other, 0); a.Header.Get("Idempotent-Replayed") != "true" {
-		t.Errorf("node %d did not recognize a retried transaction: %v", other+1, a)
-	}
-	if a := m.do(t, other, "GET", keysPath+"total", "", 200); a.Members["value"] != float64(m.added) {
-		t.Errorf("counter at node %d: %v, want %d", other+1, a, m.added)
-	}
-	if set, _ := m.do(t, other, "GET", keysPath+"members", "", 200).Members["value"].([]any); len(set) != m.added {
-		t.Errorf("set at node %d: %v, want %d elements", other+1, set, m.added)
-	}
-}
-
-// wantReleases waits until a node shows the release of each member.
-func (m *mixedCluster) wantReleases(t *testing.T, i int) {
-	t.Helper()
-	m.until(t, 10*time.Second, i, "/sequitur/status", func(a api.Response) bool {
-		members := statusOf(t, a).Members
-		return len(members) == 4 && !slices.ContainsFunc(members, func(member httpnode.MemberStatus) bool {
-			switch {
-			case !m.isOld[slices.Index(m.addresses, member.Address)]:
-				return member.Release != release.Current.String()
-			case releasedNumber() < release.V040:
-				return member.Release != "earlier"
-			default:
-				return member.Release != releasedNumber().String()
-			}
-		})
-	})
-}
-
-// forgetDeletions checks that tombstones are dropped, unless a member runs 0.1.0.
-func (m *mixedCluster) forgetDeletions(t *testing.T) {
-	t.Helper()
-	for n := range 8 { // some in each shard
-		m.do(t, 0, "PUT", fmt.Sprint(keysPath, "gone", n), `"value":1,`, 201)
-		m.do(t, 0, "DELETE", fmt.Sprint(keysPath, "gone", n), "", 200)
-	}
-	m.until(t, time.Minute, 0, "/sequitur/status", func(a api.Response) bool {
-		s := statusOf(t, a)
-		if releasedNumber() == release.V010 {
-			return s.Tombstones > 0 && s.KeptWhy == "runs an earlier release"
-		}
-		return s.Tombstones == 0
-	})
 }

@@ -1,0 +1,200 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/api"
+)
+
+const transactionsPath = "/key-value-store-keys"
+
+// upgradeLoad runs clients during an upgrade. Plain requests must succeed. Requests that need a quorum may get 503,
+// and are retried until they succeed, so that their effects can be counted exactly.
+type upgradeLoad struct {
+	*mixedCluster
+	t       *testing.T
+	ctx     context.Context // canceled when the clients should start no new operation
+	stop    context.CancelFunc
+	clients sync.WaitGroup
+	turn    atomic.Int64 // selects the next node
+
+	pairs                    [6]accountPair
+	plain, added, conditions atomic.Int64
+}
+
+// accountPair is the state of one client that makes transfers.
+type accountPair struct {
+	keys  [2]string // in shards 1 and 2
+	moved atomic.Int64
+}
+
+func newUpgradeLoad(t *testing.T, m *mixedCluster) *upgradeLoad {
+	l := &upgradeLoad{mixedCluster: m, t: t}
+	for i := range l.pairs {
+		keys := &l.pairs[i].keys
+		keys[0], keys[1] = keysIn(t, m.cluster, fmt.Sprint("account-", i, "-"))
+		for _, key := range keys {
+			m.do(t, 0, "PUT", keysPath+key+"?w=all", `"value":0,`, 200)
+		}
+	}
+	l.ctx, l.stop = context.WithCancel(t.Context())
+	t.Cleanup(l.clients.Wait)
+	return l
+}
+
+// send sends a request to the next node that is not being restarted.
+func (l *upgradeLoad) send(method, path, body string, header ...string) (api.Response, error) {
+	for {
+		i := int(l.turn.Add(1)) % len(l.addresses)
+		if l.restarting[i].TryRLock() {
+			defer l.restarting[i].RUnlock()
+			return l.try(i, method, path, body, header...)
+		}
+	}
+}
+
+// retry sends a request until it gets a response other than 503, or the test ends.
+func (l *upgradeLoad) retry(method, path, body string, header ...string) api.Response {
+	ctx, cancel := context.WithTimeout(l.t.Context(), 3*time.Minute)
+	defer cancel()
+	for pace := time.Tick(20 * time.Millisecond); ; <-pace {
+		if a, err := l.send(method, path, body, header...); err == nil && a.Status != 503 || ctx.Err() != nil {
+			return a
+		}
+	}
+}
+
+// repeat starts a client that calls operation until it fails, and counts the calls that succeed.
+func (l *upgradeLoad) repeat(count *atomic.Int64, operation func() error) {
+	l.clients.Go(func() {
+		for pace := time.Tick(5 * time.Millisecond); l.ctx.Err() == nil; <-pace {
+			if err := operation(); err != nil {
+				l.t.Error(err)
+				return
+			}
+			count.Add(1)
+		}
+	})
+}
+
+// startPlainClient starts a session that writes a key and reads it back, and reads the keys of the transfers.
+func (l *upgradeLoad) startPlainClient() {
+	token := ""
+	send := func(method, key, body string) (api.Response, error) {
+		a, err := l.send(method, keysPath+key, body, api.TokenHeader, token)
+		if token = a.Token(); err != nil || a.Status >= 300 {
+			return a, fmt.Errorf("plain %s of %s: %v, %v", method, key, a, err)
+		}
+		return a, nil
+	}
+	l.repeat(&l.plain, func() error {
+		n := l.plain.Load()
+		key := fmt.Sprint("plain-", n%16)
+		if _, err := send("PUT", key, fmt.Sprintf(`{"value":%d}`, n)); err != nil {
+			return err
+		}
+		if a, err := send("GET", key, ""); err != nil || a.Members["value"] != float64(n) {
+			return fmt.Errorf("%s is %v, want %d: %v", key, a, n, err)
+		}
+		_, err := send("GET", l.pairs[int(n/2)%len(l.pairs)].keys[n%2], "")
+		return err
+	})
+}
+
+func (l *upgradeLoad) add(n int64) api.Response {
+	return l.retry("POST", keysPath+"sum", `{"add":1}`, "Idempotency-Key", fmt.Sprint("add-", n))
+}
+
+// transfer moves 1 from the first account to the second. The order of the keys alternates, because release 0.4.0 keeps
+// the decision in the shard of the first key.
+func (l *upgradeLoad) transfer(p *accountPair, n int64) api.Response {
+	changes := [2]string{fmt.Sprintf(`{"key":%q,"add":-1}`, p.keys[0]), fmt.Sprintf(`{"key":%q,"add":1}`, p.keys[1])}
+	return l.retry("POST", transactionsPath, fmt.Sprintf(`{"changes":[%s,%s]}`, changes[n%2], changes[1-n%2]), "Idempotency-Key", fmt.Sprint("transfer-", n))
+}
+
+// startQuorumClients starts the clients for idempotent additions, transfers between shards and conditional writes. It
+// returns when all have made progress.
+func (l *upgradeLoad) startQuorumClients() {
+	want := func(what string, a api.Response, ok bool) error {
+		if !ok {
+			return fmt.Errorf("%s: %v", what, a)
+		}
+		return nil
+	}
+	l.repeat(&l.added, func() error {
+		a := l.add(l.added.Load())
+		return want("addition", a, a.Members["value"] == float64(l.added.Load()+1))
+	})
+	for i := range l.pairs {
+		p := &l.pairs[i]
+		l.repeat(&p.moved, func() error {
+			a := l.transfer(p, p.moved.Load())
+			return want("transfer", a, a.Status == 200)
+		})
+	}
+	l.repeat(&l.conditions, func() error {
+		key := fmt.Sprint(keysPath, "once-", l.conditions.Load())
+		if a := l.retry("PUT", key, `{"value":1}`, "If-None-Match", "*", "Idempotency-Key", "first"); a.Status != 201 {
+			return want("first conditional write", a, false)
+		}
+		a := l.retry("PUT", key, `{"value":2}`, "If-None-Match", "*")
+		return want("second conditional write", a, a.Status == 412)
+	})
+	l.awaitQuorumClients()
+}
+
+func (l *upgradeLoad) awaitQuorumClients() {
+	l.t.Helper()
+	l.awaitProgress(&l.added, &l.conditions)
+	for i := range l.pairs {
+		l.awaitProgress(&l.pairs[i].moved)
+	}
+}
+
+// awaitProgress waits until each of the clients has completed a few more operations.
+func (l *upgradeLoad) awaitProgress(counts ...*atomic.Int64) {
+	l.t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for i, count := range counts {
+		for goal, pace := count.Load()+10, time.Tick(10*time.Millisecond); count.Load() < goal; <-pace {
+			if l.t.Failed() || time.Now().After(deadline) {
+				l.t.Fatalf("client %d of %d makes no progress", i+1, len(counts))
+			}
+		}
+	}
+}
+
+// finish stops the clients, retries their first operations, and checks the sums at every node.
+func (l *upgradeLoad) finish() {
+	l.t.Helper()
+	l.awaitQuorumClients()
+	l.stop()
+	l.clients.Wait()
+	for n := range int64(10) {
+		for _, a := range []api.Response{l.add(n), l.transfer(&l.pairs[0], n)} {
+			if a.Header.Get("Idempotent-Replayed") != "true" {
+				l.t.Errorf("operation %d from before the upgrade was not recognized: %v", n, a)
+			}
+		}
+	}
+	sums := map[string]int64{"sum": l.added.Load()}
+	for i := range l.pairs {
+		p := &l.pairs[i]
+		sums[p.keys[0]], sums[p.keys[1]] = -p.moved.Load(), p.moved.Load()
+	}
+	for key, sum := range sums {
+		a := l.retry("POST", keysPath+key, `{"add":0}`, "Idempotency-Key", "total") // its token covers all additions
+		for i := range l.addresses {
+			if got := l.request(l.t, i, "GET", keysPath+key, "", api.TokenHeader, a.Token()); got.Members["value"] != float64(sum) {
+				l.t.Errorf("%s at node %d: %v, want %d", key, i+1, got, sum)
+			}
+		}
+	}
+}
