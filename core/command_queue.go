@@ -177,26 +177,35 @@ func (s *shardLogs) obstacle() string {
 	}
 	for i := range s.configuration.Logs {
 		if l := &s.configuration.Logs[i]; s.awaitsSealOf(l) && !s.isQuorumAvailable(l) {
-			return fmt.Sprintf("The replicas of the key have changed, and the handover needs %s: bring each such node back, or delete it", s.unavailableVoters(l))
+			return s.describeHandover(l)
 		}
 	}
 	return ""
 }
 
 const (
+	bringBack            = ": bring each such node back, or delete it"
 	reasonOwnersChanging = "The replicas of the key are changing"
 	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0"
 )
 
 // describeDelay returns the reason why a command has timed out although a quorum appears to be available.
 func (s *shardLogs) describeDelay() string {
-	switch {
-	case s.open.needsFirstEntry() && s.unavailableVoters(s.open.ShardLog) != "":
-		return "The upgrade of the key's shard needs " + s.unavailableVoters(s.open.ShardLog) + ": bring each such node back, or delete it"
-	case slices.ContainsFunc(s.configuration.Logs, func(l view.ShardLog) bool { return l.Stage == view.Closed && l.Slots.Intersects(&s.open.Slots) }):
-		return reasonOwnersChanging
+	if away := s.unavailableVoters(s.open.ShardLog); away != "" && s.open.needsFirstEntry() {
+		return "The upgrade of the key's shard needs " + away + bringBack
+	}
+	if l := s.awaitedPredecessor(s.open); l != nil {
+		return s.describeHandover(l)
 	}
 	return "A quorum of the key's replicas did not respond in time"
+}
+
+// describeHandover returns the reason why commands wait for the closed log l.
+func (s *shardLogs) describeHandover(l *view.ShardLog) string {
+	if away := s.unavailableVoters(l); away != "" {
+		return "The replicas of the key have changed, and the handover needs " + away + bringBack
+	}
+	return reasonOwnersChanging
 }
 
 // awaitsSealOf reports whether the open log is waiting for the voters of l to seal it.

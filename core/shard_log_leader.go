@@ -159,16 +159,22 @@ func (s *shardLogs) canEvaluate(l *shardLog) bool {
 	if !s.isLeading() || !s.host.canAcceptWrites() || len(l.entries) >= s.config.Limits.Uncommitted || len(l.entries) > 0 && termOf(l.entries[0].ID) < l.term {
 		return false
 	}
+	return s.awaitedPredecessor(l) == nil
+}
+
+// awaitedPredecessor returns a closed log of the slots of l whose last entry is unknown or not applied here, or nil.
+// transferManager.fetchMissingData fetches that entry.
+func (s *shardLogs) awaitedPredecessor(l *shardLog) *view.ShardLog {
 	for i := range s.configuration.Logs {
 		earlier := &s.configuration.Logs[i]
 		if earlier.Stage != view.Closed || !earlier.Slots.Intersects(&l.Slots) {
 			continue
 		}
 		if _, _, missing := s.findMissingDependency(&l.Slots, causal.Vector{{Replica: earlier.Replica, Seq: math.MaxUint64}}); missing {
-			return false // not sealed yet, or transferManager.fetchMissingData is fetching its last entries
+			return earlier
 		}
 	}
-	return true
+	return nil
 }
 
 // reserveSeqs adds count sequence numbers and the time t to the entry that is being built, and returns the first number.
