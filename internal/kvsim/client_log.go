@@ -105,13 +105,16 @@ type txnState struct {
 // txnLinger is how long a node may keep working on a write after its client has gone.
 const txnLinger = 5 * second
 
+// txnSyncs bounds the consecutive syncs of a transaction and its recovery. On slow disks they outlast txnLinger.
+const txnSyncs = 30
+
 // skipsTxn reports whether the client skips a planned transaction, because it could outlast the settling phase or
 // because there is nothing to retry, remove or renew.
 func (c *client) skipsTxn(op *Operation, now netsim.Time) bool {
 	switch kind, g := op.Txn.Kind, &c.txnState; {
 	case kind == 0:
 		return false
-	case now+op.Timeout+txnLinger >= c.run.scenario.Settled:
+	case now+op.Timeout+max(txnLinger, txnSyncs*c.run.disk.Sync.Max) >= c.run.scenario.Settled:
 		return true
 	case kind == txnRetry:
 		return g.last == nil || len(g.last.responses) > 0 && !op.Txn.Anyway

@@ -12,6 +12,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -36,7 +38,8 @@ type effortCounters struct {
 	heartbeats          uint64 // half of all messages; added to sent at the end of the run
 	steps, syncs, bytes uint64
 	elections           uint64 // in the configuration log
-	campaigns           uint64 // in shard logs; the baseline calls them leases
+	campaigns           uint64 // in open shard logs; the baseline calls them leases
+	sealCampaigns       uint64 // in closed shard logs
 	times               lab.Tally
 }
 
@@ -53,15 +56,23 @@ func (e *effortCounters) countStep(s *server) {
 	if len(out.Records) > 0 {
 		e.syncs++
 	}
+	seals := false
 	for i := range out.Sends {
-		if _, beat := out.Sends[i].Message.Body.(*wire.Heartbeat); beat {
+		switch body := out.Sends[i].Message.Body.(type) {
+		case *wire.Heartbeat:
 			e.heartbeats++
-		} else {
-			e.countMessage(countedType(out.Sends[i].Message.Body))
+		case interface{ Header() *wire.LogHeader }:
+			seals = e.countLogMessage(s, out.Sends[i].Message.Body, body.Header().Log) || seals
+		default:
+			e.countMessage(reflect.TypeOf(body))
 		}
 	}
 	if slices.Contains(out.Probes, core.ProbeMandateSought) {
-		e.campaigns++
+		if seals {
+			e.sealCampaigns++
+		} else {
+			e.campaigns++
+		}
 	}
 	if leads := s.log.Leader != 0 && uint64(s.log.Leader) == uint64(s.life); leads != s.leads {
 		if s.leads = leads; leads {
@@ -78,16 +89,20 @@ func (e *effortCounters) countStep(s *server) {
 	}
 }
 
-// countedType returns the type under which a message is counted. The messages of a shard's log are compared with those
-// that did the same work in release 0.4.0: an entry with a batch of writes, and all others with those of the lease.
-func countedType(body wire.Body) reflect.Type {
+// countLogMessage counts a message of a shard's log, and reports whether the log is closed. The messages of an open log
+// are compared with those that did the same work in release 0.4.0: an entry with a batch of writes, and all others with
+// those of the leader lease. Sealing a closed log has no counterpart, since it happens even without commands.
+func (e *effortCounters) countLogMessage(s *server, body wire.Body, log causal.ReplicaID) (closed bool) {
+	if s.adopted == nil || s.adopted.Log(log) == nil || s.adopted.Log(log).Stage == view.Closed {
+		e.countMessage(reflect.TypeFor[*view.Seal]())
+		return true
+	}
 	if b, ok := body.(*wire.LogAppend); ok && b.Entry != nil {
-		return reflect.TypeFor[*wire.Batch]()
+		e.countMessage(reflect.TypeFor[*wire.Batch]())
+	} else {
+		e.countMessage(reflect.TypeFor[*wire.LogAppend]())
 	}
-	if _, ok := body.(interface{ Header() *wire.LogHeader }); ok {
-		return reflect.TypeFor[*wire.LogAppend]()
-	}
-	return reflect.TypeOf(body)
+	return false
 }
 
 // countMessage counts a message. Frequent types move to the front, to shorten the search.
@@ -152,6 +167,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 	t.Count(effortPrefix+"records per operation", e.syncs)
 	t.Count(effortPrefix+"elections per operation", e.elections)
 	t.Count(effortPrefix+"leases per operation", e.campaigns)
+	t.Count(effortPrefix+"seal elections per operation", e.sealCampaigns)
 	t.Count(effortPrefix+"failures per operation", failed)
 }
 

@@ -228,6 +228,8 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.Changes, 1, 8},
 		{&l.Contended, 1, 2},
 		{&l.Recoveries, 1, 4},
+		{&l.Uncommitted, 1, 4},
+		{&l.CommandBytes, 100, 1000},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // TestEveryLimitIsLowered checks that some scenario lowers each field of core.Limits to a quarter of its default or
-// less. Code behind a limit that no run reaches is untested.
+// less, or to one. Code behind a limit that no run reaches is untested.
 func TestEveryLimitIsLowered(t *testing.T) {
 	defaults := reflect.ValueOf(core.Limits{}.WithDefaults())
 	lowered := make([]bool, defaults.NumField())
@@ -19,7 +19,7 @@ func TestEveryLimitIsLowered(t *testing.T) {
 			s.varyNodeSettings(1, node, &c)
 			limits := reflect.ValueOf(c.Limits.WithDefaults())
 			for i := range lowered {
-				lowered[i] = lowered[i] || 4*limits.Field(i).Int() <= defaults.Field(i).Int()
+				lowered[i] = lowered[i] || limits.Field(i).Int() <= max(1, defaults.Field(i).Int()/4)
 			}
 		}
 	}

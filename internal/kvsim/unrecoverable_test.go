@@ -58,8 +58,8 @@ func TestUnrecoverableFalseAlarms(t *testing.T) {
 		seed        uint64
 		faults, why string
 	}{
-		{243, "at 9516ms for 4994ms wipe n2,n3\nat 9853ms for 4611ms wipe n1..n3\nat 17227ms for 4403ms wipe n2,n4,n6\nat 28793ms for 1072ms wipe n3,n4",
-			"half of four voters lost their memory, and so did the fifth that was about to vote"},
+		{256, "at 9516ms for 4994ms wipe n2,n3\nat 9853ms for 4611ms wipe n1..n3\nat 17227ms for 4403ms wipe n2,n4,n6\nat 28793ms for 1072ms wipe n3,n4",
+			"most of four voters lost their disks while the set of voters was changing"},
 		{399, "at 16194ms for 4550ms wipe n3\nat 18767ms kill n1,n4\nat 19368ms kill n3,n6",
 			"questions for keys that wait in vain keep a question for their number out"},
 		{433, "at 26224ms for 2219ms wipe n2,n3\nat 33174ms for 4611ms wipe n6\nat 38933ms for 5071ms wipe n1\nat 48079ms kill n2,n5,n6",
