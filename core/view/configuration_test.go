@@ -10,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -24,6 +25,7 @@ func drawFounding(t *rapid.T) view.BootstrapProposal {
 		f.Founders = append(f.Founders, founder)
 	}
 	f.ShardCount = rapid.IntRange(1, n).Draw(t, "shards")
+	f.MinRelease = rapid.SampledFrom([]release.Number{0, release.V050}).Draw(t, "release")
 	return f
 }
 
@@ -77,6 +79,7 @@ func TestClusterIDsDiffer(t *testing.T) {
 	variants := []view.BootstrapProposal{base}
 	for _, change := range []func(*view.BootstrapProposal){
 		func(f *view.BootstrapProposal) { f.ShardCount = 2 },
+		func(f *view.BootstrapProposal) { f.MinRelease = release.V050 },
 		func(f *view.BootstrapProposal) { f.Founders[0].Life = 3 },
 		func(f *view.BootstrapProposal) { f.Founders[1].Key[15] = 1 },
 		func(f *view.BootstrapProposal) { f.Founders[1].Address = "c" },
@@ -117,6 +120,7 @@ func TestBootstrapProposalRoundTrip(t *testing.T) {
 // FuzzFounding checks that any accepted input is canonical, and yields a configuration.
 func FuzzFounding(f *testing.F) {
 	f.Add(view.AppendBootstrapProposal(nil, view.BootstrapProposal{ShardCount: 2, Founders: []view.InitialMember{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}))
+	f.Add(view.AppendBootstrapProposal(nil, view.BootstrapProposal{ShardCount: 1, MinRelease: release.V050, Founders: []view.InitialMember{{Address: "a", Life: 1}}}))
 	f.Add([]byte{1, 0})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := codec.NewReader(data)

@@ -59,10 +59,28 @@ func describe(c *view.Configuration) (lines []string) {
 	for i := range c.Assignments {
 		line("%s", describeAssignment(&c.Assignments[i]))
 	}
+	for i := range c.Logs {
+		line("%s", describeLog(&c.Logs[i]))
+	}
 	for _, r := range c.Retirements {
 		line("replica %d: retired at epoch %d", r.Replica, r.Epoch)
 	}
 	return lines
+}
+
+func describeLog(l *view.ShardLog) string {
+	voters := make([]string, len(l.Voters))
+	for i, voter := range l.Voters {
+		voters[i] = lifeName(voter)
+	}
+	text := fmt.Sprintf("replica %d: log of %s in shard %v, %s", l.Replica, strings.Join(voters, " "), l.Shard, describeStage(&l.Assignment))
+	if l.After != 0 {
+		text += fmt.Sprintf(", after time %d", uint64(l.After))
+	}
+	if l.Upgraded {
+		text += ", upgraded"
+	}
+	return text
 }
 
 func describeAssignment(a *view.Assignment) string {
@@ -70,7 +88,11 @@ func describeAssignment(a *view.Assignment) string {
 	if a.Target {
 		text = fmt.Sprintf("replica %d: %s in shard %v to be, ", a.Replica, lifeName(a.Life), a.Shard)
 	}
-	text += []string{"learning", "prepared", "serving", "closed"}[a.Stage]
+	return text + describeStage(a)
+}
+
+func describeStage(a *view.Assignment) string {
+	text := []string{"learning", "prepared", "serving", "closed"}[a.Stage]
 	if a.Stage == view.Learning {
 		text += fmt.Sprintf(", copies of epoch %d count", a.Since)
 	}

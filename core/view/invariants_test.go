@@ -13,6 +13,7 @@ func (w *world) check(before *view.Configuration) {
 	c := w.head
 	w.checkAssignments(c)
 	w.checkOwners(c)
+	w.checkLogs(c)
 	if before != nil && before != c {
 		w.checkStep(before, c)
 	}
@@ -89,13 +90,16 @@ func (w *world) checkStep(before, c *view.Configuration) {
 	if c.Index <= before.Index || c.Epoch < before.Epoch || c.Epoch > before.Epoch+1 {
 		w.t.Fatalf("from index %d, epoch %d to %d, %d", before.Index, before.Epoch, c.Index, c.Epoch)
 	}
-	changed := len(c.Members) != len(before.Members) || len(c.Ended) != len(before.Ended) || len(c.Retirements) != len(before.Retirements)
-	for i := range before.Assignments {
-		old := &before.Assignments[i]
+	changed := c.MinRelease != before.MinRelease || len(c.Members) != len(before.Members) || len(c.Ended) != len(before.Ended) || len(c.Retirements) != len(before.Retirements)
+	for old := range before.Writers {
 		a := c.Assignment(old.Replica)
 		if a == nil {
 			if !c.Retired(old.Replica, c.Epoch) || c.Retired(old.Replica, before.Epoch) {
 				w.t.Fatalf("replica %d is gone", old.Replica)
+			}
+			if l := before.Log(old.Replica); l != nil {
+				w.retired = append(w.retired, w.retiredLog(before, c, l))
+				continue
 			}
 			w.recordRetired(c, old)
 			w.checkHandedOver(before, c, old)
@@ -145,8 +149,7 @@ func (w *world) process(life view.IncarnationID) *process {
 // checkFinals verifies that no member holds writes beyond the final of a dead replica id in its slots, and that no
 // live incarnation has written beyond its reported last write.
 func (w *world) checkFinals(c *view.Configuration) {
-	for i := range c.Assignments {
-		a := &c.Assignments[i]
+	for a := range c.Writers {
 		if !a.Fixed {
 			continue
 		}

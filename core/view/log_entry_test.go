@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -25,6 +26,7 @@ func entries() []view.Entry {
 		view.Request{By: 1, Number: 1 << 60, Operation: view.Abort{Started: 300}},
 		view.Enter{Address: "d:80", Life: 1 << 63, Instead: 7},
 		view.VoterRemoved{Life: 1 << 63}, view.Expel{Life: 1<<63 + 1},
+		view.Upgrade{Release: release.V050, Epoch: 1, Time: 1 << 60}, view.Seal{Final: causal.Dot{Replica: 5, Seq: 3e9 + 1}, Time: 1 << 60},
 		view.Report{Life: 9, Epoch: 4},
 		view.Report{
 			Life: 9, Epoch: 4, Sealed: []causal.Dot{{Replica: 3}, {Replica: 4, Seq: 5}}, Ready: []causal.ReplicaID{7, 1<<32 - 1},
@@ -108,13 +110,17 @@ func FuzzConfiguration(f *testing.F) {
 		{Address: "a", Life: 1}, {Address: "b", Life: 2}, {Address: "c", Life: 3}, {Address: "d", Life: 4},
 	}})
 	f.Add(view.AppendConfiguration(nil, c))
+	upgraded, _ := c.Apply(2, view.Upgrade{Release: release.V050, Epoch: 1, Time: 7})
 	for i, e := range []view.Entry{
 		view.Enter{Address: "a", Life: 5, Instead: 1},
 		view.Report{Life: 2, Epoch: 2, Have: causal.Coverage{{Slots: c.Shards[0].Slots, Vector: causal.Vector{{Replica: 1, Seq: 9}}}}},
 		view.Request{By: 2, Number: 1, Operation: view.StartReshard{Count: 1, Up: []string{"a", "b", "c", "d"}}},
+		view.Seal{Final: causal.Dot{Replica: 5, Seq: 3}, Time: 9},
 	} {
 		c, _ = c.Apply(uint64(i+2), e)
+		upgraded, _ = upgraded.Apply(uint64(i+3), e)
 		f.Add(view.AppendConfiguration(nil, c))
+		f.Add(view.AppendConfiguration(nil, upgraded))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := codec.NewReader(data)
@@ -130,6 +136,33 @@ func FuzzConfiguration(f *testing.F) {
 			c.ReportsAwaitedFrom(1, nil)
 		}
 	})
+}
+
+// Release 0.4.0 reads only version 1 of a configuration, so a cluster keeps that until it is upgraded.
+func TestConfigurationVersions(t *testing.T) {
+	old := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a", Life: 1}}})
+	upgraded, _ := old.Apply(2, view.Upgrade{Release: release.V050, Epoch: 1, Time: 7})
+	if first, second := view.AppendConfiguration(nil, old)[0], view.AppendConfiguration(nil, upgraded)[0]; first != 1 || second != 2 {
+		t.Errorf("version %d before the upgrade, and %d after it", first, second)
+	}
+	for name, corrupt := range map[string]func(*view.Configuration){
+		"a release without logs":   func(c *view.Configuration) { c.MinRelease = release.V040 },
+		"a log without voters":     func(c *view.Configuration) { c.Logs[0].Voters = nil },
+		"a log of an incarnation":  func(c *view.Configuration) { c.Logs[0].Life = 1 },
+		"a log without a shard":    func(c *view.Configuration) { c.Logs[0].Shard = 0 },
+		"a log that is learning":   func(c *view.Configuration) { c.Logs[0].Stage = view.Learning },
+		"a log with a node's id":   func(c *view.Configuration) { c.Logs[0].Replica = 1 },
+		"a log with an unused id":  func(c *view.Configuration) { c.Logs[0].Replica = c.NextReplica },
+		"the same log twice":       func(c *view.Configuration) { c.Logs = append(c.Logs, c.Logs[0]) },
+		"an open log that is dead": func(c *view.Configuration) { c.Logs[0].Dead = true },
+	} {
+		r := codec.NewReader(view.AppendConfiguration(nil, upgraded))
+		c := view.ReadConfiguration(&r)
+		corrupt(c)
+		if r = codec.NewReader(view.AppendConfiguration(nil, c)); view.ReadConfiguration(&r) != nil {
+			t.Errorf("%s is accepted", name)
+		}
+	}
 }
 
 // Every result has a distinct message.

@@ -50,9 +50,9 @@ func (w *world) step() {
 	action := oneOf(w.t, "action",
 		"write", "write", "write", "stream", "stream", "stream", "pull", "pull", "pull", "adopt", "adopt", "adopt", "adopt", "adopt", "adopt some",
 		"copy", "copy", "copy", "report", "report", "report", "report", "log", "log", "log", "log", "log", "log", "log",
-		"request", "rarely")
+		"run logs", "run logs", "run logs", "request", "rarely")
 	if action == "rarely" {
-		action = oneOf(w.t, "rare", "forget", "garble", "pull")
+		action = oneOf(w.t, "rare", "forget", "garble", "upgrade")
 	}
 	if p.applied == nil && action != "log" {
 		action = "enter"
@@ -60,6 +60,10 @@ func (w *world) step() {
 	switch action {
 	case "write":
 		w.write(p)
+	case "run logs":
+		w.runLogs(p)
+	case "upgrade":
+		w.upgrade(p)
 	case "stream":
 		slots := w.someSlots()
 		w.stream(p, other, &slots)
@@ -170,8 +174,8 @@ func (w *world) request(p *process) {
 	w.flight = append(w.flight, view.Request{By: p.life, Number: w.requests[p.life], Operation: o})
 }
 
-// garble proposes entries that no correct node would: reports on another node's replica ids, and requests with number
-// 0. They must have no effect.
+// garble proposes entries that no correct node would: reports on another node's replica ids, the seals of open logs,
+// and requests with number 0. They must have no effect.
 func (w *world) garble(p *process) {
 	e := view.Report{Life: p.life, Epoch: p.applied.Epoch, Have: p.have.Clone()}
 	for i := range w.head.Assignments {
@@ -180,12 +184,18 @@ func (w *world) garble(p *process) {
 			e.Ready = append(e.Ready, a.Replica)
 		}
 	}
+	for a := range w.head.Writers {
+		if a.Life != 0 || serves(a) {
+			w.apply(view.Seal{Final: causal.Dot{Replica: a.Replica, Seq: 1 << 20}, Time: 1})
+		}
+	}
 	w.flight = append(w.flight, e, view.Request{By: p.life, Operation: view.Invite{Address: "z"}}, view.Enter{Address: "z"})
 }
 
 // heal lets every process catch up and send exactly the reports that the configuration is waiting for.
 func (w *world) heal() {
 	w.flight = nil
+	quiet := 0 // rounds without a change
 	for range 60 {
 		before := len(w.history)
 		for i := range w.head.Members {
@@ -205,7 +215,9 @@ func (w *world) heal() {
 			w.apply(w.flight[0])
 			w.flight = w.flight[1:]
 		}
-		if len(w.history) == before {
+		if len(w.history) > before {
+			quiet = 0
+		} else if quiet++; quiet == 2 { // the owners fetch a seal one round after a voter has applied it
 			break
 		}
 	}
@@ -235,6 +247,9 @@ func (w *world) catchUp() {
 			continue
 		}
 		w.copyFully(p)
+		if slices.ContainsFunc(p.applied.Logs, func(l view.ShardLog) bool { return l.Stage == view.Closed }) {
+			w.runLogs(p)
+		}
 		wanted := p.applied.ReportsAwaitedFrom(p.life, p.have)
 		copied := slices.ContainsFunc(wanted.Copy, func(r causal.ReplicaID) bool { return p.copied[r] >= p.applied.Assignment(r).Since })
 		if len(wanted.Seal) > 0 || copied || wanted.Report {
@@ -249,8 +264,8 @@ func (w *world) checkHealed() {
 			w.t.Fatalf("member %s does not go: %v", m.Address, describe(w.head))
 		}
 	}
-	for i := range w.head.Assignments {
-		if a := &w.head.Assignments[i]; !serves(a) {
+	for a := range w.head.Writers {
+		if !serves(a) {
 			w.t.Fatalf("%s stays so, epoch %d: %q", describeAssignment(a), w.head.Epoch, describe(w.head))
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -19,7 +21,7 @@ import (
 // Nodes are named a, b, c and so on. The incarnations of a are a1, a2 (after data loss) and so on, and an initial
 // member starts as a1. The directives are:
 //
-//	found NODES SHARDS   bootstraps the cluster: "found abcd 2"
+//	found NODES SHARDS   bootstraps the cluster: "found abcd 2"; with a final "logs", it has shard logs
 //	log                  applies one entry per line, and prints its outcome and the changes
 //	awaits               takes an incarnation and its have per line, and prints the awaited reports
 //	show                 prints the whole configuration
@@ -29,6 +31,7 @@ import (
 //	invite d | remove b | remove b down | add-member d 1 | reshard 2 up=abcd | abort
 //	enter a2 instead=a1 | enter a1 at=x
 //	report a2 epoch=3 sealed=1.5,2.0 ready=6 have=1.5,2.7
+//	seal 4.7 time=9 | upgrade epoch=1
 //
 // The first member makes each request, unless by=b1 or number=4 is given. The epoch of a report defaults to the
 // current one. have applies to all slots of the incarnation, and low= and high= to its slots in the lower and upper
@@ -64,6 +67,9 @@ func (s *script) found(d *datadriven.TestData) string {
 	f.ShardCount, _ = strconv.Atoi(d.CmdArgs[1].Key)
 	for _, node := range d.CmdArgs[0].Key {
 		f.Founders = append(f.Founders, view.InitialMember{Address: string(node), Life: life(string(node) + "1")})
+	}
+	if d.HasArg("logs") {
+		f.MinRelease = release.V050
 	}
 	s.configuration = view.InitialConfiguration(f)
 	return strings.Join(describe(s.configuration), "\n")
@@ -154,6 +160,10 @@ func (s *script) entry(t *testing.T, line string) view.Entry {
 		return e
 	case "report":
 		return s.report(t, words[1:])
+	case "seal":
+		return view.Seal{Final: dots(t, words[1])[0], Time: hlc.Time(number(t, named["time"]))}
+	case "upgrade":
+		return view.Upgrade{Release: release.V050, Epoch: number(t, named["epoch"]), Time: 1}
 	case "unseat":
 		return view.VoterRemoved{Life: life(words[1])}
 	case "expel":

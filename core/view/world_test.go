@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -25,6 +26,7 @@ type world struct {
 	requests  map[view.IncarnationID]uint64
 
 	owners   map[causal.ReplicaID]view.IncarnationID // for every replica id ever assigned
+	logs     map[causal.ReplicaID]*modelLog          // for every shard log ever created
 	retired  []retiredWrites                         // writes that all owners must hold permanently
 	orphaned shard.Set                               // slots that were ownerless at some time, where retired writes may be lost
 }
@@ -48,13 +50,16 @@ type process struct {
 }
 
 func newWorld(t *rapid.T) *world {
-	w := &world{t: t, requests: map[view.IncarnationID]uint64{}, owners: map[causal.ReplicaID]view.IncarnationID{}}
+	w := &world{t: t, requests: map[view.IncarnationID]uint64{}, owners: map[causal.ReplicaID]view.IncarnationID{}, logs: map[causal.ReplicaID]*modelLog{}}
 	nodes := 1 + below(6).Draw(t, "nodes")
 	shards := 1
 	if nodes >= 4 {
 		shards = 1 + below(2).Draw(t, "shards")
 	}
 	f := view.BootstrapProposal{ShardCount: shards}
+	if below(4).Draw(t, "release") > 0 { // otherwise release 0.4.0 bootstraps the cluster
+		f.MinRelease = release.V050
+	}
 	for i := range nodes {
 		p := w.boot(string(rune('a' + i)))
 		f.Founders = append(f.Founders, view.InitialMember{Address: p.address, Life: p.life})
@@ -131,7 +136,7 @@ func entryText(e view.Entry) string {
 	case view.Report:
 		return fmt.Sprintf("%s at epoch %d reports: sealed %v, ready %v, has %v", lifeName(e.Life), e.Epoch, e.Sealed, e.Ready, e.Have)
 	}
-	return ""
+	return fmt.Sprintf("%T%+v", e, e)
 }
 
 // adopt advances a process to a later configuration.
@@ -244,8 +249,7 @@ func (w *world) copyFully(p *process) {
 
 // holdsAll reports whether the slots have no owner, and the process holds all surviving writes there.
 func (p *process) holdsAll(slots *shard.Set) bool {
-	for i := range p.applied.Assignments {
-		a := &p.applied.Assignments[i]
+	for a := range p.applied.Writers {
 		if !a.Slots.Intersects(slots) {
 			continue
 		}
