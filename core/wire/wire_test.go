@@ -181,6 +181,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 		func(t *rapid.T) wire.Body { return &wire.Configuration{Encoded: drawBytes(t)} },
 		func(t *rapid.T) wire.Body { return &wire.Raft{Payload: drawBytes(t)} },
 		func(t *rapid.T) wire.Body { return &wire.Propose{Entry: drawBytes(t)} },
+		drawLogMessage, drawLogMessage, drawLogMessage,
 	}
 }
 
@@ -359,6 +360,9 @@ func TestRangesAreChecked(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
 	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.DurabilityReport{}, &wire.LeaderLease{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
+		f.Add(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body}))
+	}
+	for _, body := range []wire.Body{&wire.LogAppend{Entry: &wire.LogEntry{ID: 1e9 + 1}}, &wire.LogAck{Barrier: 1}, &wire.LogVote{Response: true}} {
 		f.Add(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body}))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
