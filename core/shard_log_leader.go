@@ -26,6 +26,7 @@ type leaderState struct {
 	overlay  map[string]overlayVersion // the writes of the unapplied entries, by key
 	lastTime hlc.Time                  // time of the last applied entry of this term
 
+	appendedAt        Position       // position of the last entry of this term
 	emptyEntryBarrier uint64         // the barrier that the next empty entry is waiting for, or zero
 	seal              *wire.LogEntry // the seal, once it is appended
 	nextSealReport    time.Duration
@@ -196,6 +197,7 @@ func (s *shardLogs) appendEntry(l *shardLog) {
 	l.entries = append(l.entries, e)
 	s.commitAcknowledgedEntries(l) // a sole voter commits at once
 	s.persistEntries(l)
+	l.appendedAt = s.latestPosition()
 	s.sendToFollowers(l, 0, e)
 }
 
@@ -230,7 +232,7 @@ func (s *shardLogs) resendIfDue(l *shardLog) {
 	case len(l.entries) == 0:
 		s.sendToFollowers(l, 0, nil)
 	}
-	repeats := l.due != 0
+	repeats := l.due != 0 && l.appendedAt <= s.durable // otherwise the first copy is still waiting for the sync
 	l.due = s.mono + s.config.RetryInterval/4
 	for _, e := range l.entries {
 		if l.due += time.Duration(versionBytes(e.Versions)) * s.config.Limits.ResendPerByte; repeats {
