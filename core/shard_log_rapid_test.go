@@ -35,6 +35,7 @@ func (m *counterModel) deliverRounds(count int) {
 		for _, e := range round {
 			m.deliver(e)
 		}
+		m.advance(0) // wakes the nodes that have work left
 	}
 }
 
@@ -66,8 +67,12 @@ func TestCommandsAtRandom(t *testing.T) {
 		actions := m.actions()
 		for _, name := range []string{"put again", "get again", "increment"} {
 			actions[name] = func(t *rapid.T) {
+				if rapid.Bool().Draw(t, "recover") { // faults accumulate, and most would prevent any commit
+					m.clearFaults()
+					m.held["*->*"] = true
+				}
 				m.increment(m.running())
-				m.deliverRounds(8 - rapid.IntRange(0, 8).Draw(t, "rounds left")) // eight suffice for an election and a commit
+				m.deliverRounds(10 - rapid.IntRange(0, 10).Draw(t, "rounds left")) // enough for a forward, an election and a commit
 			}
 		}
 		rt.Repeat(actions)
