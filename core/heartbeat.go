@@ -31,6 +31,7 @@ func (m *Machine) sendHeartbeats() {
 		return
 	}
 	m.collector.broadcastDurabilityReport()
+	m.confirmVerdictsBeforeUpgrade()
 	m.recoverer.look()
 	usual := m.discovery.scheduleRegularHeartbeatIfDue()
 	if usual {

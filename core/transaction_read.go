@@ -124,6 +124,9 @@ func (m *Machine) findUndecidedIntent(c *call, key string) *store.Version {
 // release 0.4.0 left unconfirmed, and for one that has expired: a replica that still has its intent must catch up.
 func (m *Machine) isInDoubt(key string, seen *causal.Context) bool {
 	d, v, _ := m.decisionAt(key)
+	if v != nil && !d.Final && !v.Deleted && d.Verdict == hidden.Undecided {
+		return !m.isKnownToAllOwners(v) // an abort that all owners have can no longer give way to a commit
+	}
 	return v != nil && !d.Final && (d.Verdict != hidden.Committed || hidden.Includes(m.configuration, seen, &d.Context))
 }
 

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -49,6 +51,35 @@ func (l *configLog) proposeUpgradeIfReady() {
 		}
 	}
 	l.proposeEntry(view.Upgrade{Release: release.V050, Epoch: l.configuration.Epoch, Time: hlc.At(l.wall)})
+}
+
+// isKnownToAllOwners reports whether v, the local version of a key, is also the version that every other owner had at
+// its last heartbeat. A decision of release 0.4.0 then stands, since every later leaseholder starts from it.
+func (m *Machine) isKnownToAllOwners(v *store.Version) bool {
+	slot := shard.SlotOf(v.Key)
+	return m.servesSlot(slot) && m.configuration.AllReplicasServing() && !slices.ContainsFunc(m.servedShard.Serving, func(i int) bool {
+		have := m.peers[i].have.At(slot)
+		_, missing := m.configuration.Missing(slot, m.store.Applied().At(slot), have)
+		return i != m.self && (missing || !have.Covers(v.Dot))
+	})
+}
+
+// confirmVerdictsBeforeUpgrade makes those unconfirmed verdicts of release 0.4.0 final that all owners have. Its
+// leaseholder leaves them when it loses its quorum to upgraded nodes, and they would block reads until the upgrade.
+// An abort is not rewritten, since that could overwrite the commit of a later attempt; see isInDoubt.
+func (m *Machine) confirmVerdictsBeforeUpgrade() {
+	if m.configuration.HasShardLogs() || m.serving == nil || m.stopping || !m.canAcceptWrites() {
+		return
+	}
+	for _, v := range m.store.OpenTransactions(&m.serving.Slots) {
+		if store.SystemKeyKind(v.Key) != store.KindDecision {
+			continue
+		}
+		if d := hidden.DecisionOf(v.Value); !d.Final && d.Verdict != hidden.Undecided && m.isKnownToAllOwners(v) {
+			d.Final = true
+			m.createAndReportVersion(&call{context: v.Context.Unpack()}, decisionVersion(v.Key, &d, false, m.config.RepeatWindow))
+		}
+	}
 }
 
 // confirmInheritedDecision makes the verdict or abort under key final, if release 0.4.0 has left it unconfirmed. The

@@ -142,7 +142,8 @@ func TestUpgradeWaitsForAllMembers(t *testing.T) {
 	}
 }
 
-// An intent of release 0.4.0 is resolved by its decision, even if no quorum had confirmed that, and nothing stays open.
+// An intent of release 0.4.0 is resolved by its decision, even if no quorum had confirmed that. It blocks no read
+// before the upgrade, and nothing stays open afterwards.
 func TestInheritedTransactions(t *testing.T) {
 	attempt := inner.Attempt{Decision: inner.DecisionKey("x", inner.ID{1}), Time: 1, Nonce: 7}
 	intent := inner.Intent{Attempt: attempt, Writes: true, Next: store.Version{Key: "x", Value: []byte("1")}}
@@ -163,6 +164,13 @@ func TestInheritedTransactions(t *testing.T) {
 				versions = append(versions, store.Version{Key: attempt.Decision, Value: inner.AppendDecision(nil, test.decision)})
 			}
 			c.inherit(versions...)
+			c.advance(3 * time.Second)
+			seen := c.get("n1", "filler", "") // its token covers the intent
+			read := c.get("n2", "x", c.tokens[seen])
+			c.settle()
+			if got := c.replies[read].Status; got != test.want {
+				t.Errorf("x before the upgrade: %v, want %v", c.answer(read), test.want)
+			}
 			clear(c.cut)
 			c.advance(20 * time.Second)
 			c.wantUpgraded(true)

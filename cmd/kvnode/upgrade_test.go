@@ -56,7 +56,8 @@ func skipUnlessRollingUpgrade(t *testing.T) {
 	}
 }
 
-// TestRollingUpgradeFromTheRelease replaces one node after the other under load, and rolls one back on the way.
+// TestRollingUpgradeFromTheRelease replaces one node after the other under load, and rolls one back on the way. The
+// first node of each shard comes last: it holds the lease of release 0.4.0, and loses its quorum during transactions.
 func TestRollingUpgradeFromTheRelease(t *testing.T) {
 	skipUnlessRollingUpgrade(t)
 	m := newOldCluster(t, 6)
@@ -66,15 +67,15 @@ func TestRollingUpgradeFromTheRelease(t *testing.T) {
 	for _, step := range []struct {
 		node int
 		old  bool
-	}{{0, false}, {3, false}, {0, true}, {0, false}, {1, false}, {4, false}, {2, false}} {
+	}{{2, false}, {5, false}, {2, true}, {2, false}, {1, false}, {4, false}, {0, false}} {
 		m.replace(t, step.node, step.old)
 		m.use(t, true)
 		load.awaitProgress(&load.plain)
 	}
 	m.awaitStatus(t, 0, func(s httpnode.Status) bool {
-		return s.MinRelease == "0.4.0" && slices.Equal(s.UpgradeWaitsFor, m.addresses[5:])
+		return s.MinRelease == "0.4.0" && slices.Equal(s.UpgradeWaitsFor, m.addresses[3:4])
 	})
-	m.replace(t, 5, false)
+	m.replace(t, 3, false)
 	m.awaitUpgrade(t)
 	load.finish()
 	m.use(t, true)
