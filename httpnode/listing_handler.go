@@ -186,7 +186,7 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 	case q.Keys != nil && b.more:
 		writeError(w, r, http.StatusRequestEntityTooLarge, "The values are too large in total; request fewer keys at a time")
 	case q.Keys != nil && b.torn:
-		writeUnavailable(w, r, "A consistent snapshot of these keys is not available: a node is behind the others, or runs an earlier release; try again later")
+		writeUnavailable(w, r, "A consistent snapshot of these keys is not available: a node is behind the others; try again later")
 	default:
 		session.setResponseCookie(w, r, b.token)
 		h.writePage(w, b)

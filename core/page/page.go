@@ -216,7 +216,7 @@ func (p *Page) sourceWithSmallestKey() (smallest *ShardSource, bound string, inc
 func (p *Page) Entries() []wire.Entry { return p.entries }
 
 // MayLackDependencies reports whether the page may contain a value without its dependencies. That happens if keys
-// changed faster than they could be fetched, or an owner runs an older release.
+// changed faster than they could be fetched.
 func (p *Page) MayLackDependencies() bool { return p.torn }
 
 // RangeEndAndToken returns the key at which the page's range ends, and the causal token to return to the client. If

@@ -26,7 +26,7 @@ type ShardSource struct {
 	changed      []wire.Entry
 
 	begun          bool          // a part has arrived
-	hasVector      bool          // its parts state their vector; older releases omit it
+	hasVector      bool          // its parts state their vector
 	covered        causal.Vector // the keys received so far reflect all writes in this vector
 	expiryTime     hlc.Time      // none of these keys had expired at this time
 	nextCovered    causal.Vector // with nextExpiryTime, replaces the two fields above once all changes are in

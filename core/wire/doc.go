@@ -1,8 +1,7 @@
 // Package wire defines the messages between nodes and their canonical encoding (SPEC §11).
 //
 // To add a message, define a type that implements Body and a new kind in wire.go. The body of a released kind never
-// changes. A node skips kinds that it does not know (ErrUnknownKind). Releases before 0.4.0 instead drop everything
-// after such a message, so it must not be sent to them.
+// changes. A node skips kinds that it does not know (ErrUnknownKind).
 //
 // # Reading order
 //
