@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -153,7 +152,7 @@ func (s *shardLogs) giveUp(c *call) {
 	case c.locked:
 		s.host.respond(c, callResult{status: wire.StatusBusy, reason: keyLocked})
 	default:
-		s.host.respond(c, callResult{status: wire.StatusNoMajority, reason: cmp.Or(s.obstacle(), s.describeDelay()) + nothingWritten})
+		s.host.respond(c, callResult{status: wire.StatusNoMajority, reason: s.describeDelay() + nothingWritten})
 	}
 }
 
@@ -189,8 +188,11 @@ const (
 	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0"
 )
 
-// describeDelay returns the reason why a command has timed out although a quorum appears to be available.
+// describeDelay returns the reason why a command has timed out.
 func (s *shardLogs) describeDelay() string {
+	if reason := s.obstacle(); reason != "" { // there may be no open log
+		return reason
+	}
 	if away := s.unavailableVoters(s.open.ShardLog); away != "" && s.open.needsFirstEntry() {
 		return "The upgrade of the key's shard needs " + away + bringBack
 	}
