@@ -186,18 +186,12 @@ var _ = sessionsRules.define(rule{
 			if past == dot {
 				continue
 			}
-			w := r.oracle.lookupWrite(past)
-			if l := r.oracle.log(past.Replica); w == nil && l != nil {
-				if w = l.lookupProposal(past.Seq); w == nil && l.includes(l.head, past.Seq) {
-					continue // an entry without writes
-				}
-			}
-			if w == nil {
+			clock, ok := r.oracle.timestampOfDependency(past)
+			if !ok {
 				return fmt.Errorf("the write %s depends on %s, which was never written", dot, past)
 			}
-			if context.Clock <= w.order.clock {
-				return fmt.Errorf("the write %s has the timestamp %s, but depends on %s, which has the timestamp %s",
-					dot, context.Clock, past, w.order.clock)
+			if context.Clock <= clock {
+				return fmt.Errorf("the write %s has the timestamp %s, but depends on %s, which has the timestamp %s", dot, context.Clock, past, clock)
 			}
 		}
 		return nil

@@ -122,7 +122,7 @@ var _ = shardLogRules.define(rule{
 			if voter == s.life {
 				count++
 			} else if ok {
-				if other := r.servers[r.oracle.serverOf(voter)]; other.life != voter || other.isWiped() || at <= core.Position(r.world.Durable(other.id())) {
+				if other := r.servers[r.oracle.serverOf(voter)]; other.life != voter || other.isWiped() || at <= max(other.durable, core.Position(r.world.Durable(other.id()))) {
 					count++
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -87,6 +88,29 @@ func (l *logHistory) lookupProposal(seq uint64) *writeRecord {
 		return &l.proposed[at]
 	}
 	return nil
+}
+
+// timestampOfDependency returns the timestamp of the write that a dot in a causal context stands for. In a shard's log,
+// the last dot of a command stands for any of its writes, and those that resolve intents keep the earlier timestamp of
+// their commit. ok is false if the dot was never used.
+func (g *oracle) timestampOfDependency(dot causal.Dot) (clock hlc.Time, ok bool) {
+	l := g.log(dot.Replica)
+	for at := dot; ; at.Seq-- {
+		w := g.lookupWrite(at)
+		if w == nil && l != nil {
+			w = l.lookupProposal(at.Seq)
+		}
+		switch {
+		case w == nil:
+			return clock, ok || l != nil && l.includes(l.head, dot.Seq) // an entry may have no writes
+		case !ok:
+			clock, ok = w.order.clock, true
+		case w.version != nil && w.version.Context.Unpack().Vector.Covers(dot):
+			clock = min(clock, w.order.clock)
+		default:
+			return clock, true
+		}
+	}
 }
 
 // includes reports whether the log that ends with the entry last includes the sequence number seq.
