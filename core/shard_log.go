@@ -70,8 +70,11 @@ type shardLog struct {
 	leader   view.IncarnationID // the presumed leader of term, or zero
 	due      time.Duration      // when to campaign or to repeat messages; zero if never
 	repairAt time.Duration      // when to fetch a write that the log is waiting for; zero if there is none
-	rest     time.Duration      // a deposed leader does not campaign before this time
+	rest     time.Duration      // this node begins no new term before this time
 	wanted   bool               // a candidate with a shorter log has shown that a leader is needed
+
+	termBegan  time.Duration // when this node entered term
+	shortTerms int           // how many terms it has entered in quick succession
 
 	pending []*wire.LogEntry // a follower's received entries that cannot be appended yet, sorted by id
 	commit  uint64           // the highest commit index that a leader has sent

@@ -31,6 +31,18 @@ func (s *shardLogs) enterTerm(l *shardLog, term uint64, vote view.IncarnationID)
 	s.stepDown(l)
 	l.term, l.vote, l.leader, l.pending, l.ackDue, l.repairAt = term, vote, 0, nil, false, 0
 	s.persistVote(l)
+	s.backOff(l)
+}
+
+// backOff delays this node's next campaign if terms follow each other quickly. Otherwise candidates could depose each
+// other forever on disks whose syncs take longer than RetryInterval.
+func (s *shardLogs) backOff(l *shardLog) {
+	if s.mono-l.termBegan > 16*s.config.RetryInterval {
+		l.shortTerms = 0
+	}
+	if l.termBegan, l.shortTerms = s.mono, l.shortTerms+1; l.shortTerms > 3 {
+		l.rest = s.mono + s.jitter(s.config.RetryInterval/4<<min(l.shortTerms-3, 5))
+	}
 }
 
 // stepDown makes a leader or candidate a follower. Commands that it has logged keep waiting, since the next leader may
@@ -97,11 +109,15 @@ func (s *shardLogs) campaignIfDue(l *shardLog) {
 	} else if l.due == 0 {
 		l.due = s.mono + s.config.RetryInterval + s.jitter(s.config.RetryInterval)
 	}
+	// A new term takes two syncs, which may be slow. So a candidate repeats its request until a voter refuses.
+	needsNewTerm := l.role == roleFollower || slices.ContainsFunc(l.voters, func(v voterState) bool { return v.refused })
+	if needsNewTerm {
+		l.due = max(l.due, l.rest)
+	}
 	if s.mono < l.due {
 		return
 	}
-	// A new term takes two syncs, which may be slow. So a candidate repeats its request until a voter refuses.
-	if l.role == roleFollower || slices.ContainsFunc(l.voters, func(v voterState) bool { return v.refused }) {
+	if needsNewTerm {
 		s.probe(ProbeMandateSought)
 		s.enterTerm(l, l.term+1, s.identity.Life)
 		l.role, l.wanted, l.voters = roleCandidate, false, make([]voterState, len(l.Voters))
