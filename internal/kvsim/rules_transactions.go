@@ -85,13 +85,14 @@ var _ = transactionsRules.defineOnClientLog(rule{
 	check: func(r *run, _ *observation) error {
 		for s := range r.atomicReads {
 			for _, bank := range banks {
-				sum, whole := int64(0), true
+				sum, whole, accounts := int64(0), true, txnRead{values: make([]string, len(txnKeys))}
 				for _, key := range bank {
 					value, ok := s.valueOf(key)
 					sum, whole = sum+parseCounter(value), whole && ok
+					accounts.setValue(key, value)
 				}
 				if whole && sum != 0 && !r.mayBeLost(true, bank...) {
-					return r.responseViolation(s.number, "has accounts %s… that add up to %s instead of zero: %s", bank[0][:2], formatAmount(sum), s)
+					return r.responseViolation(s.number, "has accounts that add up to %s instead of zero: %s", formatAmount(sum), accounts)
 				}
 			}
 		}
