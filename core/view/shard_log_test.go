@@ -145,7 +145,7 @@ func (w *world) retiredLog(before, c *view.Configuration, l *view.ShardLog) reti
 	return d
 }
 
-// Any two quorums of a log intersect, even if one of them is counted in a later configuration, in which more voters have
+// Any two quorums of a log intersect, even if one of them is counted in a later configuration, where more voters have
 // ended. A quorum exists unless more than half of them have.
 func TestQuorumsIntersect(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
