@@ -39,7 +39,7 @@ func (b *DurabilityReport) append(buf []byte) []byte {
 }
 
 func (b *DurabilityReport) read(r *codec.Reader) {
-	if b.Serial == numbered {
+	if b.Serial == numbered() {
 		b.Serial, b.InReplyTo = readSerial(r), Serial{Boot: r.Uint(), Counter: r.Uint()}
 	}
 	b.Have, b.Promise = causal.ReadCoverage(r), hlc.Time(r.Uint())

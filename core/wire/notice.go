@@ -39,7 +39,7 @@ func (b *Notice) append(buf []byte) []byte {
 }
 
 func (b *Notice) read(r *codec.Reader) {
-	if b.Serial == numbered {
+	if b.Serial == numbered() {
 		b.Serial, b.SeenBoot = readSerial(r), r.Uint()
 	}
 	b.Wall, b.Stamp, b.Sent = r.Uint(), readStamp(r), readStamp(r)

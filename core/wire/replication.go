@@ -47,7 +47,7 @@ func (b *Heartbeat) append(buf []byte) []byte {
 }
 
 func (b *Heartbeat) read(r *codec.Reader) {
-	if b.Serial == numbered {
+	if b.Serial == numbered() {
 		b.Serial, b.Full, b.Restoring = readSerial(r), r.Bool(), r.Bool()
 	}
 	b.Have = causal.ReadCoverage(r)

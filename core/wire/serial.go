@@ -9,8 +9,8 @@ type Serial struct {
 	Counter uint64 // increases within a boot
 }
 
-// numbered marks an empty body whose encoding includes a Serial.
-var numbered = Serial{Boot: 1}
+// numbered returns the mark of an empty body whose encoding includes a Serial.
+func numbered() Serial { return Serial{Boot: 1} }
 
 func appendSerial(buf []byte, s Serial) []byte {
 	return codec.AppendUint(codec.AppendUint(buf, s.Boot), s.Counter)

@@ -129,11 +129,11 @@ func newBody(k kind) Body {
 	case kindLogVote:
 		return new(LogVote)
 	case kindNumberedHeartbeat:
-		return &Heartbeat{Serial: numbered}
+		return &Heartbeat{Serial: numbered()}
 	case kindNumberedNotice:
-		return &Notice{Serial: numbered}
+		return &Notice{Serial: numbered()}
 	case kindNumberedReport:
-		return &DurabilityReport{Serial: numbered}
+		return &DurabilityReport{Serial: numbered()}
 	default:
 		return nil
 	}
