@@ -28,6 +28,9 @@ func (c *call) awaitsLeader() bool {
 // made reports whether the leader has put a write for the command c into its log. The entry may not be committed yet.
 func (c *call) made() bool { return c.decided && c.result.isWrite() }
 
+// discardResult forgets the evaluation of the command c.
+func (c *call) discardResult() { c.decided, c.result, c.log, c.entry = false, callResult{}, nil, 0 }
+
 // forwardsToLeader passes a command to the voter that leads the shard's log or should campaign, unless that is this
 // node. It reports whether it did. A command that was already forwarded to a presumed leader is sent back instead.
 func (m *Machine) forwardsToLeader(c *call) bool {
@@ -102,7 +105,7 @@ func (m *Machine) demoteCounterReset(c *call, status Status) bool {
 		return false
 	}
 	c.reset, c.condition, c.sent = resetDemoted, Condition{}, 0
-	c.decided, c.result, c.log, c.entry = false, callResult{}, nil, 0
+	c.discardResult()
 	if c != &m.current {
 		m.waiting.dropForwards(c)
 	}
@@ -127,7 +130,7 @@ func (s *shardLogs) finish(c *call, after Position) {
 
 // retry evaluates a command again, because its result rests on an entry that was not committed.
 func (s *shardLogs) retry(c *call) {
-	c.decided, c.result, c.log, c.entry = false, callResult{}, nil, 0
+	c.discardResult()
 	s.host.routeCall(c)
 }
 
@@ -136,7 +139,7 @@ func (s *shardLogs) abandon(c *call) {
 	if c.made() {
 		s.giveUp(c)
 	} else {
-		c.decided, c.result, c.log, c.entry = false, callResult{}, nil, 0 // its timer routes it again
+		c.discardResult() // its timer routes it again
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -54,9 +55,8 @@ func carriesValues(body wire.Body) bool {
 	case *wire.State:
 		versions = body.Versions
 	case *wire.LogAppend:
-		if body.Entry != nil {
-			versions = body.Entry.Versions
-		}
+		// A deletion comes with system keys, such as its idempotency record. Dropping it would block the shard's log.
+		return body.Entry != nil && slices.ContainsFunc(body.Entry.Versions, func(v store.Version) bool { return !v.Deleted && !shard.IsSystemKey(v.Key) })
 	}
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return !v.Deleted })
 }

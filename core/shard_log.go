@@ -142,7 +142,7 @@ func (s *shardLogs) adopt() {
 		}
 	}
 	for _, l := range slices.Clone(s.all) {
-		if config := s.configuration.Log(l.id); config == nil || config.Dead {
+		if config := s.configuration.Log(l.id); config == nil || config.Dead || l.ShardLog == nil {
 			s.drop(l)
 		}
 	}
@@ -243,6 +243,8 @@ func (s *shardLogs) receive(from int, epoch uint64, h *wire.LogHeader, body wire
 			l.voters[voter].record(body)
 		} else if l.role != roleLeader && body.Leader != 0 && body.Leader != s.identity.Life {
 			l.role, l.leader = roleFollower, body.Leader
+		} else if l.role != roleLeader && l.leader == l.Voters[voter] && body.Leader != l.leader {
+			l.leader = 0 // after a split vote, two voters may each presume that the other has won
 		}
 	}
 }

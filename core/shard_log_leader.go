@@ -155,12 +155,15 @@ func (s *shardLogs) evaluateCommands(l *shardLog) {
 }
 
 // canEvaluate reports whether the leader of the open log may add an entry, and has the effects of all earlier commands:
-// those of earlier terms, and those of the closed logs of its slots.
+// those of earlier terms, of the closed logs of its slots, and of release 0.4.0.
 func (s *shardLogs) canEvaluate(l *shardLog) bool {
-	if !s.isLeading() || !s.host.canAcceptWrites() || len(l.entries) >= s.config.Limits.Uncommitted || len(l.entries) > 0 && termOf(l.entries[0].ID) < l.term {
-		return false
+	if n := len(l.entries); n > 0 {
+		limits := &s.config.Limits
+		if n >= limits.Uncommitted || termOf(l.entries[0].ID) < l.term || versionBytes(l.entries[n-1].Versions) > 2*limits.LogMessageBytes {
+			return false
+		}
 	}
-	return s.awaitedPredecessor(l) == nil
+	return s.isLeading() && s.host.canAcceptWrites() && !l.needsFirstEntry() && s.awaitedPredecessor(l) == nil
 }
 
 // awaitedPredecessor returns a closed log of the slots of l whose last entry is unknown or not applied here, or nil.

@@ -25,7 +25,11 @@ func (cmd *command) runTransactionStep() {
 		cmd.respond(cmd.call, callResult{status: wire.StatusBusy, reason: "A reshard has moved some of the keys" + nothingWritten})
 		return
 	}
-	switch step.Kind {
+	kind := step.Kind
+	if (kind == hidden.Decide || kind == hidden.Finish) && store.SystemKeyKind(cmd.call.key) != store.KindDecision {
+		kind = 0
+	}
+	switch kind {
 	case hidden.Transact:
 		cmd.transact()
 	case hidden.Lock:
@@ -145,6 +149,10 @@ func (cmd *command) lock() {
 	if !ok {
 		return
 	}
+	if !cmd.hasRoomForIntents(versionBytes(next)) {
+		cmd.respond(cmd.call, callResult{status: wire.StatusBusy, reason: "Other large transactions are in progress" + nothingWritten})
+		return
+	}
 	r := callResult{status: wire.StatusUnmet, context: causal.Pack(cmd.context), joined: true, value: wire.AppendOutcome(nil, &outcome)}
 	if next != nil {
 		var slots shard.Set
@@ -164,6 +172,21 @@ func (cmd *command) lock() {
 	cmd.submit(r)
 }
 
+// hasRoomForIntents reports whether the shard can hold size more bytes of intents. An entry rewrites whole tables, and
+// must fit into a message, so Limits.CommandBytes bounds all large intents together.
+func (cmd *command) hasRoomForIntents(size int) bool {
+	if size <= cmd.config.ChunkBytes {
+		return true
+	}
+	for _, v := range cmd.store.OpenTransactions(&cmd.log.Slots) {
+		size += len(v.Value)
+	}
+	for _, e := range cmd.log.entries {
+		size += versionBytes(e.Versions)
+	}
+	return size <= cmd.config.Limits.CommandBytes
+}
+
 // replayDecision responds with the verdict that is recorded under a decision's key, and reports whether there is one.
 func (cmd *command) replayDecision(key string) bool {
 	cmd.confirmInheritedDecision(key)
@@ -180,10 +203,15 @@ func (cmd *command) replayDecision(key string) bool {
 // without a verdict aborts its attempt. A commit also resolves the intents in this shard.
 func (cmd *command) decideInLog() {
 	c := cmd.call
+	d := c.step.Proposal
+	// The verdict of another attempt releases the intents of this one, which must then stay aborted when that verdict expires.
+	if other, _ := cmd.findDecision(c.key); other.Verdict != hidden.Undecided && other.Attempt.Nonce != d.Attempt.Nonce &&
+		d.Verdict != hidden.Failed && d.Attempt.Time > cmd.table(c.slot).Floor {
+		cmd.changeTable(c.key).Floor = d.Attempt.Time
+	}
 	if cmd.replayDecision(c.key) {
 		return
 	}
-	d := c.step.Proposal
 	d.Final = true
 	switch floor := cmd.table(c.slot).Floor; {
 	case d.Verdict != hidden.Failed && d.Attempt.Time <= floor:
@@ -261,11 +289,10 @@ func (cmd *command) resolve() {
 		cmd.resolveIntent(key, step.Attempt.Nonce, step.At)
 	}
 	cmd.appendWrites()
-	if len(cmd.writes) == 0 {
-		cmd.logs.reserveSeqs(cmd.log, 1, cmd.time)
-		cmd.readUnapplied = true
+	last := cmd.firstDot() // that of an empty entry
+	if cmd.needsEntry = true; len(cmd.writes) > 0 {
+		last.Seq--
 	}
-	last := causal.Dot{Replica: cmd.log.id, Seq: cmd.log.nextSeq - 1}
 	cmd.submit(callResult{status: wire.StatusDeleted, dot: last, context: causal.Pack(cmd.contextAt(step.At, last.Seq))})
 }
 

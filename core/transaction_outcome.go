@@ -104,7 +104,9 @@ func (j *joint) respondWithDecision(d *hidden.Decision, r callResult) {
 // complete writes the keys of a commit. The response waits for that, so that readers without a token find them too. The
 // wait is short, unless the client has requested more replicas than the commit has.
 func (j *joint) complete(d *hidden.Decision, commit, response callResult) {
-	keys, needed := d.Keys, j.copies == CopiesAll || j.Alone && j.copies == CopiesMajority
+	c := j.changer.configuration
+	mayHaveLearners := c != nil && !c.AllReplicasServing() // they count as replicas, but not in a quorum
+	keys, needed := d.Keys, j.copies == CopiesAll || j.copies == CopiesMajority && (j.Alone || mayHaveLearners)
 	if needed && d.Attempt.Arbiter == hidden.ByLog {
 		keys = nil
 		for i := range j.Changes {

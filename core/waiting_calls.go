@@ -290,7 +290,7 @@ func (m *Machine) checkParkedCalls() error {
 			return fmt.Errorf("request for key %q is still waiting for its dependencies during shutdown", c.key)
 		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("request for key %q is waiting for write %s, which is already applied", c.key, c.missing)
-		case c.waitIndex < 0 && (!m.postponed || m.canAcceptWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
+		case c.waitIndex < 0 && (!m.postponed || m.canAcceptWrites()) && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
 			return fmt.Errorf("request for key %q is waiting although this node has caught up: the request needs configuration epoch %d, and the current epoch is %d",
 				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 		}

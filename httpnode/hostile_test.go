@@ -296,20 +296,23 @@ func TestSlowHeader(t *testing.T) {
 	}
 }
 
-// TestFrameBudget checks that a large frame is rejected for lack of memory while a small one still arrives.
+// TestFrameBudget checks that a large frame is rejected while others hold the memory, and that a small one still
+// arrives. A frame that exceeds the whole budget is accepted once it is the only one.
 func TestFrameBudget(t *testing.T) {
 	received := make(chan uint64, 3)
 	n := fakeNode(t, epochsOf(received), Config{})
 	n.receiver.Frames.Limit = 64 << 10
 	large, _ := peers.AppendFrame(nil, &wire.Message{Epoch: 1, From: 1, To: 2, Body: &wire.Reply{Counter: 1, Status: wire.StatusFound, Value: make([]byte, 100<<10)}})
 	small, _ := peers.AppendFrame(nil, heartbeat(2))
+	var heldByOther int64
+	n.receiver.Frames.TryAcquire(&heldByOther, 8<<10)
 	w := do(n.Handler(), "POST", peers.Path, string(small)+string(large))
 	wantJSON(t, w, 503, `{"error":"Too many large frames are under way; try again later","message":"Error in POST"}`)
 	if got := <-received; got != 2 {
 		t.Errorf("received %d", got)
 	}
+	n.receiver.Frames.ReleaseReserved(&heldByOther)
 	for range 2 { // the first frame's memory is released
-		n.receiver.Frames.Limit = int64(len(large))
 		if w := do(n.Handler(), "POST", peers.Path, string(large)); w.Code != http.StatusNoContent || <-received != 1 {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}

@@ -3,6 +3,7 @@ package hidden
 import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -96,7 +97,9 @@ func ReadStep(data []byte) (*Step, error) {
 			s.Changes[i] = wire.ReadChangeOfKey(&r)
 		}
 		copy(s.ID[:], r.Raw(len(s.ID)))
-		s.Print = uint32(r.Uint())
+		if s.Print = uint32(r.Uint()); len(s.Changes) == 0 || store.SystemKeyKind(s.Attempt.Decision) != store.KindDecision {
+			r.Fail()
+		}
 	case Resolve:
 		s.Attempt, s.At, s.Keys = readAttempt(&r), hlc.Time(r.Uint()), readKeys(&r)
 	default:

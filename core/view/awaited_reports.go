@@ -1,8 +1,6 @@
 package view
 
-import (
-	"github.com/sequitur-kv/sequitur/core/causal"
-)
+import "github.com/sequitur-kv/sequitur/core/causal"
 
 // AwaitedReports lists the progress reports that a node must send before a membership change or reshard can continue.
 // The zero value means none.

@@ -174,7 +174,7 @@ func appendShardLog(buf []byte, l *ShardLog) []byte {
 
 func readShardLog(r *codec.Reader) ShardLog {
 	l := ShardLog{Assignment: readAssignment(r), Voters: readIncarnations(r), After: hlc.Time(r.Uint()), Upgraded: r.Bool()}
-	if l.Life != 0 || len(l.Voters) == 0 || l.Shard == 0 || l.Stage != Serving && l.Stage != Closed {
+	if l.Life != 0 || len(l.Voters) == 0 || l.Shard == 0 || l.Stage != Serving && l.Stage != Closed || l.Fixed && !l.Dead && len(l.Finals) != 1 {
 		r.Fail()
 	}
 	return l
