@@ -162,5 +162,8 @@ func (s *shardLogs) countVotes(l *shardLog) {
 		l.role, l.leader, l.due, l.repairAt = roleLeader, s.identity.Life, 0, 0
 		l.leaderState = leaderState{nextSeq: l.term*wire.IDsPerTerm + 1, overlay: make(map[string]overlayVersion)}
 		s.sendToFollowers(l, 0, nil) // the other voters learn where to send commands
+		for _, e := range l.entries {
+			s.sendToFollowers(l, 0, e)
+		}
 	}
 }
