@@ -77,7 +77,7 @@ func TestFormerExemptionNames(t *testing.T) {
 func TestReviewOfParts(t *testing.T) {
 	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,exemptions,effort"
 	whole, _, _ := start(t, binary, append(sweep, show)...)
-	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  stop-is-disturbed: `, ` messages per operation: Batch`)
+	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  transaction-keys: the modifier changes \d`, ` messages per operation: Batch`)
 	for i := range 2 {
 		part, _, _ := start(t, binary, append(sweep, "--json", fmt.Sprintf("--part=%d/2", i))...)
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), []byte(part), 0o600); err != nil {

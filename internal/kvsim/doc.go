@@ -41,6 +41,7 @@
 //	rule.go                     the rule type, and the hooks at which rules are checked
 //	rule_state.go               the private state of rules
 //	observe.go, check.go        detecting when each hook fires; running rules and handling violations
+//	observe_forwards.go         tracking forwarded requests
 //	rules_sessions.go           causality, tokens, correct responses, w=
 //	rules_requests.go           exactly one timely response; forwarding
 //	rules_conditions.go         conditional writes
@@ -72,10 +73,12 @@
 // State and checks shared by rules:
 //
 //	oracle.go, history.go       every write that was made; the history that clients observed
+//	oracle_revealed.go          what delivered messages reveal about their senders
 //	client_log.go               the clients' transactions and their responses
 //	shard_log.go                the proposed and the committed writes of each shard's log
 //	txn_versions.go             the versions that transactions create
-//	write_ahead.go              a process's disk records, and the outputs that must wait for them
+//	disk_records.go             a process's disk records
+//	write_ahead.go              the outputs that must wait for them
 //	coverage.go                 comparisons of applied vectors
 //	config_log.go               replay and fuzzing of the configuration log
 //	config_reports.go           the members' reports in that log

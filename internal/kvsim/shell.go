@@ -205,6 +205,7 @@ func (s *Scenario) varyNodeSettings(seed netsim.Seed, node int, c *core.Config) 
 func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 	draw := seed.Stream("limits", uint64(node))
 	l.OrderKept = cmp.Or(l.OrderKept, draw.Between(100*netsim.Millisecond, 10*netsim.Second).Duration())
+	l.ResendPerByte = cmp.Or(l.ResendPerByte, time.Nanosecond)
 	for _, limit := range []struct {
 		field       *int
 		least, most uint64
@@ -230,6 +231,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.Recoveries, 1, 4},
 		{&l.Uncommitted, 1, 4},
 		{&l.CommandBytes, 100, 1000},
+		{&l.TermWrites, 10, 200},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}
