@@ -2,7 +2,7 @@ package kvsim
 
 import (
 	"fmt"
-	
+
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
