@@ -13,12 +13,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// part requests a part of shard 2 from a node.
-func (c *cluster) part(name string, l wire.Listing) core.RequestID {
-	l.Epoch = c.nodes[name].machine.Configuration().Epoch
-	return c.do(name, core.Request{Op: wire.OpList, Shard: 2, Value: wire.AppendListing(nil, &l)})
-}
-
 // After the first part of changes, later parts are returned at once, even if they are empty.
 func TestLastPartOfChangesIsEmpty(t *testing.T) {
 	c := newCluster(t, 2, 1, func(config *core.Config) { config.Volatile = true })

@@ -28,8 +28,8 @@ func indexesByKey(changes []wire.Change) []int {
 }
 
 // newDecision returns the decision that gives an attempt the outcome, which is in the order of changes.
-func newDecision(a hidden.Attempt, print uint32, changes []wire.Change, outcome wire.Outcome) hidden.Decision {
-	d := hidden.Decision{Verdict: hidden.Committed, Attempt: a, Print: print}
+func newDecision(a hidden.Attempt, fingerprint uint32, changes []wire.Change, outcome wire.Outcome) hidden.Decision {
+	d := hidden.Decision{Verdict: hidden.Committed, Attempt: a, Print: fingerprint}
 	if outcome.Effects[0].Failed() {
 		d.Verdict, outcome.Failed = hidden.Failed, slices.Index(indexesByKey(changes), outcome.Failed)
 	} else if a.Arbiter == hidden.ByLog {
@@ -75,12 +75,12 @@ func withoutLargeValue(d hidden.Decision) hidden.Decision {
 // respondWithDecision responds with the verdict d, which may be that of an earlier request with the same idempotency key.
 // r is the result that carried d.
 func (j *joint) respondWithDecision(d *hidden.Decision, r callResult) {
-	print := j.print
+	fingerprint := j.print
 	if d.Attempt.Arbiter == 0 {
-		print = hidden.PrintOf(j.Changes)
+		fingerprint = hidden.PrintOf(j.Changes)
 	}
 	repeated := d.Attempt.Nonce != j.try.Nonce
-	if repeated && d.Print != print { // a redacted recording alters even the fingerprint of this attempt
+	if repeated && d.Print != fingerprint { // a redacted recording alters even the fingerprint of this attempt
 		j.respondToClient(callResult{status: wire.StatusReused, reason: reused})
 		return
 	}

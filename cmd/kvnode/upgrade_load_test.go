@@ -90,7 +90,7 @@ func (l *upgradeLoad) startPlainClient() {
 	send := func(method, key, body string) (api.Response, error) {
 		a, err := l.send(method, keysPath+key, body, api.TokenHeader, token)
 		if token = a.Token(); err != nil || a.Status >= 300 {
-			return a, fmt.Errorf("plain %s of %s: %v, %v", method, key, a, err)
+			return a, fmt.Errorf("plain %s of %s: %v, %w", method, key, a, err)
 		}
 		return a, nil
 	}
@@ -101,7 +101,7 @@ func (l *upgradeLoad) startPlainClient() {
 			return err
 		}
 		if a, err := send("GET", key, ""); err != nil || a.Members["value"] != float64(n) {
-			return fmt.Errorf("%s is %v, want %d: %v", key, a, n, err)
+			return fmt.Errorf("%s is %v, want %d: %w", key, a, n, err)
 		}
 		_, err := send("GET", l.pairs[int(n/2)%len(l.pairs)].keys[n%2], "")
 		return err
