@@ -116,8 +116,8 @@ func (cmd *command) evaluate(change *wire.Change, current *store.Version) (store
 // token stays below 2⁵³.
 const leaseBits = 6
 
-// advanceForLeases advances the command's time if it acquires a lease, so that the fencing token is greater than that of
-// every earlier holder.
+// advanceForLeases advances the command's time if it acquires a lease, so that the fencing token exceeds the tokens of
+// all earlier holders.
 func (cmd *command) advanceForLeases(changes ...wire.Change) {
 	if slices.ContainsFunc(changes, func(c wire.Change) bool { return c.Action == wire.Acquire }) {
 		cmd.time = (cmd.time>>leaseBits + 1) << leaseBits
@@ -219,7 +219,7 @@ func (cmd *command) rejectIfOutdated() bool {
 	return true
 }
 
-// firstDot returns the dot that identifies the command itself. It is that of its first write.
+// firstDot returns the dot of the command's first write, which also identifies the command itself.
 func (cmd *command) firstDot() causal.Dot {
 	return causal.Dot{Replica: cmd.log.id, Seq: cmd.log.nextSeq}
 }

@@ -77,8 +77,8 @@ func (m *Machine) submitCommand(c *call) {
 	}
 }
 
-// needsBarrier reports whether the command c reads keys that plain writes can change. The later phases of a transaction
-// read only what the log has written, and their results never change once they are committed.
+// needsBarrier reports whether the command c reads keys that plain writes can change. The later phases of a
+// transaction read only state written by the log, and their results never change once they are committed.
 func (c *call) needsBarrier() bool {
 	return c.step == nil || c.step.Kind == hidden.Apply || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
 		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
@@ -113,7 +113,7 @@ func (m *Machine) demoteCounterReset(c *call, status Status) bool {
 	return true
 }
 
-// resetMode says how a plain PUT or DELETE of a counter is executed.
+// resetMode specifies how a plain PUT or DELETE of a counter is executed.
 type resetMode uint8
 
 const (

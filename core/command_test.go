@@ -34,8 +34,8 @@ func attemptOnX() steps.Attempt {
 	return steps.Attempt{Decision: steps.DecisionKey("x", steps.ID{1}), Time: 1, Nonce: 3, Arbiter: steps.ByLog}
 }
 
-// TestFirstEntryNeedsAllVoters checks that a step without a barrier cannot begin the log of an upgraded shard, since the
-// voter that is down may hold writes of release 0.4.0.
+// TestFirstEntryNeedsAllVoters checks that a step without a barrier cannot begin the log of an upgraded shard, since
+// the voter that is down may hold writes of release 0.4.0.
 func TestFirstEntryNeedsAllVoters(t *testing.T) {
 	c := newOldCluster(t)
 	clear(c.cut)

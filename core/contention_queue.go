@@ -8,12 +8,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 )
 
-// Clients that update one key learn its new value from a failed condition, and try again. If all of
-// them learn it at once, one succeeds, and nearly always the one nearest to the leader. So the
-// leader of a contended key answers one loser after the other, and holds the winners' answers
-// back meanwhile. Only answers wait: a write whose condition holds is made when it arrives.
+// Clients that update the same key learn its new value from a failed condition, and retry. If they all learn it at
+// once, only one succeeds, and it is nearly always the client nearest to the leader. The leader of the shard log
+// therefore responds to the losers (calls whose condition failed) one at a time, and meanwhile delays its responses to
+// the winners. Only responses are delayed: a write whose condition holds is executed without waiting for a turn.
 
-// contests is the part that gives turns to the clients of contended keys.
+// contests lets the clients of a contended key take turns.
 type contests struct {
 	*nodeEnv
 	host interface {
@@ -23,38 +23,38 @@ type contests struct {
 	logs    *shardLogs
 	waiting *waitingCalls
 
-	all   []*contest // of the keys on which a condition has failed lately
+	all   []*contest // one for each key on which a condition failed recently
 	byKey map[string]*contest
-	news  bool // a turn has ended since the last look at the queued calls
+	news  bool // a turn has ended since advance last examined the queued calls
 }
 
-// contest is what the leader knows of a key on which conditions fail.
+// contest is the leader's state for a key on which conditions fail.
 type contest struct {
 	key   string
-	met   causal.Dot // the version that the last loser has met
-	lost  int        // versions that losers have met, since the last turn that nobody used
+	met   causal.Dot // the version on which the latest condition failed
+	lost  int        // number of versions on which conditions failed since the last missed turn
 	turn  turn
-	until time.Duration // when the turn is over, unless its answer waits for votes
-	rests time.Duration // until when no turn is given, after one that nobody used
+	until time.Duration // when the turn ends, unless a command on the key is still being committed
+	rests time.Duration // after a missed turn, no turn is given before this time
 }
 
-// turn is the state of the one loser that knows the current value.
+// turn is the state of the one loser that is given the current value.
 type turn uint8
 
 const (
 	turnNone  turn = iota
-	turnGiven      // the loser is being answered, or its next write is awaited
-	turnUsed       // a write has come, and waits for votes
+	turnGiven      // the loser's response is on its way, or its next write is expected
+	turnUsed       // a write has arrived, and is waiting to be committed
 )
 
-// turnTime is how long a client has for its next write.
+// turnTime returns the time that a client has to send its next write.
 func (d *contests) turnTime() time.Duration { return d.config.HeartbeatInterval / 10 }
 
-// queuesLoser tells whether a call whose condition fails on a version waits for its turn. The call
-// is judged anew then, so its answer has the value of that moment.
+// queuesLoser records that the condition of c failed on the version met, and reports whether c was queued for a turn.
+// A queued call is evaluated again later, so its response carries the value that is current then.
 func (d *contests) queuesLoser(c *call, met causal.Dot) bool {
 	if c.condition.Not || len(c.condition.Tags) == 0 {
-		return false // its client has no use for the value: it waits for a lock, say
+		return false // the client does not need the value; it may be waiting for a lock, for example
 	}
 	k := d.byKey[c.key]
 	if k == nil {
@@ -76,15 +76,15 @@ func (d *contests) queuesLoser(c *call, met causal.Dot) bool {
 	return false
 }
 
-// noteWrite ends the turn on a key that a conditional write is about to change.
+// noteWrite marks the turn on key as used, because a command is about to change the key.
 func (d *contests) noteWrite(key string) {
 	if k := d.byKey[key]; k != nil && k.turn == turnGiven {
 		k.turn, d.news = turnUsed, true
 	}
 }
 
-// queuesWinner takes a call that has its votes, and tells whether its answer waits until no loser does.
-// A winner that is answered at once would compete with the loser whose turn it is.
+// queuesWinner is called when the result of c is final. It reports whether the response was queued until no loser is
+// waiting. A winner that got its response immediately would compete with the loser whose turn it is.
 func (d *contests) queuesWinner(c *call) bool {
 	if !c.decided || c.wasQueued && c.made() || !d.logs.isLeading() {
 		return false
@@ -93,7 +93,7 @@ func (d *contests) queuesWinner(c *call) bool {
 	if k == nil {
 		return false
 	}
-	k.until = d.mono + d.turnTime() // a turn begins with the answer
+	k.until = d.mono + d.turnTime() // a turn starts when the response is sent
 	if !c.made() || k.turn == turnNone {
 		return false
 	}
@@ -103,13 +103,14 @@ func (d *contests) queuesWinner(c *call) bool {
 	return d.queue(c, k)
 }
 
-// queue has a call wait in a contest, unless it has done so before or is short of time.
+// queue makes c wait in the contest k, and reports whether it did. A call is not queued twice, or close to its
+// deadline.
 func (d *contests) queue(c *call, k *contest) bool {
 	if c.wasQueued {
 		return false
 	}
 	end := d.mono + min(d.config.RetryInterval/2, d.config.ForwardTimeout/5)
-	if end = min(end, c.deadline-d.config.ForwardTimeout*2/5); end <= d.mono { // the commit needs the rest
+	if end = min(end, c.deadline-d.config.ForwardTimeout*2/5); end <= d.mono { // leave time for the commit
 		return false
 	}
 	d.probe(ProbeConditionQueued)
@@ -118,7 +119,7 @@ func (d *contests) queue(c *call, k *contest) bool {
 	return true
 }
 
-// dequeue judges a loser anew, or answers a winner.
+// dequeue evaluates a loser again, or responds to a winner.
 func (d *contests) dequeue(c *call) {
 	c.contest = nil
 	d.waiting.reschedule(c, d.mono+d.config.HeartbeatInterval/4)
@@ -129,9 +130,9 @@ func (d *contests) dequeue(c *call) {
 	}
 }
 
-// look is the timer of a queued call. A turn that nobody uses shows that the losers do not try again,
-// or too slowly: all are answered then, and the key has no turns for a while. So such clients hold the
-// others up for a twentieth of the time at most.
+// look handles the timer of a queued call. A missed turn means that the losers do not retry, or retry too slowly. All
+// queued calls are then released, and no turns are given on the key for RetryInterval. Such clients therefore delay
+// the others by at most one turnTime per RetryInterval.
 func (d *contests) look(c *call) {
 	k := c.contest
 	if d.mono >= c.queuedUntil {
@@ -150,8 +151,8 @@ func (d *contests) look(c *call) {
 	d.waiting.reschedule(c, min(k.until, c.queuedUntil))
 }
 
-// advance gives each free turn to the loser that came first, and answers the winners where no loser is left.
-// All contests end with the leadership. It reports whether it continued any calls.
+// advance gives each free turn to the loser that arrived first, and responds to the winners of keys that have no
+// losers left. All contests end when this node stops leading. It reports whether it may have resumed any calls.
 func (d *contests) advance() bool {
 	over := len(d.byKey) > 0 && !d.logs.isLeading()
 	if !d.news && !over {
@@ -179,7 +180,7 @@ func (d *contests) advance() bool {
 	return true
 }
 
-// forget drops the contests of keys that have been quiet for a while.
+// forget removes the contests of keys that have been idle for RetryInterval.
 func (d *contests) forget() {
 	d.all = slices.DeleteFunc(d.all, func(k *contest) bool {
 		quiet := d.mono >= k.until+d.config.RetryInterval
@@ -190,7 +191,7 @@ func (d *contests) forget() {
 	})
 }
 
-// check tells whether a call is queued where nobody looks for it.
+// check returns an error if a call is queued and would not be released in time.
 func (d *contests) check() error {
 	for _, c := range d.waiting.timers.Items() {
 		if c.contest != nil && (c.state != callAwaitingVotes || d.byKey[c.key] != c.contest || c.due > c.queuedUntil) {

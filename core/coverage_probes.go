@@ -51,7 +51,7 @@ const (
 	ProbeClockOff           Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§31)
 	ProbeConditionUnmet     Probe = "condition.unmet"                // rejects a write because its condition fails (§34)
 	ProbeConditionAnew      Probe = "condition.written_anew"         // no longer reached
-	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has logged a command, and cannot tell whether it was committed
+	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has logged a command, and does not know whether it was committed
 	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a command to the leader of the shard's log
 	ProbeConditionQueued    Probe = "condition.queued"               // puts a request in a key's contention queue
 	ProbeTurnMissed         Probe = "condition.turn_missed"          // drains a contention queue because a client missed its turn

@@ -31,8 +31,8 @@ func secondsOf(d time.Duration) uint32 {
 	return uint32((d + time.Second - 1) / time.Second)
 }
 
-// resultFromReceipt returns the response to c if its idempotency key has been used. kept is the version of the receipt's
-// key, and current that of the written key. Either may be nil.
+// resultFromReceipt returns the response to c if its idempotency key has been used. kept is the version of the
+// receipt's key, and current is the version of the written key. Either may be nil.
 func (m *Machine) resultFromReceipt(c *call, kept, current *store.Version) (r callResult, found bool) {
 	var receipt hidden.Receipt
 	if kept != nil && !kept.Deleted {

@@ -133,8 +133,8 @@ func (m *Machine) sendConfiguration(member int) {
 }
 
 // shareFinalsOfLogs sends the configuration to the other members if it holds the final of a shard log, and the
-// configuration log has no quorum to deliver it. A final starts no epoch, so they would not notice that they have missed
-// it, and their commands would wait.
+// configuration log has no quorum to deliver it. A final starts no epoch, so they would not notice that they have
+// missed it, and their commands would wait.
 func (m *Machine) shareFinalsOfLogs() {
 	if !slices.ContainsFunc(m.configuration.Logs, func(l view.ShardLog) bool { return l.Fixed }) {
 		return

@@ -11,8 +11,8 @@ func (m *Machine) sendNotices() {
 	due, doubtful := m.clocks.scheduleClockReports()
 	for _, i := range m.others {
 		p := &m.peers[i]
-		// Also ask a member whose current process has not sent a notice yet. Until it does, the send times of the
-		// writes that are forwarded to it are wrong or missing.
+		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
+		// times of the writes that are forwarded to it are wrong or missing.
 		if due || p.latest == 0 && p.restoreStateKnown && m.detector.Up(i) {
 			m.sendNotice(i, p.estimatePeerClockAt(m.mono), doubtful || m.stopping || !p.isCurrentClockKnown())
 		}

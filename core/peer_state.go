@@ -18,9 +18,9 @@ type peerState struct {
 	nextFinalsAt time.Duration // the same for shareFinalsOfLogs
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 
-	release release.Number // what it has announced since the last request; see upgrade.go
+	release release.Number // the release announced since the last request; see upgrade.go
 
-	// boot is the peer's highest known boot number, or zero if it sends none. The counters are those of the newest
+	// boot is the peer's highest known boot number, or zero if it sends none. The counters come from the newest
 	// message of each kind from that boot.
 	boot, heartbeatCounter, noticeCounter, reportCounter uint64
 

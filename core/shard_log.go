@@ -249,7 +249,7 @@ func (s *shardLogs) receive(from int, epoch uint64, h *wire.LogHeader, body wire
 	}
 }
 
-// sendLeaderHint tells a member the log's current term and leader.
+// sendLeaderHint sends the log's current term and leader to a member.
 func (s *shardLogs) sendLeaderHint(l *shardLog, member int) {
 	s.sendToMember(member, l.savedAt, &wire.LogAck{LogHeader: l.header(), Leader: l.leader})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// voterState is what a candidate or a leader knows about a voter in the current term.
+// voterState is a candidate's or leader's record of one voter in the current term.
 type voterState struct {
 	granted, refused bool
 
@@ -92,8 +92,8 @@ func (s *shardLogs) isQuorumAvailable(l *view.ShardLog) bool {
 	return s.configuration.IsQuorum(l, func(voter int) bool { return s.isVoterAvailable(l.Voters[voter]) })
 }
 
-// campaignIfDue starts or continues an election if the log needs a leader. A node that sees no quorum does not campaign,
-// so it cannot disturb the others when it returns from a partition.
+// campaignIfDue starts or continues an election if the log needs a leader. A node that sees no quorum does not
+// campaign, so it cannot disturb the others when it returns from a partition.
 func (s *shardLogs) campaignIfDue(l *shardLog) {
 	isUrgent := false
 	if s.availableLeader(l) < 0 {

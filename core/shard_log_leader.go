@@ -99,8 +99,8 @@ func (s *shardLogs) isBarrierWanted(l *shardLog) bool {
 		l == s.open && slices.ContainsFunc(s.commands.calls, func(c *call) bool { return c.awaitsLeader() && c.barrier > l.confirmed })
 }
 
-// beginBarrierIfNeeded begins a barrier, and reports whether it did. Barriers and entries take turns, so that under load
-// each serves many commands.
+// beginBarrierIfNeeded begins a barrier, and reports whether it did. Barriers and entries take turns, so that under
+// load each serves many commands.
 func (s *shardLogs) beginBarrierIfNeeded(l *shardLog) bool {
 	isInFlight := l.confirmed < l.barrier && l.due != 0 // otherwise nothing is waiting for it any more
 	if isInFlight || len(l.entries) > 0 && termOf(l.lastID()) == l.term || !s.isBarrierWanted(l) {
@@ -154,8 +154,8 @@ func (s *shardLogs) evaluateCommands(l *shardLog) {
 	}
 }
 
-// canEvaluate reports whether the leader of the open log may add an entry, and has the effects of all earlier commands:
-// those of earlier terms, of the closed logs of its slots, and of release 0.4.0.
+// canEvaluate reports whether the leader of the open log may add an entry, and has the effects of all earlier
+// commands, whether from earlier terms, the closed logs of its slots, or release 0.4.0.
 func (s *shardLogs) canEvaluate(l *shardLog) bool {
 	if n := len(l.entries); n > 0 {
 		limits := &s.config.Limits
@@ -181,7 +181,8 @@ func (s *shardLogs) awaitedPredecessor(l *shardLog) *view.ShardLog {
 	return nil
 }
 
-// reserveSeqs adds count sequence numbers and the time t to the entry that is being built, and returns the first number.
+// reserveSeqs adds count sequence numbers and the time t to the entry that is being built, and returns the first
+// number.
 func (s *shardLogs) reserveSeqs(l *shardLog, count int, t hlc.Time) uint64 {
 	if l.building == nil {
 		l.building = &wire.LogEntry{Prev: l.lastID()}

@@ -18,7 +18,7 @@ type counterModel struct {
 	floors   map[core.RequestID]int // the highest result that was acknowledged when a command was sent
 	results  map[int]bool
 	highest  int
-	rejected int // commands whose response says that nothing was written
+	rejected int // commands rejected with the guarantee that nothing was written
 }
 
 func (m *counterModel) increment(name string) core.RequestID {

@@ -13,9 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A transaction that spans shards first puts an intent on each key. Then one more write commits it, and names all intents
-// in its context. Last, each key gets its value, with the time and the context of the commit. So whoever has seen one key
-// depends on all intents (§37).
+// A transaction that spans shards first puts an intent on each key. Then one more write commits it, and names all
+// intents in its context. Last, each key gets its value, with the time and the context of the commit. A client that
+// has seen one key therefore depends on all intents (§37).
 
 // joint is a transaction at the node that its client has contacted.
 type joint struct {
@@ -57,8 +57,8 @@ func startTransaction(w *coordinatedWrite) {
 
 const reasonNoResponse = "A replica of one of the transaction's keys did not respond in time" + nothingWritten
 
-// attempt begins an attempt. The first one prepares all keys at once, and gives way to any lock. Later ones wait for
-// locks, and take them in the order of the shards, so that no two wait for each other.
+// attempt begins an attempt. The first one prepares all keys at once, and backs off if any key is locked. Later ones
+// wait for locks, and take them in the order of the shards, so that no two wait for each other.
 func (j *joint) attempt() {
 	ch := j.changer
 	if j.gone || j.abandoned || ch.configuration == nil {
@@ -110,8 +110,8 @@ func (j *joint) attempt() {
 
 func compareKeys(a, b wire.Change) int { return strings.Compare(a.Key, b.Key) }
 
-// groupKeys groups the indexes of count keys by shard, in the order of the shards. If singly is set, each key is a group
-// of its own.
+// groupKeys groups the indexes of count keys by shard, in the order of the shards. If singly is set, each key is a
+// group of its own.
 func (pl *placement) groupKeys(count int, keyAt func(int) string, singly bool) (groups [][]int) {
 	var shards []shard.ID // parallel to groups
 	for i := range count {

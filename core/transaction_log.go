@@ -71,8 +71,8 @@ func (cmd *command) findDecision(key string) (hidden.Decision, *store.Version) {
 	return findDecision(key, cmd.lookup)
 }
 
-// evaluateAll evaluates the changes of a transaction in one shard. next holds the version that each change writes. ok is
-// false if the call has to wait or was rejected.
+// evaluateAll evaluates the changes of a transaction in one shard. next holds the version that each change writes. ok
+// is false if the call has to wait or was rejected.
 func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, ok bool) {
 	step := cmd.call.step
 	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.isLocked(c.Key) }) {
@@ -199,12 +199,13 @@ func (cmd *command) replayDecision(key string) bool {
 	return true
 }
 
-// decideInLog makes a proposal the decision, unless the transaction has a verdict or the attempt was aborted. A proposal
-// without a verdict aborts its attempt. A commit also resolves the intents in this shard.
+// decideInLog makes a proposal the decision, unless the transaction has a verdict or the attempt was aborted. A
+// proposal without a verdict aborts its attempt. A commit also resolves the intents in this shard.
 func (cmd *command) decideInLog() {
 	c := cmd.call
 	d := c.step.Proposal
-	// The verdict of another attempt releases the intents of this one, which must then stay aborted when that verdict expires.
+	// The verdict of another attempt releases the intents of this one, which must then stay aborted when that verdict
+	// expires.
 	if other, _ := cmd.findDecision(c.key); other.Verdict != hidden.Undecided && other.Attempt.Nonce != d.Attempt.Nonce &&
 		d.Verdict != hidden.Failed && d.Attempt.Time > cmd.table(c.slot).Floor {
 		cmd.changeTable(c.key).Floor = d.Attempt.Time
@@ -289,7 +290,7 @@ func (cmd *command) resolve() {
 		cmd.resolveIntent(key, step.Attempt.Nonce, step.At)
 	}
 	cmd.appendWrites()
-	last := cmd.firstDot() // that of an empty entry
+	last := cmd.firstDot() // an empty entry still uses one dot
 	if cmd.needsEntry = true; len(cmd.writes) > 0 {
 		last.Seq--
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A retry may list the changes of a transaction in another order. So its fingerprint and its stored outcome use the order
-// of the keys, and a response uses the order of its request.
+// A retry may list the changes of a transaction in another order. So its fingerprint and its stored outcome use the
+// order of the keys, and a response uses the order of its request.
 
 // fingerprintOf returns a fingerprint of changes that does not depend on their order.
 func fingerprintOf(changes []wire.Change) uint32 {
@@ -72,8 +72,8 @@ func withoutLargeValue(d hidden.Decision) hidden.Decision {
 	return d
 }
 
-// respondWithDecision responds with the verdict d, which may be that of an earlier request with the same idempotency key.
-// r is the result that carried d.
+// respondWithDecision responds with the verdict d, which may come from an earlier request with the same idempotency
+// key. r is the result that carried d.
 func (j *joint) respondWithDecision(d *hidden.Decision, r callResult) {
 	fingerprint := j.print
 	if d.Attempt.Arbiter == 0 {
@@ -172,13 +172,13 @@ func (e *internalTask) resolve(pl *placement, keys []string, a hidden.Attempt, a
 	}
 }
 
-// finishCommit writes keys for the commit d, which context covers, and then lets the decision expire. then learns whether
-// all keys have enough replicas. What is left of the decision depends on the ends of all intents, so a reader at a replica
-// that still has one waits for them.
+// finishCommit writes keys for the commit d, which context covers, and then lets the decision expire. It calls then
+// with whether all keys reached enough replicas. The finished decision depends on the resolution of every intent, so a
+// reader at a replica that still has an intent waits for those writes.
 func (e *internalTask) finishCommit(pl *placement, d *hidden.Decision, keys []string, context causal.Context, copies WriteConcern, then func(done bool)) {
 	byLog := d.Attempt.Arbiter == hidden.ByLog
 	if byLog {
-		context = d.Context // that of the response includes the request's, which may be later than the commit
+		context = d.Context // the response's context includes the request's, which may be later than the commit
 	} else if d.Attempt.NeedsQuorum() { // an intent that a quorum has needs its decision until a quorum has its end
 		copies = max(copies, CopiesMajority)
 	}

@@ -12,10 +12,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The steps that end a transaction without a quorum: its decision, which one replica makes (the arbiter), and the end
-// of each intent. Its intents and its decision are ordinary system keys. So are those that release 0.4.0 has left.
+// This file has the steps that complete a transaction without a quorum: the decision, which a single replica (the
+// arbiter) makes, and the resolution of each intent. The intents and the decision of such a transaction are ordinary
+// system keys, as are the ones left by release 0.4.0.
 
-// decisionAt returns the decision with the given key, and the version that holds it. Both are zero if there is none.
+// decisionAt returns the decision with the given key and the version that stores it, or zero values if there is none.
+// A response that depends on the result must wait until the position after is durable.
 func (rs *replicaState) decisionAt(key string) (d hidden.Decision, v *store.Version, after Position) {
 	d, v = findDecision(key, func(key string) *store.Version {
 		v, position := rs.store.Lookup(key)
@@ -25,8 +27,8 @@ func (rs *replicaState) decisionAt(key string) (d hidden.Decision, v *store.Vers
 	return d, v, after
 }
 
-// findDecision looks for a decision in the table of its slot, among the outcomes of finished transactions, and under
-// its own key.
+// findDecision looks up a decision in the transaction table of its slot, then among the outcomes of finished
+// transactions, and finally under its own key.
 func findDecision(key string, lookup func(key string) *store.Version) (hidden.Decision, *store.Version) {
 	if store.SystemKeyKind(key) != store.KindDecision {
 		return hidden.Decision{}, nil
@@ -44,8 +46,8 @@ func findDecision(key string, lookup func(key string) *store.Version) (hidden.De
 	return hidden.DecisionOf(v.Value), v
 }
 
-// decisionVersion returns the version that stores d under key. A commit is kept until it is finished, and every other
-// decision for window.
+// decisionVersion returns the version that stores d under key. A commit does not expire until it is finished. Finished
+// commits and all other decisions expire after window.
 func decisionVersion(key string, d *hidden.Decision, finished bool, window time.Duration) store.Version {
 	v := store.Version{Key: key, Value: hidden.AppendDecision(nil, d)}
 	if finished || d.Verdict != hidden.Committed {
@@ -54,7 +56,8 @@ func decisionVersion(key string, d *hidden.Decision, finished bool, window time.
 	return v
 }
 
-// answersDecided responds to a proposal whose decision is final at this node, and reports whether it did.
+// answersDecided responds to the proposal c if this node has a final decision that settles it, and reports whether it
+// did.
 func (m *Machine) answersDecided(c *call) bool {
 	d, v, position := m.decisionAt(c.key)
 	if !d.Final || !d.Settles(&c.step.Proposal) {
@@ -64,8 +67,8 @@ func (m *Machine) answersDecided(c *call) bool {
 	return true
 }
 
-// forwardsToArbiter passes a proposal to the replica that decides it, unless that is this node or the decision is known
-// here. It reports whether the call is dealt with.
+// forwardsToArbiter forwards a proposal to its arbiter, unless the decision is known locally, or the arbiter is this
+// node or has retired. It rejects the call if the arbiter is unavailable. It reports whether it handled the call.
 func (m *Machine) forwardsToArbiter(c *call) bool {
 	if m.answersDecided(c) {
 		return true
@@ -84,8 +87,8 @@ func (m *Machine) forwardsToArbiter(c *call) bool {
 	return true
 }
 
-// decide makes a proposal the decision, unless another one stands. An arbiter that has retired cannot commit any
-// more, so any owner may then abort its attempts.
+// decide stores the proposal as the decision, unless an existing decision settles it. A retired arbiter can no longer
+// commit, so any owner may abort its attempts.
 func (m *Machine) decide(c *call) {
 	if m.answersDecided(c) {
 		return
@@ -93,14 +96,14 @@ func (m *Machine) decide(c *call) {
 	proposal := &c.step.Proposal
 	d, current, after := m.decisionAt(c.key)
 	if current != nil && current.Deleted && proposal.Verdict == hidden.Undecided && proposal.Attempt.Time <= current.Clock() {
-		m.respondWhenConfirmed(c, resultForVersion(wire.StatusNotFound, current, after)) // a fence would tell readers that it was no commit
+		m.respondWhenConfirmed(c, resultForVersion(wire.StatusNotFound, current, after)) // readers would take a fence to mean that the attempt did not commit
 		return
 	}
 	if current != nil {
 		c.addDependencies(current.Context)
 	}
 	arbiter, date := proposal.Attempt.Arbiter, m.minTimestamp(c)
-	// A fence expires. So an attempt that is old enough to have outlived its fence is refused by its age.
+	// Fences expire, so reject the commit of any attempt that is old enough to have outlived its fence.
 	outdated := date.Millis()-proposal.Attempt.Time.Millis() > m.config.RepeatWindow.Milliseconds()/2
 	switch {
 	case d.Settles(proposal):
@@ -120,7 +123,8 @@ func (m *Machine) decide(c *call) {
 	m.respondWhenConfirmed(c, r)
 }
 
-// finish lets a commit expire. The call follows it, and a commit stays one.
+// finish rewrites a commit decision with a TTL, so that it expires. The new version depends on the current one, and
+// the verdict does not change.
 func (m *Machine) finish(c *call) {
 	d, current, position := m.decisionAt(c.key)
 	if d.Verdict != hidden.Committed || current.TTL != 0 {
@@ -133,7 +137,8 @@ func (m *Machine) finish(c *call) {
 	m.respond(c, resultForVersion(wire.StatusReplaced, &v, position))
 }
 
-// settle ends an intent. Any owner may do that, and several may: they all write the same, under the same time.
+// settle resolves an intent: it writes the intent's value if the transaction committed, and deletes the intent.
+// Several owners may do so concurrently, because they all write the same value with the same timestamp.
 func (m *Machine) settle(c *call) {
 	key := hidden.IntentKey(c.key, c.step.Attempt.Nonce)
 	held, position := m.store.Lookup(key)
@@ -153,8 +158,8 @@ func (m *Machine) settle(c *call) {
 	m.respondWhenConfirmed(c, resultForVersion(wire.StatusDeleted, &end, after))
 }
 
-// writePart writes one key of a commit, unless the key has a later write. Then the call follows that write: no replica may
-// lose the intent and keep the value from before.
+// writePart writes one key of a committed transaction. If the key already has a later write, it makes c depend on that
+// write instead, so that no replica deletes the intent while it still has the old value.
 func (m *Machine) writePart(c *call, next store.Version, at hlc.Time) {
 	next.Dot, next.Context = causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq + 1}, causal.Pack(causal.Context{Clock: at})
 	if current, _ := m.store.Lookup(c.key); current != nil && store.MergeVersions(current, &next) == current {
@@ -164,7 +169,8 @@ func (m *Machine) writePart(c *call, next store.Version, at hlc.Time) {
 	m.createAndReportVersion(&call{context: c.context, importTime: at}, next)
 }
 
-// firstIntent is the time of the oldest intent here; zero: there is none. Its key will be written under a time after that.
+// firstIntent returns the timestamp of the oldest intent at this replica, or zero if there is none. If that intent
+// commits, its key is written with a later timestamp.
 func (rs *replicaState) firstIntent() (first hlc.Time) {
 	for _, v := range rs.store.OpenTransactions(nil) {
 		if store.SystemKeyKind(v.Key) == store.KindIntent && (first == 0 || v.Clock() < first) {

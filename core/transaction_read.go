@@ -13,10 +13,10 @@ import (
 )
 
 // A reader whose context covers an intent may have seen another key of the same transaction, and then has seen the
-// commit too. So a plain read of the decision, with the reader's context, shows whether the intent counts. That needs no
-// quorum, and waits for no writer. The owner of a key makes this read for one key, and package page for many (§37).
+// commit too. So a plain read of the decision, with the reader's context, shows whether the intent counts. That needs
+// no quorum, and waits for no writer. The owner of a key makes this read for one key, and package page for many (§37).
 
-// hold is what a call knows about the intents on its keys.
+// hold is a call's record of the intents on its keys.
 type hold struct {
 	waits bool          // the call is waiting for an intent or a decision to change
 	asks  bool          // a decision is being read for it
@@ -120,18 +120,19 @@ func (m *Machine) findUndecidedIntent(c *call, key string) *store.Version {
 	return nil
 }
 
-// isInDoubt reports whether this node cannot say yet what a decision means for a reader. That is so for a decision that
-// release 0.4.0 left unconfirmed, and for one that has expired: a replica that still has its intent must catch up.
+// isInDoubt reports whether this node cannot yet determine the outcome of a decision for a reader. This applies to a
+// decision that release 0.4.0 left unconfirmed, and for one that has expired: a replica that still has its intent must
+// catch up.
 func (m *Machine) isInDoubt(key string, seen *causal.Context) bool {
 	d, v, _ := m.decisionAt(key)
 	if v != nil && !d.Final && !v.Deleted && d.Verdict == hidden.Undecided {
-		return !m.isKnownToAllOwners(v) // an abort that all owners have can no longer give way to a commit
+		return !m.isKnownToAllOwners(v) // an abort that all owners have can no longer be replaced by a commit
 	}
 	return v != nil && !d.Final && (d.Verdict != hidden.Committed || hidden.Includes(m.configuration, seen, &d.Context))
 }
 
-// finishedIn returns what a reader must have to be sure that it sees no intent of a commit whose decision is gone from
-// the slot of key.
+// finishedIn returns the dependencies that a reader needs so that it sees no intent of a commit whose decision has
+// been removed from the slot of key.
 func (rs *replicaState) finishedIn(key string) causal.Context {
 	v, _ := rs.store.Lookup(store.TransactionTableKey(shard.SlotOf(key)))
 	return store.TransactionTableOf(v).Finished
@@ -201,9 +202,9 @@ func (l *keyLister) appendPending(part []byte, asks func(key string) bool, met *
 	return part, some
 }
 
-// decisions responds with those of the requested decisions that are commits. It extends the reader's token only if a
-// decision may be gone, so that the reader then fetches the resolved keys. The response's clock is the latest time of an
-// intent whose decision was made without a log, and may have expired and been collected.
+// decisions responds with the commits among the requested decisions. It extends the reader's token only if a decision
+// may be gone, so that the reader then fetches the resolved keys. The response's clock is the latest time of an intent
+// whose decision was made without a log, and may have expired and been collected.
 func (l *keyLister) decisions(c *call, q *wire.Listing) {
 	var part []byte
 	after, needs := Position(0), causal.Context{Vector: l.spare[:0]}

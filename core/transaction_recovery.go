@@ -8,19 +8,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// The node of a write of several keys may fail at any moment. So every owner looks after the intents and decisions that stay open:
-// it asks for a fence behind the attempt. The answer is that fence, or the verdict that stands.
+// The coordinator of a transaction may fail at any time, so every owner recovers the intents and decisions that stay
+// open for too long. It proposes a fence, which prevents the attempt from committing, to the shard log or the arbiter
+// that decides the transaction. The response is either that fence or the existing verdict.
 
-// recoverer is the part that does so.
+// recoverer completes transactions that their coordinators have abandoned.
 type recoverer struct {
 	*replicaState
 	errands *taskRunner
 
-	since   map[string]time.Duration // when each open key was first seen, or last tried
+	since   map[string]time.Duration // start of each open key's timeout; adjusted to schedule a retry
 	running map[string]bool
 }
 
-// look begins with what has been open for long.
+// look starts the recovery of the intents and decisions that have been open for too long.
 func (rc *recoverer) look() {
 	if rc.serving == nil || rc.stopping || rc.store.VersionKindsSeen()&store.TraceIntents == 0 {
 		return
@@ -40,7 +41,9 @@ func (rc *recoverer) look() {
 	}
 }
 
-// patienceWith is how long a key may stay open. A node that is up may still be at work; readers wait for a decision that is not final.
+// patienceWith returns how long the intent or decision v may stay open before it is recovered. The timeout is longer
+// if the coordinator is available, because it may still be working on the transaction. It is short for a decision that
+// is not final, because such a decision blocks readers.
 func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	var attempt hidden.Attempt
 	if store.SystemKeyKind(v.Key) == store.KindIntent {
@@ -54,7 +57,7 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	return rc.config.HeartbeatInterval
 }
 
-// recover brings an intent or a decision to its end, or tries to.
+// recover makes one attempt to resolve the intent v, or to finish the decision v.
 func (rc *recoverer) recover(v *store.Version) {
 	rc.probe(ProbeJointRecovered)
 	e := &internalTask{taskRunner: rc.errands, after: rc.latestPosition()}

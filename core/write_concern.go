@@ -66,8 +66,8 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	return true
 }
 
-// isCommitQuorumAMajority reports whether dot is a write of the shard's open log, and the quorum that has committed it is
-// a majority of all replicas. It may be too small while the shard has learners.
+// isCommitQuorumAMajority reports whether dot is a write of the shard's open log, and the quorum that has committed it
+// is a majority of all replicas. It may be too small while the shard has learners.
 func (cf *writeConcernTracker) isCommitQuorumAMajority(c *call, dot causal.Dot) bool {
 	l := cf.configuration.Log(dot.Replica)
 	return l != nil && l.Stage == view.Serving && len(l.Voters)/2 >= len(cf.replicaMembersFor(c))/2
@@ -96,7 +96,7 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	want = max(1, len(replicas)) // there may be no replicas left
 	if c.copies == CopiesMajority {
 		want = len(replicas)/2 + 1
-		if len(owners) > 0 { // the barrier of a command asks only owners, so learners cannot stand in for them
+		if len(owners) > 0 { // the barrier of a command queries only owners, so learners cannot stand in for them
 			want = max(want, have-ownersHave+len(owners)/2+1)
 		}
 	}
@@ -117,8 +117,8 @@ func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.
 }
 
 // pollReplicas requests durability reports from the replicas that have not confirmed the write. Each replica gets one
-// request at a time, which serves all waiting writes; writes that arrive meanwhile trigger the next request as soon
-// as it responds. A replica that lacks the write when it responds confirms it in a later heartbeat.
+// request at a time, which serves all waiting writes; writes that arrive meanwhile trigger the next request as soon as
+// it responds. A replica that does not have the write when it responds confirms it in a later heartbeat.
 func (cf *writeConcernTracker) pollReplicas(c *call) {
 	for _, i := range cf.replicaMembersFor(c) {
 		p := &cf.peers[i]

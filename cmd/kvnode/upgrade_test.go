@@ -19,8 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
-// These tests need the binary of an earlier release in RELEASED, and its number in RELEASED_NUMBER. scripts/test-upgrade
-// builds the binaries and runs the tests.
+// These tests need the binary of an earlier release in RELEASED, and its number in RELEASED_NUMBER.
+// scripts/test-upgrade builds the binaries and runs the tests.
 
 // mixedCluster is a cluster of two shards with nodes of an earlier release and of the current version, and one client
 // session. The first half of the nodes serves shard 1.
@@ -153,7 +153,7 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 		}
 	}
 	hasRecovered := func(i int) bool {
-		metrics, _ := m.try(i, "GET", "/metrics", "") // the error says that this is not JSON
+		metrics, _ := m.try(i, "GET", "/metrics", "") // ignore the error: the body is not JSON
 		return strings.Contains(metrics.Text, string(core.ProbeJointRecovered))
 	}
 	if inTime && !slices.ContainsFunc([]int{3, 4, 5}, hasRecovered) {
@@ -206,7 +206,7 @@ func TestBootstrapBesideTheRelease(t *testing.T) {
 	m.awaitUpgrade(t)
 }
 
-// wantRejected waits until the node current logs what to do about the node old. It then kills both.
+// wantRejected waits until the node current logs upgrade instructions for the node old. It then kills both.
 func (m *mixedCluster) wantRejected(t *testing.T, old, current int) {
 	t.Helper()
 	advice := "start it with 0.5.0 or later"
@@ -288,8 +288,8 @@ func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, sta
 	return a
 }
 
-// use writes a key at each node, and reads all earlier ones. If recent is set, it also uses the features that came after
-// 0.1.0 and need no quorum.
+// use writes a key at each node, and reads all earlier ones. If recent is set, it also uses the features that came
+// after 0.1.0 and need no quorum.
 func (m *mixedCluster) use(t *testing.T, recent bool) {
 	t.Helper()
 	for i := range m.addresses {

@@ -13,7 +13,8 @@
 // The test explores every state of three owners and two holders. If any one rule is removed, it finds two writes that
 // both succeed where only one may.
 //
-// Deprecated: since release 0.5.0 a Raft log per shard decides conditional writes, and nodes no longer use this package.
+// Deprecated: since release 0.5.0 a Raft log per shard decides conditional writes, and nodes no longer use this
+// package.
 package mandate
 
 import (

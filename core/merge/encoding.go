@@ -44,7 +44,7 @@ func Append(buf []byte, s *State) []byte {
 	return buf
 }
 
-// updates yields the marks of the shares and then those of the elements, except for the marks of the base write.
+// updates yields the shares' marks and then the elements' marks, except for the marks of the base write.
 func (s *State) updates(yield func(*Mark) bool) {
 	for i := range s.Shares {
 		if !yield(&s.Shares[i].Mark) {

@@ -121,7 +121,8 @@ func TestAgainstChanges(t *testing.T) {
 	})
 }
 
-// TestUnconfirmedDecisionLoses: two leaseholders decide on the same state. Only the later decision counts, beside what replicas add.
+// TestUnconfirmedDecisionLoses checks that when two decisions start from the same state, only the later one counts,
+// together with the additions made by replicas. Release 0.4.0 could leave such a pair after a change of leader.
 func TestUnconfirmedDecisionLoses(t *testing.T) {
 	var first, second merge.State
 	first.Add(merge.Mark{Seq: 10}, 5)
@@ -178,7 +179,8 @@ func TestMeets(t *testing.T) {
 	}
 }
 
-// TestDecisionOutlastsEarlierWrite: the value that a leaseholder has decided stays. Additions that it has not seen go.
+// TestDecisionOutlastsEarlierWrite checks that a value decided by a command survives a plain write with an earlier
+// timestamp. Additions that the command did not see are dropped.
 func TestDecisionOutlastsEarlierWrite(t *testing.T) {
 	s, _ := merge.Found(merge.Rank{Clock: 1}, []byte("1000"))
 	s.Add(merge.Mark{Author: 1, Seq: 1}, 100)

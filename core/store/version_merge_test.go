@@ -172,7 +172,7 @@ func TestSetsMatchModel(t *testing.T) {
 	})
 }
 
-// TestMergeConverges checks that any subset of the writes has one value, whatever the order and grouping. It also
+// TestMergeConverges checks that any subset of the writes merges to the same value in any order and grouping. It also
 // checks that a merged version names every write that it depends on: a replica that has those needs no transfer.
 func TestMergeConverges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

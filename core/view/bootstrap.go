@@ -38,8 +38,8 @@ type InitialMember struct {
 type BootstrapProposal struct {
 	ShardCount int             // at least 1
 	Founders   []InitialMember // sorted by address, without duplicates
-	// MinRelease is the minimum release of the new cluster. It is zero in a proposal of release 0.4.0, whose cluster has
-	// no shard logs until it is upgraded.
+	// MinRelease is the minimum release of the new cluster. It is zero in a proposal of release 0.4.0, whose cluster
+	// has no shard logs until it is upgraded.
 	MinRelease release.Number
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal or Upgrade. An entry
-// only states what was requested or observed. Configuration.Apply computes the changes that follow from it.
+// only records a request or an observation. Configuration.Apply computes the changes that follow from it.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte

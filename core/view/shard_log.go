@@ -22,8 +22,8 @@ import (
 type ShardLog struct {
 	Assignment
 	Voters []IncarnationID // sorted
-	// After is a time that all timestamps of the log must exceed: that of the last entry of an earlier log of its slots.
-	// Once the log is sealed, it is the time of its own last entry.
+	// After is an exclusive lower bound on the log's timestamps: the time of the last entry of an earlier log of its
+	// slots. Once the log is sealed, it is the time of its own last entry.
 	After hlc.Time
 	// Upgraded marks a log that took over from release 0.4.0, where a single owner may hold a conditional write. Its
 	// first entry therefore needs the writes of all voters.
@@ -70,7 +70,7 @@ func (c *Configuration) IsQuorum(l *ShardLog, agrees func(voter int) bool) bool 
 	return 2*count > len(l.Voters) || count == ended && count+ended == len(l.Voters)
 }
 
-// Writers yields the assignment of every unretired replica id: first those of nodes, then those of shard logs.
+// Writers yields the assignment of every unretired replica id, first for nodes and then for shard logs.
 func (c *Configuration) Writers(yield func(*Assignment) bool) {
 	for i := range c.Assignments {
 		if !yield(&c.Assignments[i]) {
@@ -112,8 +112,8 @@ func (e Seal) apply(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// replaceShardLogs closes each log whose voters or slots are no longer those of its shard, and creates a log for each
-// shard that has owners but no open log. It reports whether it changed anything.
+// replaceShardLogs closes each log whose voters or slots no longer match its shard, and creates a log for each shard
+// that has owners but no open log. It reports whether it changed anything.
 func (c *pendingConfig) replaceShardLogs() (changed bool) {
 	if !c.HasShardLogs() || !c.startsEpoch { // owners and slots change only with the epoch
 		return false

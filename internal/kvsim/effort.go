@@ -89,10 +89,10 @@ func (e *effortCounters) countStep(s *server) {
 	}
 }
 
-// countLogMessage counts a message of a shard's log, and reports whether the log is closed. The messages of an open log
-// are compared with those that did the same work in release 0.4.0: an entry with a batch of writes, and all others with
-// those of the leader lease. A closed log is sealed even if it has no commands, so its messages count as part of the
-// consensus on a configuration change.
+// countLogMessage counts a message of a shard's log, and reports whether the log is closed. The messages of an open
+// log are compared with those that did the same work in release 0.4.0: an entry with a batch of writes, and all others
+// with that release's leader lease messages. A closed log is sealed even if it has no commands, so its messages count
+// as part of the consensus on a configuration change.
 func (e *effortCounters) countLogMessage(s *server, body wire.Body, log causal.ReplicaID) (closed bool) {
 	if s.adopted == nil || s.adopted.Log(log) == nil || s.adopted.Log(log).Stage == view.Closed {
 		e.countMessage(reflect.TypeFor[*wire.Raft]())

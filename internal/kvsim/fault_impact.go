@@ -32,8 +32,8 @@ type faultImpact struct {
 	early         []earlyExpiry // writes that a single node expired early
 
 	// diskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
-	// its peers, it may reuse a dot, lack data that it revealed, and execute a forwarded request twice. Rules with
-	// needsHonestDisk are no longer checked.
+	// its peers, it may reuse a dot, be missing data that it revealed, and execute a forwarded request twice. Rules
+	// with needsHonestDisk are no longer checked.
 	diskLied      bool
 	diskLiedAt    netsim.Time
 	duplicateDots []duplicateDot // since diskLiedAt

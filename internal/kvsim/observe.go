@@ -272,7 +272,8 @@ func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
 	r.recordNewWrite(when, s, a, w)
 }
 
-// recordNewWrite runs the rules of the hook when for a write that has just been assigned its dot, and records the write.
+// recordNewWrite runs the rules of the hook when for a write that has just been assigned its dot, and records the
+// write.
 func (r *run) recordNewWrite(when hook, s *server, a *core.AcceptedWrite, w *writeRecord) {
 	switch l := r.oracle.log(a.Dot.Replica); {
 	case !r.checkRules(when, observation{server: s, accepted: a, newWrite: w}):

@@ -38,8 +38,8 @@ func (g *oracle) recordRevealedContext(context causal.Packed) {
 	}
 }
 
-// observeMessage records what a delivered message reveals about its sender. A message from an earlier incarnation
-// says nothing about the current one.
+// observeMessage records the sender's state as revealed by a delivered message. A message from an earlier incarnation
+// implies nothing about the current one.
 func (g *oracle) observeMessage(from int, m *wire.Message) {
 	if beat, ok := m.Body.(*wire.Heartbeat); ok {
 		last := &g.lastHeartbeat[from]

@@ -91,8 +91,8 @@ func (c *entryCopies) recordBoot(r *run, s *server) {
 	}
 }
 
-// isQuorum reports whether count voters that have not ended in c are a quorum: a majority, or all that remain of twice
-// as many.
+// isQuorum reports whether count voters that have not ended in c are a quorum: a majority, or exactly half if all
+// other voters have ended.
 func isQuorum(c *view.Configuration, voters []view.IncarnationID, count int) bool {
 	ended := 0
 	for _, voter := range voters {

@@ -16,7 +16,7 @@ import (
 // is only a proposal. It becomes one of the oracle's writes when the first node applies it. A follower applies an entry
 // before its own copy is durable, so after a crash a later leader may still replace that entry.
 
-// logHistory is what the oracle knows about one shard log.
+// logHistory is the oracle's record of one shard log.
 type logHistory struct {
 	id       causal.ReplicaID
 	voters   []view.IncarnationID
@@ -169,7 +169,7 @@ func (r *run) observeAppliedEntries(s *server) {
 	}
 }
 
-// commitThrough makes the oracle's writes of a log equal to those of the entries up to id.
+// commitThrough makes the oracle's writes of a log match the entries up to id.
 func (r *run) commitThrough(s *server, l *logHistory, id uint64) {
 	g, c := &r.oracle, logCommit{logHistory: l}
 	if l.head != 0 && !l.includes(id, l.head) {

@@ -98,7 +98,7 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 			messages, size = messages[:0], 0
 			in.releaseMemory(&rc.Frames)
 		}
-		// A frame that exceeds the budget takes all of it. Rejecting it for good would block the shard's log.
+		// A frame that exceeds the budget takes all of it. Rejecting it permanently would block the shard's log.
 		frame, err := in.readFrame(func(n int64) bool { return rc.Frames.TryAcquire(&in.held, min(n, rc.Frames.Limit)) })
 		if errors.Is(err, io.EOF) {
 			return nil // earlier messages were fed above, since no frame was ready

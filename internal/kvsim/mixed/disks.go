@@ -145,7 +145,7 @@ func (r *run) promisedDisks(call *oracle.Call) int {
 }
 
 // survivesLoss reports whether everything that the acknowledged call i wrote under the replica ids in destroyed is
-// applied on a surviving disk. The causal token in the response identifies what the call wrote.
+// applied on a surviving disk. The causal token in the response identifies the call's writes.
 func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []causal.Coverage) bool {
 	attempt, tokens := &r.log.Attempts[i], r.layouts[0].Tokens
 	var before, after causal.Context

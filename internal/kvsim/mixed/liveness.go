@@ -64,8 +64,8 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 	for i := range l.Shards {
 		up = up && connected(l.Shards[i].Serving)
 	}
-	// After a change of owners, the former ones are a quorum of the shard too, until they have sealed its log. Even then,
-	// its last entry may be only on those that committed it.
+	// After a change of owners, the former ones are a quorum of the shard too, until they have sealed its log. Even
+	// then, its last entry may be only on those that committed it.
 	for _, log := range l.Logs {
 		isUp := func(voter int) bool { return connected([]int{l.MemberOf(log.Voters[voter])}) }
 		if log.Fixed {

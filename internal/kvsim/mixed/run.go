@@ -30,7 +30,7 @@ type run struct {
 
 	layouts     []timedConfiguration // in time order
 	disks       []diskSummary        // by node
-	disksAtCall [][]causal.Coverage  // by call and node: what was on the disks when a transaction was sent
+	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when a transaction was sent
 	losses      []diskLoss
 }
 

@@ -237,7 +237,8 @@ func commandCases() []testCase {
 	}
 }
 
-// anomalyCases returns the anomalies of a store that applies commands before they are committed, or merges them wrongly.
+// anomalyCases returns the anomalies of a store that applies commands before they are committed, or merges them
+// wrongly.
 func anomalyCases() []testCase {
 	transfer, reversed := []Change{add("a", add1), add("b", add1)}, []Change{add("b", add1), add("a", add1)}
 	return []testCase{

@@ -31,7 +31,7 @@ type Call struct {
 	ID       string   // the idempotency key, or ""
 	NoQuorum bool     // w=1: the write is plain even if it has an idempotency key
 	Majority bool     // w=majority or w=all
-	// RequireQuorum makes the write a command, whatever its changes are.
+	// RequireQuorum makes the write a command, regardless of its changes.
 	RequireQuorum bool
 
 	Status   Status
