@@ -22,9 +22,10 @@ func (s *shardLogs) receiveAppend(l *shardLog, from int, a *wire.LogAppend) {
 	if !isDuplicate {
 		l.pending = slices.Insert(l.pending, at, a.Entry)
 	}
+	// A state transfer can replace committed entries. The few others must stay, or the log could never continue.
 	size := 0
-	for i, e := range slices.Backward(l.pending) { // a state transfer or the leader's retries replace the oldest ones
-		if size > s.config.MaxBufferedSize || len(l.pending)-i > s.config.MaxBuffered {
+	for i, e := range slices.Backward(l.pending) {
+		if e.ID <= l.commit && (size > s.config.MaxBufferedSize || len(l.pending)-i > s.config.MaxBuffered) {
 			l.pending = slices.Delete(l.pending, 0, i+1)
 			break
 		}
