@@ -157,6 +157,11 @@ func (s *shardLogs) evaluateCommands(l *shardLog) {
 // canEvaluate reports whether the leader of the open log may add an entry, and has the effects of all earlier
 // commands, whether from earlier terms, the closed logs of its slots, or release 0.4.0.
 func (s *shardLogs) canEvaluate(l *shardLog) bool {
+	// A voter that is shutting down may confirm a barrier and exit before the entry arrives. Without another quorum,
+	// the commands would end with an unknown outcome, whereas now they can still be rejected.
+	if !s.isQuorumAvailable(l.ShardLog) {
+		return false
+	}
 	if n := len(l.entries); n > 0 {
 		limits := &s.config.Limits
 		if n >= limits.Uncommitted || termOf(l.entries[0].ID) < l.term || versionBytes(l.entries[n-1].Versions) > 2*limits.LogMessageBytes {
