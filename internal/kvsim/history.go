@@ -231,7 +231,7 @@ func (r *run) deletionEntry(key string, o writeOrder, expired bool) checker.Entr
 // finalContents returns the final contents of all shards, sorted by key.
 func (r *run) finalContents() (final []checker.Final) {
 	for dot, w := range r.oracle.allWrites {
-		if w.collected && r.expiryTime(w) != 0 && r.oracle.isWriteLost(dot) {
+		if isPlainKey(w.key) && w.collected && r.expiryTime(w) != 0 && r.oracle.isWriteLost(dot) {
 			r.recordExpiry(dot) // no remaining server may have an entry for it
 		}
 	}
