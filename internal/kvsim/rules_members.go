@@ -99,15 +99,14 @@ var _ = membersRules.define(rule{
 	name: "leaver.is_waited_for", spec: 19, scenario: "membership", at: atProbe,
 	description: "A leaving member that stops responding is expelled only after a timeout.",
 	check: func(r *run, o *observation) error {
-		c, s := o.server.adopted, o.server
-		if c == nil || !slices.Contains(r.output.Probes, core.ProbeLeaverSilent) {
+		s := o.server
+		if !slices.Contains(r.output.Probes, core.ProbeLeaverSilent) {
 			return nil
 		}
-		longest := time.Duration(-1)
-		for i := range c.Members {
-			if c.Members[i].Leaving {
-				longest = max(longest, s.machine.MemberSilentFor(i))
-			}
+		longest := s.longestLeaverSilence(0)
+		// Timers run before the input, so the message of this step may have ended the silence after the decision.
+		if longest >= 0 && slices.Contains(r.output.Probes, core.ProbePeerReturned) {
+			longest = max(longest, s.leaverSilence)
 		}
 		if longest < 0 || longest >= s.settings.ForwardTimeout {
 			return nil
@@ -115,6 +114,21 @@ var _ = membersRules.define(rule{
 		return fmt.Errorf("%s expelled a leaving member that still had to hand over its writes, and had been silent for only %s", r.names[s.index], formatSeconds(netsim.Time(longest)))
 	},
 })
+
+// longestLeaverSilence returns the longest time for which the server has not heard from a leaving member, once elapsed
+// has passed since its latest step. It returns -1 if no member is leaving.
+func (s *server) longestLeaverSilence(elapsed time.Duration) time.Duration {
+	longest := time.Duration(-1)
+	if s.adopted == nil {
+		return longest
+	}
+	for i := range s.adopted.Members {
+		if s.adopted.Members[i].Leaving {
+			longest = max(longest, s.machine.MemberSilentFor(i)+elapsed)
+		}
+	}
+	return longest
+}
 
 var _ = membersRules.define(rule{
 	name: "owner.is_not_the_last", spec: 19, scenario: "membership", at: atEntry,

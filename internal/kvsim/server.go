@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -26,6 +27,8 @@ type server struct {
 	stopping        shutdownState
 	memory          ruleStates
 	selfObservation observation // an observation with only server set
+
+	leaverSilence time.Duration // longestLeaverSilence when the latest step began
 
 	// The state after the latest step.
 	stepped    bool
@@ -210,6 +213,7 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	r, out := s.run, &s.run.output
 	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), shell.MemoryOf(outbox)
+	s.leaverSilence = s.longestLeaverSilence(input.Mono - s.input.Mono)
 	s.input, r.received = input, input.Message
 	s.machine.Step(input, out)
 	s.appendRecords(out, outbox)
