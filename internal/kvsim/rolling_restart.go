@@ -38,6 +38,7 @@ type shutdownState struct {
 	readyAt netsim.Time // when it first became ready; zero if not yet
 	asked   bool        // shutdown was requested
 	since   netsim.Time // time of that request
+	others  []*server   // the other processes that were ready at that time
 }
 
 // Stop implements netsim.Stopper.
@@ -47,6 +48,7 @@ func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	if r := s.run; s.adopted == nil && r.isAddressInCluster(s.index) || !r.allReadyExcept(s) {
 		r.markDisorderly()
 	}
+	s.stopping.others = slices.DeleteFunc(slices.Clone(s.run.servers), func(other *server) bool { return !s.run.isReady(other) })
 	s.run.rolling.begun = true
 	s.step(now, core.Input{Kind: core.InputStop}, out)
 }
@@ -94,6 +96,14 @@ func (r *run) planNextStop() {
 // isReady reports whether a server is up, ready and not shutting down.
 func (r *run) isReady(s *server) bool {
 	return s != nil && r.world.Up(s.id()) && s.stepped && !s.stopping.asked && s.machine.NotReadyReason() == ""
+}
+
+// canTakeOver reports whether the stopping server s may leave its writes to other, which must be ready, or have been
+// ready at the shutdown request and still be serving. A jump of its clock makes a node recheck its state and so report
+// that it is not ready. That can happen at any moment, even after its last message to s, and it keeps serving its data.
+func (r *run) canTakeOver(other, s *server) bool {
+	return r.isReady(other) || slices.Contains(s.stopping.others, other) &&
+		r.world.Up(other.id()) && !other.stopping.asked && other.machine.NotServingReason() == ""
 }
 
 // allReadyExcept reports whether all members other than except are ready.

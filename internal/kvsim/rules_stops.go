@@ -63,14 +63,14 @@ var _ = stopsRules.define(rule{
 
 var _ = stopsRules.define(rule{
 	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, severity: severityMinor,
-	description: "When a process exits during a rolling restart, another ready node has every write that clients " +
-		"have seen.",
+	description: "When a process exits during a rolling restart, another node serves every write that clients " +
+		"have seen. That node is ready, or was when the shutdown was requested.",
 	check: func(r *run, o *observation) error {
 		if !r.rolling.orderly || len(r.servers) == 1 {
 			return nil
 		}
 		for dot, w := range r.oracle.allWrites {
-			if w.told && !r.oracle.isWriteLost(dot) && !r.anyServerHas(w, func(other *server) bool { return other != o.server && r.isReady(other) }) {
+			if w.told && !r.oracle.isWriteLost(dot) && !r.anyServerHas(w, func(other *server) bool { return other != o.server && r.canTakeOver(other, o.server) }) {
 				return fmt.Errorf("%s exited during a rolling restart, but no other ready node has %s, a write of %s that clients have seen", r.names[o.server.index], dot, w.key)
 			}
 		}
