@@ -283,7 +283,7 @@ func (cmd *command) resolveIntent(key string, nonce uint64, at hlc.Time) {
 }
 
 // resolve removes the intents of a transaction in this shard. The response depends on their removal, even if that was
-// earlier.
+// earlier. It has the time of this entry, not that of the commit, because the client's token may come to include it.
 func (cmd *command) resolve() {
 	step := cmd.call.step
 	for _, key := range step.Keys {
@@ -294,7 +294,7 @@ func (cmd *command) resolve() {
 	if cmd.needsEntry = true; len(cmd.writes) > 0 {
 		last.Seq--
 	}
-	cmd.submit(callResult{status: wire.StatusDeleted, dot: last, context: causal.Pack(cmd.contextAt(step.At, last.Seq))})
+	cmd.submit(callResult{status: wire.StatusDeleted, dot: last, context: causal.Pack(cmd.contextAt(cmd.time, last.Seq))})
 }
 
 // finishInLog moves a commit out of the table. The request depends on the removal of all its intents.
