@@ -120,7 +120,10 @@ var _ = transactionsRules.defineOnClientLog(rule{
 				if !ok || s.torn || len(b.addends[key]) == 0 {
 					continue
 				}
-				in, _ := b.txnsIncludedIn(key, value)
+				in, exact := b.txnsIncludedIn(key, value)
+				if !exact {
+					continue // the value does not identify its additions; addition.counts_once judges it
+				}
 				for _, t := range b.addends[key] {
 					switch has := slices.Contains(in, t.txn); {
 					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.usesQuorum(), writtenWith(key)...):
