@@ -29,6 +29,7 @@ type leaderState struct {
 	appendedAt        Position       // position of the last entry of this term
 	emptyEntryBarrier uint64         // the barrier that the next empty entry is waiting for, or zero
 	seal              *wire.LogEntry // the seal, once it is appended
+	nextReportViaPeer time.Duration
 	nextSealReport    time.Duration
 	announced         uint64 // the commit index that the followers have been sent
 }
@@ -267,7 +268,10 @@ func (s *shardLogs) reportSeal(l *shardLog) {
 	}
 	s.probe(ProbeMandateLevel)
 	l.nextSealReport = s.mono + s.config.HeartbeatInterval/2
-	if seal := (view.Seal{Final: causal.Dot{Replica: l.id, Seq: l.seal.ID}, Time: l.seal.Time}); !s.raft.proposeEntry(seal) && !s.raft.IsLeader() {
+	seal := view.Seal{Final: causal.Dot{Replica: l.id, Seq: l.seal.ID}, Time: l.seal.Time}
+	// If this node knows no leader of the configuration log, there is usually none. So it rarely tries a peer.
+	if !s.raft.proposeEntry(seal) && !s.raft.IsLeader() && s.mono >= l.nextReportViaPeer {
+		l.nextReportViaPeer = s.mono + 2*s.config.HeartbeatInterval
 		s.raft.proposeViaPeer(seal)
 	}
 }
