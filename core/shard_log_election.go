@@ -40,9 +40,25 @@ func (s *shardLogs) backOff(l *shardLog) {
 	if s.mono-l.termBegan > 16*s.config.RetryInterval {
 		l.shortTerms = 0
 	}
-	if l.termBegan, l.shortTerms = s.mono, l.shortTerms+1; l.shortTerms > 3 {
-		l.rest = s.mono + s.jitter(s.config.RetryInterval/4<<min(l.shortTerms-3, 5))
+	if l.termBegan, l.shortTerms = s.mono, l.shortTerms+1; s.longestBackOff(l) > 0 {
+		l.rest = s.mono + s.jitter(s.longestBackOff(l))
 	}
+}
+
+// longestBackOff returns the upper bound of the delay before this node's next campaign, or zero if there is no delay.
+func (s *shardLogs) longestBackOff(l *shardLog) time.Duration {
+	if l.shortTerms <= 3 {
+		return 0
+	}
+	return s.config.RetryInterval / 4 << min(l.shortTerms-3, 5)
+}
+
+// isFirstVoterBesides reports whether this node is the first available voter other than the member except.
+func (s *shardLogs) isFirstVoterBesides(l *shardLog, except int) bool {
+	return !slices.ContainsFunc(l.Voters, func(voter view.IncarnationID) bool {
+		member := s.configuration.MemberOf(voter)
+		return member >= 0 && member < s.self && member != except && s.canPeerAcceptWrites(member)
+	})
 }
 
 // stepDown makes a leader or candidate a follower. Commands that it has logged keep waiting, since the next leader may
@@ -143,6 +159,7 @@ func (s *shardLogs) receiveVote(l *shardLog, from, voter int, v *wire.LogVote) {
 		if l.role != roleLeader && v.Last > l.lastID() { // that voter may be unable to campaign itself
 			slot, _ := l.Slots.First()
 			s.transfers.startRepair(causal.Dot{Replica: l.id, Seq: v.Last}, slot, from)
+			l.rest = max(l.rest, l.termBegan+s.longestBackOff(l)) // if it can, it should go first
 		}
 		return
 	}
@@ -152,7 +169,11 @@ func (s *shardLogs) receiveVote(l *shardLog, from, voter int, v *wire.LogVote) {
 		l.vote, l.leader, l.due = candidate, cmp.Or(l.leader, candidate), 0
 		s.persistVote(l)
 	}
-	l.wanted = l.vote == 0 && l.leader == 0
+	// Each new term restarts the back-off, so a candidate with a shorter log and faster timers could keep this node from
+	// ever campaigning. One voter therefore campaigns at once; several would split the vote.
+	if l.wanted = l.vote == 0 && l.leader == 0; l.wanted && s.longestBackOff(l) > 0 && s.isFirstVoterBesides(l, from) {
+		l.rest = 0
+	}
 	s.sendToMember(from, s.latestPosition(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: s.clock.Highest(), Response: true, Granted: granted})
 }
 
