@@ -25,10 +25,13 @@ var _ = expiryRules.define(rule{
 	only: func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
 	check: func(r *run, o *observation) error {
 		w := r.oracle.lookupWrite(o.response.Dot)
-		if w == nil || r.expiryTime(w) == 0 {
+		if w == nil {
 			return nil
 		}
-		s, at := o.server, r.expiryTime(w)
+		s, at := o.server, r.expiryTimeInResponse(w, o.response)
+		if at == 0 {
+			return nil
+		}
 		switch equivalentReadStatus(o.response.Status, o.response.Value) {
 		case wire.StatusFound:
 			if f := &r.opStates[o.number]; f.forwarded || f.proxied || o.response.Status == wire.StatusUnmet {
@@ -44,7 +47,7 @@ var _ = expiryRules.define(rule{
 			if !unsure && hlc.At(min(s.input.Wall, r.laggedMedianClock())) >= at && !misled() {
 				return fmt.Errorf("%s returned %s when its clock showed %d ms, but that value expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
 			}
-			if slices.Contains(r.oracle.expired[s.index], w.order.dot) && !r.expiresTooFarAhead(s, at) {
+			if at == r.expiryTime(w) && slices.Contains(r.oracle.expired[s.index], w.order.dot) && !r.expiresTooFarAhead(s, at) {
 				return fmt.Errorf("%s returned %s after it had reported that value as expired", r.names[s.index], w.order.dot)
 			}
 		case wire.StatusNotFound:
@@ -56,6 +59,16 @@ var _ = expiryRules.define(rule{
 		return nil
 	},
 })
+
+// expiryTimeInResponse returns the expiry time of the value that a response returns, or zero if it has none. w is the
+// recorded write with the response's dot. A node whose disk has lied may use that dot again, for a write with another
+// timestamp. The oracle has no record of that write, so the expiry time in the response applies.
+func (r *run) expiryTimeInResponse(w *writeRecord, response *core.Response) hlc.Time {
+	if r.impact.diskLied && response.Status == wire.StatusFound && w.order.clock != response.Clock {
+		return response.Expires
+	}
+	return r.expiryTime(w)
+}
 
 // isIsolatedSinceClockJump reports whether a server has heard from no member since its clock jumped.
 func (r *run) isIsolatedSinceClockJump(s *server) bool {
@@ -114,7 +127,10 @@ var _ = expiryRules.define(rule{
 	description: "A client whose token has passed a key's expiry time never reads that value again.",
 	check: func(r *run, o *observation) error {
 		w := r.oracle.lookupWrite(o.response.Dot)
-		if w == nil || equivalentReadStatus(o.response.Status, o.response.Value) != wire.StatusFound || r.expiryTime(w) == 0 || r.expiryTime(w) > r.opStates[o.number].need.Clock {
+		if w == nil || equivalentReadStatus(o.response.Status, o.response.Value) != wire.StatusFound {
+			return nil
+		}
+		if at := r.expiryTimeInResponse(w, o.response); at == 0 || at > r.opStates[o.number].need.Clock {
 			return nil
 		}
 		return fmt.Errorf("a read of %s returned %s, although its token has passed the expiry time of that value", w.key, w.order.dot)
