@@ -179,7 +179,7 @@ func TestAdministrationCanFail(t *testing.T) {
 
 // TestMembershipIsEffective checks that admin requests reach every kind of outcome and that they affect client sessions.
 func TestMembershipIsEffective(t *testing.T) {
-	s := sweep(t, scenarioNamed("membership"), seeds(30))
+	s := sweep(t, scenarioNamed("membership"), max(18, seeds(30))) // a share of fewer requests varies too much
 	x := s.Stats
 	if x.Admin < 15*s.Seeds || x.AdminDone*5 < x.Admin || x.AdminDeclined*20 < x.Admin || x.AdminRefused == 0 || x.AdminUnknown == 0 {
 		t.Errorf("of the administrative requests too few end in one way: %+v", x)
