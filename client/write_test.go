@@ -66,10 +66,18 @@ func TestCountersAndSets(t *testing.T) {
 }
 
 // TestBothSidesWrite partitions one node, and checks that both sides accept additions, insertions and transactions.
+// Until the node detects the partition it may forward an addition to the other side, with an unknown outcome.
 func TestBothSidesWrite(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.New(t)
 	nodes.Partition(nodes.Nodes[0])
+	eventually(t, "the node to detect the partition", func() bool {
+		response, err := http.Get("http://" + nodes.Nodes[0].Address + "/key-value-store-view")
+		wantErr(t, err, nil)
+		defer response.Body.Close()
+		view, err := io.ReadAll(response.Body)
+		return err == nil && strings.Contains(string(view), `"view":"`+nodes.Nodes[0].Address+`"`)
+	})
 	var seen []string
 	for i, name := range []string{"few", "many"} {
 		store, ctx := nodes.Nodes[i].Client(), client.WithSession(t.Context())
