@@ -71,6 +71,7 @@ type shardLog struct {
 	due      time.Duration      // when to campaign or to repeat messages; zero if never
 	repairAt time.Duration      // when to fetch a write that the log is waiting for; zero if there is none
 	rest     time.Duration      // this node begins no new term before this time
+	nextLook time.Duration      // this node does not look for a leader again before this time
 	wanted   bool               // a candidate with a shorter log has shown that a leader is needed
 
 	termBegan  time.Duration // when this node entered term
@@ -222,10 +223,12 @@ func (s *shardLogs) receive(from int, epoch uint64, h *wire.LogHeader, body wire
 	if s.catchUpWithStore(l); h.Term > l.term {
 		s.enterTerm(l, h.Term, 0)
 	}
+	ack, isAck := body.(*wire.LogAck)
+	looksForLeader := isAck && ack.Match == 0 && ack.Barrier == 0 && ack.Leader == 0
+	if h.Term < l.term && !isAck || looksForLeader && l.role == roleLeader {
+		s.sendLeaderHint(l, from)
+	}
 	if h.Term < l.term {
-		if _, isAck := body.(*wire.LogAck); !isAck {
-			s.sendLeaderHint(l, from)
-		}
 		return
 	}
 	// A version vector can be interpreted only in its own epoch or a later one. This also ensures that every voter

@@ -131,6 +131,9 @@ func (s *shardLogs) campaignIfDue(l *shardLog) {
 		l.due = max(l.due, l.rest)
 	}
 	if s.mono < l.due {
+		if isUrgent && needsNewTerm {
+			s.lookForLeader(l)
+		}
 		return
 	}
 	if needsNewTerm {
@@ -146,6 +149,20 @@ func (s *shardLogs) campaignIfDue(l *shardLog) {
 		}
 	}
 	s.countVotes(l)
+}
+
+// lookForLeader sends the other voters a hint that names no leader, to which a leader responds. An idle leader is
+// otherwise silent, so a voter that has missed its election would hold its commands until its back-off ends.
+func (s *shardLogs) lookForLeader(l *shardLog) {
+	if s.mono < l.nextLook {
+		return
+	}
+	l.nextLook = s.mono + s.config.RetryInterval/4
+	for voter := range l.Voters {
+		if member := s.memberOfVoter(l, voter); member >= 0 {
+			s.sendToMember(member, l.savedAt, &wire.LogAck{LogHeader: l.header()})
+		}
+	}
 }
 
 // receiveVote handles a request for a vote in the current term, or the response to one.
