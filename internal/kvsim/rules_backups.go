@@ -113,7 +113,7 @@ var _ = backupsRules.define(rule{
 		for i := range r.servers {
 			if from, to := r.importRange(i); from < to && r.hasRestored(i) {
 				for number := from; number < to; number++ {
-					if err := r.checkImportIsPresent(&r.plan[number]); err != nil && !r.isKeyStuck(r.plan[number].Key) {
+					if err := r.checkImportIsPresent(&r.plan[number]); err != nil && !r.isKeyStuck(r.plan[number].Key) && !r.mayReplicasDisagree(r.plan[number].Key) {
 						return err
 					}
 				}

@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
@@ -288,7 +289,9 @@ func (s *server) sendResponse(response *core.Response, outbox *netsim.Outbox[Pac
 	if f.replies > 1 { // the first response may still be in flight
 		kept = new(clientResponse)
 	}
-	*kept = clientResponse{response: *response, own: !f.forwarded && !f.proxied && r.plan[number].Op != wire.OpChange, full: outbox.DiskFull(), life: s.life}
+	own := !f.forwarded && !f.proxied && r.plan[number].Op != wire.OpChange &&
+		isSlotAssigned(s.machine, shard.SlotOf(r.plan[number].Key)) // a write can wait for its replicas until its slot has moved
+	*kept = clientResponse{response: *response, own: own, full: outbox.DiskFull(), life: s.life}
 	if s.adopted != nil {
 		kept.epoch = s.adopted.Epoch
 	}

@@ -149,9 +149,10 @@ func (r *run) isShardAbandoned(id shard.ID) bool {
 	}
 	undecidable := r.hasLostQuorum()
 	if len(c.Shards[id-1].Serving) == 0 { // a learner can take over if it returns and the log has a quorum
-		return undecidable || !slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
+		hasLearner := slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
 			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.isDead(r.oracle.serverOf(a.Life))
-		}) && r.exempt(beyondRepair, 0)
+		})
+		return undecidable || (!hasLearner || r.isHeldByUndeletableNode(&c.Shards[id-1].Slots)) && r.exempt(beyondRepair, 0)
 	}
 	for _, i := range c.Shards[id-1].Serving {
 		m := &c.Members[i]
@@ -160,6 +161,17 @@ func (r *run) isShardAbandoned(id shard.ID) bool {
 		}
 	}
 	return r.exempt(beyondRepair, 0)
+}
+
+// isHeldByUndeletableNode reports whether a dead node may hold writes in some of the slots, and cannot be deleted
+// because it is the last owner of its own shard. If the slots have no owner, their learners wait for it (SPEC §20).
+func (r *run) isHeldByUndeletableNode(slots *shard.Set) bool {
+	c := r.oracle.newest
+	return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
+		member := c.MemberOf(a.Life)
+		return member >= 0 && a.Slots.Intersects(slots) && r.isDead(r.oracle.serverOf(a.Life)) &&
+			slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return slices.Equal(s.Serving, []int{member}) })
+	})
 }
 
 // needsLostState reports whether an audit request depends on something that is permanently lost. status is the status
