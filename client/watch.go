@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -156,8 +157,8 @@ func (w *watchIteration) yieldError(err *Error) {
 }
 
 // deliverStep passes a batch of changes to the caller's loop, unless the batch is only a heartbeat. It also records
-// token as the position from which to resume the watch.
-func (w *watchIteration) deliverStep(ctx context.Context, step Step, token string, asOf time.Time) {
+// id as the position from which to resume the watch.
+func (w *watchIteration) deliverStep(ctx context.Context, step Step, id, token string, asOf time.Time) {
 	if step.All || len(step.Changes) > 0 {
 		sess := w.store.sessionOf(ctx)
 		sess.replaceTokens(nil, token) // keep the earlier tokens: one of them may have a later clock than this one
@@ -165,7 +166,7 @@ func (w *watchIteration) deliverStep(ctx context.Context, step Step, token strin
 		w.store.compactSession(ctx, sess, w.prefix, maxHeaderTokenBytes)
 		w.done = !w.yield(step, nil)
 	}
-	w.lastEventID, w.backoff = token, 0
+	w.lastEventID, w.backoff = cmp.Or(id, token), 0
 	w.asOf.Store(&asOf)
 	w.store.discoverMembersIfDue()
 }

@@ -110,12 +110,12 @@ func (w *watchIteration) readEvents(ctx context.Context, in *eventStream) error 
 				step = Step{All: true}
 			}
 			if step.Changes = append(step.Changes, e.Entries...); !e.More {
-				w.deliverStep(ctx, step, e.Token, in.eventFreshnessTime(&e))
+				w.deliverStep(ctx, step, id, e.Token, in.eventFreshnessTime(&e))
 				step, id = Step{}, ""
 			}
 		case "":
 			if id != "" { // an id without data advances the position; nothing else has changed
-				w.deliverStep(ctx, step, id, time.Now())
+				w.deliverStep(ctx, step, id, "", time.Now())
 				step, id = Step{}, ""
 			}
 		}

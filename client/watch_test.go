@@ -3,13 +3,18 @@ package client_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
+	"net/http"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
 // cache is the cache example of docs/store/clients.md, line by line.
@@ -82,4 +87,62 @@ func TestCache(t *testing.T) {
 	if err := <-ended; err == nil {
 		t.Error("the cache ends without a reason")
 	}
+}
+
+// A watch continues while another shard is down, although the cluster has had a transaction. That also holds if the
+// watch was connected to a node of that shard, and has to resume elsewhere.
+func TestWatchWhileOtherShardIsDown(t *testing.T) {
+	for name, first := range map[string]int{"connected": 0, "resumed": 2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := storetest.Start(t, 4, 2).Nodes
+			slices.SortFunc(nodes, func(a, b *storetest.Node) int { return a.Shard() - b.Shard() })
+			ctx, cancel := context.WithTimeout(client.WithSession(t.Context()), 30*time.Second)
+			defer cancel()
+			var changes []client.Part
+			for i := range 10 {
+				changes = append(changes, client.Put(fmt.Sprint("other/", i), i))
+			}
+			if _, err := nodes[0].Client().Write(ctx, changes...); err != nil {
+				t.Fatal(err)
+			}
+			key := keyInShard(nodes[0].Shard(), 2)
+			proxy := &switchingTransport{}
+			proxy.target.Store(&nodes[first].Address)
+			watcher := open(t, client.Config{Nodes: []string{"proxy:1"}, Transport: proxy})
+			for step, err := range watcher.Watch(ctx, key) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				if len(step.Changes) > 0 {
+					return
+				}
+				proxy.target.Store(&nodes[0].Address)
+				nodes[2].Kill()
+				nodes[3].Kill()
+				if err := nodes[0].Client().Put(client.WithSession(ctx), key, 1); err != nil {
+					t.Fatal(err)
+				}
+			}
+			t.Error("the watch did not report the write")
+		})
+	}
+}
+
+// keyInShard returns a key that belongs to the given shard of a new cluster with count shards.
+func keyInShard(number, count int) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint("price/", i); shard.InitialLayout(count).Owner(shard.SlotOf(key)) == shard.ID(number) {
+			return key
+		}
+	}
+}
+
+// switchingTransport sends every request to the node at target, like a load balancer.
+type switchingTransport struct{ target atomic.Pointer[string] }
+
+func (s *switchingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.URL.Host, r.Close = *s.target.Load(), true
+	return http.DefaultTransport.RoundTrip(r)
 }

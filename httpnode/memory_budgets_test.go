@@ -179,7 +179,7 @@ func TestLargeEvent(t *testing.T) {
 	}
 	w := httptest.NewRecorder()
 	s := newEventStream(t.Context(), w, watchQuery{values: true})
-	if !s.sendEvent(entries, "", true) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
+	if !s.sendEvent(entries, "", "", true) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
 		t.Errorf("got an event of %d bytes: %.100s", w.Body.Len(), w.Body)
 	}
 	if s.buffer == nil {

@@ -45,6 +45,8 @@ type watchUpdate struct {
 	topics  []*prefixWatchers  // the watched prefixes that match at least one entry
 	size    int
 
+	undecided page.Undecided // the watchers of these keys must not use this update
+
 	// These fields track the memory of a large update while watchers are sending it; see watchBroadcaster.pinUpdate.
 	// watchBroadcaster.mu guards them.
 	senders int                // watchers that are sending the update
@@ -193,7 +195,8 @@ func (wb *watchBroadcaster) isPartitioned() bool {
 func (wb *watchBroadcaster) publish(update *watchUpdate) {
 	wb.mu.Lock()
 	defer wb.mu.Unlock()
-	wb.now, wb.woken, wb.entries = watchUpdate{known: update.known, token: update.token, asOf: update.asOf}, 0, len(update.entries)
+	wb.now = watchUpdate{known: update.known, token: update.token, asOf: update.asOf, undecided: update.undecided}
+	wb.woken, wb.entries = 0, len(update.entries)
 	if len(update.entries) == 0 {
 		return
 	}
@@ -286,12 +289,12 @@ func (wb *watchBroadcaster) fetchAndPublish(ctx context.Context) fetchResult {
 	ctx, cancel := context.WithTimeout(ctx, 5*broadcasterShardTimeout)
 	defer cancel()
 	_, now, _ := wb.streamPosition()
-	f := watchFetcher{engine: wb.engine, query: page.Query{Since: &now.known, Values: true}}
+	f := watchFetcher{engine: wb.engine, query: page.Query{Since: &now.known, Values: true, Shared: true}}
 	p, outcome := f.fetchWrites(ctx, "", nil)
 	if outcome != fetchDone {
 		return outcome
 	}
-	m := &watchUpdate{entries: p.DrainChanges(), known: p.WatchPosition(), asOf: f.fetchedUpToTime(now.asOf)}
+	m := &watchUpdate{entries: p.DrainChanges(), known: p.WatchPosition(), asOf: f.fetchedUpToTime(now.asOf), undecided: p.Undecided()}
 	slices.SortFunc(m.entries, compareEntriesByTime)
 	for i := range m.entries {
 		m.size += len(m.entries[i].Key) + len(m.entries[i].Value) + entryOverhead

@@ -123,20 +123,20 @@ func (s *eventStream) reject(r *http.Request, reason string) {
 
 // sendEventOrKeepAlive sends an event with the given entries. If there is nothing to report, it sends only an SSE
 // comment and the current event id.
-func (s *eventStream) sendEventOrKeepAlive(entries []wire.Entry, token string) bool {
+func (s *eventStream) sendEventOrKeepAlive(entries []wire.Entry, id, token string) bool {
 	if len(entries) > 0 || s.all || s.more || s.heartbeatEvents {
-		return s.sendEvent(entries, token, false)
+		return s.sendEvent(entries, id, token, false)
 	}
-	return s.writeAndFlush(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), token))
+	return s.writeAndFlush(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), id))
 }
 
 // sendEvent sends entries as one server-sent event. If more is true, the entries are only part of a batch, and may
 // causally depend on entries in the next events. Such an event has no ID or causal token, because the client must not
 // resume from it.
-func (s *eventStream) sendEvent(entries []wire.Entry, token string, more bool) bool {
+func (s *eventStream) sendEvent(entries []wire.Entry, id, token string, more bool) bool {
 	out := s.buffer[:0]
 	if s.more = more; !more {
-		out = append(append(append(out, "id: "...), token...), '\n')
+		out = append(append(append(out, "id: "...), id...), '\n')
 	}
 	out = append(out, `data: {`...)
 	if s.all {

@@ -43,6 +43,9 @@ type watcher struct {
 
 	topic *prefixWatchers
 	next  int // sequence number of the next update to read from the broadcaster
+	// joinedSettled is true if no watched key had an intent when the watcher joined the broadcaster. That stands in for
+	// what the broadcaster does not know about a shard that has been unreachable since it started.
+	joinedSettled bool
 	// newest prevents sending an older value of a key after a newer one. It holds, by key, the timestamps of the
 	// entries that this watcher fetched and sent before the shared watchBroadcaster had them. It is nil once the
 	// watchBroadcaster has caught up.
@@ -110,7 +113,7 @@ func (w *watcher) resumeFromClientState(tokens string) {
 	w.tokens = strings.Join(w.handler.engine.keepTokensOfThisCluster(list), ",")
 	if c := w.handler.engine.currentConfiguration(); c != nil && w.lastEventID != "" {
 		if known, err := page.ParseWatchPosition(c, w.lastEventID); err == nil {
-			w.known, w.token, w.all = *known, w.lastEventID, false
+			w.known, w.token, w.all = *known, strings.TrimSuffix(w.lastEventID, ","), false
 		}
 	}
 }
@@ -151,7 +154,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 			}
 			w.releaseCatchUpSlot() // a slow client must not block other watchers
 			entries := w.takeEntries(p, published.known.Vector, running)
-			return w.sendOrAbortIfStalled(nil, func() bool { return w.sendEvent(entries, "", true) }) && w.acquireCatchUpSlot(ctx)
+			return w.sendOrAbortIfStalled(nil, func() bool { return w.sendEvent(entries, "", "", true) }) && w.acquireCatchUpSlot(ctx)
 		})
 		if outcome == fetchDone {
 			w.reservePageMemory(p, 0)
@@ -174,14 +177,17 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		slices.SortFunc(entries, compareEntriesByTime)
 		_, _, token := p.RangeEndAndToken()
 		w.known, w.token, w.asOf = p.WatchPosition(), string(token), f.fetchedUpToTime(w.asOf)
-		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.token) })
+		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.eventID(), w.token) })
 		w.releaseMemory()
 		switch {
 		case !sent:
 			return false
 		case !running:
-			w.handler.broadcaster.start(watchUpdate{known: w.known, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
+			// The watcher knows the open transactions of only its own keys.
+			from := page.WatchPosition{Context: w.known.Context, Expired: w.known.Expired}
+			w.handler.broadcaster.start(watchUpdate{known: from, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
+			w.joinedSettled = w.known.IsSettled(w.prefix)
 			if w.next, w.ahead = next, (time.Time{}); p.VersionKindsSeen() != 0 && !w.broadcasterHasCaughtUp(&published) {
 				w.ahead, w.newest = time.Now(), nil
 			}
@@ -244,7 +250,7 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 			return true
 		}
 		for _, m := range backlog.updates {
-			if !w.reserveMemoryForUpdate(m) {
+			if w.awaitsTransaction(m) || !w.reserveMemoryForUpdate(m) {
 				return true
 			}
 			sent := w.sendPublishedEntries(w.applyUpdate(m), m.revoked)
@@ -254,6 +260,10 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 		}
 		if w.next = backlog.next; len(backlog.updates) > 0 {
 			continue
+		}
+		if (quiet || !w.ahead.IsZero()) && w.awaitsTransaction(&backlog.now) {
+			sleepUnlessDone(ctx, watchRetryDelay) // the catch-up may succeed at once, and lead here again
+			return true
 		}
 		var poll <-chan time.Time // poll, since updates of other topics do not wake the watcher
 		if !w.ahead.IsZero() {
@@ -267,7 +277,7 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 		}
 		if quiet {
 			w.applyUpdate(&backlog.now)
-			if !w.sendEventOrKeepAlive(nil, w.token) || w.shouldReconnectElsewhere() {
+			if !w.sendEventOrKeepAlive(nil, w.eventID(), w.token) || w.shouldReconnectElsewhere() {
 				return false
 			}
 			quiet = false
@@ -284,10 +294,25 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 	}
 }
 
+// awaitsTransaction reports whether update may lack a transaction's write to a watched key, because a shard is
+// unreachable. The watcher then has to fetch its changes itself.
+func (w *watcher) awaitsTransaction(update *watchUpdate) bool {
+	return update.undecided.HasPrefix(w.prefix) || update.undecided.Unknown && !w.joinedSettled
+}
+
+// positionAfter returns the position of the watcher once its client has seen exactly the writes up to update.
+func (w *watcher) positionAfter(update *watchUpdate) page.WatchPosition {
+	position := update.known
+	position.OpenKnown = position.OpenKnown || w.joinedSettled
+	return position
+}
+
+func (w *watcher) eventID() string { return w.known.EventID(w.token, w.prefix) }
+
 // sendPublishedEntries sends the client one event with entries that the watchBroadcaster has published, unless there
 // are none. It returns false if the stream must end.
 func (w *watcher) sendPublishedEntries(entries []wire.Entry, revoked <-chan struct{}) bool {
-	sent := len(entries) == 0 || w.sendOrAbortIfStalled(revoked, func() bool { return w.sendEvent(entries, w.token, false) })
+	sent := len(entries) == 0 || w.sendOrAbortIfStalled(revoked, func() bool { return w.sendEvent(entries, w.eventID(), w.token, false) })
 	if w.ahead.IsZero() {
 		w.heldSize = 0
 		w.releaseMemory()
@@ -318,7 +343,7 @@ func (w *watcher) bufferWhileClientIsAhead(update *watchUpdate) (entries []wire.
 		}
 	}
 	slices.Reverse(entries)
-	w.known, w.token, w.asOf, w.ahead, w.held = update.known, update.token, update.asOf, time.Time{}, nil
+	w.known, w.token, w.asOf, w.ahead, w.held = w.positionAfter(update), update.token, update.asOf, time.Time{}, nil
 	return entries
 }
 
@@ -341,10 +366,12 @@ func (w *watcher) applyUpdate(update *watchUpdate) (entries []wire.Entry) {
 		}
 		entries = append(entries, e)
 	}
-	if w.newest == nil || update.known.Vector.CoversAll(w.known.Vector) {
-		w.known, w.token, w.newest = update.known, update.token, nil
+	position := w.positionAfter(update)
+	if w.newest == nil || position.Vector.CoversAll(w.known.Vector) {
+		w.known, w.token, w.newest = position, update.token, nil
 		return entries
 	}
+	w.known.OpenKnown = w.known.OpenKnown && position.IsSettled(w.prefix)
 	w.known.Merge(update.known.Context)
 	w.known.Expired = min(w.known.Expired, update.known.Expired)
 	if c := w.handler.engine.currentConfiguration(); c != nil {

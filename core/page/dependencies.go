@@ -17,6 +17,11 @@ import (
 type WatchPosition struct {
 	causal.Context
 	Expired hlc.Time // expiries are known up to this time
+
+	// Open lists the watched keys that had an intent of an unfinished transaction. While a shard is unreachable, the
+	// watcher can rule out transactions on its other keys, but only if OpenKnown states that the list is complete.
+	Open      []string
+	OpenKnown bool
 }
 
 // beginChangeQuery sets up the page to collect watch events: every shard will be queried for the changes that the
@@ -202,6 +207,7 @@ func (p *Page) WatchPosition() WatchPosition {
 			k.Expired, first = s.expiryTime, false
 		}
 	}
+	k.Open, k.OpenKnown = p.openKeys()
 	k.Epoch = max(k.Epoch, p.configuration.Epoch)
 	k.Vector = p.configuration.RemoveRetiredReplicas(k.Vector, k.Epoch)
 	return k
@@ -212,10 +218,10 @@ func (p *Page) WatchPosition() WatchPosition {
 // harmless.
 const expiryOverlap = 60_000 // ms
 
-// ParseWatchPosition returns the position of a watcher from the token of its last changes, or of the first page of a
-// listing. It returns an error if the token does not belong to this cluster.
+// ParseWatchPosition returns the position of a watcher from the id or the token of its last event, or from the token of
+// the first page of a listing. It returns an error if the token does not belong to this cluster.
 func ParseWatchPosition(c *view.Configuration, token string) (*WatchPosition, error) {
-	k := &WatchPosition{}
+	k := &WatchPosition{OpenKnown: strings.HasSuffix(token, settledSuffix)}
 	if _, _, err := c.Tokens.Merge(&k.Context, token, nil, nil); err != nil {
 		return nil, err
 	}

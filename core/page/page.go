@@ -12,6 +12,7 @@
 //	shard_source.go  the parts of one shard
 //	dependencies.go  finding and fetching missing dependencies
 //	transaction.go   transactions that have not reached all their keys
+//	skipped.go       the transactions of a shard that does not respond to a watcher
 package page
 
 import (
@@ -34,6 +35,10 @@ type Query struct {
 	Keys   []string        // if not empty: only these keys, which must be sorted
 	Least  *causal.Context // if not nil: the changes must cover at least this context
 	Since  *WatchPosition  // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
+
+	// Shared is for changes that several watchers share. The page then does not wait for the transactions of a skipped
+	// shard, and the caller must withhold it from the watchers for which Page.Undecided matches.
+	Shared bool
 
 	// Rounds is how often a page queries the shards for missing dependencies before it gives up and is returned without
 	// them (see Page.MayLackDependencies); 0 means 16. A second round is rare: a key must change between two responses,
@@ -66,6 +71,7 @@ type Page struct {
 	rounds          int           // rounds of queries for changes so far
 	requestedVector causal.Vector // vector that the responses of this round will cover
 	torn            bool
+	undecided       Undecided
 }
 
 // New starts an empty page of keys for a client that sent the given causal tokens. If the configuration c is nil, the

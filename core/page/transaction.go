@@ -76,20 +76,16 @@ func (p *Page) forEachVisibleTransactionIntent(yield func(pending *hidden.Pendin
 }
 
 // requestDecisions marks the shards for a query of the transaction decisions that the page still needs, and reports
-// whether there are any. A shard that was skipped as unresponsive may have intents too, so it is queried again if the
-// cluster has seen transactions.
+// whether there are any.
 func (p *Page) requestDecisions() (needsMore bool) {
-	for i := range p.Sources {
-		if s := &p.Sources[i]; s.skipped && p.query.Since != nil && p.VersionKindsSeen()&store.TraceIntents != 0 {
-			s.pollsChanges, s.after, needsMore = true, "", true
-		}
-	}
-	if needsMore {
+	if needsMore = p.requestSkippedIntents(); needsMore {
 		p.forgetDecisions()
 	} else {
 		p.forEachVisibleTransactionIntent(func(_ *hidden.Pending, intent *hidden.Intent, home *ShardSource) {
 			switch _, known := home.decided[intent.Decision]; {
 			case known:
+			case home.skipped && p.query.Shared:
+				p.undecided.Keys = append(p.undecided.Keys, intent.Next.Key)
 			case !home.hasVector:
 				p.torn = true
 			default:
@@ -114,6 +110,7 @@ func (p *Page) recheckOldIntents() (needsMore bool) {
 			return
 		}
 		switch s := p.sourceOf(intent.Next.Key); {
+		case s.skipped && p.query.Shared: // the key is undecided already
 		case !s.hasVector || s.skipped:
 			p.torn = true
 		case written > s.recheckedUpTo:
