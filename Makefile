@@ -55,7 +55,7 @@ lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
 	./scripts/lint-clients
 
-test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, clients, browser, docker, servers, kubernetes or histories
+test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, clients, openapi, browser, docker, servers, kubernetes or histories
 	./scripts/test-with $(WHAT)
 
 test-releases: ## check compatibility with each release: WHAT=names (Go API, flags) or upgrade (clusters of real processes); default: both

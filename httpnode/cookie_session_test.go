@@ -78,8 +78,11 @@ func TestForeignCookies(t *testing.T) {
 			t.Errorf("%d %s; cookies %v, want the bad one and a new one", w.Code, w.Body, v)
 		}
 	}
-	if w := v.do(h, "GET", "/key-value-store/none", `{"causal-metadata":null}`); tokenOf(t, w) != "" || len(v) != 2 {
+	if w := v.do(h, "GET", "/key-value-store/none", `{"causal-metadata":""}`); tokenOf(t, w) != "" || len(v) != 2 {
 		t.Errorf("%s; cookies %v", w.Body, v)
+	}
+	if w := v.do(h, "GET", "/key-value-store/none", `{"causal-metadata":null}`); tokenOf(t, w) == "" {
+		t.Errorf("null overrides the cookies %v: %s", v, w.Body)
 	}
 	wantJSON(t, v.do(h, "GET", "/key-value-store-keys?session=yes", ""), 400, `{"error":"session is \"yes\"; cookie is expected","message":"Error in GET"}`)
 }

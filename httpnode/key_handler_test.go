@@ -90,6 +90,8 @@ func TestKeyRequests(t *testing.T) {
 		{"GET", "/key-value-store/x", `{}`, []string{"X-Causal-Metadata", "A"}, core.Request{Op: wire.OpGet, Key: "x", Tokens: "A"}},
 		{"GET", "/key-value-store/x", `{"causal-metadata":"B"}`, []string{"X-Causal-Metadata", "A"}, core.Request{Op: wire.OpGet, Key: "x", Tokens: "B"}},
 		{"GET", "/key-value-store/x", `{"causal-metadata":""}`, []string{"X-Causal-Metadata", "A"}, core.Request{Op: wire.OpGet, Key: "x"}},
+		{"PUT", "/key-value-store/x?causal-metadata=B", `{"value":1,"causal-metadata":null}`, []string{"X-Causal-Metadata", "A"},
+			core.Request{Op: wire.OpPut, Key: "x", Value: []byte(`1`), Tokens: "A,B"}},
 		{"PUT", "/key-value-store/x", `{"value": {"b" : [ 1.50, null ] } ,"causal-metadata":"A"}`, nil,
 			core.Request{Op: wire.OpPut, Key: "x", Value: []byte(`{"b":[1.50,null]}`), Tokens: "A"}},
 		{"PUT", "/key-value-store/x?w=majority&w=majority", `{"value":1}`, nil, core.Request{Op: wire.OpPut, Key: "x", Value: []byte(`1`), Copies: core.CopiesMajority}},

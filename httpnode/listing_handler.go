@@ -203,7 +203,7 @@ func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request,
 	if texts, ok = causalTokensOfRequest(r, member); !ok {
 		writeError(w, r, http.StatusBadRequest, wrongMetadataMessage)
 	}
-	session.readCookies(h.engine, r, member.text != nil)
+	session.readCookies(h.engine, r, member.isString())
 	texts += session.commaPrefixedTokens()
 	return texts, ok
 }

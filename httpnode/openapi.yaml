@@ -34,7 +34,7 @@ paths:
       - $ref: "#/components/parameters/TokenHeader"
       - $ref: "#/components/parameters/TokenQuery"
       - $ref: "#/components/parameters/Session"
-      - $ref: "#/components/parameters/SessionCookie"
+      - $ref: "#/components/parameters/SessionMarker"
       - $ref: "#/components/parameters/IfMatch"
       - $ref: "#/components/parameters/IfNoneMatch"
       - $ref: "#/components/parameters/RequestId"
@@ -234,7 +234,7 @@ paths:
           description: Resumes a stream at any node, after the event with this id.
           schema: {type: string}
         - $ref: "#/components/parameters/TokenHeader"
-        - $ref: "#/components/parameters/SessionCookie"
+        - $ref: "#/components/parameters/SessionMarker"
         - $ref: "#/components/parameters/RequestId"
       responses:
         "200":
@@ -249,7 +249,8 @@ paths:
               schema:
                 type: string
                 description: >-
-                  Server-sent events. The `data` of each event is an `Event`, and its `id` is a token.
+                  Server-sent events. The `data` of each event is an `Event`, and its `id` is a token,
+                  which may be followed by a comma.
                   Without `pulse`, a comment with the current `id` is sent at least every 15 s. When a
                   stream ends, reconnect to another node with `Last-Event-ID`.
               x-event-data: {$ref: "#/components/schemas/Event"}
@@ -277,7 +278,7 @@ paths:
         - $ref: "#/components/parameters/TokenHeader"
         - $ref: "#/components/parameters/TokenQuery"
         - $ref: "#/components/parameters/Session"
-        - $ref: "#/components/parameters/SessionCookie"
+        - $ref: "#/components/parameters/SessionMarker"
         - $ref: "#/components/parameters/RequestId"
       requestBody:
         required: true
@@ -655,7 +656,7 @@ components:
       in: header
       description: >-
         The token from the client's last response. Several tokens, separated by commas, are merged. A
-        `causal-metadata` field in a JSON body overrides all other tokens, even in a GET.
+        `causal-metadata` string in a JSON body overrides all other tokens, even in a GET.
       schema: {type: string}
     TokenQuery:
       name: causal-metadata
@@ -667,7 +668,7 @@ components:
       in: query
       description: Keep the session's tokens in cookies.
       schema: {type: string, enum: [cookie]}
-    SessionCookie:
+    SessionMarker:
       name: sequitur-session
       in: cookie
       description: >-
@@ -689,8 +690,9 @@ components:
       in: header
       description: >-
         Identifies a write, so that it can be retried safely: 1 to 255 printable ASCII characters,
-        optionally in double quotes. A retry at any node within `repeat-window-seconds` gets the
-        original response.
+        optionally in double quotes. A retry by the same client at any node within
+        `repeat-window-seconds` gets the original response. A key that begins with `sequitur-auto-` is
+        kept for at most 5 minutes.
       schema: {type: string, minLength: 1, maxLength: 257}
     RequestId:
       name: X-Request-Id
@@ -870,7 +872,7 @@ components:
     Message: {type: string, description: A human-readable message.}
     Value: {description: "Any JSON value, including `null`, by default up to 1 MiB. It is returned as the same text, minus insignificant white space."}
     Token: {type: string, pattern: "^[A-Za-z0-9_-]*$", description: Covers everything that the client has seen up to this response.}
-    SentToken: {type: [string, "null"], description: The token from the client's last response. It overrides all other tokens.}
+    SentToken: {type: string, description: "The token from the client's last response. It overrides all other tokens, even if it is empty. `null` is ignored."}
     Address: {type: string, description: "`host:port`, with an IPv6 address in brackets."}
     ShardId: {type: string, pattern: "^[1-9][0-9]*$"}
     Expires: {type: string, format: date-time, description: When the key expires. Absent if it never does.}
@@ -886,7 +888,7 @@ components:
       description: >-
         Whether a quorum committed the write. If false, it is only as durable as a plain write. A PUT
         or DELETE has this field only if it has an `Idempotency-Key` or `quorum=true`.
-    Until: {type: string, format: date-time, description: "A deadline. A write that arrives later is rejected with 503 and has no effect."}
+    Until: {type: string, format: date-time, description: "A deadline. A write whose last byte arrives later is rejected with 503 and has no effect."}
     Amount:
       type: integer
       format: int64

@@ -179,15 +179,13 @@ func writeBodyError(w http.ResponseWriter, r *http.Request, err error) {
 }
 
 // causalTokensOfRequest returns the causal consistency tokens that a client sent with a request. field is the
-// "causal-metadata" field of the JSON body. If it is present, even as "" or null, it overrides the X-Causal-Metadata
-// header. ok is false if the field is neither a string nor null.
+// "causal-metadata" field of the JSON body. If it is a string, even "", it overrides the X-Causal-Metadata header. Null
+// counts as absent, because generated clients send it for a field that is not set. ok is false for any other type.
 func causalTokensOfRequest(r *http.Request, field jsonSpan) (text string, ok bool) {
 	switch {
 	case field.isString():
 		return field.stringValue(), true
-	case field.isNull():
-		return "", true
-	case field.text != nil:
+	case field.text != nil && !field.isNull():
 		return "", false
 	}
 	return strings.Join(r.Header[tokenHeader], ","), true

@@ -183,8 +183,8 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 		opts.recordError(wrongMetadataMessage)
 	}
 	session.wanted = opts.cookie
-	session.readCookies(e, r, opts.token.text != nil)
-	if opts.token.text == nil {
+	session.readCookies(e, r, opts.token.isString())
+	if !opts.token.isString() {
 		request.Tokens += string(opts.tokens) + session.commaPrefixedTokens()
 	}
 	request.Copies = opts.copies

@@ -55,7 +55,15 @@ func badTokenCases(key string) []Case {
 	for _, w := range []string{"0", "2", "x", "", "majority&w=all"} {
 		cases = append(cases, errorCase("PUT", key+"?w="+w, `{"value":1}`, 400, "*"), errorCase("DELETE", key+"?w="+w, ``, 400, "*"))
 	}
-	return append(cases, Case{Method: "GET", Path: key, Token: "nonsense", Status: 400, Want: ErrorBody("*", "GET")})
+	// A node reads the token in the header unless the body has a string instead.
+	for _, request := range [][3]string{
+		{"GET", key, ``}, {"PUT", key, `{"value":1}`}, {"PUT", key, `{"value":1,"causal-metadata":null}`}, {"DELETE", key, `{}`},
+		{"POST", key, `{"add":1}`}, {"POST", key, `{"add":1,"causal-metadata":null}`}, {"GET", ListingPath, `{"causal-metadata":null}`},
+		{"POST", transactionPath, `{"changes":[{"key":"bad","value":1}]}`},
+	} {
+		cases = append(cases, Case{Method: request[0], Path: request[1], Body: request[2], Token: "nonsense", Status: 400, Want: ErrorBody("*", request[0])})
+	}
+	return cases
 }
 
 // unsupportedOptionCases returns writes with unsupported or contradictory options.
