@@ -112,7 +112,9 @@ func (m *Machine) serveListing(c *call) {
 // respondWithKeys responds with one part of the keys in this node's shard.
 func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	l.lastListedAt = max(l.mono, 1)
-	observed := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: l.spare[:0]}
+	// A missing key may be a dropped tombstone. The watermark stands in for its dependencies, which the page's earlier
+	// parts may lack.
+	observed := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: append(l.spare[:0], l.collector.watermark.Vector...)}
 	// The buffer stays in memory until the response is sent, so its capacity is only enough for a full page of short
 	// keys.
 	part := make([]byte, 0, min(l.config.ChunkBytes, 32*q.Limit)+64)
