@@ -5,11 +5,13 @@ import (
 )
 
 // Add adds n to a counter and returns the new value. A counter is a key whose value is an integer, and a missing key
-// counts as 0. Add fails with [Invalid] if the key has any other value or a time to live.
+// counts as 0. Add fails with [Invalid] if the key has any other value.
 //
-// With [AtLeast], [AtMost] or a condition, the addition needs a quorum. If it fails with [NotMet], Add returns the
-// current value of the counter. Other additions proceed without a quorum: during a partition both sides accept them,
-// each side returns its own sum, and no addition is lost.
+// With [AtLeast], [AtMost], a condition or a time to live, the addition needs a quorum. If it fails with [NotMet], Add
+// returns the current value of the counter. Other additions proceed without a quorum: during a partition both sides
+// accept them, each side returns its own sum, and no addition is lost.
+//
+// Add(ctx, key, 1, AtMost(100), TTL(time.Minute)) is a rate limiter that admits 100 calls per window.
 func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option) (sum int64, err error) {
 	a, err := s.sendWrite(ctx, newSingleKeyWrite(keyChange{key: key, Add: &n}, options))
 	if failed, _ := keyOfFailedCondition(err); err == nil || failed == key && a != nil {

@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Code classifies a failed call, and indicates whether a write was applied. A Code is itself an error, so test for
@@ -28,6 +29,10 @@ type Error struct {
 	Node   string // the URL of the node; "" if no node was contacted
 	Reason string // a human-readable description
 	Cause  error  // the underlying error, such as that of a context; may be nil
+
+	// Expires is the expiry time of Key, if the response has one. With NotMet, it is for example the end of a rate
+	// limiter's window.
+	Expires time.Time
 }
 
 func (e *Error) Error() string {

@@ -186,7 +186,8 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	if code == "" || code == codeNotFound && r.key != "" {
 		return attemptOutcome{node: n, response: resp}
 	}
-	return attemptOutcome{node: n, sent: begin, response: resp, err: &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason()}}
+	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires}
+	return attemptOutcome{node: n, sent: begin, response: resp, err: failure}
 }
 
 // noResponseError returns the error for a request that n did not respond to.

@@ -8,9 +8,9 @@ import (
 
 // Option configures a write. The zero Option has no effect.
 //
-// [TTL], [AtLeast], [AtMost] and the conditions [IfAbsent], [IfExists] and [IfMatch] apply to one key. All other
-// options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and the
-// second kind to Write itself.
+// [TTL], [SlidingTTL], [AtLeast], [AtMost] and the conditions [IfAbsent], [IfExists] and [IfMatch] apply to one key.
+// All other options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and
+// the second kind to Write itself.
 type Option struct {
 	applyKey   func(*keyChange)
 	applyWrite func(*writeBuilder)
@@ -27,10 +27,19 @@ func (o Option) addToWrite(w *writeBuilder) {
 	}
 }
 
-// TTL makes the key expire after the given duration, rounded up to whole seconds, unless it is written again before
+// TTL makes the key expire after the given duration, rounded up to whole seconds, unless a Put replaces it before
 // then.
-func TTL(after time.Duration) Option {
-	return Option{applyKey: func(c *keyChange) { c.TTL = json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10)) }}
+//
+// A counter or set that already has an expiry time keeps it, so the first change starts a fixed window. Every change of
+// a counter or set that expires needs a quorum.
+func TTL(after time.Duration) Option { return ttlOption(after, false) }
+
+// SlidingTTL is like [TTL] for a counter or set, but each successful change with this option restarts the time to live.
+func SlidingTTL(after time.Duration) Option { return ttlOption(after, true) }
+
+func ttlOption(after time.Duration, refresh bool) Option {
+	seconds := json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10))
+	return Option{applyKey: func(c *keyChange) { c.TTL, c.Refresh = seconds, refresh }}
 }
 
 // AtLeast makes an addition to a counter fail with [NotMet] if the counter's new value would be less than n.

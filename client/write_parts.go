@@ -47,15 +47,16 @@ func Check(key string, condition Option) Part {
 // keyChange is the operation that a write performs on one key, with its conditions. Its exported fields form the JSON
 // body of a single-key request.
 type keyChange struct {
-	Value  json.RawMessage   `json:"value,omitempty"`
-	Delete bool              `json:"delete,omitempty"`
-	Add    *int64            `json:"add,omitempty"`
-	Min    *int64            `json:"min,omitempty"`
-	Max    *int64            `json:"max,omitempty"`
-	Insert []json.RawMessage `json:"insert,omitempty"`
-	Remove []json.RawMessage `json:"remove,omitempty"`
-	Holder json.RawMessage   `json:"lease,omitempty"`
-	TTL    json.Number       `json:"ttl,omitempty"`
+	Value   json.RawMessage   `json:"value,omitempty"`
+	Delete  bool              `json:"delete,omitempty"`
+	Add     *int64            `json:"add,omitempty"`
+	Min     *int64            `json:"min,omitempty"`
+	Max     *int64            `json:"max,omitempty"`
+	Insert  []json.RawMessage `json:"insert,omitempty"`
+	Remove  []json.RawMessage `json:"remove,omitempty"`
+	Holder  json.RawMessage   `json:"lease,omitempty"`
+	TTL     json.Number       `json:"ttl,omitempty"`
+	Refresh bool              `json:"refresh,omitempty"`
 
 	key       string
 	condition [2]string // name and value of a conditional header; empty if unconditional
@@ -132,6 +133,9 @@ func (c keyChange) withOptions(options []Option) keyChange {
 // isSetChange reports whether the change inserts elements into a set or removes some.
 func (c *keyChange) isSetChange() bool { return len(c.Insert)+len(c.Remove) > 0 }
 
+// isUpdate reports whether the change updates a counter or a set.
+func (c *keyChange) isUpdate() bool { return c.Add != nil || c.isSetChange() }
+
 // hasBounds reports whether the change has the option AtLeast or AtMost.
 func (c *keyChange) hasBounds() bool { return c.Min != nil || c.Max != nil }
 
@@ -140,12 +144,12 @@ func (c *keyChange) isPutOrDelete() bool { return c.Value != nil || c.Delete }
 
 // modifiesKey reports whether the change modifies its key, as opposed to only checking it.
 func (c *keyChange) modifiesKey() bool {
-	return c.isPutOrDelete() || c.Add != nil || c.isSetChange() || c.Holder != nil
+	return c.isPutOrDelete() || c.isUpdate() || c.Holder != nil
 }
 
 // isConditional reports whether the change depends on the current value of its key.
 func (c *keyChange) isConditional() bool {
-	return c.condition[0] != "" || c.lease != nil || c.hasBounds() || c.Holder != nil
+	return c.condition[0] != "" || c.lease != nil || c.hasBounds() || c.Holder != nil || c.TTL != "" && c.isUpdate()
 }
 
 // invalidReason returns why the change is invalid, or "" if it is valid.
@@ -157,8 +161,8 @@ func (c *keyChange) invalidReason() string {
 		return fmt.Sprintf("the tag must not contain control characters, got %.100q; use Entry.Tag", c.condition[1])
 	case c.hasBounds() && c.Add == nil:
 		return "AtLeast and AtMost apply only to Add"
-	case c.TTL != "" && !c.isPutOrDelete() && c.Holder == nil:
-		return "TTL applies only to Put; counters and sets do not expire"
+	case c.Refresh && !c.isUpdate():
+		return "SlidingTTL applies only to Add, Insert and Remove"
 	case !c.modifiesKey() && !c.isConditional():
 		return "Check requires a condition, such as IfExists"
 	}
@@ -184,10 +188,13 @@ func (c keyChange) addToWrite(w *writeBuilder) {
 	case c.condition[0] != "" && other.condition[0] != "" && c.condition != other.condition,
 		c.lease != nil && other.lease != nil && c.lease != other.lease:
 		w.markInvalid(c.key, "the write has two different conditions for this key; use only one")
+	case c.TTL != "" && other.TTL != "" && (c.TTL != other.TTL || c.Refresh != other.Refresh):
+		w.markInvalid(c.key, "the write has two different times to live for this key; use only one")
 	}
 	condition, lease := cmp.Or(c.condition, other.condition), cmp.Or(c.lease, other.lease)
 	if other.modifiesKey() {
 		other.Insert, other.Remove = concatElements(other.Insert, c.Insert), concatElements(other.Remove, c.Remove)
+		other.TTL, other.Refresh = cmp.Or(other.TTL, c.TTL), other.Refresh || c.Refresh
 	} else {
 		*other = c
 	}

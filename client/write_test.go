@@ -65,6 +65,50 @@ func TestCountersAndSets(t *testing.T) {
 	wantValues(ctx, t, store, map[string]string{"stock": "4", "cart": `["<b>",1]`, "none": ""})
 }
 
+func TestExpiringCountersAndSets(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	expiry := func(key string, parts ...client.Part) time.Time {
+		t.Helper()
+		results, err := store.Write(ctx, parts...)
+		wantErr(t, err, nil)
+		return results[key].Expires
+	}
+	end := expiry("n", client.Add("n", 1, client.TTL(time.Hour)))
+	if kept := expiry("n", client.Add("n", 1, client.TTL(2*time.Hour))); end.IsZero() || !kept.Equal(end) {
+		t.Errorf("TTL moved the expiry time from %v to %v", end, kept)
+	}
+	_, err := store.Add(ctx, "n", 1, client.AtMost(2), client.SlidingTTL(2*time.Hour))
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.NotMet || !e.Expires.Equal(end) {
+		t.Errorf("got %#v, want NotMet until %v", err, end)
+	}
+	if moved := expiry("n", client.Add("n", 1, client.SlidingTTL(2*time.Hour))); moved.Sub(end) < time.Hour {
+		t.Errorf("SlidingTTL moved the expiry time from %v to %v, want an hour later", end, moved)
+	}
+	if expiry("s", client.Insert("s", 1), client.Insert("s", 2, client.TTL(time.Second))).IsZero() {
+		t.Error("the time to live of the second insertion was ignored")
+	}
+	eventually(t, "the set to expire", func() bool {
+		exists, err := store.Get(ctx, "s", nil)
+		return err == nil && !exists
+	})
+	wantErr(t, store.Insert(ctx, "s", 3), nil)
+	wantValues(ctx, t, store, map[string]string{"n": "3", "s": "[3]"})
+	wantErr(t, errOf(store.Write(ctx, client.Insert("s", 1, client.TTL(time.Hour)), client.Remove("s", 2, client.SlidingTTL(time.Hour)))), client.Invalid)
+}
+
+func TestFullSet(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	wantErr(t, store.Insert(ctx, "s", strings.Repeat("a", 100<<10)), nil)
+	for _, size := range []int{100 << 10, 200 << 10} { // the second cannot fit into any set
+		err := store.Insert(ctx, "s", strings.Repeat("b", size))
+		if wantErr(t, err, client.Invalid); !strings.Contains(err.Error(), "131072 bytes") || !strings.Contains(err.Error(), "one key per element") {
+			t.Errorf("the error %q lacks the limit or the alternative", err)
+		}
+	}
+}
+
 // TestBothSidesWrite partitions one node, and checks that both sides accept additions, insertions and transactions.
 // Until the node detects the partition it may forward an addition to the other side, with an unknown outcome.
 func TestBothSidesWrite(t *testing.T) {
@@ -183,7 +227,7 @@ func TestInvalidWrites(t *testing.T) {
 		"apply to one key":                write(client.Put("a", 1), client.IfAbsent()),
 		"applies to the whole write":      write(client.Put("a", 1, client.WaitForAllReplicas())),
 		"apply only to Add":               put(client.AtLeast(0)),
-		"TTL applies only to Put":         add(client.TTL(time.Second)),
+		"SlidingTTL applies only to Add":  write(client.Put("x", 1, client.SlidingTTL(time.Second))),
 		"idempotency key must have 1 to":  put(client.IdempotencyKey("")),
 		"printable":                       put(client.IdempotencyKey("a\nb")),
 		"must be positive, got 0s":        func(ctx context.Context, s *client.Store) error { return errOf(s.Acquire(ctx, "a", 1, 0)) },

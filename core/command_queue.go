@@ -84,14 +84,19 @@ func (c *call) needsBarrier() bool {
 		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
 }
 
-// promoteCounterReset turns c into a command if it is a plain PUT or DELETE of a counter with decided additions, and
-// reports whether it did. A sum cannot be cut at a timestamp, so only the log can order a reset with these additions.
-// Without a quorum the call stays a plain write; see demoteCounterReset.
+// promoteCounterReset turns c into a command if it is a plain PUT or DELETE of a counter with decided additions, or of
+// a counter or set that expires, and reports whether it did. Such a value cannot be cut at a timestamp, so only the log
+// can order a reset with its updates. Without a quorum the call stays a plain write; see demoteCounterReset.
 func (m *Machine) promoteCounterReset(c *call, current *store.Version) bool {
-	if current == nil || !current.IsCounterOrSet() || c.reset != resetPlain || c.isImport() || m.stopRequested {
+	if current == nil || len(current.Notes) == 0 || c.reset != resetPlain || c.isImport() || m.stopRequested {
 		return false
 	}
-	if state := current.State(); state.Kind() != merge.Counter || state.DecidedAt() == 0 || m.logs.obstacle() != "" {
+	decided := current.Metadata().Expires != 0 && !current.Deleted
+	if current.IsCounterOrSet() {
+		state := current.State()
+		decided = state.Kind() == merge.Counter && state.DecidedAt() != 0
+	}
+	if !decided || m.logs.obstacle() != "" {
 		return false
 	}
 	c.reset, c.condition = resetPromoted, Condition{Asked: true, Not: true, Tags: []wire.Tag{{}}} // no value has the zero tag

@@ -130,7 +130,7 @@ func (m *Machine) executeCall(c *call) {
 	}
 	current, after := m.expirer.lookupWithExpiry(c)
 	switch {
-	case c.op != wire.OpGet && current != nil && current.IsCounterOrSet() && m.promoteCounterReset(c, new(*current)):
+	case c.op != wire.OpGet && current != nil && len(current.Notes) > 0 && m.promoteCounterReset(c, new(*current)):
 	case c.isImport() && current != nil && current.Clock() >= c.importTime:
 		m.probe(ProbeImportSuperseded)
 		m.respondWhenConfirmed(c, resultForVersion(wire.StatusAnswered, current, after))

@@ -16,8 +16,8 @@ import (
 
 // write NODE [id=ID] [alone] [w=majority|all] [as=LABEL] [after=LABEL,…]: sends one write with the changes in the
 // following lines. Each line is a KEY and one of "put VALUE", "delete", "add N", "insert VALUE…", "remove VALUE…",
-// "lease HOLDER" and "check". Its options are if=…, ttl=SECONDS, min=N, and number=LABEL for the fencing token in
-// that response.
+// "lease HOLDER" and "check". Its options are if=…, ttl=SECONDS, refresh, min=N, max=N, and number=LABEL for the
+// fencing token in that response.
 func (s *script) cmdWrite(d directive) {
 	w := wire.Write{ID: d.option("id"), Alone: d.has("alone")}
 	for line := range strings.Lines(d.data.Input) {
@@ -40,6 +40,10 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 			c.TTL = uint32(number)
 		case "min":
 			c.Bounds = &wire.Bounds{Min: number, Max: math.MaxInt64}
+		case "max":
+			c.Bounds = &wire.Bounds{Min: math.MinInt64, Max: number}
+		case "refresh":
+			c.Refresh = true
 		case "number":
 			outcome, _ := wire.ReadOutcome(s.replies[s.ids[value]].Value)
 			if _, err := fmt.Sscanf(string(outcome.Effects[0].Value), `{"number":%d`, &c.Lease); err != nil {

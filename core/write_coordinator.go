@@ -144,6 +144,9 @@ func (w *coordinatedWrite) recordResult(r *callResult) (outdated bool) {
 func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
 	switch outdated := w.recordResult(&r); {
 	case outdated && !w.gone && w.scheduleRetry(w.sendSingleKeyWrite):
+	case !w.decided && foundExpiringValue(&r):
+		w.RequireQuorum, w.follows = true, w.seen.Clone()
+		w.sendSingleKeyWrite()
 	case r.status.RevealsState():
 		w.respondWithOutcome(r)
 	case r.status == wire.StatusReused || !w.doubt:
@@ -153,6 +156,16 @@ func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
 	default:
 		w.respondToClient(callResult{status: wire.StatusUnknown})
 	}
+}
+
+// foundExpiringValue reports whether an owner has rejected a plain update because its key has a time to live. Only a
+// command can update such a key.
+func foundExpiringValue(r *callResult) bool {
+	if r.status != wire.StatusUnmet && r.status != wire.StatusUnconfirmed {
+		return false
+	}
+	outcome, _ := wire.ReadOutcome(r.value)
+	return len(outcome.Effects) == 1 && outcome.Effects[0].Status == wire.StatusUnfit && outcome.Effects[0].Expires != 0
 }
 
 // respondWithOutcome responds to the client with r, whose value is an encoded wire.Outcome. It derives the status of
@@ -166,7 +179,7 @@ func (w *coordinatedWrite) respondWithOutcome(r callResult) {
 	case len(outcome.Effects) > 0 && outcome.Effects[0].Failed():
 		r.status, r.reason = outcome.Effects[0].Status, ""
 		if r.status == wire.StatusUnfit {
-			r.reason = wrongValueTypeMessage(&w.Changes[min(outcome.Failed, len(w.Changes)-1)])
+			r.reason = w.Changes[min(outcome.Failed, len(w.Changes)-1)].UnfitReason(outcome.Effects[0].Value, w.config.MaxSetBytes) + nothingWritten
 		}
 	case r.status != wire.StatusUnconfirmed:
 		r.status = wire.StatusAnswered
@@ -176,13 +189,6 @@ func (w *coordinatedWrite) respondWithOutcome(r callResult) {
 		r.context, r.merged = causal.Pack(w.seen), true
 	}
 	w.respondToClient(r)
-}
-
-func wrongValueTypeMessage(c *wire.Change) string {
-	if c.Action == wire.Add {
-		return "Cannot add: the current value must be an integer without a time to live, and the sum must be within ±9007199254740991" + nothingWritten
-	}
-	return "Cannot change the set: the current value must be an array without a time to live, and the result must not exceed the size limit" + nothingWritten
 }
 
 // respondToClient finishes the write and sends the result r to its client. It does nothing if the write has already

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"time"
+
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -43,7 +45,7 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 			return
 		}
 	}
-	merges := change.Action == wire.Add || change.Action == wire.Amend
+	merges := change.IsUpdate()
 	if c.step.Kind == hidden.Apply && !merges && m.promoteCounterReset(c, current) {
 		return
 	}
@@ -111,10 +113,10 @@ func (m *Machine) evaluateChange(change *wire.Change, current *store.Version, ma
 		next.Value = wire.LeaseValue(uint64(mark.Time>>leaseBits), change.Value)
 		effect.Value = next.Value
 	case wire.Add, wire.Amend:
-		if change.Action == wire.Add || !m.configuration.HasShardLogs() {
-			mark.Time = 0
+		if failure.Expires != 0 && !change.Refresh {
+			effect.Expires = failure.Expires
 		}
-		if failure.Status = m.applyCounterOrSetChange(change, current, &next, mark); failure.Status != 0 {
+		if failure.Status = m.applyCounterOrSetChange(change, current, &next, mark, effect.Expires); failure.Status != 0 {
 			return next, failure
 		}
 		if change.Action == wire.Add {
@@ -123,7 +125,9 @@ func (m *Machine) evaluateChange(change *wire.Change, current *store.Version, ma
 	case wire.Put:
 	}
 	if receipts := m.inheritedReceipts(current); receipts != nil {
-		next.Notes = store.Metadata{Receipts: receipts, State: next.Metadata().State}.Encode()
+		notes := next.Metadata()
+		notes.Receipts = receipts
+		next.Notes = notes.Encode()
 	}
 	return next, effect
 }
@@ -138,7 +142,18 @@ func statusOfEffect(effect *wire.Effect) Status {
 
 // applyCounterOrSetChange stores in next the counter or set that results from applying change to current. It
 // returns the status of a failure, or zero on success.
-func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *store.Version, mark merge.Mark) Status {
+//
+// If expires is not zero, next expires at that time, and has no state. Replicas reach an expiry at different moments,
+// so they could not agree on which concurrent updates it has removed. Instead, only commands update such a key, and
+// each replaces the whole value.
+func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *store.Version, mark merge.Mark, expires hlc.Time) Status {
+	if expires != 0 && mark.Author != merge.Decided {
+		return wire.StatusUnfit // the coordinator sends it again as a command
+	}
+	now := mark.Time
+	if change.Action == wire.Add || !m.configuration.HasShardLogs() {
+		mark.Time = 0
+	}
 	state, ok := m.crdtStateOf(current)
 	kind := state.Kind()
 	if change.Action == wire.Amend {
@@ -157,7 +172,13 @@ func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *st
 		}
 		state.Add(mark, change.Amount)
 	}
-	if next.SetState(&state, nil); len(change.Insert) > 0 && len(next.Value) > m.config.MaxSetBytes {
+	if expires == 0 {
+		next.SetState(&state, nil)
+	} else {
+		next.Value, next.Notes = state.Value(), store.Metadata{Expires: expires}.Encode()
+		next.TTL = max(1, secondsOf(time.Duration(expires.Millis()-now.Millis())*time.Millisecond))
+	}
+	if len(change.Insert) > 0 && len(next.Value) > m.config.MaxSetBytes {
 		return wire.StatusUnfit
 	}
 	return 0
@@ -184,8 +205,7 @@ func (m *Machine) crdtStateOf(v *store.Version) (state merge.State, ok bool) {
 	case len(v.Value) > m.config.MaxSetBytes:
 		return state, false
 	default:
-		state, ok = merge.Found(v.Rank(), v.Value)
-		return state, ok && v.TTL == 0
+		return merge.Found(v.Rank(), v.Value)
 	}
 }
 

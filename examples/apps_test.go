@@ -33,7 +33,7 @@ func TestUnderFaults(t *testing.T) {
 	nodes := storetest.Start(t, 6, 2)
 	w := &world{t: t, nodes: nodes, counts: map[string]int{}, stopped: make(chan struct{})}
 	defer w.stop()
-	checks := []func(context.Context){runInventory(w), runBank(w), runQueue(w), runElection(w)}
+	checks := []func(context.Context){runInventory(w), runBank(w), runQueue(w), runElection(w), runRateLimiter(w)}
 
 	some := func() *storetest.Node { return nodes.Nodes[rand.IntN(len(nodes.Nodes))] }
 	lasting := func(begin func()) func() { return func() { begin(); time.Sleep(faultDuration) } }
@@ -92,7 +92,7 @@ type world struct {
 }
 
 // progress lists the events that show that all applications are making progress.
-var progress = []string{"sales", "transfers", "listings", "watch steps", "jobs", "decisions"}
+var progress = []string{"sales", "transfers", "listings", "watch steps", "jobs", "decisions", "admitted requests", "denied requests"}
 
 func (w *world) client() *client.Store {
 	transport := new(http.Transport)

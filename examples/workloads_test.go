@@ -212,3 +212,48 @@ func runElection(w *world) (check func(context.Context)) {
 		}
 	}
 }
+
+func runRateLimiter(w *world) (check func(context.Context)) {
+	const limit, window = 10, time.Second
+	var mu sync.Mutex
+	admitted := map[int64][]int64{} // the values of Remaining, by the end of their window in milliseconds
+	full := map[int64]bool{}        // the windows that have denied a request
+	for range 4 {
+		limiter := examples.RateLimiter{Store: w.client(), Limit: limit, Window: window}
+		w.repeat(200*time.Millisecond, func(ctx context.Context) error {
+			quota, err := limiter.Allow(ctx, "ada")
+			mu.Lock()
+			defer mu.Unlock()
+			if end := quota.Reset.UnixMilli(); quota.Allowed {
+				admitted[end] = append(admitted[end], quota.Remaining)
+				w.count("admitted requests")
+			} else if err == nil {
+				full[end] = true
+				w.count("denied requests")
+			}
+			return err
+		})
+	}
+	return func(context.Context) {
+		var previous int64
+		for _, end := range slices.Sorted(maps.Keys(admitted)) {
+			if end-previous < window.Milliseconds() {
+				w.t.Errorf("the window that ends at %d ms overlaps the one that ends at %d ms", end, previous)
+			}
+			previous = end
+			// Each window counts from zero, and counts each request once.
+			remaining := slices.Sorted(slices.Values(admitted[end]))
+			for i, n := range remaining {
+				if n < 0 || n != int64(limit-len(remaining)+i) {
+					w.t.Errorf("the window that ends at %d ms admitted requests with %v remaining", end, remaining)
+					break
+				}
+			}
+		}
+		for end := range full {
+			if len(admitted[end]) != limit {
+				w.t.Errorf("the window that ends at %d ms denied a request after admitting %d, want %d", end, len(admitted[end]), limit)
+			}
+		}
+	}
+}

@@ -134,9 +134,6 @@ func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect) []
 	return append(buf, '}')
 }
 
-// setTooLargeMessage is the error message with which the state machine rejects a set that grows beyond its limit.
-const setTooLargeMessage = "Cannot change the set: the current value must be an array without a time to live, and the result must not exceed the size limit. Nothing was written"
-
 // rejectOversizedInsert rejects a request that inserts more elements into a set than any set can hold. The write is
 // never sent to the node that owns the key. The key is only read, because the error response includes its current
 // value.
@@ -152,7 +149,7 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 		response.Value, response.Expires = nil, 0
 	}
 	if read && req.oversized.ConditionsHold(exists, response.Value) {
-		response.Status, response.Reason = wire.StatusUnfit, setTooLargeMessage
+		response.Status, response.Reason = wire.StatusUnfit, req.oversized.UnfitReason(response.Value, k.maxSetSize)+". Nothing was written"
 	} else if read {
 		response.Status = wire.StatusUnmet
 	}

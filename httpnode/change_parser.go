@@ -52,6 +52,10 @@ func (d *parsedChange) parseOperationField(name string, value jsonSpan) bool {
 		if !value.isNull() {
 			d.ensureCounterBounds().Max = d.parseInteger("max", value, -wire.MaxCount)
 		}
+	case "refresh":
+		if d.Refresh = string(value.text) == "true"; !d.Refresh && string(value.text) != "false" && !value.isNull() {
+			d.opts.recordError("refresh must be true or false, got %.100s", value.text)
+		}
 	case "insert":
 		d.insert = d.checkSetElementArray("insert", value)
 	case "remove":
@@ -97,7 +101,7 @@ func (d *parsedChange) parseTransactionField(name []byte, value jsonSpan) {
 		d.Lease = uint64(d.parseInteger("if-lease", value, 1))
 	default:
 		if !d.parseOperationField(string(name), value) {
-			d.opts.recordError("%.100q is not a field of a change; the fields are key, value, ttl, delete, add, min, max, insert, remove, lease, "+
+			d.opts.recordError("%.100q is not a field of a change; the fields are key, value, ttl, refresh, delete, add, min, max, insert, remove, lease, "+
 				"if-match, if-none-match, if-value and if-lease", name)
 		}
 	}
@@ -209,8 +213,10 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 		d.opts.recordError("ttl is missing: a lease requires a time to live in seconds")
 	case d.Action == wire.Acquire && (d.Lease != 0 || d.If.Asked && !d.If.Not):
 		d.opts.recordError("The condition can never hold, because a lease is acquired only if its key does not exist; to renew a lease, write its value")
-	case ttl != 0 && d.Action != wire.Put && d.Action != wire.Acquire:
-		d.opts.recordError("ttl applies only to a value or a lease; counters and sets do not expire")
+	case ttl != 0 && (d.Action == wire.Delete || d.Action == wire.Check):
+		d.opts.recordError("ttl requires value, add, insert, remove or lease")
+	case d.Refresh && (ttl == 0 || !d.IsUpdate()):
+		d.opts.recordError("refresh requires ttl, and one of add, insert and remove")
 	case d.Action == wire.Check && !d.If.Asked && d.Lease == 0:
 		d.opts.recordError("A change requires an action or a condition")
 	}

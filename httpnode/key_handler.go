@@ -27,7 +27,7 @@ type keyHandler struct {
 	*clientAPI
 	maxKeyLength int
 	maxValueSize int
-	maxSetSize   int // in bytes; every node would reject a larger set
+	maxSetSize   int // in bytes
 	// authorizeChanges reports whether the client has the permissions for every key that a request changes. If not, it
 	// writes the error response.
 	authorizeChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool

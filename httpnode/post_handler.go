@@ -124,7 +124,7 @@ func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Reque
 	switch {
 	case size <= k.maxValueSize:
 		for i := range drafts {
-			if !drafts[i].copyValues(k.maxSetSize) {
+			if !drafts[i].copyValues(max(k.maxSetSize, maxSetBytes)) {
 				req.oversized = &req.Changes[i]
 				break
 			}

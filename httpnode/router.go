@@ -31,7 +31,7 @@ func (n *Node) routes(a *clientAPI) []route {
 	const shards = "/key-value-store-shard/"
 	k := &keyHandler{
 		clientAPI: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize,
-		maxSetSize: max(n.config.Machine.MaxSetBytes, maxSetBytes), authorizeChanges: n.authorizeChanges,
+		maxSetSize: n.config.Machine.MaxSetBytes, authorizeChanges: n.authorizeChanges,
 	}
 	one := func(_ *http.Request, params httprouter.Params) string { return keyFromPath(params) }
 	return []route{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
@@ -17,15 +18,25 @@ type Metadata struct {
 	Joint    uint64
 	Receipts []byte // idempotency records of earlier writes, until they get their own system keys; see package hidden
 	State    []byte // an encoded merge.State; nil for a plain version
+	// Expires is the expiry time of a counter or set with a time to live, which its updates pass on from version to
+	// version. Such a version has no State, because only commands update it.
+	Expires hlc.Time
 }
+
+// expiresBytes is the size of an encoded Metadata.Expires. It takes the place of State, which is always longer.
+const expiresBytes = 8
 
 // Encode returns the encoding of n for Version.Notes.
 func (n Metadata) Encode() []byte {
-	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 {
+	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 && n.Expires == 0 {
 		return nil
 	}
 	buf := make([]byte, 0, 16+len(n.Receipts)+len(n.State))
-	return append(codec.AppendBytes(codec.AppendUint(buf, n.Joint), n.Receipts), n.State...)
+	buf = codec.AppendBytes(codec.AppendUint(buf, n.Joint), n.Receipts)
+	if n.Expires != 0 {
+		return codec.AppendFixed64(buf, uint64(n.Expires))
+	}
+	return append(buf, n.State...)
 }
 
 // Metadata decodes the version's metadata. The result aliases v.Notes.
@@ -35,13 +46,17 @@ func (v *Version) Metadata() (n Metadata) {
 	}
 	r := codec.NewReader(v.Notes)
 	n.Joint, n.Receipts = r.Uint(), r.Bytes()
-	if r.Err() == nil && r.Remaining() > 0 {
+	switch {
+	case r.Err() != nil:
+	case r.Remaining() == expiresBytes:
+		n.Expires = hlc.Time(r.Fixed64())
+	case r.Remaining() > 0:
 		n.State = r.Raw(r.Remaining())
 	}
 	return n
 }
 
-// IsCounterOrSet reports whether v is a counter or a set.
+// IsCounterOrSet reports whether v is a counter or a set that has a state, and so merges with concurrent updates.
 func (v *Version) IsCounterOrSet() bool { return len(v.Notes) > 0 && v.Metadata().State != nil }
 
 // State decodes the state of a counter or set.

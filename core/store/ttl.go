@@ -13,6 +13,9 @@ func (v *Version) Expires() hlc.Time {
 	if v.TTL == 0 {
 		return 0
 	}
+	if at := v.Metadata().Expires; at != 0 {
+		return max(at, v.Clock()) // a transaction may commit after that time
+	}
 	return v.Clock() + hlc.At(int64(v.TTL)*1000)
 }
 

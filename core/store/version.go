@@ -43,7 +43,7 @@ type Version struct {
 	Context causal.Packed // the write's causal past, including itself; its clock is the write's timestamp
 	Value   []byte        // JSON text; nil for a tombstone
 	Deleted bool
-	TTL     uint32 // seconds from the timestamp until the key expires; 0 means never
+	TTL     uint32 // seconds from the timestamp until the key expires, rounded up (see Expires); 0 means never
 	Notes   []byte // encoded version metadata, or nil; see Metadata
 }
 

@@ -48,7 +48,11 @@ type Change struct {
 	Key    string
 	Action Action
 	Value  []byte // Put, Acquire: compact JSON text
-	TTL    uint32 // Put, Acquire: seconds after which the key is deleted; 0: never
+
+	// TTL is the number of seconds after which the key is deleted. With 0, the value of a Put never expires. Add and
+	// Amend keep the expiry time that the key already has, unless Refresh is set.
+	TTL     uint32
+	Refresh bool
 
 	Amount int64   // Add
 	Bounds *Bounds // Add: limits for the sum, or nil
@@ -62,22 +66,24 @@ type Change struct {
 // Bounds is the inclusive range in which a counter must lie after an increment.
 type Bounds struct{ Min, Max int64 }
 
+// IsUpdate reports whether the change updates a counter or a set.
+func (c *Change) IsUpdate() bool { return c.Action == Add || c.Action == Amend }
+
 // NeedsQuorum reports whether the change depends on the key's current value, so that only the shard's log can
 // decide it.
 func (c *Change) NeedsQuorum() bool {
-	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire
+	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire || c.IsUpdate() && c.TTL != 0
 }
 
 // NeedsQuorum reports whether the write requires a quorum. Such a write must not set Alone.
 func (w *Write) NeedsQuorum() bool {
-	merges := func(c Change) bool { return c.Action == Add || c.Action == Amend }
 	if w.RequireQuorum || slices.ContainsFunc(w.Changes, func(c Change) bool { return c.NeedsQuorum() }) {
 		return true
 	}
 	if len(w.Changes) > 1 {
-		return w.ID != "" || slices.ContainsFunc(w.Changes, merges)
+		return w.ID != "" || slices.ContainsFunc(w.Changes, func(c Change) bool { return c.IsUpdate() })
 	}
-	return w.ID != "" && merges(w.Changes[0])
+	return w.ID != "" && w.Changes[0].IsUpdate()
 }
 
 // LeaseValue returns the value of a lease key, such as {"number":7,"holder":"ada"}. number is the fencing token.
@@ -100,6 +106,19 @@ func (c *Change) ConditionsHold(exists bool, value []byte) bool {
 		}
 	}
 	return (c.Action != Acquire || !exists) && (!c.If.Asked || c.If.Holds(exists, value))
+}
+
+// UnfitReason explains why the change has failed with StatusUnfit on value, which is nil if the key does not exist.
+func (c *Change) UnfitReason(value []byte, maxSetBytes int) string {
+	switch {
+	case c.Action == Add:
+		return "Cannot add: the current value must be an integer, and the sum must be within ±9007199254740991"
+	case len(value) > 0 && value[0] != '[':
+		return "Cannot change the set: the current value must be an array"
+	default:
+		return "Cannot change the set: its JSON text would exceed the limit of " + strconv.Itoa(maxSetBytes) +
+			" bytes. For a larger collection, write one key per element under a common prefix, and list that prefix"
+	}
 }
 
 // AppendWrite appends the encoding of w.
@@ -141,8 +160,12 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 		buf = appendElements(appendElements(buf, c.Insert), c.Remove)
 	case Check, Delete, actionEnd:
 	}
-	if buf = codec.AppendBool(buf, c.If.Asked); c.If.Asked {
+	expires := c.IsUpdate() && c.TTL != 0 // release 0.4.0 cannot read it, but is sent no commands
+	if buf = appendFlags(buf, c.If.Asked, expires); c.If.Asked {
 		buf = AppendCondition(buf, &c.If)
+	}
+	if expires {
+		buf = codec.AppendBool(codec.AppendUint(buf, uint64(c.TTL)), c.Refresh)
 	}
 	return codec.AppendUint(buf, c.Lease)
 }
@@ -166,8 +189,14 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 	default:
 		r.Fail()
 	}
-	if r.Bool() {
+	conditional, expires := readFlags(r)
+	if conditional {
 		c.If = ReadCondition(r)
+	}
+	if expires {
+		if c.TTL, c.Refresh = uint32(r.UintMax(math.MaxUint32)), r.Bool(); c.TTL == 0 || !c.IsUpdate() {
+			r.Fail()
+		}
 	}
 	c.Lease = r.Uint()
 	return c

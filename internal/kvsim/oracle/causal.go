@@ -61,10 +61,10 @@ func (a *historyChecker) isRegisterWrite(w *write) bool {
 }
 
 // findRegisterWrite returns the reset (PUT, DELETE or lease acquisition) that the observed value v is based on. It
-// returns nil if that is ambiguous, or if an addition to a counter may have overridden a later reset.
+// returns nil if that is ambiguous, or if an update may have overridden a later reset.
 func (a *historyChecker) findRegisterWrite(v *observedValue) (base *write) {
 	for _, w := range a.writes[v.key] {
-		if w.Action == Add && w.command && slices.Contains(v.updates, w.label) {
+		if w.Action == Add && w.command && slices.Contains(v.updates, w.label) || a.isExpiringUpdate(w) {
 			return nil
 		}
 		if w.label == v.base && a.isRegisterWrite(w) {

@@ -18,7 +18,7 @@ var (
 	ruleOnce         = Rule{"oracle.exactly_once", "a write takes effect once, and every retry with its idempotency key gets the same response"}
 	ruleStale        = Rule{"oracle.no_stale_value", "no request sees a value that a write in its causal past, or an earlier command, has replaced"}
 	ruleUpdate       = Rule{"oracle.no_lost_update", "an addition or insertion stays until a later write removes it"}
-	ruleExpiry       = Rule{"oracle.values_expire", "no value is seen after its time to live, at a node that is connected to a quorum"}
+	ruleExpiry       = Rule{"oracle.values_expire", "no value is seen after its time to live, at a node that is connected to a quorum, and an update moves the expiry time only if it requests that"}
 	ruleConverged    = Rule{"oracle.replicas_converge", "after the faults, all nodes return the same values"}
 	ruleSerializable = Rule{"oracle.strict_serializability", "commands take effect in one order that respects real time, and fencing tokens increase in that order"}
 	ruleCausal       = Rule{"oracle.causal_convergence", "all sessions see the PUTs and DELETEs of a key in one order"}
@@ -71,7 +71,7 @@ func Check(h *History) *Violation {
 	a := &historyChecker{History: h}
 	a.groupCallsIntoEvents()
 	for _, step := range []func() *Violation{
-		a.checkResponses, a.checkIdempotency, a.checkVisibility, a.checkConvergence, a.checkSerializability, a.checkCausalOrder,
+		a.checkResponses, a.checkIdempotency, a.checkExpiryTimes, a.checkVisibility, a.checkConvergence, a.checkSerializability, a.checkCausalOrder,
 	} {
 		if v := step(); v != nil {
 			return v

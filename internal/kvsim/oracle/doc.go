@@ -3,8 +3,9 @@
 // clocks were, whether a quorum was reachable, and which writes were on destroyed disks only.
 //
 // A command is a write that a quorum decides: one with a condition, a bound or an idempotency key, a transaction with a
-// counter or a set, or one whose request requires a quorum. All other writes are plain. A reset is a PUT, a DELETE or
-// the acquisition of a lease. An update is an addition to a counter or an insertion into a set. The guarantees are:
+// counter or a set, a change of a counter or set that expires, or one whose request requires a quorum. All other writes
+// are plain. A reset is a PUT, a DELETE or the acquisition of a lease. An update is an addition to a counter or an
+// insertion into a set. The guarantees are:
 //
 //  1. A session never reads older data than it has seen, directly or through the writes that it has read.
 //  2. An acknowledged write is not lost. Of concurrent writes the later timestamp wins, but counters and sets merge.
@@ -31,6 +32,7 @@
 //	response.go    checks of single responses, and of responses with the same idempotency key
 //	visibility.go  the causal past of each request, and the writes that it must see
 //	explain.go     whether a value is consistent with those writes
+//	expiry.go      when values expire, and updates of counters and sets that do
 //	serial.go      strict serializability of commands, with porcupine
 //	causal.go      one order of resets for all sessions, with package checker
 //	bitset.go      sets of small integers

@@ -46,6 +46,7 @@ type write struct {
 	label string // the base or update by which values refer to it, or the element that it removes
 	// deletesAbsentKey marks the deletion of an absent key in a transaction, which may or may not count as a write.
 	deletesAbsentKey bool
+	expires          Time // see Result.Expires
 }
 
 func (w *write) replacesWholeValue() bool {
@@ -57,6 +58,11 @@ func (w *write) replacesWholeValue() bool {
 func (w *write) createsValue() bool { return w.Action != Delete }
 
 func (w *write) isAddOrInsert() bool { return w.Action == Add || w.Action == Insert }
+
+// isRemoved reports whether any request removes the element that w inserts.
+func (a *historyChecker) isRemoved(w *write) bool {
+	return slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other.Action == Remove && other.label == w.label })
+}
 
 // String describes the write for use in the explanation of a violation.
 func (w *write) String() string {
@@ -119,6 +125,9 @@ func (a *historyChecker) initEvent(e *event) {
 	if first := a.FirstAttempt(c); c.Replayed && first.NoQuorum { // the write may be that of an attempt with w=1
 		e.command, e.invoked = false, first.Invoked
 	}
+	if c.Commit == Committed && len(c.Changes) == 1 && c.Changes[0].isUpdate() { // the store found that the key expires
+		e.command = true
+	}
 	if c.LostAt != 0 {
 		e.lostAt = c.LostAt
 	}
@@ -146,6 +155,9 @@ func (a *historyChecker) initEvent(e *event) {
 		needless := change.Action == Delete && result != nil && !result.Existed
 		if e.status != Rejected && change.Action != Verify && (!needless || len(c.Changes) > 1) {
 			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
+			if result != nil {
+				w.expires = result.Expires
+			}
 			e.writes, a.writes[change.Key], a.total = append(e.writes, w), append(a.writes[change.Key], w), a.total+1
 		}
 	}
@@ -191,20 +203,4 @@ func (a *historyChecker) isOlder(first, second *write) bool {
 	saw := len(a.Calls[second.result].Changes) == 1 && second.past.has(first.index)
 	return saw || second.mustObserve(first.event) ||
 		first.knownAt+a.maxClockError(first.knownAt) < second.invoked-a.maxClockError(second.invoked)
-}
-
-// earliestExpiry returns the earliest time at which the value of a write may expire.
-func (a *historyChecker) earliestExpiry(w *write) Time {
-	if w.TTL == 0 {
-		return never
-	}
-	return w.invoked + max(0, w.TTL-a.maxClockError(w.invoked)-a.maxClockError(w.invoked+w.TTL))
-}
-
-// latestExpiry returns the time by which the value of a write must have expired.
-func (a *historyChecker) latestExpiry(w *write) Time {
-	if w.TTL == 0 {
-		return never
-	}
-	return w.knownAt + w.TTL + a.maxClockError(w.knownAt) + a.maxClockError(w.knownAt+w.TTL)
 }

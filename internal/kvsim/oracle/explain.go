@@ -46,7 +46,7 @@ func (r *valueCheck) checkRequiredWrites() *Violation {
 	for _, w := range r.writes[r.key] {
 		why := r.whyWriteMustBeVisible(w)
 		switch {
-		case why == "":
+		case why == "", r.mayBeOverwrittenByUpdate(w):
 		case w.replacesWholeValue():
 			if older := r.describeWriteOlderThan(w); older != "" && !r.mayBeOverriddenByAddition(w) {
 				return r.violation(ruleStale, "is based on %s, although %s came later and %s", older, w, why)

@@ -86,6 +86,7 @@ type Result struct {
 	// if the key has no value.
 	Value   string
 	Existed bool // the key had a value before the change
+	Expires Time // after a successful Add, Insert or Remove: the expiry time of the key, or zero
 }
 
 // Action is the kind of operation that a Change performs on its key, such as Put or Delete.
@@ -107,12 +108,17 @@ type Change struct {
 	Key    string
 	Action Action
 	Value  string // JSON text
-	TTL    Time   // Put, Acquire: time to live, or zero
 	Max    int64  // Add: the highest allowed sum, or zero
+
+	// TTL is the time to live, or zero. Add, Insert and Remove keep an existing expiry time, unless Refresh is set.
+	TTL     Time
+	Refresh bool
 
 	If       Condition
 	Expected string // the value for IfValue and IfLease
 }
+
+func (c *Change) isUpdate() bool { return c.Action == Add || c.Action == Insert || c.Action == Remove }
 
 // Condition is the precondition of a change.
 type Condition uint8
@@ -129,8 +135,7 @@ const (
 // NeedsQuorum reports whether a write with these changes must be decided by a quorum even if it has no idempotency key.
 func NeedsQuorum(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
-		merges := c.Action == Add || c.Action == Insert || c.Action == Remove
-		return c.If != Always || c.Max != 0 || c.Action == Acquire || merges && len(changes) > 1
+		return c.If != Always || c.Max != 0 || c.Action == Acquire || c.isUpdate() && (len(changes) > 1 || c.TTL != 0)
 	})
 }
 

@@ -17,7 +17,7 @@ func (a *historyChecker) checkResponses() *Violation {
 		}
 		for _, r := range c.Results {
 			switch change := c.change(r.Key); {
-			case c.Status == Failed && !a.mayFailOnValue(change, r.Value):
+			case c.Status == Failed && !mayFailOnValue(change, r.Value):
 				return a.violation(ruleResponse, i, "failed on %s, although the value %q in the response meets its condition", r.Key, r.Value)
 			case c.Status != Failed && !isValidResult(change, &r):
 				return a.violation(ruleResponse, i, "succeeded on %s, although the result %+v does not meet its condition", r.Key, r)
@@ -28,18 +28,14 @@ func (a *historyChecker) checkResponses() *Violation {
 }
 
 // mayFailOnValue reports whether the store may fail the change c when the key's current value is the JSON text.
-func (a *historyChecker) mayFailOnValue(c *Change, text string) bool {
+func mayFailOnValue(c *Change, text string) bool {
 	switch {
 	case c.If == IfAbsent || c.Action == Acquire:
 		return text != ""
 	case c.If == IfPresent && text == "", c.If == IfValue && text != c.Expected, c.If == IfLease && FencingToken(text) != FencingToken(c.Expected):
 		return true
-	case c.Action != Add:
-		return false
 	}
-	base := decodeValue(text).base
-	expires := slices.ContainsFunc(a.writes[c.Key], func(w *write) bool { return w.label == base && w.TTL != 0 })
-	return expires || c.Max != 0 && parseCounter(text)+parseCounter(c.Value) > c.Max // a value that expires is not a counter
+	return c.Max != 0 && parseCounter(text)+parseCounter(c.Value) > c.Max
 }
 
 // isValidResult reports whether r is a valid result for the change c, given that c succeeded.

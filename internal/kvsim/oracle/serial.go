@@ -119,8 +119,7 @@ func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
 	}
 	for _, e := range a.events {
 		for _, w := range e.writes {
-			if w.command && w.isAddOrInsert() &&
-				!slices.ContainsFunc(a.writes[w.Key], func(x *write) bool { return x.Action == Remove && x.label == w.label }) {
+			if w.command && w.isAddOrInsert() && !a.isRemoved(w) {
 				m.tracked.add(w.id)
 			}
 			if w.Action == Acquire && e.status.Definite() {
@@ -253,7 +252,12 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 	isPlainReset := func(w *write) bool {
 		return w.replacesWholeValue() && !w.command && !s.used.has(w.id)
 	}
-	hasExpired := func(w *write) bool { return v.base == "" && w != nil && w.TTL != 0 && m.earliestExpiry(w) <= o.knownAt }
+	hasExpired := func(w *write) bool { return v.base == "" && m.mayBeGone(w, o.knownAt) }
+	// survives reports whether v misses a write of the state, although no value that includes it can have expired.
+	survives := func(w *write) bool {
+		return (w == k.base || k.updates.has(w.id) && !v.updates.has(w.id)) && !hasExpired(w) &&
+			!slices.ContainsFunc(m.writes[v.key], func(u *write) bool { return u.isUpdate() && !m.isOlder(u, w) && hasExpired(u) })
+	}
 	// Among the PUTs and DELETEs without a quorum that match the value, choose the latest. That leaves the most choices
 	// for other operations.
 	var reset *write
@@ -266,7 +270,7 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 	}
 	switch writes := slices.ContainsFunc(o.writes, func(w *write) bool { return w.Key == v.key && !w.deletesAbsentKey }); {
 	case !writes && (reset != nil || plainExpired): // reading a plain write does not commit it
-	case plainExpired || hasExpired(k.base):
+	case plainExpired || v.base == "" && !slices.ContainsFunc(m.writes[v.key], survives):
 		k.base, k.updates = nil, v.updates
 	case reset == nil:
 		return false

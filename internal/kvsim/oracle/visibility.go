@@ -57,7 +57,7 @@ func (a *historyChecker) resetsCounterWithQuorumAddition(w *write) bool {
 	others := a.writes[w.Key]
 	return w.replacesWholeValue() && !w.command && slices.ContainsFunc(others, func(add *write) bool {
 		return add.Action == Add && add.command && w.prior.has(add.index) && !slices.ContainsFunc(others, func(reset *write) bool {
-			return reset.replacesWholeValue() && reset != w && reset.invoked < w.knownAt && !a.isOlder(reset, add)
+			return (reset.replacesWholeValue() || a.mayBeGone(reset, w.knownAt)) && reset != w && reset.invoked < w.knownAt && !a.isOlder(reset, add)
 		})
 	})
 }
@@ -147,7 +147,8 @@ func (a *historyChecker) checkObservedValue(e *event, v *observedValue, past bit
 }
 
 // identifyWrites stores in r.updates the counter additions and set insertions that v includes. It returns the writes,
-// such as PUTs, that v may be based on. A nil element stands for the key's initial state.
+// such as PUTs, that v may be based on. A nil element stands for the key's initial state, and a write whose value may
+// have expired for the absent key.
 func (r *valueCheck) identifyWrites(v *observedValue) (bases []*write, _ *Violation) {
 	var sent []*write
 	for _, w := range r.writes[r.key] {
@@ -165,16 +166,21 @@ func (r *valueCheck) identifyWrites(v *observedValue) (bases []*write, _ *Violat
 		}
 		r.updates = append(r.updates, sent[at])
 	}
+	var expired *Violation
 	if v.base == "" {
+		if expired = r.checkLifetime(nil); expired != nil {
+			return nil, expired
+		}
 		bases = append(bases, nil)
 	}
-	var expired *write
 	for _, w := range sent {
-		switch {
-		case !w.replacesWholeValue():
-		case w.label == v.base && r.latestExpiry(w) < r.reader.invoked && r.call.QuorumUp:
-			expired = w
-		case w.label == v.base, v.base == "" && r.earliestExpiry(w) <= r.call.Returned:
+		if w.replacesWholeValue() && w.label == v.base {
+			if wrong := r.checkLifetime(w); wrong != nil {
+				expired = wrong
+			} else {
+				bases = append(bases, w)
+			}
+		} else if v.base == "" && r.mayBeGone(w, r.call.Returned) && !slices.Contains(r.updates, w) {
 			bases = append(bases, w)
 		}
 	}
@@ -182,7 +188,7 @@ func (r *valueCheck) identifyWrites(v *observedValue) (bases []*write, _ *Violat
 	case len(bases) > 0:
 		return bases, nil
 	case expired != nil:
-		return nil, r.violation(ruleExpiry, "is that of %s, whose time to live of %v is over", expired, expired.TTL)
+		return nil, expired
 	default:
 		return nil, r.unwrittenValueViolation(v.base)
 	}

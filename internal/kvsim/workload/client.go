@@ -3,6 +3,7 @@ package workload
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -43,9 +44,10 @@ type Attempt struct {
 
 // Client sends the operations of one client, one at a time. It implements netsim.Node.
 type Client struct {
-	log  *Log
-	plan []lab.Operation
-	todo []int // indexes into plan
+	log   *Log
+	plan  []lab.Operation
+	todo  []int     // indexes into plan
+	start time.Time // the wall time at the start of the run
 
 	session int
 	token   string
@@ -92,7 +94,10 @@ func (c *Client) newSession() {
 }
 
 // Start implements netsim.Node.
-func (c *Client) Start(now netsim.Clock, out *netsim.Outbox[shell.Packet]) { c.Wake(now, out) }
+func (c *Client) Start(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
+	c.start = time.Unix(0, now.Wall-int64(now.Mono))
+	c.Wake(now, out)
+}
 
 // Wake implements netsim.Node.
 func (c *Client) Wake(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
@@ -234,7 +239,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	call := &c.log.Calls[c.call]
 	call.Returned, c.log.Attempts[c.call].Response = now.Duration(), response
 	if response != nil {
-		decode(response, op, call)
+		decode(response, op, call, c.start)
 	}
 	retry := call.Status == oracle.Rejected
 	switch {

@@ -50,7 +50,7 @@ func encode(call *oracle.Call, planned *Request) *shell.Request {
 }
 
 func encodeChange(c *oracle.Change) wire.Change {
-	change := wire.Change{Key: c.Key, TTL: uint32(c.TTL / time.Second)}
+	change := wire.Change{Key: c.Key, TTL: uint32(c.TTL / time.Second), Refresh: c.Refresh}
 	switch value := []byte(c.Value); c.Action {
 	case oracle.Verify:
 		change.Action = wire.Check
@@ -82,8 +82,9 @@ func encodeChange(c *oracle.Change) wire.Change {
 	return change
 }
 
-// decode fills in the outcome of a call. It uses only the parts of the response that the HTTP API shows.
-func decode(r *shell.Response, op core.Op, call *oracle.Call) {
+// decode fills in the outcome of a call. It uses only the parts of the response that the HTTP API shows. start is the
+// wall time at the start of the run.
+func decode(r *shell.Response, op core.Op, call *oracle.Call, start time.Time) {
 	switch call.Status = statusOf(r.Status); {
 	case !call.Status.Definite():
 	case op == wire.OpList:
@@ -118,7 +119,11 @@ func decode(r *shell.Response, op core.Op, call *oracle.Call) {
 			if e.Failed() {
 				i = outcome.Failed
 			}
-			call.Results = append(call.Results, resultOf(call.Changes[i].Key, e.Status, e.Value))
+			result := resultOf(call.Changes[i].Key, e.Status, e.Value)
+			if change := encodeChange(&call.Changes[i]); change.IsUpdate() && !e.Failed() && e.Expires != 0 {
+				result.Expires = time.UnixMilli(e.Expires.Millis()).Sub(start)
+			}
+			call.Results = append(call.Results, result)
 		}
 	}
 }

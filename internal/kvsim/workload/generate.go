@@ -40,7 +40,7 @@ type generator struct {
 	Shape
 	plan [Clients + 1][]lab.Operation
 
-	reads, resets, conditions, transactions, ids, concerns, expiries, resends netsim.Ratio
+	reads, resets, conditions, transactions, ids, concerns, expiries, windows, resends netsim.Ratio
 
 	reverses        bool
 	puts, additions map[string]int // by key
@@ -51,7 +51,7 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g := generator{Stream: seed.Stream("workload"), Shape: shape, puts: make(map[string]int), additions: make(map[string]int)}
 	g.reads, g.resets, g.conditions, g.transactions = g.drawPercentage(25, 45), g.drawPercentage(10, 30, 70), g.drawPercentage(0, 20, 50), g.drawPercentage(0, 15, 40)
 	g.ids, g.concerns, g.expiries, g.resends = g.drawPercentage(10, 50, 90), g.drawPercentage(0, 30, 70), g.drawPercentage(0, 0, 20), g.drawPercentage(0, 30)
-	g.reverses = g.Below(4) == 0
+	g.reverses, g.windows = g.Below(4) == 0, g.drawPercentage(0, 0, 0, 30, 90)
 	splits := shape.Failing != 0 && g.Below(2) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
 	for start := shape.From; start+shape.Round <= shape.To; start += shape.Round {
@@ -254,9 +254,7 @@ func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 		c.Action, c.Value = oracle.Put, oracle.InitialSetValue(name)
 	case reset:
 		g.puts[key]++
-		if c.Action, c.Value = oracle.Put, fmt.Sprint(oracle.NthCounterPutValue(g.puts[key])); g.Chance(g.expiries) {
-			c.TTL = ttl
-		}
+		c.Action, c.Value = oracle.Put, fmt.Sprint(oracle.NthCounterPutValue(g.puts[key]))
 	case key[0] == 's' && g.Below(4) == 0:
 		c.Action = oracle.Remove
 	case key[0] == 's':
@@ -267,6 +265,9 @@ func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 		if c.Action, c.Value = oracle.Add, fmt.Sprint(amount); c.If == oracle.Always && g.Chance(g.conditions) {
 			c.Max = oracle.NthCounterPutValue(int(g.Below(uint64(g.puts[key]+2)))) + pick(g, amount, 2*amount)
 		}
+	}
+	if c.Action == oracle.Put && g.Chance(g.expiries) || !reset && g.Chance(g.windows) {
+		c.TTL, c.Refresh = ttl, !reset && g.Below(3) == 0
 	}
 	return c
 }

@@ -92,6 +92,7 @@ func FormatChanges(changes []oracle.Change) string {
 		words = append(appendIf(words, i > 0, "and"), c.Key, actionWords[c.Action])
 		words = appendIf(words, c.Value != "", c.Value)
 		words = appendIf(words, c.TTL != 0, fmt.Sprintf("ttl=%d", c.TTL/time.Second))
+		words = appendIf(words, c.Refresh, "refresh")
 		words = appendIf(words, c.Max != 0, fmt.Sprintf("max=%d", c.Max))
 		words = appendIf(words, c.If != oracle.Always, conditionWords[c.If])
 		words = appendIf(words, c.Expected != "", c.Expected)
@@ -186,12 +187,14 @@ func parseChanges(words []string) (changes []oracle.Change, err error) {
 				c.If = oracle.Condition(slices.Index(conditionWords, word))
 			case name == "ttl" && err == nil && n > 0 && n <= maxTTL:
 				c.TTL = time.Duration(n) * time.Second
+			case word == "refresh":
+				c.Refresh = true
 			case name == "max" && err == nil && n > 0:
 				c.Max = n
 			case c.Value == "" && name != "ttl" && name != "max":
 				c.Value = word
 			default:
-				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
+				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, refresh, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
 			}
 		}
 		changes = append(changes, c)
@@ -232,7 +235,8 @@ func isValid(c *oracle.Change) bool {
 	n, _ := strconv.ParseInt(c.Value, 10, 64)
 	name := strings.Trim(c.Value, `[]"=`)
 	quoted := name != "" && c.Value == strconv.Quote(name) && !strings.Contains(name, ",")
-	if c.Max != 0 && c.Action != oracle.Add || c.TTL != 0 && c.Action != oracle.Put && c.Action != oracle.Acquire || c.If == oracle.IfLease && c.Key[0] != 'l' {
+	resets, writes := c.Action == oracle.Put || c.Action == oracle.Acquire, c.Action != oracle.Delete && c.Action != oracle.Verify
+	if c.Max != 0 && c.Action != oracle.Add || c.TTL != 0 && !writes || c.Refresh && (c.TTL == 0 || resets) || c.If == oracle.IfLease && c.Key[0] != 'l' {
 		return false
 	}
 	switch string(c.Key[0]) + " " + actionWords[c.Action] {
@@ -241,7 +245,7 @@ func isValid(c *oracle.Change) bool {
 	case "n add":
 		return n > 0 && oracle.NthAdditionAmount(oracle.MaxAdditions-1)%n == 0
 	case "s put":
-		return c.Value == oracle.InitialSetValue(name) && c.TTL == 0 && !strings.ContainsAny(name, `",\`)
+		return c.Value == oracle.InitialSetValue(name) && !strings.ContainsAny(name, `",\`)
 	case "s insert":
 		return quoted
 	case "l acquire":

@@ -14,7 +14,7 @@ const (
 // postAndIdempotencyCases returns the test cases of one client session that uses every kind of POST and of idempotent
 // write.
 func postAndIdempotencyCases() []Case {
-	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), leaseCases(), transactionCases())
+	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), expiringCounterAndSetCases(), leaseCases(), transactionCases())
 	for i := range cases {
 		if cases[i].Status != 422 {
 			cases[i].Save = "c"
@@ -92,6 +92,18 @@ func counterAndSetCases() []Case {
 	)
 }
 
+func expiringCounterAndSetCases() []Case {
+	const counter, set, limit = KeysPath + "window-{node}", KeysPath + "visitors-{node}", `{"add":1,"max":2,"ttl":600}`
+	return append(withIdempotentRetry("first", postCase(counter, limit, 201, `"value":1,"expires":"*","committed":true,`)),
+		postCase(counter+"?w=1", `{"add":1}`, 200, `"value":2,"expires":"*","committed":true,`),
+		postCase(counter, limit, 412, `"error":"*","value":2,"expires":"*",`),
+		postCase(counter, `{"insert":[1]}`, 409, `"error":"Cannot change the set: the current value must be an array. Nothing was written","value":2,"expires":"*",`),
+		successfulDeleteCase(counter),
+		postCase(set, `{"insert":["ada"],"ttl":600,"refresh":true}`, 201, `"expires":"*","committed":true,`),
+		successfulDeleteCase(set),
+	)
+}
+
 func leaseCases() []Case {
 	const key, take = KeysPath + "lease-{node}", `{"lease":"ada","ttl":600}`
 	return append(withIdempotentRetry("take", postCase(key, take, 201, `"value":"{}","expires":"*","committed":true,`)),
@@ -136,7 +148,7 @@ func transactionCases() []Case {
 // badPostCases returns invalid POST requests.
 func badPostCases(key string) []Case {
 	var cases []Case
-	for _, body := range []string{``, `{"value":1}`, `{"add":0.5}`, `{"add":1,"insert":[]}`, `{"add":1,"ttl":5}`, `{"lease":"ada"}`} {
+	for _, body := range []string{``, `{"value":1}`, `{"add":0.5}`, `{"add":1,"insert":[]}`, `{"add":1,"refresh":true}`, `{"lease":"ada"}`} {
 		cases = append(cases, errorCase("POST", key, body, 400, "*"))
 	}
 	change := `{"key":"` + strings.TrimPrefix(key, KeysPath) + `","value":1}`
