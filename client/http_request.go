@@ -139,7 +139,8 @@ func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens [
 	if r.requireQuorum {
 		query = append(query, "quorum=true")
 	}
-	if until := s.nodes.writeDeadline(n); until != "" {
+	attempt.upload = s.uploads.allowance(ctx, len(r.body))
+	if until := s.nodes.writeDeadline(n, attempt.upload); until != "" {
 		query = append(query, "until="+until)
 	}
 	headers := make([][2]string, 0, 2)
@@ -149,8 +150,10 @@ func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens [
 	if attempt.id != "" {
 		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
 	}
-	defer time.AfterFunc(healthCheckAfter, func() { s.monitorHealth(ctx, n, abort) }).Stop()
+	defer time.AfterFunc(healthCheckAfter+attempt.upload, func() { s.monitorHealth(ctx, n, abort) }).Stop() // a check would queue behind the body
+	begin := time.Now()
 	o := s.roundTrip(ctx, n, r, strings.TrimSuffix(r.path+"?"+strings.Join(query, "&"), "?"), tokens, headers...)
+	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
 	o.writeAttempt = attempt
 	return o
 }

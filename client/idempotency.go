@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -15,7 +16,11 @@ import (
 // retry the request itself, and hide that an attempt may have been applied.
 const idempotencyKeyHeader = "idempotency-key"
 
+// generatedKeyPrefix marks a random idempotency key, so that nodes keep it only for generatedKeyWindow.
+const generatedKeyPrefix = "sequitur-auto-"
+
 const (
+	generatedKeyWindow  = 5 * time.Minute  // how long, at most, nodes keep a key with generatedKeyPrefix
 	singleReplicaWindow = time.Minute      // how long, at most, nodes keep the idempotency key of a write with w=1
 	quorumLossTimeout   = 10 * time.Second // retries stop after this long without a quorum; elections take less
 	mixedVersionPeriod  = 5 * time.Second  // how long writes omit idempotency keys after a node reports an old release
@@ -37,6 +42,7 @@ type writeAttempt struct {
 	requireID     bool          // skip nodes that would ignore the idempotency key
 	singleReplica bool          // send w=1, so that the write needs no quorum despite its idempotency key
 	window        time.Duration // how long the idempotency key is kept; set by adaptToNode
+	upload        time.Duration // the time allowed for sending the body, in addition to maxWriteDelay
 }
 
 // retryState tracks the attempts of one write.
@@ -54,7 +60,7 @@ type retryState struct {
 // have one.
 func (s *Store) newRetryState(r *request) retryState {
 	if r.isWrite() && r.idSource == randomIdempotencyKey && (r.isUnsupportedByOldNodes() || !s.nodes.hasMixedVersions()) {
-		return retryState{id: rand.Text()}
+		return retryState{id: generatedKeyPrefix + rand.Text()}
 	}
 	return retryState{id: r.id}
 }
@@ -89,6 +95,8 @@ func (a *writeAttempt) adaptToNode(r *request, window time.Duration, oldRelease 
 		*a = writeAttempt{}
 	case a.singleReplica:
 		a.window = min(window, singleReplicaWindow)
+	case strings.HasPrefix(a.id, generatedKeyPrefix):
+		a.window = min(window, generatedKeyWindow)
 	default:
 		a.window = window
 	}
@@ -99,7 +107,7 @@ func (a *writeAttempt) adaptToNode(r *request, window time.Duration, oldRelease 
 func (c *callState) recordUnknownOutcome(ctx context.Context, o *attemptOutcome) bool {
 	settled := time.Now().Add(time.Second) // a node applies a write within a second of its response, or never
 	if o.isUnresponsive() {                // the request may still be in transit
-		settled = o.sent.Add(maxWriteDelay + time.Second)
+		settled = o.sent.Add(maxWriteDelay + o.upload + time.Second)
 	}
 	if settled.After(c.settledAt) {
 		c.settledAt = settled

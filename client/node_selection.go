@@ -101,14 +101,15 @@ func (s *nodeSet) recordSlotOwnerAndLatency(slot int, owner string, took time.Du
 }
 
 // writeDeadline returns the value of the query parameter "until" for a write that is sent to n now. That is the time,
-// on n's clock, after which n must not apply the write. It returns "" if the offset of n's clock is unknown.
-func (s *nodeSet) writeDeadline(n *node) string {
+// on n's clock, after which n must not apply the write. upload is the time to allow for its body. It returns "" if the
+// offset of n's clock is unknown.
+func (s *nodeSet) writeDeadline(n *node, upload time.Duration) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !n.clockKnown {
 		return ""
 	}
-	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay).UTC().Format(time.RFC3339Nano)
+	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay + upload).UTC().Format(time.RFC3339Nano)
 }
 
 // markResponsive marks n as responsive and estimates its clock offset from the Date header.

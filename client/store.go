@@ -39,6 +39,8 @@ type Store struct {
 	ctx       context.Context // canceled by Close
 	cancel    context.CancelFunc
 	discovery sync.WaitGroup
+
+	uploads uploadTimer
 }
 
 // New returns a client for the cluster in config. It does not contact any node, so it fails only if config is
