@@ -182,7 +182,7 @@ func (cmd *command) applyChange() {
 	}
 	r := cmd.resultForLookup(statusOfEffect(&effect), current, 0)
 	if c.step.ID != (hidden.ID{}) {
-		cmd.writes = append(cmd.writes, commandWrite{Version: newReceipt(c, cmd.time, effect, cmd.config.RepeatWindow)})
+		cmd.writes = append(cmd.writes, commandWrite{Version: newReceipt(c, cmd.time, effect, cmd.recordWindow(c.step.Brief))})
 	}
 	if written := cmd.appendWrites(); len(written) > 0 {
 		r = resultForVersion(r.status, &written[0], 0)
@@ -199,7 +199,7 @@ func (cmd *command) replayReceipt() bool {
 		cmd.submit(callResult{status: wire.StatusReused, reason: reused})
 		return true
 	}
-	r, found := cmd.resultFromReceipt(c, cmd.lookup(key), cmd.lookup(c.key))
+	r, found := cmd.resultFromReceipt(c, cmd.lookup(c.key), cmd.lookup)
 	if found {
 		cmd.needsEntry = r.dot.Replica != cmd.log.id // a write with w=1 may be on this node alone
 		cmd.submit(r)
@@ -208,11 +208,13 @@ func (cmd *command) replayReceipt() bool {
 }
 
 // rejectIfOutdated rejects a command with an idempotency key if it was sent so long ago that the record of an earlier
-// execution may have expired, and reports whether it did. A coordinator that is still waiting sends it again, with the
-// time from the response.
+// execution may have expired, and reports whether it did. It also rejects a command whose coordinator did not know of
+// the upgrade yet, because its ID would miss a record that names the client. A coordinator that is still waiting sends
+// the command again, with the time from the response.
 func (cmd *command) rejectIfOutdated() bool {
-	sent := cmd.call.step.Attempt.Time
-	if sent == 0 || cmd.time.Millis()-sent.Millis() <= cmd.config.RepeatWindow.Milliseconds()/2 {
+	step := cmd.call.step
+	isRecent := step.Attempt.Time == 0 || cmd.time.Millis()-step.Attempt.Time.Millis() <= cmd.recordWindow(step.Brief).Milliseconds()/2
+	if isRecent && step.Digest != (hidden.Digest{}) {
 		return false
 	}
 	cmd.respond(cmd.call, callResult{status: wire.StatusBusy, clock: cmd.time, reason: "The write was delayed for too long" + nothingWritten})

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -16,40 +18,80 @@ import (
 // aloneWindow bounds how long the receipt of a write without a quorum is kept, because such writes are frequent.
 const aloneWindow = time.Minute
 
+// recordWindow returns how long to keep an idempotency record or a decision. brief is as in hidden.Step.
+func (e *nodeEnv) recordWindow(brief bool) time.Duration {
+	if brief {
+		return min(e.config.RepeatWindow, wire.MaxGeneratedIDWindow)
+	}
+	return e.config.RepeatWindow
+}
+
 const reused = "The id is that of another write" + nothingWritten
 
 // newReceipt returns the version that stores the effect of the call c, which was executed at the time t.
 func newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration) store.Version {
-	receipt := hidden.Receipt{ID: c.step.ID, Print: c.step.Print, Clock: t, Effect: effect}
+	receipt := hidden.Receipt{ID: c.step.ID, Print: c.step.Print, Digest: c.step.Digest, Clock: t, Effect: effect}
 	if effect.Failed() && len(effect.Value) > hidden.MaxShown {
 		receipt.Effect.Value, receipt.Large = nil, true
+	} else {
+		receipt.Large = omitHolder(&receipt.Effect, &c.step.Change)
 	}
 	return store.Version{Key: hidden.ReceiptKey(c.slot, receipt.ID), Value: hidden.AppendReceipt(nil, &receipt), TTL: secondsOf(window)}
+}
+
+// omitHolder removes the holder from the effect of a change that has acquired a lease, and reports whether it did. A
+// holder can be as large as any value, and every retry brings it along.
+func omitHolder(effect *wire.Effect, change *wire.Change) bool {
+	acquired := change.Action == wire.Acquire && !effect.Failed()
+	if acquired {
+		effect.Value = effect.Value[:max(0, len(effect.Value)-len(change.Value)-len("}"))]
+	}
+	return acquired
+}
+
+// restoreHolder reverts omitHolder.
+func restoreHolder(effect *wire.Effect, change *wire.Change) {
+	if change.Action == wire.Acquire {
+		effect.Value = slices.Concat(effect.Value, change.Value, []byte("}"))
+	}
 }
 
 func secondsOf(d time.Duration) uint32 {
 	return uint32((d + time.Second - 1) / time.Second)
 }
 
-// resultFromReceipt returns the response to c if its idempotency key has been used. kept is the version of the
-// receipt's key, and current is the version of the written key. Either may be nil.
-func (m *Machine) resultFromReceipt(c *call, kept, current *store.Version) (r callResult, found bool) {
-	var receipt hidden.Receipt
-	if kept != nil && !kept.Deleted {
-		receipt = hidden.ReadReceipt(kept.Value)
+// findReceipt returns the receipt for the idempotency key of c, and the version that holds it, which is nil if there is
+// none. current is the version of the written key, or nil. A receipt from before the upgrade does not name its client,
+// so it applies to all clients.
+func (m *Machine) findReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (receipt hidden.Receipt, kept *store.Version) {
+	if v := lookup(hidden.ReceiptKey(c.slot, c.step.ID)); v != nil && !v.Deleted {
+		receipt, kept = hidden.ReadReceipt(v.Value), v
+	} else if c.step.OldID != (hidden.ID{}) {
+		if v := lookup(hidden.ReceiptKey(c.slot, c.step.OldID)); v != nil && !v.Deleted && hidden.ReadReceipt(v.Value).Digest == (hidden.Digest{}) {
+			receipt, kept = hidden.ReadReceipt(v.Value), v
+		}
 	}
-	if inherited, ok := hidden.Find(m.inheritedReceipts(current), c.step.ID); ok && !receipt.Wrote() {
-		receipt, kept = inherited, current
+	if inherited, ok := hidden.Find(m.inheritedReceipts(current), cmp.Or(c.step.OldID, c.step.ID)); ok && !receipt.Wrote() {
+		return inherited, current
 	}
+	return receipt, kept
+}
+
+// resultFromReceipt returns the response to c if its idempotency key has been used. The arguments are those of
+// findReceipt.
+func (m *Machine) resultFromReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (r callResult, found bool) {
+	receipt, kept := m.findReceipt(c, current, lookup)
 	switch {
-	case receipt.ID != c.step.ID:
+	case kept == nil:
 		return r, false
-	case receipt.Print != c.step.Print:
+	case receipt.Print != c.step.Print || receipt.Digest.Contradicts(c.step.Digest):
 		return callResult{status: wire.StatusReused, reason: reused}, true
 	}
 	m.probe(ProbeWriteReplayed)
 	r = callResult{status: statusOfEffect(&receipt.Effect), context: kept.Context, joined: true, clock: receipt.Clock, dot: kept.Dot}
-	if receipt.Large && current != nil {
+	if receipt.Large && !receipt.Effect.Failed() {
+		restoreHolder(&receipt.Effect, &c.step.Change)
+	} else if receipt.Large && current != nil {
 		context := kept.Context.Unpack()
 		current.Context.MergeInto(&context)
 		receipt.Effect.Value, r.context = current.Value, causal.Pack(context)

@@ -22,6 +22,7 @@ type joint struct {
 	*coordinatedWrite
 	tries  int
 	try    hidden.Attempt // the current attempt
+	whole  hidden.Step    // the transaction as one request, without its attempt
 	groups []keyGroup     // its changes, in the order in which their locks are taken
 }
 
@@ -71,10 +72,10 @@ func (j *joint) attempt() {
 		Arbiter: hidden.ByLog,
 	}
 	home := slices.MinFunc(j.Changes, compareKeys).Key
-	var id hidden.ID
-	if j.ID != "" {
-		id = hidden.IDOf(home, j.ID)
-	} else {
+	j.whole = hidden.Step{Kind: hidden.Transact, Changes: j.Changes}
+	j.identify(&j.whole, home)
+	id := j.whole.ID
+	if j.ID == "" {
 		binary.BigEndian.PutUint64(id[:], j.try.Nonce)
 	}
 	j.try.Decision = hidden.DecisionKey(home, id)
@@ -93,7 +94,7 @@ func (j *joint) attempt() {
 	}
 	switch {
 	case len(j.groups) == 1 && j.NeedsQuorum(): // any other transaction is prepared first, so that it can still fall back
-		j.transact(home, id)
+		j.transact(home)
 	case j.tries > 1 && !j.Alone:
 		j.prepareInTurn(0)
 	default:
@@ -142,12 +143,10 @@ func (pl *placement) arbiterOf(slot shard.Slot) causal.ReplicaID {
 }
 
 // transact runs a transaction within one shard as a single command.
-func (j *joint) transact(home string, id hidden.ID) {
-	step := &hidden.Step{Kind: hidden.Transact, Changes: j.Changes, Attempt: j.try, Print: j.print}
-	if j.ID != "" {
-		step.ID = id
-	}
-	j.pending = j.sendRequest(internalRequest{key: home, step: step, context: j.follows, decided: true}, func(r callResult) {
+func (j *joint) transact(home string) {
+	step := j.whole
+	step.Attempt = j.try
+	j.pending = j.sendRequest(internalRequest{key: home, step: &step, context: j.follows, decided: true}, func(r callResult) {
 		j.recordResult(&r)
 		if r.status.Succeeded() {
 			d := hidden.DecisionOf(r.value)
@@ -226,7 +225,7 @@ func (j *joint) judge() {
 		j.follows = j.seen.Clone() // the next attempt waits for it before it takes any lock
 		j.giveWay(callResult{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys is missing a write that the transaction depends on" + nothingWritten})
 	default:
-		proposal := newDecision(j.try, j.print, j.Changes, outcome)
+		proposal := newDecision(j.try, &j.whole, outcome)
 		for i := range j.Changes {
 			proposal.Keys = append(proposal.Keys, j.Changes[i].Key)
 		}
@@ -293,7 +292,7 @@ func (j *joint) fail(outcome wire.Outcome) {
 		j.respondWithOutcome(callResult{value: wire.AppendOutcome(nil, &outcome)})
 		return
 	}
-	whole := newDecision(j.try, j.print, j.Changes, outcome)
+	whole := newDecision(j.try, &j.whole, outcome)
 	proposal := withoutLargeValue(whole)
 	j.propose(&proposal, &whole, false)
 }

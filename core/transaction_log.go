@@ -125,7 +125,7 @@ func (cmd *command) transact() {
 	if !ok {
 		return
 	}
-	d := newDecision(step.Attempt, step.Print, step.Changes, outcome)
+	d := newDecision(step.Attempt, step, outcome)
 	d.Final = true
 	for i := range next {
 		if step.Changes[i].Action != wire.Check {
@@ -254,7 +254,7 @@ func (cmd *command) rejectIfUsedBySingleWrite(decisionKey string) bool {
 func (cmd *command) keepOutcome(d hidden.Decision) {
 	d.Keys = nil
 	key := hidden.KeyOfKind(store.KindOutcome, d.Attempt.Decision)
-	cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, true, cmd.config.RepeatWindow)})
+	cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, true, cmd.recordWindow(d.Brief))})
 }
 
 // submitDecision logs the command's writes, and responds with d.

@@ -12,9 +12,10 @@ import (
 // A retry may list the changes of a transaction in another order. So its fingerprint and its stored outcome use the
 // order of the keys, and a response uses the order of its request.
 
-// fingerprintOf returns a fingerprint of changes that does not depend on their order.
-func fingerprintOf(changes []wire.Change) uint32 {
-	return hidden.PrintOf(slices.SortedFunc(slices.Values(changes), compareKeys))
+// fingerprintOf returns a checksum and a digest of changes that do not depend on their order.
+func fingerprintOf(changes []wire.Change) (uint32, hidden.Digest) {
+	sorted := slices.SortedFunc(slices.Values(changes), compareKeys)
+	return hidden.PrintOf(sorted), hidden.DigestOf(sorted)
 }
 
 // indexesByKey returns the indexes of changes in the order of their keys.
@@ -27,15 +28,17 @@ func indexesByKey(changes []wire.Change) []int {
 	return indexes
 }
 
-// newDecision returns the decision that gives an attempt the outcome, which is in the order of changes.
-func newDecision(a hidden.Attempt, fingerprint uint32, changes []wire.Change, outcome wire.Outcome) hidden.Decision {
-	d := hidden.Decision{Verdict: hidden.Committed, Attempt: a, Print: fingerprint}
+// newDecision returns the decision that gives an attempt of the transaction t the outcome, which is in the order of
+// t.Changes.
+func newDecision(a hidden.Attempt, t *hidden.Step, outcome wire.Outcome) hidden.Decision {
+	d, changes := hidden.Decision{Verdict: hidden.Committed, Attempt: a, Print: t.Print, Digest: t.Digest, Brief: t.Brief}, t.Changes
 	if outcome.Effects[0].Failed() {
 		d.Verdict, outcome.Failed = hidden.Failed, slices.Index(indexesByKey(changes), outcome.Failed)
 	} else if a.Arbiter == hidden.ByLog {
 		sorted := make([]wire.Effect, len(changes))
 		for at, i := range indexesByKey(changes) {
 			sorted[at] = outcome.Effects[i]
+			d.Large = omitHolder(&sorted[at], &changes[i]) || d.Large
 		}
 		outcome.Effects = sorted
 	}
@@ -52,6 +55,9 @@ func outcomeOf(d *hidden.Decision, changes []wire.Change) wire.Outcome {
 		outcome.Failed = indexes[min(outcome.Failed, len(indexes)-1)]
 	case len(outcome.Effects) == len(changes):
 		for at, effect := range slices.Clone(outcome.Effects) {
+			if d.Large {
+				restoreHolder(&effect, &changes[indexes[at]])
+			}
 			outcome.Effects[indexes[at]] = effect
 		}
 	}
@@ -80,7 +86,7 @@ func (j *joint) respondWithDecision(d *hidden.Decision, r callResult) {
 		fingerprint = hidden.PrintOf(j.Changes)
 	}
 	repeated := d.Attempt.Nonce != j.try.Nonce
-	if repeated && d.Print != fingerprint { // a redacted recording alters even the fingerprint of this attempt
+	if repeated && (d.Print != fingerprint || d.Digest.Contradicts(j.digest)) { // a redacted recording alters even the fingerprint of this attempt
 		j.respondToClient(callResult{status: wire.StatusReused, reason: reused})
 		return
 	}

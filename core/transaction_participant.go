@@ -104,7 +104,7 @@ func (m *Machine) decide(c *call) {
 	}
 	arbiter, date := proposal.Attempt.Arbiter, m.minTimestamp(c)
 	// Fences expire, so reject the commit of any attempt that is old enough to have outlived its fence.
-	outdated := date.Millis()-proposal.Attempt.Time.Millis() > m.config.RepeatWindow.Milliseconds()/2
+	outdated := date.Millis()-proposal.Attempt.Time.Millis() > m.recordWindow(proposal.Brief).Milliseconds()/2
 	switch {
 	case d.Settles(proposal):
 	case proposal.Verdict == hidden.Undecided || arbiter != m.replica:
@@ -133,7 +133,7 @@ func (m *Machine) finish(c *call) {
 	}
 	c.addDependencies(current.Context)
 	d.Final = true
-	v, position := m.createAndReportVersion(c, decisionVersion(c.key, &d, true, m.config.RepeatWindow))
+	v, position := m.createAndReportVersion(c, decisionVersion(c.key, &d, true, m.recordWindow(d.Brief)))
 	m.respond(c, resultForVersion(wire.StatusReplaced, &v, position))
 }
 

@@ -217,6 +217,6 @@ func (l *keyLister) decisions(c *call, q *wire.Listing) {
 			part = wire.AppendEntry(part, key, hidden.AppendDecision(nil, &commit), 0)
 		}
 	}
-	forgotten := hlc.At(max(0, l.collector.watermark.Clock.Millis()+1-l.config.RepeatWindow.Milliseconds()))
+	forgotten := hlc.At(max(0, l.collector.watermark.Clock.Millis()+1-l.recordWindow(true).Milliseconds()))
 	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, "", true), after: after, clock: forgotten}, needs, 0)
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -37,6 +38,7 @@ type coordinatedWrite struct {
 	follows causal.Context // what the client has seen
 	copies  WriteConcern
 	print   uint32
+	digest  hidden.Digest
 
 	decided bool      // the write of one key was last sent as a command
 	gone    bool      // the client has disconnected
@@ -68,7 +70,7 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		until: ch.mono + 2*ch.config.ForwardTimeout, limit: ch.mono + ch.config.DependencyWait + 2*ch.config.ForwardTimeout,
 	}
 	if w.ID != "" {
-		w.print = fingerprintOf(w.Changes)
+		w.print, w.digest = fingerprintOf(w.Changes)
 	}
 	ch.running[w.request] = w
 	w.enqueue(w.start)
@@ -112,19 +114,33 @@ func (w *coordinatedWrite) start() {
 // sendSingleKeyWrite sends a write that changes only one key to an owner of that key.
 func (w *coordinatedWrite) sendSingleKeyWrite() {
 	change := &w.Changes[0]
-	step := &hidden.Step{Kind: hidden.Apply, Change: *change, Print: w.print}
+	step := &hidden.Step{Kind: hidden.Apply, Change: *change}
 	if w.ID != "" {
-		step.ID = hidden.IDOf(change.Key, w.ID)
+		if w.identify(step, change.Key); w.Client != "" && step.Digest != (hidden.Digest{}) {
+			step.OldID = hidden.IDOf(change.Key, w.ID)
+		}
 	}
 	if w.gone { // a late retry could overwrite what its client has written since
 		w.respondToClient(callResult{status: wire.StatusUnknown})
 		return
 	}
 	w.decided = w.RequireQuorum || change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
-	if w.decided && w.ID != "" && w.changer.configuration != nil && w.changer.configuration.HasShardLogs() {
+	if w.decided && step.Digest != (hidden.Digest{}) {
 		step.Attempt.Time = w.attemptTime()
 	}
 	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: w.decided, copies: w.copies}, w.handleSingleKeyResult)
+}
+
+// identify sets the fields of step that the write's record needs. home is the write's smallest key. Until the cluster
+// is upgraded, they are those of release 0.4.0.
+func (w *coordinatedWrite) identify(step *hidden.Step, home string) {
+	client := ""
+	if c := w.changer.configuration; c != nil && c.HasShardLogs() {
+		client, step.Digest, step.Brief = w.Client, w.digest, w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
+	}
+	if w.ID != "" {
+		step.ID, step.Print = hidden.ClientIDOf(client, home, w.ID), w.print
+	}
 }
 
 // attemptTime returns the time of a new attempt.

@@ -38,8 +38,8 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	change, hasID := &c.step.Change, c.step.ID != hidden.ID{}
 	current, after := m.expirer.lookupWithExpiry(c)
 	if hasID {
-		kept, _ := m.store.Lookup(hidden.ReceiptKey(c.slot, c.step.ID))
-		if r, found := m.resultFromReceipt(c, kept, current); found {
+		lookup := func(key string) *store.Version { v, _ := m.store.Lookup(key); return v }
+		if r, found := m.resultFromReceipt(c, current, lookup); found {
 			r.after = m.latestPosition()
 			m.respondWhenConfirmed(c, r)
 			return

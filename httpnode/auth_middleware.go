@@ -105,6 +105,9 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 		if rt.path == listingPath && isWatchRequest(r) {
 			r = withSecretFromCookie(r)
 		}
+		if rt.permission == auth.Write && len(r.Header[idempotencyKeyHeader]) > 0 {
+			r = n.withClientName(r)
+		}
 		prefix := ""
 		if rt.prefix != nil {
 			prefix = rt.prefix(r, params)
@@ -155,6 +158,18 @@ func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes 
 		}
 	}
 	return true
+}
+
+// clientNameKey is the context key for the name of the client, which is the scope of its idempotency keys.
+type clientNameKey struct{}
+
+// withClientName returns r with the name of its client in the context, if it has a valid secret. It checks no
+// permission.
+func (n *Node) withClientName(r *http.Request) *http.Request {
+	if client, _ := n.guard.Authorize(r, auth.Write, ""); client != nil && len(r.Header["Authorization"]) > 0 {
+		return r.WithContext(context.WithValue(r.Context(), clientNameKey{}, client.Name))
+	}
+	return r
 }
 
 // secretCookie is the cookie that carries the client's secret for an EventSource, which cannot set headers. It is

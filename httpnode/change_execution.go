@@ -21,7 +21,8 @@ var replayedHeaderValue = []string{"true"}
 // call.
 func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *keyRequest) (c *machineCall, outcome wire.Outcome) {
 	begin := time.Now()
-	text := make([]byte, 0, 32+len(req.ID)+len(req.request.Key)+changesSize(req.Changes))
+	req.Client, _ = r.Context().Value(clientNameKey{}).(string)
+	text := make([]byte, 0, 32+len(req.ID)+len(req.Client)+len(req.request.Key)+changesSize(req.Changes))
 	c = k.engine.pool.newCall()
 	k.engine.submit(r.Context(), c, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(text, &req.Write), Tokens: req.request.Tokens, Copies: req.request.Copies})
 	response := &c.response

@@ -27,8 +27,10 @@ type Decision struct {
 
 	Attempt Attempt // the attempt with the verdict; without a verdict, only Arbiter is meaningful
 	Print   uint32
+	Digest  Digest
+	Brief   bool   // as in Step
 	Outcome []byte // an encoded wire.Outcome; for an attempt with ByLog, in the order of the keys
-	Large   bool   // Outcome omits the current value of the key that failed
+	Large   bool   // Outcome omits the current value of the key that failed, or the holders of acquired leases
 
 	// Set for a commit.
 	Context causal.Context // covers all intents, the dependencies and the commit; its time is the transaction's
@@ -59,7 +61,7 @@ func (d *Decision) Settles(proposal *Decision) bool {
 // AppendDecision appends the encoding of d.
 func AppendDecision(buf []byte, d *Decision) []byte {
 	buf = append(codec.AppendUint(codec.AppendBool(buf, d.Final), uint64(d.Fence)), byte(d.Verdict))
-	buf = codec.AppendUint(appendAttempt(buf, &d.Attempt), uint64(d.Print))
+	buf = appendFingerprint(appendAttempt(buf, &d.Attempt), d.Print, d.Digest, d.Brief)
 	buf = causal.AppendContext(codec.AppendBool(codec.AppendBytes(buf, d.Outcome), d.Large), d.Context)
 	return appendKeys(buf, d.Keys)
 }
@@ -80,7 +82,8 @@ func DecisionOf(value []byte) Decision {
 
 func readDecision(r *codec.Reader) Decision {
 	d := Decision{Final: r.Bool(), Fence: hlc.Time(r.Uint()), Verdict: Verdict(r.UintMax(uint64(Failed))), Attempt: readAttempt(r)}
-	d.Print, d.Outcome, d.Large, d.Context = uint32(r.Uint()), r.Bytes(), r.Bool(), causal.ReadContext(r, nil)
+	d.Print, d.Digest, d.Brief = readFingerprint(r)
+	d.Outcome, d.Large, d.Context = r.Bytes(), r.Bool(), causal.ReadContext(r, nil)
 	d.Keys = readKeys(r)
 	return d
 }

@@ -80,7 +80,7 @@ func (m Mask) Request(op wire.Op, value []byte) []byte {
 		for i := range s.Changes {
 			m.change(&s.Changes[i])
 		}
-		s.Print, s.Proposal = blurred(s.Print), m.decision(s.Proposal)
+		s.Print, s.Digest, s.Proposal = blurred(s.Print), s.Digest.blurred(), m.decision(s.Proposal)
 		return s.Encode()
 	default:
 		return value
@@ -128,14 +128,14 @@ func (m Mask) change(c *wire.Change) {
 func (m Mask) receipts(list []byte) (masked []byte) {
 	for _, first, rest := Next(list); len(first) > 0; _, first, rest = Next(rest) {
 		r := ReadReceipt(first)
-		r.Print, r.Effect.Value = blurred(r.Print), m(r.Effect.Value)
+		r.Print, r.Digest, r.Effect.Value = blurred(r.Print), r.Digest.blurred(), m(r.Effect.Value)
 		masked = AppendReceipt(masked, &r)
 	}
 	return masked
 }
 
 func (m Mask) decision(d Decision) Decision {
-	d.Print, d.Outcome = blurred(d.Print), m.outcome(d.Outcome)
+	d.Print, d.Digest, d.Outcome = blurred(d.Print), d.Digest.blurred(), m.outcome(d.Outcome)
 	return d
 }
 
@@ -152,3 +152,11 @@ func (m Mask) outcome(encoded []byte) []byte {
 
 // blurred keeps of a fingerprint the length of its encoding. The rest would let a short value be guessed.
 func blurred(fingerprint uint32) uint32 { return uint32(uint64(1) << bits.Len32(fingerprint) >> 1) }
+
+// blurred keeps of a digest only whether it is zero.
+func (d Digest) blurred() Digest {
+	if d == (Digest{}) {
+		return d
+	}
+	return Digest{1}
+}

@@ -2,44 +2,21 @@
 // implement idempotent writes and transactions. System keys are replicated, transferred and resharded like all other
 // keys. SPEC §36 and §37 have the rules.
 //
-//	receipt.go   idempotency records: the first response to a write with an idempotency key
-//	intent.go    a transaction's provisional write to one key
-//	decision.go  the record of whether a transaction commits
-//	step.go      the requests that a coordinating node sends to owners
-//	mask.go      redacting values from all of these, for recordings
+//	receipt.go      idempotency records: the first response to a write with an idempotency key
+//	fingerprint.go  the hashes that identify such a write and its changes
+//	intent.go       a transaction's provisional write to one key
+//	decision.go     the record of whether a transaction commits
+//	step.go         the requests that a coordinating node sends to owners
+//	mask.go         redacting values from all of these, for recordings
 package hidden
 
 import (
-	"crypto/sha256"
-
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
-
-// ID is the hash of a key and an idempotency key. It is zero for a write without an idempotency key.
-type ID [12]byte
-
-// IDOf returns the ID of a write whose smallest key is key and whose idempotency key is id.
-func IDOf(key, id string) (hash ID) {
-	sum := sha256.Sum256(append(codec.AppendString(make([]byte, 0, 128), key), id...))
-	copy(hash[:], sum[:])
-	return hash
-}
-
-// PrintOf returns a fingerprint of changes. It distinguishes a retry from a different write with the same idempotency
-// key.
-func PrintOf(changes []wire.Change) uint32 {
-	var buf []byte
-	for i := range changes {
-		buf = wire.AppendChangeOfKey(buf, &changes[i])
-	}
-	return uint32(xxhash.Sum64(buf))
-}
 
 // MaxShown is the largest current value that a receipt or a decision stores for a failed change.
 const MaxShown = 1 << 10
@@ -48,9 +25,10 @@ const MaxShown = 1 << 10
 type Receipt struct {
 	ID     ID
 	Print  uint32
+	Digest Digest
 	Clock  hlc.Time // of the decision
 	Effect wire.Effect
-	Large  bool // Effect omits the current value, which exceeded MaxShown
+	Large  bool // Effect omits the current value, which exceeded MaxShown, or the holder of an acquired lease
 }
 
 // Wrote reports whether the key was written.
@@ -66,8 +44,8 @@ func ReceiptKey(slot shard.Slot, id ID) string {
 // AppendReceipt appends the encoding of a receipt. A list of receipts is the concatenation of their encodings, oldest
 // first.
 func AppendReceipt(buf []byte, r *Receipt) []byte {
-	var body [48]byte
-	rest := codec.AppendUint(codec.AppendUint(body[:0], uint64(r.Print)), uint64(r.Clock))
+	var body [64]byte
+	rest := codec.AppendUint(appendFingerprint(body[:0], r.Print, r.Digest, false), uint64(r.Clock))
 	rest = codec.AppendBool(wire.AppendEffect(rest, &r.Effect), r.Large)
 	return codec.AppendBytes(append(buf, r.ID[:]...), rest)
 }
@@ -88,8 +66,8 @@ func ReadReceipt(list []byte) (receipt Receipt) {
 	r := codec.NewReader(list)
 	copy(receipt.ID[:], r.Raw(len(receipt.ID)))
 	r = codec.NewReader(r.Bytes())
-	receipt.Print, receipt.Clock = uint32(r.Uint()), hlc.Time(r.Uint())
-	receipt.Effect, receipt.Large = wire.ReadEffect(&r), r.Bool()
+	receipt.Print, receipt.Digest, _ = readFingerprint(&r)
+	receipt.Clock, receipt.Effect, receipt.Large = hlc.Time(r.Uint()), wire.ReadEffect(&r), r.Bool()
 	return receipt
 }
 

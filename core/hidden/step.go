@@ -32,8 +32,11 @@ type Step struct {
 	Changes []wire.Change // Transact, Lock
 	Keys    []string      // Resolve
 
-	ID    ID     // Apply, Transact
-	Print uint32 // Apply, Transact
+	ID     ID     // Apply, Transact
+	Print  uint32 // Apply, Transact
+	Digest Digest // Apply, Transact
+	Brief  bool   // Apply, Transact: the record is kept for a short time, since no application has chosen its ID
+	OldID  ID     // Apply, with a Digest: the ID that release 0.4.0 gives the write, if that differs
 
 	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
 	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
@@ -45,10 +48,13 @@ type Step struct {
 
 // Encode returns the value of the OpStep.
 func (s *Step) Encode() []byte {
-	buf := append(make([]byte, 0, 64+len(s.Change.Key)+len(s.Change.Value)), byte(s.Kind))
+	buf := append(make([]byte, 0, 96+len(s.Change.Key)+len(s.Change.Value)), byte(s.Kind))
 	switch s.Kind {
 	case Apply:
-		buf = codec.AppendUint(append(wire.AppendChangeOfKey(buf, &s.Change), s.ID[:]...), uint64(s.Print))
+		buf = appendFingerprint(append(wire.AppendChangeOfKey(buf, &s.Change), s.ID[:]...), s.Print, s.Digest, s.Brief)
+		if s.Digest != (Digest{}) {
+			buf = append(buf, s.OldID[:]...)
+		}
 		if s.Attempt.Time != 0 { // release 0.4.0 cannot read it
 			buf = codec.AppendUint(buf, uint64(s.Attempt.Time))
 		}
@@ -64,7 +70,7 @@ func (s *Step) Encode() []byte {
 		for i := range s.Changes {
 			buf = wire.AppendChangeOfKey(buf, &s.Changes[i])
 		}
-		buf = codec.AppendUint(append(buf, s.ID[:]...), uint64(s.Print))
+		buf = appendFingerprint(append(buf, s.ID[:]...), s.Print, s.Digest, s.Brief)
 	case Resolve:
 		buf = appendKeys(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Keys)
 	}
@@ -79,7 +85,10 @@ func ReadStep(data []byte) (*Step, error) {
 	case Apply:
 		s.Change = wire.ReadChangeOfKey(&r)
 		copy(s.ID[:], r.Raw(len(s.ID)))
-		if s.Print = uint32(r.Uint()); r.Remaining() > 0 {
+		if s.Print, s.Digest, s.Brief = readFingerprint(&r); s.Digest != (Digest{}) {
+			copy(s.OldID[:], r.Raw(len(s.OldID)))
+		}
+		if r.Remaining() > 0 {
 			if s.Attempt.Time = hlc.Time(r.Uint()); s.Attempt.Time == 0 {
 				r.Fail()
 			}
@@ -97,7 +106,7 @@ func ReadStep(data []byte) (*Step, error) {
 			s.Changes[i] = wire.ReadChangeOfKey(&r)
 		}
 		copy(s.ID[:], r.Raw(len(s.ID)))
-		if s.Print = uint32(r.Uint()); len(s.Changes) == 0 || store.SystemKeyKind(s.Attempt.Decision) != store.KindDecision {
+		if s.Print, s.Digest, s.Brief = readFingerprint(&r); len(s.Changes) == 0 || store.SystemKeyKind(s.Attempt.Decision) != store.KindDecision {
 			r.Fail()
 		}
 	case Resolve:

@@ -19,6 +19,9 @@ func steps() []*hidden.Step {
 	changes := []wire.Change{{Key: "a", Action: wire.Put, Value: []byte("1"), TTL: 9}, {Key: "b", Action: wire.Add, Amount: -2}}
 	return []*hidden.Step{
 		{Kind: hidden.Apply, Change: changes[0], ID: id, Print: 1<<32 - 1},
+		{Kind: hidden.Apply, Change: changes[0], ID: hidden.ClientIDOf("ada", "a", "retry"), OldID: id, Print: 1<<32 - 1, Digest: hidden.DigestOf(changes), Brief: true},
+		{Kind: hidden.Decide, Proposal: hidden.Decision{Attempt: attempt, Digest: hidden.DigestOf(changes), Brief: true}},
+		{Kind: hidden.Transact, Changes: changes, Attempt: attempt, Brief: true},
 		{Kind: hidden.Prepare, Change: changes[1], Attempt: attempt, Waits: true},
 		{Kind: hidden.Decide, Proposal: hidden.Decision{
 			Final: true, Fence: 4, Verdict: hidden.Committed, Attempt: attempt, Print: 5, Outcome: []byte{0}, Keys: []string{"a", "b"},

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -14,6 +15,8 @@ type Write struct {
 	// ID is the idempotency key, or "". A retry with the same ID gets the original response. If there is one change,
 	// the ID is scoped to its key.
 	ID string
+	// Client is the name of the authenticated client, or "". Each client has its own idempotency keys.
+	Client string
 	// Alone makes one replica apply the write without a quorum, even if one is available. It must be false if
 	// NeedsQuorum reports true.
 	Alone bool
@@ -21,6 +24,13 @@ type Write struct {
 	RequireQuorum bool
 	Changes       []Change // 1 to MaxChanges, with distinct keys
 }
+
+// GeneratedIDPrefix begins an idempotency key that a client library has generated for the retries of one call. Such a
+// key is kept for at most MaxGeneratedIDWindow, however long other keys are kept.
+const GeneratedIDPrefix = "sequitur-auto-"
+
+// MaxGeneratedIDWindow is the longest time for which an idempotency key with GeneratedIDPrefix is kept.
+const MaxGeneratedIDWindow = 5 * time.Minute
 
 // MaxChanges is the maximum number of keys in one atomic write.
 const MaxChanges = 128
@@ -128,6 +138,9 @@ func AppendWrite(buf []byte, w *Write) []byte {
 	for i := range w.Changes {
 		buf = AppendChangeOfKey(buf, &w.Changes[i])
 	}
+	if w.Client != "" {
+		buf = codec.AppendString(buf, w.Client)
+	}
 	return buf
 }
 
@@ -139,6 +152,11 @@ func ReadWrite(data []byte) (w Write, err error) {
 	w.Changes = make([]Change, r.UintMax(MaxChanges))
 	for i := range w.Changes {
 		w.Changes[i] = ReadChangeOfKey(&r)
+	}
+	if r.Remaining() > 0 {
+		if w.Client = r.String(); w.Client == "" {
+			r.Fail()
+		}
 	}
 	if len(w.Changes) == 0 {
 		r.Fail()
