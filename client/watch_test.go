@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -89,10 +90,17 @@ func TestCache(t *testing.T) {
 	}
 }
 
-// A watch continues while another shard is down, although the cluster has had a transaction. That also holds if the
-// watch was connected to a node of that shard, and has to resume elsewhere.
+// A watch continues while another shard is down, although the cluster has had a transaction. It can also resume then.
 func TestWatchWhileOtherShardIsDown(t *testing.T) {
-	for name, first := range map[string]int{"connected": 0, "resumed": 2} {
+	for name, test := range map[string]struct {
+		first   int  // the node at which the watch begins
+		updates int  // writes that it reports before the shard fails
+		token   bool // it is then disconnected, and resumes with a mere token, as the clients of 0.4.0 do
+	}{
+		"connected":            {},
+		"resumed elsewhere":    {first: 2},
+		"resumed with a token": {updates: 2, token: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			nodes := storetest.Start(t, 4, 2).Nodes
@@ -107,20 +115,26 @@ func TestWatchWhileOtherShardIsDown(t *testing.T) {
 				t.Fatal(err)
 			}
 			key := keyInShard(nodes[0].Shard(), 2)
-			proxy := &switchingTransport{}
-			proxy.target.Store(&nodes[first].Address)
-			watcher := open(t, client.Config{Nodes: []string{"proxy:1"}, Transport: proxy})
-			for step, err := range watcher.Watch(ctx, key) {
+			proxy := &switchingTransport{trimsID: test.token}
+			proxy.target.Store(&nodes[test.first].Address)
+			watcher, written := open(t, client.Config{Nodes: []string{"proxy:1"}, Transport: proxy}), 0
+			for _, err := range watcher.Watch(ctx, key) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if len(step.Changes) > 0 {
+				if written > test.updates {
 					return
 				}
-				proxy.target.Store(&nodes[0].Address)
-				nodes[2].Kill()
-				nodes[3].Kill()
-				if err := nodes[0].Client().Put(client.WithSession(ctx), key, 1); err != nil {
+				if written == test.updates {
+					proxy.target.Store(&nodes[0].Address)
+					nodes[2].Kill()
+					nodes[3].Kill()
+					if test.token {
+						proxy.stream.Load().Body.Close()
+					}
+				}
+				written++
+				if err := nodes[0].Client().Put(client.WithSession(ctx), key, written); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -139,10 +153,21 @@ func keyInShard(number, count int) string {
 }
 
 // switchingTransport sends every request to the node at target, like a load balancer.
-type switchingTransport struct{ target atomic.Pointer[string] }
+type switchingTransport struct {
+	target  atomic.Pointer[string]
+	trimsID bool                          // reduce Last-Event-ID to its token
+	stream  atomic.Pointer[http.Response] // the response to the last watch
+}
 
 func (s *switchingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.URL.Host, r.Close = *s.target.Load(), true
-	return http.DefaultTransport.RoundTrip(r)
+	if id := r.Header.Get("Last-Event-ID"); id != "" && s.trimsID {
+		r.Header.Set("Last-Event-ID", strings.TrimSuffix(id, ","))
+	}
+	response, err := http.DefaultTransport.RoundTrip(r)
+	if r.Header.Get("Accept") == "text/event-stream" {
+		s.stream.Store(response)
+	}
+	return response, err
 }

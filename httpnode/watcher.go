@@ -142,6 +142,12 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		began, f := time.Now(), watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values, Since: &w.known}}
 		if running {
 			f.query.Least, w.asOf = &published.known.Context, published.asOf
+			// The fetch can skip a shard only if the watcher has all its published writes. If it has no others either, the
+			// broadcaster's open keys are its own.
+			if !w.known.OpenKnown && w.broadcasterHasCaughtUp(&published) {
+				f.query.Since = new(w.known)
+				f.query.Since.Open, f.query.Since.OpenKnown = published.known.Open, published.known.OpenKnown
+			}
 		}
 		w.newest = make(map[string]wire.Entry)
 		p, outcome := f.fetchWrites(ctx, w.tokens, func(p *page.Page) bool {
