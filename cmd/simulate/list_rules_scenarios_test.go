@@ -18,9 +18,9 @@ func TestRules(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &all); err != nil || len(all) != len(kvsim.Rules()) {
 		t.Errorf("%d rules: %v", len(all), err)
 	}
-	for _, words := range [][]string{{"Have.Never_Falls"}, {"§8", "keeps the writes"}, {"8", "keeps", "covers"}} {
+	for _, words := range [][]string{{"Have.Is_Applied"}, {"§8", "has every write"}, {"8", "later", "covers"}} {
 		stdout, _, _ = start(t, binary, append([]string{"rules"}, words...)...)
-		if expect(t, stdout, `^replication$`, `^  have.never_falls +§8 +A process keeps`); strings.Count(stdout, "§") != 1 {
+		if expect(t, stdout, `^replication$`, `^  have.is_applied +§8 +A node has every`); strings.Count(stdout, "§") != 1 {
 			t.Errorf("%v finds more than one rule:\n%s", words, stdout)
 		}
 	}
@@ -30,8 +30,8 @@ func TestRules(t *testing.T) {
 }
 
 func TestCostOfRules(t *testing.T) {
-	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "crash.keeps_what_was_shown")
-	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_what_was_shown$`)
+	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "crash.keeps_what_was_answered")
+	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_what_was_answered$`)
 	if strings.Count(stdout, "%") != 1 {
 		t.Errorf("more than one rule is listed:\n%s", stdout)
 	}
@@ -40,7 +40,7 @@ func TestCostOfRules(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &costs); err != nil || costs.Scenario != "swarm" || costs.Seeds != 1 || len(costs.Rules) < 50 {
 		t.Errorf("%+v: %v", costs, err)
 	}
-	for _, args := range [][]string{{"--cost", "--seeds=2..1"}, {"--cost", "--scenario=nonsense"}, {"--cost", "--exemptions"}, {"--seeds=1"}} {
+	for _, args := range [][]string{{"--cost", "--seeds=2..1"}, {"--cost", "--scenario=nonsense"}, {"--cost", "--scenario=changes"}, {"--cost", "--exemptions"}, {"--seeds=1"}} {
 		if _, stderr, code := start(t, binary, append([]string{"rules"}, args...)...); code != command.ExitUsage {
 			t.Errorf("%v: exit code %d: %s", args, code, stderr)
 		}
@@ -77,7 +77,7 @@ func TestFormerExemptionNames(t *testing.T) {
 func TestReviewOfParts(t *testing.T) {
 	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,exemptions,effort"
 	whole, _, _ := start(t, binary, append(sweep, show)...)
-	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  transaction-keys: the modifier changes \d`, ` messages per operation: Batch`)
+	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  [a-z-]+: [a-z ,-]+ \d`, ` messages per operation: Batch`)
 	for i := range 2 {
 		part, _, _ := start(t, binary, append(sweep, "--json", fmt.Sprintf("--part=%d/2", i))...)
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), []byte(part), 0o600); err != nil {

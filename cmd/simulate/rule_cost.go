@@ -10,7 +10,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
@@ -21,7 +20,7 @@ func profileRuleChecks(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds st
 	if err != nil {
 		return err
 	}
-	if _, ok := system.(mixed.Scenario); ok {
+	if !kvsim.ChecksInvariants(system) {
 		return fmt.Errorf("--cost does not apply to the scenario %s, which checks its history once, at the end of a run", scenario)
 	}
 	first, last, err := command.ParseSeeds(seeds)

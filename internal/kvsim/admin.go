@@ -161,7 +161,7 @@ func (r *run) targetServer(opIndex int32) int {
 func (r *run) recordAdminResponse(opIndex int32, response *core.Response) {
 	f := &r.opStates[opIndex]
 	f.status, f.result, f.index = response.Status, response.Outcome.Result, response.Outcome.Index
-	f.known = r.oracle.newestConfigIndex()
+	f.unfinished = r.isChangeInProgress(opIndex)
 	if r.plan[opIndex].Op == wire.OpRemove && f.outcome == refused && response.Status != wire.StatusRolledBack {
 		r.removing[r.serverAt(f.member)] = false
 	}

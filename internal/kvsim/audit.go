@@ -195,7 +195,7 @@ type keyCounts struct {
 func (r *run) countKeys() keyCounts {
 	size := len(r.oracle.newest.Shards) + 1
 	c := keyCounts{make([]uint64, size), make([]uint64, size)}
-	for _, key := range r.scenario.Workload.allKeys() {
+	for _, key := range r.keys {
 		id := r.oracle.newest.Layout.Owner(shard.SlotOf(key))
 		var v *store.Version
 		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {

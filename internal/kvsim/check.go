@@ -46,9 +46,6 @@ func newRuleCheck(rule *rule, number int) ruleCheck {
 func newRuleSet(s *Scenario, all []*rule) (p ruleSet) {
 	p.detectors, all = detectorsOf(s), slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b *rule) int { return cmp.Compare(a.severity, b.severity) })
-	for i := 0; hasTxns(s) && i < len(all); i++ {
-		all[i] = withTxnsSkipped(all[i])
-	}
 	p.rules = append([]*rule{nil}, all...)
 	for number, rule := range all {
 		if rule.only != nil && !rule.only(s) {

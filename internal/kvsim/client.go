@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -46,7 +47,8 @@ type opState struct {
 	status            wire.Status
 	result            view.Result    // result of an admin request
 	index             uint64         // log entry that decided it, according to the response
-	since, known      uint64         // newest configuration index at invocation and at response
+	since             uint64         // newest configuration index at invocation
+	unfinished        bool           // the admin change was still in progress when the response arrived
 	dot               causal.Dot     // version named by the response
 	need              causal.Context // causal context of the request's tokens
 	token             string         // token of the response
@@ -55,7 +57,15 @@ type opState struct {
 	tombstoneDropped  bool           // the key was not found, and its tombstone had been collected
 	expects           valueCondition // condition of a conditional write
 	observed          string         // the key's value according to the response; "" if none
-	keys              int            // number of keys on a page
+	source            responseSource
+	page              *shell.Response // the response to a listing; for a watch, with the client's whole copy
+}
+
+// responseSource describes the node that responded to an operation.
+type responseSource struct {
+	life  view.IncarnationID // zero unless the response shows data that this incarnation itself holds
+	epoch uint64
+	full  bool // its disk was full
 }
 
 // client is a simulated client. It runs a sequence of sessions, one operation at a time. Faults do not affect it.
@@ -71,8 +81,7 @@ type client struct {
 	last, before int32             // the last two operations that returned tokens, or -1
 	seen         map[string]string // last seen values, for conditional writes
 	cursor       listCursor
-	txnState     txnState
-	replicas     map[watchTopic]watchReplica
+	watchers     map[watchTopic]*shell.Watcher
 }
 
 // Start implements netsim.Node.
@@ -83,12 +92,12 @@ func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) { c.advance(
 
 // Receive implements netsim.Node.
 func (c *client) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, out *netsim.Outbox[Packet]) {
-	response := &packet.response.response
+	response := &packet.Response.Response
 	if !c.waiting || core.RequestID(c.operations[c.next]+1) != response.ID {
 		c.handleLateResponse(response)
 		return // the request has already timed out
 	}
-	c.handleResponse(now, int(from), packet.response)
+	c.handleResponse(now, int(from), packet.Response)
 	c.advance(now, out)
 }
 
@@ -130,7 +139,7 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 		wait += 3 * netsim.Second
 	}
 	late := now.Mono+wait >= r.scenario.Settled || plan.Op.IsAdministrative() && now.Mono >= r.scenario.ChaosEnd
-	if number < r.repairs && late || c.skipsTxn(plan, now.Mono) {
+	if number < r.repairs && late {
 		f.outcome = skipped
 		c.next++
 		return false
@@ -150,11 +159,11 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	}
 	f.sent, f.invoked = true, now.Mono
 	c.waiting, c.deadline = true, now.Mono+plan.Timeout
-	r.requests[number].request = core.Request{
+	r.requests[number] = shell.Request{Request: core.Request{
 		ID: core.RequestID(number + 1), Op: plan.Op, Key: plan.Key, Tokens: tokens, Shard: plan.Shard, Copies: plan.Copies, TTL: plan.TTL,
-	}
+	}}
 	if plan.Op == wire.OpPut {
-		r.requests[number].request.Value = []byte(plan.Value)
+		r.requests[number].Value = []byte(plan.Value)
 	}
 	if plan.Op == wire.OpList {
 		c.fillListRequest(number)
@@ -162,11 +171,9 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 			c.deadline += completionTimeout
 		}
 	}
-	if c.fillCondition(number); plan.Op == wire.OpChange {
-		c.fillTxnRequest(number)
-	}
+	c.fillCondition(number)
 	r.checkRules(atClientSend, observation{number: number})
-	out.Send(netsim.NodeID(node), Packet{request: &r.requests[number]}, 0)
+	out.Send(netsim.NodeID(node), Packet{Request: &r.requests[number]}, 0)
 	return true
 }
 
@@ -192,10 +199,10 @@ func (c *client) sendAdminRequest(now netsim.Clock, opIndex int32, out *netsim.O
 	}
 	f.sent, f.invoked, f.since = true, now.Mono, r.oracle.newestConfigIndex()
 	c.waiting, c.deadline = true, now.Mono+plan.Timeout
-	r.requests[opIndex].request = core.Request{
+	r.requests[opIndex] = shell.Request{Request: core.Request{
 		ID: core.RequestID(opIndex + 1), Op: plan.Op, Member: address, Shard: plan.Shard, Count: plan.Count,
-	}
-	out.Send(netsim.NodeID(f.target), Packet{request: &r.requests[opIndex]}, 0)
+	}}
+	out.Send(netsim.NodeID(f.target), Packet{Request: &r.requests[opIndex]}, 0)
 	return true
 }
 
@@ -248,9 +255,9 @@ func outcomeOf(status wire.Status) opOutcome {
 }
 
 // handleResponse processes the response to the current operation.
-func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResponse) {
+func (c *client) handleResponse(now netsim.Clock, server int, received *shell.Response) {
 	r := c.run
-	response := &answer.response
+	response := &received.Response
 	how := outcomeOf(response.Status)
 	number := c.finishOperation(now, how)
 	if r.plan[number].Op.IsAdministrative() {
@@ -266,22 +273,14 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 		case pending, refused, timedOut, skipped:
 		}
 	}
-	if r.plan[number].Kind == listChanges {
-		whole := *answer
-		answer, response = &whole, &whole.response
-		c.applyWatchEvents(watchTopicOf(&r.plan[number]), response)
+	if r.plan[number].Op == wire.OpList {
+		c.recordPage(number, received)
 	}
 	if r.scenario.Workload.Conditional > 0 && how == succeeded {
 		c.recordValue(number, response)
 	}
-	if how == succeeded && r.plan[number].isTxn() {
-		c.recordTxnResponse(number, response)
-	}
 	r.checkEndedOperation(number, response)
-	r.observeResponse(server, number, answer)
-	if how == succeeded && r.plan[number].Op == wire.OpList {
-		c.recordPage(number, response)
-	}
+	r.observeResponse(server, number, response)
 	if how == succeeded && !r.isStopped() && !r.isAudit(number) && r.plan[number].Op.IsCausallyConsistent() {
 		c.before, c.last = c.last, number
 		r.withTokens = append(r.withTokens, number)
@@ -290,13 +289,13 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 
 // disconnectsOnTimeout reports whether clients close their connection on a timeout.
 func (s *Scenario) disconnectsOnTimeout() bool {
-	return s.VariesSettings || s.MaxLateWriteDelay > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0 || hasTxns(s)
+	return s.VariesSettings || s.MaxLateWriteDelay > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0
 }
 
 // disconnect notifies the target server that the client is no longer waiting.
 func (c *client) disconnect(out *netsim.Outbox[Packet]) {
 	if number := c.operations[c.next]; c.run.scenario.disconnectsOnTimeout() {
-		out.Send(netsim.NodeID(c.run.opStates[number].target), Packet{cancelled: core.RequestID(number + 1)}, 0)
+		out.Send(netsim.NodeID(c.run.opStates[number].target), Packet{Cancel: core.RequestID(number + 1)}, 0)
 	}
 }
 

@@ -1,14 +1,13 @@
 package kvsim
 
 import (
-	"encoding/binary"
-	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
 // This file holds a client's state about keys: the values that its conditions refer to, its position in a listing,
@@ -50,40 +49,51 @@ type listCursor struct {
 	prefix, up string // the prefix, and the end of the last page
 }
 
-// fillListRequest makes a request ask for the next page, or for the first if the previous listing ended or had
-// another prefix.
+// maxPageRounds is the maximum number of rounds in which a page fetches later changes, under the limits modifier.
+const maxPageRounds = 2
+
+// fillListRequest fills in the query of a listing or watch. A range listing requests the next page, or the first if the
+// previous listing ended or had another prefix.
 func (c *client) fillListRequest(opIndex int32) {
 	r := c.run
-	switch r.requests[opIndex].request.Count = r.plan[opIndex].Count; r.plan[opIndex].Kind {
+	o, q := &r.plan[opIndex], &r.requests[opIndex].Query
+	*q = page.Query{Prefix: o.Key, Limit: o.Count, Bytes: o.Bytes, Values: !o.OmitValues}
+	if q.Keys = o.namedKeys(); q.Keys != nil {
+		q.Prefix, q.Limit = "", len(q.Keys)
+	}
+	if r.scenario.VariesSettings {
+		q.Rounds = 1 + int(r.seed.Draw("rounds of a page", uint64(r.opStates[opIndex].target))%maxPageRounds)
+	}
+	switch o.Kind {
 	case listKeys:
-		return
 	case listChanges:
-		if r.scenario.Workload.Forgetful && r.plan[opIndex].Number%burstLength == 0 {
-			clear(c.replicas)
+		if r.scenario.Workload.Forgetful && o.Number%burstLength == 0 {
+			clear(c.watchers)
 		}
-		kept := c.replicas[watchTopicOf(&r.plan[opIndex])]
-		r.requests[opIndex].request.Member = kept.token
-		r.requests[opIndex].request.Value = binary.BigEndian.AppendUint64(nil, uint64(kept.expired))
-		return
+		if c.watchers[watchTopicOf(o)] == nil {
+			setMapEntry(&c.watchers, watchTopicOf(o), new(shell.Watcher))
+		}
+		r.requests[opIndex].Watch = c.watchers[watchTopicOf(o)].Next(o.Waits)
 	case listRange:
+		if c.cursor.prefix != o.Key || r.isAudit(opIndex) || o.After != "" {
+			c.cursor = listCursor{prefix: o.Key, up: o.After}
+		}
+		q.After = c.cursor.up
 	}
-	if prefix := r.plan[opIndex].Key; c.cursor.prefix != prefix || r.isAudit(opIndex) || r.plan[opIndex].After != "" {
-		c.cursor = listCursor{prefix: prefix, up: r.plan[opIndex].After}
-	}
-	r.requests[opIndex].request.Value = []byte(c.cursor.up)
 }
 
-// recordPage advances the cursor to the end of a page.
-func (c *client) recordPage(opIndex int32, response *core.Response) {
-	list, up, last := c.run.decodePage(response)
-	c.run.opStates[opIndex].keys = len(list)
-	if c.run.plan[opIndex].Kind != listRange {
-		return
-	}
-	c.cursor.up = up
-	if last {
+// recordPage records the response to a listing or watch, and advances the client's position.
+func (c *client) recordPage(opIndex int32, response *shell.Response) {
+	switch o := &c.run.plan[opIndex]; {
+	case o.Kind == listChanges:
+		response = c.watchers[watchTopicOf(o)].Apply(response)
+	case o.Kind != listRange || response.Status != wire.StatusAnswered:
+	case response.More:
+		c.cursor.up = response.End
+	default:
 		c.cursor = listCursor{}
 	}
+	c.run.opStates[opIndex].page = response
 }
 
 // watchTopic identifies the keys that a client watches, and whether it wants their values.
@@ -94,68 +104,18 @@ type watchTopic struct {
 
 func watchTopicOf(o *Operation) watchTopic { return watchTopic{o.Key, o.Named, o.OmitValues} }
 
-// watchReplica is a client's replica of the keys of a topic.
-type watchReplica struct {
-	token   string   // token of the last events; "" to start over
-	expired hlc.Time // time up to which expiries have been reported
-	entries map[string]wire.Entry
-}
-
-// applyWatchEvents applies the events in response to the client's replica. It then rewrites response to contain the
-// whole replica, so that it can be checked like a page.
-func (c *client) applyWatchEvents(of watchTopic, response *core.Response) {
-	if response.Status == wire.StatusUncovered { // the deletions since the token are no longer known
-		delete(c.replicas, of)
-	}
-	if response.Status != wire.StatusAnswered {
-		return
-	}
-	part, err := wire.ReadPart(response.Value)
-	if err != nil {
-		panic(fmt.Errorf("changes do not decode: %w", err))
-	}
-	kept := c.replicas[of]
-	if kept.token == "" {
-		kept.entries = make(map[string]wire.Entry)
-	}
-	for e, ok := part.Next(); ok; e, ok = part.Next() {
-		if e.Deleted {
-			delete(kept.entries, string(e.Key))
-		} else {
-			kept.entries[string(e.Key)] = e
-		}
-	}
-	kept.token, kept.expired = string(response.Token), response.Clock
-	setMapEntry(&c.replicas, of, kept)
-	response.Value = nil
-	for _, key := range slices.Sorted(maps.Keys(kept.entries)) {
-		e := kept.entries[key]
-		response.Value = wire.AppendEntry(response.Value, key, e.Value, e.Expires)
-	}
-	response.Value = wire.AppendPartEnd(response.Value, "", true)
-}
-
 // pageEntry is one entry of a page.
 type pageEntry struct {
 	key string
 	w   *writeRecord // nil if no such write exists
 }
 
-// decodePage decodes a listing page and looks up the write behind each entry. It also returns the key at which the page
-// ends, and whether it is the last page.
-func (r *run) decodePage(response *core.Response) (list []pageEntry, up string, last bool) {
-	p, err := wire.ReadPart(response.Value)
-	if err != nil {
-		return nil, "", false
+// pageEntries returns the entries of an operation's page, with the write behind each.
+func (r *run) pageEntries(opIndex int32) (list []pageEntry) {
+	for _, e := range r.opStates[opIndex].page.Entries {
+		list = append(list, pageEntry{key: string(e.Key), w: r.findWriteOfValue(string(e.Key), string(e.Value), e.Expires, r.plan[opIndex].OmitValues)})
 	}
-	bare := response.ID > 0 && r.plan[response.ID-1].OmitValues
-	for e, ok := p.Next(); ok; e, ok = p.Next() {
-		if isTxnKey(string(e.Key)) && response.ID > 0 && !r.plan[response.ID-1].isTxn() {
-			continue
-		}
-		list = append(list, pageEntry{key: string(e.Key), w: r.findWriteOfValue(string(e.Key), string(e.Value), e.Expires, bare)})
-	}
-	return list, p.Up, p.Last
+	return list
 }
 
 // findWriteOfValue returns the newest write of the given value and expiry time to a key, or nil. If keysOnly is true,
@@ -173,12 +133,4 @@ func (r *run) findWriteOfValue(key, value string, expires hlc.Time, keysOnly boo
 		}
 	}
 	return found
-}
-
-// pageStartKey returns the key after which an operation's page begins.
-func (r *run) pageStartKey(opIndex int32) string {
-	if r.plan[opIndex].Kind != listRange {
-		return ""
-	}
-	return string(r.requests[opIndex].request.Value)
 }

@@ -16,7 +16,6 @@ const (
 	ifSeen                       // it has the value that the client last saw, or none if it saw none
 	ifAny                        // it has a value
 	ifOther                      // it has no value, or not the one that the client last saw
-	ifDecided                    // a transaction that may go through a shard's log, with or without a condition
 )
 
 // tagList describes a condition that lists several entity tags (hashes of values). At most one is the tag of a real
@@ -79,7 +78,7 @@ func (c *client) fillCondition(opIndex int32) {
 	if !f.expects.any {
 		when.Tags = list.buildTags(wire.TagOf([]byte(seen)))
 	}
-	r.requests[opIndex].request.If = when
+	r.requests[opIndex].If = when
 }
 
 // buildTags returns the list of tags, with the correct one at l.Place. Each other tag differs from the correct one in a

@@ -3,11 +3,9 @@ package kvsim
 import (
 	"cmp"
 	"fmt"
-	"hash/crc32"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -91,65 +89,6 @@ func staleEntryReason(c *view.Configuration, entry view.Entry) string {
 		}
 	}
 	return ""
-}
-
-// configFingerprint identifies a configuration that a server has adopted, by its log index, epoch and hashes.
-type configFingerprint struct {
-	index, epoch    uint64
-	content, owners uint32 // hashes
-}
-
-// configFingerprints holds the fingerprints of all adopted configurations, sorted by index.
-type configFingerprints []configFingerprint
-
-// add records an adopted configuration. It returns an error if two configurations with the same index differ, if two
-// of the same epoch have different members or owners, or if epochs decrease.
-func (all *configFingerprints) add(c *view.Configuration, scratch *[]byte) error {
-	*scratch = view.AppendConfiguration((*scratch)[:0], c)
-	v := configFingerprint{index: c.Index, epoch: c.Epoch, content: crc32.ChecksumIEEE(*scratch)}
-	at, known := slices.BinarySearchFunc(*all, v.index, func(v configFingerprint, index uint64) int {
-		return int(int64(v.index) - int64(index))
-	})
-	if known {
-		if (*all)[at].content != v.content {
-			return fmt.Errorf("two different configurations have index %d", v.index)
-		}
-		return nil
-	}
-	*scratch = appendOwners((*scratch)[:0], c)
-	v.owners = crc32.ChecksumIEEE(*scratch)
-	for _, neighbour := range []int{at - 1, at} {
-		if neighbour < 0 || neighbour >= len(*all) {
-			continue
-		}
-		n := (*all)[neighbour]
-		switch {
-		case n.epoch == v.epoch && n.owners != v.owners:
-			return fmt.Errorf("the configurations of index %d and %d, both of epoch %d, have different owners", n.index, v.index, v.epoch)
-		case n.index < v.index && n.epoch > v.epoch, n.index > v.index && n.epoch < v.epoch:
-			return fmt.Errorf("epochs decrease: index %d has epoch %d, and index %d has epoch %d", n.index, n.epoch, v.index, v.epoch)
-		}
-	}
-	*all = slices.Insert(*all, at, v)
-	return nil
-}
-
-// appendOwners appends an encoding of the members and the slot ownership.
-func appendOwners(buf []byte, c *view.Configuration) []byte {
-	for m := range pointersTo(c.Members) {
-		buf = codec.AppendString(buf, m.Address)
-		buf = codec.AppendFixed64(buf, uint64(m.Life))
-		buf = codec.AppendBool(buf, m.Leaving)
-	}
-	buf = shard.AppendLayout(buf, c.Layout)
-	for a := range c.Writers {
-		buf = codec.AppendUint(buf, uint64(a.Replica))
-		buf = codec.AppendFixed64(buf, uint64(a.Life))
-		buf = shard.AppendSet(buf, &a.Slots)
-		buf = codec.AppendBool(buf, a.Stage == view.Serving)
-		buf = codec.AppendBool(buf, a.Stage == view.Closed)
-	}
-	return buf
 }
 
 // A run produces only a few of the possible orders of log entries. The harness therefore extends some configurations

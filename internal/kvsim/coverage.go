@@ -10,43 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// checkRetained returns an error if a machine no longer has a write that it had applied before. The machine may have
-// dropped slots that its configuration no longer assigns to it, and replica ids that have since retired. It need not
-// keep writes of a dead replica that the cluster has declared lost.
-func checkRetained(m *core.Machine, before, now causal.Coverage) error {
-	if now.CoversAll(before) {
-		return nil
-	}
-	c := m.Configuration()
-	if c == nil {
-		return fmt.Errorf("the node belongs to no cluster")
-	}
-	for i := range before {
-		if err := checkPartRetained(m, &before[i], now); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func checkPartRetained(m *core.Machine, before *causal.SlotGroupVector, now causal.Coverage) error {
-	held := now.Slots()
-	for slot := range shard.Slot(shard.Slots) {
-		switch {
-		case !before.Slots.Has(slot):
-		case !held.Has(slot):
-			if isSlotAssigned(m, slot) {
-				return fmt.Errorf("the node no longer holds slot %d", slot)
-			}
-		case !now.At(slot).CoversAll(before.Vector):
-			if missing, lacks := m.Configuration().Missing(slot, now.At(slot), before.Vector); lacks {
-				return fmt.Errorf("the node lacks write %s in slot %d", missing, slot)
-			}
-		}
-	}
-	return nil
-}
-
 // isSlotAssigned reports whether a machine's configuration assigns a slot to it.
 func isSlotAssigned(m *core.Machine, slot shard.Slot) bool {
 	c := m.Configuration()
@@ -99,21 +62,6 @@ func holdsSlotAtStage(c *view.Configuration, incarnation view.IncarnationID, slo
 		}
 	}
 	return false
-}
-
-// checkHasAllWritesOf returns an error if a server lacks a write of replica id that is not lost and falls into the
-// slots of a.
-func (r *run) checkHasAllWritesOf(s *server, a *view.Assignment, id causal.ReplicaID) error {
-	for dot, w := range r.oracle.writesOf(id, 0) {
-		if !a.Slots.Has(w.slot) || r.oracle.isWriteLost(dot) {
-			continue
-		}
-		if !r.hasWriteOrNewer(s, w) {
-			return fmt.Errorf("%s serves slot %d, but lacks %s, a write of %s; replica %d has retired",
-				r.names[s.index], w.slot, dot, w.key, id)
-		}
-	}
-	return nil
 }
 
 // checkWritesApplied returns an error unless s has applied the writes of dot's replica in (from, dot.Seq] that fall

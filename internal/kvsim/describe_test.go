@@ -57,10 +57,6 @@ func TestDescribeUnsettledState(t *testing.T) {
 	says("no coverage", formatCoverage(nil), "nothing")
 	says("parts", formatCoverage(append(coverage, causal.SlotGroupVector{})), "1.4 and 2.1 in 0 slots, nothing in 0 slots")
 
-	one := adminState{count: 1}
-	one.nodes[0], one.nodes[1] = adminNode{present: true, shard: 1}, adminNode{present: true}
-	says("state", one.describe(r.names), "1 shard, n1 in shard 1, n2 in no shard")
-
 	killed := NewRunner(Standard())
 	runWithFaults(t, killed, 1, "at 40s kill n1..n3")
 	says("dead", killed.run.describeStaleMember(&killed.run.oracle.newest.Members[0]), "n1 is still a member, although it is permanently down")

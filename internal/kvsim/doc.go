@@ -2,6 +2,9 @@
 // sessions, the faults, and the rules that check each run. A run is a pure function of its scenario
 // and seed.
 //
+// The clients of this package send plain and conditional writes, reads, listings, watches and admin requests.
+// Transactions, idempotency keys, counters, sets and leases are left to package mixed. Both use package shell.
+//
 // Rule names, JSON fields and some identifiers use older terms, which docs/glossary.md lists: a situation is a
 // coverage probe, an excuse is an exemption from a rule, and a life is an incarnation of a node.
 //
@@ -12,12 +15,11 @@
 //	scenarios.go, modifiers.go  the scenario table; each row is a base plus modifiers
 //	swarm.go                    the scenario that picks a random row and modifiers per seed
 //	mixed.go                    the black-box scenarios of package mixed, which use none of the files below
+//	removed_scenarios.go        the names of former scenarios, which now run those
 //	scenario.go, system.go      the Scenario type, and its adapter for package lab
 //	operation.go                workload generation
 //	operation_text.go           operations as capsule lines
 //	variety.go, escape.go       unusual request shapes; escaping of keys and values
-//	txn.go, txn_text.go         idempotent and multi-key writes, counters, sets and leases
-//	key_families.go             the keys that they use
 //	faults.go                   fault generation
 //	initial_members.go          scenarios that remove or wipe the initial members
 //	rolling_restart.go          rolling restarts
@@ -29,10 +31,10 @@
 //
 //	runner.go, run.go           from a seed to its result
 //	server.go, shell.go         a node: the core, plus the IO that httpnode does in production
-//	pages.go, waits.go          a node's listing pages and waiting requests
+//	waits.go                    a node's waiting requests
 //	client.go, client_keys.go   a client, and its state about keys
 //	tokens.go, condition.go     the tokens and conditions that clients send
-//	packet.go, arena.go         network packets and their memory
+//	packet.go, arena.go         descriptions of network packets; their memory
 //	audit.go                    the requests sent after the faults have ended
 //	probes.go                   coverage probes that the harness detects
 //
@@ -46,16 +48,16 @@
 //	rules_requests.go           exactly one timely response; forwarding
 //	rules_conditions.go         conditional writes
 //	rules_shard_log.go          the Raft log of each shard, which orders them
-//	rules_transactions.go       transfers, counters and fencing tokens
 //	rules_listings.go           listings and watches
 //	rules_queries.go            cluster queries; invalid tokens
 //	rules_expiry.go             times to live, wrong clocks, tombstones
 //	rules_durability.go         crashes, write-ahead ordering, full disks and memory
 //	rules_replication.go        dots, applied vectors, state transfers
-//	rules_messages.go           receivers, immutability and rates of messages
+//	rules_messages.go           receivers and rates of messages
 //	rules_stops.go              rolling restarts, readiness
 //	rules_backups.go            restores
-//	rules_configuration.go      bootstrap, the configuration log, admin requests
+//	rules_configuration.go      bootstrap, the configuration log
+//	rules_admin.go              linearizability of admin requests
 //	rules_members.go            joins, removals, deaths
 //	rules_owners.go             reshards and handovers
 //	removed_rules.go            the names of former rules, which capsules may still expect
@@ -74,9 +76,7 @@
 //
 //	oracle.go, history.go       every write that was made; the history that clients observed
 //	oracle_revealed.go          what delivered messages reveal about their senders
-//	client_log.go               the clients' transactions and their responses
 //	shard_log.go                the proposed and the committed writes of each shard's log
-//	txn_versions.go             the versions that transactions create
 //	disk_records.go             a process's disk records
 //	write_ahead.go              the outputs that must wait for them
 //	coverage.go                 comparisons of applied vectors
@@ -86,8 +86,6 @@
 //	duplicate_dots.go           writes that share a dot after a false sync
 //	fault_impact.go             what the faults of a run have done
 //	unrecoverable.go            faults beyond the store's guarantees
-//	admin_check.go, admin_model.go, admin_search.go
-//	                            linearizability of admin requests
 //
 // Output:
 //

@@ -124,8 +124,8 @@ func (e *effortCounters) recordDuration(metric string, duration netsim.Time) {
 
 // tallyEffort adds a run's effort to its tally. Runs that did not pass are skipped, since they ended early.
 func (r *run) tallyEffort(result *lab.Result) {
-	if result.Verdict != lab.Holds || hasTxns(r.scenario) && strings.Contains(r.scenario.Name, "+") {
-		return // transactions take many steps and would dominate the swarm's metrics
+	if result.Verdict != lab.Holds {
+		return
 	}
 	e, t := &r.effort, &result.Tally
 	var requests, failed, forwarded uint64
@@ -195,8 +195,6 @@ func latencyMetricName(o *Operation, state *opState) string {
 		return "of a change: " + o.Op.String()
 	case o.Op == wire.OpList:
 		return "of a page"
-	case o.Op == wire.OpChange:
-		return "of a deed"
 	case o.If != unconditional:
 		return "of a conditional write"
 	case o.Copies != core.CopiesOne:

@@ -66,12 +66,12 @@ func measured(system lab.System, seeds uint64) string {
 }
 
 // TestEffortHasBounds checks that every scenario of "make seeds" has baseline metrics, and that enough of them are
-// checked there.
+// checked there. The mixed scenarios measure no effort.
 func TestEffortHasBounds(t *testing.T) {
 	for _, row := range append(Rows(), Row{Name: SwarmName, Seeds: SwarmSeeds}) {
 		release, bounds := baselineMetricsOf(row.Name)
 		judged := slices.DeleteFunc(slices.Clone(bounds), func(b baselineMetric) bool { return b.seeds > uint64(row.Seeds) })
-		if row.Seeds > 0 && (release == "" || len(judged) < 10) {
+		if row.Seeds > 0 && findMixed(row.Name) == nil && (release == "" || len(judged) < 10) {
 			t.Errorf("%s: %d figures of the release %q are judged in %d seeds", row.Name, len(judged), release, row.Seeds)
 		}
 		if at := slices.IndexFunc(bounds, func(b baselineMetric) bool { return b.value <= 0 || b.seeds == 0 || b.metric == "" }); at >= 0 {

@@ -117,9 +117,6 @@ const exemptionPrefix = "excuse "
 
 // tallyExemptions counts the exemptions of a finished run, and describes the first use of each.
 func (r *run) tallyExemptions(result *lab.Result) {
-	if hasTxns(r.scenario) { // this one follows from the scenario alone
-		r.impact.exemptions = append(r.impact.exemptions, exemptionUse{exemption: transactionKeys, cause: transactionKeys.condition})
-	}
 	uses := r.impact.exemptions
 	for i, use := range uses {
 		result.Tally.Count(exemptionPrefix+use.exemption.name+": "+use.cause, 1)

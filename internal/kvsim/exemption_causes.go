@@ -21,9 +21,6 @@ func (r *run) observeCauses(s *server) {
 	if s.adopted != s.former && s.adopted != nil && slices.ContainsFunc(s.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
 		r.impact.hadSoleOwner = true
 	}
-	if r.impact.aheadAt == 0 && r.oracle.clock-r.rightTime() > int64(2*60*second/milli) {
-		r.impact.aheadAt = r.world.Now()
-	}
 	if r.scenario.VariesSettings && view.IncarnationID(s.log.Leader) == s.life {
 		if voters := slices.Concat(s.log.Voters, []consensus.ID{0}, s.log.Learners); !slices.Equal(voters, r.impact.voters) {
 			r.impact.voters, r.impact.votersChanged = voters, r.world.Now()

@@ -41,7 +41,7 @@ var (
 	lostForGood = defineExemption(exemption{
 		name: "lost-for-good", faults: destructiveFaults, permanent: true,
 		description: "A write or an import may be lost once no remaining member has it on disk, if no more copies were requested " +
-			"than disks were lost. Registers and counters are not checked if their slot has such a write.",
+			"than disks were lost. A register with such a write is not checked.",
 	})
 	removedWithoutHandover = defineExemption(exemption{
 		name: "deleted-without-handover", faults: slices.Concat(disruptions, kinds{netsim.Stop, netsim.Replace}),
@@ -64,7 +64,7 @@ var (
 	})
 	clockShiftsExpiry = defineExemption(exemption{
 		name: "clock-shifts-expiry", faults: clockFaults,
-		description: "A value or an idempotency key may expire early or late at a node whose clock is wrong and uncorrected, or far behind another.",
+		description: "A value may expire early or late at a node whose clock is wrong and uncorrected, or far behind another.",
 	})
 	stopDisturbed = defineExemption(exemption{
 		name: "stop-is-disturbed", faults: disruptions, grace: second,
@@ -72,7 +72,7 @@ var (
 	})
 	needsStoppedNode = defineExemption(exemption{
 		name: "needs-a-stopped-node", condition: "a rolling restart", holds: always,
-		description: "A listing, or a write with a condition, a time to live, several keys or w=, may be rejected or time out. Sweeps count such failures.",
+		description: "A listing, or a write with a condition, a time to live or w=, may be rejected or time out. Sweeps count such failures.",
 	})
 	restartedSinceNotice = defineExemption(exemption{
 		name: "heard-before-restart", faults: crashFaults, grace: milli,
@@ -83,10 +83,6 @@ var (
 		holds: func(r *run) bool { return r.scenario.VariesSettings || r.machineConfig().MaxWaiting != 0 },
 		description: "With lowered limits, a request may be rejected as overloaded, a write that waits for other nodes may time out, " +
 			"and an import or a new voter may be late.",
-	})
-	transactionKeys = defineExemption(exemption{
-		name: "transaction-keys", condition: "the modifier changes", holds: always,
-		description: "The invariants that assume one plain write per request skip the keys of transactions. The oracle checks such operations.",
 	})
 	slowDisk = defineExemption(exemption{
 		name: "slow-disk", faults: kinds{netsim.SlowSync}, grace: milli,

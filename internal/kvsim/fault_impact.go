@@ -25,7 +25,6 @@ type faultImpact struct {
 	exemptions []exemptionUse
 
 	removed       netsim.NodeSet // the servers that were ever removed from the cluster
-	aheadAt       netsim.Time    // when a clock was first so far ahead that idempotency keys may expire; zero if never
 	voters        []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
 	votersChanged netsim.Time
 	tooOld        netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window

@@ -45,9 +45,6 @@ func (h *sessionHistory) add(o checker.Operation, opIndex int32, version causal.
 // recordInHistory adds an operation to the history.
 func (r *run) recordInHistory(session int, opIndex int32, response *core.Response, outcome checker.Outcome) {
 	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
-	if plan.isTxn() {
-		return // transactions go to the clientLog
-	}
 	o := checker.Operation{
 		Session: session, Key: plan.Key, Value: plan.Value, Outcome: outcome,
 		Invoked: int64(f.invoked), Returned: int64(f.returned), Node: r.names[f.target],
@@ -138,7 +135,7 @@ func (r *run) recordImports() {
 	if r.backups.recorded == nil {
 		return
 	}
-	for _, dots := range r.oracle.byKey[:len(r.keys)] {
+	for _, dots := range r.oracle.byKey {
 		for _, dot := range dots {
 			if w := r.oracle.lookupWrite(dot); w != nil && r.isImport(w.operation) && !r.backups.recorded[dot] {
 				r.backups.recorded[dot] = true
@@ -191,8 +188,7 @@ func (r *run) recordExpiry(dot causal.Dot) {
 	r.history.add(gone, w.operation, dot)
 }
 
-// storedEntries returns a server's keys in sorted order, including the tombstones that it has collected. It omits
-// system keys and transaction keys.
+// storedEntries returns a server's keys in sorted order, including the tombstones that it has collected.
 func (r *run) storedEntries(s *server) []checker.Entry {
 	var list []checker.Entry
 	for _, key := range r.keys {
@@ -201,9 +197,6 @@ func (r *run) storedEntries(s *server) []checker.Entry {
 		}
 	}
 	s.machine.Versions(func(v *store.Version) bool {
-		if !isPlainKey(v.Key) {
-			return true
-		}
 		if v.Deleted {
 			list = append(list, r.deletionEntry(v.Key, orderOf(v), v.TTL != 0))
 			return true
@@ -231,7 +224,7 @@ func (r *run) deletionEntry(key string, o writeOrder, expired bool) checker.Entr
 // finalContents returns the final contents of all shards, sorted by key.
 func (r *run) finalContents() (final []checker.Final) {
 	for dot, w := range r.oracle.allWrites {
-		if isPlainKey(w.key) && w.collected && r.expiryTime(w) != 0 && r.oracle.isWriteLost(dot) {
+		if w.collected && r.expiryTime(w) != 0 && r.oracle.isWriteLost(dot) {
 			r.recordExpiry(dot) // no remaining server may have an entry for it
 		}
 	}

@@ -160,9 +160,6 @@ func hasApplied(m *core.Machine, w *writeRecord, dot causal.Dot) bool {
 
 // hasWriteOrNewer reports whether a server holds a write or a newer one.
 func (r *run) hasWriteOrNewer(s *server, w *writeRecord) bool {
-	if w.version != nil {
-		return r.hasTxnVersion(s, w)
-	}
 	v := s.machine.Lookup(w.key)
 	if v != nil && orderOf(v).compare(w.order) >= 0 {
 		return true
@@ -181,7 +178,7 @@ func (r *run) revivesDeletedKey(dot causal.Dot, gone *writeRecord) bool {
 // kept the tombstone.
 func (s *server) attachTombstone(response *core.Response) {
 	r := s.run
-	if equivalentReadStatus(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) || r.plan[response.ID-1].isTxn() {
+	if equivalentReadStatus(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) {
 		return
 	}
 	if b, ok := receivedBody[*wire.Reply](r); ok && equivalentReadStatus(b.Status, b.Value) == wire.StatusNotFound {
@@ -221,9 +218,6 @@ func (s *server) recordTombstoneOfReply(m *wire.Message, b *wire.Reply) {
 
 // expiryTime returns the expiry time of a write, or zero if it never expires.
 func (r *run) expiryTime(w *writeRecord) hlc.Time {
-	if w.version != nil {
-		return w.version.Expires()
-	}
 	if ttl := r.plan[w.operation].TTL; ttl != 0 {
 		return w.order.clock + hlc.At(int64(ttl)*1000)
 	}
@@ -241,23 +235,17 @@ func (r *run) isExpiredResponse(response *core.Response) bool {
 	return equivalentReadStatus(response.Status, response.Value) == wire.StatusNotFound || response.Status == wire.StatusUnconfirmed && asked == wire.OpDelete
 }
 
-// hasLostWriteInSlots reports whether a write is lost in the slot of one of the keys. The intents and decisions of
-// transactions share the slots of their keys.
-func (r *run) hasLostWriteInSlots(keys ...string) bool {
-	for dot, w := range r.oracle.allWrites {
-		if r.oracle.isWriteLost(dot) && slices.ContainsFunc(keys, func(key string) bool { return shard.SlotOf(key) == w.slot }) {
-			return r.mayHaveLostWrites()
-		}
-	}
-	return false
-}
-
-// mayBeLost reports whether lost disks explain a wrong value in one of the keys. A write that a quorum has accepted
-// must survive the loss of any one disk.
-func (r *run) mayBeLost(usesQuorum bool, keys ...string) bool {
+// mayBeLost reports whether lost disks explain a wrong value in a key that gets only conditional writes. A write that a
+// quorum has accepted must survive the loss of any one disk.
+func (r *run) mayBeLost(key string) bool {
 	if r.oracle.newest == nil {
 		return false // the cluster never formed
 	}
 	losses := max(r.impact.wipes+r.world.Killed().Len(), len(r.oracle.newest.Ended))
-	return (!usesQuorum || losses > 1 || r.impact.hadSoleOwner) && r.hasLostWriteInSlots(keys...)
+	for dot, w := range r.oracle.allWrites {
+		if w.key == key && r.oracle.isWriteLost(dot) {
+			return (losses > 1 || r.impact.hadSoleOwner) && r.mayHaveLostWrites()
+		}
+	}
+	return false
 }

@@ -1,21 +1,26 @@
 package kvsim
 
 import (
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // The scenarios of package mixed have their own workload and checks, so they take no modifiers.
 var mixedRows = []struct {
-	name          string
-	nodes, shards int
-	purpose       string
+	mixed.Scenario
+	seeds   int
+	purpose string
 }{
-	{"mixed", 6, 2, "every kind of write on the same few keys, checked only by what clients observe; two shards of three nodes"},
-	{"mixed-three", 3, 1, "the same on one shard of three nodes, where every failover matters"},
-	{"mixed-four", 4, 2, "the same on two shards of two nodes, where a quorum is both nodes"},
-	{"mixed-five", 5, 1, "the same on one shard of five nodes, where the leader and one follower are not a quorum"},
+	{mixed.Scenario{ID: "mixed", Nodes: 6, Shards: 2}, 0, "every kind of write on the same few keys, checked only by what clients observe; two shards of three nodes"},
+	{mixed.Scenario{ID: "mixed-three", Nodes: 3, Shards: 1}, 0, "the same on one shard of three nodes, where every failover matters"},
+	{mixed.Scenario{ID: "mixed-four", Nodes: 4, Shards: 2}, 0, "the same on two shards of two nodes, where a quorum is both nodes"},
+	{mixed.Scenario{ID: "mixed-five", Nodes: 5, Shards: 1}, 0, "the same on one shard of five nodes, where the leader and one follower are not a quorum"},
+	{mixed.Scenario{ID: "mixed-links", Nodes: 6, Shards: 2, CutsLinks: true}, 60, "the same as mixed, with single links failing in the middle of transactions"},
+	{mixed.Scenario{ID: "mixed-limited", Nodes: 6, Shards: 2, Limited: true}, 60, "the same as mixed, with low limits on log entries, terms and replication buffers"},
 }
 
 // mixedRunsCounter is the row of a tally that counts the runs of these scenarios.
@@ -24,21 +29,35 @@ const mixedRunsCounter = "mixed runs"
 // findMixed returns the mixed scenario with a name, or nil.
 func findMixed(name string) lab.System {
 	for _, row := range mixedRows {
-		if row.name == name {
-			return mixed.Scenario{ID: name, Nodes: row.nodes, Shards: row.shards, Describe: describeMessage}
+		if row.ID == name {
+			row.Describe = describePacket
+			return row.Scenario
 		}
 	}
 	return nil
 }
 
-// pickMixed returns a mixed scenario for a third of the seeds, and otherwise nil.
-func pickMixed(seed uint64) lab.System {
-	names := []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five"}
+// swarmMixedNames are the mixed scenarios that a random choice picks from. A repeated name is picked more often.
+var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five"}
+
+// pickMixed returns a mixed scenario for one in oneIn seeds, and otherwise nil.
+func pickMixed(seed, oneIn uint64) lab.System {
 	draw := netsim.Seed(seed).Stream("mixed")
-	if i := int(draw.Below(3 * uint64(len(names)))); i < len(names) {
-		return findMixed(names[i])
+	if i := int(draw.Below(oneIn * uint64(len(swarmMixedNames)))); i < len(swarmMixedNames) {
+		return findMixed(swarmMixedNames[i])
 	}
 	return nil
+}
+
+// ObserveTransactions runs a seed of a mixed scenario, and calls observe with each request that needs wire.OpChange.
+func ObserveTransactions(seed uint64, observe func(*core.Request)) {
+	s := mixedRows[0].Scenario
+	s.Observe = func(r *shell.Request) {
+		if r.Op == wire.OpChange {
+			observe(&r.Request)
+		}
+	}
+	s.Run(seed)
 }
 
 // oracleRules describes the rules of the mixed scenarios.

@@ -146,10 +146,6 @@ var modifiers = []Modifier{
 		s.ExtraFaults = append(s.ExtraFaults, targetedFaults)
 	}},
 	{"few-faults", "half of the seeds have no faults and the others at most two, so few exemptions apply", false, 3, func(s *Scenario) { s.FewFaults = true }},
-	{"changes", "clients also use transactions, counters, sets and leases, and retry writes with idempotency keys", true, 4, func(s *Scenario) {
-		s.Workload.TxnBursts, s.MaxEvents = 60, 3*s.MaxEvents
-		s.requireProbes(core.ProbeWriteReplayed, core.ProbeKeyLocked, core.ProbeJointAgain)
-	}},
 }
 
 // Shorthands for the scenario tables.

@@ -65,7 +65,7 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 func (s *server) hooksOfStep() hook {
 	out := &s.run.output
 	return atStep | atSample.onlyIf(s.isSampledForSelfCheck()) | atUnready.onlyIf(s.adopted == nil || s.times.ready == 0) |
-		atBusy.onlyIf(len(s.waits.open)+len(s.shell.listings) > 0) | hooksOfReceivedMessage(s.run.received) |
+		atBusy.onlyIf(len(s.waits.open)+s.pages.Len() > 0) | hooksOfReceivedMessage(s.run.received) |
 		atRecord.onlyIf(len(out.Records) > 0) | atReplies.onlyIf(len(out.Replies) > 0) | atProbe.onlyIf(len(out.Probes) > 0)
 }
 
@@ -207,7 +207,6 @@ func (r *run) observeAdoptedConfig(s *server, outbox *netsim.Outbox[Packet]) {
 	if len(c.Ended) != len(before.Ended) {
 		r.markDestroyedWrites()
 	}
-	g.recordAdminEvents(before, c)
 	r.reportConfigurationProbes(before, c, outbox)
 	r.checkRules(atNewestConfig, observation{server: s, before: before})
 	r.replayConfigLog(s, before, c)
@@ -240,7 +239,7 @@ func (s *server) forgetSlotsGivenUp() {
 	if left.IsEmpty() {
 		return
 	}
-	s.have, s.synced, g.shown[s.index] = s.have.RemoveSlots(&left), s.synced.RemoveSlots(&left), g.shown[s.index].RemoveSlots(&left)
+	s.have, s.synced = s.have.RemoveSlots(&left), s.synced.RemoveSlots(&left)
 	g.left[s.index] = droppedSlots{slots: left.Union(&g.left[s.index].slots), epoch: s.adopted.Epoch}
 	g.answers[s.index] = slices.DeleteFunc(g.answers[s.index], func(dot causal.Dot) bool {
 		w := g.lookupWrite(dot)
@@ -250,10 +249,6 @@ func (s *server) forgetSlotsGivenUp() {
 
 // observeWrite records a write that a step accepted.
 func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
-	if a.Made != nil {
-		r.observeTxnVersion(s, a)
-		return
-	}
 	w, when := &r.buffers.write, atNewWrite
 	*w = writeRecord{at: s.position, made: r.world.Now()}
 	a.Request = core.RequestID(r.planNumberOfRequest(a.Life, uint64(a.Request)))
@@ -269,12 +264,6 @@ func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
 			setMapEntry(&r.oracle.revived, w.key, r.world.Now())
 		}
 	}
-	r.recordNewWrite(when, s, a, w)
-}
-
-// recordNewWrite runs the rules of the hook when for a write that has just been assigned its dot, and records the
-// write.
-func (r *run) recordNewWrite(when hook, s *server, a *core.AcceptedWrite, w *writeRecord) {
 	switch l := r.oracle.log(a.Dot.Replica); {
 	case !r.checkRules(when, observation{server: s, accepted: a, newWrite: w}):
 	case r.oracle.checkNextDot(a.Dot) != nil: // possible after a false sync
@@ -288,10 +277,8 @@ func (r *run) recordNewWrite(when hook, s *server, a *core.AcceptedWrite, w *wri
 
 // recordEffect records a write that the server s is the first to apply.
 func (r *run) recordEffect(s *server, w *writeRecord) {
-	if w.version == nil {
-		r.checkRules(atEffect.onlyIf(!r.isImport(w.operation)), observation{server: s, newWrite: w})
-		r.oracle.dotOf[w.operation] = w.order.dot
-	}
+	r.checkRules(atEffect.onlyIf(!r.isImport(w.operation)), observation{server: s, newWrite: w})
+	r.oracle.dotOf[w.operation] = w.order.dot
 	r.oracle.addWrite(w.order.dot, *w, r.keyIndex(w.key))
 }
 
@@ -353,8 +340,8 @@ func (r *run) observeCollectedTombstones(s *server, dropped []core.CollectedTomb
 
 // observeResponse runs the rules for a response that its client was waiting for, and records the writes that the
 // response reveals.
-func (r *run) observeResponse(server int, opIndex int32, a *clientResponse) {
-	f, response := &r.opStates[opIndex], &a.response
+func (r *run) observeResponse(server int, opIndex int32, response *core.Response) {
+	f := &r.opStates[opIndex]
 	f.token, f.status, f.dot = string(response.Token), response.Status, response.Dot
 	f.got.Epoch, f.got.Clock, f.got.Vector = 0, 0, f.got.Vector[:0]
 	b := &r.buffers
@@ -367,11 +354,12 @@ func (r *run) observeResponse(server int, opIndex int32, a *clientResponse) {
 		r.oracle.witnessed = true
 	}
 	r.oracle.recordRevealedDots(f.got.Vector)
-	if left := &r.oracle.left[server]; a.own && a.life == r.oracle.lives[server] && response.Dot.Replica != 0 &&
+	a := &f.source
+	if left := &r.oracle.left[server]; a.life == r.oracle.lives[server] && response.Dot.Replica != 0 &&
 		(a.epoch >= left.epoch || !left.slots.Has(shard.SlotOf(r.plan[opIndex].Key))) {
 		r.oracle.answers[server] = append(r.oracle.answers[server], response.Dot)
 	}
-	if a.own && !a.full && a.life == r.oracle.lives[server] && r.isExpiredResponse(response) { // a node with a full disk does not persist the time
+	if !a.full && a.life == r.oracle.lives[server] && r.isExpiredResponse(response) { // a node with a full disk does not persist the time
 		r.oracle.expired[server] = append(r.oracle.expired[server], response.Dot)
 	}
 	if r.isAudit(opIndex) {

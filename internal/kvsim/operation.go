@@ -40,7 +40,6 @@ type Operation struct {
 	TTL        uint32            // OpPut: time to live in seconds; 0 for no expiry
 	If         writeCondition    // OpPut, OpDelete: precondition
 	Tags       tagList           // tags sent with ifSeen and ifOther
-	Txn        txnSpec           // OpChange: the transaction; Key holds its keys, separated by commas
 	Time       hlc.Time          // timestamp of an imported write; zero for client requests
 }
 
@@ -70,9 +69,6 @@ type Workload struct {
 	Waiting      netsim.Ratio // fraction of watches that wait for the next event
 	Conditional  int          // number of keys, hottest first, that get only conditional writes
 	Variety      bool         // generate every request shape; see diversifyRequests
-
-	TxnBursts     int  // total bursts of transactions, in addition to Operations
-	OnlyTransfers bool // all transactions are transfers
 }
 
 // A client sends bursts of burstLength operations, up to burstGap apart. That is about the replication delay, so
@@ -184,7 +180,7 @@ func clientName(client int) string {
 	return "S" + strconv.Itoa(client)
 }
 
-// keys returns the names of the workload's keys, other than those for transactions.
+// keys returns the names of the workload's keys.
 func (w *Workload) keys() []string {
 	if w.Names != nil {
 		return w.Names
@@ -291,7 +287,7 @@ func (w *Workload) chooseListKind(seed netsim.Seed, client, burst, number int, k
 		o.Kind, o.Key = listKeys, formatKeyList(several)
 	}
 	if o.Kind != listRange {
-		o.Count = len(w.allKeys())
+		o.Count = len(keys)
 	}
 }
 

@@ -45,9 +45,6 @@ var queryNames = []string{
 
 // Text implements lab.Request.
 func (r capsuleRequest) Text() (ask, flags string) {
-	if r.Op == wire.OpChange {
-		return r.txnText()
-	}
 	key := (*Operation)(&r).formatKeys()
 	switch r.Op {
 	case wire.OpGet:
@@ -86,9 +83,6 @@ func wordIf(is bool, word string) string {
 
 // Simpler implements lab.Simplifier.
 func (r capsuleRequest) Simpler() []lab.Request {
-	if r.Op == wire.OpChange {
-		return r.simplerTxns()
-	}
 	less := slices.Repeat([]capsuleRequest{r}, 12)
 	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
 	less[4].Sends, less[5].Tags, less[6].OmitValues, less[7].After, less[8].Bytes = lastToken, tagList{}, false, "", 0
@@ -113,9 +107,6 @@ func (s scenarioSystem) ParseRequest(o *lab.Operation, words, flags []string) (l
 	r := capsuleRequest{}
 	if len(words) < 2 {
 		return nil, fmt.Errorf("incomplete operation %q; example: get k1", strings.Join(words, " "))
-	}
-	if kind := txnKindNamed(words[0]); kind != 0 {
-		return s.parseTxn(kind, words[1:], flags)
 	}
 	read := s.parseWorkloadRequest
 	switch words[0] {
@@ -201,7 +192,7 @@ func (s scenarioSystem) parseWorkloadRequest(r *capsuleRequest, word string, wor
 	case "watch-keys":
 		return s.parseMultiKeyRequest(r, listChanges, words)
 	case "watch":
-		r.Op, r.Kind, r.Key, r.Count = wire.OpList, listChanges, unescapeKey(words[0]), len(s.Workload.allKeys())
+		r.Op, r.Kind, r.Key, r.Count = wire.OpList, listChanges, unescapeKey(words[0]), len(s.Workload.keys())
 		return rest, nil
 	case "ask":
 		return r.parseClusterQuery(words)
@@ -221,7 +212,7 @@ func (s scenarioSystem) parseWorkloadRequest(r *capsuleRequest, word string, wor
 	default:
 		return nil, fmt.Errorf("unknown operation %q (known: get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member, reshard)", word)
 	}
-	if r.Key = unescapeKey(words[0]); !slices.Contains(s.Workload.allKeys(), r.Key) {
+	if r.Key = unescapeKey(words[0]); !slices.Contains(s.Workload.keys(), r.Key) {
 		return nil, fmt.Errorf("unknown key %q (the scenario has: %s)", r.Key, escapeUnprintable(strings.Join(s.Workload.keys(), ", ")))
 	}
 	return rest, nil
@@ -242,9 +233,9 @@ func (s scenarioSystem) parseRangeListing(r *capsuleRequest, words []string) (re
 // parseMultiKeyRequest parses the keys of a multi-key read or watch.
 func (s scenarioSystem) parseMultiKeyRequest(r *capsuleRequest, kind listKind, words []string) (rest []string, err error) {
 	keys := parseKeyList(words[0])
-	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == listChanges, formatKeyList(keys), len(s.Workload.allKeys())
+	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == listChanges, formatKeyList(keys), len(s.Workload.keys())
 	for _, key := range keys {
-		if !slices.Contains(s.Workload.allKeys(), key) && !slices.Contains(missingKeys, key) {
+		if !slices.Contains(s.Workload.keys(), key) && !slices.Contains(missingKeys, key) {
 			return nil, fmt.Errorf("unknown key %q; separate the scenario's keys with commas, as in: read k1,k2", key)
 		}
 	}

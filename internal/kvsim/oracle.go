@@ -27,7 +27,6 @@ type writeRecord struct {
 	slot         shard.Slot // slot of the key
 	order        writeOrder
 	context      causal.Context // as stored; zero if it was overwritten in the same step and never visible
-	version      *store.Version // set only for system keys and transaction keys; see txn_versions.go
 	at           core.Position  // disk position of the step that created it
 	made         netsim.Time    // creation time
 	told         bool           // revealed to a client
@@ -57,51 +56,43 @@ func (o writeOrder) compare(p writeOrder) int {
 type oracle struct {
 	writes    [][]writeRecord        // by replica id, sorted by sequence number
 	byKey     [][]causal.Dot         // by key index
-	others    map[string]int         // indexes of system keys and transaction keys
 	collected [][]causal.Dot         // by key index: deletions whose tombstones some node collected
 	revived   map[string]netsim.Time // when an import first restored a deleted key; see resurrectsKey
-	shown     []causal.Coverage
-	// shown[server] is the applied vector that the server's current incarnation claimed in messages that were
-	// delivered. It must survive a crash.
-	left    []droppedSlots // by server: slots that were not continuously assigned to it
-	answers [][]causal.Dot // by server: local versions that its current incarnation returned to clients
-	expired [][]causal.Dot // by server: versions that its current incarnation reported as expired
-	dotOf   []causal.Dot   // by plan index: the resulting write, or zero
+	left      []droppedSlots         // by server: slots that were not continuously assigned to it
+	answers   [][]causal.Dot         // by server: local versions that its current incarnation returned to clients
+	expired   [][]causal.Dot         // by server: versions that its current incarnation reported as expired
+	dotOf     []causal.Dot           // by plan index: the resulting write, or zero
 
 	// lastHeartbeat caches each server's last delivered heartbeat. The same heartbeat goes to all peers, and need
 	// only be processed once. The cache is cleared whenever the oracle forgets something or adds incarnations or
 	// replicas.
 	lastHeartbeat []wire.Message
 
-	clock          int64                // latest time that any server has used or read from its clock, in milliseconds
-	lives          []view.IncarnationID // by server: the current incarnation
-	lifeShown      []bool               // by server: a message from that incarnation was delivered
-	incarnations   []incarnationRecord  // all incarnations, in order of creation
-	replicas       []replicaRecord      // by replica id: all that were ever assigned
-	newest         *view.Configuration  // the newest that any server has adopted
-	grantedEntries []grantedEntry       // in order of observation
-	reshards       []observedReshard    // changes of the latest reshard, in order of observation
-	lowered        bool                 // the newest configuration lowered a dead replica's last sequence number
-	founded        bool
-	founder        int  // the server that bootstrapped first
-	witnessed      bool // another node or a client knows of the bootstrap, so it must survive a crash
-	cluster        token.ClusterID
-	tokens         token.Codec
+	clock        int64                // latest time that any server has used or read from its clock, in milliseconds
+	lives        []view.IncarnationID // by server: the current incarnation
+	lifeShown    []bool               // by server: a message from that incarnation was delivered
+	incarnations []incarnationRecord  // all incarnations, in order of creation
+	replicas     []replicaRecord      // by replica id: all that were ever assigned
+	newest       *view.Configuration  // the newest that any server has adopted
+	lowered      bool                 // the newest configuration lowered a dead replica's last sequence number
+	founded      bool
+	founder      int  // the server that bootstrapped first
+	witnessed    bool // another node or a client knows of the bootstrap, so it must survive a crash
+	cluster      token.ClusterID
+	tokens       token.Codec
 }
 
-// droppedSlots holds slots that a server has given up. The server need not retain the writes that it claimed for them
-// before epoch.
+// droppedSlots holds slots that a server has given up. The server need not retain the versions that it returned for
+// them before epoch.
 type droppedSlots struct {
 	slots shard.Set
 	epoch uint64
 }
 
-// incarnationRecord records on which server an incarnation ran and when it joined.
+// incarnationRecord records on which server an incarnation ran.
 type incarnationRecord struct {
 	life   view.IncarnationID
 	server int
-	joined logSpan // log indexes in which it joined; zero if it never did, or is an initial member
-	unseen bool    // it ended before it was seen as a member, and may never have been one
 }
 
 // replicaRecord is the history of a replica id.
@@ -121,10 +112,10 @@ func (of *replicaRecord) isWritableBy(life view.IncarnationID) bool {
 
 func (g *oracle) reset(servers, keys, operations int) {
 	g.writes, g.byKey, g.collected = resetLists(g.writes, servers+1), resetLists(g.byKey, keys), resetLists(g.collected, keys)
-	g.shown, g.others, g.revived = resize(g.shown, servers), nil, nil
+	g.revived = nil
 	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
 	g.lifeShown, g.lastHeartbeat = resize(g.lifeShown, servers), resize(g.lastHeartbeat, servers)
-	for i := range g.shown {
+	for i := range servers {
 		g.forgetRevealedState(i)
 	}
 	g.dotOf = resize(g.dotOf, operations)
@@ -132,13 +123,13 @@ func (g *oracle) reset(servers, keys, operations int) {
 	g.lives = resize(g.lives, servers)
 	clear(g.lives)
 	g.incarnations, g.replicas, g.newest = g.incarnations[:0], g.replicas[:0], nil
-	g.clock, g.grantedEntries, g.reshards, g.lowered = 0, g.grantedEntries[:0], g.reshards[:0], false
+	g.clock, g.lowered = 0, false
 	g.founded, g.founder, g.witnessed, g.cluster, g.tokens = false, 0, false, 0, token.Codec{}
 }
 
 // forgetRevealedState forgets what a server has revealed, when it starts a new incarnation.
 func (g *oracle) forgetRevealedState(server int) {
-	g.shown[server], g.answers[server], g.lifeShown[server] = g.shown[server][:0], g.answers[server][:0], false
+	g.answers[server], g.lifeShown[server] = g.answers[server][:0], false
 	g.expired[server], g.left[server] = g.expired[server][:0], droppedSlots{}
 	clear(g.lastHeartbeat)
 }
@@ -222,10 +213,7 @@ func (g *oracle) observeBootstrap(server int, c *view.Configuration) bool {
 	for id := range g.writes { // replica ids restart, since no node knows the old cluster
 		g.dropWritesAfter(causal.ReplicaID(id), 0)
 	}
-	g.replicas, g.newest, g.grantedEntries, g.reshards = g.replicas[:0], nil, g.grantedEntries[:0], g.reshards[:0]
-	for i := range g.incarnations {
-		g.incarnations[i].joined, g.incarnations[i].unseen = logSpan{}, false
-	}
+	g.replicas, g.newest = g.replicas[:0], nil
 	return true
 }
 
@@ -249,6 +237,14 @@ func (g *oracle) recordAdoptedConfig(server int, c *view.Configuration) {
 			g.replicas[a.Replica].log = &logHistory{id: l.Replica, voters: l.Voters}
 		}
 	}
+}
+
+// newestConfigIndex returns the index of the newest configuration, or zero if there is none.
+func (g *oracle) newestConfigIndex() uint64 {
+	if g.newest == nil {
+		return 0
+	}
+	return g.newest.Index
 }
 
 // replica returns the history of a replica id, or nil if it was never assigned.

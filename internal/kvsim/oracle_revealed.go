@@ -5,18 +5,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// recordClaimedWrites records the applied vector that a server claimed for itself in a message of the given epoch.
-func (g *oracle) recordClaimedWrites(server int, epoch uint64, claim causal.Coverage) {
-	if left := &g.left[server]; epoch < left.epoch {
-		slots := claim.Slots()
-		slots = slots.Minus(&left.slots)
-		claim = claim.RestrictToSlots(&slots)
-	}
-	if !g.shown[server].Equal(claim) { // usually they are equal
-		g.shown[server] = g.shown[server].Join(claim)
-	}
-}
-
 // recordRevealedDots records that these writes were revealed to a peer or client, which implies that each was durable
 // at its origin.
 func (g *oracle) recordRevealedDots(dots causal.Vector) {
@@ -48,26 +36,22 @@ func (g *oracle) observeMessage(from int, m *wire.Message) {
 		}
 		*last = *m
 	}
-	present := g.lives[from] == m.From
-	g.lifeShown[from] = g.lifeShown[from] || present
+	g.lifeShown[from] = g.lifeShown[from] || g.lives[from] == m.From
 	g.witnessed = g.witnessed || m.Cluster != 0
-	claims := func(have causal.Coverage, own bool) {
-		if present && own {
-			g.recordClaimedWrites(from, m.Epoch, have)
-		}
+	claims := func(have causal.Coverage) {
 		for i := range have {
 			g.recordRevealedDots(have[i].Vector)
 		}
 	}
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
-		claims(b.Have, true)
+		claims(b.Have)
 	case *wire.DurabilityReport:
-		claims(b.Have, true)
+		claims(b.Have)
 		g.recordRevealedDots(b.Watermark.Vector)
 	case *wire.LogAppend:
 		if b.Entry != nil {
-			claims(b.Entry.Needs, false)
+			claims(b.Entry.Needs)
 		}
 	case *wire.Batch:
 		g.recordRevealedDot(causal.Dot{Replica: b.Replica, Seq: b.To})
@@ -77,7 +61,7 @@ func (g *oracle) observeMessage(from int, m *wire.Message) {
 	case *wire.Pull:
 		g.recordRevealedDots(b.Have)
 	case *wire.State:
-		claims(b.To, true)
+		claims(b.To)
 		for i := range b.Versions {
 			g.recordRevealedContext(b.Versions[i].Context)
 		}

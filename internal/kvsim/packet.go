@@ -2,88 +2,24 @@ package kvsim
 
 import (
 	"fmt"
+	"strings"
 
-	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
-// Packet is a message on the simulated network: a frame between servers, a client request, a response, or a
-// connection close. Packets are immutable. The zero value is never sent.
-type Packet struct {
-	frame    []byte // encoded by wire.Append
-	request  *clientRequest
-	response *clientResponse
-	// cancelled is the ID of a request whose client has disconnected.
-	cancelled core.RequestID
-}
-
-// clientRequest is a request in flight to a server.
-type clientRequest struct {
-	request core.Request
-}
-
-// clientResponse is a response in flight to a client. Its token is a copy.
-type clientResponse struct {
-	response core.Response
-	// own is set if the response shows data that the responding incarnation itself holds.
-	own   bool
-	full  bool // the node's disk was full
-	life  view.IncarnationID
-	epoch uint64
-}
-
-// encodePacket appends the content of a packet, for the run's digest.
-func encodePacket(buf []byte, p Packet) []byte {
-	if p.frame != nil {
-		return append(buf, p.frame...)
-	}
-	return encodeClientPacket(buf, &p)
-}
-
-// encodeClientPacket is encodePacket for packets to or from a client.
-func encodeClientPacket(buf []byte, p *Packet) []byte {
-	switch {
-	case p.request != nil:
-		r := &p.request.request
-		buf = append(buf, 'Q', byte(r.Op))
-		buf = codec.AppendUint(buf, uint64(r.ID))
-		buf = codec.AppendString(buf, r.Key)
-		buf = codec.AppendBytes(buf, r.Value)
-		buf = codec.AppendString(buf, r.Tokens)
-		buf = codec.AppendString(buf, r.Member)
-		buf = codec.AppendUint(buf, uint64(r.Count))
-		return codec.AppendUint(buf, uint64(r.Shard))
-	case p.response != nil:
-		r := &p.response.response
-		buf = append(buf, 'A', byte(r.Status))
-		buf = codec.AppendUint(buf, uint64(r.ID))
-		buf = codec.AppendBytes(buf, r.Value)
-		buf = codec.AppendBytes(buf, r.Token)
-		buf = codec.AppendUint(buf, uint64(r.Shard))
-		buf = codec.AppendUint(buf, uint64(r.Dot.Replica))
-		buf = codec.AppendUint(buf, r.Dot.Seq)
-		buf = codec.AppendUint(buf, uint64(r.Clock))
-		buf = codec.AppendUint(buf, r.Count)
-		buf = append(buf, byte(r.Outcome.Result))
-		buf = codec.AppendUint(buf, r.Outcome.Index)
-		for _, m := range r.Members {
-			buf = codec.AppendString(buf, m)
-		}
-		return buf
-	default:
-		return codec.AppendUint(append(buf, 'C'), uint64(p.cancelled))
-	}
-}
+// Packet is a message on the simulated network.
+type Packet = shell.Packet
 
 // describePacket describes a packet, for traces.
 func describePacket(p Packet) string {
 	switch {
-	case p.request != nil:
-		r := &p.request.request
+	case p.Request != nil:
+		r := p.Request
 		if r.Op == wire.OpChange {
 			return fmt.Sprintf("request %d: %s", r.ID, describeTxnRequest(r.Value))
 		}
@@ -91,17 +27,17 @@ func describePacket(p Packet) string {
 			return fmt.Sprintf("request %d: %s %s shard %s count %d", r.ID, r.Op, r.Member, r.Shard, r.Count)
 		}
 		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, escapeUnprintable(r.Key), compressPadding(string(r.Value)))
-	case p.response != nil:
-		r := &p.response.response
+	case p.Response != nil:
+		r := p.Response
 		if r.Outcome != (view.Outcome{}) {
 			return fmt.Sprintf("response %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
 		}
 		return fmt.Sprintf("response %d: %s %s, dot %s at %s %s", r.ID, r.Status, escapeUnprintable(compressPadding(string(r.Value))), r.Dot, r.Clock, r.Reason)
 	}
-	if p.cancelled != 0 {
-		return fmt.Sprintf("request %d cancelled: the client disconnected", p.cancelled)
+	if p.Cancel != 0 {
+		return fmt.Sprintf("request %d cancelled: the client disconnected", p.Cancel)
 	}
-	m, err := wire.Decode(p.frame)
+	m, err := wire.Decode(p.Frame)
 	if err != nil {
 		return err.Error()
 	}
@@ -176,49 +112,66 @@ func describeFirstWrite(writes []store.Version) string {
 	return fmt.Sprintf("%s = %s, ", writes[0].Key, writes[0].Value)
 }
 
-// messagePurpose classifies a request or unsolicited message, for checking message rates.
-type messagePurpose struct {
-	what string // "" if the message is not counted
-	of   uint64 // distinguishes concurrent instances
-	most int    // limit per link, heartbeat interval and epoch; 2 to 3 times the usual rate under faults
+// describeTxnRequest describes the keys and idempotency key of an encoded wire.Write, for traces.
+func describeTxnRequest(encoded []byte) string {
+	write, _ := wire.ReadWrite(encoded) // encoded by a simulated client, so valid
+	var keys []string
+	for change := range pointersTo(write.Changes) {
+		keys = append(keys, change.Key)
+	}
+	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with idempotency key "+write.ID) + wordIf(write.Alone, ", without a quorum")
 }
 
-// classifyMessage returns the purpose of a message and the rate limit that applies to it.
-func classifyMessage(m *wire.Message, c *view.Configuration) messagePurpose {
-	switch b := m.Body.(type) {
-	case *wire.Hello:
-		return messagePurpose{what: "for its identity", most: 8}
-	case *wire.Enter:
-		return messagePurpose{what: "for admission", most: 40} // every Welcome gets a reply, and many may have been delayed
-	case *wire.BootstrapVote:
-		return messagePurpose{what: "to bootstrap the cluster", most: 40}
-	case *wire.Heartbeat:
-		return messagePurpose{what: "for a heartbeat", most: 20}
-	case *wire.Propose:
-		return messagePurpose{what: "to propose an entry", most: 8}
-	case *wire.Forward:
-		return messagePurpose{what: "to run a request", of: b.Request, most: 10}
-	case *wire.Pull:
-		switch {
-		case b.Boot == 0 && b.Full:
-			return messagePurpose{what: "for a full state transfer", most: 16}
-		case b.Boot == 0:
-			return messagePurpose{what: "for missing writes", most: 16}
-		}
-		return messagePurpose{what: "for a part of a state transfer", of: b.Transfer<<32 ^ b.Cursor, most: 8}
-	case *wire.DurabilityReport:
-		if b.Asked {
-			return messagePurpose{what: "for a durability report", most: 20}
-		}
-	case *wire.Notice:
-		if b.Asked {
-			return messagePurpose{what: "for its clock", most: 40}
-		}
-	case *wire.Configuration:
-		if c != nil && c.MemberOf(m.To) >= 0 {
-			return messagePurpose{what: "to adopt a configuration", most: 12}
-		}
-	default:
+// describeTxnPhase describes a forwarded transaction phase, for traces.
+func describeTxnPhase(f *wire.Forward) string {
+	step, err := hidden.ReadStep(f.Value)
+	if err != nil {
+		return err.Error()
 	}
-	return messagePurpose{}
+	switch step.Kind {
+	case hidden.Prepare:
+		return fmt.Sprintf("prepare %s for attempt %x of %s", f.Key, step.Attempt.Nonce, describeSystemKey(step.Attempt.Decision))
+	case hidden.Decide:
+		return fmt.Sprintf("propose %s for %s", describeDecision(&step.Proposal), describeSystemKey(f.Key))
+	case hidden.Settle:
+		return fmt.Sprintf("settle %s for attempt %x at %s", f.Key, step.Attempt.Nonce, step.At)
+	case hidden.Finish:
+		return "finish " + describeSystemKey(f.Key)
+	default:
+		return "apply to " + f.Key
+	}
+}
+
+func describeSystemKey(key string) string {
+	name := key[shard.SystemKeyPrefixLen+1:]
+	switch store.SystemKeyKind(key) {
+	case store.KindIntent:
+		of, _ := hidden.KeyOf(key)
+		return "an intent on " + of
+	case store.KindDecision:
+		return fmt.Sprintf("decision %.4x", name)
+	default:
+		return fmt.Sprintf("idempotency record %.4x", name)
+	}
+}
+
+func describeDecision(d *hidden.Decision) string {
+	verdict := [...]string{hidden.Undecided: "a fence", hidden.Committed: "the commit", hidden.Failed: "the failure"}[d.Verdict]
+	return fmt.Sprintf("%s of attempt %x%s", verdict, d.Attempt.Nonce, wordIf(d.Final, " (final)"))
+}
+
+// describeSystemVersion describes a version of a system key.
+func describeSystemVersion(v *store.Version) string {
+	switch name, kind := describeSystemKey(v.Key), store.SystemKeyKind(v.Key); {
+	case v.Deleted:
+		return "the deletion of " + name
+	case kind == store.KindIntent:
+		intent := hidden.IntentOf(v)
+		return fmt.Sprintf("%s for attempt %x of %s", name, intent.Nonce, describeSystemKey(intent.Decision))
+	case kind == store.KindDecision:
+		d := hidden.DecisionOf(v.Value)
+		return name + ": " + describeDecision(&d) + wordIf(v.TTL != 0, ", which expires")
+	default:
+		return name
+	}
 }

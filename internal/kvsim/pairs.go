@@ -37,7 +37,7 @@ var features = []coverageFactor{
 	{name: "forwarding", says: "a node has forwarded a request to an owner", operation: func(_ *Operation, f *opState) bool { return f.forwarded }},
 	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *opState) bool { return f.waited }},
 	{name: "copy", says: "a node receives part of a state transfer", hook: atReceiveState},
-	{name: "condition", modifier: "conditions", says: "a conditional write is in flight", operation: func(o *Operation, _ *opState) bool { return o.If != unconditional && !o.isTxn() }},
+	{name: "condition", modifier: "conditions", says: "a conditional write is in flight", operation: func(o *Operation, _ *opState) bool { return o.If != unconditional }},
 	{name: "quorum", modifier: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *opState) bool { return o.Copies != core.CopiesOne }},
 	{name: "listing", modifier: "listings", says: "a listing or a multi-key read is in flight", operation: func(o *Operation, _ *opState) bool {
 		return o.Op == wire.OpList && o.Kind != listChanges
@@ -45,9 +45,6 @@ var features = []coverageFactor{
 	{name: "watch", modifier: "watches", says: "a watch request is in flight", operation: func(o *Operation, _ *opState) bool { return o.Kind == listChanges }},
 	{name: "oddity", modifier: "variety", says: "a request with unusual tokens or tags, or a cluster query, is in flight", operation: func(o *Operation, _ *opState) bool {
 		return o.Sends != 0 || o.Tags != tagList{} || !o.Op.IsCausallyConsistent()
-	}},
-	{name: "change", modifier: "changes", says: "a transaction, an idempotent write, or a counter or set update is in flight", operation: func(o *Operation, _ *opState) bool {
-		return o.Op == wire.OpChange
 	}},
 	{name: "expiry", modifier: "expiry", says: "a node removes expired values", probes: []core.Probe{core.ProbeExpired}},
 	{name: "collection", modifier: "deletions", says: "a node drops tombstones", probes: []core.Probe{core.ProbeCollected}},

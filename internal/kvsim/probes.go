@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -45,11 +46,10 @@ const (
 	probeRestores      = "restore.goes_on"
 
 	// Probes that a node reaches while it assembles a listing page.
-	probeNextPage       = "listing.next_page"
-	probePageAnew       = "listing.begun_anew"
-	probePageCloses     = "listing.closes"
-	probePageTorn       = "listing.torn"
-	probeWaitsForChange = "changes.awaited"
+	probeNextPage       = shell.ProbeNextPage
+	probePageAnew       = shell.ProbePageRestarted
+	probePageCloses     = shell.ProbePageCloses
+	probeWaitsForChange = shell.ProbeWaitsForChange
 
 	// Rolling restart probes. They are reported only if a fault is triggered by one of the first two.
 	probeReady = "node.ready"

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-var declaredSituation = regexp.MustCompile(`(?m)^(?:const|\t)\s*probe\w+\s*= "([a-z_.]+)"`)
+var declaredSituation = regexp.MustCompile(`(?m)^(?:const|\t)\s*[pP]robe\w+\s*= "([a-z_.]+)"`)
 
 var named = regexp.MustCompile("`([^`]+)`")
 
@@ -18,7 +18,7 @@ func TestEveryProbeIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	declared := map[string]bool{}
-	for _, file := range files {
+	for _, file := range append(files, "shell/page.go") {
 		for _, found := range declaredSituation.FindAllStringSubmatch(read(t, file), -1) {
 			declared[found[1]] = true
 		}

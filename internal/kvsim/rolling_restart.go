@@ -65,10 +65,10 @@ func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {
 		out.Probe(probeTurn)
 	}
 	r.observeRemovalsDuringRestart()
-	if !s.stopping.asked || len(s.shell.listings) > 0 || !s.machine.CanExit() {
+	if !s.stopping.asked || s.pages.Len() > 0 || !s.machine.CanExit() {
 		return
 	}
-	s.shell.flushAt = 0
+	s.batches.flushAt = 0
 	s.flushBatches(now, 0, out)
 	if r.wasDisturbedSince(s.stopping.since) {
 		r.markDisorderly()
@@ -221,7 +221,7 @@ func (s *Scenario) slowdownFaults() netsim.Swarm {
 // syncs, and during a rolling restart these must fit within a request's timeout.
 func (r *run) diskModel() netsim.DiskModel {
 	disk := r.scenario.chooseDiskModel(r.seed)
-	if w := &r.scenario.Workload; r.rolling.awaitsAllReady || r.rolling.awaitsReady && (w.Conditional > 0 || w.Listing.Num > 0 || w.TxnBursts > 0) {
+	if w := &r.scenario.Workload; r.rolling.awaitsAllReady || r.rolling.awaitsReady && (w.Conditional > 0 || w.Listing.Num > 0) {
 		disk.Sync.Max = min(disk.Sync.Max, 30*netsim.Millisecond)
 	}
 	return disk

@@ -72,7 +72,6 @@ const (
 	atSendTransfer                   // sent a request for a state transfer, or part of one
 	atNewWrite                       // a client's write was assigned its dot: accepted, newWrite
 	atImport                         // like atNewWrite, for an import
-	atTxnVersion                     // like atNewWrite, for a version created by a transaction
 	atCommit                         // a node is the first to apply some entries of a shard's log: commit
 	atEffect                         // a node is the first to apply a client's write: newWrite
 	atCollect                        // a machine collected a tombstone: newWrite
@@ -92,7 +91,6 @@ const (
 	atClientSend     // a client sends a request: number
 	atRequest        // a server receives it: number
 	atWait           // a step left it unanswered: number
-	atPart           // a machine returns part of a listing page: number, question, response
 	atReply          // a machine responds to a client: number, response
 	atOperationEnd   // a delivered workload operation ends: number; response, unless it timed out
 	atClientResponse // a client receives the response it is waiting for: number, response, token
@@ -118,12 +116,11 @@ type observation struct {
 	entry         view.Entry
 	accepted      *core.AcceptedWrite
 	newWrite      *writeRecord
-	commit        *logCommit
+	commit        *logHistory
 
 	number   int32 // index into run.plan and run.opStates
 	response *core.Response
 	token    *causal.Context // causal context of the response's token
-	question *wire.Listing
 }
 
 // status returns the status of the response, or zero if there is none.
@@ -179,7 +176,7 @@ var rules []*rule
 
 // groupOrder lists all groups in the order in which their rules are checked.
 var groupOrder = []ruleGroup{
-	backupsRules, conditionsRules, shardLogRules, configurationRules, transactionsRules, durabilityRules, expiryRules,
+	backupsRules, conditionsRules, shardLogRules, configurationRules, adminRules, durabilityRules, expiryRules,
 	listingsRules, membersRules, messagesRules, ownersRules, queriesRules, replicationRules, requestsRules, sessionsRules,
 	stopsRules,
 }

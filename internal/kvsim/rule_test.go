@@ -77,9 +77,9 @@ func TestRulesAreComplete(t *testing.T) {
 			t.Errorf("%s has an injector, but is not a rule", name)
 		}
 	}
-	// §1 only defines terms, each scenario requires the coverage probes of §25, and the tests of httpnode cover §33 (TLS
-	// and authentication).
-	withoutRules := []string{"1", "25", "33"}
+	// §1 only defines terms, each scenario requires the coverage probes of §25, the tests of httpnode cover §33 (TLS and
+	// authentication), and the oracle checks §36 to §38.
+	withoutRules := []string{"1", "25", "33", "36", "37", "38"}
 	for _, section := range regexp.MustCompile(`(?m)^## (\d+)\. `).FindAllStringSubmatch(spec, -1) {
 		if !covered[section[1]] && !slices.Contains(withoutRules, section[1]) {
 			t.Errorf("no rule checks §%s of SPEC.md", section[1])
@@ -182,7 +182,7 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 func TestEveryHookFires(t *testing.T) {
 	var fired hook
 	listeners := []*rule{{updates: stateUpdates{1<<numHooks - 1: func(_ *run, o *observation) { fired |= o.hook }}}}
-	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "changes"} {
+	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "conditional"} {
 		runner := NewRunner(scenarioNamed(name))
 		runner.run.ruleSet = newRuleSet(&runner.scenario, listeners)
 		for seed := range uint64(4) {

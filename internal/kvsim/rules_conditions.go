@@ -20,7 +20,7 @@ var _ = conditionsRules.define(rule{
 	only:        func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, _ *observation) error {
 		for _, key := range r.keys[:r.scenario.Workload.Conditional] {
-			if err := r.checkConditionalWriteChain(key); err != nil && !r.mayBeLost(true, key) {
+			if err := r.checkConditionalWriteChain(key); err != nil && !r.mayBeLost(key) {
 				return err
 			}
 		}
@@ -39,7 +39,7 @@ var _ = conditionsRules.define(rule{
 		case r.scenario.Workload.Conditional > 0 && !r.impact.diskLied:
 			accesses := r.conditionalAccesses()
 			for _, key := range r.keys[:r.scenario.Workload.Conditional] {
-				if r.mayBeLost(true, key) {
+				if r.mayBeLost(key) {
 					accesses = slices.DeleteFunc(accesses, func(a lab.Access) bool { return a.Key == key })
 				}
 			}

@@ -12,8 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// configurationRules check that only one cluster bootstraps, that all members agree on its configuration, and that
-// configuration changes are linearizable.
+// configurationRules check that only one cluster bootstraps, and that all members agree on its configuration.
 const configurationRules ruleGroup = "configuration"
 
 var _ = configurationRules.define(rule{
@@ -125,19 +124,6 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "configuration.is_the_same_everywhere", spec: 17, at: atAdopt, needsHonestDisk: true,
-	description: "Configurations with the same index are identical. Those with the same epoch have the same members, " +
-		"layout and owners.",
-	updates: stateUpdates{atBootstrap: func(r *run, _ *observation) { *runState[configFingerprints](r) = nil }},
-	check: func(r *run, o *observation) error {
-		if o.server.adopted.Cluster != r.oracle.cluster {
-			return nil // form.one_founding reports this
-		}
-		return runState[configFingerprints](r).add(o.server.adopted, &r.buffers.scratch)
-	},
-})
-
-var _ = configurationRules.define(rule{
 	name: "entry.counts_once", spec: 17, scenario: "membership", at: atEntry,
 	description: "A log entry that is a duplicate, is outdated, or is meant for another incarnation has no effect.",
 	check: func(_ *run, o *observation) error {
@@ -175,14 +161,6 @@ var _ = configurationRules.define(rule{
 		}
 		return nil
 	},
-})
-
-var _ = configurationRules.define(rule{
-	name: "administration", spec: 23, scenario: "membership", at: atEnd,
-	description: "Administrative requests are linearizable: one order of them explains all responses, and the final " +
-		"members and shards.",
-	only:  func(s *Scenario) bool { return s.Administration.Clients > 0 },
-	check: func(r *run, _ *observation) error { return failureAsError(r.checkAdministration()) },
 })
 
 var _ = configurationRules.define(rule{

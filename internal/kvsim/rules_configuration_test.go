@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -38,13 +37,6 @@ var _ = injectDuringRun("replica.has_one_life", func(r *run, o *observation) fun
 	return replace(&a.Life, a.Life+1)
 })
 
-var _ = injectDuringRun("configuration.is_the_same_everywhere", func(_ *run, o *observation) func() {
-	return replace(&o.server.adopted.Members[0].LastRequest, 1<<40)
-}, func(_ *run, o *observation) func() { // different members in the same epoch
-	c := o.server.adopted
-	return undoAll(replace(&c.Index, c.Index+1<<40), replace(&c.Epoch, 1), replace(&c.Members[0].Address, "another"))
-})
-
 var _ = injectDuringRun("entry.counts_once", func(_ *run, o *observation) func() {
 	if o.before == o.after {
 		return nil
@@ -58,12 +50,6 @@ var _ = injectDuringRun("log.is_shortened", func(_ *run, o *observation) func() 
 		return nil
 	}
 	return replace(&before.applied, before.snapshot+1<<20)
-})
-
-var _ = injectAfterRun("administration", func(_ *testing.T, r *run) {
-	last := *r.oracle.newest
-	last.Shards = append(slices.Clone(last.Shards), make([]view.Shard, 3)...)
-	r.oracle.newest = &last
 })
 
 var _ = injectDuringRun("change.is_known_to_all", reportUnknownReshard)

@@ -40,34 +40,6 @@ var _ = durabilityRules.define(rule{
 })
 
 var _ = durabilityRules.define(rule{
-	name: "crash.keeps_what_was_shown", spec: 3, at: atRestored, needsHonestDisk: true,
-	description: "A restarted node has all state that it had revealed to other nodes.",
-	check: func(r *run, o *observation) error {
-		s, g := o.server, &r.oracle
-		if g.newest != nil && g.newest.HasEnded(s.life) {
-			return nil // the cluster has ended this incarnation and no longer relies on its data
-		}
-		c, have := s.machine.Configuration(), s.machine.Applied()
-		if err := checkRetained(s.machine, g.shown[s.index], have); err != nil {
-			return fmt.Errorf("after a crash, the applied vector of %s is %s, but it had revealed %s: %w", r.names[s.index], formatCoverage(have), formatCoverage(g.shown[s.index]), err)
-		}
-		for id := range g.replicas {
-			of, own := &g.replicas[id], causal.ReplicaID(id)
-			if of.life != s.machine.Incarnation() || of.shown == 0 || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
-				continue // the replica id belongs to another incarnation, has revealed no writes, or has retired
-			}
-			if c == nil || c.Assignment(own) == nil {
-				return fmt.Errorf("after a crash, %s does not know replica id %d, under which it had written", r.names[s.index], id)
-			}
-			if has, held := minAppliedSeq(have, c.Assignment(own)); held && has < of.shown {
-				return fmt.Errorf("after a crash, %s has %s of its own replica id %d, but it had revealed %d", r.names[s.index], words.Counted(int(has), "write"), id, of.shown)
-			}
-		}
-		return nil
-	},
-})
-
-var _ = durabilityRules.define(rule{
 	name: "crash.keeps_what_was_answered", spec: 2, at: atRestored, needsHonestDisk: true,
 	description: "A restarted node has every version that it has returned to a client, in its store or in its copy of a shard's log.",
 	check: func(r *run, o *observation) error {
@@ -104,7 +76,7 @@ var _ = durabilityRules.define(rule{
 			return s.checkWaitsForEarlierRecords(response.After, "its key count")
 		}
 		own := r.oracle.replica(response.Dot.Replica)
-		confirmed := (plan.Copies != core.CopiesOne || plan.Op == wire.OpChange) && own != nil && own.life != s.life // the owner responded in an earlier step
+		confirmed := plan.Copies != core.CopiesOne && own != nil && own.life != s.life // the owner responded in an earlier step
 		if response.Dot == (causal.Dot{}) || r.isRelayingReplyAbout(response.Dot) || r.opStates[o.number].tombstoneDropped || confirmed {
 			return nil
 		}
@@ -137,22 +109,6 @@ func differOnlyInReceiver(a, b *core.OutgoingMessage) bool {
 	_, isReply := b.Message.Body.(*wire.Reply)
 	return redirected == *b.Message && a.After == b.After && !isReply
 }
-
-var _ = durabilityRules.define(rule{
-	name: "order.part_waits_for_what_it_tells", spec: 3, scenario: "listing", at: atPart,
-	description: "A part of a listing waits until its keys, and the deletions of the keys that it omits, are " +
-		"durable.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		if _, relayed := receivedBody[*wire.Reply](r); relayed {
-			return nil // the part is relayed from another node, where it was already durable
-		}
-		if err := s.checkWaitsForConfiguration(o.response.After, 0); err != nil {
-			return err
-		}
-		return s.checkListingWaitsForSync(o.response.After, o.question, o.response.Value)
-	},
-})
 
 var _ = durabilityRules.define(rule{
 	name: "disk.full_writes_nothing", spec: 3, at: atRecord,

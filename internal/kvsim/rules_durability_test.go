@@ -18,19 +18,6 @@ var _ = injectAfterRun("settled.nothing_lost", func(_ *testing.T, r *run) {
 	r.history.of, r.history.versions = append(r.history.of, 0), append(r.history.versions, causal.Dot{})
 })
 
-var _ = injectDuringRun("crash.keeps_what_was_shown", func(r *run, o *observation) func() {
-	if o.server.adopted == nil {
-		return nil
-	}
-	return replace(&r.oracle.shown[o.server.index], inflatedAppliedVector(o))
-}, func(r *run, o *observation) func() {
-	own := o.server.machine.Replica()
-	if own == 0 {
-		return nil
-	}
-	return replace(&r.oracle.replicas[own].shown, r.oracle.lastSeqOf(own)+1)
-})
-
 var _ = injectDuringRun("crash.keeps_what_was_answered", func(r *run, o *observation) func() {
 	dot, ok := anyAppliedWrite(r, o)
 	if !ok {
@@ -92,23 +79,6 @@ func sendBeforeSync[B wire.Body](r *run, o *observation) (undo func()) {
 		return replace(&send.After, 0)
 	}
 	return nil
-}
-
-var _ = injectDuringRun("order.part_waits_for_what_it_tells", sendPartBeforeSync)
-
-// sendPartBeforeSync makes a part of a listing leave without waiting for a sync.
-func sendPartBeforeSync(_ *run, o *observation) func() {
-	if o.response.After <= o.server.durable || checkPartWithPosition(o, 0) == nil {
-		return nil
-	}
-	return replace(&o.response.After, 0)
-}
-
-func checkPartWithPosition(o *observation, after core.Position) error {
-	if o.server.run.received != nil {
-		return nil
-	}
-	return o.server.checkListingWaitsForSync(after, o.question, o.response.Value)
 }
 
 var _ = injectDuringRun("disk.full_writes_nothing", func(r *run, o *observation) func() {

@@ -249,7 +249,7 @@ var _ = expiryRules.define(rule{
 			}
 			for _, dot := range r.oracle.byKey[r.keyIndex(gone.key)] {
 				if c.Assignment(dot.Replica) == nil {
-					continue // the replica id has retired, which serving.holds_what_retired checks
+					continue // the replica id has retired, which retired.is_inherited checks
 				}
 				if w := r.oracle.lookupWrite(dot); w.order.compare(gone.order) <= 0 && !r.oracle.isWriteLost(dot) &&
 					!s.ledger.have.At(w.slot).Covers(dot) && !r.isWriteSafeOn(s, w, dot) {
@@ -257,18 +257,6 @@ var _ = expiryRules.define(rule{
 						r.names[o.server.index], gone.order.dot, gone.key, r.names[s.index], dot)
 				}
 			}
-		}
-		return nil
-	},
-})
-
-var _ = expiryRules.define(rule{
-	name: "tombstone.outlives_its_key", spec: 29, scenario: "expiring", at: atCollect,
-	description: "The tombstone of an expired key is collected only when all members have passed its expiry time.",
-	check: func(r *run, o *observation) error {
-		if at := r.expiryTime(o.newWrite); at > o.server.machine.TombstoneWatermark().Clock {
-			return fmt.Errorf("%s collected the tombstone of %s, which expires at %s, but the other members are only known to have reached %s",
-				r.names[o.server.index], o.newWrite.key, at, o.server.machine.TombstoneWatermark().Clock)
 		}
 		return nil
 	},

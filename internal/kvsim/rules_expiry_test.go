@@ -104,16 +104,6 @@ func addUnappliedOlderWrite(r *run, o *observation) func() {
 	}
 }
 
-var _ = injectDuringRun("tombstone.outlives_its_key", extendCollectedTTL)
-
-// extendCollectedTTL makes a key expire long after its tombstone is collected.
-func extendCollectedTTL(r *run, o *observation) func() {
-	if r.expiryTime(o.newWrite) == 0 {
-		return nil
-	}
-	return replace(&r.plan[o.newWrite.operation].TTL, 1<<30)
-}
-
 var _ = injectDuringRun("copy.begins_at_the_watermark", pullBeforeWatermark)
 
 // pullBeforeWatermark makes a node request a full state transfer before it knows the source's watermark.

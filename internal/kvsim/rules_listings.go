@@ -20,8 +20,8 @@ var _ = listingsRules.define(rule{
 	description: "A page lists keys with the requested prefix, in byte order and without duplicates. It starts after " +
 		"the previous page, and does not exceed the requested limit.",
 	check: func(r *run, o *observation) error {
-		plan, before := &r.plan[o.number], r.pageStartKey(o.number)
-		list, up, last := r.decodePage(o.response)
+		plan, before := &r.plan[o.number], r.requests[o.number].Query.After
+		list, page := r.pageEntries(o.number), r.opStates[o.number].page
 		for _, l := range list {
 			switch {
 			case l.key <= before:
@@ -34,8 +34,8 @@ var _ = listingsRules.define(rule{
 		switch {
 		case len(list) > plan.Count:
 			return fmt.Errorf("a page lists %d keys, but the limit is %d", len(list), plan.Count)
-		case !last && up < before:
-			return fmt.Errorf("a page ends with %q, but the next page would start after %q", before, up)
+		case page.More && page.End < before:
+			return fmt.Errorf("a page ends with %q, but the next page would start after %q", before, page.End)
 		}
 		return nil
 	},
@@ -46,8 +46,7 @@ var _ = listingsRules.define(rule{
 	description: "Every value on a page was written, with the same time to live, and has not expired according to " +
 		"the request's token. A page of only keys has no values.",
 	check: func(r *run, o *observation) error {
-		list, _, _ := r.decodePage(o.response)
-		for _, l := range list {
+		for _, l := range r.pageEntries(o.number) {
 			if l.w == nil {
 				return fmt.Errorf("a page shows a value of %q that was never written, or has the wrong expiry time", l.key)
 			}
@@ -179,7 +178,7 @@ var _ = listingsRules.define(rule{
 	description: "A page reflects the writes in all shards on which its values causally depend, or is marked as " +
 		"torn.",
 	check: func(r *run, o *observation) error {
-		if o.response.Reason == tornPage {
+		if r.opStates[o.number].page.Torn {
 			return nil
 		}
 		err := r.checkPageKeys(o, func(key int) *writeRecord { return r.oracle.latestCoveredWrite(key, o.token.Vector) }, checkNotOlder)
@@ -197,8 +196,7 @@ var _ = listingsRules.define(rule{
 		if r.plan[o.number].Kind != listChanges {
 			return nil
 		}
-		list, _, _ := r.decodePage(o.response)
-		for _, l := range list {
+		for _, l := range r.pageEntries(o.number) {
 			if l.w == nil && r.impact.diskLied && r.exempt(diskHasLied, 0) {
 				continue // a crash has lost the write
 			}
@@ -221,9 +219,9 @@ func (r *run) hasNewerWrite(key string, w *writeRecord) bool {
 // and shown is the write that it lists. For an omitted key, gone is the newest deletion or expired write that could
 // explain the omission.
 func (r *run) checkPageKeys(o *observation, least func(key int) *writeRecord, check func(key string, least, shown, gone *writeRecord) error) error {
-	list, up, last := r.decodePage(o.response)
+	list, page := r.pageEntries(o.number), r.opStates[o.number].page
 	for i, key := range r.keys {
-		if key <= r.pageStartKey(o.number) || !last && key > up || !r.plan[o.number].selectsKey(key) {
+		if key <= r.requests[o.number].Query.After || page.More && key > page.End || !r.plan[o.number].selectsKey(key) {
 			continue
 		}
 		var shown, gone *writeRecord

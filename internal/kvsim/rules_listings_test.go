@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
 var _ = injectDuringRun("listing.has_what_was_asked_for", pageInjectors()...)
@@ -18,7 +19,7 @@ func pageInjectors() []injector {
 			if r.plan[o.number].Kind != listRange { // other kinds of listing have no start key
 				return nil
 			}
-			return replace(&r.requests[o.number].request.Value, []byte("x"))
+			return replace(&r.requests[o.number].Query.After, "x")
 		}),
 	}
 }
@@ -26,7 +27,7 @@ func pageInjectors() []injector {
 // onNonEmptyPage restricts an injector to pages that list at least one key.
 func onNonEmptyPage(inject func(r *run, o *observation) func()) injector {
 	return func(r *run, o *observation) func() {
-		if list, _, _ := r.decodePage(o.response); len(list) == 0 {
+		if len(r.pageEntries(o.number)) == 0 {
 			return nil
 		}
 		return inject(r, o)
@@ -49,14 +50,14 @@ func clearPage(least func(r *run, o *observation) func(key int) *writeRecord) in
 	return onNonEmptyPage(func(r *run, o *observation) func() {
 		for i := range r.keys {
 			w := least(r, o)(i)
-			if w == nil || r.keys[i] <= r.pageStartKey(o.number) || !strings.HasPrefix(r.keys[i], r.plan[o.number].Key) {
+			if w == nil || r.keys[i] <= r.requests[o.number].Query.After || !strings.HasPrefix(r.keys[i], r.plan[o.number].Key) {
 				continue
 			}
 			if !slices.ContainsFunc(r.oracle.byKey[i], func(dot causal.Dot) bool {
 				by := &r.plan[r.oracle.lookupWrite(dot).operation]
 				return by.Op == wire.OpDelete || by.TTL != 0
 			}) {
-				return replace(&o.response.Value, wire.AppendPartEnd(nil, "", true))
+				return replace(&r.opStates[o.number].page, &shell.Response{})
 			}
 		}
 		return nil
@@ -73,7 +74,7 @@ var _ = injectDuringRun("token.covers_its_page", onNonEmptyPage(clearPageToken))
 
 // clearPageToken removes the writes of a page from its token.
 func clearPageToken(r *run, o *observation) func() {
-	list, _, _ := r.decodePage(o.response)
+	list := r.pageEntries(o.number)
 	if r.oracle.newest.Retired(list[0].w.order.dot.Replica, o.token.Epoch) {
 		return nil
 	}
@@ -90,7 +91,7 @@ var _ = injectDuringRun("watch.tells_what_expired", onNonEmptyPage(keepExpiredKe
 
 // keepExpiredKey makes a watcher hold a key with a time to live, although it has supposedly received all expiries.
 func keepExpiredKey(r *run, o *observation) func() {
-	list, _, _ := r.decodePage(o.response)
+	list := r.pageEntries(o.number)
 	if r.plan[o.number].Kind != listChanges || !slices.ContainsFunc(list, func(l pageEntry) bool { return r.expiryTime(l.w) != 0 }) {
 		return nil
 	}

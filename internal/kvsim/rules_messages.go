@@ -1,19 +1,19 @@
 package kvsim
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// messagesRules check that messages are immutable, truthful and limited in rate, and that only the intended incarnation
-// acts on them.
+// messagesRules check that messages are truthful and limited in rate, and that only the intended incarnation acts on
+// them.
 const messagesRules ruleGroup = "messages"
 
 var _ = messagesRules.define(rule{
@@ -46,21 +46,6 @@ var _ = messagesRules.define(rule{
 func coversAnywhere(have causal.Coverage, dot causal.Dot) bool {
 	return slices.ContainsFunc(have, func(p causal.SlotGroupVector) bool { return p.Vector.Covers(dot) })
 }
-
-var _ = messagesRules.define(rule{
-	name: "message.stays_as_it_is", spec: 11, scenario: "limited", at: atStep,
-	description: "Neither the sender nor the receiver modifies a message after it is sent.",
-	only:        func(s *Scenario) bool { return s.VariesSettings },
-	check: func(r *run, o *observation) error {
-		for _, t := range o.server.shell.frames {
-			if r.buffers.scratch = wire.Append(r.buffers.scratch[:0], t.message); !bytes.Equal(r.buffers.scratch, t.frame) {
-				return fmt.Errorf("a message that %s received or sent in its previous step has changed from %s to %s", r.names[o.server.index],
-					describePacket(Packet{frame: t.frame}), describeMessage(t.message))
-			}
-		}
-		return nil
-	},
-})
 
 // isReplyToWelcome reports whether a message is the reply to a Welcome, of which a fault may have delayed many.
 func (r *run) isReplyToWelcome(m *wire.Message) bool {
@@ -167,3 +152,50 @@ var _ = messagesRules.define(rule{
 		return nil
 	},
 })
+
+// messagePurpose classifies a request or unsolicited message, for checking message rates.
+type messagePurpose struct {
+	what string // "" if the message is not counted
+	of   uint64 // distinguishes concurrent instances
+	most int    // limit per link, heartbeat interval and epoch; 2 to 3 times the usual rate under faults
+}
+
+// classifyMessage returns the purpose of a message and the rate limit that applies to it.
+func classifyMessage(m *wire.Message, c *view.Configuration) messagePurpose {
+	switch b := m.Body.(type) {
+	case *wire.Hello:
+		return messagePurpose{what: "for its identity", most: 8}
+	case *wire.Enter:
+		return messagePurpose{what: "for admission", most: 40} // every Welcome gets a reply, and many may have been delayed
+	case *wire.BootstrapVote:
+		return messagePurpose{what: "to bootstrap the cluster", most: 40}
+	case *wire.Heartbeat:
+		return messagePurpose{what: "for a heartbeat", most: 20}
+	case *wire.Propose:
+		return messagePurpose{what: "to propose an entry", most: 8}
+	case *wire.Forward:
+		return messagePurpose{what: "to run a request", of: b.Request, most: 10}
+	case *wire.Pull:
+		switch {
+		case b.Boot == 0 && b.Full:
+			return messagePurpose{what: "for a full state transfer", most: 16}
+		case b.Boot == 0:
+			return messagePurpose{what: "for missing writes", most: 16}
+		}
+		return messagePurpose{what: "for a part of a state transfer", of: b.Transfer<<32 ^ b.Cursor, most: 8}
+	case *wire.DurabilityReport:
+		if b.Asked {
+			return messagePurpose{what: "for a durability report", most: 20}
+		}
+	case *wire.Notice:
+		if b.Asked {
+			return messagePurpose{what: "for its clock", most: 40}
+		}
+	case *wire.Configuration:
+		if c != nil && c.MemberOf(m.To) >= 0 {
+			return messagePurpose{what: "to adopt a configuration", most: 12}
+		}
+	default:
+	}
+	return messagePurpose{}
+}

@@ -35,19 +35,6 @@ var _ = injectDuringRun("message.is_for_one_life", func(r *run, o *observation) 
 	return nil
 })
 
-var _ = injectDuringRun("message.stays_as_it_is", modifySentMessage)
-
-// modifySentMessage changes a message after it was sent.
-func modifySentMessage(r *run, o *observation) func() {
-	if len(r.output.Sends) == 0 {
-		return nil
-	}
-	message := *r.output.Sends[0].Message
-	frame := wire.Append(nil, &message)
-	message.Epoch++
-	return replace(&o.server.shell.frames, []encodedMessage{{&message, frame}})
-}
-
 var _ = injectDuringRun("message.is_asked_seldom", exhaustMessageLimit, sendHelloTwice)
 
 // sendHelloTwice makes a node send the same Hello message twice in one step.

@@ -131,23 +131,6 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "reshard.leaves_nothing_behind", spec: 21, scenario: "membership", at: atEntry,
-	description: "When a reshard has ended, each of its assignments is either active or closed.",
-	check: func(_ *run, o *observation) error {
-		copying := o.after.Reshard.Phase == view.Copying
-		for i := range o.after.Assignments {
-			if a := &o.after.Assignments[i]; a.Target && (!copying || a.Stage == view.Closed) || a.Stage == view.Prepared && !a.Target {
-				return fmt.Errorf("after log entry %d, replica id %d belongs to a target layout, but no reshard is transferring state to it", o.after.Index, a.Replica)
-			}
-		}
-		if copying != (o.after.Target != nil) {
-			return fmt.Errorf("after log entry %d, the target layout (present: %t) does not match the reshard (transferring state: %t)", o.after.Index, o.after.Target != nil, copying)
-		}
-		return nil
-	},
-})
-
-var _ = ownersRules.define(rule{
 	name: "owner.has_copied_all", spec: 21, scenario: "membership", at: atEntry,
 	description: "A replica id serves only after a valid full state transfer. The first owner of an unserved slot " +
 		"has all surviving writes, and the other owners transfer them from it.",
@@ -275,35 +258,6 @@ var _ = ownersRules.define(rule{
 			}
 			if err := checkSafeToRetire(o, a); err != nil {
 				return fmt.Errorf("log entry %d retires replica id %d, although %w", o.after.Index, a.Replica, err)
-			}
-		}
-		return nil
-	},
-})
-
-var _ = ownersRules.define(rule{
-	name: "serving.holds_what_retired", spec: 21, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
-	description: "The owner of a slot has all writes of retired replica ids in that slot, because tokens can no " +
-		"longer name them.",
-	check: func(r *run, o *observation) error {
-		c := r.oracle.newest
-		if c.Epoch == o.before.Epoch {
-			return nil
-		}
-		retired := len(c.Retirements) != len(o.before.Retirements)
-		for a := range pointersTo(c.Assignments) {
-			was := o.before.Assignment(a.Replica)
-			if a.Stage != view.Serving || !retired && was != nil && was.Stage == view.Serving {
-				continue
-			}
-			s := r.servers[r.oracle.serverOf(a.Life)]
-			if s == nil || s.life != a.Life || s.isWiped() {
-				continue
-			}
-			for k := range c.Retirements {
-				if err := r.checkHasAllWritesOf(s, a, c.Retirements[k].Replica); err != nil {
-					return err
-				}
 			}
 		}
 		return nil

@@ -52,13 +52,6 @@ var _ = injectDuringRun("reshard.is_given_up", func(_ *run, o *observation) func
 	return nil
 })
 
-var _ = injectDuringRun("reshard.leaves_nothing_behind", func(_ *run, o *observation) func() {
-	if o.after.Reshard.Phase == view.Copying {
-		return nil
-	}
-	return replace(&o.after.Assignments[0].Target, true)
-})
-
 var _ = injectDuringRun("owner.has_copied_all", corruptAssignment(func(was, a *view.Assignment) func() {
 	if was.Stage != view.Learning || a.Stage != view.Serving && a.Stage != view.Prepared {
 		return nil
@@ -100,30 +93,6 @@ var _ = injectDuringRun("retired.is_inherited", func(_ *run, o *observation) fun
 	}
 	return replace(&o.before.Assignments[i].Round, 1<<40)
 })
-
-var _ = injectDuringRun("serving.holds_what_retired", postdateRetiredWrite)
-
-// postdateRetiredWrite makes a write of a retired replica id newer than the version that an owner has.
-func postdateRetiredWrite(r *run, o *observation) func() {
-	c := r.oracle.newest
-	if c.Epoch == o.before.Epoch || len(c.Retirements) == len(o.before.Retirements) {
-		return nil
-	}
-	for _, retired := range c.Retirements {
-		for seq := uint64(1); seq <= r.oracle.lastSeqOf(retired.Replica); seq++ {
-			dot := causal.Dot{Replica: retired.Replica, Seq: seq}
-			w := r.oracle.lookupWrite(dot)
-			for i := range c.Assignments {
-				a := &c.Assignments[i]
-				s := r.servers[r.oracle.serverOf(a.Life)]
-				if a.Stage == view.Serving && a.Slots.Has(w.slot) && !r.oracle.isWriteLost(dot) && s.life == a.Life && !s.isWiped() {
-					return replace(&w.order.clock, 1<<62)
-				}
-			}
-		}
-	}
-	return nil
-}
 
 var _ = injectDuringRun("audit.key_counts_are_right", corruptAuditResponse(wire.OpKeyCount, func(r *run, o *observation) func() {
 	return replace(&o.response.Count, runState[keyCounts](r).live[r.plan[o.number].Shard]+r.maxKeysAddedByAudit()+1)

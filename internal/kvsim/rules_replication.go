@@ -19,7 +19,7 @@ import (
 const replicationRules ruleGroup = "replication"
 
 var _ = replicationRules.define(rule{
-	name: "dot.belongs_to_its_minter", spec: 8, at: atNewWrite | atImport | atTxnVersion, severity: severityGuard,
+	name: "dot.belongs_to_its_minter", spec: 8, at: atNewWrite | atImport, severity: severityGuard,
 	description: "A node writes only under its own replica id, or that of a shard log in which it votes.",
 	check: func(r *run, o *observation) error {
 		life := o.server.machine.Incarnation()
@@ -31,7 +31,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_an_owners", spec: 8, at: atNewWrite | atImport | atTxnVersion, severity: severityGuard,
+	name: "dot.is_an_owners", spec: 8, at: atNewWrite | atImport, severity: severityGuard,
 	description: "A node writes only to slots that it owns in the configuration before or after the step.",
 	check: func(r *run, o *observation) error {
 		dot := o.accepted.Dot
@@ -67,13 +67,13 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_new", spec: 8, at: atNewWrite | atImport | atTxnVersion, needsHonestDisk: true,
+	name: "dot.is_new", spec: 8, at: atNewWrite | atImport, needsHonestDisk: true,
 	description: "A dot identifies one write, and the writes of a node are numbered without gaps.",
 	check:       func(r *run, o *observation) error { return r.oracle.checkNextDot(o.accepted.Dot) },
 })
 
 var _ = replicationRules.define(rule{
-	name: "write.is_sent_to_every_holder", spec: 22, at: atNewWrite | atImport | atTxnVersion,
+	name: "write.is_sent_to_every_holder", spec: 22, at: atNewWrite | atImport,
 	description: "The step that makes a write also sends it to all replicas of its slot that the writer considers " +
 		"up. The leader of a shard's log sends it to the voters.",
 	check: func(r *run, o *observation) error {
@@ -121,21 +121,6 @@ var _ = replicationRules.define(rule{
 			if v := o.server.machine.Lookup(w.Key); v != nil && v.Dot == w.Dot {
 				return fmt.Errorf("%s applied the write %s of epoch %d, but only knows epoch %d", r.names[o.server.index], w.Dot, w.Context.Epoch(), o.server.adopted.Epoch)
 			}
-		}
-		return nil
-	},
-})
-
-var _ = replicationRules.define(rule{
-	name: "have.never_falls", spec: 8, at: atAppliedChange,
-	description: "A process keeps the writes that its applied vector covers, for as long as they remain valid.",
-	check: func(r *run, o *observation) error {
-		have := o.server.machine.Applied()
-		if o.server.machine.Configuration() == nil {
-			return nil // its incarnation has ended
-		}
-		if err := checkRetained(o.server.machine, o.server.have, have); err != nil {
-			return fmt.Errorf("the applied vector of %s went from %s to %s: %w", r.names[o.server.index], formatCoverage(o.server.have), formatCoverage(have), err)
 		}
 		return nil
 	},

@@ -62,10 +62,6 @@ var _ = injectDuringRun("write.is_of_a_known_epoch", func(r *run, o *observation
 	return nil
 })
 
-var _ = injectDuringRun("have.never_falls", func(_ *run, o *observation) func() {
-	return replace(&o.server.have, inflatedAppliedVector(o))
-})
-
 var _ = injectDuringRun("have.is_applied", coverageInjectors()...)
 
 func coverageInjectors() []injector {

@@ -56,8 +56,7 @@ var _ = requestsRules.define(rule{
 
 // pageWaitsForDisk reports whether a request is for a page of which a slow disk has delayed a part.
 func (r *run) pageWaitsForDisk(s *server, number int32) bool {
-	return slices.ContainsFunc(s.shell.listings, func(l *pendingPage) bool { return l.number == number && l.after != 0 }) &&
-		r.exemptAt(slowDisk, r.opStates[number].invoked, netsim.Nodes(s.id()))
+	return s.pages.DependsOnDisk(core.RequestID(number+1)) && r.exemptAt(slowDisk, r.opStates[number].invoked, netsim.Nodes(s.id()))
 }
 
 var _ = requestsRules.define(rule{

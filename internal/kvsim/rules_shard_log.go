@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
@@ -16,47 +15,6 @@ import (
 // shardLogRules check the safety of the Raft logs that order the commands of each shard. They are listed as part of the
 // group of conditionsRules.
 const shardLogRules ruleGroup = "conditions/shard-log"
-
-// termLeaders holds the incarnation that has acted as the leader of each term of each log.
-type termLeaders map[wire.LogHeader]view.IncarnationID
-
-var _ = shardLogRules.define(rule{
-	name: "shard_log.has_one_leader", spec: 34, scenario: "contended", at: atSendWork, needsHonestDisk: true,
-	description: "In each term of a shard's log, at most one node acts as the leader.",
-	updates:     stateUpdates{atBootstrap: func(r *run, _ *observation) { *runState[termLeaders](r) = nil }},
-	check: func(r *run, o *observation) error {
-		for send, b := range sentBodies[*wire.LogAppend](r) {
-			leaders := runState[termLeaders](r)
-			if other := (*leaders)[b.LogHeader]; other != 0 && other != send.Message.From {
-				return fmt.Errorf("%s leads term %d of shard log %d, but so did incarnation %s", r.names[o.server.index], b.Term, b.Log, other)
-			}
-			setMapEntry(leaders, b.LogHeader, send.Message.From)
-		}
-		return nil
-	},
-})
-
-// entryEncodings holds the encoding of each log entry, by log and entry id.
-type entryEncodings map[causal.Dot][]byte
-
-var _ = shardLogRules.define(rule{
-	name: "shard_log.id_is_unique", spec: 34, scenario: "contended", at: atRecord, needsHonestDisk: true,
-	description: "All copies of a log entry with the same id are identical.",
-	updates:     stateUpdates{atBootstrap: func(r *run, _ *observation) { *runState[entryEncodings](r) = nil }},
-	check: func(r *run, o *observation) error {
-		for _, record := range r.buffers.logRecords {
-			if record.entry == nil {
-				continue
-			}
-			known, id, encoded := runState[entryEncodings](r), causal.Dot{Replica: record.log, Seq: record.id}, wire.AppendLogEntry(nil, record.entry)
-			if other := (*known)[id]; other != nil && !bytes.Equal(other, encoded) {
-				return fmt.Errorf("%s persisted entry %d of shard log %d, which differs from an earlier entry with that id", r.names[o.server.index], record.id, record.log)
-			}
-			setMapEntry(known, id, encoded)
-		}
-		return nil
-	},
-})
 
 // entryCopy identifies a voter's record of a log entry, by the entry's id or the dot of one of its writes.
 type entryCopy struct {
@@ -129,106 +87,6 @@ var _ = shardLogRules.define(rule{
 		}
 		if !isQuorum(s.adopted, l.voters, count) {
 			return fmt.Errorf("%s applied entry %d of shard log %d, which only %d of %d voters have", r.names[s.index], l.head, l.id, count, len(l.voters))
-		}
-		return nil
-	},
-})
-
-var _ = shardLogRules.define(rule{
-	name: "shard_log.commit_is_final", spec: 34, scenario: "contended", at: atCommit, needsHonestDisk: true,
-	description: "No leader replaces a log entry that a node has durably applied.",
-	check: func(r *run, o *observation) error {
-		for w := range pointersTo(o.commit.replaced) {
-			for _, s := range r.servers {
-				if s != nil && s.synced.At(w.slot).Covers(w.order.dot) && !s.isWiped() && !r.isDead(s.index) && !r.oracle.newest.HasEnded(s.life) {
-					return fmt.Errorf("%s applied entry %d of shard log %d, which does not follow the write %s that %s has applied",
-						r.names[o.server.index], o.commit.head, o.commit.id, w.order.dot, r.names[s.index])
-				}
-			}
-		}
-		return nil
-	},
-})
-
-var _ = shardLogRules.define(rule{
-	name: "shard_log.seal_is_last", spec: 34, scenario: "conditional-membership", at: atCommit | atNewestConfig, needsHonestDisk: true,
-	description: "A shard log commits no write after the seal that the configuration records for it.",
-	check: func(r *run, o *observation) error {
-		for l := range pointersTo(r.oracle.newest.Logs) {
-			if !l.Fixed || l.Dead {
-				continue
-			}
-			seal := l.Finals[0].Seq
-			last := r.oracle.lastSeqOf(l.Replica)
-			if c := o.commit; c != nil && c.id == l.Replica && len(c.added) > 0 {
-				last = c.added[len(c.added)-1].order.dot.Seq
-			}
-			if last > seal {
-				return fmt.Errorf("shard log %d is sealed by entry %d, but has committed a write with the sequence number %d", l.Replica, seal, last)
-			}
-		}
-		return nil
-	},
-})
-
-// barriers records the barriers of a process. They are numbered across all its logs.
-type barriers struct {
-	begun     uint64                        // the last one that it has sent
-	confirmed uint64                        // the last one to which a quorum has responded
-	responded map[view.IncarnationID]uint64 // by voter: the last one to which it has responded
-	atArrival map[int32]uint64              // by operation: begun, when the request arrived
-	wasAlone  bool                          // it has been the only voter of a log, and then sends no barriers
-}
-
-// recordResponse records the response to a barrier that the current step receives, if any.
-func (b *barriers) recordResponse(r *run, s *server) {
-	ack, ok := receivedBody[*wire.LogAck](r)
-	if !ok || ack.Barrier <= b.confirmed || s.adopted == nil || r.oracle.log(ack.Log) == nil {
-		return
-	}
-	setMapEntry(&b.responded, r.received.From, max(ack.Barrier, b.responded[r.received.From]))
-	voters, count := r.oracle.log(ack.Log).voters, 1
-	for _, voter := range voters {
-		if b.responded[voter] >= ack.Barrier {
-			count++
-		}
-	}
-	if ack.Barrier <= b.begun && isQuorum(s.adopted, voters, count) {
-		b.confirmed = ack.Barrier
-	}
-}
-
-var _ = shardLogRules.define(rule{
-	name: "condition.is_judged_with_fresh_votes", spec: 34, scenario: "contended", at: atReply,
-	description: "A leader reports a failed condition only after a quorum has responded to a barrier that began after the " +
-		"request arrived.",
-	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
-	updates: stateUpdates{
-		atReceiveWork: func(r *run, o *observation) { processState[barriers](o.server).recordResponse(r, o.server) },
-		atSendWork: func(r *run, o *observation) {
-			for _, m := range sentBodies[*wire.LogAppend](r) {
-				b := processState[barriers](o.server)
-				b.begun = max(b.begun, m.Barrier)
-			}
-		},
-		atAdopt: func(_ *run, o *observation) {
-			s, b := o.server, processState[barriers](o.server)
-			b.wasAlone = b.wasAlone || slices.ContainsFunc(s.adopted.Logs, func(l view.ShardLog) bool { return len(l.Voters) == 1 && l.Voters[0] == s.life })
-		},
-		atNewIncarnation: func(_ *run, o *observation) { *processState[barriers](o.server) = barriers{} },
-		atRequest: func(_ *run, o *observation) {
-			b := processState[barriers](o.server)
-			setMapEntry(&b.atArrival, o.number, b.begun)
-		},
-	},
-	check: func(r *run, o *observation) error {
-		f, plan, status := &r.opStates[o.number], &r.plan[o.number], o.response.Status
-		if plan.If == unconditional || f.forwarded || f.proxied || status != wire.StatusUnmet && status != wire.StatusNotFound {
-			return nil
-		}
-		if b := processState[barriers](o.server); b.confirmed <= b.atArrival[o.number] && !b.wasAlone {
-			return fmt.Errorf("%s responded to %s with \"%s\", but no quorum has confirmed its leadership since the request arrived",
-				r.names[o.server.index], plan.name(), status)
 		}
 		return nil
 	},

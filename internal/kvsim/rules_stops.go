@@ -132,7 +132,7 @@ var _ = stopsRules.define(rule{
 // several nodes may be rejected (SPEC §32); sweeps compare the rate of such failures with the last release.
 func (r *run) mayFailDuringRestart(o *observation) bool {
 	s, f, plan, c := o.server, &r.opStates[o.number], &r.plan[o.number], r.oracle.newest
-	decided := plan.If != unconditional || plan.isTxn()
+	decided := plan.If != unconditional
 	switch member := c.MemberOf(f.life); {
 	case f.outcome == unknown:
 		return s.adopted == nil && slices.Contains(runState[restartObligations](r).shardless, f.life) && r.exempt(removedWithoutShard, f.invoked) ||

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -26,21 +27,20 @@ type run struct {
 	audits     int32       // plan index of the first audit request
 	backups    importState
 	opStates   []opState        // by plan index
-	requests   []clientRequest  // by plan index
-	responses  []clientResponse // by plan index; the first response only
+	requests   []shell.Request  // by plan index
+	responses  []shell.Response // by plan index
 	servers    []*server        // the current processes
 	clients    []client
 	removing   []bool  // by server: its removal was requested and not declined
 	withTokens []int32 // operations whose tokens the audit may use
 	settled    bool    // the audit has begun
 
-	oracle    oracle
-	forwards  map[forwardID]forwardedRequest
-	history   sessionHistory
-	clientLog clientLog
-	impact    faultImpact
-	rolling   rollingRestart
-	trace     traceState
+	oracle   oracle
+	forwards map[forwardID]forwardedRequest
+	history  sessionHistory
+	impact   faultImpact
+	rolling  rollingRestart
+	trace    traceState
 
 	ruleSet  ruleSet
 	memory   ruleStates
@@ -88,7 +88,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.repairs = int32(len(r.plan))
 	r.plan = r.planRepairs(r.plan)
 	r.audits = int32(len(r.plan))
-	r.plan = r.planTxnVersions(r.planImports(r.planAudit(r.plan)))
+	r.plan = r.planImports(r.planAudit(r.plan))
 	r.opStates, r.requests, r.responses = resize(r.opStates, len(r.plan)), resize(r.requests, len(r.plan)), resize(r.responses, len(r.plan))
 	for f := range pointersTo(r.opStates) {
 		*f = opState{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
@@ -106,7 +106,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.oracle.reset(r.scenario.Servers, len(r.keys), len(r.plan))
 	r.history.reset(r.scenario.Workload.Clients)
 	r.withTokens, r.settled = r.withTokens[:0], false
-	r.trace, r.memory, r.findings, r.clientLog = traceState{}, nil, ruleViolations{}, clientLog{}
+	r.trace, r.memory, r.findings = traceState{}, nil, ruleViolations{}
 	r.activity, r.effort = factorActivity{at: make([]windowSet, len(factors))}, effortCounters{}
 	r.buffers.arena.release()
 }
@@ -145,9 +145,6 @@ func (r *run) serverAt(address string) netsim.NodeID {
 func (r *run) keyIndex(key string) int {
 	if i := slices.Index(r.keys, key); i >= 0 {
 		return i
-	}
-	if !isPlainKey(key) {
-		return r.oracle.indexOfNonPlainKey(key)
 	}
 	panic(fmt.Errorf("key %q is not one of the scenario's", key))
 }

@@ -1,6 +1,7 @@
 package kvsim
 
 import (
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -62,7 +63,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.nodeNames(), Boot: run.boot,
 				Network: s.Network, Disk: run.disk, Schedule: schedule,
 				StartWithin: s.StartWithin, StartAt: s.chooseStartTimes(netsim.Seed(seed)), Stored: run.initialDisks(), ChaosEnd: s.ChaosEnd, End: s.End,
-				Encode: encodePacket, Frozen: true, Describe: describePacket, Invariant: run.afterEvent,
+				Encode: shell.AppendPacket, Frozen: true, Describe: describePacket, Invariant: run.afterEvent,
 			}
 		},
 		Begin: func(w *netsim.World[Packet]) { run.world = w },

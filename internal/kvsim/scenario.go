@@ -199,9 +199,6 @@ func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 	into = s.Workload.Plan(seed, s.Servers, s.Workload.keys(), into)
 	into = s.Administration.Plan(seed, s.Workload.Clients, s.Servers, into)
 	s.diversifyRequests(seed, into[first:])
-	if hasTxns(s) {
-		into = append(into[:first], s.planTxns(seed, into[first:])...)
-	}
 	return s.planForgettingScenario(seed, s.planReplacement(seed, into))
 }
 

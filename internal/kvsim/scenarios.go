@@ -23,7 +23,7 @@ type Row struct {
 func Rows() []Row {
 	all := slices.Clone(rows)
 	for _, row := range mixedRows {
-		all = append(all, Row{Name: row.name, Purpose: row.purpose})
+		all = append(all, Row{Name: row.ID, Seeds: row.seeds, Purpose: row.purpose})
 	}
 	return all
 }
@@ -222,32 +222,6 @@ var rows = []Row{
 		s.Faults.Kinds = kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Delay, netsim.Reorder}
 		s.RequiredProbes = []core.Probe{core.ProbeCollected, core.ProbeForeignMessage, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeKilled}
 	}},
-	{"changes", "standard+deletions+changes", 60, "idempotency keys, counters, sets, leases and transactions, under the standard faults", func(s *Scenario) {
-		s.Workload.Operations, s.Workload.TxnBursts, s.Core.MaxWaiting = 30, 120, 30
-		s.Faults.Situations, s.Faults.Triggered = txnTriggers(), ratio(1, 3)
-		s.RequiredProbes = slices.Concat(txnProbes, []core.Probe{core.ProbeJointAlone, core.ProbeCollected})
-	}},
-	{"transfers", "standard+administration+haste+changes", 100, "20 clients transfer money between shards, during crashes, reshards and partitions", func(s *Scenario) {
-		w, c, a := &s.Workload, &s.Core, &s.Administration
-		w.Clients, w.Operations, w.TxnBursts, w.OnlyTransfers, w.From, w.To, s.Audits = 20, 0, 60, true, 1500*milli, 8*second, 0
-		c.HeartbeatInterval, c.SuspectAfter = 400*time.Millisecond, 1200*time.Millisecond
-		c.DependencyWait, c.ForwardTimeout, c.RetryInterval = 2*time.Second, time.Second, 500*time.Millisecond
-		c.AdministrationWait, c.ReshardPatience, c.CopyPause = 3*time.Second, 3*time.Second, 20*time.Millisecond
-		c.KeepTombstones = false // collect the tombstones of intents
-		s.Servers, s.Founders, s.StartWithin, s.Losses = 6, 0, second/2, Losses{}
-		a.Clients, a.Operations, a.From, a.To = 1, 6, 2*second, 8*second
-		s.Faults = netsim.Swarm{
-			Count: 10, Longest: 3 * second, Strongest: 500 * milli, Situations: txnTriggers(), Triggered: ratio(1, 2),
-			Kinds: kinds{netsim.Crash, netsim.Crash, netsim.Partition, netsim.Isolate, netsim.Block, netsim.Pause, netsim.Delay},
-		}
-		s.Phases = phasesEndingAt(9, 18, 23)
-		s.RequiredProbes = slices.Concat(txnProbes, []core.Probe{probeReshardSwitched, probeCrashUnsynced})
-	}},
-	{"changes-membership", "changes+administration+turns", 0, "transactions during ownership changes, disk losses and rolling restarts", nil},
-	{"changes-disks", "changes+disk-faults", 0, "transactions, with crashes at any disk write and full disks", nil},
-	{"changes-rolling", "rolling+deletions+changes", 0, "transactions during rolling restarts", nil},
-	{"changes-clocks", "changes+wrong-clock", 0, "leases, fencing tokens and idempotency keys when one clock is wrong", nil},
-	{"changes-limited", "changes+limits", 0, "transactions with low limits on waiting requests and on concurrent intent recovery", nil},
 }
 
 // configureOneWrongClock configures a scenario in which all clocks but one agree, so that each key's expiry time is

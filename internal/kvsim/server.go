@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
@@ -23,7 +22,8 @@ type server struct {
 	index           int // node index, equal to its netsim.NodeID
 	settings        core.Config
 	machine         *core.Machine
-	shell           shellState
+	batches         heldBatches
+	pages           shell.Pages
 	waits           waitTracker
 	stopping        shutdownState
 	memory          ruleStates
@@ -75,7 +75,6 @@ var (
 // bootServer creates a node's process from the contents of its disk.
 func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	config := r.machineConfig()
-	config.Address = r.names[boot.ID]
 	config.View, config.ShardCount = r.names[:r.scenario.numInitialMembers()], r.scenario.Shards
 	if int(boot.ID) >= r.scenario.numInitialMembers() {
 		config.View, config.ShardCount = r.names[:boot.ID+1], 0
@@ -89,25 +88,12 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	if r.scenario.Workload.Variety && config.MaxWaitingBytes != 0 {
 		config.MaxWaitingBytes += 2 * maxKeyLength // otherwise no request for the longest key could wait
 	}
-	if hasTxns(r.scenario) {
-		raiseLimitsForTxns(&config)
-	}
-	for i := range 4 {
-		word := netsim.Seed(boot.Random).At(uint64(i))
-		binary.BigEndian.PutUint64(config.Entropy[8*i:], word)
-	}
-	var records []core.Record
-	for _, step := range boot.Records {
-		records = shell.ReadRecords(step, records)
-	}
-	machine, err := core.New(config, records, core.Position(boot.Position))
-	if err != nil {
-		panic(fmt.Errorf("core.New: %w", err))
-	}
+	machine := shell.NewMachine(boot, &config)
 	s := &server{
 		run: r, index: int(boot.ID), machine: machine, life: machine.Incarnation(),
 		durable: core.Position(boot.Position), position: core.Position(boot.Position), settings: config,
 	}
+	s.pages = shell.Pages{Machine: machine, Step: s.step, Respond: s.sendPage, CompletionTimeout: completionTimeout, EndsEarly: true}
 	s.selfObservation.server, s.ledger.have = s, s.ledger.have.Join(machine.Applied())
 	r.observeBoot(s, r.servers[s.index], &boot)
 	return s
@@ -140,31 +126,30 @@ func (s *server) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outb
 
 // Receive implements netsim.Node.
 func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, out *netsim.Outbox[Packet]) {
-	if packet.request != nil {
-		s.receiveRequest(now, packet.request, out)
+	if packet.Request != nil {
+		s.receiveRequest(now, packet.Request, out)
 		return
 	}
-	if packet.cancelled != 0 {
-		s.receiveCancel(now, packet.cancelled, out)
+	if packet.Cancel != 0 {
+		s.receiveCancel(now, packet.Cancel, out)
 		return
 	}
-	message, err := s.run.decodeFrame(from, packet.frame)
+	message, err := s.run.decodeFrame(from, packet.Frame)
 	if err != nil {
 		panic(fmt.Errorf("a peer sent what does not decode: %w", err))
 	}
-	s.run.effort.bytes += uint64(len(packet.frame))
+	s.run.effort.bytes += uint64(len(packet.Frame))
 	s.run.oracle.observeMessage(int(from), message)
 	if b, ok := message.Body.(*wire.Batch); ok && s.run.impact.diskLied {
 		s.run.recordDuplicateDots(b)
 	}
-	s.recordIncomingFrame(message, packet.frame)
 	s.step(now, core.Input{Kind: core.InputMessage, Message: message}, out)
 }
 
 // receiveRequest handles a client's request. Each request has its own connection, so a duplicate is an artifact of
 // the simulated network and is dropped.
-func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsim.Outbox[Packet]) {
-	number := int32(ask.request.ID) - 1
+func (s *server) receiveRequest(now netsim.Clock, ask *shell.Request, out *netsim.Outbox[Packet]) {
+	number := int32(ask.ID) - 1
 	f := &s.run.opStates[number]
 	if f.delivered {
 		return
@@ -174,10 +159,11 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 	s.run.checkRules(atRequest, observation{server: s, number: number})
 	waiting := s.machine.WaitingRequestCount()
 	s.run.explainToken(number)
-	if ask.request.Op == wire.OpList {
-		s.receiveListing(now, number, &ask.request, out)
+	if ask.Op == wire.OpList {
+		s.pages.Start(now, ask, out)
+		s.advancePages(now, out)
 	} else {
-		s.step(now, core.Input{Kind: core.InputRequest, Request: ask.request}, out)
+		s.step(now, core.Input{Kind: core.InputRequest, Request: ask.Request}, out)
 	}
 	f.waited = f.replies == 0 && !f.forwarded && s.machine.WaitingRequestCount() > waiting
 	if f.waited && s.run.shouldExplain(number) {
@@ -190,7 +176,7 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 		s.run.checkRules(atWait, observation{server: s, number: number})
 	}
 	if f.hungUp {
-		s.receiveCancel(now, ask.request.ID, out)
+		s.receiveCancel(now, ask.ID, out)
 	}
 }
 
@@ -203,7 +189,7 @@ func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.
 	}
 	s.waits.open = slices.DeleteFunc(s.waits.open, func(request waitingRequest) bool { return request.number == number })
 	if s.run.plan[number].Op == wire.OpList {
-		s.dropListing(now, number, out)
+		s.pages.Cancel(now, id, out)
 		return
 	}
 	s.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
@@ -223,6 +209,22 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	s.advancePages(now, outbox)
 	s.checkWaitingRequests()
 	s.advanceRestart(now, outbox)
+}
+
+// completionTimeout is how long a page waits for the writes that its values depend on.
+const completionTimeout = 2 * netsim.Second
+
+// advancePages continues the pending pages, and sets the timer for them.
+func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
+	if s.pages.Advance(now, s.durable, out) {
+		out.WakeAt(s.flushBatches(now, s.pages.WakeAt(netsim.Time(s.waits.wake)), out))
+	}
+}
+
+// sendPage sends a finished page to its client.
+func (s *server) sendPage(page *shell.Response, out *netsim.Outbox[Packet]) {
+	s.run.opStates[page.ID-1].replies++
+	out.Send(s.run.clientNode(s.run.plan[page.ID-1].Client), Packet{Response: page}, netsim.Position(page.After))
 }
 
 // appendRecords appends the records of a step to the disk.
@@ -246,7 +248,6 @@ func (s *server) applyOutput(now netsim.Clock, out *core.Output, outbox *netsim.
 	r := s.run
 	s.waits.recordStep(now, out)
 	s.reportDetectedProbes(beforeSends, outbox)
-	s.shell.frames = s.shell.frames[:0]
 	for i := range out.Sends {
 		s.sendOrBatch(now, &out.Sends[i], outbox)
 		r.observeForwarding(s, out.Sends[i].Message)
@@ -255,8 +256,8 @@ func (s *server) applyOutput(now netsim.Clock, out *core.Output, outbox *netsim.
 		}
 	}
 	for i := range out.Replies {
-		if out.Replies[i].ID >= firstPartRequestID {
-			s.handlePartResponse(now, &out.Replies[i])
+		if out.Replies[i].ID >= shell.FirstPartID {
+			s.pages.HandlePart(now, out.Replies[i])
 			continue
 		}
 		s.explainResponse(int32(out.Replies[i].ID)-1, out.Replies[i].Status, out.Replies[i].Reason)
@@ -287,16 +288,16 @@ func (s *server) sendResponse(response *core.Response, outbox *netsim.Outbox[Pac
 	}
 	kept := &r.responses[number]
 	if f.replies > 1 { // the first response may still be in flight
-		kept = new(clientResponse)
+		kept = new(shell.Response)
 	}
-	own := !f.forwarded && !f.proxied && r.plan[number].Op != wire.OpChange &&
-		isSlotAssigned(s.machine, shard.SlotOf(r.plan[number].Key)) // a write can wait for its replicas until its slot has moved
-	*kept = clientResponse{response: *response, own: own, full: outbox.DiskFull(), life: s.life}
-	if s.adopted != nil {
-		kept.epoch = s.adopted.Epoch
+	*kept = shell.Response{Response: *response}
+	kept.Token = r.buffers.arena.clone(response.Token)
+	// A write can wait for its replicas until its slot has moved.
+	if !f.forwarded && !f.proxied && isSlotAssigned(s.machine, shard.SlotOf(r.plan[number].Key)) {
+		f.source = responseSource{life: s.life, epoch: s.machine.Configuration().Epoch}
 	}
-	kept.response.Token = r.buffers.arena.clone(response.Token)
-	outbox.Send(r.clientNode(r.plan[number].Client), Packet{response: kept}, netsim.Position(response.After))
+	f.source.full = outbox.DiskFull()
+	outbox.Send(r.clientNode(r.plan[number].Client), Packet{Response: kept}, netsim.Position(response.After))
 }
 
 // markAllSynced records that the machine's entire state is on disk.

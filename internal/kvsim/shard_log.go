@@ -25,13 +25,6 @@ type logHistory struct {
 	proposed []writeRecord     // the writes after head, sorted by sequence number
 }
 
-// logCommit describes a step that is the first to apply some entries of a log.
-type logCommit struct {
-	*logHistory
-	added    []writeRecord // the writes of those entries
-	replaced []writeRecord // applied writes that do not precede those entries
-}
-
 // logRecord is a decoded disk record of a shard log.
 type logRecord struct {
 	log   causal.ReplicaID
@@ -90,27 +83,17 @@ func (l *logHistory) lookupProposal(seq uint64) *writeRecord {
 	return nil
 }
 
-// timestampOfDependency returns the timestamp of the write that a dot in a causal context stands for. In a shard's log,
-// the last dot of a command stands for any of its writes, and those that resolve intents keep the earlier timestamp of
-// their commit. ok is false if the dot was never used.
+// timestampOfDependency returns the timestamp of the write that a dot in a causal context stands for. ok is false if
+// the dot was never used.
 func (g *oracle) timestampOfDependency(dot causal.Dot) (clock hlc.Time, ok bool) {
-	l := g.log(dot.Replica)
-	for at := dot; ; at.Seq-- {
-		w := g.lookupWrite(at)
-		if w == nil && l != nil {
-			w = l.lookupProposal(at.Seq)
-		}
-		switch {
-		case w == nil:
-			return clock, ok || l != nil && l.includes(l.head, dot.Seq) // an entry may have no writes
-		case !ok:
-			clock, ok = w.order.clock, true
-		case w.version != nil && w.version.Context.Unpack().Vector.Covers(dot):
-			clock = min(clock, w.order.clock)
-		default:
-			return clock, true
-		}
+	w, l := g.lookupWrite(dot), g.log(dot.Replica)
+	if w == nil && l != nil {
+		w = l.lookupProposal(dot.Seq)
 	}
+	if w == nil {
+		return 0, l != nil && l.includes(l.head, dot.Seq) // an entry may have no writes
+	}
+	return w.order.clock, true
 }
 
 // includes reports whether the log that ends with the entry last includes the sequence number seq.
@@ -171,23 +154,21 @@ func (r *run) observeAppliedEntries(s *server) {
 
 // commitThrough makes the oracle's writes of a log match the entries up to id.
 func (r *run) commitThrough(s *server, l *logHistory, id uint64) {
-	g, c := &r.oracle, logCommit{logHistory: l}
+	g := &r.oracle
 	if l.head != 0 && !l.includes(id, l.head) {
-		for dot, w := range g.writesOf(l.id, 0) {
-			if !l.includes(id, dot.Seq) {
-				c.replaced = append(c.replaced, *w)
+		for dot := range g.writesOf(l.id, 0) {
+			if !l.includes(id, dot.Seq) { // a later leader has replaced its entry
+				g.dropWritesAfter(l.id, dot.Seq-1)
+				break
 			}
 		}
 	}
 	count, _ := slices.BinarySearchFunc(l.proposed, id+1, compareSeq)
-	c.added = slices.DeleteFunc(slices.Clone(l.proposed[:count]), func(w writeRecord) bool { return !l.includes(id, w.order.dot.Seq) })
+	added := slices.DeleteFunc(slices.Clone(l.proposed[:count]), func(w writeRecord) bool { return !l.includes(id, w.order.dot.Seq) })
 	l.head, l.proposed = id, slices.Delete(l.proposed, 0, count)
-	r.checkRules(atCommit, observation{server: s, commit: &c})
-	if len(c.replaced) > 0 {
-		g.dropWritesAfter(l.id, c.replaced[0].order.dot.Seq-1)
-	}
+	r.checkRules(atCommit, observation{server: s, commit: l})
 	config := g.newest.Log(l.id)
-	for w := range pointersTo(c.added) {
+	for w := range pointersTo(added) {
 		w.wasDestroyed = config == nil || config.Dead // removed voters that are cut off keep committing entries
 		r.recordEffect(s, w)
 	}

@@ -22,22 +22,10 @@ const (
 	maxBatchedWrites = 4
 )
 
-// shellState holds the pending work of one process's IO layer: batches that are not yet sent, and listing pages that
-// are not yet complete.
-type shellState struct {
-	gathered []core.OutgoingMessage // held batches, at most one per peer
+// heldBatches holds the batches that a process has not sent yet.
+type heldBatches struct {
+	gathered []core.OutgoingMessage // at most one per peer
 	flushAt  netsim.Time            // deadline for sending them
-	frames   []encodedMessage       // messages of the latest step
-
-	listings     []*pendingPage
-	partRequests uint64 // number of requests for listing parts so far
-	advancing    bool   // advancePages is running
-}
-
-// encodedMessage is a message with its encoding at the time it entered or left the machine.
-type encodedMessage struct {
-	message *wire.Message
-	frame   []byte
 }
 
 // decodeFrame decodes a frame. If Scenario.VariesSettings is set, the input buffer is overwritten immediately
@@ -70,38 +58,28 @@ func (s *server) scrambleWrittenRecords(records []core.Record) {
 	}
 }
 
-// recordIncomingFrame records a message that is about to be passed to the machine.
-func (s *server) recordIncomingFrame(message *wire.Message, frame []byte) {
-	if s.run.scenario.VariesSettings {
-		s.shell.frames = append(s.shell.frames, encodedMessage{message, frame})
-	}
-}
-
 // sendOrBatch sends a message, or holds it briefly if it can be batched with later ones.
 func (s *server) sendOrBatch(now netsim.Clock, send *core.OutgoingMessage, outbox *netsim.Outbox[Packet]) {
-	r := s.run
-	if !r.scenario.VariesSettings {
+	if !s.run.scenario.VariesSettings {
 		s.transmit(send, outbox)
 		return
 	}
-	r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
-	s.shell.frames = append(s.shell.frames, encodedMessage{send.Message, r.buffers.arena.clone(r.buffers.scratch)})
-	at := slices.IndexFunc(s.shell.gathered, func(g core.OutgoingMessage) bool { return g.To == send.To })
+	at := slices.IndexFunc(s.batches.gathered, func(g core.OutgoingMessage) bool { return g.To == send.To })
 	if at >= 0 {
-		if tryMergeBatches(&s.shell.gathered[at], send) {
+		if tryMergeBatches(&s.batches.gathered[at], send) {
 			return
 		}
-		s.transmit(&s.shell.gathered[at], outbox) // preserve the order
-		s.shell.gathered = slices.Delete(s.shell.gathered, at, at+1)
+		s.transmit(&s.batches.gathered[at], outbox) // preserve the order
+		s.batches.gathered = slices.Delete(s.batches.gathered, at, at+1)
 	}
 	if _, ok := send.Message.Body.(*wire.Batch); !ok {
 		s.transmit(send, outbox)
 		return
 	}
-	if len(s.shell.gathered) == 0 {
-		s.shell.flushAt = now.Mono + batchDelay
+	if len(s.batches.gathered) == 0 {
+		s.batches.flushAt = now.Mono + batchDelay
 	}
-	s.shell.gathered = append(s.shell.gathered, *send)
+	s.batches.gathered = append(s.batches.gathered, *send)
 }
 
 // transmit encodes a message and hands it to the network.
@@ -112,21 +90,21 @@ func (s *server) transmit(send *core.OutgoingMessage, outbox *netsim.Outbox[Pack
 	} else {
 		r.buffers.scratch = r.buffers.encoder.Append(r.buffers.scratch[:0], send.Message)
 	}
-	outbox.Send(r.serverAt(send.To), Packet{frame: r.buffers.arena.clone(r.buffers.scratch)}, netsim.Position(send.After))
+	outbox.Send(r.serverAt(send.To), Packet{Frame: r.buffers.arena.clone(r.buffers.scratch)}, netsim.Position(send.After))
 }
 
 // flushBatches sends the held batches if they are due. It returns the next wake-up time, which is at most next.
 func (s *server) flushBatches(now netsim.Clock, next netsim.Time, outbox *netsim.Outbox[Packet]) netsim.Time {
-	if len(s.shell.gathered) == 0 {
+	if len(s.batches.gathered) == 0 {
 		return next
 	}
-	if now.Mono < s.shell.flushAt {
-		return min(next, s.shell.flushAt)
+	if now.Mono < s.batches.flushAt {
+		return min(next, s.batches.flushAt)
 	}
-	for i := range s.shell.gathered {
-		s.transmit(&s.shell.gathered[i], outbox)
+	for i := range s.batches.gathered {
+		s.transmit(&s.batches.gathered[i], outbox)
 	}
-	s.shell.gathered = s.shell.gathered[:0]
+	s.batches.gathered = s.batches.gathered[:0]
 	return next
 }
 

@@ -77,7 +77,7 @@ func (w swarmSystem) chooseScenario(seed uint64) Scenario {
 
 // Of implements lab.Swarm.
 func (w swarmSystem) Of(seed uint64) lab.System {
-	if system := pickMixed(seed); system != nil && len(w.always) == 0 && w.judge == "" {
+	if system := pickMixed(seed, 3); system != nil && len(w.always) == 0 && w.judge == "" {
 		return system
 	}
 	return w.chooseScenario(seed).System()

@@ -32,6 +32,9 @@ func Systems() (all []lab.System) {
 
 // Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers.
 func Find(name string) (lab.System, error) {
+	if isRemovedScenario(name) {
+		return removedScenario(name), nil
+	}
 	if parts := strings.Split(name, "+"); parts[0] == SwarmName {
 		return newSwarm(parts[1:])
 	}
@@ -43,6 +46,16 @@ func Find(name string) (lab.System, error) {
 		return nil, err
 	}
 	return s.System(), nil
+}
+
+// ChecksInvariants reports whether a system that Find returned checks the rules of this package, and not only those of
+// the oracle.
+func ChecksInvariants(system lab.System) bool {
+	switch system.(type) {
+	case scenarioSystem, swarmSystem:
+		return true
+	}
+	return false
 }
 
 // ParseCapsule parses the capsule of a scenario. docs/simulator/reference.md describes the format.

@@ -101,9 +101,6 @@ func (r *run) violationEntry(f *lab.Failure) lab.TraceEntry {
 
 func (r *run) describeOperation(opIndex int32) string {
 	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
-	if plan.isTxn() {
-		return r.describeTxn(opIndex)
-	}
 	who, node := clientName(plan.Client), r.names[f.target]
 	if plan.Fresh && f.need.IsZero() {
 		who += " begins a new session and"
@@ -258,5 +255,5 @@ func describePage(state *opState) string {
 	if state.outcome != succeeded {
 		return describeOutcome(state)
 	}
-	return words.Counted(state.keys, "key")
+	return words.Counted(len(state.page.Entries), "key")
 }

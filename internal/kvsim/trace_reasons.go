@@ -25,7 +25,7 @@ type traceReason struct {
 
 // shouldExplain reports whether an explanation is wanted for an operation.
 func (r *run) shouldExplain(opIndex int32) bool {
-	return r.trace.wanted && opIndex >= 0 && opIndex < r.repairs && r.plan[opIndex].Op.AppliesToKey() && !r.plan[opIndex].isTxn()
+	return r.trace.wanted && opIndex >= 0 && opIndex < r.repairs && r.plan[opIndex].Op.AppliesToKey()
 }
 
 // addReason records a reason, unless it is a duplicate.

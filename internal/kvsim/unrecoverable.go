@@ -47,9 +47,8 @@ func (r *run) rollBackConfiguration(s *server) {
 		return
 	}
 	g.newest, g.replicas = c, g.replicas[:min(len(g.replicas), int(c.NextReplica))]
-	known := runState[configFingerprints](r)
-	*known = slices.DeleteFunc(*known, func(v configFingerprint) bool { return v.index > c.Index })
-	g.grantedEntries = slices.DeleteFunc(g.grantedEntries, func(made grantedEntry) bool { return made.at.to > c.Index })
+	log := runState[adminLog](r)
+	*log = slices.DeleteFunc(*log, func(d adminDecision) bool { return d.Index > c.Index })
 	for a := range c.Writers {
 		if !a.Fixed {
 			g.replicas[a.Replica].fixed = false
@@ -341,12 +340,4 @@ func (r *run) settledSlotsOf(s *server) shard.Set {
 func (r *run) isKeyStuck(key string) bool {
 	stuck := r.stuckSlots()
 	return stuck.Has(shard.SlotOf(key))
-}
-
-// isKeyBeyondRepair reports whether the shard of a key has permanently lost an owner that it cannot replace.
-func (r *run) isKeyBeyondRepair(key string) bool {
-	c := r.oracle.newest
-	s := c.Shard(c.Layout.Owner(shard.SlotOf(key)))
-	return r.isKeyStuck(key) || r.isShardAbandoned(s.ID) ||
-		r.hasLostQuorum() && slices.ContainsFunc(s.Serving, func(i int) bool { return r.isMemberLost(&c.Members[i]) })
 }

@@ -90,7 +90,7 @@ func TestTheDeadAreDeleted(t *testing.T) {
 // nodes are lost.
 func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 	for _, rule := range rules {
-		if rule.at != atSettled || rule.scenario == "changes" { // this scenario has no transactions
+		if rule.at != atSettled {
 			continue
 		}
 		switch rule.name { // see TestEveryWreckIsNoticed

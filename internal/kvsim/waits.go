@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -78,10 +79,8 @@ func requestTimeout(c *core.Config, op core.Op) (time.Duration, bool) {
 		return 0, false
 	case op.IsAdministrative():
 		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // the node polls for completion at this interval
-	case op == wire.OpChange: // the response to a commit waits a while for its keys
-		return c.DependencyWait + 2*c.ForwardTimeout + c.RetryInterval, true
-	case op == wire.OpList: // the last part is requested within pageTimeout
-		return pageTimeout.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
+	case op == wire.OpList: // the last part is requested within shell.PageTimeout
+		return shell.PageTimeout.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
 	default:
 		return c.DependencyWait + 2*c.ForwardTimeout, true
 	}

@@ -196,7 +196,7 @@ func (s *server) checkWaitsForVersion(r *run, after core.Position, dot causal.Do
 }
 
 // isWriteDurableAt reports whether a write is durable once the log is durable up to a position. A later record can
-// repeat such a write: a full copy rewrites the versions of a slot, and so does the merge of a counter or set.
+// repeat such a write: a full copy rewrites the versions of a slot.
 func (s *server) isWriteDurableAt(after core.Position, dot causal.Dot) bool {
 	w := s.run.oracle.lookupWrite(dot)
 	return w != nil && s.ledger.durableVectorAt(after).At(w.slot).Covers(dot)
@@ -260,7 +260,7 @@ func (l *diskRecordTracker) checkCounterReserved(after core.Position, counter ui
 // checkListingWaitsForSync checks that a part of a listing waits for the versions that it shows and for the tombstones
 // of the keys that it omits.
 func (s *server) checkListingWaitsForSync(after core.Position, question *wire.Listing, part []byte) error {
-	if question.Since != nil && !question.Decisions {
+	if question.Since != nil {
 		return s.checkWaitsForEarlierRecords(after, "watch events")
 	}
 	told, err := wire.ReadPart(part)
@@ -277,12 +277,10 @@ func (s *server) checkListingWaitsForSync(after core.Position, question *wire.Li
 			return false
 		}
 		key, w := string(p.key[1:]), r.oracle.lookupWrite(p.decodeDot())
-		switch {
-		case question.Decisions:
-			return shown[key] != "" && p.at <= s.ledger.before
-		case r.isExpiryRecord(p), shard.IsSystemKey(key), p.at > s.ledger.before && isTxnKey(key):
+		if r.isExpiryRecord(p) {
 			return false
-		case p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value):
+		}
+		if p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value) {
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
 		return key > question.After && (told.Last || key <= told.Up) && question.SelectsKey(key) &&

@@ -16,6 +16,7 @@ type Shape struct {
 	From, To      netsim.Time // the period of the random faults
 	Round         netsim.Time // the time between two bursts of operations, of which the first is at From
 	Heals         netsim.Time // the end of the outage of a minority, which starts just before the last burst
+	CutsLinks     bool        // the random faults are those of linkFailures
 }
 
 const milli = netsim.Millisecond
@@ -26,9 +27,14 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 	draw, all := seed.Stream("faults"), netsim.FirstNodes(s.Nodes)
 	swarm := netsim.Swarm{Targets: all, Begin: s.From, End: s.To, Longest: 4 * netsim.Second, Strongest: 100 * milli}
 	lastBurst, rotates := s.From+((s.To-s.From)/s.Round-1)*s.Round, false
-	switch draw.Below(6) {
-	case 0:
-	case 1, 2:
+	switch kind := draw.Below(6); {
+	case s.CutsLinks:
+		schedule = linkFailures(&draw, s, lastBurst)
+	case kind == 0:
+		if seed.Draw("rolling restart")%2 == 0 {
+			schedule = rollingRestart(s, lastBurst)
+		}
+	case kind <= 2:
 		rotates = draw.Below(2) == 0
 		schedule = failovers(&draw, s, lastBurst, rotates)
 	default:
@@ -60,6 +66,32 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 			node, at := netsim.NodeID(first+(offset+i)%size), lastBurst-draw.Between(0, 20*milli)
 			schedule = append(schedule, outage(&draw, s, node, at, s.Heals-at))
 		}
+	}
+	return schedule
+}
+
+// rollingRestart shuts down each node in turn before end. Each is down for the first half of its turn.
+func rollingRestart(s Shape, end netsim.Time) (schedule netsim.Schedule) {
+	turn := (end - s.From - s.Round) / netsim.Time(s.Nodes)
+	for node := range netsim.NodeID(s.Nodes) {
+		schedule = append(schedule, netsim.Fault{Kind: netsim.Stop, Nodes: netsim.Nodes(node), At: s.From + s.Round + netsim.Time(node)*turn, For: turn / 2})
+	}
+	return schedule
+}
+
+// linkFailures cuts or clogs the link between two nodes during each burst of operations before end. A node that
+// coordinates a transaction then keeps running, while some owners consider it down and abort the transaction.
+func linkFailures(draw *netsim.Stream, s Shape, end netsim.Time) (schedule netsim.Schedule) {
+	for burst := s.From; burst < end; burst += s.Round {
+		one := draw.Below(uint64(s.Nodes))
+		other := (one + 1 + draw.Below(uint64(s.Nodes-1))) % uint64(s.Nodes)
+		f := netsim.Fault{Kind: netsim.Isolate, Nodes: netsim.Nodes(netsim.NodeID(one)), Peers: netsim.Nodes(netsim.NodeID(other))}
+		if draw.Below(2) == 0 {
+			f.Kind = netsim.Clog
+		}
+		f.At = burst + draw.Between(0, 40*milli)
+		f.For = min(draw.Between(s.Round, 3*s.Round), s.To-f.At)
+		schedule = append(schedule, f)
 	}
 	return schedule
 }

@@ -1,21 +1,20 @@
 package mixed
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 func find(name string) (lab.System, error) {
-	s := Scenario{ID: name, Nodes: 6, Shards: 2, Describe: func(m *wire.Message) string { return fmt.Sprintf("%T", m.Body) }}
+	s := Scenario{ID: name, Nodes: 6, Shards: 2, Describe: func(shell.Packet) string { return "packet" }}
 	switch name {
 	case "mixed-three":
 		s.Nodes, s.Shards = 3, 1
@@ -142,5 +141,25 @@ func TestLiveness(t *testing.T) {
 		return e.Mark != "" && strings.Contains(e.Text, "w=1, no token -> rejected")
 	}) {
 		t.Errorf("the trace does not mark the rejected request: %+v", r.Story)
+	}
+}
+
+// TestWatchSeesTransaction checks that a watcher's copy follows the writes of its session.
+func TestWatchSeesTransaction(t *testing.T) {
+	c := parse(t, `capsule 1
+scenario mixed
+seed 1
+expect holds
+faults
+operations
+at 2s A-0 n1 write n0 add 1 and n1 add 1 and n2 add 1 within 1s
+at 3s A-1 n4 watch within 1s
+at 4s A-2 n1 write n0 delete and n1 add 3 within 1s
+at 5s A-3 n5 watch within 1s`)
+	r := c.Run(nil)
+	if r.Verdict != lab.Holds || !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool {
+		return strings.HasPrefix(e.Text, "A-3") && strings.Contains(e.Text, "-> ok, n1 = 4 (1+3), n2 = 1")
+	}) {
+		t.Errorf("got %v with the trace %+v", r.Verdict, r.Story)
 	}
 }

@@ -68,6 +68,9 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 			}
 		},
 	}, o)
+	for i := 0; s.Observe != nil && i < len(r.log.Attempts); i++ {
+		s.Observe(r.log.Attempts[i].Request)
+	}
 	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
 	return result
 }
@@ -115,14 +118,14 @@ func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	const milli = netsim.Millisecond
 	seed := netsim.Seed(c.Seed)
-	config, draw := settings(seed), seed.Stream("hardware")
+	config, draw := r.settings(seed), seed.Stream("hardware")
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
 	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), Phases: c.Phases}
 	return netsim.Config[shell.Packet]{
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
 		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
-		Encode:  shell.AppendPacket, Frozen: true, Describe: r.describePacket, Invariant: r.afterEvent,
+		Encode:  shell.AppendPacket, Frozen: true, Describe: r.Describe, Invariant: r.afterEvent,
 		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 			if int(b.ID) >= r.Nodes {
 				return workload.NewClient(&r.log, r.plan, int(b.ID)-r.Nodes)

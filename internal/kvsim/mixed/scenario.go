@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -26,8 +26,14 @@ import (
 type Scenario struct {
 	ID            string
 	Nodes, Shards int
-	// Describe describes a peer message, for traces.
-	Describe func(m *wire.Message) string
+	// Limited lowers the limits of the shards' logs and of replication further.
+	Limited bool
+	// CutsLinks replaces the random faults with failures of single links.
+	CutsLinks bool
+	// Observe, if not nil, is called after a run with each request that a client has sent.
+	Observe func(r *shell.Request)
+	// Describe describes a packet, for traces.
+	Describe func(p shell.Packet) string
 }
 
 // The phases of a run.
@@ -67,7 +73,9 @@ func (s Scenario) Cast() lab.Cast {
 
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
-	schedule := faults.Generate(netsim.Seed(seed), faults.Shape{Nodes: s.Nodes, Shards: s.Shards, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd})
+	schedule := faults.Generate(netsim.Seed(seed), faults.Shape{
+		Nodes: s.Nodes, Shards: s.Shards, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
+	})
 	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes}
 	for _, f := range schedule {
 		if f.At+f.For == outageEnd {
@@ -96,7 +104,7 @@ func (s Scenario) Run(seed uint64) lab.Result {
 
 // settings returns the configuration of all nodes for a seed. Windows and limits are small, so that a short run
 // reaches them. They leave replication enough throughput to keep up with the workload.
-func settings(seed netsim.Seed) core.Config {
+func (s Scenario) settings(seed netsim.Seed) core.Config {
 	draw := seed.Stream("settings")
 	millis := func(least, most netsim.Time) time.Duration {
 		return draw.Between(least*netsim.Millisecond, most*netsim.Millisecond).Duration()
@@ -108,11 +116,15 @@ func settings(seed netsim.Seed) core.Config {
 		MaxWaiting: count(8, 30), MaxBuffered: count(4, 16), ChunkBytes: count(200, 1000), CopyBytes: count(400, 2000),
 	}
 	c.SuspectAfter = 3 * c.HeartbeatInterval
-	if draw.Below(2) == 0 {
+	if draw.Below(2) == 0 || s.Limited {
 		c.Limits = core.Limits{
 			Growth: count(4, 40), Entries: count(4, 60), Counters: count(8, 64), Changes: count(1, 8), Recoveries: count(1, 4), Confirming: count(1, 2),
 			Contended: count(1, 2), Sorted: count(2, 12), Listed: count(1, 6), Lapses: count(1, 4), Expired: count(1, 2), Tombstones: count(1, 3),
 		}
+	}
+	if s.Limited {
+		c.Limits.Uncommitted, c.Limits.TermWrites, c.Limits.Executed = count(1, 4), count(10, 200), count(8, 32)
+		c.MaxBufferedSize = count(600, 2600)
 	}
 	return c
 }

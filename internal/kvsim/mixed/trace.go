@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -91,20 +89,4 @@ func describeResponse(call *oracle.Call, a *workload.Attempt) string {
 		}
 	}
 	return strings.Join(words, ", ")
-}
-
-func (r *run) describePacket(p shell.Packet) string {
-	switch {
-	case p.Request != nil:
-		return fmt.Sprintf("request %d: %s %s", p.Request.ID, p.Request.Op, p.Request.Key)
-	case p.Response != nil:
-		return fmt.Sprintf("response %d: %s %s", p.Response.ID, p.Response.Status, p.Response.Reason)
-	case p.Cancel != 0:
-		return fmt.Sprintf("the client of request %d has disconnected", p.Cancel)
-	}
-	m, err := wire.Decode(p.Frame)
-	if err != nil {
-		return err.Error()
-	}
-	return r.Describe(m)
 }

@@ -2,7 +2,8 @@
 // production, and checks nothing.
 //
 //	node.go     the node and its packets
-//	page.go     assembling pages of keys
+//	page.go     assembling the pages of listings and watches
+//	watcher.go  a client's copy of the keys that it watches
 //	records.go  the format of the simulated disk
 package shell
 
@@ -26,10 +27,14 @@ type Packet struct {
 	Cancel   core.RequestID // the client has closed the connection of this request
 }
 
+// Outbox collects the outputs of a node or client.
+type Outbox = netsim.Outbox[Packet]
+
 // Request is a client's request. Its ID must be unique in the run.
 type Request struct {
 	core.Request
 	Query page.Query // for wire.OpList
+	Watch *Watch     // for wire.OpList, if it is a watch
 	Until int64      // the wall-clock time after which a write is rejected, as the parameter until; zero for none
 
 	// received is set when the request first reaches the node, so that duplicates are ignored. A real request has its
@@ -41,7 +46,9 @@ type Request struct {
 type Response struct {
 	core.Response
 	Entries []wire.Entry // the keys of a page
-	Torn    bool
+	End     string       // the key at which the page ends
+	More    bool         // another page follows
+	Torn    bool         // the page is not causally complete
 }
 
 // AppendPacket appends an encoding of p to buf. The simulator includes it in the hash that identifies a run.
@@ -50,14 +57,22 @@ func AppendPacket(buf []byte, p Packet) []byte {
 	case p.Request != nil:
 		r := p.Request
 		buf = codec.AppendUint(append(buf, 'Q', byte(r.Op)), uint64(r.ID))
-		return codec.AppendString(codec.AppendBytes(codec.AppendString(buf, r.Key), r.Value), r.Tokens)
+		buf = codec.AppendString(codec.AppendBytes(codec.AppendString(buf, r.Key), r.Value), r.Tokens)
+		return codec.AppendUint(codec.AppendUint(codec.AppendString(buf, r.Member), uint64(r.Count)), uint64(r.Shard))
 	case p.Response != nil:
 		r := p.Response
 		buf = codec.AppendUint(append(buf, 'A', byte(r.Status)), uint64(r.ID))
+		buf = codec.AppendBytes(codec.AppendBytes(buf, r.Value), r.Token)
+		for _, n := range [...]uint64{uint64(r.Shard), uint64(r.Dot.Replica), r.Dot.Seq, uint64(r.Clock), r.Count, uint64(r.Outcome.Result), r.Outcome.Index} {
+			buf = codec.AppendUint(buf, n)
+		}
+		for _, member := range r.Members {
+			buf = codec.AppendString(buf, member)
+		}
 		for _, e := range r.Entries {
 			buf = codec.AppendBytes(codec.AppendBytes(buf, e.Key), e.Value)
 		}
-		return codec.AppendBytes(codec.AppendBytes(buf, r.Value), r.Token)
+		return buf
 	case p.Cancel != 0:
 		return codec.AppendUint(append(buf, 'C'), uint64(p.Cancel))
 	default:
@@ -76,15 +91,26 @@ type Node struct {
 	output   core.Output
 	scratch  []byte
 	stopping bool
-
-	pages     []*pendingListing
-	parts     core.RequestID // number of parts requested so far
-	advancing bool           // advanceListings is running
+	pages    Pages
 }
 
-// Boot creates a Node from the contents of its simulated disk. It sets config.Address and config.Entropy. observe is
-// called after each input that the node's state machine handles.
+// completionTimeout is Pages.CompletionTimeout for a Node. It is shorter than in production, like the other timeouts of
+// nodes and clients.
+const completionTimeout = netsim.Second
+
+// Boot creates a Node from the contents of its simulated disk. observe is called after each input that the node's state
+// machine handles.
 func Boot(boot netsim.Boot[Packet], config core.Config, observe func(n *Node)) *Node {
+	n := &Node{
+		Machine: NewMachine(boot, &config), names: boot.Names, observe: observe, durable: core.Position(boot.Position),
+		clients: make(map[core.RequestID]netsim.NodeID),
+	}
+	n.pages = Pages{Machine: n.Machine, Step: n.step, Respond: n.respond, CompletionTimeout: completionTimeout}
+	return n
+}
+
+// NewMachine creates a state machine from the contents of a simulated disk. It sets config.Address and config.Entropy.
+func NewMachine(boot netsim.Boot[Packet], config *core.Config) *core.Machine {
 	config.Address = boot.Names[boot.ID]
 	for i := range 4 {
 		binary.BigEndian.PutUint64(config.Entropy[8*i:], netsim.Seed(boot.Random).At(uint64(i)))
@@ -93,47 +119,46 @@ func Boot(boot netsim.Boot[Packet], config core.Config, observe func(n *Node)) *
 	for _, step := range boot.Records {
 		records = ReadRecords(step, records)
 	}
-	machine, err := core.New(config, records, core.Position(boot.Position))
+	machine, err := core.New(*config, records, core.Position(boot.Position))
 	if err != nil {
 		panic(fmt.Errorf("core.New: %w", err))
 	}
-	return &Node{
-		Machine: machine, names: boot.Names, observe: observe, durable: core.Position(boot.Position),
-		clients: make(map[core.RequestID]netsim.NodeID),
-	}
+	return machine
 }
 
 // IsSynced reports whether all records that the node's state machine has written are durable.
 func (n *Node) IsSynced() bool { return n.durable >= n.output.Position }
 
 // Start implements netsim.Node.
-func (n *Node) Start(now netsim.Clock, out *netsim.Outbox[Packet]) { n.Wake(now, out) }
+func (n *Node) Start(now netsim.Clock, out *Outbox) { n.Wake(now, out) }
 
 // Wake implements netsim.Node.
-func (n *Node) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) {
+func (n *Node) Wake(now netsim.Clock, out *Outbox) {
 	n.step(now, core.Input{Kind: core.InputWake}, out)
 }
 
 // Synced implements netsim.Syncer.
-func (n *Node) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outbox[Packet]) {
+func (n *Node) Synced(now netsim.Clock, upTo netsim.Position, out *Outbox) {
 	n.durable = core.Position(upTo)
 	n.Wake(now, out)
 }
 
 // Stop implements netsim.Stopper.
-func (n *Node) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
+func (n *Node) Stop(now netsim.Clock, out *Outbox) {
 	n.stopping = true
 	n.step(now, core.Input{Kind: core.InputStop}, out)
 }
 
 // Receive implements netsim.Node.
-func (n *Node) Receive(now netsim.Clock, from netsim.NodeID, p Packet, out *netsim.Outbox[Packet]) {
+func (n *Node) Receive(now netsim.Clock, from netsim.NodeID, p Packet, out *Outbox) {
 	switch {
 	case p.Request != nil:
 		n.receiveRequest(now, from, p.Request, out)
 	case p.Cancel != 0:
-		if _, pending := n.clients[p.Cancel]; pending && !n.cancelListing(now, p.Cancel, out) {
-			n.cancelRequest(now, p.Cancel, out)
+		if n.pages.Cancel(now, p.Cancel, out) {
+			delete(n.clients, p.Cancel)
+		} else if _, pending := n.clients[p.Cancel]; pending {
+			n.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: p.Cancel}}, out)
 		}
 	default:
 		message, err := wire.Decode(p.Frame)
@@ -144,7 +169,7 @@ func (n *Node) Receive(now netsim.Clock, from netsim.NodeID, p Packet, out *nets
 	}
 }
 
-func (n *Node) receiveRequest(now netsim.Clock, from netsim.NodeID, r *Request, out *netsim.Outbox[Packet]) {
+func (n *Node) receiveRequest(now netsim.Clock, from netsim.NodeID, r *Request, out *Outbox) {
 	if r.received {
 		return
 	}
@@ -153,18 +178,15 @@ func (n *Node) receiveRequest(now netsim.Clock, from netsim.NodeID, r *Request, 
 	case r.Until != 0 && now.Wall > r.Until:
 		n.respond(&Response{Response: core.Response{ID: r.ID, Status: wire.StatusRefused, Reason: "the deadline has passed"}}, out)
 	case r.Op == wire.OpList:
-		n.startListing(now, r, out)
+		n.pages.Start(now, r, out)
+		n.advancePages(now, out)
 	default:
 		n.step(now, core.Input{Kind: core.InputRequest, Request: r.Request}, out)
 	}
 }
 
-func (n *Node) cancelRequest(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) {
-	n.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
-}
-
 // step passes one input to the node's state machine, and performs the disk writes and sends that it requests.
-func (n *Node) step(now netsim.Clock, input core.Input, out *netsim.Outbox[Packet]) {
+func (n *Node) step(now netsim.Clock, input core.Input, out *Outbox) {
 	input.Wall, input.Mono = now.Wall/int64(netsim.Millisecond), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = n.durable, out.DiskFull(), MemoryOf(out)
 	o := &n.output
@@ -178,8 +200,8 @@ func (n *Node) step(now netsim.Clock, input core.Input, out *netsim.Outbox[Packe
 		out.Send(netsim.NodeID(slices.Index(n.names, send.To)), Packet{Frame: slices.Clone(n.scratch)}, netsim.Position(send.After))
 	}
 	for _, reply := range o.Replies {
-		if reply.Token = slices.Clone(reply.Token); reply.ID >= firstShardRequestID {
-			n.handleShardResponse(&reply)
+		if reply.Token = slices.Clone(reply.Token); reply.ID >= FirstPartID {
+			n.pages.HandlePart(now, reply)
 		} else {
 			n.respond(&Response{Response: reply}, out)
 		}
@@ -188,14 +210,20 @@ func (n *Node) step(now netsim.Clock, input core.Input, out *netsim.Outbox[Packe
 		out.Probe(string(probe))
 	}
 	n.observe(n)
-	n.advanceListings(now, out)
-	if n.stopping && len(n.pages) == 0 && n.Machine.CanExit() {
+	n.advancePages(now, out)
+	if n.stopping && n.pages.Len() == 0 && n.Machine.CanExit() {
 		out.Exit()
 	}
 }
 
+// advancePages continues the pending pages, and sets the node's timer.
+func (n *Node) advancePages(now netsim.Clock, out *Outbox) {
+	n.pages.Advance(now, n.durable, out)
+	out.WakeAt(n.pages.WakeAt(netsim.Time(n.output.WakeAt)))
+}
+
 // respond sends a response once the records that it depends on are durable.
-func (n *Node) respond(r *Response, out *netsim.Outbox[Packet]) {
+func (n *Node) respond(r *Response, out *Outbox) {
 	client, pending := n.clients[r.ID]
 	if !pending {
 		panic(fmt.Errorf("the node produced a response with status %q for request %d, which is not pending", r.Status, r.ID))
@@ -205,7 +233,7 @@ func (n *Node) respond(r *Response, out *netsim.Outbox[Packet]) {
 }
 
 // MemoryOf returns the memory pressure to report to a machine.
-func MemoryOf[M any](out *netsim.Outbox[M]) core.MemoryPressure {
+func MemoryOf(out *Outbox) core.MemoryPressure {
 	switch {
 	case out.MemoryFull():
 		return core.MemoryFull

@@ -11,146 +11,280 @@ import (
 )
 
 const (
-	// firstShardRequestID is the first ID for the internal requests that fetch one shard's part of a key listing. It is
-	// far above the IDs of client requests.
-	firstShardRequestID core.RequestID = 1 << 40
-	// completionTimeout is how long a page of a key listing waits for the writes that its values depend on. After that,
-	// it is returned marked as torn (possibly inconsistent). The timeout is shorter than in production, like the other
-	// timeouts of nodes and clients.
-	completionTimeout = netsim.Second
+	// FirstPartID is the first ID of the requests that fetch one shard's part of a page. It is far above the IDs of
+	// client requests.
+	FirstPartID core.RequestID = 1 << 40
+	// PageTimeout is the time after which a page no longer restarts, and may be returned with the keys collected so far.
+	PageTimeout = 500 * netsim.Millisecond
+	// movedPause is the delay before a page restarts, to let the nodes agree on slot ownership.
+	movedPause = 25 * netsim.Millisecond
+	// maxPageIterations is far more than a page needs when all its parts are available at once.
+	maxPageIterations = 1000
 )
 
-// pendingListing is a page of a key listing that is being assembled from the responses of the shards.
-type pendingListing struct {
+// The coverage probes that a node reaches while it assembles a page.
+const (
+	ProbeNextPage       = "listing.next_page"
+	ProbePageRestarted  = "listing.begun_anew"
+	ProbePageCloses     = "listing.closes"
+	ProbePageTorn       = "listing.torn"
+	ProbeWaitsForChange = "changes.awaited"
+)
+
+// Pages assembles the pages of listings and watches from the parts that the shards return, with the same code as a real
+// node.
+type Pages struct {
+	Machine *core.Machine
+	// Step passes an input to Machine. It must pass each response with an ID from FirstPartID on to HandlePart.
+	Step    func(now netsim.Clock, input core.Input, out *Outbox)
+	Respond func(r *Response, out *Outbox)
+
+	CompletionTimeout netsim.Time // how long a page waits for the writes that its values depend on
+	EndsEarly         bool        // after PageTimeout, a page may cover less than the requested range
+
+	pending   []*pendingPage
+	parts     core.RequestID // number of parts requested so far
+	durable   core.Position
+	advancing bool // Advance is running
+}
+
+// pendingPage is a page that is being assembled.
+type pendingPage struct {
 	*page.Page
-	id        core.RequestID
+	request   *Request
+	since     netsim.Time
 	requested []core.RequestID // by source, the request in flight, or zero
-	deadline  netsim.Time      // for fetching dependencies; zero until that begins
+	deadline  netsim.Time      // for causal completion; zero while still collecting keys
 	after     core.Position    // the parts so far depend on the log up to here
-	failure   *Response
+	resumes   netsim.Time      // when the page restarts; zero if no restart is pending
+	failure   *core.Response
+	waits     []core.RequestID // by source, the requests for the next change; the page starts when one returns
+	changed   bool             // one of them has returned
 }
 
-func (n *Node) startListing(now netsim.Clock, r *Request, out *netsim.Outbox[Packet]) {
-	p := page.New(n.Machine.Configuration(), r.Query, r.Tokens)
-	n.pages = append(n.pages, &pendingListing{Page: p, id: r.ID, requested: make([]core.RequestID, len(p.Sources))})
-	n.advanceListings(now, out)
+// Len returns the number of pending pages.
+func (ps *Pages) Len() int { return len(ps.pending) }
+
+// DependsOnDisk reports whether a request is for a pending page of which a part had to be durable first.
+func (ps *Pages) DependsOnDisk(id core.RequestID) bool {
+	return slices.ContainsFunc(ps.pending, func(p *pendingPage) bool { return p.request.ID == id && p.after != 0 })
 }
 
-// advanceListings continues all pending key listings as far as possible without waiting, and sets the node's timer.
-func (n *Node) advanceListings(now netsim.Clock, out *netsim.Outbox[Packet]) {
-	if n.advancing {
-		return
+// Start adds the page for a request. The caller must then call Advance.
+func (ps *Pages) Start(now netsim.Clock, r *Request, out *Outbox) {
+	p := &pendingPage{request: r, since: now.Mono}
+	ps.restart(p)
+	ps.pending = append(ps.pending, p)
+	if r.Query.After != "" || r.Watch != nil {
+		out.Probe(ProbeNextPage)
 	}
-	n.advancing = true
+	if w := r.Watch; w != nil && w.Waits && w.Token != "" && ps.Machine.Configuration() != nil { // otherwise there is already something to return
+		ps.awaitChange(now, p, out)
+	}
+}
+
+// restart starts or restarts a page.
+func (ps *Pages) restart(p *pendingPage) {
+	c, q := ps.Machine.Configuration(), p.request.Query
+	if w := p.request.Watch; w != nil {
+		if q.Since = (&page.WatchPosition{}); c != nil && w.Token != "" {
+			q.Since, _ = page.ParseWatchPosition(c, w.Token)
+			q.Since.Expired = w.Expired
+		}
+	}
+	p.Page = page.New(c, q, p.request.Tokens)
+	p.requested, p.deadline, p.resumes = make([]core.RequestID, len(p.Sources)), 0, 0
+}
+
+// Advance continues all pages as far as possible without waiting. durable is the position up to which the node's disk
+// is durable. It returns false if there are no pages, or if it was called from a step that it has caused.
+func (ps *Pages) Advance(now netsim.Clock, durable core.Position, out *Outbox) bool {
+	if ps.advancing || len(ps.pending) == 0 {
+		return false
+	}
+	ps.advancing, ps.durable = true, durable
 	for again := true; again; { // a step for one page may return a part of another
-		before := n.parts
-		for _, p := range slices.Clone(n.pages) {
-			if n.advanceListing(now, p, out) {
-				n.pages = slices.DeleteFunc(n.pages, func(other *pendingListing) bool { return other == p })
-				n.respond(p.response(), out)
+		before := ps.parts
+		for _, p := range slices.Clone(ps.pending) {
+			if ps.advance(now, p, out) {
+				ps.pending = slices.DeleteFunc(ps.pending, func(other *pendingPage) bool { return other == p })
+				ps.Respond(p.response(out), out)
 			}
 		}
-		again = n.parts != before
+		again = ps.parts != before
 	}
-	n.advancing = false
-	wake := netsim.Time(n.output.WakeAt)
-	for _, p := range n.pages {
-		if p.deadline > now.Mono {
-			wake = min(wake, p.deadline)
-		}
-	}
-	out.WakeAt(wake)
+	ps.advancing = false
+	return true
 }
 
-// advanceListing requests the keys that a page of a listing still needs from the shards, and reports whether the page
-// is finished.
-func (n *Node) advanceListing(now netsim.Clock, p *pendingListing, out *netsim.Outbox[Packet]) bool {
-	for {
-		late := p.deadline != 0 && now.Mono >= p.deadline
-		for i, id := range p.requested {
-			if id != 0 && late {
-				p.requested[i] = 0
-				p.MarkChangesUnavailable(&p.Sources[i])
-				n.cancelRequest(now, id, out)
+// WakeAt returns when Advance must be called again, or latest if that is earlier.
+func (ps *Pages) WakeAt(latest netsim.Time) netsim.Time {
+	for _, p := range ps.pending {
+		for _, at := range [...]netsim.Time{p.resumes, p.deadline} {
+			if at != 0 && p.after <= ps.durable { // otherwise it waits for a sync
+				latest = min(latest, at)
 			}
 		}
-		if p.failure == nil && p.after > n.durable {
-			return false // no other node may learn of a local write before it is durable
+	}
+	return latest
+}
+
+// awaitChange asks all shards to report their next change, as a real node does for watchers.
+func (ps *Pages) awaitChange(now netsim.Clock, p *pendingPage, out *Outbox) {
+	p.waits = make([]core.RequestID, len(p.Sources))
+	for i := range p.Sources {
+		if p.Sources[i].NeedsQuery() { // otherwise the shard has none of the keys
+			p.waits[i] = ps.nextPartID()
 		}
-		for i := range p.Sources {
-			if p.failure == nil && p.requested[i] == 0 && p.Sources[i].NeedsQuery() {
-				n.requestKeysFromShard(now, p, i, out)
+	}
+	for i, id := range slices.Clone(p.waits) {
+		if id == 0 || p.changed { // a node that knows of a change responds at once
+			continue
+		}
+		query := p.NextQuery(&p.Sources[i])
+		query.Since.Wait = true
+		out.Probe(ProbeWaitsForChange)
+		ps.Step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
+			ID: id, Op: wire.OpList, Shard: p.Sources[i].Shard, Value: wire.AppendListing(nil, &query),
+		}}, out)
+	}
+}
+
+func (ps *Pages) nextPartID() core.RequestID {
+	ps.parts++
+	return FirstPartID + ps.parts - 1
+}
+
+// cancelParts cancels the requests with the nonzero IDs.
+func (ps *Pages) cancelParts(now netsim.Clock, out *Outbox, ids ...core.RequestID) {
+	for _, id := range ids {
+		if id != 0 {
+			ps.Step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
+		}
+	}
+}
+
+// advance requests the parts that a page still needs, and reports whether the page is finished.
+func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
+	if len(p.waits) > 0 {
+		if !p.changed {
+			return false
+		}
+		ps.cancelParts(now, out, p.waits...)
+		p.waits = nil
+		ps.restart(p)
+	}
+	if p.resumes != 0 && now.Mono >= p.resumes {
+		out.Probe(ProbePageRestarted)
+		ps.restart(p)
+	}
+	watches := p.request.Watch != nil // watch events are all or nothing, and a real node proceeds after each part
+	for range maxPageIterations {
+		late := ps.EndsEarly && !watches && now.Mono >= p.since+PageTimeout && p.MayEndEarly()
+		if p.deadline != 0 && now.Mono >= p.deadline {
+			ps.abandonCompletion(now, p, out)
+		}
+		if p.after > ps.durable && p.failure == nil {
+			return false // this node's part must be durable before a request reveals it to another node
+		}
+		for i := range p.requested {
+			if p.resumes == 0 && p.failure == nil && p.requested[i] == 0 && p.Sources[i].NeedsQuery() && (!late || p.deadline != 0) {
+				ps.requestPart(now, p, i, out)
 			}
 		}
 		switch {
 		case p.failure != nil:
 			return true
-		case slices.Max(p.requested) != 0:
+		case p.resumes != 0 || slices.Max(p.requested) != 0:
 			return false
-		case slices.ContainsFunc(p.Sources, func(s page.ShardSource) bool { return s.NeedsQuery() }): // the last part had no keys
-		case !p.MergeResponses(false):
+		case !late && !watches && slices.ContainsFunc(p.Sources, func(s page.ShardSource) bool { return s.NeedsQuery() }): // the last part had no keys
+		case !p.MergeResponses(late):
 			return true
 		}
 	}
+	panic("a page keeps requesting parts, although each is returned at once")
 }
 
-func (n *Node) requestKeysFromShard(now netsim.Clock, p *pendingListing, source int, out *netsim.Outbox[Packet]) {
+// abandonCompletion stops waiting for the shards that have not returned the later changes on which the page's values
+// may depend.
+func (ps *Pages) abandonCompletion(now netsim.Clock, p *pendingPage, out *Outbox) {
+	for i, id := range p.requested {
+		if id != 0 {
+			ps.cancelParts(now, out, id)
+			p.MarkChangesUnavailable(&p.Sources[i])
+			p.requested[i] = 0
+		}
+	}
+	if p.request.Watch != nil {
+		p.failure = &core.Response{Status: wire.StatusNoAnswer}
+	}
+}
+
+func (ps *Pages) requestPart(now netsim.Clock, p *pendingPage, source int, out *Outbox) {
 	query := p.NextQuery(&p.Sources[source])
 	if query.Since != nil && p.deadline == 0 {
-		p.deadline = now.Mono + completionTimeout
+		p.deadline = now.Mono + ps.CompletionTimeout
+		out.Probe(ProbePageCloses)
 	}
-	p.requested[source] = firstShardRequestID + n.parts
-	n.parts++
-	n.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
+	p.requested[source] = ps.nextPartID()
+	ps.Step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
 		ID: p.requested[source], Op: wire.OpList, Shard: p.Sources[source].Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &query),
 	}}, out)
 }
 
-// handleShardResponse adds one shard's response to the page of the key listing that requested it. It does nothing if
-// that page is no longer pending.
-func (n *Node) handleShardResponse(r *core.Response) {
-	for _, p := range n.pages {
-		i := slices.Index(p.requested, r.ID)
-		if i < 0 {
+// HandlePart adds one shard's response to the page that requested it, if that page is still pending.
+func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
+	for _, p := range ps.pending {
+		if at := slices.Index(p.waits, r.ID); at >= 0 {
+			p.waits[at], p.changed = 0, true
+		}
+		at := slices.Index(p.requested, r.ID)
+		if at < 0 {
 			continue
 		}
-		switch source := &p.Sources[i]; {
+		p.requested[at] = 0
+		switch source := &p.Sources[at]; {
 		case r.Status == wire.StatusAnswered:
 			if err := source.AddResponse(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock); err != nil {
-				panic(fmt.Errorf("decoding a shard's response to a key listing: %w", err))
+				panic(fmt.Errorf("decoding a shard's part of a page: %w", err))
 			}
 			p.MergeToken(string(r.Token))
 			p.after = max(p.after, r.After)
-		case p.NextQuery(source).Since != nil:
+		case (r.Status == wire.StatusMoved || r.Status == wire.StatusNoShard) && now.Mono < p.since+PageTimeout:
+			p.resumes = now.Mono + movedPause
+			clear(p.requested)
+		case p.NextQuery(source).Since != nil && p.request.Watch == nil:
 			p.MarkChangesUnavailable(source)
 		default:
-			p.failure = &Response{Response: core.Response{ID: p.id, Status: r.Status, Reason: r.Reason}}
+			p.failure = &r
 		}
-		p.requested[i] = 0
 	}
 }
 
-func (p *pendingListing) response() *Response {
-	if p.failure != nil {
-		return p.failure
+// response returns the response for a finished page.
+func (p *pendingPage) response(out *Outbox) *Response {
+	if f := p.failure; f != nil {
+		return &Response{Response: core.Response{ID: p.request.ID, Status: f.Status, Reason: f.Reason, After: max(p.after, f.After)}}
 	}
-	_, _, token := p.RangeEndAndToken()
-	return &Response{Response: core.Response{ID: p.id, Status: wire.StatusAnswered, After: p.after, Token: token}, Entries: p.Entries(), Torn: p.MayLackDependencies()}
+	r := &Response{Response: core.Response{ID: p.request.ID, Status: wire.StatusAnswered, After: p.after}, Entries: p.Entries()}
+	if p.request.Watch != nil {
+		r.Clock = p.WatchPosition().Expired
+	}
+	r.End, r.More, r.Token = p.RangeEndAndToken()
+	if r.Torn = p.MayLackDependencies(); r.Torn {
+		out.Probe(ProbePageTorn)
+	}
+	return r
 }
 
-// cancelListing cancels the pending key listing with the given request ID, and reports whether there was one.
-func (n *Node) cancelListing(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) bool {
-	at := slices.IndexFunc(n.pages, func(p *pendingListing) bool { return p.id == id })
+// Cancel discards the page for a request whose client has disconnected, and reports whether there was one.
+func (ps *Pages) Cancel(now netsim.Clock, id core.RequestID, out *Outbox) bool {
+	at := slices.IndexFunc(ps.pending, func(p *pendingPage) bool { return p.request.ID == id })
 	if at < 0 {
 		return false
 	}
-	p := n.pages[at]
-	n.pages = slices.Delete(n.pages, at, at+1)
-	delete(n.clients, id)
-	for _, part := range p.requested {
-		if part != 0 {
-			n.cancelRequest(now, part, out)
-		}
-	}
+	p := ps.pending[at]
+	ps.pending = slices.Delete(ps.pending, at, at+1)
+	ps.cancelParts(now, out, slices.Concat(p.requested, p.waits)...)
 	return true
 }

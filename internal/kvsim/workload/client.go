@@ -54,6 +54,7 @@ type Client struct {
 	resume  func()            // restores the session after an operation with Request.Aside
 	seen    map[string]string // the last known value of each key
 	sent    map[string]*task  // writes by the idempotency key that the application chose
+	watcher shell.Watcher
 
 	task    *task
 	pending *shell.Request // of the current attempt, or nil between attempts
@@ -89,7 +90,7 @@ func NewClient(log *Log, plan []lab.Operation, index int) *Client {
 }
 
 func (c *Client) newSession() {
-	c.session, c.token = c.log.sessions, ""
+	c.session, c.token, c.watcher = c.log.sessions, "", shell.Watcher{}
 	c.log.sessions++
 }
 
@@ -145,6 +146,12 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	if c.pending.ID, c.pending.Tokens = c.log.requests, c.token; t.Changes != nil {
 		c.pending.Until = now.Wall + int64(maxWriteDelay)
 	}
+	if t.Garbled {
+		c.pending.Tokens += ",garbled"
+	}
+	if t.Kind == Watch {
+		c.pending.Watch = c.watcher.Next(false)
+	}
 	attempt := Attempt{Operation: t.operation, Node: t.node, At: now.Mono, Request: c.pending}
 	if t.Kind == Reshard {
 		c.log.Reshards = append(c.log.Reshards, attempt)
@@ -182,7 +189,7 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 		} else if t.ID != "" && t.ID != AutoID {
 			c.sent[t.ID] = t
 		}
-	case t.Kind == List:
+	case t.Kind == List, t.Kind == Watch:
 		t.Keys = Keys()
 	}
 	if t.id = t.ID; t.ID == AutoID {
@@ -235,6 +242,9 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	if t.Kind == Reshard {
 		c.task = nil
 		return
+	}
+	if t.Kind == Watch && response != nil {
+		response = c.watcher.Apply(response)
 	}
 	call := &c.log.Calls[c.call]
 	call.Returned, c.log.Attempts[c.call].Response = now.Duration(), response

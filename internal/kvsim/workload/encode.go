@@ -25,7 +25,7 @@ func encode(call *oracle.Call, planned *Request) *shell.Request {
 	switch {
 	case planned.Kind == Reshard:
 		r.Op, r.Count = wire.OpReshard, planned.Shards
-	case planned.Kind == List:
+	case planned.Kind == List, planned.Kind == Watch:
 		r.Op, r.Query = wire.OpList, page.Query{Limit: len(call.Keys), Values: true}
 	case len(call.Keys) > 1:
 		r.Op, r.Query = wire.OpList, page.Query{Keys: call.Keys, Limit: len(call.Keys), Values: true}

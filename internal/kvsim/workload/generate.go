@@ -180,6 +180,10 @@ func (g *generator) addSplitRound(start netsim.Time) {
 func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	if g.Chance(g.reads) {
 		r := pick(g, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: g.severalKeys(key)}, Request{Kind: List})
+		// A watch waits where a page would be torn, so the operations that check liveness are no watches.
+		if r.Kind == List && !fresh && o.At != g.Probe && len(g.plan[o.Client])%3 != 0 {
+			r.Kind = Watch
+		}
 		slices.Sort(r.Keys)
 		r.Fresh = fresh
 		g.add(o, r)
@@ -200,6 +204,9 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		r.ID = pick(g, AutoID, name)
 	} else if r.Concern == "" && !r.Quorum && !oracle.NeedsQuorum(r.Changes) && g.Below(2) == 0 {
 		r.Concern = "1"
+	}
+	if r.ID == "" && len(g.plan[o.Client]) == 3 && o.At != g.Probe { // early, because it has no effect
+		r.Garbled, r.Once = true, true
 	}
 	g.add(o, r)
 	if r.ID != name || !g.Chance(g.resends) {

@@ -29,6 +29,7 @@ type Kind string
 const (
 	Read    Kind = "read"    // reads Keys: one with GET, several as a page
 	List    Kind = "list"    // reads all keys as a range
+	Watch   Kind = "watch"   // reads all keys by updating the session's copy with the events since its last watch
 	Write   Kind = "write"   // applies Changes atomically
 	Resend  Kind = "resend"  // repeats the client's write with the idempotency key ID
 	Reshard Kind = "reshard" // changes the number of shards
@@ -53,6 +54,7 @@ type Request struct {
 	Fresh    bool // start a new session first
 	Aside    bool // use a new session for this operation only
 	Once     bool // do not retry
+	Garbled  bool // also send a text that is not a token
 }
 
 var (
@@ -82,6 +84,7 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.Fresh, "fresh")
 	options = appendIf(options, r.Aside, "aside")
 	options = appendIf(options, r.Once, "once")
+	options = appendIf(options, r.Garbled, "garbled")
 	return strings.Join(words, " "), strings.Join(options, " ")
 }
 
@@ -141,10 +144,10 @@ func Parse(words, flags []string) (r Request, err error) {
 		if r.Shards, err = strconv.Atoi(strings.Join(words, " ")); err != nil || r.Shards < 1 {
 			err = fmt.Errorf("reshard needs a positive number of shards, got %q", strings.Join(words, " "))
 		}
-	case List, Resend:
+	case List, Watch, Resend:
 		flags = slices.Concat(words, flags)
 	default:
-		err = fmt.Errorf("unknown request %q (known: read, list, write, resend, reshard)", r.Kind)
+		err = fmt.Errorf("unknown request %q (known: read, list, watch, write, resend, reshard)", r.Kind)
 	}
 	if err != nil {
 		return r, err
@@ -165,8 +168,10 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.Aside = true
 		case flag == "once":
 			r.Once = true
+		case flag == "garbled":
+			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, quorum, reversed, fresh, aside, once)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, quorum, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()

@@ -36,7 +36,7 @@ func TestSimulatedClientsCoverRowShapes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow test")
 	}
-	const mix, seeds = "membership+conditions+listings+watches+variety+changes", 100
+	const mix, seeds = "membership+conditions+listings+watches+variety", 100
 	missing := map[string]core.Request{}
 	for _, request := range playRows(t) {
 		for _, shape := range shapesOf(t, &request) {
@@ -49,16 +49,18 @@ func TestSimulatedClientsCoverRowShapes(t *testing.T) {
 		t.Fatal(err)
 	}
 	runner := kvsim.NewRunner(scenario)
-	runner.ObserveRequests(func(request *core.Request) {
+	observe := func(request *core.Request) {
 		for _, shape := range shapesOf(t, request) {
 			delete(missing, shape)
 		}
-	})
+	}
+	runner.ObserveRequests(observe)
 	for seed := uint64(1); seed <= seeds && len(missing) > 0; seed++ {
 		runner.Run(seed)
+		kvsim.ObserveTransactions(seed, observe)
 	}
 	for _, shape := range slices.Sorted(maps.Keys(missing)) {
-		t.Errorf("no simulated client sends a request of this shape in %d seeds of %s: %s; a row does, with the key %.40q", seeds, mix, shape, missing[shape].Key)
+		t.Errorf("no simulated client sends a request of this shape in %d seeds of %s and mixed: %s; a row does, with the key %.40q", seeds, mix, shape, missing[shape].Key)
 	}
 }
 

@@ -1,0 +1,56 @@
+package shell
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// Watch makes a listing return the changes since a position.
+type Watch struct {
+	Token   string   // of the last events; "" to start over
+	Expired hlc.Time // the time up to which expiries have been reported
+	Waits   bool     // wait for the next event if there is none yet
+}
+
+// Watcher is a client's copy of some keys, which it maintains from watch events. The zero value is empty.
+type Watcher struct {
+	position Watch
+	entries  map[string]wire.Entry
+}
+
+// Next returns the Watch that requests the next events.
+func (w *Watcher) Next(waits bool) *Watch {
+	next := w.position
+	next.Waits = waits
+	return &next
+}
+
+// Apply applies the events in a response. It returns a response with the whole copy instead of the events, which can be
+// checked like a page.
+func (w *Watcher) Apply(r *Response) *Response {
+	if r.Status == wire.StatusUncovered { // the deletions since the token are no longer known
+		*w = Watcher{}
+	}
+	if r.Status != wire.StatusAnswered {
+		return r
+	}
+	if w.position.Token == "" {
+		w.entries = make(map[string]wire.Entry)
+	}
+	for _, e := range r.Entries {
+		if e.Deleted {
+			delete(w.entries, string(e.Key))
+		} else {
+			w.entries[string(e.Key)] = e
+		}
+	}
+	w.position = Watch{Token: string(r.Token), Expired: r.Clock}
+	whole := &Response{Response: r.Response, Torn: r.Torn}
+	for _, key := range slices.Sorted(maps.Keys(w.entries)) {
+		whole.Entries = append(whole.Entries, w.entries[key])
+	}
+	return whole
+}
