@@ -67,6 +67,7 @@
 //	list.go, batch.go                    Keys, Entries, Snapshot and ETags; PutAll and GetAll
 //	failover.go, http_request.go         retries, failover and hedged reads; a single HTTP request
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
+//	upload_time.go                       the extra time that a large value needs on a slow link
 //	node_selection.go, discovery.go      node preference, hedging delay and write deadlines; member discovery
 //	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
 //	token_merge.go                       merging the remaining tokens on a node

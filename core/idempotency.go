@@ -21,7 +21,7 @@ const aloneWindow = time.Minute
 // recordWindow returns how long to keep an idempotency record or a decision. brief is as in hidden.Step.
 func (e *nodeEnv) recordWindow(brief bool) time.Duration {
 	if brief {
-		return min(e.config.RepeatWindow, wire.MaxGeneratedIDWindow)
+		return min(e.config.RepeatWindow, e.config.Limits.BriefWindow)
 	}
 	return e.config.RepeatWindow
 }

@@ -38,6 +38,9 @@ type Limits struct {
 	// Contended is how many versions of a key must cause conditional writes to fail before further conditional writes
 	// to that key are queued. The default is 8.
 	Contended int
+	// BriefWindow caps Config.RepeatWindow for generated idempotency keys, and for transactions without one. The default
+	// is wire.MaxGeneratedIDWindow.
+	BriefWindow time.Duration
 
 	Sorted    int           // keys sorted for one part of a listing; 2,048
 	Listed    int           // versions examined for one part of a listing; 256
@@ -77,6 +80,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.TermWrites, wire.IDsPerTerm/2)
 	setDefault(&l.ResendPerByte, 100*time.Nanosecond)
 	setDefault(&l.Contended, 8)
+	setDefault(&l.BriefWindow, wire.MaxGeneratedIDWindow)
 	setDefault(&l.Sorted, ofStore.Sorted)
 	setDefault(&l.Listed, ofStore.Listed)
 	setDefault(&l.OrderKept, time.Minute)
