@@ -43,6 +43,8 @@ func (m *Machine) evaluateCommand(l *shardLog, c *call) {
 	switch {
 	case c.step == nil:
 		cmd.writeIfConditionHolds()
+	case c.step.Change.IsQueueing():
+		m.waitForLease(c)
 	case c.step.Kind == hidden.Apply:
 		cmd.applyChange()
 	default:
@@ -133,7 +135,7 @@ func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Ve
 	cmd.advanceForLeases(*change)
 	current = cmd.read(change.Key)
 	next, effect := cmd.evaluate(change, current)
-	if effect.Status == wire.StatusUnmet && effect.Value != nil && cmd.contests.queuesLoser(cmd.call, current.Dot) || cmd.rejectIfMemoryShort(&next, &effect) {
+	if effect.Status == wire.StatusUnmet && effect.Value != nil && cmd.contests.queuesLoser(cmd.call, current.Dot) || cmd.rejectIfMemoryShort(cmd.call, change, current, &effect) {
 		return nil, effect, false
 	}
 	if effect.Failed() {
@@ -143,14 +145,6 @@ func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Ve
 		cmd.writes = append(cmd.writes, commandWrite{Version: next})
 	}
 	return current, effect, true
-}
-
-func (cmd *command) rejectIfMemoryShort(next *store.Version, effect *wire.Effect) bool {
-	if cmd.memory == MemoryFree || !isWriteStatus(effect.Status) || next.Deleted {
-		return false
-	}
-	cmd.rejectWriteLowMemory(cmd.call)
-	return true
 }
 
 // writeIfConditionHolds runs a conditional PUT or DELETE.
@@ -254,6 +248,7 @@ func (cmd *command) appendWrites() []store.Version {
 		}
 		l.building.Versions = append(l.building.Versions, *v)
 		l.overlay[v.Key] = overlayVersion{Version: mergeOptional(l.overlay[v.Key].Version, v), seq: seq}
+		cmd.leases.noteWrite(v.Key)
 		if c.step == nil {
 			cmd.reportAcceptedWrite(c, v.Dot)
 		} else {

@@ -80,7 +80,7 @@ func (m *Machine) submitCommand(c *call) {
 // needsBarrier reports whether the command c reads keys that plain writes can change. The later phases of a
 // transaction read only state written by the log, and their results never change once they are committed.
 func (c *call) needsBarrier() bool {
-	return c.step == nil || c.step.Kind == hidden.Apply || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
+	return c.step == nil || c.step.Kind == hidden.Apply && !c.step.Change.IsQueueing() || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
 		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
 }
 

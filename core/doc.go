@@ -73,6 +73,7 @@
 //	command_queue.go            routing commands to the leader, and their wait there
 //	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
 //	contention_queue.go         fairness for the clients of a contended key
+//	lease_queue.go              the clients that wait for a lease, in order of arrival
 //	internal_request.go         requests that a node makes itself
 //	write_coordinator.go        running a wire.Write, and its retries
 //	write_execution.go          changing a key, counter or set

@@ -47,7 +47,7 @@ func (m *Machine) needsWritableDisk(body wire.Body) bool {
 
 // carriesValues reports whether a message contains client values, which would take more memory to store. Deletions do
 // not count, since they replace values.
-func carriesValues(body wire.Body) bool {
+func (m *Machine) carriesValues(body wire.Body) bool {
 	var versions []store.Version
 	switch body := body.(type) {
 	case *wire.Batch:
@@ -55,8 +55,12 @@ func carriesValues(body wire.Body) bool {
 	case *wire.State:
 		versions = body.Versions
 	case *wire.LogAppend:
-		// A deletion comes with system keys, such as its idempotency record. Dropping it would block the shard's log.
-		return body.Entry != nil && slices.ContainsFunc(body.Entry.Versions, func(v store.Version) bool { return !v.Deleted && !shard.IsSystemKey(v.Key) })
+		// A deletion comes with system keys, such as its idempotency record. Dropping it would block the shard's log, as
+		// would dropping the renewal of a lease or a removal from a set.
+		return body.Entry != nil && slices.ContainsFunc(body.Entry.Versions, func(v store.Version) bool {
+			old, _ := m.store.Lookup(v.Key)
+			return !v.Deleted && !shard.IsSystemKey(v.Key) && (old == nil || len(v.Value) > len(old.Value))
+		})
 	}
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return !v.Deleted })
 }

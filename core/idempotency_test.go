@@ -190,3 +190,13 @@ func TestRetryAtNodeBeforeUpgrade(t *testing.T) {
 		t.Errorf("the counter is %s after one addition and its retry", got)
 	}
 }
+
+// Release 0.4.0 sends if-value as the tag of its text, and a retry after the upgrade must have the same checksum.
+func TestChecksumOfValueCondition(t *testing.T) {
+	text := []byte("2.0")
+	old := wire.Change{Key: "k", Action: wire.Delete, If: wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf(text)}}}
+	retry := wire.Change{Key: "k", Action: wire.Delete, If: wire.ValueCondition(text)}
+	if inner.PrintOf([]wire.Change{old}) != inner.PrintOf([]wire.Change{retry}) {
+		t.Error("the checksums differ")
+	}
+}

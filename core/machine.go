@@ -41,6 +41,7 @@ type Machine struct {
 	clocks         clockTracker
 	logs           shardLogs
 	contests       contests
+	leases         leaseQueues
 	confirmer      writeConcernTracker
 	lister         keyLister
 	transfers      transferManager
@@ -129,6 +130,7 @@ func (m *Machine) reset(e nodeEnv) {
 		clocks:         clockTracker{replicaState: state},
 		logs:           shardLogs{replicaState: state, host: m, commands: &m.waiting.deciding, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks},
 		contests:       contests{nodeEnv: env, host: m, logs: &m.logs, waiting: &m.waiting, byKey: make(map[string]*contest)},
+		leases:         leaseQueues{byKey: make(map[string]*leaseQueue)},
 		confirmer:      writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
 		lister:         keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
 		transfers:      transferManager{replicaState: state, host: m, collector: &m.collector},

@@ -11,7 +11,7 @@ import (
 // have lost their data, and from other non-members. Such a sender learns its status from the response to its next
 // Hello.
 func (m *Machine) receiveMessage(message *wire.Message) {
-	if m.readOnly && m.needsWritableDisk(message.Body) || m.memory == MemoryFull && carriesValues(message.Body) {
+	if m.readOnly && m.needsWritableDisk(message.Body) || m.memory == MemoryFull && m.carriesValues(message.Body) {
 		m.handleDroppedMessage(message)
 		m.lister.trackDroppedWrites(message)
 		return

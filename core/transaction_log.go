@@ -80,12 +80,13 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 	}
 	cmd.advanceForLeases(step.Changes...)
 	for i := range step.Changes {
-		v, effect := cmd.evaluate(&step.Changes[i], cmd.read(step.Changes[i].Key))
+		current := cmd.read(step.Changes[i].Key)
+		v, effect := cmd.evaluate(&step.Changes[i], current)
 		if effect.Failed() {
 			cmd.probe(ProbeConditionUnmet)
 			return nil, wire.Outcome{Failed: i, Effects: []wire.Effect{effect}}, true
 		}
-		if cmd.rejectIfMemoryShort(&v, &effect) {
+		if cmd.rejectIfMemoryShort(cmd.call, &step.Changes[i], current, &effect) {
 			return nil, outcome, false
 		}
 		next, outcome.Effects = append(next, withTransactionID(v, step.Attempt.Nonce)), append(outcome.Effects, effect)

@@ -87,6 +87,9 @@ func invalidWriteReason(w *wire.Write, err error) string {
 		if shard.IsSystemKey(key) {
 			return reservedKey
 		}
+		if w.Changes[i].IsQueueing() && len(w.Changes) > 1 {
+			return "A transaction cannot wait for a lease"
+		}
 		if slices.ContainsFunc(w.Changes[:i], func(c wire.Change) bool { return c.Key == key }) {
 			return fmt.Sprintf("The key %q appears in more than one change", key)
 		}
@@ -158,6 +161,9 @@ func (w *coordinatedWrite) recordResult(r *callResult) (outdated bool) {
 }
 
 func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
+	if r.status == wire.StatusUnknown && w.Changes[0].IsQueueing() { // it has no effect on the key
+		r.status = wire.StatusNoAnswer
+	}
 	switch outdated := w.recordResult(&r); {
 	case outdated && !w.gone && w.scheduleRetry(w.sendSingleKeyWrite):
 	case !w.decided && foundExpiringValue(&r):

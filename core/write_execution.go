@@ -1,6 +1,8 @@
 package core
 
 import (
+	"bytes"
+	"strconv"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -51,8 +53,7 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	}
 	next, effect := m.evaluateChange(change, current, merge.Mark{Author: m.replica, Seq: m.lastWriteSeq + 1, Time: m.minTimestamp(c)})
 	writes := isWriteStatus(effect.Status)
-	if writes && !next.Deleted && m.memory != MemoryFree {
-		m.rejectWriteLowMemory(c)
+	if m.rejectIfMemoryShort(c, change, current, &effect) {
 		return
 	}
 	if current != nil && (merges || !writes && c.step.Kind == hidden.Apply) {
@@ -79,6 +80,23 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	}
 	r.value, r.expires = encodeSingleKeyOutcome(&effect, false), 0
 	m.respondWhenConfirmed(c, r)
+}
+
+// rejectIfMemoryShort rejects c if memory is short and its change would add data, and reports whether it did.
+// Deletions, removals from a set and renewals of a lease add none.
+func (m *Machine) rejectIfMemoryShort(c *call, change *wire.Change, current *store.Version, effect *wire.Effect) bool {
+	if m.memory == MemoryFree || effect.Status != wire.StatusCreated && effect.Status != wire.StatusReplaced {
+		return false
+	}
+	if effect.Status == wire.StatusReplaced && (m.memory == MemoryShort || c.condition.Asked) { // full replicas drop plain writes
+		removes := change.Action == wire.Amend && len(change.Insert) == 0 && (current.IsCounterOrSet() || current.TTL != 0)
+		renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && bytes.Equal(change.Value, current.Value)
+		if removes || renews {
+			return false
+		}
+	}
+	m.rejectWriteLowMemory(c)
+	return true
 }
 
 // addDependencies adds the writes in context to the causal dependencies of the request c.
@@ -116,13 +134,15 @@ func (m *Machine) evaluateChange(change *wire.Change, current *store.Version, ma
 		if failure.Expires != 0 && !change.Refresh {
 			effect.Expires = failure.Expires
 		}
-		if failure.Status = m.applyCounterOrSetChange(change, current, &next, mark, effect.Expires); failure.Status != 0 {
+		if failure.Status = m.applyCounterOrSetChange(change, current, &next, mark, &effect); failure.Status != 0 {
 			return next, failure
 		}
 		if change.Action == wire.Add {
 			effect.Value = next.Value
 		}
 	case wire.Put:
+	default:
+		return next, failure
 	}
 	if receipts := m.inheritedReceipts(current); receipts != nil {
 		notes := next.Metadata()
@@ -143,10 +163,11 @@ func statusOfEffect(effect *wire.Effect) Status {
 // applyCounterOrSetChange stores in next the counter or set that results from applying change to current. It
 // returns the status of a failure, or zero on success.
 //
-// If expires is not zero, next expires at that time, and has no state. Replicas reach an expiry at different moments,
-// so they could not agree on which concurrent updates it has removed. Instead, only commands update such a key, and
-// each replaces the whole value.
-func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *store.Version, mark merge.Mark, expires hlc.Time) Status {
+// If effect.Expires is not zero, next expires at that time, and has no state. Replicas reach an expiry at different
+// moments, so they could not agree on which concurrent updates it has removed. Instead, only commands update such a key,
+// and each replaces the whole value.
+func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *store.Version, mark merge.Mark, effect *wire.Effect) Status {
+	expires := effect.Expires
 	if expires != 0 && mark.Author != merge.Decided {
 		return wire.StatusUnfit // the coordinator sends it again as a command
 	}
@@ -159,6 +180,9 @@ func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *st
 	if change.Action == wire.Amend {
 		if !ok || kind == merge.Counter {
 			return wire.StatusUnfit
+		}
+		if len(change.Remove) > 0 && m.configuration.HasShardLogs() { // release 0.4.0 would return it as the key's value
+			effect.Value = strconv.AppendInt(nil, int64(state.Count(change.Remove)), 10)
 		}
 		state.Amend(mark, change.Insert, change.Remove)
 	} else {

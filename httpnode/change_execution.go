@@ -76,15 +76,31 @@ func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *
 	if value := valueAfterChange(&req.Changes[0], &outcome.Effects[0]); value != nil {
 		setETag(w, value)
 	}
-	k.writeKeyResponse(w, r, req.request.Op, c, &outcome)
+	k.writeKeyResponse(w, r, req.request.Op, c, &req.Changes[0], &outcome)
 }
 
 // valueAfterChange returns the key's value after a change, or nil if there is none or it is unknown.
 func valueAfterChange(change *wire.Change, effect *wire.Effect) []byte {
-	if change.Action == wire.Put {
+	switch change.Action {
+	case wire.Put:
 		return change.Value
+	case wire.Amend:
+		return nil
+	default:
+		return effect.Value
 	}
-	return effect.Value
+}
+
+// appendResultField appends the JSON field for the value in the effect of a successful change, if it has one.
+func appendResultField(buf []byte, change *wire.Change, value []byte) []byte {
+	switch {
+	case value == nil:
+		return buf
+	case change.Action == wire.Amend:
+		return append(append(buf, `,"removed":`...), value...)
+	default:
+		return append(append(buf, `,"value":`...), value...)
+	}
 }
 
 // executeTransaction executes a transaction and writes the response.
@@ -125,7 +141,7 @@ func (k *keyHandler) executeTransaction(w http.ResponseWriter, r *http.Request, 
 func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect) []byte {
 	buf = appendKey(append(buf, `{"key":`...), []byte(change.Key))
 	buf = strconv.AppendBool(append(buf, `,"existed":`...), effect.Status != wire.StatusCreated && effect.Status != wire.StatusNotFound)
-	buf = appendValueField(buf, effect.Value)
+	buf = appendResultField(buf, change, effect.Value)
 	if value := valueAfterChange(change, effect); value != nil {
 		buf = appendJSONString(append(buf, `,"tag":`...), entityTag(value))
 	}

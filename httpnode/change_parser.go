@@ -96,7 +96,7 @@ func (d *parsedChange) parseTransactionField(name []byte, value jsonSpan) {
 	case "if-none-match":
 		d.setCondition("if-none-match", d.parseETagCondition("if-none-match", value, true))
 	case "if-value":
-		d.setCondition("if-value", wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf(value.text)}})
+		d.setCondition("if-value", wire.ValueCondition(value.text))
 	case "if-lease":
 		d.Lease = uint64(d.parseInteger("if-lease", value, 1))
 	default:
@@ -205,6 +205,8 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 		d.opts.recordError("Key is too long")
 	case shard.IsSystemKey(d.Key):
 		d.opts.recordError(reservedKeyMessage)
+	case d.IsQueueing() && (ttl != 0 || d.If.Asked):
+		d.opts.recordError("%s cannot be combined with ttl or a condition; send those with the request that acquires the lease", d.action)
 	case d.Bounds != nil && d.Action != wire.Add:
 		d.opts.recordError("min and max require add")
 	case d.Bounds != nil && d.Bounds.Min > d.Bounds.Max:

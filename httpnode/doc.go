@@ -43,6 +43,7 @@
 //	large_response.go        sending large values without copying them
 //	key_handler.go           GET, PUT and DELETE of a key: size limits and the JSON response
 //	post_handler.go          parsing a POST on a key, and a transaction
+//	lease_wait.go            the POST that waits for a lease
 //	change_parser.go         parsing and validating one change of a POST or a transaction
 //	change_execution.go      executing a POST, a transaction or an idempotent write, and its JSON response
 //	request_options.go       w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex

@@ -70,7 +70,7 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
 		setETag(w, req.request.Value)
 	}
-	k.writeKeyResponse(w, r, request.Op, c, nil)
+	k.writeKeyResponse(w, r, request.Op, c, nil, nil)
 }
 
 // checkKey reports whether key is non-empty and not a system key. If not, it writes the error response.
@@ -147,17 +147,13 @@ func hybridToWallTime(t hlc.Time) time.Time {
 	return time.UnixMilli(t.Millis())
 }
 
-// writeKeyResponse writes the HTTP response to a request on one key, whether the request succeeded or failed. outcome
-// is nil unless the request was submitted as a wire.Write.
-func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall, outcome *wire.Outcome) {
+// writeKeyResponse writes the HTTP response to a request on one key, whether the request succeeded or failed. change
+// and outcome are nil unless the request was submitted as a wire.Write.
+func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall, change *wire.Change, outcome *wire.Outcome) {
 	response := &c.response
 	buf := getBuffer()
 	defer putBuffer(buf)
 	setCausalTokenHeader(w, response)
-	var made []byte // the value of a counter or a lease
-	if op == wire.OpChange {
-		made = response.Value
-	}
 	status := http.StatusOK
 	out := (*buf)[:0]
 	switch response.Status {
@@ -173,13 +169,13 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 	case wire.StatusCreated:
 		status = http.StatusCreated
 		out = append(out, `{"message":"Added successfully","replaced":false`...)
-		out = appendVersionFields(appendCommittedField(appendValueField(out, made), outcome), response)
+		out = appendVersionFields(appendOutcomeFields(out, change, outcome), response)
 	case wire.StatusReplaced:
 		out = append(out, `{"message":"Updated successfully","replaced":true`...)
-		out = appendVersionFields(appendCommittedField(appendValueField(out, made), outcome), response)
+		out = appendVersionFields(appendOutcomeFields(out, change, outcome), response)
 	case wire.StatusDeleted:
 		out = append(out, `{"message":"Deleted successfully","doesExist":true`...)
-		out = appendVersionFields(appendCommittedField(out, outcome), response)
+		out = appendVersionFields(appendOutcomeFields(out, change, outcome), response)
 	case wire.StatusNotFound:
 		status = http.StatusNotFound
 		out = append(appendError(out, r.Method, codeNotFound, "Key does not exist"), `,"doesExist":false`...)
@@ -193,7 +189,7 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 	case wire.StatusUnconfirmed:
 		status = http.StatusServiceUnavailable
 		out = appendError(out, r.Method, codeTookEffect, response.Reason)
-		out = appendVersionFields(appendCommittedField(appendValueField(out, made), outcome), response)
+		out = appendVersionFields(appendOutcomeFields(out, change, outcome), response)
 	default:
 		k.writeRejection(w, r, op, c)
 		return
@@ -210,18 +206,15 @@ func setCausalTokenHeader(w http.ResponseWriter, response *core.Response) {
 }
 
 // appendValueField appends the "value" field, unless value is empty.
-func appendValueField(buf, value []byte) []byte {
-	if len(value) == 0 {
-		return buf
-	}
-	return append(append(buf, `,"value":`...), value...)
-}
-
-// appendCommittedField appends the "committed" field, unless outcome is nil.
-func appendCommittedField(buf []byte, outcome *wire.Outcome) []byte {
+// appendOutcomeFields appends the JSON fields for the outcome of a successful change, unless outcome is nil.
+func appendOutcomeFields(buf []byte, change *wire.Change, outcome *wire.Outcome) []byte {
 	if outcome == nil {
 		return buf
 	}
+	return appendCommittedField(appendResultField(buf, change, outcome.Effects[0].Value), outcome)
+}
+
+func appendCommittedField(buf []byte, outcome *wire.Outcome) []byte {
 	return strconv.AppendBool(append(buf, `,"committed":`...), outcome.Committed)
 }
 

@@ -133,10 +133,11 @@ paths:
     post:
       operationId: changeKey
       tags: [keys]
-      summary: Add to a counter, update a set, or acquire a lease.
+      summary: Add to a counter, update a set, or acquire or wait for a lease.
       description: >-
-        The body has one action: `add`; `insert` and `remove`; or `lease` with `ttl`. Unknown fields
-        and parameters are rejected with 400. The request also requires the read permission.
+        The body has one action: `add`; `insert` and `remove`; `lease` with `ttl`; `wait`; or `leave`.
+        Unknown fields and parameters are rejected with 400. The request also requires the read
+        permission.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -157,13 +158,16 @@ paths:
                 insert: {$ref: "#/components/schemas/Elements"}
                 remove: {$ref: "#/components/schemas/Elements"}
                 lease: {$ref: "#/components/schemas/Holder"}
+                wait: {type: string, description: "Waits in the queue for the lease. It is the `ticket` of the last response, or empty at first."}
+                leave: {type: string, description: "Leaves the queue for the lease. It is the `ticket` of the last response."}
+                refresh: {$ref: "#/components/schemas/Refresh"}
                 ttl: {$ref: "#/components/schemas/TTL"}
                 w: {$ref: "#/components/schemas/W"}
                 quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
-        "200": {$ref: "#/components/responses/Written"}
+        "200": {$ref: "#/components/responses/Changed"}
         "201": {$ref: "#/components/responses/Written"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
@@ -767,6 +771,14 @@ components:
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}
+    Changed:
+      description: The key was updated, or a wait for its lease has ended.
+      headers:
+        X-Causal-Metadata: {$ref: "#/components/headers/Token"}
+        ETag: {$ref: "#/components/headers/ETag"}
+        Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+      content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}
     Deleted:
       description: The key existed and was deleted.
       headers:
@@ -902,6 +914,8 @@ components:
       maximum: 9007199254740991
       description: The minimum or maximum value that the counter may have after the addition.
     Elements: {type: array, items: {$ref: "#/components/schemas/Value"}, description: Elements of a set. Removals are applied before insertions.}
+    Removed: {type: integer, description: How many distinct elements of `remove` were in the set. Release 0.4.0 omits it.}
+    Refresh: {type: boolean, description: "Restarts the `ttl` of a counter or set, which otherwise applies only if the key has none."}
     Holder: {description: Any JSON value that identifies the holder. The lease is acquired if the key does not exist.}
     Tags:
       description: "`*`, a tag, or a list of tags. Tags are values of `ETag`, with or without quotes."
@@ -931,6 +945,7 @@ components:
         remove: {$ref: "#/components/schemas/Elements"}
         lease: {$ref: "#/components/schemas/Holder"}
         ttl: {$ref: "#/components/schemas/TTL"}
+        refresh: {$ref: "#/components/schemas/Refresh"}
         if-match: {$ref: "#/components/schemas/Tags"}
         if-none-match: {$ref: "#/components/schemas/Tags"}
         if-value: {$ref: "#/components/schemas/Value"}
@@ -951,6 +966,7 @@ components:
         key: {$ref: "#/components/schemas/Key"}
         existed: {type: boolean}
         value: {description: The new value of a counter or a lease.}
+        removed: {$ref: "#/components/schemas/Removed"}
         tag: {type: string, description: "The entity tag of the written value, counter or lease, in quotes."}
         expires: {$ref: "#/components/schemas/Expires"}
     Code:
@@ -987,6 +1003,7 @@ components:
         key: {$ref: "#/components/schemas/Key"}
         committed: {$ref: "#/components/schemas/Committed"}
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
+        removed: {$ref: "#/components/schemas/Removed"}
         doesExist: {type: boolean}
         value: {$ref: "#/components/schemas/Value"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
@@ -1010,6 +1027,21 @@ components:
         replaced: {type: boolean}
         committed: {$ref: "#/components/schemas/Committed"}
         value: {description: The new value of a counter or a lease.}
+        removed: {$ref: "#/components/schemas/Removed"}
+        shard-id: {$ref: "#/components/schemas/ShardId"}
+        expires: {$ref: "#/components/schemas/Expires"}
+        causal-metadata: {$ref: "#/components/schemas/Token"}
+    Changed:
+      type: object
+      description: The response to `wait` or `leave` has only `ready` and `ticket`. Any other one is like `Written`.
+      properties:
+        ready: {type: boolean, description: "Acquire the lease now. If false, repeat the request at once."}
+        ticket: {type: string, description: The caller's place in the queue.}
+        message: {$ref: "#/components/schemas/Message"}
+        replaced: {type: boolean}
+        committed: {$ref: "#/components/schemas/Committed"}
+        value: {description: The new value of a counter.}
+        removed: {$ref: "#/components/schemas/Removed"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         expires: {$ref: "#/components/schemas/Expires"}
         causal-metadata: {$ref: "#/components/schemas/Token"}

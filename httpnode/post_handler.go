@@ -29,11 +29,14 @@ type keyRequest struct {
 func (k *keyHandler) servePost(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	req := keyRequest{request: core.Request{Op: wire.OpChange, Key: keyFromPath(params)}, memory: k.decoded.NewReservation()}
 	defer req.memory.Release()
-	if !checkKey(w, r, req.request.Key) || !checkOrigin(w, r) || !k.parsePost(w, r, &req) {
+	switch {
+	case !checkKey(w, r, req.request.Key) || !checkOrigin(w, r) || !k.parsePost(w, r, &req):
 		k.stats.recordInvalid(wire.OpChange)
-		return
+	case req.Changes[0].IsQueueing():
+		k.executeWait(w, r, &req)
+	default:
+		k.executeChange(w, r, &req)
 	}
-	k.executeChange(w, r, &req)
 }
 
 // serveTransaction handles a POST that writes several keys atomically.
@@ -57,7 +60,7 @@ func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyR
 	err := b.readJSONObject(r, k.bodyLimit(), &req.memory, changeEstimator, func(name []byte, value jsonSpan) {
 		switch {
 		case opts.problem != "":
-		case d.parseOperationField(string(name), value):
+		case d.parseOperationField(string(name), value), d.parseQueueField(name, value):
 		case optionKindOf(name) != optUnknown:
 			opts.parseBodyField(name, value)
 		default:

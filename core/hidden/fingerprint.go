@@ -47,8 +47,11 @@ func (d Digest) Contradicts(other Digest) bool {
 func PrintOf(changes []wire.Change) uint32 { return uint32(xxhash.Sum64(encodeChanges(changes))) }
 
 func encodeChanges(changes []wire.Change) (buf []byte) {
-	for i := range changes {
-		buf = wire.AppendChangeOfKey(buf, &changes[i])
+	for _, c := range changes {
+		if c.If.ByValue { // the text determines the value, and release 0.4.0 has only the tag of the text
+			c.If.ByValue, c.If.Tags = false, c.If.Tags[:min(1, len(c.If.Tags))]
+		}
+		buf = wire.AppendChangeOfKey(buf, &c)
 	}
 	return buf
 }

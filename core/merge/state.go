@@ -16,6 +16,7 @@
 //   - A counter with a later decision keeps the value of that decision, which replaces the written value.
 //
 //     state.go     the state, its updates and its value
+//     set.go       the elements of a set, which are compared by JSON value
 //     join.go      whether two states can be merged, and merging them
 //     encoding.go  the binary encoding
 package merge
@@ -169,14 +170,7 @@ func (s *State) Value() []byte {
 	case Counter:
 		return strconv.AppendInt(nil, s.Sum(), 10)
 	case Set:
-		text := append(make([]byte, 0, s.textSize()+len(s.Elements)+len("[]")), '[')
-		for i := range s.Elements {
-			if i > 0 {
-				text = append(text, ',')
-			}
-			text = append(text, s.Elements[i].Text...)
-		}
-		return append(text, ']')
+		return s.array()
 	default:
 		return nil
 	}
@@ -223,47 +217,4 @@ func (s *State) Touch(by Mark) *Share {
 func (s *State) Add(by Mark, amount int64) {
 	share := s.Touch(by)
 	share.Kind, share.Amount = max(share.Kind, Counter), share.Amount+amount
-}
-
-// Amend removes elements from a set and then inserts others.
-func (s *State) Amend(by Mark, insert, remove [][]byte) {
-	if by.Author == Decided && by.Time != 0 {
-		by.Author = decidedSet
-	}
-	if len(insert) == 0 {
-		by.Time = 0 // a removal alone does not survive a reset
-	}
-	s.Touch(by).Kind = Set
-	gone := make([]bool, len(s.Elements)) // a long list of removals is not copied
-	for _, texts := range [...][][]byte{insert, remove} {
-		for _, text := range texts {
-			if at, found := slices.BinarySearchFunc(s.Elements, text, func(e Element, text []byte) int { return bytes.Compare(e.Text, text) }); found {
-				gone[at] = true
-			}
-		}
-	}
-	kept := s.Elements[:0]
-	for i, e := range s.Elements {
-		if !gone[i] {
-			kept = append(kept, e)
-		}
-	}
-	s.Elements = appendMarked(kept, sortDistinct(slices.Clone(insert)), by)
-	slices.SortFunc(s.Elements, func(a, b Element) int { return bytes.Compare(a.Text, b.Text) })
-}
-
-// sortDistinct sorts texts in place and drops duplicates.
-func sortDistinct(texts [][]byte) [][]byte {
-	slices.SortFunc(texts, bytes.Compare)
-	return slices.CompactFunc(texts, bytes.Equal)
-}
-
-// appendMarked appends an element with one mark for each text.
-func appendMarked(elements []Element, texts [][]byte, by Mark) []Element {
-	elements = slices.Grow(elements, len(texts))
-	marks := slices.Repeat([]Mark{by}, len(texts))
-	for i, text := range texts {
-		elements = append(elements, Element{Text: text, Marks: marks[i : i+1 : i+1]})
-	}
-	return elements
 }

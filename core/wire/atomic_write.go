@@ -39,6 +39,9 @@ const MaxChanges = 128
 // exactly.
 const MaxCount = 1<<53 - 1
 
+// MaxTicket is the highest value of Change.Ticket.
+const MaxTicket = math.MaxInt64
+
 // Action is the operation of a Change. The zero value is invalid.
 type Action uint8
 
@@ -50,6 +53,8 @@ const (
 	Add                       // adds Amount to an integer; a missing key counts as 0
 	Amend                     // removes Remove from a set, then adds Insert; a missing key counts as empty
 	Acquire                   // creates a lease with the holder Value (see LeaseValue); the key must not exist
+	Wait                      // waits in the queue for a lease, and writes nothing; must be the only change
+	Leave                     // leaves that queue; must be the only change
 	actionEnd
 )
 
@@ -67,7 +72,9 @@ type Change struct {
 	Amount int64   // Add
 	Bounds *Bounds // Add: limits for the sum, or nil
 
-	Insert, Remove [][]byte // Amend: elements as compact JSON text; equal elements have equal text
+	Insert, Remove [][]byte // Amend: elements as compact JSON text, which are compared by value
+
+	Ticket uint64 // Wait, Leave: the place in the queue, from an earlier Effect; zero for a new one
 
 	If    Condition
 	Lease uint64 // if not 0, the key must be a lease with this fencing token
@@ -79,10 +86,13 @@ type Bounds struct{ Min, Max int64 }
 // IsUpdate reports whether the change updates a counter or a set.
 func (c *Change) IsUpdate() bool { return c.Action == Add || c.Action == Amend }
 
+// IsQueueing reports whether the change concerns only the queue for a lease.
+func (c *Change) IsQueueing() bool { return c.Action == Wait || c.Action == Leave }
+
 // NeedsQuorum reports whether the change depends on the key's current value, so that only the shard's log can
 // decide it.
 func (c *Change) NeedsQuorum() bool {
-	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire || c.IsUpdate() && c.TTL != 0
+	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire || c.IsUpdate() && c.TTL != 0 || c.IsQueueing()
 }
 
 // NeedsQuorum reports whether the write requires a quorum. Such a write must not set Alone.
@@ -176,6 +186,8 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 		}
 	case Amend:
 		buf = appendElements(appendElements(buf, c.Insert), c.Remove)
+	case Wait, Leave:
+		buf = codec.AppendUint(buf, c.Ticket)
 	case Check, Delete, actionEnd:
 	}
 	expires := c.IsUpdate() && c.TTL != 0 // release 0.4.0 cannot read it, but is sent no commands
@@ -203,6 +215,8 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 		}
 	case Amend:
 		c.Insert, c.Remove = readElements(r), readElements(r)
+	case Wait, Leave:
+		c.Ticket = r.UintMax(MaxTicket)
 	case Check, Delete:
 	default:
 		r.Fail()
@@ -253,10 +267,12 @@ type Outcome struct {
 type Effect struct {
 	// Status is StatusCreated, StatusReplaced or StatusDeleted if the key was written. It is StatusFound or
 	// StatusNotFound for a Check, and StatusNotFound for a Delete of a missing key. It is StatusUnmet if the condition
-	// of the change failed, and StatusUnfit if the key's value has the wrong type or size.
+	// of the change failed, and StatusUnfit if the key's value has the wrong type or size. For a Wait, it is
+	// StatusNotFound if the client should acquire the lease now, and otherwise StatusFound.
 	Status Status
 	// Value is the new value after Add and Acquire. After a failure it is the key's current value, or nil if there is
-	// none.
+	// none. It is a decimal number after Wait (the ticket) and after an Amend with Remove (how many of those elements
+	// were in the set; nil until the cluster is upgraded from release 0.4.0).
 	Value   []byte
 	Expires hlc.Time // expiry of the value that was written or found; zero: never
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/internal/jsonvalue"
 )
 
 // Tag is the hash of a value, used as its entity tag. A client that has read a value can make a write conditional on
@@ -21,14 +22,21 @@ func TagOf(value []byte) (t Tag) {
 
 // Condition is the precondition of a write. The zero value means that the write is unconditional.
 type Condition struct {
-	Asked bool  // the write has a condition
-	Not   bool  // negates the condition
-	Tags  []Tag // the key must have a value with one of these tags; nil: any value
+	Asked   bool  // the write has a condition
+	Not     bool  // negates the condition
+	ByValue bool  // other spellings of the JSON value match too; see ValueCondition
+	Tags    []Tag // the key must have a value with one of these tags; nil: any value
+}
+
+// ValueCondition returns the condition that a key has the given JSON value, in any spelling. Its first tag is that of
+// the text, and its second one that of the value.
+func ValueCondition(text []byte) Condition {
+	return Condition{Asked: true, ByValue: true, Tags: []Tag{TagOf(text), TagOf(jsonvalue.Key(text))}}
 }
 
 // Holds reports whether the condition holds for a key in the given state.
 func (c *Condition) Holds(exists bool, value []byte) bool {
-	is := exists && (len(c.Tags) == 0 || slices.Contains(c.Tags, TagOf(value)))
+	is := exists && (len(c.Tags) == 0 || slices.Contains(c.Tags, TagOf(value)) || c.ByValue && slices.Contains(c.Tags, TagOf(jsonvalue.Key(value))))
 	return is != c.Not
 }
 
@@ -37,7 +45,7 @@ const MaxTags = 256
 
 // AppendCondition appends the encoding of c. It must not be the zero Condition.
 func AppendCondition(buf []byte, c *Condition) []byte {
-	buf = codec.AppendBool(buf, c.Not)
+	buf = appendFlags(buf, c.Not, c.ByValue)
 	buf = codec.AppendUint(buf, uint64(len(c.Tags)))
 	for i := range c.Tags {
 		buf = append(buf, c.Tags[i][:]...)
@@ -47,7 +55,8 @@ func AppendCondition(buf []byte, c *Condition) []byte {
 
 // ReadCondition decodes the output of AppendCondition.
 func ReadCondition(r *codec.Reader) Condition {
-	c := Condition{Asked: true, Not: r.Bool()}
+	c := Condition{Asked: true}
+	c.Not, c.ByValue = readFlags(r)
 	if n := r.UintMax(MaxTags); n > 0 {
 		c.Tags = make([]Tag, n)
 	}

@@ -86,6 +86,7 @@ type Result struct {
 	// if the key has no value.
 	Value   string
 	Existed bool // the key had a value before the change
+	Removed bool // after a successful Remove: the element was in the set
 	Expires Time // after a successful Add, Insert or Remove: the expiry time of the key, or zero
 }
 

@@ -45,8 +45,10 @@ func isValidResult(c *Change, r *Result) bool {
 		return !r.Existed && decodeValue(r.Value).base == c.Value
 	case c.If != Always && r.Existed == (c.If == IfAbsent):
 		return false
+	case c.Action == Remove && c.If == IfValue:
+		return r.Removed == slices.Contains(InsertedElements(c.Expected), c.Value)
 	case c.Action != Add:
-		return true
+		return r.Existed || !r.Removed
 	case c.If == IfValue && parseCounter(r.Value) != parseCounter(c.Expected)+parseCounter(c.Value), c.Max != 0 && parseCounter(r.Value) > c.Max:
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -43,6 +44,11 @@ func encode(call *oracle.Call, planned *Request) *shell.Request {
 		case single && c.Action == wire.Delete:
 			r.Op, r.Key, r.If = wire.OpDelete, c.Key, c.If
 		default:
+			for i, c := range call.Changes {
+				if c.If == oracle.IfValue && c.Action != oracle.Delete { // with if-value instead of if-match
+					write.Changes[i].If = wire.ValueCondition(respell(c.Expected))
+				}
+			}
 			r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &write)
 		}
 	}
@@ -66,7 +72,7 @@ func encodeChange(c *oracle.Change) wire.Change {
 	case oracle.Insert:
 		change.Action, change.Insert = wire.Amend, [][]byte{value}
 	case oracle.Remove:
-		change.Action, change.Remove = wire.Amend, [][]byte{value}
+		change.Action, change.Remove = wire.Amend, [][]byte{respell(c.Value)}
 	case oracle.Acquire:
 		change.Action, change.Value = wire.Acquire, value
 	}
@@ -80,6 +86,14 @@ func encodeChange(c *oracle.Change) wire.Change {
 		change.Lease = oracle.FencingToken(c.Expected)
 	}
 	return change
+}
+
+// respell returns another JSON text with the same value.
+func respell(text string) []byte {
+	if _, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return []byte(text + ".0")
+	}
+	return []byte(strings.ReplaceAll(text, "-", `\u002d`))
 }
 
 // decode fills in the outcome of a call. It uses only the parts of the response that the HTTP API shows. start is the
@@ -120,6 +134,9 @@ func decode(r *shell.Response, op core.Op, call *oracle.Call, start time.Time) {
 				i = outcome.Failed
 			}
 			result := resultOf(call.Changes[i].Key, e.Status, e.Value)
+			if call.Changes[i].Action == oracle.Remove && !e.Failed() {
+				result.Value, result.Removed = "", result.Value == "1"
+			}
 			if change := encodeChange(&call.Changes[i]); change.IsUpdate() && !e.Failed() && e.Expires != 0 {
 				result.Expires = time.UnixMilli(e.Expires.Millis()).Sub(start)
 			}

@@ -14,7 +14,7 @@ const (
 // postAndIdempotencyCases returns the test cases of one client session that uses every kind of POST and of idempotent
 // write.
 func postAndIdempotencyCases() []Case {
-	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), expiringCounterAndSetCases(), leaseCases(), transactionCases())
+	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), expiringCounterAndSetCases(), spellingCases(), leaseCases(), transactionCases())
 	for i := range cases {
 		if cases[i].Status != 422 {
 			cases[i].Save = "c"
@@ -23,7 +23,12 @@ func postAndIdempotencyCases() []Case {
 			cases[i].Token = "{c}"
 		}
 	}
-	return cases
+	return append(cases,
+		Case{Method: "POST", Path: KeysPath + "queue-{node}", Body: `{"wait":"7"}`, Status: 200, Want: `{"ready":true,"ticket":"7"}`},
+		Case{Method: "POST", Path: KeysPath + "queue-{node}", Body: `{"leave":"7"}`, Status: 200, Want: `{"ready":false,"ticket":"*"}`},
+		Case{Method: "POST", Path: KeysPath + "queue-{node}", Body: `{"wait":"soon"}`, Status: 400, Want: ErrorBody("*", "POST")},
+		Case{Method: "POST", Path: KeysPath + "queue-{node}", Body: `{"wait":"","ttl":5}`, Status: 400, Want: ErrorBody("*", "POST")},
+	)
 }
 
 // withIdempotentRetry returns two test cases: r with the idempotency key id, and a retry that expects the same response
@@ -85,7 +90,7 @@ func counterAndSetCases() []Case {
 			postCase(counter, `{"add":9007199254740991}`, 409, `"error":"*","value":7,`),
 			successfulGetCase(counter, "7"), successfulDeleteCase(counter),
 			postCase(set, `{"insert":["tea", "milk", { "a": 1 }]}`, 201, `"committed":false,`),
-			postCase(set+"?w=all", `{"remove":["milk","tea"],"insert":["tea"]}`, 200, `"committed":false,`),
+			postCase(set+"?w=all", `{"remove":["milk","tea"],"insert":["tea"]}`, 200, `"removed":2,"committed":false,`),
 			postCase(set, `{"add":1}`, 409, `"error":"*","value":["tea",{"a":1}],`),
 			successfulGetCase(set, `["tea",{"a":1}]`), successfulDeleteCase(set),
 		},
@@ -101,6 +106,20 @@ func expiringCounterAndSetCases() []Case {
 		successfulDeleteCase(counter),
 		postCase(set, `{"insert":["ada"],"ttl":600,"refresh":true}`, 201, `"expires":"*","committed":true,`),
 		successfulDeleteCase(set),
+	)
+}
+
+// spellingCases checks that set elements and if-value are compared by JSON value.
+func spellingCases() []Case {
+	const set = KeysPath + "spelling-{node}"
+	return slices.Concat(
+		[]Case{postCase(set, `{"insert":["caf\u00e9",2.0,"\u0026"]}`, 201, `"committed":false,`)},
+		withIdempotentRetry("spelling", postCase(set, `{"remove":["café",2,3]}`, 200, `"removed":2,"committed":true,`)),
+		[]Case{
+			{Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"spelling-{node}","if-value":[ "&" ],"remove":[2]}]}`, Status: 200,
+				Want: `{"message":"Written successfully","committed":true,"results":[{"key":"spelling-{node}","existed":true,"removed":0}],"causal-metadata":"*"}`},
+			successfulDeleteCase(set),
+		},
 	)
 }
 

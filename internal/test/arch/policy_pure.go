@@ -10,7 +10,7 @@ var pureStd = []string{
 	"encoding", "encoding/base64", "encoding/binary", "encoding/hex",
 	"errors", "fmt", "hash", "hash/crc32", "hash/fnv", "io", "iter", "maps",
 	"math", "math/bits", "math/rand/v2", "slices", "sort", "strconv",
-	"strings", "text/tabwriter", "time", "unicode", "unicode/utf8",
+	"strings", "text/tabwriter", "time", "unicode", "unicode/utf16", "unicode/utf8",
 }
 
 // pureTestNever lists the packages that the tests of a pure (deterministic) package may not import, because those tests

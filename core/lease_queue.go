@@ -1,0 +1,142 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// The leader of a shard's log queues the clients that wait for a lease, and notifies the first one when the key is
+// absent (§38). That client then sends an ordinary acquisition, so safety never depends on the queue. The queue is not
+// replicated: each client keeps a ticket with its arrival time, from which the next leader rebuilds the order.
+
+// leaseQueues holds the queues of a leader.
+type leaseQueues struct {
+	byKey   map[string]*leaseQueue
+	waiters int // in all queues
+}
+
+// leaseQueue holds the clients that wait for one key.
+type leaseQueue struct {
+	*Machine
+	key     string
+	waiters []*leaseWaiter // sorted by ticket
+	last    uint64         // the highest ticket so far
+}
+
+// leaseWaiter is a client in a leaseQueue.
+type leaseWaiter struct {
+	ticket   uint64
+	request  *call         // its pending request, or nil
+	until    time.Duration // when that request gets its response or, without one, when the client is dropped
+	notified bool          // it has been sent "ready", and the key has been absent since
+}
+
+// waitForLease handles a wire.Wait or wire.Leave at the leader.
+func (m *Machine) waitForLease(c *call) {
+	q := m.leases.byKey[c.key]
+	if q == nil {
+		q = &leaseQueue{Machine: m, key: c.key}
+		m.leases.byKey[c.key] = q
+		m.tasks.schedule(m.config.HeartbeatInterval/4, q.tick)
+	}
+	change := &c.step.Change
+	w := &leaseWaiter{ticket: change.Ticket, request: c, until: m.mono + min(m.config.RetryInterval, m.config.ForwardTimeout/2)}
+	// A client that cannot use its turn, for example because another shard is down, must not block the others.
+	if at, found := q.find(w.ticket); w.ticket == 0 || found && q.waiters[at].notified {
+		w.ticket = min(max(uint64(m.minTimestamp(c)), q.last+1), wire.MaxTicket)
+	}
+	q.remove(func(old *leaseWaiter) bool { return old.ticket == change.Ticket })
+	switch {
+	case change.Action == wire.Leave:
+		q.respondTo(w)
+	case m.leases.waiters >= m.config.MaxWaiting/2: // leave room for the holders' requests
+		m.respond(c, callResult{status: wire.StatusOverloaded})
+		return
+	default:
+		m.removeWaitingCall(c)       // the queue has its own timer
+		if c.isForwardedByMember() { // now, so that the response needs no sync
+			c.dedupRecordAt = m.dedup.persistAccepted(c.forwarder, c.counter)
+		}
+		at, _ := q.find(w.ticket)
+		q.waiters, q.last = slices.Insert(q.waiters, at, w), max(q.last, w.ticket)
+		m.leases.waiters++
+	}
+	if q.notifyFirst(); w.ticket != change.Ticket {
+		q.respondTo(w) // the client needs its ticket to leave, and after a failover
+	}
+}
+
+// noteWrite is called when a command has written key.
+func (l *leaseQueues) noteWrite(key string) {
+	if q := l.byKey[key]; q != nil {
+		q.tasks.enqueue(q.notifyFirst)
+	}
+}
+
+func (q *leaseQueue) find(ticket uint64) (at int, found bool) {
+	return slices.BinarySearchFunc(q.waiters, ticket, func(w *leaseWaiter, t uint64) int { return cmp.Compare(w.ticket, t) })
+}
+
+// notifyFirst notifies the first client if the key is absent. It does not wait for the commit of a release, because the
+// acquisition follows it in the log.
+func (q *leaseQueue) notifyFirst() {
+	if len(q.waiters) == 0 || !q.logs.isLeading() {
+		return
+	}
+	cmd := command{Machine: q.Machine, log: q.logs.open, call: new(call)}
+	if v := cmd.lookup(q.key); v != nil && !v.Deleted && !v.ExpiredBy(q.minTimestamp(cmd.call)) {
+		q.remove(func(w *leaseWaiter) bool { return w.notified }) // one that has lost a race returns with its ticket
+	} else if first := q.waiters[0]; first.request != nil {
+		first.notified = true
+		q.respondTo(first)
+	}
+}
+
+// respondTo responds to the pending request of w, if it has one. The client then has one heartbeat interval to send its
+// next request.
+func (q *leaseQueue) respondTo(w *leaseWaiter) {
+	if w.request == nil {
+		return
+	}
+	effect := wire.Effect{Status: wire.StatusFound, Value: strconv.AppendUint(nil, w.ticket, 10)}
+	if w.notified {
+		effect.Status = wire.StatusNotFound
+	}
+	q.respond(w.request, callResult{status: effect.Status, value: encodeSingleKeyOutcome(&effect, false)})
+	w.request, w.until = nil, q.mono+q.config.HeartbeatInterval
+}
+
+// remove removes the clients for which drop returns true, and responds to their requests.
+func (q *leaseQueue) remove(drop func(*leaseWaiter) bool) {
+	q.waiters = slices.DeleteFunc(q.waiters, func(w *leaseWaiter) bool {
+		if !drop(w) {
+			return false
+		}
+		q.respondTo(w)
+		q.leases.waiters--
+		return true
+	})
+}
+
+// tick drops silent clients, ends long requests, and notices a key that has expired or was deleted by a plain write. It
+// runs until the queue is empty, or this node no longer leads the key's shard.
+func (q *leaseQueue) tick() {
+	ended := q.tasks.abandoned || !q.logs.isLeading() || !q.logs.open.Slots.Has(shard.SlotOf(q.key))
+	q.remove(func(w *leaseWaiter) bool { return ended || w.request == nil && w.until <= q.mono })
+	q.notifyFirst()
+	for _, w := range q.waiters {
+		if w.until <= q.mono {
+			q.respondTo(w)
+		}
+	}
+	if len(q.waiters) == 0 {
+		delete(q.leases.byKey, q.key)
+	} else {
+		q.tasks.schedule(q.config.HeartbeatInterval/4, q.tick)
+	}
+}
