@@ -77,6 +77,9 @@ type Input struct {
 	// reads and informs its peers.
 	Full   bool
 	Memory MemoryPressure
+	// Snapshotting reports that the shell is reading a snapshot of the cluster, which must not miss a deletion. The node
+	// then delays the collection of tombstones at all members.
+	Snapshotting bool
 
 	Request Request       // for InputRequest; InputCancel reads its ID
 	Message *wire.Message // for InputMessage; the machine retains parts of the body, so the caller must not reuse it

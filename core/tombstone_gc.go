@@ -29,6 +29,7 @@ type tombstoneCollector struct {
 	absence          causal.Packed  // context for a read that finds nothing
 	next             causal.Context // candidate watermark, adopted once all members cover its vector; zero if none
 	ready            bool           // no member imports writes with old timestamps any more
+	paused           bool           // see Input.Snapshotting
 	announceUntil    time.Duration  // durability reports stop then, unless some member still has tombstones
 
 	// A tombstone may be dropped when all members know that it is older than the garbage collection watermark, and this
@@ -62,6 +63,9 @@ func (c *tombstoneCollector) allowsCollection() bool {
 // canPromiseTimestamp reports whether this node's durability report may include a promise: a time that the timestamps
 // of all its later writes will exceed.
 func (c *tombstoneCollector) canPromiseTimestamp() bool {
+	if c.paused {
+		return false
+	}
 	return c.ready && c.configuration.AllReplicasServing()
 }
 

@@ -27,7 +27,8 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	// The time in the watch query may come from a clock that has since been set back. New writes can then have earlier
 	// timestamps, so that time must not make them count as expired.
 	now := max(l.clocks.timeForExpiry(), c.context.Clock, min(since.Expired, l.clock.Highest()))
-	a := watchResponseBuilder{limit: l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
+	scale := max(1, min(q.Limit, l.config.CopyBytes/l.config.ChunkBytes))
+	a := watchResponseBuilder{limit: scale * l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
 	from := uint64(1)
 	retired := func(r causal.ReplicaID) bool { return l.configuration.Retired(r, since.Epoch) }
 	if since.Epoch != 0 && since.Epoch == l.configuration.Epoch {
@@ -39,7 +40,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	look := func(v *store.Version) bool { return !v.HasWrite(isNew) || a.addVersion(v) }
 	next, last := cursor, true
 	if a.unlimited = len(q.Keys) > 0; !a.unlimited {
-		next, last = l.store.Changes(cursor, &l.servedShard.Slots, from, l.config.Limits.Changes, look)
+		next, last = l.store.Changes(cursor, &l.servedShard.Slots, from, scale*l.config.Limits.Changes, look)
 	} else {
 		a.context.Clock = l.clock.Highest() // covers the other keys, which are not examined
 	}

@@ -54,7 +54,7 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 	for _, one := range routes {
 		path := strings.NewReplacer("*key", "a", "*id", "1").Replace(one.path)
 		methods := []string{one.method}
-		if one.method == http.MethodGet && one.path != backupPath {
+		if one.method == http.MethodGet && one.path != backupPath && one.path != snapshotPath {
 			methods = append(methods, http.MethodHead)
 		}
 		for _, method := range methods {

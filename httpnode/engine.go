@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -52,6 +53,7 @@ type engine struct {
 	sends         outbox.Queue[core.Position, core.OutgoingMessage]
 	space         diskSpace
 	memory        memoryMonitor
+	snapshots     atomic.Int32 // see pauseTombstoneCollection
 
 	recording      *recording.File // nil if not recording
 	recordingEnded chan struct{}   // closed when the recording is full or its file is gone
@@ -286,6 +288,7 @@ func (e *engine) stepMachine(input core.Input) {
 	input.Wall = now.UnixMilli()
 	input.Mono = now.Sub(e.origin) + time.Nanosecond // never zero
 	input.Durable, input.Full, input.Memory = e.durable, e.space.full, e.memory.state
+	input.Snapshotting = e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
 		e.recording.RecordInput(&input)

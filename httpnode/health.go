@@ -12,13 +12,14 @@ import (
 
 // Paths of the monitoring endpoints, which are served in every state of the cluster.
 const (
-	healthPath  = "/healthz"
-	readyPath   = "/readyz"
-	startupPath = "/startupz"
-	metricsPath = "/metrics"
-	statusPath  = "/sequitur/status"
-	nodesPath   = "/sequitur/nodes"
-	backupPath  = "/sequitur/backup"
+	healthPath   = "/healthz"
+	readyPath    = "/readyz"
+	startupPath  = "/startupz"
+	metricsPath  = "/metrics"
+	statusPath   = "/sequitur/status"
+	nodesPath    = "/sequitur/nodes"
+	backupPath   = "/sequitur/backup"
+	snapshotPath = "/sequitur/snapshot"
 )
 
 // serveHealth responds with 200 as long as the process serves HTTP, regardless of the cluster's state.

@@ -624,6 +624,29 @@ paths:
         "409": {$ref: "#/components/responses/Conflict"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
+  /sequitur/snapshot:
+    get:
+      operationId: getSnapshot
+      tags: [node]
+      summary: Download a consistent snapshot of the cluster.
+      description: The source of `kvnode backup --cluster` and `kvnode export`.
+      security: [{secret: [read]}, {}]
+      parameters:
+        - {name: prefix, in: query, description: Only keys with this prefix., schema: {type: string}}
+      responses:
+        "200":
+          description: A stream in the backup format, in which the last entry of each key counts.
+          headers:
+            Trailer:
+              description: Announces the trailer X-Snapshot-Error, which gives the reason if the stream is incomplete.
+              schema: {type: string}
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
   /sequitur/openapi.yaml:
     get:
       operationId: getDescription

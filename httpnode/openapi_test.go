@@ -127,6 +127,9 @@ func queryReaders() map[string]func(query string) bool {
 			name, _, _ := strings.Cut(query, "=")
 			return onKey(wire.OpChange)(query) && optionKindOf(name) != optTTL
 		},
+		"getSnapshot": func(query string) bool {
+			return snapshotKeyPrefix(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody), nil) != ""
+		},
 		"listKeys page": func(query string) bool {
 			_, problem := parsePageQuery(query)
 			return !strings.Contains(problem, "is not a parameter")
@@ -144,7 +147,7 @@ func TestDescribedParameters(t *testing.T) {
 	candidates := map[string]bool{}
 	inspectSource(t, func(file string, n ast.Node) {
 		candidates[textOf(n)] = true
-		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "watch_stream.go"}, file) {
+		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "snapshot_handler.go", "watch_stream.go"}, file) {
 			ofURL, _ := s.X.(*ast.SelectorExpr)
 			if ofURL != nil && ofURL.Sel.Name == "URL" && strings.HasSuffix(s.Sel.Name, "Query") || s.Sel.Name == "FormValue" {
 				t.Errorf("%s reads a query: add it to queryReaders, and to this list", file)

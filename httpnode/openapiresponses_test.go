@@ -204,6 +204,7 @@ func TestDescribedResponses(t *testing.T) {
 		{Method: "GET", Path: nodesPath, Status: 200},
 		{Method: "GET", Path: metricsPath, Status: 200},
 		{Method: "GET", Path: backupPath, Status: 200},
+		{Method: "GET", Path: snapshotPath + "?prefix=a", Status: 200},
 		{Method: "GET", Path: openAPIPath, Status: 200},
 		{Method: "PUT", Path: apitest.ShardsPath + "reshard", Body: `{"shard-count":3}`, Status: 200},
 	} {

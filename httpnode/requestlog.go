@@ -15,7 +15,7 @@ import (
 // /healthz. These are served in every node state and do not count as client requests.
 func isPeerOrMonitoringPath(path string) bool {
 	switch path {
-	case peers.Path, healthPath, readyPath, startupPath, metricsPath, statusPath, nodesPath, backupPath, openAPIPath:
+	case peers.Path, healthPath, readyPath, startupPath, metricsPath, statusPath, nodesPath, backupPath, snapshotPath, openAPIPath:
 		return true
 	default:
 		return false

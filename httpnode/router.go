@@ -61,6 +61,7 @@ func (n *Node) routes(a *clientAPI) []route {
 		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
 		{get, metricsPath, auth.Observe, nil, false, n.newMetricsHandler()},
 		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).serveBackup},
+		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, (&snapshotHandler{node: n, busy: make(chan struct{}, maxConcurrentSnapshots)}).serveSnapshot},
 		{post, peers.Path, auth.Public, nil, false, n.servePeerMessages}, // requirePeerAuthAndTLS authenticates the peer
 	}
 }
@@ -79,7 +80,7 @@ func (n *Node) newRouter(routes []route) http.Handler {
 		t := &routes[i]
 		handle := n.withAuthorization(t)
 		router.Handle(t.method, t.path, handle)
-		if t.method == http.MethodGet && t.path != backupPath {
+		if t.method == http.MethodGet && t.path != backupPath && t.path != snapshotPath {
 			router.HEAD(t.path, handle) // net/http leaves the body out
 		}
 	}

@@ -39,13 +39,16 @@ type backupFileReport struct {
 }
 
 func newBackupCommand(env environment) *cobra.Command {
-	var asJSON, overwrite bool
+	var asJSON, overwrite, cluster, allowStale bool
 	command := &cobra.Command{
 		Use:   "backup ADDRESS FILE|-",
-		Short: "Back up the data of a running node",
-		Long: `backup writes a point-in-time snapshot of all keys that the node at ADDRESS has on disk to FILE. The node keeps
-serving. A node holds only the keys of its shard, so a backup of the cluster is one backup from each shard; these are
-taken at different moments. Use kvnode restore to restore them.
+		Short: "Back up a running cluster, or one node",
+		Long: `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
+ADDRESS can be any node. The snapshot has all of a transaction or none, and every write that a quorum acknowledged
+before the backup began. Use kvnode restore to restore it.
+
+Without --cluster, backup copies only the keys that the node at ADDRESS has on disk, which are those of its shard. That
+works in any state of the cluster, but the backups of two shards are not consistent with each other.
 
 The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
 the first one is running.
@@ -54,7 +57,7 @@ If FILE is -, the backup goes to standard output, and is validated as it is writ
 output is not a valid backup, and kvnode restore rejects it.`,
 		Args: exactArgs(2, "backup requires a node address and a file name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args[:1])
+			source, err := newBackupSource(cmd, env, args, cluster, allowStale)
 			if err != nil {
 				return err
 			}
@@ -70,7 +73,7 @@ output is not a valid backup, and kvnode restore rejects it.`,
 			}
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
-			report, err := save(ctx, env, v, address, args[1])
+			report, err := save(ctx, env, source, args[1])
 			if err != nil {
 				return err
 			}
@@ -83,11 +86,40 @@ output is not a valid backup, and kvnode restore rejects it.`,
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
+	command.Flags().BoolVar(&cluster, "cluster", false, "back up all shards as one consistent snapshot")
+	command.Flags().BoolVar(&allowStale, "allow-stale", false, "with --cluster: proceed without a quorum, although recent writes may be missing")
 	addClientFlags(command)
 	return command
 }
 
+// backupSource writes a backup to file, and returns its header and summary.
+type backupSource func(ctx context.Context, file io.Writer) (*backupFileReport, error)
+
+func newBackupSource(cmd *cobra.Command, env environment, args []string, cluster, allowStale bool) (backupSource, error) {
+	nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args[:1])
+	switch {
+	case err != nil:
+		return nil, err
+	case cluster:
+		client := &retryingClient{baseURL: nc.baseURL(address), client: nc.newHTTPClient(new(http.Transport))}
+		request := snapshotRequest{env: env, client: client, allowStale: allowStale}
+		if args[1] != stdioName {
+			request.tempDir = filepath.Dir(args[1])
+		}
+		return request.writeBackup, nil
+	case allowStale:
+		return nil, usagef("--allow-stale requires --cluster")
+	}
+	return func(ctx context.Context, file io.Writer) (*backupFileReport, error) {
+		return fetchBackup(ctx, env, nc, address, file)
+	}, nil
+}
+
 func (r *backupFileReport) summaryLine() string {
+	if r.Scope == backup.ScopeCluster {
+		return fmt.Sprintf("%s: %s of cluster %s at %s, %.1f MiB",
+			r.File, words.Counted(r.Keys, "key"), r.Cluster, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
+	}
 	origin := r.Address
 	if r.Shard != "" {
 		origin += ", shard " + r.Shard
@@ -144,7 +176,7 @@ func createPrivateFile(path string) (*os.File, error) {
 
 // backupToFile writes a backup to a temporary file, verifies it by reading it back, and renames it to path. On an
 // error it removes the temporary file.
-func backupToFile(ctx context.Context, env environment, nc *nodeClient, address, path string) (report *backupFileReport, err error) {
+func backupToFile(ctx context.Context, env environment, source backupSource, path string) (report *backupFileReport, err error) {
 	part := path + partSuffix
 	file, err := createPrivateFile(part)
 	if err != nil {
@@ -155,7 +187,7 @@ func backupToFile(ctx context.Context, env environment, nc *nodeClient, address,
 			err = errors.Join(err, os.Remove(part))
 		}
 	}()
-	sent, err := fetchBackup(ctx, env, nc, address, file)
+	sent, err := source(ctx, file)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -176,12 +208,12 @@ func backupToFile(ctx context.Context, env environment, nc *nodeClient, address,
 }
 
 // backupToStdout writes a backup to standard output.
-func backupToStdout(ctx context.Context, env environment, nc *nodeClient, address, _ string) (*backupFileReport, error) {
+func backupToStdout(ctx context.Context, env environment, source backupSource, _ string) (*backupFileReport, error) {
 	if isTerminal(env.stdout) {
 		return nil, usagef("cannot write a binary backup to a terminal; redirect standard output to a file or a pipe")
 	}
 	out := &countingWriter{Writer: env.stdout}
-	sent, err := fetchBackup(ctx, env, nc, address, out)
+	sent, err := source(ctx, out)
 	switch {
 	case out.err != nil:
 		return nil, fmt.Errorf("cannot write the backup: %w", out.err)
@@ -215,7 +247,7 @@ func syncDirectory(path string) error {
 }
 
 // fetchBackup downloads the backup of the node at address to file, and validates the data as it arrives.
-func fetchBackup(parent context.Context, env environment, nc *nodeClient, address string, file io.Writer) (*backup.Reader, error) {
+func fetchBackup(parent context.Context, env environment, nc *nodeClient, address string, file io.Writer) (*backupFileReport, error) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	idle := time.AfterFunc(backupIdleTimeout, cancel)
@@ -252,7 +284,7 @@ func fetchBackup(parent context.Context, env environment, nc *nodeClient, addres
 	defer bar.finish()
 	for {
 		if _, err := reader.Next(); errors.Is(err, io.EOF) {
-			return reader, nil
+			return &backupFileReport{Header: reader.Header, Summary: reader.Summary}, nil
 		} else if err != nil {
 			return nil, failed(err)
 		}
@@ -271,7 +303,7 @@ func backupResponseError(address string, response *http.Response) error {
 		return fmt.Errorf("%s returned HTTP status %d instead of a backup; check that it is a node of a compatible release", address, response.StatusCode)
 	}
 	reason, _ := explainAccessDenial(response.StatusCode, refusal.Error)
-	return fmt.Errorf("%s rejected the backup request: %s", address, reason)
+	return fmt.Errorf("%s rejected the request: %s", address, reason)
 }
 
 // idleTimeoutReader restarts timer on every read, so that the timer fires only if the download stalls.
@@ -304,6 +336,9 @@ func readBackup(ctx context.Context, env environment, path string, onEntry func(
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	if reader.Header.Scope == backup.ScopeStream {
+		return nil, fmt.Errorf("%s is a download of /sequitur/snapshot, not a backup; use kvnode backup --cluster", path)
+	}
 	bar := newProgressBar(env, "checking "+filepath.Base(path), reader.Header.Expected)
 	defer bar.finish()
 	for {
@@ -312,7 +347,7 @@ func readBackup(ctx context.Context, env environment, path string, onEntry func(
 			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary}, nil
 		}
 		if err == nil && ctx.Err() != nil {
-			err = errors.New("interrupted")
+			err = errInterrupted
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)

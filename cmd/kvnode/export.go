@@ -1,19 +1,20 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
@@ -24,11 +25,11 @@ func newExportCommand(env environment) *cobra.Command {
 		Use:   "export URL",
 		Short: "Export all keys and values as JSON lines",
 		Long: `export writes every key of the cluster to standard output, in byte order, as lines such as {"key":"a","value":1}.
-URL can be any node. Clients can keep writing during an export: a key that exists throughout appears exactly once, with
-a value that it had at some point.
+URL can be any node. Clients can keep writing: the export is a consistent snapshot, with all of a transaction or none.
+A large snapshot is sorted in a temporary file in $TMPDIR. A nonzero exit code means that the export is incomplete.
 
-With --continue FILE, export appends to FILE after its last complete line, so running the same command again resumes
-an interrupted export. A nonzero exit code means that the export is incomplete.`,
+With --continue FILE, export appends the keys after the last complete line of FILE. They come from a new snapshot, so
+the file as a whole is consistent only if one run has written it.`,
 		Args: exactArgs(1, "export requires a node URL (http://host:port)"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			store, err := settingSource{cmd, env.getenv}.newRetryingClient(args[0], 1)
@@ -58,64 +59,33 @@ an interrupted export. A nonzero exit code means that the export is incomplete.`
 // exportKeys writes to w all keys that begin with prefix and sort after afterKey, with their values. It then prints how
 // many keys it exported.
 func exportKeys(ctx context.Context, env environment, client *retryingClient, w io.Writer, prefix, afterKey string) error {
-	query := url.Values{"values": {"true"}, "prefix": {prefix}}
-	if afterKey != "" { // afterKey begins with prefix; repeating a long prefix would make the URL too long for a node
-		query.Set("after-prefix", afterKey[len(prefix):])
+	s, err := snapshotRequest{env: env, client: client, prefix: prefix, allowStale: true}.download(ctx)
+	if err != nil {
+		return fmt.Errorf("no keys were exported: %w", err)
 	}
-	keys := uint64(0)
-	for next := "/key-value-store-keys?" + query.Encode(); next != ""; {
-		text, _, err := client.send(ctx, "GET", next, "", "")
-		if err != nil {
-			if ctx.Err() != nil {
-				err = errors.New("interrupted")
-			}
-			return fmt.Errorf("the export is incomplete after %s: %w", words.Counted(keys, "key"), err)
-		}
-		var entries [][]byte
-		if entries, next, err = splitListingPage(text); err != nil {
-			return err
-		}
-		lines := bytes.Join(append(entries, nil), []byte{'\n'})
-		if _, err := w.Write(lines); err != nil {
-			return fmt.Errorf("cannot write the exported keys: %w", err)
-		}
-		keys += uint64(len(entries))
+	defer s.close()
+	progress := env
+	if isTerminal(w) { // a bar would overwrite the keys
+		progress.stderr = io.Discard
 	}
-	_, err := fmt.Fprintf(env.stderr, "%s exported\n", words.Counted(keys, "key"))
+	out, keys := bufio.NewWriterSize(w, 64<<10), 0
+	_, err = s.writeKeys(ctx, progress, func(e *core.BackupEntry) error {
+		if e.Key <= afterKey {
+			return nil
+		}
+		entry := httpnode.Entry{Key: e.Key, Value: e.Value}
+		if e.TTL != 0 { // in whole seconds, like a listing, so that repeated imports do not extend it
+			entry.Expires = time.Unix(e.Time.Millis()/1000+int64(e.TTL), 0)
+		}
+		keys++
+		_, err := out.Write(append(httpnode.AppendEntry(out.AvailableBuffer(), &entry), '\n'))
+		return err
+	})
+	if err = cmp.Or(err, out.Flush()); err != nil {
+		return fmt.Errorf("the export is incomplete: %w", err)
+	}
+	_, err = fmt.Fprintf(env.stderr, "%s exported\n", words.Counted(keys, "key"))
 	return err
-}
-
-var errNotKeyListing = errors.New("the response is not a key listing; check that the URL is a node of a compatible release")
-
-// splitListingPage returns the raw JSON of each entry in a listing page, and the link to the next page. It has no limit
-// on the nesting depth of values.
-func splitListingPage(page []byte) (entries [][]byte, next string, err error) {
-	_, rest, ok := bytes.Cut(page, []byte(`"entries":[`))
-	if !ok {
-		return nil, "", errNotKeyListing
-	}
-	start, depth := 0, 0
-	for i := 0; i < len(rest); i++ {
-		switch c := rest[i]; {
-		case c == '"':
-			i += cmp.Or(jsonStringLength(rest[i:]), len(rest)) - 1
-		case c == '{' || c == '[':
-			if depth++; depth == 1 {
-				start = i
-			}
-		case depth == 0 && c == ']':
-			var end struct{ Next string }
-			if err := json.Unmarshal(append([]byte(`{"":0`), rest[i+1:]...), &end); err != nil {
-				return nil, "", errNotKeyListing
-			}
-			return entries, end.Next, nil
-		case c == '}' || c == ']':
-			if depth--; depth == 0 {
-				entries = append(entries, rest[start:i+1])
-			}
-		}
-	}
-	return nil, "", errNotKeyListing
 }
 
 // openExportForResume opens or creates the file of an export with the given prefix, and returns the last key in it. An

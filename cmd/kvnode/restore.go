@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 )
 
@@ -23,6 +25,7 @@ type restoreReport struct {
 
 func newRestoreCommand(env environment) *cobra.Command {
 	var asJSON, check bool
+	part := restorePart{1, 1}
 	command := &cobra.Command{
 		Use:   "restore FILE...",
 		Short: "Create a data directory for a new node from backups",
@@ -34,8 +37,9 @@ A node started in that directory is a new node. It bootstraps a cluster with the
 their cluster, and imports each key into the shard that owns it. Newer values in the cluster are kept. GET /readyz
 reports the progress until all keys are imported.
 
-To rebuild a cluster, start one node from the backup of each shard, or one node from all backups, and start the other
-nodes with empty directories.`,
+To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
+ones. The node holds the backup in memory until it is imported. To spread a large backup over N nodes, restore it into
+each of their directories, with --part 1/N to --part N/N.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usagef("restore requires at least one backup file")
@@ -53,7 +57,7 @@ nodes with empty directories.`,
 				}
 				report, err = checkBackups(ctx, env, args)
 			} else {
-				report, err = restoreToConfiguredDir(ctx, env, settingSource{cmd, env.getenv}, args)
+				report, err = restoreToConfiguredDir(ctx, env, settingSource{cmd, env.getenv}, args, part)
 			}
 			if err != nil {
 				return err
@@ -66,6 +70,7 @@ nodes with empty directories.`,
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
+	command.Flags().Var(&part, "part", "restore only part `I/N` of the keys; other nodes must restore the other parts")
 	addSettingFlags(command, selectSettings(new(nodeOptions).settings(), dataDir, socketAddress))
 	return command
 }
@@ -99,7 +104,7 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 }
 
 // restoreToConfiguredDir restores into the data directory that the settings select.
-func restoreToConfiguredDir(ctx context.Context, env environment, settings settingSource, files []string) (*restoreReport, error) {
+func restoreToConfiguredDir(ctx context.Context, env environment, settings settingSource, files []string, part restorePart) (*restoreReport, error) {
 	o := new(nodeOptions)
 	if err := settings.parseIntoFields(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
 		return nil, err
@@ -111,12 +116,12 @@ func restoreToConfiguredDir(ctx context.Context, env environment, settings setti
 	case o.storage.dir == "":
 		return nil, usagef("restore needs a data directory, but IN_MEMORY is set; unset it")
 	}
-	return restoreToDir(ctx, env, files, o.storage.dir)
+	return restoreToDir(ctx, env, files, part, o.storage.dir)
 }
 
 // restoreToDir writes the contents of the backup files to the data directory dir. It validates all files before it
 // writes anything.
-func restoreToDir(ctx context.Context, env environment, files []string, dir string) (*restoreReport, error) {
+func restoreToDir(ctx context.Context, env environment, files []string, part restorePart, dir string) (*restoreReport, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, usageError{err}
@@ -138,7 +143,7 @@ func restoreToDir(ctx context.Context, env environment, files []string, dir stri
 	if err != nil {
 		return nil, classifyDiskError(err)
 	}
-	report.Entries, err = writeImportRecords(ctx, env, filling, files)
+	report.Entries, err = writeImportRecords(ctx, env, filling, files, part)
 	if failed := filling.Close(); err == nil {
 		err = failed // after a failed write, Close would only repeat that error
 	}
@@ -150,10 +155,13 @@ func restoreToDir(ctx context.Context, env environment, files []string, dir stri
 
 // writeImportRecords writes every entry of the backup files to the data directory, as records that the node imports
 // when it starts. It returns the number of entries.
-func writeImportRecords(ctx context.Context, env environment, filling *disk.RestoreWriter, files []string) (entries uint64, err error) {
-	end := core.EndOfImportRecords
+func writeImportRecords(ctx context.Context, env environment, filling *disk.RestoreWriter, files []string, part restorePart) (entries uint64, err error) {
+	end, clock := core.EndOfImportRecords, uint64(0)
 	for _, path := range files {
-		_, err := readBackup(ctx, env, path, func(s *core.BackupEntry) error {
+		file, err := readBackup(ctx, env, path, func(s *core.BackupEntry) error {
+			if !part.has(s.Key) {
+				return nil
+			}
 			if s.TTL != 0 {
 				end = core.EndOfImportRecordsWithTTL
 			}
@@ -163,11 +171,50 @@ func writeImportRecords(ctx context.Context, env environment, filling *disk.Rest
 		if err != nil {
 			return 0, err
 		}
+		clock = max(clock, file.Clock)
 	}
-	for _, r := range end(entries) {
+	records := entries
+	for _, marker := range clockMarkers(hlc.Time(clock)) {
+		records++
+		if err := filling.Add(core.ImportRecord(records, &marker)); err != nil {
+			return 0, err
+		}
+	}
+	for _, r := range end(records) {
 		if err := filling.Add(r); err != nil {
 			return 0, err
 		}
 	}
 	return entries, filling.Complete()
+}
+
+// clockMarkers returns the deletion of an unused key in each slot, with the timestamp clock, unless that is zero.
+// Importing them advances the hybrid clock of every shard. New fencing tokens then exceed those of leases that were
+// released before the backup, even if the old cluster's clocks were ahead.
+func clockMarkers(clock hlc.Time) (markers []core.BackupEntry) {
+	var marked [shard.Slots]bool
+	for i := 0; clock != 0 && len(markers) < shard.Slots; i++ {
+		key := fmt.Sprintf("sequitur-restore-%v-%d", clock, i)
+		if slot := shard.SlotOf(key); !marked[slot] {
+			marked[slot], markers = true, append(markers, core.BackupEntry{Key: key, Deleted: true, Time: clock})
+		}
+	}
+	return markers
+}
+
+// restorePart is the value of --part. index counts from 1.
+type restorePart struct{ index, count int }
+
+func (p *restorePart) has(key string) bool { return int(shard.SlotOf(key))%p.count == p.index-1 }
+
+func (p *restorePart) String() string { return fmt.Sprintf("%d/%d", p.index, p.count) }
+
+func (p *restorePart) Type() string { return "part" }
+
+func (p *restorePart) Set(text string) error {
+	_, err := fmt.Sscanf(text, "%d/%d", &p.index, &p.count)
+	if err != nil || p.String() != text || p.index < 1 || p.index > p.count || p.count > shard.Slots {
+		return fmt.Errorf("expected I/N with 1 <= I <= N <= %d, such as 2/3", shard.Slots)
+	}
+	return nil
 }

@@ -127,6 +127,7 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	environment := map[string]string{"SOCKET_ADDRESS": address, "CERTS_DIR": dir}
 	for _, args := range [][]string{
 		{"status", address}, {"backup", address, filepath.Join(out, "backup")}, {"import", address, lines}, {"export", address}, {"healthcheck", address},
+		{"backup", "--cluster", address, filepath.Join(out, "cluster")},
 	} {
 		if args[0] != "healthcheck" { // it needs no credentials
 			if code, _, said := runWithEnv(t, nil, args...); code == exitOK {

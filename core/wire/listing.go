@@ -15,7 +15,7 @@ type Listing struct {
 	Epoch  uint64 // configuration epoch of the requester; responses from different layouts cannot be combined
 	Prefix string // only keys with this prefix
 	After  string // only keys greater than this one
-	Limit  int    // maximum number of keys
+	Limit  int    // maximum number of keys; with Since, a factor for the usual size of a part, or 0
 	Values bool   // include the values
 
 	Keys  []string      // if not empty, only these keys; sorted

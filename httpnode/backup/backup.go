@@ -1,5 +1,5 @@
-// Package backup reads and writes backup files. A backup holds the current version of each key of one node at one
-// instant.
+// Package backup reads and writes backup files. A backup holds the current version of each key of one node, or of
+// a whole cluster.
 //
 //	Sequitur backup, format N⏎
 //	block…
@@ -53,7 +53,24 @@ type Header struct {
 	Time     time.Time `json:"time"`         // start of the backup, by the node's clock
 	Expected uint64    `json:"expected"`     // approximate number of entries
 	Expiring bool      `json:"-"`            // entries may expire; encoded in the format number
+
+	Scope Scope  `json:"scope,omitempty"`
+	Clock uint64 `json:"clock,omitempty,string"` // a hybrid time that the restored cluster's timestamps must exceed, or 0
+	Stale string `json:"stale,omitempty"`        // the reason why a snapshot of a cluster may lack acknowledged writes, or ""
 }
+
+// Scope specifies what the entries of a backup represent.
+type Scope string
+
+// The scopes.
+const (
+	ScopeNode    Scope = ""        // the keys and deletions of one node; the latest timestamp of a key wins
+	ScopeCluster Scope = "cluster" // a consistent snapshot of all shards, with one entry for each existing key
+	ScopeStream  Scope = "stream"  // such a snapshot as a node sends it; the last entry of a key wins, whatever its timestamp
+)
+
+// ErrorTrailer is the HTTP trailer in which a node explains why a ScopeStream is incomplete.
+const ErrorTrailer = "X-Snapshot-Error"
 
 // Summary counts the entries of a backup.
 type Summary struct {

@@ -49,6 +49,11 @@ func (w *Writer) Add(s *core.BackupEntry) error {
 	if len(w.block) < blockSize {
 		return nil
 	}
+	return w.Flush()
+}
+
+// Flush writes the current block of entries, even if it is empty.
+func (w *Writer) Flush() error {
 	if err := w.flushBlock(); err != nil {
 		return err
 	}

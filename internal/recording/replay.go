@@ -150,6 +150,7 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
 		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
+		Snapshotting: first&inputSnapshotting != 0,
 		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
 	}
 	switch p.Input.Kind {

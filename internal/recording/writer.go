@@ -77,18 +77,22 @@ func (w *Writer) Flush() {
 	}
 }
 
-// Bit layout of the first byte of an encoded input. It holds the kind of the input, and flags for a full disk and for
-// low memory.
+// Bit layout of the first byte of an encoded input. It holds the kind of the input, and flags for a full disk, low
+// memory and a snapshot in progress.
 const (
-	inputDiskFull = 1 << 7
-	memoryShift   = 5
-	kindMask      = 1<<memoryShift - 1
+	inputDiskFull     = 1 << 7
+	memoryShift       = 5
+	inputSnapshotting = 1 << 4
+	kindMask          = inputSnapshotting - 1
 )
 
 // RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
 // too.
 func (w *Writer) RecordInput(in *core.Input) {
 	first := byte(in.Kind) | byte(in.Memory)<<memoryShift
+	if in.Snapshotting {
+		first |= inputSnapshotting
+	}
 	if in.Full {
 		first |= inputDiskFull
 	}

@@ -313,8 +313,8 @@ var table = []packagePolicy{
 	},
 	{
 		packages:  "./cmd/kvnode/...",
-		allow:     append([]string{"./httpnode/...", "./core/...", "./internal/auth", "./internal/base/lines", "./internal/base/logbuf", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
-		testAllow: []string{"./internal/test/api", "./internal/recording"},
+		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/lines", "./internal/base/logbuf", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording"},
 	},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the

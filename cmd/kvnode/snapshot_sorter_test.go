@@ -1,0 +1,48 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/httpnode/backup"
+)
+
+// TestEntrySorter checks that the last entry of a key wins, whatever its timestamp, with any number of runs.
+func TestEntrySorter(t *testing.T) {
+	for _, limit := range []int{1, 5000, sorterMemory} {
+		random, s, model := rand.New(rand.NewPCG(1, 2)), entrySorter{dir: t.TempDir(), limit: limit}, map[string]string{}
+		t.Cleanup(s.close)
+		for i := range 500 {
+			e := core.BackupEntry{Key: fmt.Sprintf("%03d", random.IntN(100)), Time: 1 + hlc.Time(random.IntN(3)), Deleted: random.IntN(4) == 0}
+			if delete(model, e.Key); !e.Deleted {
+				e.Value, model[e.Key] = fmt.Append(nil, i), fmt.Sprint(e.Key, "=", i)
+			}
+			if err := s.add(e); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var got []string
+		collect := func(e *core.BackupEntry) error {
+			got = append(got, e.Key+"="+string(e.Value))
+			return nil
+		}
+		if err, want := s.forEach(collect), slices.Sorted(maps.Values(model)); err != nil || !slices.Equal(got, want) {
+			t.Errorf("limit %d: %v\ngot  %v\nwant %v", limit, err, got, want)
+		}
+		if limit == sorterMemory {
+			continue
+		}
+		if _, err := s.file.WriteAt([]byte("damage"), s.ends[0]-50); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.forEach(collect); !errors.Is(err, backup.ErrDamaged) {
+			t.Errorf("limit %d: a damaged temporary file results in %v", limit, err)
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package httpnode
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+const (
+	snapshotRequestTimeout = 10 * time.Second
+
+	// A snapshot fails if the rounds after the scan of all keys take longer than both of these.
+	minCatchUpTime = time.Minute
+	catchUpFactor  = 10 // times the duration of the scan
+
+	// Sizes as multiples of core.Config.ChunkBytes.
+	catchUpRoundScale = 256 // the parts of all shards together
+	scanPartScale     = 8   // small enough that other requests do not wait long for an owner
+)
+
+var (
+	errSnapshotOutdated = errors.New("a replica has failed or dropped tombstones during the snapshot")
+	errSnapshotOutpaced = errors.New("keys change faster than the snapshot can be transferred")
+)
+
+// clusterSnapshot reads one causally complete state of all shards, with whole transactions (SPEC §27). Like a new
+// watcher, it reads all keys, and then the changes that these depend on. It keeps only one round of responses in memory.
+type clusterSnapshot struct {
+	engine        *engine
+	configuration *view.Configuration
+	prefix        string
+	start         causal.Context // the snapshot includes at least these writes
+}
+
+// runBarriers commits an entry in the log of each shard, and adds it to s.start. A replica that has the entry also has
+// every write that a quorum acknowledged before. An error means that some shard has committed nothing.
+func (s *clusterSnapshot) runBarriers(ctx context.Context) error {
+	shards := s.configuration.Shards
+	responses := make([]core.Response, len(shards))
+	var running sync.WaitGroup
+	for i := range shards {
+		running.Go(func() { responses[i] = s.request(ctx, barrierRequest(&shards[i].Slots)) })
+	}
+	running.Wait()
+	var failed error
+	for i, r := range responses {
+		if r.Status != wire.StatusUnmet {
+			failed = fmt.Errorf("shard %v has no quorum that can commit", shards[i].ID)
+		} else if _, _, err := s.configuration.Tokens.Merge(&s.start, string(r.Token), nil, nil); err != nil {
+			failed = err
+		}
+	}
+	return failed
+}
+
+// barrierRequest returns a command in one of slots that logs nothing but its idempotency record: the check of a
+// condition on a key that does not exist.
+func barrierRequest(slots *shard.Set) core.Request {
+	name := rand.Text()
+	key := name
+	for i := 0; !slots.Has(shard.SlotOf(key)); i++ {
+		key = name + strconv.Itoa(i)
+	}
+	write := wire.Write{ID: wire.GeneratedIDPrefix + name, Changes: []wire.Change{{Key: key, Action: wire.Check, If: wire.Condition{Asked: true}}}}
+	return core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &write)}
+}
+
+// read passes batches of entries to emit. If it returns nil, the last entries of all keys form the snapshot.
+func (s *clusterSnapshot) read(ctx context.Context, emit func([]wire.Entry) error) error {
+	p := page.New(s.configuration, page.Query{Prefix: s.prefix, Values: true, Since: new(page.WatchPosition), Least: &s.start}, "")
+	began := time.Now()
+	scanned := began
+	for more := true; more; {
+		scanning, err := s.readRound(ctx, p)
+		switch {
+		case err != nil:
+			return err
+		case scanning:
+			scanned = time.Now()
+		case time.Since(scanned) > max(minCatchUpTime, catchUpFactor*scanned.Sub(began)):
+			return errSnapshotOutpaced
+		}
+		more = p.MergeResponses(false)
+		if err := emit(p.DrainChanges()); err != nil {
+			return err
+		}
+	}
+	if p.MayLackDependencies() {
+		return errSnapshotOutdated
+	}
+	return nil
+}
+
+// readRound adds the next part of each shard to p, and reports whether it belongs to the scan of all keys.
+func (s *clusterSnapshot) readRound(ctx context.Context, p *page.Page) (scanning bool, err error) {
+	responses := make([]*core.Response, len(p.Sources))
+	var running sync.WaitGroup
+	for i := range p.Sources {
+		source := &p.Sources[i]
+		if !source.NeedsQuery() {
+			continue
+		}
+		// The snapshot is complete only after a round that outruns the writers, so these rounds use large parts.
+		query := p.NextQuery(source)
+		query.Limit = max(scanPartScale, catchUpRoundScale/len(p.Sources))
+		if query.Since.Epoch == 0 && !query.Decisions {
+			query.Limit, scanning = scanPartScale, true
+		}
+		request := core.Request{Op: wire.OpList, Shard: source.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &query)}
+		running.Go(func() { responses[i] = new(s.request(ctx, request)) })
+	}
+	running.Wait()
+	for i, r := range responses {
+		switch source := &p.Sources[i]; {
+		case r == nil:
+		case ctx.Err() != nil:
+			return false, errors.New("the node is stopping, or the client has lost its permission")
+		case r.Status == wire.StatusUncovered:
+			return false, errSnapshotOutdated
+		case r.Status == wire.StatusMoved, r.Status == wire.StatusNoShard:
+			return false, errors.New("the members or shards have changed during the snapshot")
+		case r.Status != wire.StatusAnswered:
+			return false, fmt.Errorf("shard %v is unavailable: %s", source.Shard, cmp.Or(r.Reason, "its replicas are down or lack writes"))
+		default:
+			if err := source.AddResponse(r.Value, r.Have, r.Clock); err != nil {
+				return false, fmt.Errorf("invalid response from shard %v: %w", source.Shard, err)
+			}
+			p.MergeToken(string(r.Token))
+		}
+	}
+	return scanning, nil
+}
+
+func (s *clusterSnapshot) request(ctx context.Context, request core.Request) core.Response {
+	ctx, cancel := context.WithTimeout(ctx, snapshotRequestTimeout)
+	defer cancel()
+	c := s.engine.pool.newCall() // not released, because the response refers to its buffer
+	s.engine.submit(ctx, c, request)
+	return c.response
+}

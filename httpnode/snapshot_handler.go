@@ -1,0 +1,130 @@
+package httpnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/julienschmidt/httprouter"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/backup"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+)
+
+const (
+	maxConcurrentSnapshots = 4
+
+	// The watermark can still rise for a few heartbeats after a node has paused tombstone collection, which fails a
+	// snapshot. A snapshot of many keys waits for that time. A smaller one is cheap to repeat, so it starts at once, and
+	// if it fails, the pause lasts until the client's retry.
+	watermarkSettleTime = 1500 * time.Millisecond
+	largeSnapshotKeys   = 200_000
+	snapshotRetryGrace  = 5 * time.Second
+)
+
+// snapshotHandler streams consistent snapshots of the whole cluster, for kvnode backup --cluster and kvnode export.
+type snapshotHandler struct {
+	node *Node
+	busy chan struct{} // semaphore
+}
+
+func snapshotKeyPrefix(r *http.Request, _ httprouter.Params) string {
+	return r.URL.Query().Get("prefix")
+}
+
+// serveSnapshot sends the keys under a prefix as a backup.ScopeStream. If it fails after the header, the stream lacks
+// its summary, and a trailer gives the reason.
+func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	e, prefix := h.node.engine, snapshotKeyPrefix(r, params)
+	reason, c := e.notServingReason(), e.currentConfiguration()
+	if reason != "" || c == nil {
+		writeUnavailable(w, r, reason)
+		return
+	}
+	select {
+	case h.busy <- struct{}{}:
+		defer func() { <-h.busy }()
+	default:
+		writeUnavailable(w, r, "Too many backups and exports are in progress at this node; try again later")
+		return
+	}
+	ctx, done := h.node.guard.ContextWhileAuthorized(r, auth.Read, prefix)
+	defer done()
+	defer context.AfterFunc(h.node.broadcaster.streamsCtx, done)()
+	defer e.pauseTombstoneCollection()()
+
+	header := backup.Header{
+		Scope: backup.ScopeStream, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
+		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true, Stale: h.node.restoreProgressMessage(),
+	}
+	stats := e.snapshotStats()
+	if header.Expected = stats.Keys * uint64(len(c.Shards)); header.Expected > largeSnapshotKeys && stats.Tombstones > 0 {
+		sleepUnlessDone(ctx, watermarkSettleTime)
+	}
+	snapshot := clusterSnapshot{engine: e, configuration: c, prefix: prefix}
+	if err := snapshot.runBarriers(ctx); err != nil {
+		header.Stale = err.Error()
+	}
+	header.Clock = uint64(snapshot.start.Clock)
+
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Trailer", backup.ErrorTrailer)
+	setNoStore(w.Header())
+	err := writeSnapshot(ctx, w, header, &snapshot)
+	if errors.Is(err, errSnapshotOutdated) {
+		time.AfterFunc(snapshotRetryGrace, e.pauseTombstoneCollection())
+	}
+	if err != nil {
+		w.Header().Set(backup.ErrorTrailer, err.Error())
+	}
+}
+
+func writeSnapshot(ctx context.Context, w http.ResponseWriter, header backup.Header, snapshot *clusterSnapshot) error {
+	controller := http.NewResponseController(w)
+	writer, err := backup.NewWriter(&deadlineWriter{w, controller}, header)
+	if err != nil {
+		return err
+	}
+	var flushed time.Time
+	err = snapshot.read(ctx, func(entries []wire.Entry) error {
+		for i := range entries {
+			if err := writer.Add(new(backupEntryOfChange(&entries[i]))); err != nil {
+				return err
+			}
+		}
+		if time.Since(flushed) < time.Second {
+			return nil
+		}
+		flushed = time.Now() // the client must see progress even if few keys have the prefix
+		err := writer.Flush()
+		_ = controller.Flush() // the next write reports a broken connection
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return writer.Close()
+}
+
+// backupEntryOfChange converts a changed key. An entry expires a whole number of seconds after its timestamp, but a
+// counter or set need not, so its timestamp is lowered by up to a second to keep the exact expiry time.
+func backupEntryOfChange(e *wire.Entry) core.BackupEntry {
+	entry := core.BackupEntry{Key: string(e.Key), Value: e.Value, Deleted: e.Deleted, Time: e.Clock}
+	if e.Expires != 0 {
+		second := hlc.At(1000)
+		seconds := max(1, (e.Expires-min(e.Clock, e.Expires)+second-1)/second)
+		entry.Time, entry.TTL = e.Expires-seconds*second, uint32(seconds)
+	}
+	return entry
+}
+
+// pauseTombstoneCollection makes the whole cluster keep new tombstones until resume is called.
+func (e *engine) pauseTombstoneCollection() (resume func()) {
+	e.snapshots.Add(1)
+	return func() { e.snapshots.Add(-1) }
+}
