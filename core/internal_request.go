@@ -150,6 +150,9 @@ func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) Req
 // scheduleRetry arranges for the function again to run after a short delay. It returns false if it is too late to
 // retry.
 func (e *internalTask) scheduleRetry(again func()) bool {
+	if e.stopping { // the node does not exit until its clients' writes have ended
+		e.until = min(e.until, e.mono+e.config.RetryInterval)
+	}
 	if e.mono >= e.until || e.abandoned {
 		return false
 	}
@@ -157,10 +160,11 @@ func (e *internalTask) scheduleRetry(again func()) bool {
 	return true
 }
 
-// submitInternalCall starts a request that this node issues itself, for example as part of a transaction.
+// submitInternalCall starts a request that this node issues itself, for example as part of a transaction. A member that
+// is shutting down still runs these requests, so that it leaves no keys locked.
 func (m *Machine) submitInternalCall(c call) {
 	m.current = c
-	if status, reason := m.notServingStatus(); status != 0 {
+	if status, reason := m.notServingStatus(); status != 0 && !(m.stopRequested && m.stage == stageMember) {
 		m.respond(&m.current, callResult{status: status, reason: reason})
 		return
 	}

@@ -60,10 +60,10 @@ func (m *Machine) rejectDuringShutdown(c *call) {
 	}
 }
 
-// forwardInternalRequestDuringShutdown forwards an internal task's command to another
-// owner, because this node is shutting down. This node finishes the task before it exits.
+// forwardInternalRequestDuringShutdown forwards an internal task's command to another owner, because this node is
+// shutting down. It rejects a command that would have to wait for a newer configuration.
 func (m *Machine) forwardInternalRequestDuringShutdown(c *call) {
-	if target, _ := m.pickOwner(c, 0); target >= 0 {
+	if target, _ := m.pickOwner(c, 0); target >= 0 && m.configuration.HasShardLogs() && c.epoch <= m.configuration.Epoch {
 		m.forwardToMember(c, target, false)
 		return
 	}
