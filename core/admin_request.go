@@ -78,19 +78,13 @@ func (ad *adminHandler) handleRequest(r *Request) {
 // advanceRequests proposes the oldest administrative request that the Raft log has not committed yet, and responds to
 // the requests that have finished or timed out.
 func (ad *adminHandler) advanceRequests() {
-	kept := ad.requests[:0]
 	undecided := false
-	for _, req := range ad.requests {
+	ad.requests = slices.DeleteFunc(ad.requests, func(req *adminRequest) bool {
 		if !req.decided && !undecided {
 			undecided = !ad.proposeUntilDecided(req)
 		}
-		if req.decided && ad.respondIfFinished(req) || ad.mono >= req.deadline && ad.respondAfterDeadline(req) {
-			continue
-		}
-		kept = append(kept, req)
-	}
-	clear(ad.requests[len(kept):])
-	ad.requests = kept
+		return req.decided && ad.respondIfFinished(req) || ad.mono >= req.deadline && ad.respondAfterDeadline(req)
+	})
 }
 
 // proposeUntilDecided proposes the administrative request req to the Raft configuration log, and proposes it again

@@ -249,7 +249,7 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 	if i == l.self {
 		return l.imports.inProgress
 	}
-	return l.peers[i].mayBeRestoringBackup(l.detector.Up(i))
+	return l.peers[i].restoring || !l.peers[i].restoreStateKnown && l.detector.Up(i)
 }
 
 // majorityStatus reports whether enough Raft voters appear to be up to commit an entry. missing lists the unavailable

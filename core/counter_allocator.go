@@ -6,9 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// requestNumberAllocator allocates the numbers of this incarnation's forwarded requests, vote requests and
-// administrative requests. It never returns a number twice, even across crashes, because it reserves blocks of numbers
-// on disk.
+// requestNumberAllocator allocates the numbers of this incarnation's forwarded and administrative requests. It never
+// returns a number twice, even across crashes, because it reserves blocks of numbers on disk.
 type requestNumberAllocator struct {
 	*journal
 	last           uint64

@@ -160,13 +160,8 @@ func (m *Machine) proxyReadToOtherReplica(c *call) {
 // failRequestsForwardedTo gives up on the requests that were forwarded to target, a node that is down, was removed or
 // lost its data. A write ends with an unknown outcome, and a read is retried at another replica.
 func (m *Machine) failRequestsForwardedTo(target view.IncarnationID) {
-	var affected []*call
-	for _, c := range m.waiting.timers.Items() {
-		if c.state == callForwarded && c.lastForwardTarget() == target {
-			affected = append(affected, c)
-		}
-	}
-	for _, c := range affected {
+	isUnaffected := func(c *call) bool { return c.state != callForwarded || c.lastForwardTarget() != target }
+	for _, c := range slices.DeleteFunc(m.waiting.all(), isUnaffected) {
 		if c.op.Writes() {
 			m.probe(ProbeForwardUnknown)
 			m.respond(c, callResult{status: wire.StatusUnknown})

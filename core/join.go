@@ -78,8 +78,7 @@ func (m *Machine) joinCluster(c *view.Configuration) {
 		return
 	}
 	m.discovery.reached, m.discovery.joinTargets, m.discovery.helloSenders = true, nil, nil
-	m.administration.updateRequestProgress(c, true)
-	m.adoptConfiguration(c)
+	m.adoptReceivedConfiguration(c)
 	if !joined || m.configuration == nil {
 		return
 	}

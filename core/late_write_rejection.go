@@ -57,7 +57,7 @@ func (e *nodeEnv) isEchoedTimeAtOrAfter(sent wire.Stamp, moment time.Duration) b
 // rejectIfLate returns a forwarded write to its sender if it was in flight or waiting for too long, and reports
 // whether it did.
 func (m *Machine) rejectIfLate(c *call) bool {
-	if c.sent == 0 || c.state == callAwaitingVotes || !m.wasInFlightTooLong(c.sent) { // a call that is waiting for votes has already passed this check
+	if c.sent == 0 || c.state == callAwaitingVotes || !m.wasInFlightTooLong(c.sent) { // a command that is waiting for the log has already passed this check
 		return false
 	}
 	m.probe(ProbeForwardLate)

@@ -67,7 +67,7 @@ type Machine struct {
 	heartbeat            *wire.Heartbeat // the last heartbeat sent
 	waiting              waitingCalls
 	streams              []replicationStream // incoming replication streams, by replica id
-	seenIntentChanges    uint64              // store.Turns when the calls blocked by intents were last checked
+	seenIntentChanges    uint64              // store.TransactionChangeCount when the calls blocked by intents were last checked
 	intentWaitProgressed bool                // one of those calls has made progress since
 
 	// State for handling process pauses, restarts and shutdown; see pause_detection.go, catchup.go and shutdown.go.

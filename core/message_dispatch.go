@@ -34,10 +34,6 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 		m.receiveFirstConfiguration(message) // other messages come from a peer that bootstrapped a moment earlier
 		return
 	}
-	if handed, ok := message.Body.(*wire.Configuration); ok && message.Cluster == m.configuration.Cluster && message.To == m.identity.Life {
-		m.adoptEncodedConfiguration(handed.Encoded)
-		return
-	}
 	if message.Cluster != m.configuration.Cluster || message.To != m.identity.Life {
 		m.probe(ProbeForeignMessage)
 		if _, ok := message.Body.(*wire.Reply); ok {
@@ -45,11 +41,15 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 		}
 		return
 	}
-	from := m.configuration.MemberOf(message.From)
-	if enter, ok := message.Body.(*wire.Enter); ok {
-		m.receiveJoinRequest(message.From, enter)
+	switch body := message.Body.(type) { // these may come from a non-member
+	case *wire.Configuration:
+		m.adoptEncodedConfiguration(body.Encoded)
+		return
+	case *wire.Enter:
+		m.receiveJoinRequest(message.From, body)
 		return
 	}
+	from := m.configuration.MemberOf(message.From)
 	if from < 0 || from == m.self {
 		m.probe(ProbeForeignMessage)
 		if m.configuration.HasEnded(message.From) {

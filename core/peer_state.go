@@ -78,11 +78,6 @@ func (p *peerState) durableCoverage() causal.Coverage {
 // current configuration epoch, and was made after this node returned from a restart or pause.
 func (p *peerState) hasFreshDurabilityReport() bool { return p.report != nil && p.fresh }
 
-// mayBeRestoringBackup reports whether the peer is importing a backup, or is up and has not yet reported whether it is.
-func (p *peerState) mayBeRestoringBackup(up bool) bool {
-	return p.restoring || !p.restoreStateKnown && up
-}
-
 // estimatePeerClockAt estimates the reading of the peer's monotonic clock at the local time now. It returns zero if the
 // peer's clock is unknown.
 func (p *peerState) estimatePeerClockAt(now time.Duration) wire.Stamp {

@@ -46,11 +46,7 @@ func (m *Machine) persistIncarnation() {
 }
 
 func (m *Machine) persistMemberAddresses() {
-	value := codec.AppendUint(nil, uint64(len(m.config.View)))
-	for _, address := range m.config.View {
-		value = codec.AppendString(value, address)
-	}
-	m.addRecord(recordAddresses, nil, value)
+	m.addRecord(recordAddresses, nil, codec.AppendStrings(nil, m.config.View))
 }
 
 // AppendState appends a canonical encoding of the externally visible state, for digests and for comparing machines.
@@ -62,12 +58,7 @@ func (m *Machine) AppendState(buf []byte) []byte {
 	buf = codec.AppendUint(buf, uint64(m.position))
 	buf = codec.AppendUint(buf, uint64(m.clock.Highest()))
 	buf = causal.AppendCoverage(buf, m.store.Applied())
-	var versions []*store.Version
-	m.store.Versions(func(v *store.Version) bool {
-		versions = append(versions, v)
-		return true
-	})
-	slices.SortFunc(versions, func(a, b *store.Version) int { return strings.Compare(a.Key, b.Key) })
+	versions := slices.SortedFunc(m.store.Versions, func(a, b *store.Version) int { return strings.Compare(a.Key, b.Key) })
 	for _, v := range versions {
 		buf = store.AppendVersion(buf, v)
 	}

@@ -134,11 +134,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.identity.Life = view.IncarnationID(r.Fixed64())
 		copy(m.identity.Key[:], r.Raw(len(m.identity.Key)))
 	case recordAddresses:
-		addresses := make([]string, r.Count(1))
-		for i := range addresses {
-			addresses[i] = r.String()
-		}
-		m.config.addToView(addresses)
+		m.config.addToView(r.Strings())
 	case recordBootstrapVote:
 		m.restoredVote = view.ReadBootstrapProposal(&r)
 	case recordConfiguration:

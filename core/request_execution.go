@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -168,10 +169,7 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 func (m *Machine) reportAcceptedWrite(c *call, dot causal.Dot) {
 	accepted := AcceptedWrite{Dot: dot, Life: m.identity.Life, Request: c.request}
 	if c.isForwardedByMember() {
-		accepted.Life, accepted.Request = c.forwarder, RequestID(c.origin)
-		if c.client != 0 {
-			accepted.Life = c.client
-		}
+		accepted.Life, accepted.Request = cmp.Or(c.client, c.forwarder), RequestID(c.origin)
 	}
 	m.out.Accepted = append(m.out.Accepted, accepted)
 }

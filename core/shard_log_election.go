@@ -53,14 +53,6 @@ func (s *shardLogs) longestBackOff(l *shardLog) time.Duration {
 	return s.config.RetryInterval / 4 << min(l.shortTerms-3, 5)
 }
 
-// isFirstVoterBesides reports whether this node is the first available voter other than the member except.
-func (s *shardLogs) isFirstVoterBesides(l *shardLog, except int) bool {
-	return !slices.ContainsFunc(l.Voters, func(voter view.IncarnationID) bool {
-		member := s.configuration.MemberOf(voter)
-		return member >= 0 && member < s.self && member != except && s.canPeerAcceptWrites(member)
-	})
-}
-
 // stepDown makes a leader or candidate a follower. Commands that it has logged keep waiting, since the next leader may
 // commit them.
 func (s *shardLogs) stepDown(l *shardLog) {
@@ -87,10 +79,13 @@ func (s *shardLogs) availableLeader(l *shardLog) int {
 
 // preferredCandidate returns the member that should campaign if the log has no leader: the first available voter.
 // Agreeing on one avoids split votes.
-func (s *shardLogs) preferredCandidate(l *shardLog) int {
+func (s *shardLogs) preferredCandidate(l *shardLog) int { return s.firstVoterBesides(l, -1) }
+
+// firstVoterBesides returns the member index of the first available voter other than the member except.
+func (s *shardLogs) firstVoterBesides(l *shardLog, except int) int {
 	first := s.self
 	for _, voter := range l.Voters {
-		if member := s.configuration.MemberOf(voter); member >= 0 && member < first && s.canPeerAcceptWrites(member) {
+		if member := s.configuration.MemberOf(voter); member >= 0 && member < first && member != except && s.canPeerAcceptWrites(member) {
 			first = member
 		}
 	}
@@ -188,7 +183,7 @@ func (s *shardLogs) receiveVote(l *shardLog, from, voter int, v *wire.LogVote) {
 	}
 	// Each new term restarts the back-off, so a candidate with a shorter log and faster timers could keep this node from
 	// ever campaigning. One voter therefore campaigns at once; several would split the vote.
-	if l.wanted = l.vote == 0 && l.leader == 0; l.wanted && s.longestBackOff(l) > 0 && s.isFirstVoterBesides(l, from) {
+	if l.wanted = l.vote == 0 && l.leader == 0; l.wanted && s.longestBackOff(l) > 0 && s.firstVoterBesides(l, from) == s.self {
 		l.rest = 0
 	}
 	s.sendToMember(from, s.latestPosition(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: s.clock.Highest(), Response: true, Granted: granted})

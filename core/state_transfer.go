@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -303,10 +304,8 @@ func (tm *transferManager) reshardStatus() ReshardProgress {
 	case view.Copying:
 		p.Phase = PhaseCopying
 	case view.Switched:
-		for i := range tm.configuration.Assignments {
-			if tm.configuration.Assignments[i].Stage == view.Closed {
-				p.Phase = PhaseSwitched
-			}
+		if slices.ContainsFunc(tm.configuration.Assignments, func(a view.Assignment) bool { return a.Stage == view.Closed }) {
+			p.Phase = PhaseSwitched
 		}
 	case view.NoReshard, view.Aborted:
 	}

@@ -245,7 +245,6 @@ func (tm *transferManager) startFullTransfer() {
 	}
 	tm.alarmAboutUnreachableData(down, awaited.Len())
 	if left := orphans.Minus(&awaited); !left.IsEmpty() {
-		tm.markDirty()
 		tm.complete = tm.complete.Union(&left)
 		tm.persistReplicaState()
 		tm.probe(ProbeStartedEmpty)
@@ -273,12 +272,12 @@ func (tm *transferManager) alarmAboutUnreachableData(down []string, slots int) {
 // come afterwards.
 func (tm *transferManager) prioritizeTransferSlots(t *stateTransfer) {
 	var brought shard.Set
-	for _, a := range tm.configuration.AssignmentsOf(tm.identity.Life) {
+	for _, a := range tm.own {
 		if a.Target {
 			brought = brought.Union(&a.Slots)
 		}
 	}
-	for _, a := range tm.configuration.AssignmentsOf(tm.identity.Life) {
+	for _, a := range tm.own {
 		if !a.Target && a.Stage != view.Closed {
 			brought = brought.Minus(&a.Slots)
 		}

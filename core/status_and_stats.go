@@ -122,7 +122,7 @@ type Stats struct {
 	Copying      bool          // a state transfer from another replica is in progress
 	Restored     uint64        // keys of ToRestore that are durable at an owner
 	ToRestore    uint64        // keys to import from a backup; zero when all are done
-	Expiring     bool          // this node has or had keys with a TTL
+	Expiring     bool          // the format of this node's records allows keys with a TTL
 	LeadsShard   bool          // this node is the leader of its shard's log
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 

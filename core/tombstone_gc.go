@@ -81,10 +81,7 @@ func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
 // advanceWatermark advances the time up to which tombstones may be garbage collected, if possible, and starts dropping
 // the tombstones up to that time.
 func (c *tombstoneCollector) advanceWatermark() {
-	if c.readOnly {
-		return
-	}
-	if c.isWaitingForLocalDiskSync() {
+	if c.readOnly || c.isWaitingForLocalDiskSync() {
 		return
 	}
 	if len(c.others) == 0 {

@@ -46,7 +46,7 @@ func (l *configLog) proposeUpgradeIfReady() {
 		return
 	}
 	for _, i := range l.others {
-		if l.incarnationOf(i) != 0 && (!l.isPeerAvailable(i) || l.peers[i].release < release.V050) {
+		if !l.isPeerAvailable(i) || l.peers[i].release < release.V050 {
 			return
 		}
 	}

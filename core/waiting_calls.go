@@ -19,7 +19,7 @@ type waitingCalls struct {
 	missing     []*replicaWaitList  // calls waiting for a write, by its replica id
 	ahead       callList            // calls waiting for a newer configuration, or postponed
 	confirming  []*call             // writes waiting for their write concern; may include finished calls
-	deciding    callList            // conditional writes waiting for the votes of other owners
+	deciding    callList            // commands waiting for their shard's log
 	watching    callList            // watch queries waiting for a change
 	parked      waitingCallTotals   // load of the calls waiting for dependencies
 	elsewhere   waitingCallTotals   // load of the calls waiting for other nodes
@@ -172,15 +172,10 @@ func (l *callList) remove(c *call) {
 	}
 	l.calls[c.listIndex] = nil
 	if l.removed++; 2*l.removed > len(l.calls) {
-		kept := l.calls[:0]
-		for _, c := range l.calls {
-			if c != nil {
-				c.listIndex = len(kept)
-				kept = append(kept, c)
-			}
+		l.calls, l.removed = slices.DeleteFunc(l.calls, func(c *call) bool { return c == nil }), 0
+		for i, c := range l.calls {
+			c.listIndex = i
 		}
-		clear(l.calls[len(kept):])
-		l.calls, l.removed = kept, 0
 	}
 }
 
@@ -245,7 +240,7 @@ func (w *waitingCalls) checkIndexes() error {
 				return fmt.Errorf("request for key %q is waiting for a newer configuration, but is missing from the list of such requests", c.key)
 			}
 		case c.state == callAwaitingVotes && !w.deciding.contains(c):
-			return fmt.Errorf("conditional write of %q is waiting for votes, but is missing from the list of such writes", c.key)
+			return fmt.Errorf("command on %q is waiting for its shard's log, but is missing from the list of such commands", c.key)
 		case c.state == callWatching && !w.watching.contains(c):
 			return fmt.Errorf("a watch is waiting, but is missing from the list of waiting watches")
 		case c.waitIndex >= 0:

@@ -9,6 +9,7 @@ package codec
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 )
 
 // ErrMalformed reports bytes that no Append function of this package produces.
@@ -36,6 +37,15 @@ func AppendBytes(buf, v []byte) []byte { return append(AppendUint(buf, uint64(le
 
 // AppendString appends v, prefixed by its length.
 func AppendString(buf []byte, v string) []byte { return append(AppendUint(buf, uint64(len(v))), v...) }
+
+// AppendStrings appends the number of elements of v, and then each element as AppendString does.
+func AppendStrings(buf []byte, v []string) []byte {
+	buf = AppendUint(buf, uint64(len(v)))
+	for _, s := range v {
+		buf = AppendString(buf, s)
+	}
+	return buf
+}
 
 // Reader decodes a byte slice sequentially. Errors are sticky: after a failure every call returns a zero value, so a
 // caller can check Err or Close once at the end. The zero value reads from an empty slice.
@@ -184,3 +194,12 @@ func (r *Reader) Raw(n int) []byte {
 
 // String decodes the output of AppendString.
 func (r *Reader) String() string { return string(r.Bytes()) }
+
+// Strings decodes the output of AppendStrings. It returns nil for an empty list.
+func (r *Reader) Strings() (v []string) {
+	n := r.Count(1)
+	for v = slices.Grow(v, n); n > 0 && !r.failed; n-- {
+		v = append(v, r.String())
+	}
+	return v
+}

@@ -174,8 +174,7 @@ type Log struct {
 	status             Status
 	vote               ID
 	role               raft.StateType
-	granted            []ID // as candidate or pre-candidate: the peers that voted for it
-	leading            bool
+	granted            []ID   // as candidate or pre-candidate: the peers that voted for it
 	bytesSinceSnapshot uint64 // approximate size of the applied entries after the snapshot
 
 	timers
@@ -207,7 +206,7 @@ func New(config Config, records []Record) (*Log, error) {
 		}
 	case founder:
 		l.storage.bootstrap(config.Founders, config.Genesis)
-		l.initialOutput.Records = l.storage.appendAllRecords(nil)
+		l.initialOutput.Records = []Record{l.storage.snapshotRecord(), l.storage.hardStateRecord()}
 	}
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(config.Self), Storage: &l.storage, Applied: l.storage.snapshot.Index, Logger: nopLogger{},
@@ -244,7 +243,7 @@ func (l *Log) Propose(data []byte) bool {
 // hasUncommittedProposal reports whether this node is the leader and has an equal proposal that is not committed yet. A
 // slow log that appended every repetition would fall further and further behind.
 func (l *Log) hasUncommittedProposal(data []byte) bool {
-	for index := l.storage.lastIndex(); l.leading && index > l.status.Applied; index-- {
+	for index := l.storage.lastIndex(); l.IsLeader() && index > l.status.Applied; index-- {
 		if held, _ := l.Entry(index); len(held) > 0 && bytes.Equal(held, data) {
 			return true
 		}
@@ -255,7 +254,7 @@ func (l *Log) hasUncommittedProposal(data []byte) bool {
 // hasPendingChange reports whether this leader's log may contain an uncommitted change of voters. The leader appends
 // nothing until that change commits, since any later entry would be committed by a majority of the previous voters.
 func (l *Log) hasPendingChange() bool {
-	return l.leading && (l.pendingChangeIndex == unknownLastIndex || !slices.Equal(l.nextVoters(), l.status.Voters))
+	return l.IsLeader() && (l.pendingChangeIndex == unknownLastIndex || !slices.Equal(l.nextVoters(), l.status.Voters))
 }
 
 // HasReady reports whether Ready may have output.
@@ -264,13 +263,9 @@ func (l *Log) HasReady() bool { return l.dirty }
 // Ready appends all output since its last call to out. The caller must call it after any other method, before it acts
 // on that method's result. It costs nothing when there is no output.
 func (l *Log) Ready(out *Output) {
-	if l.dirty {
-		l.collectOutput(out)
+	if !l.dirty {
+		return
 	}
-}
-
-// collectOutput implements Ready for a log that has pending output.
-func (l *Log) collectOutput(out *Output) {
 	l.dirty = false
 	if b := &l.initialOutput; b.Installed.Index != 0 || len(b.Records) > 0 {
 		out.Records = append(out.Records, b.Records...)
@@ -320,7 +315,8 @@ func (l *Log) drainRaftNode(out *Output) {
 		l.finalizeVoterChange()
 	}
 	l.updateQuorumLost()
-	l.status.Last, l.status.LastTerm = l.storage.lastIndex(), l.storage.lastTerm()
+	l.status.Last = l.storage.lastIndex()
+	l.status.LastTerm, _ = l.storage.Term(l.status.Last)
 	out.Compact = out.Compact || l.storage.snapshotWanted || l.needsCompaction()
 }
 
@@ -370,7 +366,7 @@ func (l *Log) Status() Status {
 }
 
 // IsLeader reports whether this node believes that it is the leader.
-func (l *Log) IsLeader() bool { return l.leading }
+func (l *Log) IsLeader() bool { return l.role == raft.StateLeader }
 
 // needsCompaction reports whether the entries since the last snapshot have reached the limit on their number or size.
 func (l *Log) needsCompaction() bool {

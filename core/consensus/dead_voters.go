@@ -19,7 +19,7 @@ func (l *Log) MarkDead(id ID) {
 	}
 	if at, found := slices.BinarySearch(l.storage.dead, id); !found {
 		l.storage.dead = slices.Insert(l.storage.dead, at, id)
-		l.deadMemberRecords = append(l.deadMemberRecords, deadMemberRecord(id))
+		l.deadMemberRecords = append(l.deadMemberRecords, Record{Key: deadMemberKey(id), Value: []byte{recordVersion}})
 		l.dirty = true
 	}
 }
@@ -27,8 +27,7 @@ func (l *Log) MarkDead(id ID) {
 // IsDead reports whether MarkDead has declared the node id permanently gone, and that node is still a member of the
 // Raft group.
 func (l *Log) IsDead(id ID) bool {
-	_, found := slices.BinarySearch(l.storage.dead, id)
-	return found
+	return slices.Contains(l.storage.dead, id)
 }
 
 // UnmarkDead undoes MarkDead for an incarnation that has returned because its disk was restored. It takes part again as
@@ -44,13 +43,7 @@ func (l *Log) UnmarkDead(id ID) {
 // HasQuorum reports whether the voters for which up is true can commit an entry, if they can reach each other. Dead
 // voters never count as up.
 func (l *Log) HasQuorum(up func(ID) bool) bool {
-	count := 0
-	for _, id := range l.status.Voters {
-		if !l.IsDead(id) && up(id) {
-			count++
-		}
-	}
-	if 2*count > len(l.status.Voters) {
+	if 2*l.countVoters(func(id ID) bool { return !l.IsDead(id) && up(id) }) > len(l.status.Voters) {
 		return true
 	}
 	_, rest := l.deadAndSurvivingVoters()
@@ -60,27 +53,15 @@ func (l *Log) HasQuorum(up func(ID) bool) bool {
 // CanSpare reports whether the voters for which up is true could commit an entry if the given incarnation lost its
 // data.
 func (l *Log) CanSpare(incarnation ID, up func(ID) bool) bool {
-	rest, present := 0, 0
-	for _, id := range l.status.Voters {
-		if id == incarnation || l.IsDead(id) {
-			continue
-		}
-		rest++
-		if up(id) {
-			present++
-		}
-	}
+	remains := func(id ID) bool { return id != incarnation && !l.IsDead(id) }
+	rest := l.countVoters(remains)
+	present := l.countVoters(func(id ID) bool { return remains(id) && up(id) })
 	return 2*present > len(l.status.Voters) || 2*rest == len(l.status.Voters) && present == rest
 }
 
 // updateQuorumLost recomputes Status.Lost.
 func (l *Log) updateQuorumLost() {
-	dead := 0
-	for _, id := range l.status.Voters {
-		if l.IsDead(id) {
-			dead++
-		}
-	}
+	dead := l.countVoters(l.IsDead)
 	_, rest := l.deadAndSurvivingVoters()
 	l.status.Lost = 2*dead > len(l.status.Voters) || dead > 0 && 2*dead == len(l.status.Voters) && len(rest) == 0
 }

@@ -44,7 +44,7 @@ func (l *Log) NextTickTime() time.Duration {
 	switch {
 	case !l.started:
 		return math.MinInt64
-	case l.leading:
+	case l.IsLeader():
 		return min(l.heartbeatDue, l.quorumDue)
 	case l.status.Leader != 0 || l.isVoter():
 		return l.electionDue
@@ -63,7 +63,7 @@ func (l *Log) runDueTimers() {
 		if voters := l.status.Voters; len(voters) == 1 && voters[0] == l.config.Self || l.isFirstCandidate() {
 			l.electionDue = l.now // the only voter, or the designated first leader
 		}
-	case l.leading:
+	case l.IsLeader():
 		l.runLeaderTimers()
 	case l.now >= l.electionDue:
 		l.resetElectionTimer()
@@ -80,8 +80,7 @@ func (l *Log) runDueTimers() {
 
 // isVoter reports whether this node knows that it is a voter.
 func (l *Log) isVoter() bool {
-	_, found := slices.BinarySearch(l.status.Voters, l.config.Self)
-	return found
+	return slices.Contains(l.status.Voters, l.config.Self)
 }
 
 // isFirstCandidate reports whether this node should start the first election of a new Raft group, which has had no
@@ -105,7 +104,7 @@ func (l *Log) resetElectionTimer() {
 // ExpectShutdown records that a member is shutting down. If it is the leader, this node starts an election without
 // waiting for the timeout.
 func (l *Log) ExpectShutdown(leader ID) {
-	if l.leading || l.status.Leader != leader {
+	if l.IsLeader() || l.status.Leader != leader {
 		return
 	}
 	l.leaderUntil = l.now
@@ -153,7 +152,7 @@ func (l *Log) resendSnapshots() {
 
 // refreshStatus updates the status and the timers from the state of the Raft library.
 func (l *Log) refreshStatus() {
-	s := l.node.BasicStatus()
+	s, wasLeader := l.node.BasicStatus(), l.IsLeader()
 	if s.RaftState != l.role || s.GetTerm() != l.status.Term {
 		l.role, l.granted = s.RaftState, nil
 		if l.role == raft.StateCandidate && l.isFirstCandidate() { // otherwise the first candidate would campaign again before slow disks have voted
@@ -161,15 +160,13 @@ func (l *Log) refreshStatus() {
 		}
 	}
 	l.status.Leader, l.status.Term, l.vote = ID(s.Lead), s.GetTerm(), ID(s.GetVote())
-	if leading := s.RaftState == raft.StateLeader; leading != l.leading {
-		l.leading = leading
-		if leading {
-			l.leaderSince = l.now
-			l.heartbeatDue, l.quorumDue = l.now+l.config.HeartbeatInterval, l.now+l.config.ElectionTimeout
-			l.lastHeard, l.snapshotReceivers = make(map[ID]time.Duration), nil
-			l.pendingChangeIndex, l.settling = unknownLastIndex, false
-		} else {
-			l.resetElectionTimer()
-		}
+	switch {
+	case l.IsLeader() && !wasLeader:
+		l.leaderSince = l.now
+		l.heartbeatDue, l.quorumDue = l.now+l.config.HeartbeatInterval, l.now+l.config.ElectionTimeout
+		l.lastHeard, l.snapshotReceivers = make(map[ID]time.Duration), nil
+		l.pendingChangeIndex, l.settling = unknownLastIndex, false
+	case !l.IsLeader() && wasLeader:
+		l.resetElectionTimer()
 	}
 }

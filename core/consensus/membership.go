@@ -59,10 +59,10 @@ func (l *Log) isMember(id ID) bool {
 // index up to which the log may contain an uncommitted membership change. Once no change is pending, it appends an
 // empty entry. When that entry commits, the last change of voters is complete (Status.Settled).
 func (l *Log) finalizeVoterChange() {
-	if l.leading && l.pendingChangeIndex == unknownLastIndex && !l.node.HasReady() {
+	if l.IsLeader() && l.pendingChangeIndex == unknownLastIndex && !l.node.HasReady() {
 		l.pendingChangeIndex = l.storage.lastIndex()
 	}
-	if l.leading && !l.hasPendingChange() && !l.status.Settled && !l.settling {
+	if l.IsLeader() && !l.hasPendingChange() && !l.status.Settled && !l.settling {
 		l.settling = l.node.Propose(nil) == nil
 	}
 }
@@ -76,7 +76,7 @@ func (l *Log) finalizeVoterChange() {
 // No change deprives the live voters of their majority, as far as the leader knows. It notices a silent peer within
 // an election timeout.
 func (l *Log) ReconcileMembers(desired []ID) bool {
-	if !l.leading || l.status.Applied < l.pendingChangeIndex {
+	if !l.IsLeader() || l.status.Applied < l.pendingChangeIndex {
 		return false
 	}
 	kind, id := l.nextMembershipChange(desired)
@@ -93,15 +93,17 @@ func (l *Log) ReconcileMembers(desired []ID) bool {
 
 // nextMembershipChange returns the next change for ReconcileMembers. The ID is zero if there is none.
 func (l *Log) nextMembershipChange(desired []ID) (pb.ConfChangeType, ID) {
-	if id := l.learnerToRemove(desired); id != 0 {
-		return pb.ConfChangeRemoveNode, id
+	for _, id := range l.status.Learners {
+		if !slices.Contains(desired, id) {
+			return pb.ConfChangeRemoveNode, id
+		}
 	}
 	id, more := l.voterToRemove(desired)
 	if id != 0 {
 		return pb.ConfChangeRemoveNode, id
 	}
 	for _, id := range desired {
-		if id.isValid() && !slices.Contains(l.status.Voters, id) && !slices.Contains(l.status.Learners, id) {
+		if id.isValid() && !l.isMember(id) {
 			return pb.ConfChangeAddLearnerNode, id
 		}
 	}
@@ -112,16 +114,6 @@ func (l *Log) nextMembershipChange(desired []ID) (pb.ConfChangeType, ID) {
 		return pb.ConfChangeRemoveNode, self
 	}
 	return 0, 0
-}
-
-// learnerToRemove returns a learner that is not in desired, or zero if there is none.
-func (l *Log) learnerToRemove(desired []ID) ID {
-	for _, id := range l.status.Learners {
-		if !slices.Contains(desired, id) {
-			return id
-		}
-	}
-	return 0
 }
 
 // voterToRemove returns the next Raft voter that is not in desired and should be removed. If id is zero and more is
@@ -152,16 +144,19 @@ func (l *Log) isAlive(id ID) bool {
 
 // canRemoveVoter reports whether a majority of the voters other than id is alive.
 func (l *Log) canRemoveVoter(id ID) bool {
-	rest, alive := 0, 0
-	for _, voter := range l.status.Voters {
-		if voter != id {
-			rest++
-			if l.isAlive(voter) {
-				alive++
-			}
+	rest := l.countVoters(func(voter ID) bool { return voter != id })
+	alive := l.countVoters(func(voter ID) bool { return voter != id && l.isAlive(voter) })
+	return alive > rest/2
+}
+
+// countVoters returns the number of voters for which matches returns true.
+func (l *Log) countVoters(matches func(ID) bool) (count int) {
+	for _, id := range l.status.Voters {
+		if matches(id) {
+			count++
 		}
 	}
-	return alive > rest/2
+	return count
 }
 
 // learnerToPromote returns the first desired learner that has acknowledged all committed entries, or zero. Promoting a

@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"slices"
+
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -184,10 +186,8 @@ func readSnapshot(r *codec.Reader) storedSnapshot {
 		r.Fail()
 	}
 	for _, id := range s.members.learners {
-		for _, voter := range s.members.voters {
-			if id == voter {
-				r.Fail()
-			}
+		if slices.Contains(s.members.voters, id) {
+			r.Fail()
 		}
 	}
 	return s

@@ -40,7 +40,7 @@ func (l *Log) Step(from ID, payload []byte) StepResult {
 	}
 	l.refreshStatus()
 	switch {
-	case l.leading:
+	case l.IsLeader():
 		l.lastHeard[from] = l.now
 	case l.status.Leader == from && l.status.Term == m.GetTerm(), // a message from the leader
 		l.vote == from && (vote != from || term != l.status.Term): // this node has just voted for the sender
@@ -58,11 +58,11 @@ func (l *Log) filterMessage(m *pb.Message) StepResult {
 	}
 	switch m.GetType() {
 	case pb.MsgProp: // a proposal is forwarded at most once, so a node that is not the leader drops it
-		if !l.leading || l.hasPendingChange() || len(m.GetEntries()) == 1 && l.hasUncommittedProposal(m.GetEntries()[0].GetData()) {
+		if !l.IsLeader() || l.hasPendingChange() || len(m.GetEntries()) == 1 && l.hasUncommittedProposal(m.GetEntries()[0].GetData()) {
 			return Ignored
 		}
 	case pb.MsgPreVote: // a node that has a live leader grants no pre-votes (Raft thesis, 6.2)
-		if l.leading || l.status.Leader != 0 && l.now < l.leaderUntil {
+		if l.IsLeader() || l.status.Leader != 0 && l.now < l.leaderUntil {
 			return Ignored
 		}
 	case pb.MsgHeartbeat:

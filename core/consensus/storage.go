@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -91,13 +92,6 @@ func (s *storage) FirstIndex() (uint64, error) { return s.base.index + 1, nil }
 func (s *storage) LastIndex() (uint64, error) { return s.lastIndex(), nil }
 
 func (s *storage) lastIndex() uint64 { return s.base.index + uint64(len(s.entries)) }
-
-func (s *storage) lastTerm() uint64 {
-	if len(s.entries) == 0 {
-		return s.base.term
-	}
-	return s.entries[len(s.entries)-1].GetTerm()
-}
 
 // Snapshot implements raft.Storage. Raft ignores a snapshot that does not list its receiver as a member. So if the
 // snapshot predates the last membership change, Snapshot requests a new one and reports it as temporarily
@@ -195,10 +189,6 @@ func entryRecord(e *pb.Entry) Record {
 // deadMemberKey returns the key of the record that marks the incarnation id as dead.
 func deadMemberKey(id ID) []byte { return codec.AppendFixed64([]byte{recordDeadMember}, uint64(id)) }
 
-func deadMemberRecord(id ID) Record {
-	return Record{Key: deadMemberKey(id), Value: []byte{recordVersion}}
-}
-
 // pruneDead removes the nodes for which keep returns false from the list of those marked as dead, and appends the
 // deletions of their records. That is safe for a node that has left the Raft group, since it never returns.
 func (s *storage) pruneDead(keep func(ID) bool, records []Record) []Record {
@@ -234,15 +224,6 @@ func (s *storage) snapshotRecord() Record {
 	return Record{Key: []byte{recordSnapshot}, Value: appendSnapshot(value, s.snapshot)}
 }
 
-// appendAllRecords appends records for the whole state.
-func (s *storage) appendAllRecords(records []Record) []Record {
-	records = append(records, s.snapshotRecord(), s.hardStateRecord())
-	for _, e := range s.entries {
-		records = append(records, entryRecord(e))
-	}
-	return records
-}
-
 // restore loads the state from records.
 func (s *storage) restore(records []Record) error {
 	for _, record := range records {
@@ -256,12 +237,7 @@ func (s *storage) restore(records []Record) error {
 			return fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
 		}
 	}
-	slices.SortFunc(s.entries, func(a, b *pb.Entry) int {
-		if a.GetIndex() < b.GetIndex() {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(s.entries, func(a, b *pb.Entry) int { return cmp.Compare(a.GetIndex(), b.GetIndex()) })
 	slices.Sort(s.dead)
 	return s.checkConsistency()
 }

@@ -237,22 +237,16 @@ func (f *Bootstrapper) NotServingReason() string {
 // MissingVotesMessage returns a message that names the peers whose votes are missing. It applies once NotServingReason
 // returns "".
 func (f *Bootstrapper) MissingVotesMessage() string {
+	var missing []string
 	for i := range f.peers {
 		if vote := &f.peers[i].vote; i != f.self && len(vote.Founders) > 0 && vote.MinRelease < release.V050 {
 			return fmt.Sprintf("Cluster cannot form: %s runs a release before %v; start all nodes with the same release", f.view[i], release.V050)
 		}
-	}
-	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(f.peersWithoutMatchingVote(), ", "))
-}
-
-// peersWithoutMatchingVote returns the peers that have not cast the same vote as this node.
-func (f *Bootstrapper) peersWithoutMatchingVote() (missing []string) {
-	for i := range f.peers {
-		if !f.peers[i].vote.Equal(f.peers[f.self].vote) {
+		if !f.peers[i].vote.Equal(f.LastVote()) {
 			missing = append(missing, f.view[i])
 		}
 	}
-	return missing
+	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(missing, ", "))
 }
 
 // describeAddressMismatch returns an error message for the operator about the node other, which responded at address

@@ -36,8 +36,7 @@ func (h *Heap[T]) Remove(i int) T {
 	clear(h.items[last:])
 	h.items = h.items[:last]
 	if i < last {
-		h.siftDown(i)
-		h.siftUp(i)
+		h.Fix(i)
 	}
 	*h.index(item) = -1
 	return item

@@ -99,12 +99,7 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 
 // hasQueriedKeys reports whether the shard may have keys that q selects.
 func (s *ShardSource) hasQueriedKeys(q *Query) bool {
-	for _, key := range q.Keys {
-		if s.slots.Has(shard.SlotOf(key)) {
-			return true
-		}
-	}
-	return len(q.Keys) == 0
+	return len(q.Keys) == 0 || slices.ContainsFunc(q.Keys, func(key string) bool { return s.slots.Has(shard.SlotOf(key)) })
 }
 
 // MayEndEarly reports whether the page may be returned after a timeout with the keys collected so far. That is not so

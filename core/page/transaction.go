@@ -164,10 +164,8 @@ func joinOptionalVersions(here, v *store.Version) *store.Version {
 // addVersion adds the key and value that a committed transaction writes to the page.
 func (p *Page) addVersion(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
-	for i := range p.Sources {
-		if s := &p.Sources[i]; s.slots.Has(shard.SlotOf(v.Key)) && v.ExpiredBy(s.expiryTime) {
-			e.Deleted, p.seen.Clock = true, max(p.seen.Clock, v.Expires())
-		}
+	if v.ExpiredBy(p.sourceOf(v.Key).expiryTime) {
+		e.Deleted, p.seen.Clock = true, max(p.seen.Clock, v.Expires())
 	}
 	if !e.Deleted {
 		if e.Expires = v.Expires(); p.query.Values {

@@ -77,24 +77,12 @@ func (l *Layout) Count() int {
 	return int(highest)
 }
 
-// slotCounts returns the number of slots of each shard, indexed by id.
-func (l *Layout) slotCounts() []int {
-	sizes := make([]int, 1, 16)
-	for _, owner := range l.owner {
-		for len(sizes) <= int(owner) {
-			sizes = append(sizes, 0)
-		}
-		sizes[owner]++
-	}
-	return sizes
-}
-
 // Resized returns a layout of count shards, between 1 and MaxShards, whose sizes differ by at most one. It moves as
 // few slots as possible. With the current count, it rebalances an uneven layout and otherwise returns an equal one.
 func (l *Layout) Resized(count int) *Layout {
-	sizes := l.slotCounts()
-	for len(sizes) <= count {
-		sizes = append(sizes, 0)
+	sizes := make([]int, max(count, l.Count())+1) // number of slots, by shard id
+	for _, owner := range l.owner {
+		sizes[owner]++
 	}
 	wanted := append(DivideEvenly(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // shards beyond count get no slots
 	resized := *l

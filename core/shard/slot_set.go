@@ -37,9 +37,7 @@ func (s *Set) Len() int {
 // All returns the set of all slots.
 func All() Set {
 	var s Set
-	for i := range s.words {
-		s.words[i] = ^uint64(0)
-	}
+	s.addRun(0, Slots)
 	return s
 }
 

@@ -97,10 +97,9 @@ func (s *Store) ForEachExpiredBetween(slots *shard.Set, after, now hlc.Time, yie
 	}
 	if s.due != 0 && s.due <= now {
 		for slot, st := range s.tables.all {
-			if !slots.Has(slot) || st.expiring.isEmpty() || st.expiring.earliestExpiry() > now {
-				continue
+			if slots.Has(slot) && !st.expiring.isEmpty() {
+				st.expiring.forEachExpired(now, lapsed)
 			}
-			st.expiring.forEachExpired(now, lapsed)
 		}
 	}
 	l := &s.expiryLog

@@ -82,12 +82,8 @@ func (k Codec) signAndEncode(buf, raw []byte) (text, grown []byte) {
 // still a valid context, but may include the tokens before the invalid one.
 func (k Codec) Merge(c *causal.Context, text string, scratch []byte, spare causal.Vector) ([]byte, causal.Vector, error) {
 	for text != "" {
-		one := text
-		if comma := strings.IndexByte(text, ','); comma >= 0 {
-			one, text = text[:comma], text[comma+1:]
-		} else {
-			text = ""
-		}
+		var one string
+		one, text, _ = strings.Cut(text, ",")
 		if one = strings.Trim(one, " \t"); one == "" {
 			continue
 		}

@@ -17,7 +17,7 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 			was = old.Members[at].Life
 		}
 		switch {
-		case m.Life == was || m.Life == 0 && was == 0:
+		case m.Life == was:
 		case was == 0:
 			addf("%s joined the cluster", m.Address)
 		case m.Life == 0:

@@ -235,6 +235,16 @@ func (c *Configuration) AssignmentsOf(incarnation IncarnationID) []*Assignment {
 	return own
 }
 
+// slotsWhere returns the slots of all assignments for which matches returns true.
+func (c *Configuration) slotsWhere(matches func(*Assignment) bool) (slots shard.Set) {
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; matches(a) {
+			slots = slots.Union(&a.Slots)
+		}
+	}
+	return slots
+}
+
 // Retired reports whether a replica id had retired at the given epoch. Causal contexts of that epoch omit such an id.
 func (c *Configuration) Retired(replica causal.ReplicaID, epoch uint64) bool {
 	i, ok := slices.BinarySearchFunc(c.Retirements, replica, compareRetirement)

@@ -30,10 +30,7 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	for i := range c.Members {
 		buf = appendMember(buf, &c.Members[i])
 	}
-	buf = codec.AppendUint(buf, uint64(len(c.Ended)))
-	for _, incarnation := range c.Ended {
-		buf = codec.AppendFixed64(buf, uint64(incarnation))
-	}
+	buf = appendIncarnations(buf, c.Ended)
 	buf = shard.AppendLayout(buf, c.Layout)
 	buf = codec.AppendBool(buf, c.Target != nil)
 	if c.Target != nil {
@@ -91,9 +88,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	for c.Members = makeSliceWithCappedCapacity[Member](n); n > 0 && r.Err() == nil; n-- {
 		c.Members = append(c.Members, readMember(r))
 	}
-	for n := r.Count(8); n > 0; n-- {
-		c.Ended = append(c.Ended, IncarnationID(r.Fixed64()))
-	}
+	c.Ended = readIncarnations(r)
 	if r.Err() != nil {
 		return nil
 	}
@@ -157,7 +152,6 @@ func (c *Configuration) isConsistent() bool {
 	}
 	return isStrictlyAscending(c.Logs, func(a, b *ShardLog) bool { return a.Replica < b.Replica }) &&
 		isStrictlyAscending(c.Members, func(a, b *Member) bool { return a.Address < b.Address }) &&
-		isStrictlyAscending(c.Ended, func(a, b *IncarnationID) bool { return *a < *b }) &&
 		isStrictlyAscending(c.Assignments, func(a, b *Assignment) bool { return a.Replica < b.Replica }) &&
 		isStrictlyAscending(c.Retirements, func(a, b *Retirement) bool { return a.Replica < b.Replica }) &&
 		isStrictlyAscending(c.Reports, func(a, b *ReportedProgress) bool { return a.Life < b.Life }) &&

@@ -11,11 +11,7 @@ import (
 // report one of three things: that it has received the writes that are being handed over, which write was its own last,
 // or which writes it holds from a replica that lost its data.
 func (c *Configuration) NodesDelayingRemoval(leaver IncarnationID) (incarnations []IncarnationID) {
-	var slots shard.Set
-	for _, a := range c.AssignmentsOf(leaver) {
-		slots = slots.Union(&a.Slots)
-	}
-	slots = c.connectedSlots(slots)
+	slots := c.connectedSlots(c.slotsWhere(func(a *Assignment) bool { return a.Life == leaver }))
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if a.Dead || a.Life == leaver || !a.Slots.Intersects(&slots) || slices.Contains(incarnations, a.Life) {
@@ -34,9 +30,8 @@ func (c *Configuration) NodesDelayingRemoval(leaver IncarnationID) (incarnations
 // owesReportOnDeadReplica reports whether the node with the assignment a has yet to report which writes it holds from
 // some replica that lost its data or was expelled.
 func (c *Configuration) owesReportOnDeadReplica(a *Assignment) bool {
-	r := c.lastReport(a.Life)
 	for dead := range c.Writers {
-		if dead.Dead && !dead.Fixed && a.mayHoldWritesOf(dead) && (r == nil || r.Epoch < dead.Round) {
+		if dead.Dead && !dead.Fixed && a.mayHoldWritesOf(dead) && c.LastReportEpoch(a.Life) < dead.Round {
 			return true
 		}
 	}
@@ -72,16 +67,9 @@ func (c *Configuration) IsLeavingMemberReplicated(leaver IncarnationID, absent [
 // AreSlotsServedWithout reports whether each slot of the leaving member leaver is served by a node that is not listed
 // in absent.
 func (c *Configuration) AreSlotsServedWithout(leaver IncarnationID, absent []IncarnationID) bool {
-	var left shard.Set
-	for _, a := range c.AssignmentsOf(leaver) {
-		left = left.Union(&a.Slots)
-	}
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Stage == Serving && !slices.Contains(absent, a.Life) {
-			left = left.Minus(&a.Slots)
-		}
-	}
-	return left.IsEmpty()
+	left := c.slotsWhere(func(a *Assignment) bool { return a.Life == leaver })
+	served := c.slotsWhere(func(a *Assignment) bool { return a.Stage == Serving && !slices.Contains(absent, a.Life) })
+	return served.Contains(&left)
 }
 
 // hasOrphanedWritesOfLeavingMember reports whether a replica with the applied vector have has received, in slots, the

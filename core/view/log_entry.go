@@ -153,13 +153,9 @@ func readOperation(r *codec.Reader, kind byte) Operation {
 	case kindAddMember:
 		return AddMember{Address: r.String(), Shard: shard.ID(r.UintMax(1<<32 - 1)), Down: readIncarnations(r)}
 	case kindReshard:
-		o := StartReshard{Count: int(r.UintMax(1<<31 - 1))}
-		for n := r.Count(1); n > 0; n-- {
-			address := r.String()
-			if k := len(o.Up); k > 0 && o.Up[k-1] >= address {
-				r.Fail()
-			}
-			o.Up = append(o.Up, address)
+		o := StartReshard{Count: int(r.UintMax(1<<31 - 1)), Up: r.Strings()}
+		if !isStrictlyAscending(o.Up, func(a, b *string) bool { return *a < *b }) {
+			r.Fail()
 		}
 		return o
 	case kindAbort:
@@ -189,11 +185,7 @@ func (o AddMember) append(buf []byte) []byte {
 
 func (o StartReshard) append(buf []byte) []byte {
 	buf = codec.AppendUint(buf, uint64(o.Count))
-	buf = codec.AppendUint(buf, uint64(len(o.Up)))
-	for _, address := range o.Up {
-		buf = codec.AppendString(buf, address)
-	}
-	return buf
+	return codec.AppendStrings(buf, o.Up)
 }
 
 func (o Abort) append(buf []byte) []byte { return codec.AppendUint(buf, o.Started) }
@@ -219,13 +211,7 @@ func (e Upgrade) append(buf []byte) []byte {
 func (e Report) append(buf []byte) []byte {
 	buf = codec.AppendFixed64(buf, uint64(e.Life))
 	buf = codec.AppendUint(buf, e.Epoch)
-	buf = codec.AppendUint(buf, uint64(len(e.Sealed)))
-	last := causal.ReplicaID(0)
-	for _, dot := range e.Sealed {
-		buf = codec.AppendUint(buf, uint64(dot.Replica-last))
-		buf = codec.AppendUint(buf, dot.Seq)
-		last = dot.Replica
-	}
+	buf = causal.AppendVector(buf, e.Sealed) // ReadVector would reject a Seq of zero
 	buf = appendReplicas(buf, e.Ready)
 	return causal.AppendCoverage(buf, e.Have)
 }

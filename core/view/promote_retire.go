@@ -49,12 +49,7 @@ func (c *pendingConfig) promoteLearners() (changed bool) {
 
 // servedSlots returns the slots that have an owner.
 func (c *Configuration) servedSlots() (slots shard.Set) {
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Stage == Serving {
-			slots = slots.Union(&a.Slots)
-		}
-	}
-	return slots
+	return c.slotsWhere(func(a *Assignment) bool { return a.Stage == Serving })
 }
 
 // slotsWithoutOwner returns the slots of the assignment a that no replica is currently serving.
@@ -189,8 +184,7 @@ func (a *Assignment) hasLiveNode() bool { return a.Life != 0 && !a.Dead }
 // hasNotReportedSinceClosing reports whether the node that gave up the shard assignment a has sent no progress report
 // since then.
 func (c *Configuration) hasNotReportedSinceClosing(a *Assignment) bool {
-	r := c.lastReport(a.Life)
-	return r == nil || r.Epoch < a.Round
+	return c.LastReportEpoch(a.Life) < a.Round
 }
 
 // hasReceivedHandedOverWrites reports whether heir, a replica that is taking over slots and has the applied vector
@@ -238,12 +232,7 @@ func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal
 // retainedSlotsAsOf returns the slots that were assigned to a node in the given epoch or earlier, and that it has not
 // given up.
 func (c *Configuration) retainedSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage != Closed && a.Born <= epoch {
-			slots = slots.Union(&a.Slots)
-		}
-	}
-	return slots
+	return c.slotsWhere(func(a *Assignment) bool { return a.Life == incarnation && a.Stage != Closed && a.Born <= epoch })
 }
 
 // retireClosedReplicasInSlots retires the replica ids of the former replicas of the slots in component, and removes

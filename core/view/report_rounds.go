@@ -28,11 +28,7 @@ func (c *Configuration) LastReportEpoch(incarnation IncarnationID) uint64 {
 // apply records a node's progress report. Version vectors never shrink while a node holds the slots, so reports of one
 // epoch can be merged in any order. A report from an earlier epoch than the last one adds nothing.
 func (e Report) apply(c *pendingConfig) Outcome {
-	if e.Life == 0 || c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch {
-		return Outcome{}
-	}
-	last := c.lastReport(e.Life)
-	if last != nil && e.Epoch < last.Epoch {
+	if c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch || e.Epoch < c.LastReportEpoch(e.Life) {
 		return Outcome{}
 	}
 	held := c.assignedSlotsAsOf(e.Life, e.Epoch)
@@ -82,12 +78,7 @@ func (e Report) recordCompletedTransfers(c *pendingConfig) {
 // assignedSlotsAsOf returns the slots that were assigned to a node in the given epoch or earlier, including those that
 // it is handing over.
 func (c *Configuration) assignedSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
-	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Life == incarnation && a.Born <= epoch {
-			slots = slots.Union(&a.Slots)
-		}
-	}
-	return slots
+	return c.slotsWhere(func(a *Assignment) bool { return a.Life == incarnation && a.Born <= epoch })
 }
 
 // finalizeDeadReplicas records the last surviving write of each replica that lost its data or was expelled, once all

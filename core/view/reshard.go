@@ -94,13 +94,8 @@ func (c *pendingConfig) reshardCandidates(reachable []string) (up, down []reshar
 func chooseShards(up, down []reshardCandidate, count int) []shard.ID {
 	sizes := make([]int, count+1)
 	homes := placeMembers(nil, up, sizes, balancedShardSizes(up, count))
-	all := slices.Concat(up, down)
-	limit := (len(all) + count - 1) / count
-	limits := make([]int, count+1)
-	for id := range limits {
-		limits[id] = limit
-	}
-	return placeMembers(homes, down, sizes, limits)
+	limit := (len(up) + len(down) + count - 1) / count
+	return placeMembers(homes, down, sizes, slices.Repeat([]int{limit}, count+1))
 }
 
 // balancedShardSizes returns the target number of members for each shard, by id. The remainder goes to the shards that

@@ -156,17 +156,6 @@ type Forward struct {
 func (*Forward) kind() kind { return kindForward }
 
 func (b *Forward) append(buf []byte) []byte {
-	buf = b.appendOriginalFields(buf)
-	buf = codec.AppendUint(buf, uint64(b.Sent))
-	buf = codec.AppendUint(buf, uint64(b.TTL))
-	if buf = codec.AppendBool(buf, b.If.Asked); b.If.Asked {
-		buf = codec.AppendFixed64(AppendCondition(buf, &b.If), uint64(b.Client))
-	}
-	return buf
-}
-
-// appendOriginalFields encodes the fields of a Forward that all releases understand, without those added later.
-func (b *Forward) appendOriginalFields(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Counter)
 	buf = codec.AppendUint(buf, b.Request)
 	buf = codec.AppendBool(buf, b.Final)
@@ -175,7 +164,13 @@ func (b *Forward) appendOriginalFields(buf []byte) []byte {
 	buf = codec.AppendBytes(buf, b.Value)
 	buf = codec.AppendUint(buf, uint64(b.Shard))
 	buf = causal.AppendContext(buf, b.Context)
-	return codec.AppendUint(buf, uint64(b.Time))
+	buf = codec.AppendUint(buf, uint64(b.Time))
+	buf = codec.AppendUint(buf, uint64(b.Sent))
+	buf = codec.AppendUint(buf, uint64(b.TTL))
+	if buf = codec.AppendBool(buf, b.If.Asked); b.If.Asked {
+		buf = codec.AppendFixed64(AppendCondition(buf, &b.If), uint64(b.Client))
+	}
+	return buf
 }
 
 func (b *Forward) read(r *codec.Reader) {

@@ -8,7 +8,7 @@ import (
 )
 
 // LeaderLease is a request to an owner for the leader lease, which is the right to decide conditional writes, or the
-// reply to such a request (SPEC §34).
+// reply to such a request. Only releases before 0.5.0 send it.
 type LeaderLease struct {
 	Owners uint64          // hash of the set of owners; only they may vote
 	Round  uint64          // chosen by the requester and echoed in the reply

@@ -65,10 +65,7 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	}
 	buf = append(buf, more)
 	if len(l.Keys) > 0 {
-		buf = codec.AppendUint(buf, uint64(len(l.Keys)))
-		for _, key := range l.Keys {
-			buf = codec.AppendString(buf, key)
-		}
+		buf = codec.AppendStrings(buf, l.Keys)
 	}
 	if s := l.Since; s != nil {
 		buf = causal.AppendVector(codec.AppendUint(buf, s.Epoch), s.Vector)
@@ -90,12 +87,8 @@ func ReadListing(data []byte) (l Listing, err error) {
 	}
 	l.Decisions = more&listingDecisions != 0
 	if more&listingKeys != 0 {
-		n := r.Count(1)
-		if n == 0 {
+		if l.Keys = r.Strings(); len(l.Keys) == 0 {
 			r.Fail()
-		}
-		for l.Keys = make([]string, 0, n); n > 0 && r.Err() == nil; n-- {
-			l.Keys = append(l.Keys, r.String())
 		}
 	}
 	if more&listingSince != 0 {

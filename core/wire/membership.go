@@ -2,7 +2,6 @@ package wire
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -85,19 +84,11 @@ func (b *BootstrapVote) read(r *codec.Reader) { b.Founding = view.ReadBootstrapP
 
 // appendViewAndShardCount appends the bootstrap settings of a node: the initial members and the number of shards.
 func appendViewAndShardCount(buf []byte, addresses []string, shardCount int) []byte {
-	buf = codec.AppendUint(buf, uint64(len(addresses)))
-	for _, a := range addresses {
-		buf = codec.AppendString(buf, a)
-	}
-	return codec.AppendUint(buf, uint64(shardCount))
+	return codec.AppendUint(codec.AppendStrings(buf, addresses), uint64(shardCount))
 }
 
 func readViewAndShardCount(r *codec.Reader) (addresses []string, shardCount int) {
-	n := r.Count(1)
-	for addresses = slices.Grow(addresses, n); n > 0; n-- {
-		addresses = append(addresses, r.String())
-	}
-	return addresses, int(r.UintMax(1<<31 - 1))
+	return r.Strings(), int(r.UintMax(1<<31 - 1))
 }
 
 // Enter is a node's request to join the cluster. The member that receives it proposes the sender's admission to the

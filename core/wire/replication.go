@@ -98,17 +98,13 @@ type Pull struct {
 func (*Pull) kind() kind { return kindPull }
 
 func (b *Pull) append(buf []byte) []byte {
-	return codec.AppendUint(b.appendOriginalFields(buf), uint64(b.Watermark))
-}
-
-// appendOriginalFields encodes the fields of a Pull that all releases understand, without those added later.
-func (b *Pull) appendOriginalFields(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Transfer)
 	buf = codec.AppendBool(buf, b.Full)
 	buf = shard.AppendSet(buf, &b.Slots)
 	buf = causal.AppendVector(buf, b.Have)
 	buf = codec.AppendFixed64(buf, b.Boot)
-	return codec.AppendUint(buf, b.Cursor)
+	buf = codec.AppendUint(buf, b.Cursor)
+	return codec.AppendUint(buf, uint64(b.Watermark))
 }
 
 func (b *Pull) read(r *codec.Reader) {
