@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -35,13 +37,27 @@ func AppendEntry(buf []byte, e *Entry) []byte {
 }
 
 // bufferOrWriteEntry appends an entry to buf as JSON, like AppendEntry. To avoid copying a large value, it writes buf
-// and the value directly to w instead; see bufferOrWriteValue.
-func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
+// and the value directly to w instead; see bufferOrWriteValue. If withTag is true, it adds the value's ETag.
+func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry, withTag bool) []byte {
 	buf = append(appendKey(append(buf, `{"key":`...), e.Key), `,"value":`...)
 	if buf = bufferOrWriteValue(w, buf, e.Value); e.Expires != 0 {
 		buf = appendExpires(buf, hybridToWallTime(e.Expires).Truncate(time.Second))
 	}
+	if withTag {
+		buf = appendJSONString(append(buf, `,"tag":`...), entityTag(e.Value))
+	}
 	return append(buf, '}')
+}
+
+// prefersTags reports whether r has the header "Prefer: tags" (RFC 7240). It is not a query parameter because release
+// 0.4.0 rejects unknown ones, and not the default because it costs a hash of each value for each watcher.
+func prefersTags(r *http.Request) bool {
+	for preference := range strings.SplitSeq(strings.Join(r.Header["Prefer"], ","), ",") {
+		if strings.EqualFold(strings.TrimSpace(preference), "tags") {
+			return true
+		}
+	}
+	return false
 }
 
 // appendExpires appends the "expires" field.

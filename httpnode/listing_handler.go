@@ -63,6 +63,7 @@ type pageQuery struct {
 	page.Query
 
 	cookie bool // session=cookie was given
+	tags   bool // entries include their ETags
 }
 
 const malformedQueryFormat = "The query is malformed: %v; encode a percent sign as %%25 and a semicolon as %%3B"
@@ -157,6 +158,7 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 		writeError(w, r, http.StatusBadRequest, problem)
 		return
 	}
+	q.tags = prefersTags(r)
 	session := cookieSession{wanted: q.cookie}
 	texts, ok := h.readCausalMetadata(w, r, &session)
 	if !ok {
@@ -226,7 +228,7 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 			out = append(out, ',')
 		}
 		if e := &b.page.Entries()[i]; b.query.Values {
-			out = bufferOrWriteEntry(body, out, e)
+			out = bufferOrWriteEntry(body, out, e, b.query.tags)
 		} else {
 			out = bufferOrWriteValue(body, appendKey(out, e.Key), nil)
 		}

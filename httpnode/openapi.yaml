@@ -232,6 +232,10 @@ paths:
           x-only: stream
           description: An alternative to the header `Last-Event-ID`.
           schema: {type: string}
+        - name: Prefer
+          in: header
+          description: With `tags`, each entry that has a value also has its entity tag. Release 0.4.0 ignores this.
+          schema: {type: string}
         - name: Last-Event-ID
           in: header
           x-only: stream
@@ -1095,6 +1099,7 @@ components:
         key: {$ref: "#/components/schemas/Key"}
         value: {$ref: "#/components/schemas/Value"}
         expires: {$ref: "#/components/schemas/Expires"}
+        tag: {type: string, description: "The entity tag of the value, in quotes. Requires `Prefer: tags`."}
     Event:
       type: object
       description: A watch event. Apply its entries together, since they lead from one consistent state to the next.
@@ -1113,6 +1118,7 @@ components:
         key: {$ref: "#/components/schemas/Key"}
         value: {$ref: "#/components/schemas/Value"}
         expires: {$ref: "#/components/schemas/Expires"}
+        tag: {type: string, description: "The entity tag of the value, in quotes. Requires `Prefer: tags`."}
         deleted: {type: boolean, description: The key was deleted or has expired.}
     Nodes:
       type: object

@@ -39,6 +39,7 @@ func isEventSource(r *http.Request) bool {
 type watchQuery struct {
 	prefix          string
 	values          bool
+	tags            bool          // entries include their ETags
 	heartbeat       time.Duration // time between heartbeats
 	heartbeatEvents bool          // send heartbeats as events; a browser's EventSource hides SSE comments
 	lastEventID     string        // resume after this event
@@ -50,7 +51,7 @@ func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 	if err != nil {
 		return q, fmt.Sprintf(malformedQueryFormat, err)
 	}
-	q.values, q.heartbeat = true, watchHeartbeat
+	q.values, q.tags, q.heartbeat = true, prefersTags(r), watchHeartbeat
 	for name, texts := range given {
 		switch text := texts[0]; {
 		case name == "causal-metadata":
@@ -168,7 +169,7 @@ func (s *eventStream) appendEntry(out []byte, e *wire.Entry) []byte {
 	case !s.values:
 		return append(appendKey(append(out, `{"key":`...), e.Key), '}')
 	}
-	return bufferOrWriteEntry(s, out, e)
+	return bufferOrWriteEntry(s, out, e, s.tags)
 }
 
 // writeHeader sends the response header.
