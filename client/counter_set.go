@@ -23,9 +23,7 @@ func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option)
 // Insert adds an element to a set. A set is a key whose value is a JSON array, so [Store.Get] can read it into a
 // slice. A missing key counts as an empty set. Changes made on both sides of a partition are merged.
 //
-// Two elements are equal if their JSON text is equal. Insert does not escape <, >, &, U+2028 and U+2029, which
-// matches the Python and TypeScript clients. Put does escape them, so Insert treats an element that contains them as
-// distinct from the same element written by Put. [Store.Remove] removes both encodings.
+// Elements are compared as JSON values, so escapes, the notation of numbers and the order of fields do not matter.
 //
 // Every change stores the whole set, so limit sets to a few thousand elements. Use [Store.Write] to change many
 // elements at once.
@@ -35,7 +33,7 @@ func (s *Store) Insert(ctx context.Context, key string, element any, options ...
 }
 
 // Remove removes an element from a set, if it is present. A concurrent insertion of the same element wins over the
-// removal.
+// removal. To learn whether the element was present, pass [Remove] to [Store.Write], and read [Result].Removed.
 func (s *Store) Remove(ctx context.Context, key string, element any, options ...Option) error {
 	_, err := s.sendWrite(ctx, newSingleKeyWrite(newSetRemoveChange(key, element), options))
 	return err

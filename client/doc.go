@@ -63,8 +63,8 @@
 //	counter_set.go                       Add, Insert and Remove
 //	write_parts.go, write.go             the change to one key; Write, and the encoding of all writes
 //	update.go, transact.go               Update; Read and Transact
-//	lease.go                             acquiring, renewing and releasing leases
-//	list.go, batch.go                    Keys, Entries, Snapshot and ETags; PutAll and GetAll
+//	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival
+//	list.go, batch.go                    Keys, Entries, Pages, Snapshot and ETags; PutAll and GetAll
 //	failover.go, http_request.go         retries, failover and hedged reads; a single HTTP request
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
 //	upload_time.go                       the extra time that a large value needs on a slow link

@@ -33,6 +33,9 @@ type Error struct {
 	// Expires is the expiry time of Key, if the response has one. With NotMet, it is for example the end of a rate
 	// limiter's window.
 	Expires time.Time
+
+	// Value is the current value of Key as JSON text, with NotMet. It is empty if the key does not exist.
+	Value string
 }
 
 func (e *Error) Error() string {

@@ -49,6 +49,9 @@ func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse
 		store: s, request: r, session: sess, tokens: tokens, hedgeDelay: s.nodes.hedgeDelay(), backoff: minBackoff,
 		outcomes: make(chan attemptOutcome), done: make(chan struct{}), retryState: s.newRetryState(r),
 	}
+	if r.longPoll {
+		c.hedgeDelay = longPollHedgeDelay
+	}
 	defer close(c.done)
 	c.startFailoverRound()
 	for {
@@ -132,7 +135,7 @@ func (c *callState) waitForOutcome(ctx context.Context) (resp *nodeResponse, don
 	switch {
 	case len(c.inFlight) == 0:
 		timer = time.After(c.backoff)
-	case !c.request.isWrite() && c.tried < len(c.nodes):
+	case c.request.longPoll, !c.request.isWrite() && c.tried < len(c.nodes):
 		timer = time.After(c.hedgeDelay)
 	case len(c.nodes) == 1 && c.request.key != "" && !c.request.isWrite(): // a load balancer may choose another node
 		timer = time.After(maxBackoff << (len(c.inFlight) - 1))
@@ -161,7 +164,7 @@ func (c *callState) waitForOutcome(ctx context.Context) (resp *nodeResponse, don
 		c.hedgeDelay *= 2
 		return nil, false, nil
 	case <-ctxDone:
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {
 			c.markNodesSlow(c.inFlight)
 		}
 		return nil, true, c.timeoutError(ctx)
@@ -191,7 +194,8 @@ func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 		c.tried--
 		return nil, false, nil
 	}
-	if (o.err.Code == Unavailable || o.err.Code == Unknown) && !errors.Is(ctx.Err(), context.Canceled) {
+	abandoned := errors.Is(ctx.Err(), context.Canceled) || c.request.longPoll && ctx.Err() != nil
+	if (o.err.Code == Unavailable || o.err.Code == Unknown) && !abandoned {
 		c.store.nodes.recordFailure(o.node, o.isUnresponsive())
 	}
 	switch o.err.Code {

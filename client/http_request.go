@@ -27,6 +27,8 @@ type request struct {
 	scope  string // a key or prefix that the request needs permission for
 	slot   int    // slot of the first key; -1 if there is no key
 
+	longPoll bool // it waits for a lease, and writes nothing
+
 	// The remaining fields apply to writes only.
 	condition     [2]string // name and value of a conditional header; empty if unconditional
 	replicas      string    // the query parameter w; "" if unset
@@ -38,7 +40,7 @@ type request struct {
 }
 
 // isWrite reports whether the request may modify data.
-func (r *request) isWrite() bool { return r.method != http.MethodGet }
+func (r *request) isWrite() bool { return r.method != http.MethodGet && !r.longPoll }
 
 // nodeResponse is the decoded response of a node.
 type nodeResponse struct {
@@ -57,10 +59,13 @@ type nodeResponse struct {
 	Key     listedKey // the key of the change that failed
 	Results []struct {
 		Existed bool
+		Removed int
 		Value   json.RawMessage
 		Expires time.Time
 	}
-	Committed bool // a quorum committed the write
+	Committed bool   // a quorum committed the write
+	Ready     bool   // it is the caller's turn to acquire the lease
+	Ticket    string // the caller's place in the queue for the lease
 
 	status     int
 	retryAfter bool // the response has a Retry-After header
@@ -184,12 +189,14 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	if parseErr := json.Unmarshal(text, resp); parseErr != nil && resp.status < http.StatusBadRequest {
 		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
 	}
-	s.nodes.recordSlotOwnerAndLatency(r.slot, resp.Shard, time.Since(begin))
+	if !r.longPoll {
+		s.nodes.recordSlotOwnerAndLatency(r.slot, resp.Shard, time.Since(begin))
+	}
 	code := resp.errorCode(r)
 	if code == "" || code == codeNotFound && r.key != "" {
 		return attemptOutcome{node: n, response: resp}
 	}
-	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires}
+	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires, Value: string(resp.Value)}
 	return attemptOutcome{node: n, sent: begin, response: resp, err: failure}
 }
 

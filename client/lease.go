@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 )
@@ -43,14 +42,8 @@ type Lease struct {
 // Any changes in parts are applied in the same transaction that acquires the lease. For example, with Check(job,
 // IfExists()) the lease is acquired only if the job still exists.
 func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
-	take := keyChange{key: key}.withOptions([]Option{TTL(ttl)})
-	take.Holder = take.encodeOrRecordError(json.Marshal, holder)
-	w := newWrite(append([]Part{take}, parts...))
-	if w.rejectCallerIdempotencyKey("acquiring a lease"); ttl <= 0 {
-		w.markInvalid(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))
-	}
 	begin := time.Now() // the cluster starts the ttl later, so this is conservative
-	a, err := s.sendWrite(ctx, w)
+	a, err := s.sendWrite(ctx, newAcquisition(key, holder, ttl, parts))
 	if err != nil {
 		return nil, err
 	}
@@ -70,22 +63,15 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 	return l, nil
 }
 
-// Acquire is like [Store.TryAcquire], but waits while another client holds the lease or the cluster is unavailable,
-// until ctx ends.
-func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
-	for {
-		l, err := s.TryAcquire(ctx, key, holder, ttl, parts...)
-		failed, _ := keyOfFailedCondition(err)
-		again := errors.Is(err, NotMet) && failed == key || errors.Is(err, Unavailable) ||
-			errors.Is(err, Unknown) && len(parts) == 0 // if the lease was acquired after all, it simply expires
-		if !again || ctx.Err() != nil {
-			return l, err
-		}
-		for pause, held := minBackoff, true; held; pause = min(2*pause, maxBackoff/2) {
-			sleepContext(ctx, pause/2+rand.N(pause/2))
-			held, _ = s.Get(WithSession(ctx), key, nil) // polling is cheap; the next attempt reports any error
-		}
+// newAcquisition returns the write that acquires a lease and applies parts.
+func newAcquisition(key string, holder any, ttl time.Duration, parts []Part) *writeBuilder {
+	take := keyChange{key: key}.withOptions([]Option{TTL(ttl)})
+	take.Holder = take.encodeOrRecordError(json.Marshal, holder)
+	w := newWrite(append([]Part{take}, parts...))
+	if w.rejectCallerIdempotencyKey("acquiring a lease"); ttl <= 0 {
+		w.markInvalid(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))
 	}
+	return w
 }
 
 // keepAlive renews the lease whenever a third of its ttl has elapsed, until the lease ends. since is the time at which
@@ -102,10 +88,9 @@ func (l *Lease) keepAlive(since time.Time) {
 
 // renew makes one attempt to renew the lease. It returns the time at which the new time to live started, or the
 // previous start time (since) if the attempt failed. The attempt times out early enough to leave time for another,
-// because a partitioned node can block a write for a long time. It uses a new session, so that it does not wait for the
-// holder's causal dependencies or queued calls.
+// because a partitioned node can block a write for a long time.
 func (l *Lease) renew(since time.Time) time.Time {
-	ctx, cancel := context.WithTimeout(context.WithValue(l.ctx, sessionContextKey{}, &session{skipsQueue: true}), max(l.ttl/4, time.Second))
+	ctx, cancel := context.WithTimeout(withLeaseSession(l.ctx), max(l.ttl/4, time.Second))
 	defer cancel()
 	begin := time.Now()
 	switch err := l.store.Put(ctx, l.key, l.value, TTL(l.ttl), IfMatch(etagOf(l.value))); {
@@ -115,6 +100,12 @@ func (l *Lease) renew(since time.Time) time.Time {
 		l.cancel(ErrLeaseLost)
 	}
 	return since
+}
+
+// withLeaseSession returns ctx with a new session, whose calls do not wait for the caller's causal dependencies or for
+// queued calls.
+func withLeaseSession(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sessionContextKey{}, &session{skipsQueue: true})
 }
 
 // Context returns a context that is canceled when the lease ends. That happens no later than the lease expires in the

@@ -102,6 +102,27 @@ func (s *Store) Entries(ctx context.Context, prefix string) iter.Seq2[Entry, err
 	}
 }
 
+// Page is a page of a listing.
+type Page struct {
+	Entries []Entry
+	Torn    bool // the page may show part of a transaction, or a value without the writes that it depends on
+}
+
+// Pages is like [Store.Entries], but yields whole pages. Each is causally consistent unless it is torn.
+func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error] {
+	return func(yield func(Page, error) bool) {
+		for a, err := range s.listPages(ctx, prefix, true) {
+			if err != nil {
+				yield(Page{}, err)
+				return
+			}
+			if !yield(Page{Entries: a.Entries, Torn: a.Torn}, nil) {
+				return
+			}
+		}
+	}
+}
+
 // Snapshot returns all entries whose key starts with prefix, in byte order. The result is a causally consistent
 // snapshot: it contains no value without the writes that the value depends on. If the cluster cannot produce a
 // snapshot in time, Snapshot fails with [Unavailable].

@@ -11,7 +11,7 @@ import (
 // response replaces the tokens that were sent with the request. Concurrent calls can therefore leave several tokens,
 // and pruneRedundantTokens removes the redundant ones.
 type session struct {
-	skipsQueue bool // its calls renew a lease, and do not count toward maxConcurrentCalls
+	skipsQueue bool // its calls renew or wait for a lease, and do not count toward maxConcurrentCalls
 
 	mu     sync.Mutex
 	tokens []string

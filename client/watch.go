@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"iter"
@@ -97,6 +98,7 @@ type watchIteration struct {
 	lastEventID string    // the id of the last applied event
 	backoff     time.Duration
 	lastFailure string // the error of the last node, as a suffix for an error message
+	trusted     int    // the nodes of this round whose certificate has not failed verification
 	done        bool
 }
 
@@ -109,7 +111,9 @@ func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 			if reason := w.store.nodes.configError(); reason != "" {
 				w.yieldError(&Error{Code: Invalid, Reason: reason})
 			}
-			for _, n := range w.store.nodes.nodesByPreference(-1) {
+			nodes := w.store.nodes.nodesByPreference(-1)
+			w.trusted = len(nodes)
+			for _, n := range nodes {
 				if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {
 					return
 				}
@@ -137,9 +141,12 @@ func (w *watchIteration) watchNode(ctx context.Context, n *node) (progressed boo
 	if err != nil && err.Code == Invalid { // older releases reject the heartbeat parameter
 		err = w.streamFromNode(ctx, n, false)
 	}
+	if err != nil && errors.As(err.Cause, new(*tls.CertificateVerificationError)) {
+		w.trusted--
+	}
 	switch progressed = w.asOf.Load() != before; {
 	case err == nil, progressed && ctx.Err() != nil, errors.Is(ctx.Err(), context.Canceled):
-	case err.Code == Invalid, err.Code == Denied:
+	case err.Code == Invalid, err.Code == Denied, w.trusted == 0:
 		w.yieldError(err)
 	case err.Code == codeDropMetadata: // the cluster was replaced, so start over
 		w.lastEventID = ""

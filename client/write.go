@@ -24,6 +24,9 @@ type Result struct {
 	// Committed reports whether a quorum committed the transaction, and is the same for all of its keys. If it is
 	// false, the transaction is atomic but only as durable as a plain write. Nodes of release 0.4.0 never set it.
 	Committed bool
+
+	// Removed is the number of distinct elements that Remove found in the set. Nodes of release 0.4.0 never set it.
+	Removed int
 }
 
 // Write runs a transaction that changes up to 128 keys in any shards, and returns a result for each key. It is
@@ -46,7 +49,7 @@ func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, er
 func (w *writeBuilder) resultsByKey(resp *nodeResponse) map[string]Result {
 	results := make(map[string]Result, len(w.changes))
 	for i, got := range resp.Results {
-		c, result := &w.changes[i], Result{Existed: got.Existed, Expires: got.Expires, Committed: resp.Committed}
+		c, result := &w.changes[i], Result{Existed: got.Existed, Expires: got.Expires, Committed: resp.Committed, Removed: got.Removed}
 		switch {
 		case c.Add != nil:
 			result.Count, result.Tag = parseCounter(got.Value), etagOf(got.Value)
@@ -178,7 +181,7 @@ func (w *writeBuilder) buildRequest() *request {
 	r.replicas, r.repeatable, r.idSource, r.id = w.replicas, w.repeatable, w.idSource, w.id
 	r.requireQuorum = w.requireQuorum
 	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool { return c.isConditional() || len(w.changes) > 1 && !c.isPutOrDelete() })
-	if w.asTransaction || len(w.changes) > 1 || first.lease != nil {
+	if w.asTransaction || len(w.changes) > 1 || first.lease != nil || first.condition[0] == ifValue {
 		changes := make([]transactionChange, len(w.changes))
 		for i := range changes {
 			changes[i] = w.changes[i].toTransactionChange()

@@ -8,7 +8,7 @@ import (
 
 // Option configures a write. The zero Option has no effect.
 //
-// [TTL], [SlidingTTL], [AtLeast], [AtMost] and the conditions [IfAbsent], [IfExists] and [IfMatch] apply to one key.
+// [TTL], [SlidingTTL], [AtLeast], [AtMost] and conditions such as [IfAbsent] and [IfMatch] apply to one key.
 // All other options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and
 // the second kind to Write itself.
 type Option struct {
@@ -56,6 +56,17 @@ func IfExists() Option { return IfMatch("*") }
 
 // IfMatch makes a write fail with [NotMet] unless the key's value has the given ETag, as returned by [Entry.Tag].
 func IfMatch(tag string) Option { return conditionOption("If-Match", tag) }
+
+// ifValue is the name of the one condition that has no HTTP header, and must be sent in a transaction.
+const ifValue = "if-value"
+
+// IfValue makes a write fail with [NotMet] unless the key has the given value. Values are compared as JSON values, so
+// escapes, the notation of numbers and the order of fields do not matter.
+func IfValue(value any) Option {
+	return Option{applyKey: func(c *keyChange) {
+		c.condition = [2]string{ifValue, string(c.encodeOrRecordError(json.Marshal, value))}
+	}}
+}
 
 // conditionOption returns an Option that makes a write conditional, with the given HTTP header and value.
 func conditionOption(header, value string) Option {

@@ -82,7 +82,7 @@ func newSetRemoveChange(key string, element any) keyChange {
 	c := keyChange{key: key}
 	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
 	// Also remove the element in the encoding that Put uses, which escapes more characters, because a Put may have
-	// created the set.
+	// created the set. Only release 0.4.0 distinguishes the two.
 	if asPut := c.encodeOrRecordError(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) {
 		c.Remove = append(c.Remove, asPut)
 	}
@@ -109,7 +109,7 @@ func marshalUnescaped(value any) ([]byte, error) {
 }
 
 // marshalSetElement encodes a set element with the same string escapes as the Python and TypeScript clients, because
-// the cluster compares elements by their text.
+// release 0.4.0 compares elements by their text.
 func marshalSetElement(element any) ([]byte, error) {
 	text, err := marshalUnescaped(element)
 	// Unescape U+2028 and U+2029. The first replacement leaves an escaped backslash as it is, so that its second
@@ -157,7 +157,7 @@ func (c *keyChange) invalidReason() string {
 	switch {
 	case c.key == "":
 		return emptyKeyReason
-	case strings.ContainsFunc(c.condition[1], unicode.IsControl):
+	case c.condition[0] != ifValue && strings.ContainsFunc(c.condition[1], unicode.IsControl):
 		return fmt.Sprintf("the tag must not contain control characters, got %.100q; use Entry.Tag", c.condition[1])
 	case c.hasBounds() && c.Add == nil:
 		return "AtLeast and AtMost apply only to Add"
@@ -208,9 +208,10 @@ func concatElements(a, b []json.RawMessage) []json.RawMessage { return append(a[
 type transactionChange struct {
 	Key any `json:"key"`
 	*keyChange
-	IfMatch     any    `json:"if-match,omitempty"`
-	IfNoneMatch string `json:"if-none-match,omitempty"`
-	IfLease     int64  `json:"if-lease,omitempty"`
+	IfMatch     any             `json:"if-match,omitempty"`
+	IfNoneMatch string          `json:"if-none-match,omitempty"`
+	IfValue     json.RawMessage `json:"if-value,omitempty"`
+	IfLease     int64           `json:"if-lease,omitempty"`
 }
 
 // toTransactionChange returns the JSON form that the change has within a transaction.
@@ -220,6 +221,8 @@ func (c *keyChange) toTransactionChange() transactionChange {
 		l.Key = map[string]string{"url": url.PathEscape(c.key)}
 	}
 	switch header, tags := c.condition[0], c.condition[1]; {
+	case header == ifValue:
+		l.IfValue = json.RawMessage(tags)
 	case header == "If-None-Match":
 		l.IfNoneMatch = tags
 	case strings.Contains(tags, ","):

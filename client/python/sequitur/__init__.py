@@ -12,7 +12,11 @@ Reading order:
 
     _store.py        Store, the public API
     _change.py       Change and Result, for transactions
+    _transact.py     optimistic read-modify-write transactions
     _lease.py        Lease and its renewal
+    _lease_queue.py  waiting for a lease in order of arrival
+    _async.py        AsyncStore, for asyncio; _cancel.py aborts its calls
+    middleware.py    carrying a session between HTTP services
     _errors.py       an exception for each code
     _session.py      the tokens of a session
     _token.py        pruning redundant tokens
@@ -20,21 +24,24 @@ Reading order:
     _request.py      requests and decoded responses
     _call.py         retries and failover
     _idempotency.py  which attempts of a write carry its idempotency key, and when retries stop
+    _upload.py       the extra time that a large value needs on a slow link
     _nodes.py        node preference, discovery and health checks
     _http.py         a single HTTP request; the connection pool
     _watch.py        Watch: the event stream, and failover
     _entry.py        Entry, and decoding it from a response
     _escape.py       escaping keys for URLs
+    _json.py         encoding and decoding JSON
 """
 
+from ._async import AsyncLease, AsyncStore, AsyncWatch
 from ._change import Change, Result
-from ._entry import Entry
+from ._entry import Entry, Page
 from ._errors import Denied, Error, Invalid, NotMet, OutcomeUnknown, TookEffect, Unavailable
 from ._lease import Lease
 from ._store import DELETE, Store
 from ._watch import Step, Watch
 
 __all__ = [
-    "DELETE", "Change", "Denied", "Entry", "Error", "Invalid", "Lease", "NotMet", "OutcomeUnknown",
-    "Result", "Step", "Store", "TookEffect", "Unavailable", "Watch",
+    "DELETE", "AsyncLease", "AsyncStore", "AsyncWatch", "Change", "Denied", "Entry", "Error", "Invalid", "Lease",
+    "NotMet", "OutcomeUnknown", "Page", "Result", "Step", "Store", "TookEffect", "Unavailable", "Watch",
 ]

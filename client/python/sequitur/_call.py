@@ -7,6 +7,7 @@ import threading
 import time
 from typing import NoReturn
 
+from ._cancel import sleep
 from ._compact import (
     COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, compact, count_fitting, fold, with_tokens,
 )
@@ -21,6 +22,7 @@ from ._token import CLUSTER_PREFIX_LEN
 
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the backoff, in seconds, after a round in which all nodes failed
 FIRST_READ_TIMEOUT = 0.5  # seconds that a read waits for its first node; doubles after each slow node
+LONG_POLL_TIMEOUT = 2.0  # the same for a long poll, which a node holds for about a second
 FINAL_STATUSES = (409, 412, 422)  # these statuses are the result of a write; others concern only one attempt
 
 
@@ -31,7 +33,7 @@ class Call:
         self._nodes, self._session, self._request = nodes, session, request
         self._seen = session.texts()  # what the call depends on
         self._deadline = time.monotonic() + timeout
-        self._read_timeout = FIRST_READ_TIMEOUT
+        self._read_timeout = LONG_POLL_TIMEOUT if request.long_poll else FIRST_READ_TIMEOUT
         self._node: Node | None = None  # of the latest attempt
         self._has_turn = False  # it counts toward MAX_CALLS
         self._retry = RetryState(nodes, request)
@@ -77,7 +79,7 @@ class Call:
             if untrusted or self._retry.should_give_up():  # retrying cannot help
                 self._give_up()
             self._end_turn()  # retries for an unavailable shard must not hold up calls for the others
-            time.sleep(min(backoff, self._remaining()))
+            sleep(min(backoff, self._remaining()))
             backoff = min(2 * backoff, MAX_BACKOFF)
 
     def _is_final(self, node: Node, reply: Reply) -> bool:
@@ -88,11 +90,14 @@ class Call:
         error = reply.error(self._request.key, node.base)
         if reply.code == "took-effect" or reply.status in FINAL_STATUSES:
             raise error
-        if not retry.maybe_applied:  # once a write may have been applied, its error stays unknown
+        # Once a write may have been applied, its error stays unknown. The call's own timeout explains nothing.
+        timed_out = reply.code == "unavailable" and reply.cause and not self._remaining()
+        if not (retry.maybe_applied or timed_out and self._failure.node):
             self._failure = error
         if reply.code not in ("unavailable", "unknown"):
             self._give_up()
-        node.record_failure(silent=not reply.fields)
+        if self._remaining() or not self._request.long_poll:  # the end of a wait is not the node's fault
+            node.record_failure(silent=not reply.fields)
         retry.record_failure(reply)
         if reply.code == "unknown" and retry.single_replica:  # a retry could not yet be deduplicated
             self._wait_settled()
@@ -103,7 +108,7 @@ class Call:
         raise self._failure
 
     def _wait_settled(self) -> None:
-        time.sleep(max(min(self._retry.settled_at, self._deadline) - time.monotonic(), 0))
+        sleep(max(min(self._retry.settled_at, self._deadline) - time.monotonic(), 0))
 
     def _try_node(self, node: Node) -> Reply:
         """Send the request with the session's tokens, omitting any that the cluster rejects."""
@@ -160,7 +165,7 @@ class Call:
                     self._nodes.fetch_status(node, min(DISCOVERY_TIMEOUT, self._remaining()))
                 if skip_reason := self._retry.skip_reason(node):
                     return Reply("unavailable", skip_reason)
-                path, id_header = self._retry.attempt(node)
+                path, id_header = self._retry.attempt(node, self._remaining())
                 headers = {**headers, **id_header}
             if (left := self._remaining()) <= 0:
                 raise TimeoutError("timed out")
@@ -175,7 +180,9 @@ class Call:
             if isinstance(error, NotSent) or not (sent and request.writes):
                 cause = error.__cause__ or error
                 return Reply("unavailable", f"no response from the node: {error}", cause=cause)
-            return Reply("unknown", f"the write may have been applied: {error!r}", cause=error)
+            reply = Reply("unknown", f"the write may have been applied: {error!r}", cause=error)
+        if request.writes:
+            self._retry.record_upload(reply)
         if shard := reply.fields.get("shard-id"):
             self._nodes.record_shard(request.key, shard)
         return reply
@@ -187,7 +194,7 @@ class Call:
         def wait_check(silent: float) -> None:
             in_time(silent)
             if request.writes:
-                monitor_health(silent)
+                monitor_health(silent - self._retry.upload)  # a check would queue behind the body
             elif silent > self._read_timeout:
                 self._read_timeout *= 2
                 raise TimeoutError("timed out")

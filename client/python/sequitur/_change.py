@@ -12,7 +12,8 @@ from ._entry import expiry_of, key_of
 from ._errors import Invalid
 from ._escape import listed
 
-_UNSET: Final = object()  # a sentinel, because None is a valid value
+NO_TAG = '"none"'  # matches no value
+UNSET: Final = object()  # a sentinel, because None is a valid value
 
 
 @dataclass(frozen=True)
@@ -24,7 +25,7 @@ class Change:
     """
 
     key: str
-    value: Any = _UNSET
+    value: Any = UNSET
     ttl: float | None = None
     delete: bool = False
     add: int | None = None
@@ -32,13 +33,15 @@ class Change:
     max: int | None = None
     insert: Iterable[Any] | None = None
     remove: Iterable[Any] | None = None
-    lease: Any = _UNSET
+    lease: Any = UNSET
     """Acquires a lease for this holder, without renewing it. Requires ttl."""
     if_absent: bool = False
     if_match: str | None = None
     """The ETag of an entry, or "*" to match any value."""
-    if_value: Any = _UNSET
+    if_value: Any = UNSET
     if_lease: int | None = None
+    refresh: bool = False
+    """Restarts the ttl of a counter or set. Otherwise one that already has an expiry time keeps it."""
 
 
 @dataclass(frozen=True)
@@ -52,6 +55,8 @@ class Result:
     expires: datetime | None = None
     committed: bool | None = None
     """Whether a quorum committed the transaction. None if the node runs release 0.4.0."""
+    removed: int | None = None
+    """How many distinct elements of remove were in the set. None if the node runs release 0.4.0."""
 
 
 def fields_of(change: Change) -> dict[str, Any]:
@@ -62,28 +67,29 @@ def fields_of(change: Change) -> dict[str, Any]:
         "insert": as_list("elements", change.insert), "remove": as_list("elements", change.remove),
         "if-none-match": "*" if change.if_absent else None, "if-lease": change.if_lease,
         "if-match": None if change.if_match is None else tag_for(change.key, change.if_match),
+        "refresh": change.refresh or None,
     }
     fields = {name: value for name, value in others.items() if value is not None}
-    return {**fields, **{name: value for name, value in values.items() if value is not _UNSET}}
+    return {**fields, **{name: value for name, value in values.items() if value is not UNSET}}
 
 
 def tag_for(key: str, tag: str) -> str:
     """Return tag. Reject an empty one, which would make the write unconditional."""
     if not (tag.strip() if isinstance(tag, str) else tag):
-        reason = "if_match must not be empty; read, entries and watch return no tags, so use get_entry or if_value"
+        reason = "if_match must not be empty; if an entry has no tag, use get_entry or if_value"
         raise Invalid(reason, key)
     return tag
 
 
 def needs_quorum(changes: list[dict[str, Any]]) -> bool:
     """Return whether a transaction needs a quorum even without an idempotency key."""
-    free = {"key", "value", "ttl", "delete", *(["add", "insert", "remove"] if len(changes) == 1 else [])}
-    return any(len(change) == 1 or not free.issuperset(change) for change in changes)
+    free = [{"key", "value", "ttl", "delete"}, {"key", "add", "insert", "remove"} if len(changes) == 1 else set()]
+    return any(len(change) == 1 or not any(names.issuperset(change) for names in free) for change in changes)
 
 
 def result_of(fields: dict[str, Any], committed: bool | None) -> Result:
-    key, existed = key_of(fields["key"]), fields["existed"]
-    return Result(key, existed, fields.get("value"), fields.get("tag", ""), expiry_of(fields), committed)
+    key, existed, tag = key_of(fields["key"]), fields["existed"], fields.get("tag", "")
+    return Result(key, existed, fields.get("value"), tag, expiry_of(fields), committed, fields.get("removed"))
 
 
 def as_list(name: str, items: Iterable[Any] | None) -> list[Any] | None:

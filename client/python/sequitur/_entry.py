@@ -7,6 +7,8 @@ from datetime import datetime
 from typing import Any
 from urllib.parse import unquote
 
+PREFER_TAGS = {"Prefer": "tags"}  # this header adds tags to the entries of a listing or a watch
+
 
 @dataclass(frozen=True)
 class Entry:
@@ -16,7 +18,16 @@ class Entry:
     value: Any
     expires: datetime | None = None
     tag: str = ""
-    """The ETag of the value, for if_match. read, entries and watch leave it empty, which if_match rejects."""
+    """The ETag of the value, for if_match. Release 0.4.0 sends it only to get_entry."""
+
+
+@dataclass(frozen=True)
+class Page:
+    """A page of a listing."""
+
+    entries: list[Entry]
+    torn: bool
+    """If true, the page may show part of a transaction, or a value without the writes that it depends on."""
 
 
 def key_of(listed: str | dict[str, str]) -> str:
@@ -24,7 +35,11 @@ def key_of(listed: str | dict[str, str]) -> str:
 
 
 def entry_of(key: str, fields: dict[str, Any], tag: str = "") -> Entry:
-    return Entry(key, fields["value"], expiry_of(fields), tag)
+    return Entry(key, fields["value"], expiry_of(fields), fields.get("tag", tag))
+
+
+def page_of(fields: dict[str, Any]) -> Page:
+    return Page([entry_of(key_of(entry["key"]), entry) for entry in fields["entries"]], fields.get("torn", False))
 
 
 def expiry_of(fields: dict[str, Any]) -> datetime | None:

@@ -13,6 +13,8 @@ from contextlib import contextmanager, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any
 
+from ._cancel import raise_if_canceled
+
 CONNECT_TIMEOUT = 2.0
 TICK = 0.05  # seconds between calls of a WaitCheck
 IDLE_TIMEOUT = 30.0  # seconds; nodes keep idle connections open for longer
@@ -46,6 +48,7 @@ class _Reader(io.RawIOBase):
         while True:
             with suppress(socket.timeout):
                 return self._sock.recv_into(buffer)
+            raise_if_canceled()
             self._wait_check(time.monotonic() - begin)
 
     def close(self) -> None:
@@ -80,6 +83,7 @@ class Transport:
         connection = self._reuse(idle) or self._connect(base, min(timeout, CONNECT_TIMEOUT))
         reusable = False
         try:
+            raise_if_canceled()
             connection.sock.settimeout(timeout)
             connection.request(method, path, body, {**self._headers, **headers})
             connection.sock.settimeout(TICK)

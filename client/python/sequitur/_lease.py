@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any, Protocol
 
 from ._change import Change, Result
-from ._errors import Error, NotMet, OutcomeUnknown, Unavailable
+from ._errors import Denied, Error, Invalid, NotMet, OutcomeUnknown, Unavailable
 from ._session import Session
 
 RENEW_AFTER = 1 / 3  # fraction of the ttl
@@ -34,10 +34,11 @@ class Lease:
     exit.
     """
 
-    def __init__(self, store: LeaseStore, key: str, holder: Any, ttl: int) -> None:
+    def __init__(self, store: LeaseStore, key: str, holder: Any, ttl: int, changes: Iterable[Change] = ()) -> None:
         self._store, self._ttl = store, ttl
+        self._released = False  # the cluster has confirmed that the lease is no longer held
         self._since = time.monotonic()  # the ttl cannot have started earlier
-        self._value = store.write([Change(key, lease=holder, ttl=ttl)])[0].value
+        self._value = store.write([Change(key, lease=holder, ttl=ttl), *changes])[0].value
         self.key = key
         self.number: int = self._value["number"]
         """The fencing token, which is greater than that of every earlier holder."""
@@ -51,11 +52,25 @@ class Lease:
             self._renew(ttl)
         threading.Thread(target=self._keep_alive, name="sequitur lease", daemon=True).start()
 
-    def release(self) -> None:
-        """End the lease and delete its key, unless another client holds it now. Thread-safe."""
+    def release(self, changes: Iterable[Change] = ()) -> None:
+        """End the lease and delete its key, unless another client holds it now. Thread-safe.
+
+        changes are applied in the same transaction. If the lease is no longer held, they are not, and
+        NotMet is raised with the lease's key. If a change fails, the lease is released anyway.
+        """
         self.ended.set()
-        with suppress(NotMet):
-            self._store.write([Change(self.key, delete=True, if_lease=self.number)])
+        changes = list(changes)
+        if self._released and not changes:
+            return
+        try:
+            self._store.write([Change(self.key, delete=True, if_lease=self.number), *changes])
+        except (NotMet, Invalid, Denied) as error:
+            if changes:
+                with suppress(Error):  # the key expires by itself
+                    self.release()
+            if changes or not isinstance(error, NotMet):
+                raise
+        self._released = True
 
     def __enter__(self) -> Lease:
         return self

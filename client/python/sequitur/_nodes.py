@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from ._errors import Invalid
 from ._http import NETWORK_ERRORS, Transport, WaitCheck, until
+from ._upload import UploadTimer
 
 DISCOVERY_INTERVAL = 30.0  # seconds between discoveries, while there are calls
 DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
@@ -62,6 +63,7 @@ def parse_node_url(text: str, scheme: str) -> str:
 class Nodes:
     def __init__(self, bases: Iterable[str], transport: Transport, discover: bool) -> None:
         self.transport = transport
+        self.uploads = UploadTimer()
         self.queue = threading.Semaphore(MAX_CALLS)
         self.cluster_prefix = ""  # the common prefix of the cluster's tokens, once known
         self.mixed_until = -math.inf  # until then, some member is assumed not to support idempotency keys

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 from typing import Any
 
 from ._entry import Entry, entry_of, key_of
 from ._errors import BY_CODE, Error, Invalid, NotMet
+from ._json import decode
 
 
 @dataclass
@@ -23,10 +23,11 @@ class Request:
     needs_quorum: bool = False  # even without an idempotency key
     quorum: bool = False  # send quorum=true
     scope: str = ""  # if key is empty: a key or prefix that the request needs permission for
+    long_poll: bool = False  # it waits for a lease, and writes nothing
 
     @property
     def writes(self) -> bool:
-        return self.method != "GET"
+        return self.method != "GET" and not self.long_poll
 
 
 @dataclass
@@ -54,10 +55,12 @@ class Reply:
 
 def read_reply(response: HTTPResponse, writes: bool) -> Reply:
     try:
-        fields = json.loads(response.read())
+        fields = decode(response.read())
     except ValueError:
         fields = None
     status, tag = response.status, response.getheader("ETag", "")
+    if isinstance(fields, dict) and status == 200 and "ticket" in fields:
+        return Reply("", "", fields, tag, status)
     if isinstance(fields, dict) and "message" in fields:
         code = fields.get("code")
         if status < 300 and "causal-metadata" in fields:

@@ -3,31 +3,30 @@
 from __future__ import annotations
 
 import copy
-import json
 import math
 import re
 import ssl
-import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Literal
 
 from ._call import Call
 from ._change import (
-    Change, Result, fields_of, as_list, needs_quorum, positive, result_of, seconds, tag_for,
+    NO_TAG, Change, Result, fields_of, as_list, needs_quorum, positive, result_of, seconds, tag_for,
 )
-from ._entry import Entry, entry_of, key_of
-from ._errors import Invalid, NotMet
+from ._entry import PREFER_TAGS, Entry, Page, key_of, page_of
+from ._errors import Invalid, NotMet, Unavailable
 from ._escape import escape, path_of
 from ._http import Transport
+from ._json import encode
 from ._lease import Lease
+from ._lease_queue import LeaseWaiter
 from ._nodes import Nodes, parse_node_url
 from ._request import Reply, Request
 from ._session import Session
+from ._transact import Decide, transact
 from ._watch import Watch
 
 LIST_PATH = "/key-value-store-keys"
-NO_TAG = '"none"'  # matches no value
-LEASE_POLL_INTERVAL = 0.1  # seconds between polls of a lease that another client holds
 
 DELETE: Final = object()
 """Return this from the function passed to Store.update to delete the key."""
@@ -106,7 +105,8 @@ class Store:
         if "" in wanted:
             raise Invalid("the keys must not include an empty key")
         query = "&".join("key=" + escape(key) for key in wanted)
-        return {entry.key: entry for entry in self._entries(query, next(iter(wanted)))} if wanted else {}
+        pages = self._pages(query, next(iter(wanted))) if wanted else ()
+        return {entry.key: entry for page in pages for entry in page_of(page).entries}
 
     def put(
         self, key: str, value: Any, *, ttl: float | None = None, if_absent: bool = False,
@@ -123,7 +123,7 @@ class Store:
         if ttl is not None:
             fields["ttl"] = seconds(ttl)
         request = _write("PUT", key, if_absent, if_match, replicas, id, quorum)
-        request.body = _encode(key, fields)
+        request.body = encode(key, fields)
         return self._call(request).tag
 
     def delete(
@@ -145,48 +145,66 @@ class Store:
         if not changes:
             raise Invalid("a write must have at least one change")
         key, fields = changes[0].key, [fields_of(change) for change in changes]
-        body = _encode(key, {"changes": fields})
+        body = encode(key, {"changes": fields})
         request = Request("POST", LIST_PATH, key, body, {}, replicas, _id(id), needs_quorum(fields), quorum)
         response = self._call(request).fields
         return [result_of(result, response.get("committed")) for result in response["results"]]
 
+    def transact(self, keys: Iterable[str], decide: Decide) -> list[Result]:
+        """Read keys from one snapshot, and write the changes that decide returns if none of the keys has changed.
+
+        decide receives the entries that exist, and is called again after a conflict. If it raises an
+        exception, nothing is written. A failed bound, or a failed condition on another key, raises NotMet.
+        """
+        return transact(self, as_list("keys", keys) or [], decide)
+
     def add(
-        self, key: str, amount: int, *, min: int | None = None, max: int | None = None,
-        replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
+        self, key: str, amount: int, *, min: int | None = None, max: int | None = None, ttl: float | None = None,
+        refresh: bool = False, replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
     ) -> int:
-        """Add to a counter and return the new value. Raise NotMet if it would be below min or above max."""
-        change = Change(key, add=amount, min=min, max=max)
+        """Add to a counter and return the new value. Raise NotMet if it would be below min or above max.
+
+        The counter expires ttl seconds after the first change with a ttl, or after the last one with
+        refresh. Every change of a counter that expires needs a quorum.
+        """
+        change = Change(key, add=amount, min=min, max=max, ttl=ttl, refresh=refresh)
         return int(self.write([change], replicas=replicas, id=id, quorum=quorum)[0].value)
 
     def insert(
-        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True,
-        quorum: bool = False,
+        self, key: str, element: Any, *, ttl: float | None = None, refresh: bool = False,
+        replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
     ) -> None:
-        """Add an element to a set. Two elements are equal if their JSON text is equal."""
-        self.write([Change(key, insert=[element])], replicas=replicas, id=id, quorum=quorum)
+        """Add an element to a set. Elements are compared by JSON value. ttl and refresh work as for add."""
+        self.write([Change(key, insert=[element], ttl=ttl, refresh=refresh)], replicas=replicas, id=id, quorum=quorum)
 
     def remove(
-        self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True,
-        quorum: bool = False,
-    ) -> None:
-        """Remove an element from a set."""
-        self.write([Change(key, remove=[element])], replicas=replicas, id=id, quorum=quorum)
+        self, key: str, element: Any, *, ttl: float | None = None, refresh: bool = False,
+        replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
+    ) -> bool | None:
+        """Remove an element from a set, and return whether it was there, or None if the node runs release 0.4.0."""
+        change = Change(key, remove=[element], ttl=ttl, refresh=refresh)
+        removed = self.write([change], replicas=replicas, id=id, quorum=quorum)[0].removed
+        return None if removed is None else removed > 0
 
-    def try_acquire(self, key: str, holder: Any, *, ttl: float) -> Lease:
-        """Acquire a lease, which a thread renews until it ends. Raise NotMet if it is already held."""
-        return Lease(self, key, holder, seconds(ttl))
+    def try_acquire(self, key: str, holder: Any, *, ttl: float, changes: Iterable[Change] = ()) -> Lease:
+        """Acquire a lease, which a thread renews until it ends. Raise NotMet if it is already held.
 
-    def acquire(self, key: str, holder: Any, *, ttl: float, wait: float = math.inf) -> Lease:
-        """Wait until a lease is free and acquire it. Raise NotMet if it is still held after wait seconds."""
-        end = time.monotonic() + wait
-        while True:
-            try:
-                return self.try_acquire(key, holder, ttl=ttl)
-            except NotMet:
-                while time.monotonic() < end and self.get_entry(key):  # a read needs no disk sync
-                    time.sleep(LEASE_POLL_INTERVAL)
-                if time.monotonic() >= end:
-                    raise
+        changes are applied in the same transaction, so the lease is acquired only if their conditions hold.
+        """
+        return Lease(self, key, holder, seconds(ttl), changes)
+
+    def acquire(
+        self, key: str, holder: Any, *, ttl: float, wait: float = math.inf, changes: Iterable[Change] = (),
+    ) -> Lease:
+        """Like try_acquire, but wait for up to wait seconds while the lease is held or the cluster is unavailable.
+
+        Waiters get the lease in order of arrival.
+        """
+        ttl, changes = seconds(ttl), list(changes)
+        encode(key, [holder, *map(fields_of, changes)])  # report bad arguments before the wait
+        waiter = LeaseWaiter(self._nodes, key, self._timeout, wait)
+        # If an attempt with an unknown outcome has acquired only the lease, it simply expires.
+        return waiter.acquire(lambda: self.try_acquire(key, holder, ttl=ttl, changes=changes), repeatable=not changes)
 
     def update(
         self, key: str, change: Callable[[Any], Any], *, default: Any = None,
@@ -202,10 +220,10 @@ class Store:
         while True:
             if entry and not entry.tag:
                 raise Invalid("the response has no ETag header; check that no proxy drops it", key)
-            old = _encode(key, entry.value) if entry and entry.expires and ttl is None else None
+            old = encode(key, entry.value) if entry and entry.expires and ttl is None else None
             value = change(entry.value if entry else copy.deepcopy(default))
             # A condition that never holds writes nothing, and the response contains the committed value.
-            keep = not entry if value is DELETE else _encode(key, value) == old
+            keep = not entry if value is DELETE else encode(key, value) == old
             tag = entry.tag if entry else None
             try:
                 if keep:
@@ -222,26 +240,42 @@ class Store:
 
     def keys(self, prefix: str = "") -> Iterator[str]:
         """Yield the keys that start with prefix, in byte order. Each page is read at a different time."""
-        for page in self._pages(f"{LIST_PATH}?prefix={escape(prefix)}", prefix):
-            yield from map(key_of, page["keys"])
+        for keys in self._key_pages(prefix):
+            yield from keys
 
     def entries(self, prefix: str = "") -> Iterator[Entry]:
         """Like keys, but yield entries, which include the values."""
-        return self._entries(f"prefix={escape(prefix)}&values=true", prefix)
+        return (entry for page in self.pages(prefix) for entry in page.entries)
+
+    def pages(self, prefix: str = "") -> Iterator[Page]:
+        """Like entries, but yield whole pages. Each is causally consistent unless it is torn."""
+        return map(page_of, self._pages(f"prefix={escape(prefix)}&values=true", prefix))
+
+    def snapshot(self, prefix: str = "") -> list[Entry]:
+        """Return the entries whose key starts with prefix, in byte order, from one consistent snapshot."""
+        first = next(self._pages(f"prefix={escape(prefix)}&values=true", prefix))
+        if not (first.get("next") or first.get("torn")):
+            return page_of(first).entries
+        with self._watch(prefix, self._timeout) as watch:  # its first step is a snapshot of any size
+            for step in watch:
+                entries = [entry for entry in step.changes.values() if entry]
+                return sorted(entries, key=lambda entry: entry.key.encode(errors="surrogateescape"))
+        raise Unavailable("no node returned a consistent snapshot in time")
 
     def watch(self, prefix: str = "") -> Watch:
-        """Watch a prefix: yield all of its keys first, then each change. Each step is added to the
-        session.
-        """
-        return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1", prefix)
+        """Watch a prefix: yield all of its keys first, then each change. Each step is added to the session."""
+        return self._watch(prefix, math.inf)
 
-    def _entries(self, query: str, scope: str) -> Iterator[Entry]:
-        for page in self._pages(f"{LIST_PATH}?{query}", scope):
-            yield from (entry_of(key_of(entry["key"]), entry) for entry in page["entries"])
+    def _watch(self, prefix: str, timeout: float) -> Watch:
+        return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1", prefix, timeout)
 
-    def _pages(self, path: str, scope: str) -> Iterator[dict[str, Any]]:
+    def _key_pages(self, prefix: str) -> Iterator[Iterator[str]]:
+        return (map(key_of, page["keys"]) for page in self._pages(f"prefix={escape(prefix)}", prefix))
+
+    def _pages(self, query: str, scope: str) -> Iterator[dict[str, Any]]:
+        path = f"{LIST_PATH}?{query}"
         while path:
-            page = self._call(Request("GET", path, scope=scope)).fields
+            page = self._call(Request("GET", path, headers=PREFER_TAGS, scope=scope)).fields
             yield page
             path = page.get("next", "")
 
@@ -263,14 +297,6 @@ def _id(id: str | bool) -> str | bool:
     if not isinstance(id, bool) and not (isinstance(id, str) and _header("id", id).strip()):
         raise Invalid(f"the id must be a non-empty string, or False for none, got {id!r}")
     return id
-
-
-def _encode(key: str, value: Any) -> bytes:
-    try:
-        text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-    except (TypeError, ValueError) as error:
-        raise Invalid(f"cannot encode the value as JSON: {error}", key) from error
-    return text.encode(errors="backslashreplace")  # a lone surrogate becomes a JSON escape
 
 
 def _header(name: str, text: str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import math
 import ssl
 import threading
@@ -12,9 +11,11 @@ from dataclasses import dataclass, field
 from http.client import HTTPResponse
 
 from ._call import MIN_BACKOFF, MAX_BACKOFF
+from ._cancel import raise_if_canceled
 from ._compact import COMPACT_TIMEOUT, MAX_HEADER, TOKEN_HEADER, compact, fold, merger
-from ._entry import Entry, entry_of, key_of
+from ._entry import PREFER_TAGS, Entry, entry_of, key_of
 from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT
+from ._json import decode
 from ._nodes import Node, Nodes
 from ._request import Reply, read_reply
 from ._session import Session
@@ -38,9 +39,10 @@ class Step:
 class Watch:
     """An iterator of steps, and a context manager. It resumes at another node if its node fails."""
 
-    def __init__(self, nodes: Nodes, session: Session, path: str, prefix: str) -> None:
+    def __init__(self, nodes: Nodes, session: Session, path: str, prefix: str, timeout: float = math.inf) -> None:
         self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
         self._closed = threading.Event()
+        self._deadline = time.monotonic() + timeout
         self._last_event_id = ""  # the event id of the last complete step
         self._as_of = -math.inf
         self._steps = self._run()
@@ -70,16 +72,20 @@ class Watch:
         except ValueError:  # another thread is iterating, and will close the connection itself
             pass
 
+    def _has_ended(self) -> bool:
+        raise_if_canceled()
+        return self._closed.is_set() or time.monotonic() > self._deadline
+
     def _run(self) -> Generator[Step, None, None]:
         backoff = MIN_BACKOFF
         while True:
             untrusted = True
             for node in self._nodes.order():
-                if self._closed.is_set():
+                if self._has_ended():
                     return
                 before = self._as_of
                 end = yield from self._listen(node)
-                if self._closed.is_set():
+                if self._has_ended():
                     return
                 if end.code != "unavailable":
                     raise end.error("", node.base)
@@ -99,12 +105,12 @@ class Watch:
 
         def wait_check(silent: float) -> None:
             has_heartbeat = self._as_of != before
-            if self._closed.is_set() or silent > (HEARTBEAT_TIMEOUT if has_heartbeat else FIRST_EVENT_TIMEOUT):
+            if self._has_ended() or silent > (HEARTBEAT_TIMEOUT if has_heartbeat else FIRST_EVENT_TIMEOUT):
                 raise TimeoutError("timed out")
             if not has_heartbeat:
                 monitor_health(silent)
 
-        headers = {"Accept": "text/event-stream"}
+        headers = {"Accept": "text/event-stream", **PREFER_TAGS}
         if self._last_event_id:
             headers["Last-Event-ID"] = self._last_event_id
         else:
@@ -128,13 +134,15 @@ class Watch:
         return Reply("unavailable", "the node closed the watch stream")
 
     def _read(self, node: Node, response: HTTPResponse) -> Iterator[Step]:
-        step, began, elapsed = Step(), math.inf, 0.0
+        step, event_id, began, elapsed = Step(), "", math.inf, 0.0
         for line in response:
-            if self._closed.is_set():
+            if self._has_ended():
                 return
+            if line.startswith(b"id:"):
+                event_id = line[len("id:"):].strip().decode()
             if not (line.startswith(b"data:") and line.endswith(b"\n")):
                 continue
-            event = json.loads(line[len("data:"):])
+            event = decode(line[len("data:"):])
             if event.get("all"):
                 step = Step(all=True)
             for change in event["entries"]:
@@ -146,11 +154,12 @@ class Watch:
             previous, elapsed = elapsed, event["elapsed-ms"] / 1000
             began = min(began + (elapsed - previous) * DRIFT, time.monotonic() - elapsed)
             self._as_of = began + elapsed - event["age-ms"] / 1000
-            self._last_event_id = event["causal-metadata"]
+            token = event["causal-metadata"]
+            self._last_event_id, event_id = event_id or token, ""
             self._nodes.discover_if_due()
             if step.all or step.changes:
-                self._session.replace([], self._last_event_id)  # it need not cover the previous event's clock
-                self._nodes.cluster_prefix = self._last_event_id[:CLUSTER_PREFIX_LEN]
+                self._session.replace([], token)  # it need not cover the previous event's clock
+                self._nodes.cluster_prefix = token[:CLUSTER_PREFIX_LEN]
                 compact(self._nodes, node, self._session, self._prefix, MAX_HEADER, COMPACT_TIMEOUT)
                 yield step
                 step = Step()

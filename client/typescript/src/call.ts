@@ -3,7 +3,7 @@ import { StoreError } from "./errors.js";
 import { pathOf } from "./escape.js";
 import type { Node, Nodes } from "./nodes.js";
 import { RetryState } from "./idempotency.js";
-import { errorOf, isUntrusted, isUnsent, noReply, readReply, type Reply, type Request } from "./request.js";
+import { errorOf, isUntrusted, isUnsent, isWrite, noReply, readReply, type Reply, type Request } from "./request.js";
 import { MAX_DISPLACED, type Session } from "./session.js";
 import { abortable, now, Scope, sleep } from "./time.js";
 import { CLUSTER_PREFIX_LEN, type Token } from "./token.js";
@@ -11,6 +11,7 @@ import { CLUSTER_PREFIX_LEN, type Token } from "./token.js";
 export const MIN_BACKOFF = 50; // bounds of the backoff, in ms, after a round in which all nodes failed
 export const MAX_BACKOFF = 1000;
 const FIRST_READ_TIMEOUT = 500; // ms that a read waits for its first node; doubles after each slow node
+const LONG_POLL_TIMEOUT = 2000; // the same for a long poll, which a node holds for about a second
 const NOT_STARTED = "the call was canceled or timed out before it started";
 const FINAL_STATUSES = [409, 412, 422]; // these statuses are the result of a write; others concern only one attempt
 
@@ -24,7 +25,7 @@ export interface CallOptions {
 
 /** One request with its retry loop: which failures lead to another node, and which end the call. */
 export class Call {
-  #readTimeout = FIRST_READ_TIMEOUT;
+  #readTimeout: number;
   #node?: Node; // of the latest attempt
   #seen: string[]; // what the call depends on
   #failure: StoreError;
@@ -37,7 +38,9 @@ export class Call {
     private readonly session: Session,
     private readonly request: Request,
     private readonly signal: AbortSignal,
+    private readonly deadline: number, // when the signal aborts at the latest
   ) {
+    this.#readTimeout = request.longPoll ? LONG_POLL_TIMEOUT : FIRST_READ_TIMEOUT;
     this.#failure = new StoreError("unavailable", NOT_STARTED, request.key);
     this.#seen = session.texts();
     this.#retry = new RetryState(nodes, request);
@@ -91,8 +94,11 @@ export class Call {
     if (!code || (code === "not-found" && fields?.doesExist === false)) return true;
     const error = errorOf(reply, this.request.key, node);
     if (code === "took-effect" || FINAL_STATUSES.includes(status)) throw error;
-    if (!retry.maybeApplied) this.#failure = error; // once a write may have been applied, its error stays unknown
+    // Once a write may have been applied, its error stays unknown. The call's own timeout explains nothing.
+    const timedOut = code === "unavailable" && reply.cause && now() >= this.deadline;
+    if (!(retry.maybeApplied || (timedOut && this.#failure.node))) this.#failure = error;
     if (code !== "unavailable" && code !== "unknown") throw this.#failure;
+    if (this.request.longPoll && this.signal.aborted) return false; // the end of a wait is not the node's fault
     node.recordFailure(!fields);
     retry.recordFailure(reply);
     if (code === "unknown") this.#attempts.limit(Math.max(retry.deadline - now(), 0));
@@ -162,33 +168,37 @@ export class Call {
   async #send(node: Node, request: Request, seen: string[]): Promise<Reply> {
     this.#node = node;
     const { method, body, key } = request;
-    const writes = method !== "GET";
+    const writes = isWrite(request);
     let headers = seen.length > 0 ? { ...request.headers, [TOKEN_HEADER]: seen.join(",") } : request.headers;
     // A write waits while its node is healthy, but a read soon fails over.
     const scope = new Scope(this.#attempts.signal, writes ? undefined : this.#readTimeout);
     let { path } = request;
     let sent = false;
+    let succeeded = false;
     try {
       if (writes) {
         if (node.unresponsive || node.window === undefined) await this.nodes.fetchStatus(node, scope.signal);
         const reason = this.#retry.skipReason(node);
         if (reason) return { code: "unavailable", reason };
-        const [withQuery, idHeader] = this.#retry.attempt(node);
+        const [withQuery, idHeader] = this.#retry.attempt(node, this.deadline);
         path = withQuery;
         headers = { ...headers, ...idHeader };
       }
       if (scope.signal.aborted) throw scope.signal.reason;
-      if (writes) void this.nodes.monitorHealth(node, scope);
+      // A health check would queue behind the body.
+      if (writes) void this.nodes.monitorHealth(node, scope, undefined, this.#retry.upload);
       sent = true;
       const response = await this.nodes.send(node, path, { method, body, headers, signal: scope.signal });
       const reply = await abortable(readReply(response, writes), scope.signal);
       const shard = reply.fields?.["shard-id"];
       if (shard) this.nodes.recordShard(key, shard);
+      succeeded = !reply.code;
       return reply;
     } catch (error) {
       if (scope.timedOut) this.#readTimeout *= 2;
       return noReply(error, writes && sent && !isUnsent(error));
     } finally {
+      if (writes && sent) this.#retry.recordUpload(succeeded);
       scope.end();
     }
   }

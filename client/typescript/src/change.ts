@@ -2,6 +2,8 @@ import { keyOf, type ListedKey } from "./entry.js";
 import { StoreError } from "./errors.js";
 import { escape } from "./escape.js";
 
+export const NO_TAG = '"none"'; // matches no value
+
 /**
  * A change to one key in a transaction, with the conditions that the key must meet.
  *
@@ -13,6 +15,8 @@ export interface Change {
   value?: unknown;
   /** The time to live in seconds, rounded up. */
   ttl?: number;
+  /** Restarts the `ttl` of a counter or set. Otherwise one that already has an expiry time keeps it. */
+  refresh?: boolean;
   delete?: boolean;
   add?: number;
   min?: number;
@@ -38,6 +42,8 @@ export interface Result {
   expires?: Date;
   /** Whether a quorum committed the transaction. Absent if the node runs release 0.4.0. */
   committed?: boolean;
+  /** How many distinct elements of `remove` were in the set. Absent if the node runs release 0.4.0. */
+  removed?: number;
 }
 
 export type ListedResult = Omit<Result, "key" | "expires" | "committed"> & { key: ListedKey; expires?: string };
@@ -54,7 +60,7 @@ export function fieldsOf(change: Change): object {
   const { key, ttl, delete: deletes, ifAbsent, ifValue, ifLease, ...same } = change;
   const fields = {
     ...same, ifMatch: undefined, key: /[^\0-\x7f]/.test(key) ? { url: escape(key) } : key,
-    delete: deletes || undefined, ttl: ttl === undefined ? ttl : seconds(ttl),
+    delete: deletes || undefined, ttl: ttl === undefined ? ttl : seconds(ttl), refresh: change.refresh || undefined,
     "if-none-match": ifAbsent ? "*" : undefined, "if-match": tagFor(key, change), "if-value": ifValue, "if-lease": ifLease,
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
@@ -72,14 +78,15 @@ export function tagFor(key: string, conditions: Pick<Change, "ifMatch" | "ifAbse
   const { ifMatch, ifAbsent } = conditions;
   if (ifMatch === undefined && (ifAbsent || !("ifMatch" in conditions))) return undefined;
   if (String(ifMatch ?? "").trim()) return ifMatch;
-  const reason = "ifMatch must not be empty; read, entries and watch return no tags, so use getEntry or ifValue";
+  const reason = "ifMatch must not be empty; if an entry has no tag, use getEntry or ifValue";
   throw new StoreError("invalid", reason, key);
 }
 
 /** Reports whether a transaction needs a quorum even without an idempotency key. */
 export function needsQuorum(changes: object[]): boolean {
-  const free = ["key", "value", "ttl", "delete", ...(changes.length === 1 ? ["add", "insert", "remove"] : [])];
-  return changes.map(Object.keys).some((names) => names.length === 1 || names.some((name) => !free.includes(name)));
+  const free = [["key", "value", "ttl", "delete"], changes.length === 1 ? ["key", "add", "insert", "remove"] : []];
+  const isFree = (names: string[]) => names.length > 1 && free.some((list) => names.every((n) => list.includes(n)));
+  return !changes.map(Object.keys).every(isFree);
 }
 
 export function resultOf({ key, expires, ...same }: ListedResult, committed?: boolean): Result {

@@ -3,9 +3,18 @@ export interface Entry<T = unknown> {
   key: string;
   value: T;
   expires?: Date;
-  /** The ETag of the value, for `ifMatch`. `read`, `entries` and `watch` omit it, which `ifMatch` rejects. */
+  /** The ETag of the value, for `ifMatch`. Release 0.4.0 sends it only to `getEntry`. */
   tag?: string;
 }
+
+/** A page of a listing. */
+export interface Page<T = unknown> {
+  entries: Entry<T>[];
+  /** If true, the page may show part of a transaction, or a value without the writes that it depends on. */
+  torn: boolean;
+}
+
+export const PREFER_TAGS = { Prefer: "tags" }; // this header adds tags to the entries of a listing or a watch
 
 export type ListedKey = string | { url: string };
 
@@ -13,6 +22,7 @@ export interface ListedEntry {
   key: ListedKey;
   value?: unknown;
   expires?: string;
+  tag?: string;
   deleted?: boolean;
 }
 
@@ -29,9 +39,13 @@ export function keyOf(listed: ListedKey): string {
   });
 }
 
-export function entryOf<T>({ key, value, expires }: ListedEntry, tag?: string): Entry<T> {
+export function entryOf<T>({ key, value, expires, tag }: ListedEntry): Entry<T> {
   const entry: Entry<T> = { key: keyOf(key), value: value as T };
   if (expires) entry.expires = new Date(expires);
   if (tag) entry.tag = tag;
   return entry;
+}
+
+export function pageOf<T>({ entries = [], torn = false }: { entries?: ListedEntry[]; torn?: boolean }): Page<T> {
+  return { entries: entries.map((entry) => entryOf<T>(entry)), torn };
 }

@@ -20,3 +20,8 @@ export class StoreError extends Error {
     super(parts.filter(Boolean).join(": "), cause === undefined ? {} : { cause });
   }
 }
+
+/** Reports whether `error` is a StoreError with one of the given codes. */
+export function hasCode<C extends Code>(error: unknown, ...codes: C[]): error is StoreError & { code: C } {
+  return error instanceof StoreError && (codes as Code[]).includes(error.code);
+}

@@ -21,3 +21,10 @@ export function pathOf(key: string): string {
   const tidy = !key.split("/").some((part) => ["", ".", ".."].includes(part));
   return "/key-value-store/" + (tidy ? escape(key).replaceAll("%2F", "/") : escape(key));
 }
+
+/** Sorts entries by the bytes of their keys, as a listing does. JavaScript itself compares UTF-16 code units. */
+export function inByteOrder<T extends { key: string }>(entries: T[]): T[] {
+  const bytes = (key: string) => escape(key).replace(/%(..)/g, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
+  const keyed = entries.map((entry) => [bytes(entry.key), entry] as const);
+  return keyed.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry);
+}

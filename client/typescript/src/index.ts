@@ -12,8 +12,12 @@
  * Reading order:
  *
  *     store.ts         Store, the public API
+ *     options.ts       its configuration and options
  *     change.ts        Change and Result, for transactions
+ *     transact.ts      optimistic read-modify-write transactions
  *     lease.ts         Lease and its renewal
+ *     lease_queue.ts   waiting for a lease in order of arrival
+ *     middleware.ts    carrying a session between HTTP services
  *     errors.ts        StoreError and its codes
  *     session.ts       the tokens of a session
  *     token.ts         pruning redundant tokens
@@ -21,6 +25,7 @@
  *     request.ts       requests and decoded responses
  *     call.ts          retries and failover
  *     idempotency.ts   which attempts of a write carry its idempotency key, and when retries stop
+ *     upload.ts        the extra time that a large value needs on a slow link
  *     nodes.ts         node preference, discovery and health checks
  *     time.ts          sleeping, timeouts and cancellation
  *     watch.ts         Watch: the event stream, and failover
@@ -31,9 +36,12 @@
  */
 export type { CallOptions } from "./call.js";
 export type { Change, Result } from "./change.js";
-export type { Entry } from "./entry.js";
-export { StoreError, type Code } from "./errors.js";
+export type { Entry, Page } from "./entry.js";
+export { hasCode, StoreError, type Code } from "./errors.js";
 export type { Lease } from "./lease.js";
+export { requestSession, sessionFetch, sessionHandler } from "./middleware.js";
+export type {
+  AddOptions, Config, DeleteOptions, LeaseOptions, PutOptions, SetOptions, UpdateOptions, WriteOptions,
+} from "./options.js";
 export { Store } from "./store.js";
-export type { AddOptions, Config, DeleteOptions, LeaseOptions, PutOptions, UpdateOptions, WriteOptions } from "./store.js";
 export type { Step, Watch } from "./watch.js";

@@ -1,6 +1,6 @@
 import type { CallOptions } from "./call.js";
 import type { Change, Result } from "./change.js";
-import { StoreError } from "./errors.js";
+import { hasCode, StoreError } from "./errors.js";
 import { now, Scope, sleep } from "./time.js";
 
 const RENEW_AFTER = 1 / 3; // fraction of the ttl
@@ -17,6 +17,7 @@ export class Lease {
   readonly number: number;
   /** Add this change to a write to make it fail with "not-met" unless the lease is still held. */
   readonly holding: Change;
+  #released = false; // the cluster has confirmed that the lease is no longer held
   readonly #scope = new Scope();
   /** Aborts when the lease is released or lost, or may have expired. */
   readonly signal = this.#scope.signal;
@@ -35,23 +36,37 @@ export class Lease {
 
   static async take(
     store: LeaseStore, renewer: LeaseStore, key: string, holder: unknown, ttl: number, signal?: AbortSignal,
+    changes: readonly Change[] = [],
   ): Promise<Lease> {
     const since = now();
-    const [result] = await store.write([{ key, lease: holder, ttl }], { signal });
+    const [result] = await store.write([{ key, lease: holder, ttl }, ...changes], { signal });
     const lease = new Lease(store, renewer, key, result?.value, ttl, since);
     if (lease.#remaining(SAFE_FRACTION - RENEW_AFTER) === 0) await lease.#renew(signal); // most of the ttl has passed
     void lease.#keepAlive();
     return lease;
   }
 
-  /** Ends the lease and deletes its key, unless another client holds it now. */
-  async release({ signal }: CallOptions = {}): Promise<void> {
+  /**
+   * Ends the lease and deletes its key, unless another client holds it now.
+   *
+   * `changes` are applied in the same transaction. If the lease is no longer held, they are not, and the call fails
+   * with "not-met" and the lease's key. If a change fails, the lease is released anyway.
+   */
+  async release(options: CallOptions & { changes?: readonly Change[] } = {}): Promise<void> {
+    if (Array.isArray(options)) throw new StoreError("invalid", "pass changes as release({ changes })", this.key);
+    const { changes = [] } = options;
+    const signal = options.signal === this.signal ? undefined : options.signal; // that one is about to abort
     this.#scope.end(new Error("the lease was released"));
+    if (this.#released && changes.length === 0) return;
     try {
-      await this.store.write([{ ...this.holding, delete: true }], { signal });
+      await this.store.write([{ ...this.holding, delete: true }, ...changes], { signal });
     } catch (error) {
-      if (!(error instanceof StoreError && error.code === "not-met")) throw error;
+      if (changes.length > 0 && hasCode(error, "not-met", "invalid", "denied")) {
+        await this.release({ signal }).catch(() => undefined); // the key expires by itself
+      }
+      if (changes.length > 0 || !hasCode(error, "not-met")) throw error;
     }
+    this.#released = true;
   }
 
   async #keepAlive(): Promise<void> {

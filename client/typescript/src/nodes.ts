@@ -1,6 +1,7 @@
 import { StoreError } from "./errors.js";
 import { Queue } from "./queue.js";
 import { abortable, now, Scope, sleep } from "./time.js";
+import { UploadTimer } from "./upload.js";
 
 const DISCOVERY_INTERVAL = 30_000; // ms between discoveries, while there are calls
 const DISCOVERY_RETRY_INTERVAL = 1000; // ms between discoveries after a failure
@@ -70,6 +71,7 @@ export class Nodes {
   clusterPrefix = ""; // the common prefix of the cluster's tokens, once known
   mixedUntil = -Infinity; // until then, some member is assumed not to support idempotency keys
   readonly queue = new Queue();
+  readonly uploads = new UploadTimer();
   #all: Node[];
   readonly #owners = new Map<string, string>();
   readonly #headers: Record<string, string>;
@@ -135,9 +137,9 @@ export class Nodes {
    * Aborts a request if its node fails a health check. A healthy node may delay the request until it has
    * the session's causal dependencies.
    */
-  async monitorHealth(node: Node, request: Scope, isNeeded = () => true): Promise<void> {
-    for (;;) {
-      await sleep(HEALTH_CHECK_TIME, request.signal);
+  async monitorHealth(node: Node, request: Scope, isNeeded = () => true, initialDelay = 0): Promise<void> {
+    for (let delay = initialDelay; ; delay = 0) {
+      await sleep(delay + HEALTH_CHECK_TIME, request.signal);
       if (request.signal.aborted || !isNeeded()) return;
       await this.fetchPath(node, "/healthz", HEALTH_CHECK_TIME, request.signal).catch(() => {
         if (isNeeded()) request.end(new Error("the node stopped responding"));

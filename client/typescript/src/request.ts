@@ -14,7 +14,10 @@ export interface Request {
   id?: string | boolean; // the idempotency key; true: a random one
   needsQuorum?: boolean; // even without an idempotency key
   quorum?: boolean; // send quorum=true
+  longPoll?: boolean; // it waits for a lease, and writes nothing
 }
+
+export const isWrite = ({ method, longPoll }: Request): boolean => method !== "GET" && !longPoll;
 
 /** The JSON body of a response. */
 export interface Fields {
@@ -31,6 +34,9 @@ export interface Fields {
   results?: ListedResult[];
   committed?: boolean;
   next?: string;
+  torn?: boolean;
+  ready?: boolean;
+  ticket?: string;
   "shard-id"?: string;
   "causal-metadata"?: string;
 }
@@ -46,7 +52,7 @@ export interface Reply {
 }
 
 export function entryIn<T>({ fields, tag }: Reply, key: string): Entry<T> | undefined {
-  return fields?.doesExist ? entryOf({ ...fields, key }, tag) : undefined;
+  return fields?.doesExist ? entryOf({ tag, ...fields, key }) : undefined;
 }
 
 export function errorOf(reply: Reply, requestKey: string, node: Node): StoreError {
@@ -68,6 +74,7 @@ export async function readReply(response: Response, writes: boolean): Promise<Re
   } catch {
     // Not JSON, so classify the response by its status.
   }
+  if (response.ok && fields?.ticket !== undefined) return { code: "", fields };
   if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag };
   if (status >= 400 && fields?.message && fields.error && fields.code) {
     return { code: fields.code, reason: fields.error, fields, tag, status };

@@ -1,72 +1,24 @@
 import { Call, type CallOptions } from "./call.js";
-import { fieldsOf, needsQuorum, positive, resultOf, seconds, tagFor, type Change, type Result } from "./change.js";
-import { entryOf, keyOf, type Entry } from "./entry.js";
-import { StoreError } from "./errors.js";
-import { escape, pathOf } from "./escape.js";
+import {
+  fieldsOf, needsQuorum, NO_TAG, positive, resultOf, seconds, tagFor, type Change, type Result,
+} from "./change.js";
+import { keyOf, pageOf, PREFER_TAGS, type Entry, type Page } from "./entry.js";
+import { hasCode, StoreError } from "./errors.js";
+import { escape, inByteOrder, pathOf } from "./escape.js";
 import { Lease } from "./lease.js";
+import { LeaseWaiter } from "./lease_queue.js";
 import { parseNodeUrl, Nodes } from "./nodes.js";
+import type {
+  AddOptions, Config, DeleteOptions, LeaseOptions, PutOptions, SetOptions, UpdateOptions, WriteOptions,
+} from "./options.js";
 import { entryIn, type Reply, type Fields, type Request } from "./request.js";
 import { Session } from "./session.js";
-import { now, Scope, sleep } from "./time.js";
+import { now, Scope } from "./time.js";
+import { transact, type Decide } from "./transact.js";
 import { Watch } from "./watch.js";
 
 const LIST_PATH = "/key-value-store-keys";
-const NO_TAG = '"none"'; // matches no value
-const LEASE_POLL_INTERVAL = 100; // ms between polls of a lease that another client holds
-
-export interface Config {
-  /** The client's secret for a secured cluster. */
-  secret?: string;
-  /** The timeout of a call, including its retries. The default is 30,000. */
-  timeoutMs?: number;
-  /** If `false`, the client uses only the given nodes. */
-  discover?: boolean;
-  /** Replaces the global `fetch`, for example to trust another CA. */
-  fetch?: typeof fetch;
-}
-
-export interface WriteOptions extends CallOptions {
-  /** How many replicas must have the write on disk before the call returns. */
-  replicas?: "majority" | "all";
-  /**
-   * The idempotency key. By default each write has a random one, and is retried until its outcome is
-   * known. Set your own so that a later call with the same id receives the original response. With
-   * `false`, a write that may have been applied is never retried.
-   */
-  id?: string | boolean;
-  /**
-   * If `true`, a quorum must commit the write, even if it could otherwise proceed without one. If there
-   * is none until the timeout, the write fails with "unavailable", and nothing is written. Nodes of
-   * release 0.4.0 reject such a write as "invalid".
-   */
-  quorum?: boolean;
-}
-
-export interface DeleteOptions extends WriteOptions {
-  /** The ETag of an entry. The write fails with "not-met" unless the key still has that value. */
-  ifMatch?: string;
-}
-
-export interface AddOptions extends WriteOptions {
-  /** The write fails with "not-met" if the sum would be below `min` or above `max`. */
-  min?: number;
-  max?: number;
-}
-
-export interface LeaseOptions extends CallOptions {
-  /** The lease expires this many seconds after its last renewal, rounded up. */
-  ttl: number;
-}
-
-export interface UpdateOptions extends CallOptions {
-  /** The key expires after this many seconds, rounded up. */
-  ttl?: number;
-}
-
-export interface PutOptions extends DeleteOptions, UpdateOptions {
-  /** The write fails with "not-met" if the key exists. */
-  ifAbsent?: boolean;
-}
+const DEFAULT_TIMEOUT = 30_000;
 
 /** A client with one session. Its methods fail with a StoreError. */
 export class Store {
@@ -121,7 +73,9 @@ export class Store {
     const found = new Map<string, Entry<T>>();
     const query = [...new Set(keys)].map((key) => "key=" + escape(key)).join("&");
     if (!keys[0]) return found;
-    for await (const entry of this.#entries<T>(query, keys[0], options)) found.set(entry.key, entry);
+    for await (const page of this.#pages(query, keys[0], options)) {
+      for (const entry of pageOf<T>(page).entries) found.set(entry.key, entry);
+    }
     return found;
   }
 
@@ -154,41 +108,58 @@ export class Store {
     return results.map((result) => resultOf(result, committed));
   }
 
+  /**
+   * Reads keys from one snapshot, and writes the changes that `decide` returns if none of the keys has changed.
+   *
+   * `decide` is called again after a conflict. If it throws, nothing is written. A failed bound, or a failed
+   * condition on another key, fails the call with "not-met".
+   */
+  transact<T = unknown>(keys: readonly string[], decide: Decide<T>, { signal }: CallOptions = {}): Promise<Result[]> {
+    return transact(this, keys, decide, { signal });
+  }
+
   /** Adds to a counter and returns the new value. */
-  async add(key: string, amount: number, { min, max, ...options }: AddOptions = {}): Promise<number> {
-    const [result] = await this.write([{ key, add: amount, min, max }], options);
+  async add(key: string, amount: number, { min, max, ttl, refresh, ...options }: AddOptions = {}): Promise<number> {
+    const [result] = await this.write([{ key, add: amount, min, max, ttl, refresh }], options);
     return result?.value as number;
   }
 
-  /** Adds an element to a set. Two elements are equal if their JSON text is equal. */
-  async insert(key: string, element: unknown, options: WriteOptions = {}): Promise<void> {
-    await this.write([{ key, insert: [element] }], options);
+  /** Adds an element to a set. Elements are compared by JSON value. */
+  async insert(key: string, element: unknown, { ttl, refresh, ...options }: SetOptions = {}): Promise<void> {
+    await this.write([{ key, insert: [element], ttl, refresh }], options);
   }
 
-  /** Removes an element from a set. */
-  async remove(key: string, element: unknown, options: WriteOptions = {}): Promise<void> {
-    await this.write([{ key, remove: [element] }], options);
+  /** Removes an element from a set. To learn whether it was there, use `write` and the result's `removed`. */
+  async remove(key: string, element: unknown, { ttl, refresh, ...options }: SetOptions = {}): Promise<void> {
+    await this.write([{ key, remove: [element], ttl, refresh }], options);
   }
 
   /** Acquires a lease and renews it until it ends. Fails with "not-met" if it is already held. */
-  async tryAcquire(key: string, holder: unknown, { ttl, signal }: LeaseOptions): Promise<Lease> {
-    const renewer = this.session(); // renewals must not wait for the holder's causal dependencies or queued calls
-    renewer.#session.skipsQueue = true;
-    return Lease.take(this, renewer, key, holder, seconds(ttl), signal);
+  async tryAcquire(key: string, holder: unknown, { ttl, signal, changes }: LeaseOptions): Promise<Lease> {
+    return Lease.take(this, this.#leaseSession(), key, holder, seconds(ttl), signal, changes);
   }
 
-  /** Waits until a lease is free and acquires it. Fails with "not-met" if it is still held after `waitMs`. */
+  /**
+   * Like `tryAcquire`, but waits for up to `waitMs` while the lease is held or the cluster is unavailable. Waiters get
+   * the lease in order of arrival.
+   */
   async acquire(key: string, holder: unknown, options: LeaseOptions & { waitMs?: number }): Promise<Lease> {
-    for (const end = now() + (options.waitMs ?? Infinity); ; ) {
-      try {
-        return await this.tryAcquire(key, holder, options);
-      } catch (error) {
-        if (!(error instanceof StoreError && error.code === "not-met")) throw error;
-        // Poll with reads, which need no disk sync.
-        while (now() < end && (await this.getEntry(key, options))) await sleep(LEASE_POLL_INTERVAL);
-        if (now() >= end) throw error;
-      }
-    }
+    const { ttl, signal, waitMs = Infinity, changes = [] } = options;
+    const tryAcquire = () => this.tryAcquire(key, holder, options);
+    if (waitMs <= 0) return tryAcquire();
+    encode(key, [{ key, lease: holder, ttl: seconds(ttl) }, ...changes].map(fieldsOf)); // fail before the wait
+    const wait = new Scope(signal, waitMs);
+    const call = (request: Request, until: AbortSignal) => this.#leaseSession().#call(request, { signal: until });
+    const waiter = new LeaseWaiter(call, key, wait.signal);
+    // If an attempt with an unknown outcome has acquired only the lease, it simply expires.
+    return waiter.acquire(tryAcquire, changes.length === 0).finally(() => wait.end());
+  }
+
+  /** Returns a session whose calls do not wait for this one's causal dependencies, or for queued calls. */
+  #leaseSession(): Store {
+    const other = this.session();
+    other.#session.skipsQueue = true;
+    return other;
   }
 
   /**
@@ -217,7 +188,7 @@ export class Store {
         else await this.put(key, value, { ifAbsent: !entry, ifMatch: tag, ttl, signal });
         return value;
       } catch (error) {
-        if (!(error instanceof StoreError && error.code === "not-met")) throw error;
+        if (!hasCode(error, "not-met")) throw error;
         entry = error.current as Entry<T> | undefined;
         if (keep && entry?.tag === tag) return value;
       }
@@ -226,14 +197,34 @@ export class Store {
 
   /** Yields the keys that start with `prefix`, in byte order. Each page is read at a different time. */
   async *keys(prefix = "", options: CallOptions = {}): AsyncIterableIterator<string> {
-    for await (const page of this.#pages(`${LIST_PATH}?prefix=${escape(prefix)}`, prefix, options)) {
+    for await (const page of this.#pages(`prefix=${escape(prefix)}`, prefix, options)) {
       yield* (page.keys ?? []).map(keyOf);
     }
   }
 
   /** Like `keys`, but yields entries, which include the values. */
   async *entries<T = unknown>(prefix = "", options: CallOptions = {}): AsyncIterableIterator<Entry<T>> {
-    yield* this.#entries<T>(`prefix=${escape(prefix)}&values=true`, prefix, options);
+    for await (const page of this.pages<T>(prefix, options)) yield* page.entries;
+  }
+
+  /** Like `entries`, but yields whole pages. Each is causally consistent unless it is torn. */
+  async *pages<T = unknown>(prefix = "", options: CallOptions = {}): AsyncIterableIterator<Page<T>> {
+    for await (const page of this.#pages(`prefix=${escape(prefix)}&values=true`, prefix, options)) yield pageOf(page);
+  }
+
+  /** Returns the entries whose key starts with `prefix`, in byte order, from one consistent snapshot. */
+  async snapshot<T = unknown>(prefix = "", options: CallOptions = {}): Promise<Entry<T>[]> {
+    const first = await this.#pages(`prefix=${escape(prefix)}&values=true`, prefix, options).next();
+    if (!first.done && !first.value.next && !first.value.torn) return pageOf<T>(first.value).entries;
+    const scope = new Scope(options.signal, this.#config.timeoutMs ?? DEFAULT_TIMEOUT);
+    try {
+      for await (const { changes } of this.watch<T>(prefix, scope)) { // its first step is a snapshot of any size
+        return inByteOrder([...changes.values()].flatMap((entry) => entry ?? []));
+      }
+      throw new StoreError("unavailable", "no node returned a consistent snapshot in time");
+    } finally {
+      scope.end();
+    }
   }
 
   /** Watches a prefix: yields all of its keys first, then each change. Each step is added to the session. */
@@ -242,24 +233,20 @@ export class Store {
     return new Watch(this.#nodes, this.#session, path, prefix, options.signal);
   }
 
-  async *#entries<T>(query: string, scope: string, options: CallOptions): AsyncIterable<Entry<T>> {
-    for await (const page of this.#pages(`${LIST_PATH}?${query}`, scope, options)) {
-      yield* (page.entries ?? []).map((entry) => entryOf<T>(entry));
-    }
-  }
-
-  async *#pages(first: string, scope: string, options: CallOptions): AsyncGenerator<Fields, void> {
-    for (let path: string | undefined = first; path; ) {
-      const page: Fields = (await this.#call({ method: "GET", path, key: "", scope }, options)).fields ?? {};
+  async *#pages(query: string, scope: string, options: CallOptions): AsyncGenerator<Fields, void> {
+    for (let path: string | undefined = `${LIST_PATH}?${query}`; path; ) {
+      const request: Request = { method: "GET", path, key: "", scope, headers: PREFER_TAGS };
+      const page: Fields = (await this.#call(request, options)).fields ?? {};
       yield page;
       path = page.next;
     }
   }
 
   async #call(request: Request, { signal }: CallOptions): Promise<Reply> {
-    const scope = new Scope(signal, this.#config.timeoutMs ?? 30_000);
+    const timeout = this.#config.timeoutMs ?? DEFAULT_TIMEOUT;
+    const scope = new Scope(signal, timeout);
     try {
-      return await new Call(this.#nodes, this.#session, request, scope.signal).run();
+      return await new Call(this.#nodes, this.#session, request, scope.signal, now() + timeout).run();
     } finally {
       scope.end();
     }

@@ -1,6 +1,6 @@
 import { MIN_BACKOFF, MAX_BACKOFF } from "./call.js";
 import { compact, fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
-import { entryOf, keyOf, type Entry, type ListedEntry } from "./entry.js";
+import { entryOf, keyOf, PREFER_TAGS, type Entry, type ListedEntry } from "./entry.js";
 import type { Node, Nodes } from "./nodes.js";
 import { errorOf, isUntrusted, noReply, readReply, type Reply } from "./request.js";
 import type { Session } from "./session.js";
@@ -68,7 +68,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
 
   /** Yields the steps from one node, and returns the reason why the stream ended. */
   async *#listen(node: Node): AsyncGenerator<Step<T>, Reply> {
-    const headers: Record<string, string> = { Accept: "text/event-stream" };
+    const headers: Record<string, string> = { Accept: "text/event-stream", ...PREFER_TAGS };
     const before = this.#asOf;
     const hasHeartbeat = () => this.#asOf !== before;
     const scope = new Scope(this.signal, FIRST_EVENT_TIMEOUT);
@@ -95,10 +95,12 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
 
   async *#read(node: Node, stream: AsyncIterable<string>): AsyncGenerator<Step<T>, void> {
     let step: Step<T> = { all: false, changes: new Map() };
+    let id = "";
     let began = Infinity;
     let elapsed = 0;
     for await (const line of stream) {
       if (this.signal.aborted) return;
+      if (line.startsWith("id:")) id = line.slice("id:".length).trim();
       if (!line.startsWith("data:")) continue;
       const event: Event = JSON.parse(line.slice("data:".length));
       if (event.all) step = { all: true, changes: new Map() };
@@ -110,11 +112,12 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
       began = Math.min(began + (event["elapsed-ms"] - elapsed) * DRIFT, now() - event["elapsed-ms"]);
       elapsed = event["elapsed-ms"];
       this.#asOf = began + elapsed - event["age-ms"];
-      this.#lastEventId = event["causal-metadata"];
+      const token = event["causal-metadata"];
+      [this.#lastEventId, id] = [id || token, ""];
       this.nodes.discoverIfDue();
       if (step.all || step.changes.size > 0) {
-        this.session.replace([], this.#lastEventId); // it need not cover the previous event's clock
-        this.nodes.clusterPrefix = this.#lastEventId.slice(0, CLUSTER_PREFIX_LEN);
+        this.session.replace([], token); // it need not cover the previous event's clock
+        this.nodes.clusterPrefix = token.slice(0, CLUSTER_PREFIX_LEN);
         await compact(this.nodes, node, this.session, this.prefix, MAX_HEADER, this.signal);
         yield step;
         step = { all: false, changes: new Map() };

@@ -318,9 +318,9 @@ var table = []packagePolicy{
 	},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
-		// responses.
+		// responses, and client to measure its leases.
 		packages: "./internal/tools/bench",
-		allow:    []string{"./checker", "./core/release", "./internal/tools/checkout", "./internal/base/words", router, "google.golang.org/protobuf/encoding/protowire"},
+		allow:    []string{"./checker", "./client", "./core/release", "./internal/tools/checkout", "./internal/base/words", router, "google.golang.org/protobuf/encoding/protowire"},
 	},
 	{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each
@@ -336,7 +336,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages:  "./internal/test/clients",
-		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/token", "./httpnode", "./internal/auth"},
+		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/token", "./examples", "./httpnode", "./internal/auth"},
 	},
 	{packages: "./examples", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./examples"}},
 	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api"}},

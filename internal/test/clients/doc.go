@@ -1,4 +1,4 @@
-// Package clients runs one conformance suite against the clients in client/python and client/typescript, using
+// Package clients runs one conformance suite against the clients for Go, Python and TypeScript, using
 // real nodes. Run it with "make test-with WHAT=clients".
 //
 // A test case sends commands to a driver, a small program in the client's language. A new client method needs a
@@ -13,9 +13,14 @@
 //	sessions_test.go      cases: session guarantees
 //	session_size_test.go  cases: sessions stay small
 //	strict_proxy_test.go  a proxy with nginx's limits, which records tokens
-//	go_driver_test.go     a driver for the Go client, which runs the session size cases
+//	go_driver_test.go     the driver for the Go client; go_commands_test.go has its commands
 //	faults_test.go        cases: node failures and lost responses
 //	idempotency_test.go   cases: idempotency keys and retry limits
 //	transactions_test.go  cases: counters, sets, transactions, leases
 //	watch_test.go         cases: watches
+//	values_test.go        cases: tags, comparison by value, expiry, large values
+//	snapshots_test.go     cases: torn pages, snapshots, read-modify-write transactions
+//	lease_queue_test.go   cases: waiting for a lease, and changes together with a lease
+//	examples_test.go      a case that runs the examples while nodes are killed
+//	packages_test.go      installing the packages; Python's asyncio client
 package clients

@@ -18,7 +18,7 @@ import (
 var cases = map[string]func(*testing.T, *driver){
 	"keys and values": testKeysAndValues, "conditions": testConditions, "listing": testListing,
 	"bad input": testBadInput, "closed store": testSecuredCluster,
-	"read your writes": testReadYourWrites, "concurrent calls": testConcurrentCalls, "foreign tokens": testForeignTokens,
+	"read your writes": testReadYourWrites, "concurrent calls": testConcurrentCalls,
 	"node dies": testNodeDies, "node hangs": testNodeHangs, "answer cut off": testTruncatedResponse,
 	"late write": testLateWrite, "refusals": testRejectedWrites, "took effect": testTookEffect,
 	"lost answers": testLostResponses, "plain write": testPlainWrite, "own id": testCallerID, "hang after a write": testHangAfterWrite,
@@ -26,42 +26,73 @@ var cases = map[string]func(*testing.T, *driver){
 	"earlier release": testEarlierRelease, "partition": testPartition, "require quorum": testRequireQuorum,
 	"counters and sets": testCountersAndSets, "several keys": testTransactions, "lease": testLease, "lease cut off": testLeaseCutOff,
 	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testPartialStep,
-	"missing tag": testMissingTag, "no JSON": testNonJSONValues, "elements of Go": testElementsOfGo, "long lease": testLongLease,
-	"earlier node": testEarlierNode, "corrupt token": testCorruptToken, "many imports": testManyImports,
+	"elements of Go": testElementsOfGo, "long lease": testLongLease,
+	"earlier node": testEarlierNode, "middleware": testMiddleware, "watch resumes by id": testWatchResumesByID,
+	"listed tags": testListedTags, "comparison by value": testComparisonByValue, "huge number": testHugeNumber,
+	"expiry": testExpiringCountersAndSets, "slow upload": testSlowUpload, "torn page": testTornPage, "transact": testTransact,
+	"leave queue": testLeaveQueue, "lease without queue": testLeaseWithoutQueue, "lease with changes": testLeaseWithChanges,
+	"examples": testExamples,
+}
+
+// scriptCases are the tests that apply only to Python and TypeScript.
+var scriptCases = map[string]func(*testing.T, *driver){
+	// Go's types cannot express these arguments.
+	"missing tag": testMissingTag, "no JSON": testNonJSONValues, "bad types": testBadTypes, "surrogates": testSurrogates,
+	// The Go client resets a session that has a corrupt token.
+	"corrupt token": testCorruptToken, "many imports": testManyImports, "foreign tokens": testForeignTokens,
+}
+
+const (
+	root          = "../../.."
+	pythonPath    = "PYTHONPATH=" + root + "/client/python:" + root + "/examples/python"
+	driverTimeout = time.Minute // ends a driver that hangs
+)
+
+// TestArrivalOrder does not run in parallel with the other cases. A waiter that an overloaded machine delays by half a
+// second counts as dead, and is skipped.
+func TestArrivalOrder(t *testing.T) {
+	optIn(t)
+	for name, command := range map[string][]string{"Go": nil, "Python": python("driver.py"), "TypeScript": typeScript(t)} {
+		t.Run(name, func(t *testing.T) { testArrivalOrder(t, newDriver(t, command)) })
+	}
+}
+
+func TestGo(t *testing.T) {
+	optIn(t)
+	t.Parallel()
+	runCases(t, cases, nil)
 }
 
 func TestPython(t *testing.T) {
 	optIn(t)
 	t.Parallel()
-	runCases(t, python()...)
+	runCases(t, cases, python("driver.py"))
+	runCases(t, scriptCases, python("driver.py"))
 }
 
 func TestTypeScript(t *testing.T) {
 	optIn(t)
 	t.Parallel()
-	runCases(t, typeScript(t)...)
+	command := typeScript(t)
+	runCases(t, cases, command)
+	runCases(t, scriptCases, command)
 }
 
-// python returns the command that starts the Python driver.
-func python() []string {
-	return []string{cmp.Or(os.Getenv("PYTHON"), "python3"), "-B", "-S", "-X", "dev", "testdata/driver.py"}
+// python returns the command that runs a script in testdata.
+func python(script string) []string {
+	return []string{cmp.Or(os.Getenv("PYTHON"), "python3"), "-B", "-S", "-X", "dev", "testdata/" + script}
 }
 
-// typeScript compiles the package, puts it where a package manager would, and returns the command that starts its driver.
+// typeScript compiles the package and the examples, puts the package where a package manager would, and returns the
+// command that starts its driver.
 func typeScript(t *testing.T) []string {
 	t.Helper()
-	const source = "../../../client/typescript"
 	dir := t.TempDir()
 	installed := filepath.Join(dir, "node_modules", "sequitur-kv")
-	for _, command := range [][]string{
-		{"tsc", "--project", source, "--outDir", filepath.Join(installed, "dist")},
-		{"cp", source + "/package.json", installed},
-		{"cp", "testdata/driver.mjs", dir},
-	} {
-		if out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", command[0], err, out)
-		}
-	}
+	runCommand(t, nil, "tsc", "--project", root+"/examples/typescript", "--outDir", dir)
+	must(t, os.CopyFS(installed+"/dist", os.DirFS(dir+"/client/typescript/src")))
+	runCommand(t, nil, "cp", root+"/client/typescript/package.json", installed)
+	runCommand(t, nil, "cp", "testdata/driver.mjs", dir)
 	return []string{"node", filepath.Join(dir, "driver.mjs")}
 }
 
@@ -72,12 +103,12 @@ func optIn(t *testing.T) {
 	}
 }
 
-func runCases(t *testing.T, command ...string) {
+func runCases(t *testing.T, cases map[string]func(*testing.T, *driver), command []string) {
 	t.Helper()
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, &driver{t: t, command: command})
+			test(t, newDriver(t, command))
 		})
 	}
 }
@@ -89,13 +120,28 @@ type driver struct {
 	caFile  string // the file of a CA certificate to trust; "" if none
 	in      io.Writer
 	out     *json.Decoder
+	sent    []byte // the latest command
 }
+
+// newDriver returns a driver that runs command, or the Go driver if command is nil.
+func newDriver(t *testing.T, command []string) *driver {
+	t.Helper()
+	if command == nil {
+		return newGoDriver(t)
+	}
+	return &driver{t: t, command: command}
+}
+
+// another returns a second driver for the same language.
+func (d *driver) another() *driver { return newDriver(d.t, d.command) }
+
+func (d *driver) isGo() bool { return d.command == nil }
 
 func (d *driver) start() {
 	d.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // kills a driver that hangs
+	ctx, cancel := context.WithTimeout(context.Background(), driverTimeout)
 	process := exec.CommandContext(ctx, d.command[0], d.command[1:]...)
-	process.Env = append(os.Environ(), "PYTHONPATH=../../../client/python", "NODE_EXTRA_CA_CERTS="+d.caFile)
+	process.Env = append(os.Environ(), pythonPath, "NODE_EXTRA_CA_CERTS="+d.caFile)
 	process.Stderr = d.t.Output()
 	in, errIn := process.StdinPipe()
 	out, errOut := process.StdoutPipe()
@@ -153,13 +199,25 @@ type outcome struct {
 
 func (c remote) do(command ...any) outcome {
 	c.t.Helper()
+	c.send(command...)
+	return c.receive()
+}
+
+// send starts a command. The driver accepts no other until receive has returned.
+func (c remote) send(command ...any) {
+	c.t.Helper()
 	if c.in == nil {
 		c.start()
 	}
-	o := outcome{t: c.t, command: encode(c.t, append(list{c.name}, command...))}
-	if _, err := c.in.Write(append(o.command, '\n')); err != nil {
+	c.sent = encode(c.t, append(list{c.name}, command...))
+	if _, err := c.in.Write(append(c.sent, '\n')); err != nil {
 		c.t.Fatal(err)
 	}
+}
+
+func (c remote) receive() outcome {
+	c.t.Helper()
+	o := outcome{t: c.t, command: c.sent}
 	if err := c.out.Decode(&o); err != nil {
 		c.t.Fatalf("%.200s has no answer: %v", o.command, err)
 	}

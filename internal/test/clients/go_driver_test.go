@@ -2,13 +2,15 @@ package clients
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
-	"net"
 	"net/http"
+	"net/http/httptrace"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -21,121 +23,123 @@ import (
 func newGoDriver(t *testing.T) *driver {
 	t.Helper()
 	responses, w := io.Pipe()
-	t.Cleanup(func() { must(t, responses.Close()) })
-	g := &goDriver{t: t, responses: json.NewEncoder(w), stores: map[string]*client.Store{}, sessions: map[string]context.Context{}}
+	ctx, cancel := context.WithTimeout(t.Context(), driverTimeout)
+	context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
+	t.Cleanup(cancel)
+	g := &goDriver{t: t, ctx: ctx, responses: json.NewEncoder(w), sessions: map[string]*goSession{}}
 	return &driver{t: t, in: g, out: json.NewDecoder(responses)}
 }
 
-// goDriver implements those commands of testdata/driver.* that sizeCases use.
+// goDriver implements the protocol of testdata/driver.*.
 type goDriver struct {
 	t         *testing.T
+	ctx       context.Context
 	responses *json.Encoder
-	stores    map[string]*client.Store
-	sessions  map[string]context.Context
-	nextStep  func() (client.Step, error, bool)
+	sessions  map[string]*goSession
 }
 
-// Write runs one command.
+// goSession is a session of a client, with its latest lease and watch.
+type goSession struct {
+	*client.Store
+	driver    *goDriver
+	ctx       context.Context
+	transport *goTransport
+	lease     *client.Lease
+	watcher   *client.Watcher
+	nextStep  func() (client.Step, error, bool)
+	unwatch   func()
+}
+
+// Write starts one command.
 func (g *goDriver) Write(line []byte) (int, error) {
-	var command list
+	var command arguments
 	if err := json.Unmarshal(line, &command); err != nil {
 		return 0, err
 	}
-	result, err := g.run(g.sessions[command[0].(string)], command[0].(string), command[1].(string), command[2:])
-	response := object{"result": result}
-	if failure, ok := errors.AsType[*client.Error](err); ok {
-		response = object{"error": failure.Code, "text": err.Error()}
-	} else if err != nil {
-		return 0, err
-	}
-	go func() { _ = g.responses.Encode(response) }() // the reader reports a missing response
+	go func() { _ = g.responses.Encode(g.respond(command)) }() // the reader reports a missing response
 	return len(line), nil
 }
 
-func (g *goDriver) run(ctx context.Context, name, command string, args list) (result any, err error) {
-	store := g.stores[name]
-	text := func(i int) string { return args[i].(string) }
-	switch command {
-	case "open":
-		timeout := time.Duration(args[1].(object)["timeout"].(float64)) * time.Second
-		nodes := texts(args[0])
-		transport := &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			if !slices.Contains(nodes, "http://"+address) { // as with the option discover=false of the other clients
-				return nil, fmt.Errorf("%s is behind the proxy", address)
-			}
-			return new(net.Dialer).DialContext(ctx, network, address)
-		}}
-		if store, err = client.New(client.Config{Nodes: nodes, Transport: transport, Patience: timeout}); err == nil {
-			g.t.Cleanup(store.Close)
-			g.stores[name], g.sessions[name] = store, client.WithSession(g.t.Context())
-		}
-		return nil, err
-	case "session":
-		g.stores[text(0)], g.sessions[text(0)] = store, client.WithSession(g.t.Context(), text(1))
-		return result, nil
-	case "seen":
-		return client.SessionState(ctx), nil
-	case "together", "burst":
-		errs, turns := make([]error, len(args)), make(chan struct{}, 8)
-		var calls, begun sync.WaitGroup
-		begun.Add(len(args))
-		for i, call := range args {
-			calls.Go(func() {
-				ctx := ctx
-				if command == "burst" {
-					ctx = gatedContext{ctx, sync.OnceFunc(func() {
-						begun.Done()
-						begun.Wait()
-						turns <- struct{}{}
-					})}
-					defer func() { <-turns }()
-				}
-				_, errs[i] = g.run(ctx, name, call.(list)[0].(string), call.(list)[1:])
-			})
-		}
-		calls.Wait()
-		return nil, errors.Join(errs...)
-	case "try acquire":
-		_, err = store.TryAcquire(ctx, text(0), args[1], time.Duration(args[2].(float64))*time.Second)
-		return nil, err
-	case "get":
-		result = "absent"
-		_, err = store.Get(ctx, text(0), &result)
-		return result, err
-	case "put":
-		if len(args) > 2 && args[2].(object)["id"] == false {
-			return nil, store.Put(ctx, text(0), args[1], client.WithoutIdempotencyKey())
-		}
-		return nil, store.Put(ctx, text(0), args[1])
-	case "delete":
-		return store.Delete(ctx, text(0))
-	case "add":
-		return store.Add(ctx, text(0), int64(args[1].(float64)))
-	case "read":
-		return store.Read(ctx, texts(args[0])...)
-	case "keys":
-		var keys []string
-		for key, err := range store.Keys(ctx, text(0)) {
-			if err != nil {
-				return nil, err
-			}
-			keys = append(keys, key)
-		}
-		return keys, nil
-	case "watch":
-		next, stop := iter.Pull2(store.Watch(ctx, text(0)))
-		g.t.Cleanup(stop)
-		g.nextStep = next
-		return result, nil
-	case "step":
-		next, err, _ := g.nextStep()
-		changes := object{}
-		for _, change := range next.Changes {
-			changes[change.Key] = change.Value
-		}
-		return step(next.All, changes), err
+func (g *goDriver) respond(command arguments) object {
+	var result any
+	var err error
+	s := g.sessions[command.text(0)]
+	if command[1] == "open" {
+		err = g.open(command.text(0), texts(command[2]), command[3].(object))
+	} else {
+		result, err = s.run(s.ctx, command[1:])
 	}
-	return nil, fmt.Errorf("unknown command %q", command)
+	response := object{"result": result}
+	if failure, ok := errors.AsType[*client.Error](err); ok {
+		response = object{"error": failure.Code, "text": err.Error(), "result": nil}
+		if failure.Value != "" {
+			response["result"] = entry(failure.Key, json.RawMessage(failure.Value), !failure.Expires.IsZero())
+		}
+	} else if err != nil {
+		response = object{"error": "other", "text": err.Error()}
+	}
+	return response
+}
+
+func (g *goDriver) open(name string, nodes []string, config object) error {
+	transport := new(goTransport)
+	if config["discover"] == false {
+		transport.only = nodes
+	}
+	if file, ok := config["authority"].(string); ok {
+		ca, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+	}
+	secret, _ := config["secret"].(string)
+	store, err := client.New(client.Config{Nodes: nodes, Secret: secret, Transport: transport, Patience: seconds(config["timeout"])})
+	if err != nil {
+		return &client.Error{Code: client.Invalid, Reason: err.Error()}
+	}
+	g.t.Cleanup(store.Close)
+	g.sessions[name] = &goSession{Store: store, driver: g, ctx: client.WithSession(g.ctx), transport: transport}
+	return nil
+}
+
+// goTransport records which nodes have responded.
+type goTransport struct {
+	http.Transport
+	only    []string // if set, other nodes are unreachable, as with the option discover=false of the other clients
+	reached sync.Map
+}
+
+func (t *goTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if t.only != nil && !slices.Contains(t.only, r.URL.Host) && !slices.Contains(t.only, "http://"+r.URL.Host) {
+		return nil, fmt.Errorf("%s is behind the proxy", r.URL.Host)
+	}
+	trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { t.reached.Store(r.URL.Host, true) }}
+	return t.Transport.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+}
+
+// together runs commands concurrently. A burst holds them until all have begun, and then runs eight at a time.
+func (s *goSession) together(ctx context.Context, commands arguments, burst bool) (any, error) {
+	results, errs, turns := make(list, len(commands)), make([]error, len(commands)), make(chan struct{}, 8)
+	var calls, begun sync.WaitGroup
+	begun.Add(len(commands))
+	for i, command := range commands {
+		calls.Go(func() {
+			ctx := ctx
+			if burst {
+				ctx = gatedContext{ctx, sync.OnceFunc(func() {
+					begun.Done()
+					begun.Wait()
+					turns <- struct{}{}
+				})}
+				defer func() { <-turns }()
+			}
+			results[i], errs[i] = s.run(ctx, command.(list))
+		})
+	}
+	calls.Wait()
+	return results, errors.Join(errs...)
 }
 
 // gatedContext pauses a call when it sets its timeout, which it does after it has taken the session's tokens.
@@ -147,6 +151,80 @@ type gatedContext struct {
 func (c gatedContext) Deadline() (time.Time, bool) {
 	c.wait()
 	return c.Context.Deadline()
+}
+
+// arguments are the arguments of a command.
+type arguments list
+
+func (a arguments) text(i int) string { return a[i].(string) }
+
+// options converts argument i, if there is one.
+func (a arguments) options(i int) (options []client.Option) {
+	if i >= len(a) {
+		return nil
+	}
+	for name, value := range a[i].(object) {
+		text, _ := value.(string)
+		byName := map[string]client.Option{
+			"ttl": client.TTL(seconds(value)), "min": client.AtLeast(integer(value)), "max": client.AtMost(integer(value)),
+			"ifAbsent": client.IfAbsent(), "ifMatch": client.IfMatch(text), "ifValue": client.IfValue(value),
+			"quorum": client.RequireQuorum(), "id": client.IdempotencyKey(text), "replicas": client.WaitForMajority(),
+		}
+		switch option, ok := byName[name]; {
+		case name == "ttl" && a[i].(object)["refresh"] == true:
+			options = append(options, client.SlidingTTL(seconds(value)))
+		case name == "id" && value == false:
+			options = append(options, client.WithoutIdempotencyKey())
+		case name == "replicas" && value == "all":
+			options = append(options, client.WaitForAllReplicas())
+		case ok:
+			options = append(options, option)
+		}
+	}
+	return options
+}
+
+// parts converts argument i, if there is one, which is a list of changes.
+func (a arguments) parts(i int) (parts []client.Part) {
+	if i >= len(a) {
+		return nil
+	}
+	changes := arguments(a[i].(list))
+	for i, change := range changes {
+		key, options, before := change.(object)["key"].(string), changes.options(i), len(parts)
+		for action, value := range change.(object) {
+			switch action {
+			case "value":
+				parts = append(parts, client.Put(key, value, options...))
+			case "delete":
+				parts = append(parts, client.Delete(key, options...))
+			case "add":
+				parts = append(parts, client.Add(key, integer(value), options...))
+			case "insert":
+				for _, element := range value.(list) {
+					parts = append(parts, client.Insert(key, element, options...))
+				}
+			case "remove":
+				for _, element := range value.(list) {
+					parts = append(parts, client.Remove(key, element, options...))
+				}
+			}
+		}
+		if len(parts) == before {
+			parts = append(parts, client.Check(key, options[0]))
+		}
+	}
+	return parts
+}
+
+func integer(value any) int64 {
+	n, _ := value.(float64)
+	return int64(n)
+}
+
+func seconds(value any) time.Duration {
+	n, _ := value.(float64)
+	return time.Duration(n * float64(time.Second))
 }
 
 func texts(values any) (all []string) {

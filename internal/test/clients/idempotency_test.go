@@ -108,7 +108,6 @@ func testHangAfterWrite(t *testing.T, d *driver) {
 func testStaysUnknown(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
-	c := d.openPinned("a", 2, f.url)
 	for _, reject := range []http.HandlerFunc{
 		rejection(http.StatusForbidden, "denied", ""), rejection(http.StatusServiceUnavailable, "unavailable", "release"),
 		rejection(http.StatusServiceUnavailable, "unavailable", "quorum"),
@@ -122,7 +121,7 @@ func testStaysUnknown(t *testing.T, d *driver) {
 			}
 			reject(w, r)
 		})
-		c.do("put", "k", 1, object{"replicas": "all"}).fails("unknown")
+		d.openPinned("a", 2, f.url).do("put", "k", 1, object{"replicas": "all"}).fails("unknown")
 		f.wantRequests(t, 2, 10)
 	}
 }

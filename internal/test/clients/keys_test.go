@@ -48,12 +48,26 @@ func testKeysAndValues(t *testing.T, d *driver) {
 		stored("v", value)
 		c.do("get", "v").returns(value)
 	}
+}
 
+// testSurrogates uses strings with unpaired surrogates, which in a key stand for bytes that are not UTF-8.
+func testSurrogates(t *testing.T, d *driver) {
+	store := storetest.Start(t, 1, 1)
+	c := d.open("a", object{}, store.Addresses()...)
 	const bytes = `"b/\udcff\udce2\udc82-\udced\udca0\udc80"` // neither this key nor its value is valid UTF-8
 	c.do("put", json.RawMessage(bytes), json.RawMessage(`"\ud800"`)).succeeds()
-	stored("b/\xff\xe2\x82-\xed\xa0\x80", "\ufffd")
+	var stored string
+	if _, err := store.Client().Get(t.Context(), "b/\xff\xe2\x82-\xed\xa0\x80", &stored); stored != "\ufffd" {
+		t.Errorf("the Go client reads %q: %v", stored, err)
+	}
 	if got := string(c.do("entries", "b/").Result); !strings.Contains(got, bytes) || !strings.Contains(got, `"\ud800"`) {
 		t.Errorf("the listing is %s", got)
+	}
+	key := json.RawMessage(`"b/\udcff"`)
+	c.do("write", list{object{"key": key, "value": 7}, object{"key": "t", "delete": true}}).succeeds()
+	c.do("get", key).returns(7)
+	if got := string(c.do("read", list{key}).Result); !strings.Contains(got, string(key)) {
+		t.Errorf("the read returns %s", got)
 	}
 }
 
@@ -93,6 +107,7 @@ func testListing(t *testing.T, d *driver) {
 	c := d.open("a", object{}, store.Addresses()...).session("b", client.SessionState(ctx))
 	c.do("keys", "p+ &/").returns(keys)
 	c.do("entries", "p+ &/").returns(entries)
+	c.do("snapshot", "p+ &/").returns(entries)
 	c.do("keys", "").returns(append(keys, "q"))
 	c.do("keys", "r").returns(list{})
 }
@@ -106,14 +121,26 @@ func testBadInput(t *testing.T, d *driver) {
 	c.do("open", list{node}, object{"secret": "a\nb"}).fails("invalid")
 	c.do("open", list{node}, object{"timeout": -1}).fails("invalid")
 	for _, command := range []list{
-		{"get", ""}, {"get", json.RawMessage(`"\ud800"`)}, {"put NaN", "k"}, {"put", strings.Repeat("k", 1025), 1},
-		{"put", "k", strings.Repeat("v", 1<<20)}, {"put", "k", 1, object{"ttl": 0}},
-		{"put", "k", 1, object{"ifMatch": "a\nb"}}, {"put", "k", 1, object{"replicas": "some"}},
+		{"get", ""}, {"put NaN", "k"}, {"put", strings.Repeat("k", 1025), 1},
+		{"put", "k", strings.Repeat("v", 1<<20)}, {"put", "k", 1, object{"ttl": -5}},
+		{"put", "k", 1, object{"ifMatch": "a\nb"}},
 		{"put", "k", 1, object{"id": ""}}, {"put", "k", 1, object{"id": "é"}}, {"put", "k", 1, object{"id": strings.Repeat("i", 256)}},
-		{"add", "k", 0.5}, {"add", "", 1}, {"read", list{"k", ""}}, {"read", "k"}, {"try acquire", "k", "ada", 0}, {"write", list{}},
-		{"write", list{object{"key": "k", "value": 1, "add": 1}}}, {"write", list{object{"key": "k", "insert": "tea"}}},
-		{"write", list{object{"key": "k", "value": 1, "ifMatch": ""}}}, {"write", list{object{"key": "k", "value": 1, "ifLease": 0}}},
+		{"add", "", 1}, {"read", list{"k", ""}}, {"try acquire", "k", "ada", 0}, {"write", list{}},
+		{"write", list{object{"key": "k", "value": 1, "add": 1}}},
+		{"write", list{object{"key": "k", "value": 1, "ifMatch": ""}}},
 		{"write", list{object{"key": "k", "value": 1}, object{"key": "k", "value": 2}}},
+	} {
+		c.do(command...).fails("invalid")
+	}
+	c.do("keys", "").returns(list{})
+}
+
+func testBadTypes(t *testing.T, d *driver) {
+	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
+	for _, command := range []list{
+		{"get", json.RawMessage(`"\ud800"`)}, {"put", "k", 1, object{"replicas": "some"}}, {"add", "k", 0.5}, {"read", "k"},
+		{"put", "k", 1, object{"ttl": 0}}, // Go rounds it up to a second
+		{"write", list{object{"key": "k", "insert": "tea"}}}, {"write", list{object{"key": "k", "value": 1, "ifLease": 0}}},
 	} {
 		c.do(command...).fails("invalid")
 	}

@@ -27,7 +27,7 @@ func TestSessionSize(t *testing.T) {
 	t.Run("Go", func(t *testing.T) { run(t, newGoDriver) })
 	t.Run("Python", func(t *testing.T) {
 		optIn(t)
-		run(t, func(t *testing.T) *driver { return &driver{t: t, command: python()} })
+		run(t, func(t *testing.T) *driver { return &driver{t: t, command: python("driver.py")} })
 	})
 	t.Run("TypeScript", func(t *testing.T) {
 		optIn(t)

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"net/http"
 	"strings"
 	"sync"
@@ -59,6 +60,28 @@ func testConcurrentCalls(t *testing.T, d *driver) {
 	c.do(adds...).succeeds()
 	c.do("get", "n").returns(16)
 	wantTokens(t, c, 1)
+}
+
+// testMiddleware passes a session between a service and its caller, one of which uses the Go client.
+func testMiddleware(t *testing.T, d *driver) {
+	store := storetest.Start(t, 1, 1)
+	p := newStrictProxy(t, store, "")
+	both := []remote{d.open("a", object{}, store.Addresses()...), newGoDriver(t).open("a", object{}, store.Addresses()...)}
+	for i, caller := range both {
+		var urls []string
+		must(t, json.Unmarshal(both[1-i].do("serve").succeeds().Result, &urls))
+		for _, url := range urls {
+			caller.do("put", "k", 1).succeeds()
+			sent := caller.do("seen").text()
+			caller.do("call", url).returns(sent)
+			witness := caller.session("witness", "")
+			witness.do("get", "visits").succeeds()
+			if got, want := p.union(caller.do("seen").text()), p.union(witness.do("seen").text()); !got.Vector.CoversAll(want.Vector) {
+				t.Errorf("the caller's session is %v, which lacks the service's write %v", got, want)
+			}
+			caller.session("stranger", "").do("call", url).returns("")
+		}
+	}
 }
 
 func wantTokens(t *testing.T, c remote, n int) {

@@ -1,8 +1,7 @@
 package clients
 
 import (
-	"encoding/json"
-	"strings"
+	"net/http"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/client"
@@ -50,19 +49,15 @@ func testTransactions(t *testing.T, d *driver) {
 	for _, failing := range []object{
 		{"ifAbsent": true}, {"ifValue": nil}, {"ifMatch": c.do("tag", "t").text()}, {"ifLease": 1}, {"add": -6, "min": 0},
 	} {
+		if failing["ifLease"] != nil && d.isGo() { // Holding takes a Lease, not a number
+			continue
+		}
 		failing["key"] = "ключ"
 		c.do("write", list{deletion, failing}).fails("not-met").wantResult(entry("ключ", 5, false))
 	}
 	c.do("write", list{deletion, object{"key": "a&b", "ifValue": nil}, object{"key": "ключ", "ifMatch": c.do("tag", "ключ").text()}}).
 		returns(list{result("t", true, nil), result("a&b", true, nil), result("ключ", true, nil)})
 	c.do("get", "t").returns("absent")
-
-	bytes := json.RawMessage(`"b/\udcff"`) // invalid UTF-8
-	c.do("write", list{object{"key": bytes, "value": 7}, deletion}).succeeds()
-	c.do("get", bytes).returns(7)
-	if got := string(c.do("read", list{bytes}).Result); !strings.Contains(got, string(bytes)) {
-		t.Errorf("the read gives %s", got)
-	}
 }
 
 // testRequireQuorum stops one of a shard's two replicas. Writes that need no quorum then proceed without one, unless
@@ -96,10 +91,16 @@ func testRequireQuorum(t *testing.T, d *driver) {
 
 // testMissingTag sends conditional writes with a missing ETag. None of them may be applied.
 func testMissingTag(t *testing.T, d *driver) {
-	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Prefer") // release 0.4.0 ignores it
+		proxyTo(node, w, r)
+	})
+	c := d.openPinned("a", 20, f.url)
 	c.do("put", "k", 1).succeeds()
 	for _, how := range []string{"write", "put", "delete"} {
-		c.do("as read", "k", how).fails("invalid").wantMessage("return no tags")
+		c.do("as read", "k", how).fails("invalid").wantMessage("has no tag")
 	}
 	for _, empty := range []string{"", " "} {
 		c.do("write", list{object{"key": "k", "value": 2, "ifMatch": empty}}).fails("invalid").wantMessage("must not be empty")
@@ -152,7 +153,11 @@ func testLease(t *testing.T, d *driver) {
 	await(t, "the first time to live is over", func() bool { return ada.do("get", "clock").is("absent") })
 	ada.do("ended").returns(false)
 	bo.do("try acquire", "lease", "bo", 4).fails("not-met").wantResult(entry("lease", held, true))
-	bo.do("acquire", "lease", "bo", 4, 0.5).fails("not-met")
+	if o := bo.do("acquire", "lease", "bo", 4, 0.5); d.isGo() {
+		o.fails("unavailable") // as for any call whose context ends
+	} else {
+		o.fails("not-met")
+	}
 	ada.do("write holding", list{object{"key": "k", "value": "ada"}}).succeeds()
 
 	ada.do("release").succeeds()

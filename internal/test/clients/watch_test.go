@@ -58,6 +58,18 @@ func testWatchFailsOver(t *testing.T, d *driver) {
 	c.do("step").returns(step(false, object{"new": 2}))
 }
 
+// testWatchResumesByID has an id that differs from the token. The id of an incomplete event must not count.
+func testWatchResumesByID(t *testing.T, d *driver) {
+	c := d.openPinned("a", 20, fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
+		const data = `data: {"entries":[{"key":"from","value":%q}],"age-ms":0,"elapsed-ms":0,"causal-metadata":%q}`
+		fmt.Fprintf(w, "id: %s,\n"+data+"\n\nid: incomplete\n", opaque, r.Header.Get("Last-Event-ID"), opaque)
+	}))
+	c.do("watch", "").succeeds()
+	c.do("step").returns(step(false, object{"from": ""}))
+	c.do("step").returns(step(false, object{"from": opaque + ","}))
+	c.do("seen").returns(opaque)
+}
+
 // testPartialStep serves a stream with one step of two events, and ends it in the middle of the next step.
 func testPartialStep(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]

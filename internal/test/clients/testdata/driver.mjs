@@ -1,6 +1,12 @@
 // Takes lines of [client, command, arguments…], and answers {"result": …} or {"error": code}.
+/* global Request, Response */
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { createInterface } from "node:readline";
-import { Store, StoreError } from "sequitur-kv";
+import { requestSession, sessionFetch, sessionHandler, Store, StoreError } from "sequitur-kv";
+import { balances, openAccounts, transfer } from "./examples/typescript/bank.mjs";
+import { drain, submit } from "./examples/typescript/job_queue.mjs";
+import { allow } from "./examples/typescript/rate_limiter.mjs";
 
 const stores = {};
 const watches = {};
@@ -21,6 +27,19 @@ async function write(n, changes, ...more) {
   return results.map(({ key, existed, value = null }) => ({ key, existed, value }));
 }
 
+// Starts a service behind each kind of middleware. It counts a visit, and responds with the session that it was given.
+async function serve(n) {
+  const visit = (session, seen = session.seen) => session.add("visits", 1).then(() => seen);
+  const handle = sessionHandler(stores[n], async (_, session) => new Response(await visit(session)));
+  const server = createServer(async (request, response) => {
+    if (request.url === "/node") return response.end(await visit(requestSession(stores[n], request, response)));
+    const result = await handle(new Request("http://127.0.0.1/", { headers: request.headers }));
+    return response.writeHead(200, Object.fromEntries(result.headers)).end(await result.text());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return ["node", "fetch"].map((path) => `http://127.0.0.1:${server.address().port}/${path}`);
+}
+
 const commands = {
   open(n, nodes, { timeout, secret, discover }) {
     const origins = (reached[n] = new Set());
@@ -33,7 +52,7 @@ const commands = {
     // Node has the authority from NODE_EXTRA_CA_CERTS.
     stores[n] = new Store(nodes, { secret, discover, timeoutMs: timeout && timeout * 1000, fetch: noting });
   },
-  together: async (n, ...list) => void (await Promise.all(list.map((command) => run(n, ...command)))),
+  together: (n, ...list) => Promise.all(list.map((command) => run(n, ...command))),
   burst(n, ...list) {
     bursting = true;
     return commands.together(n, ...list).finally(() => (bursting = false));
@@ -66,12 +85,25 @@ const commands = {
     return write(n, [{ key, ifMatch: "*", [field]: ["insert", "remove"].includes(field) ? [value] : value }]);
   },
   read: async (n, keys) => Object.fromEntries([...(await stores[n].read(keys))].map(([key, entry]) => [key, entry.value])),
-  "try acquire": async (n, key, holder, ttl) => (leases[n] = await stores[n].tryAcquire(key, holder, { ttl })).number,
-  acquire: async (n, key, holder, ttl, wait) =>
-    (leases[n] = await stores[n].acquire(key, holder, { ttl, waitMs: wait * 1000 })).number,
+  removed: async (n, changes) => (await stores[n].write(changes)).map((r) => r.removed),
+  sum: (n, key, keys, more = []) =>
+    stores[n].transact(keys, (read) => [{ key, value: [...read.values()].reduce((s, e) => s + e.value, 0) }, ...more]),
+  async "listed tags"(n, key) {
+    const maps = [await stores[n].read([key]), (await watches[n].steps.next()).value.changes];
+    return [...(await all(stores[n].entries(key))), ...maps.map((map) => map.get(key))].map((entry) => entry.tag);
+  },
+  "try acquire": async (n, key, holder, ttl, changes) =>
+    (leases[n] = await stores[n].tryAcquire(key, holder, { ttl, changes })).number,
+  acquire: async (n, key, holder, ttl, wait, changes) =>
+    (leases[n] = await stores[n].acquire(key, holder, { ttl, waitMs: wait * 1000, changes })).number,
+  async "take turn"(n, key) {
+    const lease = await stores[n].acquire(key, "worker", { ttl: 60 });
+    await lease.release();
+    return lease.number;
+  },
   "write holding": (n, changes) => write(n, changes, leases[n].holding),
   ended: (n) => leases[n].signal.aborted,
-  release: (n) => leases[n].release(),
+  release: (n, changes) => leases[n].release({ changes }),
   keys: (n, prefix) => all(stores[n].keys(prefix)),
   entries: async (n, prefix) => (await all(stores[n].entries(prefix))).map(shown),
   watch(n, prefix) {
@@ -86,6 +118,16 @@ const commands = {
   },
   fresh: (n) => watches[n].watch.ageMs < 2000,
   unwatch: (n) => watches[n].end.abort(),
+  torn: async (n, prefix) => (await all(stores[n].pages(prefix))).map((page) => page.torn),
+  snapshot: async (n, prefix) => (await stores[n].snapshot(prefix)).map(shown),
+  serve,
+  call: async (n, url) => (await sessionFetch(stores[n])(url)).text(),
+  "open accounts": (n, amounts) => openAccounts(stores[n], amounts),
+  transfer: (n, ...rest) => transfer(stores[n], ...rest),
+  balances: (n) => balances(stores[n]),
+  submit: (n, job) => submit(stores[n], job),
+  drain: (n, ttl) => drain(stores[n], "worker", ttl, async (job) => [{ key: "finished/" + job, add: 1 }]),
+  allow: async (n, limit, window) => Object.values(await allow(stores[n], "ada", limit, window)),
 };
 
 const run = async (name, command, ...rest) => commands[command](name, ...rest);

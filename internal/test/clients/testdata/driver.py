@@ -11,8 +11,14 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from unittest import mock
+from urllib.request import ProxyHandler, build_opener
 
+import bank
+import job_queue
+import rate_limiter
 import sequitur
+import services
+from sequitur.middleware import SessionHandler
 
 Object = dict[str, Any]
 
@@ -29,16 +35,19 @@ def snake(options: Object) -> Object:
     return {re.sub("([A-Z])", r"_\1", k).lower(): v for k, v in options.items()}
 
 
+def changes_of(changes: list[Object]) -> list[sequitur.Change]:
+    return [sequitur.Change(**snake(change)) for change in changes]
+
+
 def open_store(name: str, nodes: list[str], config: Object) -> None:
     if "authority" in config:
         config["tls"] = ssl.create_default_context(cafile=config.pop("authority"))
     stores[name] = sequitur.Store(nodes, **config)
 
 
-def together(name: str, *commands: list[Any]) -> None:
+def together(name: str, *commands: list[Any]) -> list[Any]:
     with ThreadPoolExecutor(len(commands)) as pool:
-        for call in [pool.submit(run, name, *command) for command in commands]:
-            call.result()
+        return [call.result() for call in [pool.submit(run, name, *command) for command in commands]]
 
 
 def burst(name: str, *commands: list[Any]) -> None:
@@ -66,7 +75,7 @@ def step(name: str) -> Object | None:
 
 
 def write(name: str, changes: list[Object], *more: sequitur.Change) -> list[Object]:
-    results = stores[name].write([*(sequitur.Change(**snake(change)) for change in changes), *more])
+    results = stores[name].write([*changes_of(changes), *more])
     return [{"key": r.key, "existed": r.existed, "value": r.value} for r in results]
 
 
@@ -91,6 +100,31 @@ def hold(name: str, lease: sequitur.Lease) -> int:
     return lease.number
 
 
+def take_turn(name: str, key: str) -> int:
+    with stores[name].acquire(key, "worker", ttl=60) as lease:
+        return lease.number
+
+
+def listed_tags(name: str, key: str) -> list[str]:
+    entries = [*stores[name].entries(key), stores[name].read([key])[key], next(watches[name]).changes[key]]
+    return [entry.tag for entry in entries if entry]
+
+
+def write_sum(name: str, key: str, keys: list[str], more: list[Object] = []) -> None:
+    stores[name].transact(keys, lambda read: changes_of([
+        {"key": key, "value": sum(entry.value for entry in read.values())}, *more,
+    ]))
+
+
+def call_service(name: str, url: str) -> Any:
+    with build_opener(ProxyHandler({}), SessionHandler(stores[name])).open(url) as response:
+        return response.read().decode()
+
+
+def finish(job: str, _ended: object) -> list[sequitur.Change]:
+    return [sequitur.Change("finished/" + job, add=1)]
+
+
 COMMANDS: dict[str, Callable[..., Any]] = {
     "open": open_store,
     "together": together,
@@ -111,23 +145,37 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "insert": lambda n, key, element, options={}: stores[n].insert(key, element, **options),
     "remove": lambda n, key, element, options={}: stores[n].remove(key, element, **options),
     "write": write,
-    "committed": lambda n, changes, options: [
-        r.committed for r in stores[n].write([sequitur.Change(**snake(change)) for change in changes], **options)
-    ],
+    "committed": lambda n, changes, options: [r.committed for r in stores[n].write(changes_of(changes), **options)],
+    "removed": lambda n, changes: [r.removed for r in stores[n].write(changes_of(changes))],
+    "sum": write_sum,
+    "listed tags": listed_tags,
     "as read": as_read,
     "write no JSON": write_no_json,
     "read": lambda n, keys: {key: entry.value for key, entry in stores[n].read(keys).items()},
-    "try acquire": lambda n, key, holder, ttl: hold(n, stores[n].try_acquire(key, holder, ttl=ttl)),
-    "acquire": lambda n, key, holder, ttl, wait: hold(n, stores[n].acquire(key, holder, ttl=ttl, wait=wait)),
+    "try acquire": lambda n, key, holder, ttl, changes=[]: hold(
+        n, stores[n].try_acquire(key, holder, ttl=ttl, changes=changes_of(changes))),
+    "acquire": lambda n, key, holder, ttl, wait, changes=[]: hold(
+        n, stores[n].acquire(key, holder, ttl=ttl, wait=wait, changes=changes_of(changes))),
+    "take turn": take_turn,
     "write holding": lambda n, changes: write(n, changes, leases[n].holding),
     "ended": lambda n: leases[n].ended.is_set(),
-    "release": lambda n: leases[n].release(),
+    "release": lambda n, changes=[]: leases[n].release(changes_of(changes)),
     "keys": lambda n, prefix: list(stores[n].keys(prefix)),
     "entries": lambda n, prefix: [shown(entry) for entry in stores[n].entries(prefix)],
     "watch": lambda n, prefix: watches.update({n: stores[n].watch(prefix)}),
     "step": step,
     "fresh": lambda n: watches[n].age < 2,
     "unwatch": lambda n: watches[n].close(),
+    "torn": lambda n, prefix: [page.torn for page in stores[n].pages(prefix)],
+    "snapshot": lambda n, prefix: [shown(entry) for entry in stores[n].snapshot(prefix)],
+    "serve": lambda n: services.serve(stores[n]),
+    "call": call_service,
+    "open accounts": lambda n, amounts: bank.open_accounts(stores[n], amounts),
+    "transfer": lambda n, *arguments: bank.transfer(stores[n], *arguments),
+    "balances": lambda n: bank.balances(stores[n]),
+    "submit": lambda n, job: job_queue.submit(stores[n], job),
+    "drain": lambda n, ttl: job_queue.drain(stores[n], "worker", ttl, finish),
+    "allow": lambda n, limit, window: rate_limiter.allow(stores[n], "ada", limit, window),
 }
 
 
@@ -140,4 +188,4 @@ for line in sys.stdin.buffer:
         answer = {"result": run(*json.loads(line))}
     except sequitur.Error as error:
         answer = {"error": error.code, "text": str(error), "result": shown(getattr(error, "current", None))}
-    print(json.dumps(answer), flush=True)
+    print(json.dumps(answer, default=lambda v: str(v).replace(" ", "T")), flush=True)  # a datetime or a Decimal

@@ -1,0 +1,242 @@
+"""The client for asyncio. It runs the blocking client in threads, so both have the same retry logic."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import copy
+import functools
+import inspect
+import math
+import ssl
+import threading
+import weakref
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator
+from concurrent import futures
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ._cancel import canceled, raise_if_canceled
+from ._change import Change, Result
+from ._entry import Entry, Page
+from ._errors import OutcomeUnknown, Unavailable
+from ._http import TICK
+from ._lease import Lease
+from ._nodes import MAX_CALLS
+from ._store import Store
+from ._watch import Step, Watch
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+T = TypeVar("T")
+
+MAX_THREADS = 2 * MAX_CALLS  # leaves room for calls that are retrying
+
+
+def _spawn(call: Callable[[], T]) -> futures.Future[T]:
+    """Run call in a thread of its own. This is for calls that may wait for others, and could deadlock a pool."""
+    future: futures.Future[T] = futures.Future()
+    future.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            future.set_result(call())
+        except BaseException as error:
+            future.set_exception(error)
+
+    threading.Thread(target=contextvars.Context().run, args=[run], name="sequitur", daemon=True).start()
+    return future
+
+
+async def _run(call: Callable[[], T], pool: futures.Executor | None = None) -> T:
+    """Run a blocking call in a thread, and abort it if the task is canceled."""
+    event, context = threading.Event(), contextvars.copy_context()
+    context.run(canceled.set, event)
+    future = pool.submit(lambda: context.run(call)) if pool else _spawn(lambda: context.run(call))
+    try:
+        return await asyncio.wrap_future(future)
+    except asyncio.CancelledError:
+        event.set()
+        future.add_done_callback(_release_unclaimed)
+        raise
+
+
+def _release_unclaimed(future: futures.Future[Any]) -> None:
+    """Release a lease that was acquired just as its task was canceled. It would otherwise be renewed forever."""
+    result: object = None if future.cancelled() or future.exception() else future.result()
+    if isinstance(result, Lease):
+        _spawn(result.release)
+
+
+def _on_loop(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Return a blocking function that calls function, which may be async, on the running event loop."""
+    loop = asyncio.get_running_loop()
+
+    async def call(argument: Any) -> Any:
+        canceled.set(None)  # tasks that function starts must not inherit the event
+        result = function(argument)
+        return await result if inspect.isawaitable(result) else result
+
+    def block(argument: Any) -> Any:
+        raise_if_canceled()
+        future = asyncio.run_coroutine_threadsafe(call(argument), loop)
+        try:
+            while not future.done():
+                futures.wait([future], TICK)
+                raise_if_canceled()
+            return future.result()
+        finally:
+            future.cancel()
+
+    return block
+
+
+def _async(method: Callable[Concatenate[Store, P], T]) -> Callable[Concatenate[AsyncStore, P], Coroutine[Any, Any, T]]:
+    async def call(self: AsyncStore, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await _run(lambda: method(self._store, *args, **kwargs), self._pool)
+
+    functools.update_wrapper(call, method)
+    return call
+
+
+class AsyncStore:
+    """Store for asyncio, with the same arguments and methods.
+
+    Canceling a task ends its call: the connection is closed, and nothing is retried. A write that was
+    already sent may still be applied within a few seconds.
+    """
+
+    def __init__(
+        self, nodes: str | Iterable[str], *, secret: str = "", tls: ssl.SSLContext | None = None,
+        timeout: float = 30.0, discover: bool = True,
+    ) -> None:
+        self._store = Store(nodes, secret=secret, tls=tls, timeout=timeout, discover=discover)
+        self._pool = futures.ThreadPoolExecutor(MAX_THREADS, "sequitur")
+
+    def close(self) -> None:
+        self._store.close()
+
+    async def __aenter__(self) -> AsyncStore:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def session(self, seen: str = "") -> AsyncStore:
+        other = copy.copy(self)
+        other._store = self._store.session(seen)
+        return other
+
+    @property
+    def seen(self) -> str:
+        return self._store.seen
+
+    def merge(self, seen: str) -> None:
+        self._store.merge(seen)
+
+    get = _async(Store.get)
+    get_entry = _async(Store.get_entry)
+    read = _async(Store.read)
+    snapshot = _async(Store.snapshot)
+    put = _async(Store.put)
+    delete = _async(Store.delete)
+    write = _async(Store.write)
+    add = _async(Store.add)
+    insert = _async(Store.insert)
+    remove = _async(Store.remove)
+
+    async def update(
+        self, key: str, change: Callable[[Any], Any], *, default: Any = None, ttl: float | None = None,
+    ) -> Any:
+        """Like Store.update. change runs on the event loop, and may be async."""
+        return await _run(functools.partial(self._store.update, key, _on_loop(change), default=default, ttl=ttl))
+
+    async def transact(
+        self, keys: Iterable[str], decide: Callable[[dict[str, Entry]], Iterable[Change] | Awaitable[Iterable[Change]]],
+    ) -> list[Result]:
+        """Like Store.transact. decide runs on the event loop, and may be async."""
+        return await _run(functools.partial(self._store.transact, keys, _on_loop(decide)))
+
+    async def try_acquire(self, key: str, holder: Any, *, ttl: float, changes: Iterable[Change] = ()) -> AsyncLease:
+        return await self.acquire(key, holder, ttl=ttl, wait=0, changes=changes)
+
+    async def acquire(
+        self, key: str, holder: Any, *, ttl: float, wait: float = math.inf, changes: Iterable[Change] = (),
+    ) -> AsyncLease:
+        return AsyncLease(await _run(lambda: self._store.acquire(key, holder, ttl=ttl, wait=wait, changes=changes)))
+
+    async def keys(self, prefix: str = "") -> AsyncIterator[str]:
+        async for keys in self._iterate(self._store._key_pages(prefix)):
+            for key in keys:
+                yield key
+
+    async def entries(self, prefix: str = "") -> AsyncIterator[Entry]:
+        async for page in self.pages(prefix):
+            for entry in page.entries:
+                yield entry
+
+    def pages(self, prefix: str = "") -> AsyncIterator[Page]:
+        return self._iterate(self._store.pages(prefix))
+
+    def watch(self, prefix: str = "") -> AsyncWatch:
+        return AsyncWatch(self._store.watch(prefix))
+
+    async def _iterate(self, items: Iterator[T]) -> AsyncIterator[T]:
+        while (item := await _run(lambda: next(items, None), self._pool)) is not None:
+            yield item
+
+
+class AsyncLease:
+    """Lease for asyncio. As a context manager, it releases on exit, even if its task is canceled."""
+
+    def __init__(self, lease: Lease) -> None:
+        self._lease, self.key, self.number, self.holding = lease, lease.key, lease.number, lease.holding
+        self.ended = asyncio.Event()
+        """Set when the lease is released or lost, or may have expired."""
+        asyncio.wrap_future(_spawn(lease.ended.wait)).add_done_callback(lambda _: self.ended.set())
+
+    async def release(self, changes: Iterable[Change] = ()) -> None:
+        self.ended.set()
+        await _run(lambda: self._lease.release(changes))
+
+    async def __aenter__(self) -> AsyncLease:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        with suppress(Unavailable, OutcomeUnknown):  # the key expires by itself
+            await self.release()
+
+
+class AsyncWatch:
+    """Watch for asyncio. If the wait for a step is canceled, the next iteration yields that step."""
+
+    def __init__(self, watch: Watch) -> None:
+        self._watch = watch
+        self._pending: futures.Future[Step | None] | None = None
+        self._close = weakref.finalize(self, watch.__exit__)
+
+    @property
+    def age(self) -> float:
+        return self._watch.age
+
+    def close(self) -> None:
+        self._close()
+
+    def __aiter__(self) -> AsyncWatch:
+        return self
+
+    async def __anext__(self) -> Step:
+        watch = self._watch  # the thread must not keep self alive
+        self._pending = self._pending or _spawn(lambda: next(watch, None))
+        step, self._pending = await asyncio.wrap_future(self._pending), None
+        if step is None:
+            raise StopAsyncIteration
+        return step
+
+    async def __aenter__(self) -> AsyncWatch:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()

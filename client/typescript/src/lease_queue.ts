@@ -1,0 +1,76 @@
+import { MAX_BACKOFF, MIN_BACKOFF } from "./call.js";
+import { hasCode } from "./errors.js";
+import { pathOf } from "./escape.js";
+import type { Lease } from "./lease.js";
+import { isUntrusted, type Reply, type Request } from "./request.js";
+import { Scope, sleep } from "./time.js";
+
+const POLL_INTERVAL = 100; // ms between reads of a held lease, if the node has no queue
+const LEAVE_TIMEOUT = 250; // a waiter that fails to leave is soon skipped anyway
+
+/** A place in the queue for a lease. The wait ends when `signal` aborts. */
+export class LeaseWaiter {
+  #ticket = "";
+
+  constructor(
+    private readonly call: (request: Request, signal: AbortSignal) => Promise<Reply>,
+    private readonly key: string,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  /** Calls `tryAcquire` at each turn, and once when the wait ends, which yields the error. */
+  async acquire(tryAcquire: () => Promise<Lease>, repeatable: boolean): Promise<Lease> {
+    try {
+      return await this.#takeTurns(tryAcquire, repeatable);
+    } catch (error) {
+      const scope = new Scope(undefined, LEAVE_TIMEOUT);
+      if (this.#ticket) await this.#send("POST", { leave: this.#ticket }, scope.signal).catch(() => undefined);
+      scope.end();
+      throw error;
+    }
+  }
+
+  async #takeTurns(tryAcquire: () => Promise<Lease>, repeatable: boolean): Promise<Lease> {
+    for (let backoff = MIN_BACKOFF; ; ) {
+      try {
+        await this.#awaitTurn();
+        return await tryAcquire();
+      } catch (error) {
+        if (this.signal.aborted) throw error;
+        if (hasCode(error, "not-met") && error.key === this.key) continue;
+        if (!hasCode(error, "unavailable", "unknown") || isUntrusted(error.cause)) throw error;
+        if (error.code === "unknown" && !repeatable) throw error;
+        await sleep(backoff, this.signal);
+        backoff = Math.min(2 * backoff, MAX_BACKOFF);
+      }
+    }
+  }
+
+  async #awaitTurn(): Promise<void> {
+    try {
+      for (let ready = false; !ready; ) ready = await this.#poll();
+    } catch (error) {
+      if (!this.signal.aborted) throw error;
+    }
+  }
+
+  /** Waits for up to a second, and reports whether it is the caller's turn. */
+  async #poll(): Promise<boolean> {
+    try {
+      const { fields } = await this.#send("POST", { wait: this.#ticket });
+      this.#ticket = fields?.ticket ?? "";
+      return fields?.ready !== false;
+    } catch (error) {
+      if (!hasCode(error, "invalid", "denied")) throw error;
+      // Release 0.4.0 has no queue. The next request reports any other cause.
+      const held = (await this.#send("GET")).fields?.doesExist;
+      if (held) await sleep(POLL_INTERVAL, this.signal);
+      return !held;
+    }
+  }
+
+  #send(method: Request["method"], fields?: object, signal = this.signal): Promise<Reply> {
+    const { key } = this;
+    return this.call({ method, key, path: pathOf(key), body: JSON.stringify(fields), longPoll: true }, signal);
+  }
+}

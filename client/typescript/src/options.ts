@@ -1,0 +1,65 @@
+import type { CallOptions } from "./call.js";
+import type { Change } from "./change.js";
+
+export interface Config {
+  /** The client's secret for a secured cluster. */
+  secret?: string;
+  /** The timeout of a call, including its retries. The default is 30,000. */
+  timeoutMs?: number;
+  /** If `false`, the client uses only the given nodes. */
+  discover?: boolean;
+  /** Replaces the global `fetch`, for example to trust another CA. */
+  fetch?: typeof fetch;
+}
+
+export interface WriteOptions extends CallOptions {
+  /** How many replicas must have the write on disk before the call returns. */
+  replicas?: "majority" | "all";
+  /**
+   * The idempotency key. By default each write has a random one, and is retried until its outcome is
+   * known. Set your own so that a later call with the same id receives the original response. With
+   * `false`, a write that may have been applied is never retried.
+   */
+  id?: string | boolean;
+  /**
+   * If `true`, a quorum must commit the write, even if it could otherwise proceed without one. If there
+   * is none until the timeout, the write fails with "unavailable", and nothing is written. Nodes of
+   * release 0.4.0 reject such a write as "invalid".
+   */
+  quorum?: boolean;
+}
+
+export interface DeleteOptions extends WriteOptions {
+  /** The ETag of an entry. The write fails with "not-met" unless the key still has that value. */
+  ifMatch?: string;
+}
+
+export interface SetOptions extends WriteOptions {
+  /** The counter or set expires this many seconds after the first change with a `ttl`. Its changes need a quorum. */
+  ttl?: number;
+  /** Restarts the `ttl`. */
+  refresh?: boolean;
+}
+
+export interface AddOptions extends SetOptions {
+  /** The write fails with "not-met" if the sum would be below `min` or above `max`. */
+  min?: number;
+  max?: number;
+}
+
+export interface LeaseOptions extends CallOptions {
+  /** The lease expires this many seconds after its last renewal, rounded up. */
+  ttl: number;
+  /** Applied in the same transaction, so the lease is acquired only if their conditions hold. */
+  changes?: readonly Change[];
+}
+
+export interface UpdateOptions extends CallOptions {
+  /** The key expires after this many seconds, rounded up. */
+  ttl?: number;
+}
+
+export interface PutOptions extends DeleteOptions, UpdateOptions {
+  /** The write fails with "not-met" if the key exists. */
+  ifAbsent?: boolean;
+}

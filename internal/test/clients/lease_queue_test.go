@@ -1,0 +1,122 @@
+package clients
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+// ticketOf returns the ticket in r, and reports whether r has the action "wait" or "leave".
+func ticketOf(r *http.Request, action string) (ticket string, ok bool) {
+	body, _ := io.ReadAll(r.Body) // the node rejects a truncated body
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	var fields object
+	_ = json.Unmarshal(body, &fields) // reads have no body
+	ticket, ok = fields[action].(string)
+	return ticket, ok
+}
+
+// testArrivalOrder queues four waiters at different nodes, each of which gets one 503, and two waiters that die.
+func testArrivalOrder(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	holder := d.open("a", object{}, store.Addresses()...)
+	holder.do("try acquire", "lease", "holder", 600).succeeds()
+	url := "http://" + store.Nodes[0].Address + "/key-value-store/lease"
+	var waiters []remote
+	for i := range 4 {
+		node := store.Nodes[i%len(store.Nodes)]
+		f := newFaultProxy(t, node)
+		waiter := d.another().openPinned("a", 20, f.url)
+		if i%2 == 0 {
+			dead := recordResponse(node, httptest.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(`{"wait":""}`)))
+			if dead.Code != http.StatusOK {
+				t.Fatalf("the waiter that dies got %d %s", dead.Code, dead.Body)
+			}
+		}
+		var polls atomic.Int64
+		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+			switch ticket, waits := ticketOf(r, "wait"); {
+			case r.Method == http.MethodGet, waits && ticket == "" && polls.Load() > 0:
+				t.Errorf("waiter %d sent a %s without its ticket", i, r.Method)
+			case ticket != "" && polls.Add(1) == 1:
+				rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
+				return
+			}
+			proxyTo(node, w, r)
+		})
+		waiter.send("take turn", "lease")
+		await(t, "the waiter is in the queue", func() bool { return polls.Load() > 1 })
+		waiters = append(waiters, waiter)
+	}
+	holder.do("release").succeeds()
+	holder.send("take turn", "lease") // the previous holder must go last
+	var tokens []int64
+	for _, waiter := range append(waiters, holder) {
+		tokens = append(tokens, waiter.receive().number())
+	}
+	if !slices.IsSorted(tokens) {
+		t.Errorf("the fencing tokens in order of arrival are %d", tokens)
+	}
+}
+
+// testLeaveQueue has a waiter that cannot use its turn.
+func testLeaveQueue(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	var left atomic.Bool
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		if ticket, _ := ticketOf(r, "leave"); ticket != "" {
+			left.Store(true)
+		}
+		proxyTo(node, w, r)
+	})
+	c := d.openPinned("a", 20, f.url)
+	await(t, "the waiter leaves", func() bool {
+		c.do("acquire", "lease", "ada", 600, 600, list{object{"key": "job", "ifMatch": "*"}}).fails("not-met")
+		return left.Load()
+	})
+}
+
+// testLeaseWithoutQueue rejects requests to wait, as release 0.4.0 does.
+func testLeaseWithoutQueue(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	held, err := node.Client().TryAcquire(t.Context(), "lease", "holder", time.Hour)
+	must(t, err)
+	release := sync.OnceValue(func() error { return held.Release(t.Context()) })
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		if _, waits := ticketOf(r, "wait"); waits {
+			rejection(http.StatusBadRequest, "invalid", "")(w, r)
+			return
+		}
+		if proxyTo(node, w, r); r.Method == http.MethodGet && release() != nil {
+			t.Error(release())
+		}
+	})
+	d.openPinned("a", 20, f.url).do("take turn", "lease").succeeds()
+}
+
+func testLeaseWithChanges(t *testing.T, d *driver) {
+	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
+	start := list{object{"key": "job", "ifMatch": "*"}, object{"key": "started", "add": 1}}
+	finish := list{object{"key": "finished", "add": 1, "max": 1}}
+	c.do("try acquire", "lease", "ada", 600, start).fails("not-met")
+	c.do("put", "job", 0).succeeds()
+	for _, want := range []string{"", "not-met"} { // the lease is released even if the bound fails
+		c.do("acquire", "lease", "ada", 600, 600, start).succeeds()
+		c.do("acquire", "lease", "bo", 0, 600).fails("invalid") // without waiting
+		c.do("release", finish).fails(want)
+	}
+	c.do("release", start).fails("not-met")
+	c.do("read", list{"lease", "started", "finished"}).returns(object{"started": 2, "finished": 1})
+}

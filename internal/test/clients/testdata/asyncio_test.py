@@ -1,0 +1,128 @@
+"""Tests of AsyncStore, against the node at $NODE."""
+
+from __future__ import annotations
+
+import asyncio
+import faulthandler
+import gc
+import os
+import threading
+import unittest
+from typing import Any
+from unittest import mock
+
+from sequitur import AsyncStore, Change, Entry, Lease, NotMet, Store
+
+
+class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
+    def setUp(self) -> None:
+        self.store, self.key = AsyncStore(os.environ["NODE"]), self.id() + "/"
+        self.addCleanup(self.store.close)
+
+    async def cancel(self, task: asyncio.Future[Any]) -> None:
+        task.cancel()
+        with self.assertRaises(asyncio.CancelledError):
+            await task
+
+    def test_has_all_methods(self) -> None:
+        self.assertEqual([name for name in dir(Store) if name[0] != "_" and not hasattr(AsyncStore, name)], [])
+
+    async def test_calls(self) -> None:
+        store, key = self.store, self.key
+
+        async def double(read: dict[str, Entry]) -> list[Change]:
+            return [Change(key, read[key].value * await store.get("missing", 2))]
+
+        await asyncio.gather(*(store.add(key, 1) for _ in range(20)))
+        await asyncio.gather(*(store.transact([key], double) for _ in range(3)))
+        self.assertEqual(await store.update(key, lambda n: n + 1), 161)
+        self.assertEqual([k async for k in store.keys(key)], [key])
+        self.assertEqual([e async for e in store.entries(key)], await store.snapshot(key))
+        with self.assertRaises(NotMet):
+            await store.put(key, 0, if_absent=True)
+
+    async def test_cancel_closes_connection(self) -> None:
+        events: asyncio.Queue[str] = asyncio.Queue()
+
+        async def hold_writes(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            if (await reader.read(4096)).startswith(b"PUT"):
+                events.put_nowait("arrived")
+                await reader.read()
+                events.put_nowait("closed")
+            else:
+                writer.write(b"HTTP/1.0 200 OK\r\n\r\n{}")
+            writer.close()
+
+        async with await asyncio.start_server(hold_writes, "127.0.0.1", 0) as server:
+            store = AsyncStore(f"127.0.0.1:{server.sockets[0].getsockname()[1]}", timeout=600)
+            task = asyncio.create_task(store.put("k", 1))
+            self.assertEqual(await events.get(), "arrived")
+            await self.cancel(task)
+            self.assertEqual(await events.get(), "closed")
+            await asyncio.to_thread(store._pool.shutdown)  # returns only if the call has ended
+
+    async def test_cancel_reaches_callback(self) -> None:
+        called = asyncio.Event()
+        never: asyncio.Future[None] = asyncio.Future()
+
+        async def change(_: object) -> None:
+            called.set()
+            await never
+
+        task = asyncio.create_task(self.store.update(self.key, change))
+        await called.wait()
+        await self.cancel(task)
+        await asyncio.wait([never])
+        self.assertIsNone(await self.store.get_entry(self.key))
+
+    async def test_cancel_holder_and_waiter(self) -> None:
+        holding = asyncio.Event()
+
+        async def hold() -> None:
+            async with await self.store.acquire(self.key, "ada", ttl=600) as lease:
+                holding.set()
+                await lease.ended.wait()
+
+        holder = asyncio.create_task(hold())
+        await holding.wait()
+        with self.assertRaises(asyncio.TimeoutError):
+            await asyncio.wait_for(hold(), 0.1)
+        await self.cancel(holder)
+        await (await self.store.acquire(self.key, "bo", ttl=600)).release()
+
+    async def test_cancel_after_acquisition(self) -> None:
+        meet, original = threading.Barrier(2), Store.try_acquire
+
+        def try_acquire(*args: Any, **kwargs: Any) -> Lease:
+            lease = original(*args, **kwargs)
+            meet.wait()
+            meet.wait()
+            return lease
+
+        with mock.patch.object(Store, "try_acquire", try_acquire):
+            task = asyncio.create_task(self.store.try_acquire(self.key, "ada", ttl=600))
+            await asyncio.to_thread(meet.wait)
+            await self.cancel(task)
+            meet.wait()
+        await (await self.store.acquire(self.key, "bo", ttl=600)).release()
+
+    async def test_lost_lease(self) -> None:
+        lease = await self.store.acquire(self.key, "ada", ttl=3)
+        await self.store.delete(self.key, quorum=True)
+        await lease.ended.wait()
+
+    async def test_cancel_loses_no_step(self) -> None:
+        watch = self.store.watch(self.key)
+        self.assertTrue((await watch.__anext__()).all)
+        with self.assertRaises(asyncio.TimeoutError):
+            await asyncio.wait_for(watch.__anext__(), 0.01)
+        await self.store.put(self.key, 1)
+        self.assertEqual(list((await watch.__anext__()).changes), [self.key])
+        inner = watch._watch
+        del watch
+        gc.collect()
+        self.assertIsNone(next(inner, None))
+
+
+faulthandler.dump_traceback_later(60, exit=True)
+unittest.main()
