@@ -13,7 +13,8 @@ import (
 // and mvccpb/kv.proto; trailing comments give the field names.
 type etcdClient struct{ *grpcConn }
 
-// startEtcd starts an etcd cluster with default settings. The first member returned is the leader.
+// startEtcd starts an etcd cluster with default settings. The first member returned is the leader, and
+// sys.processes has the same order.
 func (sys *systemUnderTest) startEtcd() (members []etcdClient, err error) {
 	addresses, err := freeAddresses(2 * replicas)
 	if err != nil {
@@ -50,6 +51,7 @@ func (sys *systemUnderTest) startEtcd() (members []etcdClient, err error) {
 		leader := slices.IndexFunc(members, etcdClient.isLeader)
 		if leader > 0 {
 			members[0], members[leader] = members[leader], members[0]
+			sys.processes[0], sys.processes[leader] = sys.processes[leader], sys.processes[0]
 		}
 		return leader >= 0, nil
 	})

@@ -122,6 +122,9 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 		flags.IntVar(&o.rounds, "rounds", 7, "number of rounds; the median is reported")
 		o.addBaseFlag(flags, "")
 		return benchSimulator
+	case "lease":
+		flags.DurationVar(&o.period, "for", time.Minute, "duration for each system")
+		return benchLease
 	case "soak":
 		o.durable = true
 		rate(300)
