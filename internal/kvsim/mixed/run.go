@@ -120,7 +120,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	seed := netsim.Seed(c.Seed)
 	config, draw := r.settings(seed), seed.Stream("hardware")
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
-	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), Phases: c.Phases}
+	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases}
 	return netsim.Config[shell.Packet]{
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},

@@ -126,5 +126,6 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 		c.Limits.Uncommitted, c.Limits.TermWrites, c.Limits.Executed = count(1, 4), count(10, 200), count(8, 32)
 		c.MaxBufferedSize = count(600, 2600)
 	}
+	c.Limits.BriefWindow = millis(8000, 10_000) // clients retry for half of it, which covers workload.LongTimeout
 	return c
 }

@@ -21,9 +21,10 @@ const (
 
 // Log records the calls of all clients of a run.
 type Log struct {
-	Nodes  int
-	Window netsim.Time // how long the nodes keep idempotency keys
-	Phases lab.Phases  // operations that are due at Settled are final reads; all others must have ended by then
+	Nodes       int
+	Window      netsim.Time // how long the nodes keep idempotency keys
+	BriefWindow netsim.Time // the same for generated keys
+	Phases      lab.Phases  // operations that are due at Settled are final reads; all others must have ended by then
 
 	oracle.History
 	Attempts []Attempt // by call
@@ -193,7 +194,7 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 		t.Keys = Keys()
 	}
 	if t.id = t.ID; t.ID == AutoID {
-		t.id = "random-" + t.name
+		t.id, t.idExpires = wire.GeneratedIDPrefix+t.name, now+c.log.BriefWindow/2
 	}
 	if c.resume != nil {
 		c.resume()
