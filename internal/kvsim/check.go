@@ -18,7 +18,7 @@ import (
 type ruleSet struct {
 	updates   [numHooks][]func(r *run, o *observation)
 	checks    [numHooks][]ruleCheck
-	detectors [detectorPhases][]probeDetector
+	detectors []probeDetector
 	observed  observation
 	rules     []*rule // by check number; the first is nil
 	running   int     // number of the running check, or zero; a pointer would cost a write barrier
@@ -44,7 +44,8 @@ func newRuleCheck(rule *rule, number int) ruleCheck {
 
 // newRuleSet selects the rules that apply to a scenario.
 func newRuleSet(s *Scenario, all []*rule) (p ruleSet) {
-	p.detectors, all = detectorsOf(s), slices.Clone(all)
+	p.detectors = slices.DeleteFunc(slices.Clone(probeDetectors), func(d probeDetector) bool { return !slices.Contains(s.RequiredProbes, d.probe) })
+	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b *rule) int { return cmp.Compare(a.severity, b.severity) })
 	p.rules = append([]*rule{nil}, all...)
 	for number, rule := range all {

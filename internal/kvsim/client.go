@@ -45,27 +45,19 @@ type opState struct {
 	invoked, returned netsim.Time
 	outcome           opOutcome
 	status            wire.Status
-	result            view.Result    // result of an admin request
-	index             uint64         // log entry that decided it, according to the response
-	since             uint64         // newest configuration index at invocation
-	unfinished        bool           // the admin change was still in progress when the response arrived
-	dot               causal.Dot     // version named by the response
-	need              causal.Context // causal context of the request's tokens
-	token             string         // token of the response
-	got               causal.Context // causal context of that token
-	tokenErr          error          // why the token could not be decoded
-	tombstoneDropped  bool           // the key was not found, and its tombstone had been collected
-	expects           valueCondition // condition of a conditional write
-	observed          string         // the key's value according to the response; "" if none
-	source            responseSource
+	result            view.Result     // result of an admin request
+	index             uint64          // log entry that decided it, according to the response
+	since             uint64          // newest configuration index at invocation
+	unfinished        bool            // the admin change was still in progress when the response arrived
+	dot               causal.Dot      // version named by the response
+	need              causal.Context  // causal context of the request's tokens
+	token             string          // token of the response
+	got               causal.Context  // causal context of that token
+	tokenErr          error           // why the token could not be decoded
+	tombstoneDropped  bool            // the key was not found, and its tombstone had been collected
+	expects           valueCondition  // condition of a conditional write
+	observed          string          // the key's value according to the response; "" if none
 	page              *shell.Response // the response to a listing; for a watch, with the client's whole copy
-}
-
-// responseSource describes the node that responded to an operation.
-type responseSource struct {
-	life  view.IncarnationID // zero unless the response shows data that this incarnation itself holds
-	epoch uint64
-	full  bool // its disk was full
 }
 
 // client is a simulated client. It runs a sequence of sessions, one operation at a time. Faults do not affect it.
@@ -91,13 +83,13 @@ func (c *client) Start(now netsim.Clock, out *netsim.Outbox[Packet]) { c.advance
 func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) { c.advance(now, out) }
 
 // Receive implements netsim.Node.
-func (c *client) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, out *netsim.Outbox[Packet]) {
+func (c *client) Receive(now netsim.Clock, _ netsim.NodeID, packet Packet, out *netsim.Outbox[Packet]) {
 	response := &packet.Response.Response
 	if !c.waiting || core.RequestID(c.operations[c.next]+1) != response.ID {
 		c.handleLateResponse(response)
 		return // the request has already timed out
 	}
-	c.handleResponse(now, int(from), packet.Response)
+	c.handleResponse(now, packet.Response)
 	c.advance(now, out)
 }
 
@@ -255,7 +247,7 @@ func outcomeOf(status wire.Status) opOutcome {
 }
 
 // handleResponse processes the response to the current operation.
-func (c *client) handleResponse(now netsim.Clock, server int, received *shell.Response) {
+func (c *client) handleResponse(now netsim.Clock, received *shell.Response) {
 	r := c.run
 	response := &received.Response
 	how := outcomeOf(response.Status)
@@ -280,7 +272,7 @@ func (c *client) handleResponse(now netsim.Clock, server int, received *shell.Re
 		c.recordValue(number, response)
 	}
 	r.checkEndedOperation(number, response)
-	r.observeResponse(server, number, response)
+	r.observeResponse(number, response)
 	if how == succeeded && !r.isStopped() && !r.isAudit(number) && r.plan[number].Op.IsCausallyConsistent() {
 		c.before, c.last = c.last, number
 		r.withTokens = append(r.withTokens, number)

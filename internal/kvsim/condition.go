@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
 // writeCondition is the precondition of a planned write.
@@ -50,9 +51,9 @@ func (e valueCondition) String() string {
 	case e.value == "":
 		return "a value that was never written"
 	case e.not:
-		return "anything but " + compressPadding(e.value)
+		return "anything but " + shell.CompressPadding(e.value)
 	default:
-		return compressPadding(e.value)
+		return shell.CompressPadding(e.value)
 	}
 }
 

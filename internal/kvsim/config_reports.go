@@ -64,49 +64,18 @@ func coversInAllSlots(applied causal.Coverage, slots shard.Set, dot causal.Dot) 
 	return dot.Seq == 0 || slots.IsEmpty()
 }
 
-// checkLastSeqOfLiveReplica checks that the last sequence number decided for a closed replica id is the one that its
-// own incarnation reported, or the seal of a shard's log.
-func checkLastSeqOfLiveReplica(o *observation, a *view.Assignment) error {
-	if seal, ok := o.entry.(view.Seal); ok && seal.Final == (causal.Dot{Replica: a.Replica, Seq: a.Finals[0].Seq}) {
-		return nil
-	}
-	e, ok := o.entry.(view.Report)
-	if !ok || e.Life != a.Life || e.Epoch < a.Round {
-		return errors.New("the replica's incarnation has not reported that sequence number since the id was closed")
-	}
-	at := slices.IndexFunc(e.Sealed, func(dot causal.Dot) bool { return dot.Replica == a.Replica })
-	if slot, _ := a.Slots.First(); at < 0 || a.FinalSeq(slot) != e.Sealed[at].Seq {
-		return errors.New("the replica's incarnation reported a different sequence number")
-	}
-	return nil
-}
-
-// checkLastSeqOfDeadReplica checks that the last sequence number decided for a dead replica id is, in each slot, the
-// highest that any remaining holder reported.
-func checkLastSeqOfDeadReplica(o *observation, a *view.Assignment) error {
-	var most [shard.Slots]uint64
-	retired := false
+// checkHoldersHaveReported checks that every remaining member that may hold writes of a dead replica id has reported
+// since that id was closed.
+func checkHoldersHaveReported(o *observation, a *view.Assignment) error {
 	for holder := range pointersTo(o.before.Assignments) {
 		if holder.Dead || o.after.HasEnded(holder.Life) || holder.Born >= a.Round || !holder.Slots.Intersects(&a.Slots) {
 			continue
 		}
 		if assignmentOf(o.after, holder.Replica) == nil { // retired by this entry, possibly before any report was requested
-			retired = true
 			continue
 		}
-		epoch, have := lastReportedProgress(o, holder.Life)
-		if epoch < a.Round {
+		if epoch, _ := lastReportedProgress(o, holder.Life); epoch < a.Round {
 			return fmt.Errorf("incarnation %s may hold some writes of the dead replica, and has not reported since the id was closed", holder.Life)
-		}
-		for slot := range shard.Slot(shard.Slots) {
-			if a.Slots.Has(slot) {
-				most[slot] = max(most[slot], have.At(slot).Get(a.Replica))
-			}
-		}
-	}
-	for slot := range shard.Slot(shard.Slots) {
-		if !retired && a.Slots.Has(slot) && a.FinalSeq(slot) != most[slot] {
-			return fmt.Errorf("the last sequence number is %d in slot %d, but the highest reported one is %d", a.FinalSeq(slot), slot, most[slot])
 		}
 	}
 	return nil

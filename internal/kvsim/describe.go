@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -95,7 +96,7 @@ func (o *Operation) formatKeys() string {
 // printableFailure escapes the keys in the explanation of f, which may be nil.
 func printableFailure(f *lab.Failure) *lab.Failure {
 	if f != nil {
-		f.Explanation = escapeUnprintable(f.Explanation)
+		f.Explanation = shell.EscapeUnprintable(f.Explanation)
 	}
 	return f
 }

@@ -34,7 +34,7 @@
 //	waits.go                    a node's waiting requests
 //	client.go, client_keys.go   a client, and its state about keys
 //	tokens.go, condition.go     the tokens and conditions that clients send
-//	packet.go, arena.go         descriptions of network packets; their memory
+//	arena.go                    the memory of network packets
 //	audit.go                    the requests sent after the faults have ended
 //	probes.go                   coverage probes that the harness detects
 //
@@ -47,7 +47,6 @@
 //	rules_sessions.go           causality, tokens, correct responses, w=
 //	rules_requests.go           exactly one timely response; forwarding
 //	rules_conditions.go         conditional writes
-//	rules_shard_log.go          the Raft log of each shard, which orders them
 //	rules_listings.go           listings and watches
 //	rules_queries.go            cluster queries; invalid tokens
 //	rules_expiry.go             times to live, wrong clocks, tombstones
@@ -79,6 +78,7 @@
 //	shard_log.go                the proposed and the committed writes of each shard's log
 //	disk_records.go             a process's disk records
 //	write_ahead.go              the outputs that must wait for them
+//	write_ahead_log.go          the same for the logs of the shards
 //	coverage.go                 comparisons of applied vectors
 //	config_log.go               replay and fuzzing of the configuration log
 //	config_reports.go           the members' reports in that log

@@ -74,10 +74,8 @@ func (e *effortCounters) countStep(s *server) {
 			e.campaigns++
 		}
 	}
-	if leads := s.log.Leader != 0 && uint64(s.log.Leader) == uint64(s.life); leads != s.leads {
-		if s.leads = leads; leads {
-			e.elections++
-		}
+	if s.elected {
+		e.elections++
 	}
 	if s.times.ready == 0 && s.adopted != nil && s.machine.NotReadyReason() == "" {
 		s.times.ready = s.run.world.Now()

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
 // This file escapes arbitrary keys and long values as single words for replay files (capsules), such as k%FF,
@@ -14,25 +15,15 @@ import (
 // maxPadding bounds the padding that one ~{N} can expand to.
 const maxPadding = 1 << 20
 
-// compressPadding replaces each long run of padding with ~{N}.
-func compressPadding(text string) string {
-	before, _, found := strings.Cut(text, padding+padding+padding+padding)
-	if !found {
-		return text
-	}
-	rest := strings.TrimLeft(text[len(before):], padding)
-	return fmt.Sprintf("%s%s{%d}%s", before, padding, len(text)-len(before)-len(rest), compressPadding(rest))
-}
-
-// expandPadding is the inverse of compressPadding.
+// expandPadding is the inverse of shell.CompressPadding.
 func expandPadding(word string) string {
-	before, after, _ := strings.Cut(word, padding+"{")
+	before, after, _ := strings.Cut(word, shell.Padding+"{")
 	count, rest, closed := strings.Cut(after, "}")
 	n, err := strconv.Atoi(count)
 	if !closed || err != nil || n < 0 || n > maxPadding {
 		return word
 	}
-	return before + strings.Repeat(padding, n) + expandPadding(rest)
+	return before + strings.Repeat(shell.Padding, n) + expandPadding(rest)
 }
 
 // escapeKey escapes a key or prefix as a word without spaces, quotes or commas.
@@ -48,7 +39,7 @@ func escapeKey(key string) string {
 			word = append(word, c)
 		}
 	}
-	return compressPadding(string(word))
+	return shell.CompressPadding(string(word))
 }
 
 // unescapeKey is the inverse of escapeKey. A percent sign that is not followed by two hex digits is literal.
@@ -88,19 +79,4 @@ func parseKeyList(list string) []string {
 		keys[i] = unescapeKey(keys[i])
 	}
 	return keys
-}
-
-// escapeUnprintable abbreviates runs of padding in text, and escapes unprintable bytes.
-func escapeUnprintable(text string) string {
-	var b strings.Builder
-	for text = compressPadding(text); text != ""; {
-		c, size := utf8.DecodeRuneInString(text)
-		if c == utf8.RuneError && size == 1 || c < ' ' && c != '\n' && c != '\t' {
-			fmt.Fprintf(&b, "%%%02X", text[0])
-		} else {
-			b.WriteRune(c)
-		}
-		text = text[size:]
-	}
-	return b.String()
 }

@@ -21,7 +21,7 @@ func (r *run) observeCauses(s *server) {
 	if s.adopted != s.former && s.adopted != nil && slices.ContainsFunc(s.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
 		r.impact.hadSoleOwner = true
 	}
-	if r.scenario.VariesSettings && view.IncarnationID(s.log.Leader) == s.life {
+	if r.scenario.VariesSettings && s.leads {
 		if voters := slices.Concat(s.log.Voters, []consensus.ID{0}, s.log.Learners); !slices.Equal(voters, r.impact.voters) {
 			r.impact.voters, r.impact.votersChanged = voters, r.world.Now()
 		}
@@ -47,7 +47,7 @@ type earlyExpiry struct {
 
 // rightTime returns the time of a correct wall clock, in milliseconds.
 func (r *run) rightTime() int64 {
-	return floorDivide(netsim.DefaultEpoch+int64(r.world.Now()), int64(milli))
+	return (netsim.DefaultEpoch + int64(r.world.Now())) / int64(milli)
 }
 
 // recordEarlyExpiries records the writes that a server has expired before their time.

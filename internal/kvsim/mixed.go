@@ -30,7 +30,6 @@ const mixedRunsCounter = "mixed runs"
 func findMixed(name string) lab.System {
 	for _, row := range mixedRows {
 		if row.ID == name {
-			row.Describe = describePacket
 			return row.Scenario
 		}
 	}
@@ -74,12 +73,4 @@ func oracleExemptions() (all []Exemption) {
 		all = append(all, Exemption{Name: e.Name, Description: e.Description, Faults: []string{}, Conditions: []string{"the oracle of the mixed scenarios; it covers single writes or responses"}})
 	}
 	return all
-}
-
-// mixedStats converts the statistics of a mixed run.
-func mixedStats(m mixed.Stats) Stats {
-	return Stats{
-		Operations: m.Calls, AtOnce: m.Succeeded, Refused: m.Rejected, Unknown: m.Unknown, Unanswered: m.Unanswered,
-		Writes: m.Writes, Lost: m.MayBeLost, Faults: m.Faults, Idle: m.IdleFaults, Overlapping: m.Overlapping,
-	}
 }

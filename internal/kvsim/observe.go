@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -27,6 +28,8 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	if s.former, s.adopted = s.adopted, s.machine.Configuration(); s.adopted != s.former && s.adopted != nil {
 		r.observeAdoptedConfig(s, outbox)
 	}
+	leads := view.IncarnationID(s.log.Leader) == s.life
+	s.leads, s.elected = leads, leads && !s.leads
 	r.observeCauses(s)
 	if !s.stepped {
 		s.stepped = true
@@ -35,6 +38,7 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 		s.markAllSynced()
 	}
 	r.effort.countStep(s)
+	r.entries.recordStep(r, s)
 	when := s.hooksOfStep()
 	r.markFeaturesOfStep(s, when)
 	r.runHooks(when, o)
@@ -136,6 +140,7 @@ func (r *run) observeBoot(s, old *server, boot *netsim.Boot[Packet]) {
 			g.founded = false // the nodes that heard of the cluster cannot use that knowledge
 		}
 	}
+	r.entries.recordBoot(r, s)
 	if r.checkRules(atBoot, observation{server: s}) {
 		g.addIncarnation(s.life, s.index)
 	}
@@ -192,7 +197,9 @@ func (r *run) observeAdoptedConfig(s *server, outbox *netsim.Outbox[Packet]) {
 	if s.former == nil {
 		s.waits.first, s.times.entered = s.input.Mono, r.world.Now()
 	}
-	s.forgetSlotsGivenUp()
+	if left := s.slotsGivenUp(); !left.IsEmpty() {
+		s.have, s.synced = s.have.RemoveSlots(&left), s.synced.RemoveSlots(&left)
+	}
 	if g.observeBootstrap(s.index, c) {
 		r.checkRules(atBootstrap, observation{server: s})
 	}
@@ -230,21 +237,6 @@ func (s *server) slotsGivenUp() (left shard.Set) {
 		}
 	}
 	return left.Minus(&kept)
-}
-
-// forgetSlotsGivenUp discards the harness's record of the writes that the server had applied in the slots returned by
-// slotsGivenUp.
-func (s *server) forgetSlotsGivenUp() {
-	g, left := &s.run.oracle, s.slotsGivenUp()
-	if left.IsEmpty() {
-		return
-	}
-	s.have, s.synced = s.have.RemoveSlots(&left), s.synced.RemoveSlots(&left)
-	g.left[s.index] = droppedSlots{slots: left.Union(&g.left[s.index].slots), epoch: s.adopted.Epoch}
-	g.answers[s.index] = slices.DeleteFunc(g.answers[s.index], func(dot causal.Dot) bool {
-		w := g.lookupWrite(dot)
-		return w == nil || left.Has(w.slot)
-	})
 }
 
 // observeWrite records a write that a step accepted.
@@ -340,7 +332,7 @@ func (r *run) observeCollectedTombstones(s *server, dropped []core.CollectedTomb
 
 // observeResponse runs the rules for a response that its client was waiting for, and records the writes that the
 // response reveals.
-func (r *run) observeResponse(server int, opIndex int32, response *core.Response) {
+func (r *run) observeResponse(opIndex int32, response *core.Response) {
 	f := &r.opStates[opIndex]
 	f.token, f.status, f.dot = string(response.Token), response.Status, response.Dot
 	f.got.Epoch, f.got.Clock, f.got.Vector = 0, 0, f.got.Vector[:0]
@@ -354,14 +346,6 @@ func (r *run) observeResponse(server int, opIndex int32, response *core.Response
 		r.oracle.witnessed = true
 	}
 	r.oracle.recordRevealedDots(f.got.Vector)
-	a := &f.source
-	if left := &r.oracle.left[server]; a.life == r.oracle.lives[server] && response.Dot.Replica != 0 &&
-		(a.epoch >= left.epoch || !left.slots.Has(shard.SlotOf(r.plan[opIndex].Key))) {
-		r.oracle.answers[server] = append(r.oracle.answers[server], response.Dot)
-	}
-	if !a.full && a.life == r.oracle.lives[server] && r.isExpiredResponse(response) { // a node with a full disk does not persist the time
-		r.oracle.expired[server] = append(r.oracle.expired[server], response.Dot)
-	}
 	if r.isAudit(opIndex) {
 		r.checkRules(atAudit, observation{number: opIndex, response: response})
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -50,7 +51,7 @@ func (r capsuleRequest) Text() (ask, flags string) {
 	case wire.OpGet:
 		ask = "get " + key
 	case wire.OpPut:
-		ask = fmt.Sprintf("put %s %s", key, compressPadding(r.Value))
+		ask = fmt.Sprintf("put %s %s", key, shell.CompressPadding(r.Value))
 	case wire.OpDelete:
 		ask = "delete " + key
 	case wire.OpInvite:
@@ -62,23 +63,16 @@ func (r capsuleRequest) Text() (ask, flags string) {
 	case wire.OpReshard:
 		ask = fmt.Sprintf("reshard %d", r.Count)
 	case wire.OpList:
-		ask = [...]string{fmt.Sprintf("list %s %d", key, r.Count), "read " + key, "watch" + wordIf(r.Named, "-keys") + " " + key}[r.Kind]
+		ask = [...]string{fmt.Sprintf("list %s %d", key, r.Count), "read " + key, "watch" + shell.WordIf(r.Named, "-keys") + " " + key}[r.Kind]
 	default:
-		ask = "ask " + queryNames[r.Op] + wordIf(isShardQuery(r.Op), fmt.Sprintf(" %d", r.Shard))
+		ask = "ask " + queryNames[r.Op] + shell.WordIf(isShardQuery(r.Op), fmt.Sprintf(" %d", r.Shard))
 	}
 	words := []string{
-		wordIf(r.Fresh, "fresh"), wordIf(r.Waits, "waiting"), wordIf(r.Both, "both"), tokenModeNames[r.Sends],
+		shell.WordIf(r.Fresh, "fresh"), shell.WordIf(r.Waits, "waiting"), shell.WordIf(r.Both, "both"), tokenModeNames[r.Sends],
 		conditionNames()[r.If], r.Tags.format(), copiesNames()[r.Copies], formatTTL(r.TTL),
-		wordIf(r.OmitValues, "bare"), wordIf(r.After != "", "after="+escapeKey(r.After)), wordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
+		shell.WordIf(r.OmitValues, "bare"), shell.WordIf(r.After != "", "after="+escapeKey(r.After)), shell.WordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
 	}
 	return ask, strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
-}
-
-func wordIf(is bool, word string) string {
-	if is {
-		return word
-	}
-	return ""
 }
 
 // Simpler implements lab.Simplifier.
@@ -86,7 +80,7 @@ func (r capsuleRequest) Simpler() []lab.Request {
 	less := slices.Repeat([]capsuleRequest{r}, 12)
 	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
 	less[4].Sends, less[5].Tags, less[6].OmitValues, less[7].After, less[8].Bytes = lastToken, tagList{}, false, "", 0
-	less[9].Value = strings.ReplaceAll(r.Value, padding, "")
+	less[9].Value = strings.ReplaceAll(r.Value, shell.Padding, "")
 	if r.Tags.Count > 2 {
 		less[10].Tags = tagList{Count: 2, Place: min(r.Tags.Place, 2)}
 	}
@@ -213,7 +207,7 @@ func (s scenarioSystem) parseWorkloadRequest(r *capsuleRequest, word string, wor
 		return nil, fmt.Errorf("unknown operation %q (known: get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member, reshard)", word)
 	}
 	if r.Key = unescapeKey(words[0]); !slices.Contains(s.Workload.keys(), r.Key) {
-		return nil, fmt.Errorf("unknown key %q (the scenario has: %s)", r.Key, escapeUnprintable(strings.Join(s.Workload.keys(), ", ")))
+		return nil, fmt.Errorf("unknown key %q (the scenario has: %s)", r.Key, shell.EscapeUnprintable(strings.Join(s.Workload.keys(), ", ")))
 	}
 	return rest, nil
 }

@@ -58,9 +58,6 @@ type oracle struct {
 	byKey     [][]causal.Dot         // by key index
 	collected [][]causal.Dot         // by key index: deletions whose tombstones some node collected
 	revived   map[string]netsim.Time // when an import first restored a deleted key; see resurrectsKey
-	left      []droppedSlots         // by server: slots that were not continuously assigned to it
-	answers   [][]causal.Dot         // by server: local versions that its current incarnation returned to clients
-	expired   [][]causal.Dot         // by server: versions that its current incarnation reported as expired
 	dotOf     []causal.Dot           // by plan index: the resulting write, or zero
 
 	// lastHeartbeat caches each server's last delivered heartbeat. The same heartbeat goes to all peers, and need
@@ -80,13 +77,6 @@ type oracle struct {
 	witnessed    bool // another node or a client knows of the bootstrap, so it must survive a crash
 	cluster      token.ClusterID
 	tokens       token.Codec
-}
-
-// droppedSlots holds slots that a server has given up. The server need not retain the versions that it returned for
-// them before epoch.
-type droppedSlots struct {
-	slots shard.Set
-	epoch uint64
 }
 
 // incarnationRecord records on which server an incarnation ran.
@@ -113,7 +103,6 @@ func (of *replicaRecord) isWritableBy(life view.IncarnationID) bool {
 func (g *oracle) reset(servers, keys, operations int) {
 	g.writes, g.byKey, g.collected = resetLists(g.writes, servers+1), resetLists(g.byKey, keys), resetLists(g.collected, keys)
 	g.revived = nil
-	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
 	g.lifeShown, g.lastHeartbeat = resize(g.lifeShown, servers), resize(g.lastHeartbeat, servers)
 	for i := range servers {
 		g.forgetRevealedState(i)
@@ -129,8 +118,7 @@ func (g *oracle) reset(servers, keys, operations int) {
 
 // forgetRevealedState forgets what a server has revealed, when it starts a new incarnation.
 func (g *oracle) forgetRevealedState(server int) {
-	g.answers[server], g.lifeShown[server] = g.answers[server][:0], false
-	g.expired[server], g.left[server] = g.expired[server][:0], droppedSlots{}
+	g.lifeShown[server] = false
 	clear(g.lastHeartbeat)
 }
 

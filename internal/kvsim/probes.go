@@ -101,36 +101,25 @@ func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crashProbes) 
 	return met
 }
 
-// probeDetector detects a coverage probe in a step.
+// probeDetector reports whether a server's latest step has reached a coverage probe.
 type probeDetector struct {
-	probe core.Probe
-	phase int
-	times func(s *server, out *core.Output) int // how often the step reaches the probe
+	probe   core.Probe
+	reached func(s *server, out *core.Output) bool
 }
 
-// The phases in which detected probes are reported among a step's outputs. Digests depend on this order.
-const (
-	beforeSends  = iota // before the messages
-	beforeProbes        // before the machine's own probes
-	afterProbes         // after them
-	detectorPhases
-)
-
-// probeDetectors run only in scenarios that require their probe. The detector of probeLeads also runs in every
-// scenario with admin clients.
+// probeDetectors run only in scenarios that require their probe.
 var probeDetectors = []probeDetector{
-	{probeTooFew, beforeSends, countReplies(func(_ *run, response *core.Response) bool { return response.Outcome.Result == view.TooFew })},
-	{probeInvitedInVain, beforeSends, countReplies(func(r *run, response *core.Response) bool {
-		return response.ID <= core.RequestID(len(r.plan)) && r.plan[response.ID-1].Op == wire.OpInvite &&
-			response.Status == wire.StatusAnswered && r.isDead(int(r.serverAt(r.opStates[response.ID-1].member)))
-	})},
-	{probeLeads, beforeProbes, countIf(func(s *server, _ *core.Output) bool {
-		l := processState[logLeadership](s)
-		before := l.leads
-		l.leads = view.IncarnationID(s.log.Leader) == s.life
-		return l.leads && !before
-	})},
-	{probeCompacted, afterProbes, countIf(func(_ *server, out *core.Output) bool {
+	{probeTooFew, func(_ *server, out *core.Output) bool {
+		return slices.ContainsFunc(out.Replies, func(response core.Response) bool { return response.Outcome.Result == view.TooFew })
+	}},
+	{probeInvitedInVain, func(s *server, out *core.Output) bool {
+		r := s.run
+		return slices.ContainsFunc(out.Replies, func(response core.Response) bool {
+			return response.ID <= core.RequestID(len(r.plan)) && r.plan[response.ID-1].Op == wire.OpInvite &&
+				response.Status == wire.StatusAnswered && r.isDead(int(r.serverAt(r.opStates[response.ID-1].member)))
+		})
+	}},
+	{probeCompacted, func(_ *server, out *core.Output) bool {
 		snapshot, dropped := false, false
 		for _, record := range out.Records {
 			log := len(record.Key) > 1 && record.Key[0] == recordLog
@@ -138,20 +127,20 @@ var probeDetectors = []probeDetector{
 			dropped = dropped || log && record.Key[1] == 'e' && len(record.Value) == 0
 		}
 		return snapshot && dropped
-	})},
-	{probeShardForgot, afterProbes, countIf(func(s *server, _ *core.Output) bool {
+	}},
+	{probeShardForgot, func(s *server, _ *core.Output) bool {
 		return s.adopted != nil && s.adopted != s.former && slices.ContainsFunc(s.adopted.Shards, func(now view.Shard) bool {
 			return len(now.Serving) == 0 && (s.former == nil || s.former.Shard(now.ID) == nil || len(s.former.Shard(now.ID).Serving) > 0)
 		})
-	})},
-	{probeViewGone, afterProbes, countIf(func(s *server, _ *core.Output) bool {
+	}},
+	{probeViewGone, func(s *server, _ *core.Output) bool {
 		type begun struct{ life view.IncarnationID }
 		b := processState[begun](s)
 		before := b.life
 		b.life = s.life
 		return before != s.life && s.areAllKnownPeersDead()
-	})},
-	{probeLongCopy, afterProbes, countIf(func(s *server, _ *core.Output) bool {
+	}},
+	{probeLongCopy, func(s *server, _ *core.Output) bool {
 		type counted struct{ transfer, parts uint64 }
 		part, ok := receivedBody[*wire.State](s.run)
 		if !ok {
@@ -163,63 +152,15 @@ var probeDetectors = []probeDetector{
 		}
 		c.parts++
 		return part.Last && c.parts > 4
-	})},
-	{probeCopyingSource, afterProbes, countIf(func(s *server, out *core.Output) bool {
+	}},
+	{probeCopyingSource, func(s *server, out *core.Output) bool {
 		pull, ok := receivedBody[*wire.Pull](s.run)
 		return ok && pull.Full && slices.ContainsFunc(out.Sends, func(send core.OutgoingMessage) bool {
 			part, ok := send.Message.Body.(*wire.State)
 			return ok && part.First && !part.Whole.Contains(&pull.Slots)
 		})
-	})},
-	{probeRestores, afterProbes, countIf(func(s *server, _ *core.Output) bool { return s.isRestoring() })},
-}
-
-// logLeadership records whether a process led the configuration log after its latest step.
-type logLeadership struct{ leads bool }
-
-func countIf(met func(s *server, out *core.Output) bool) func(*server, *core.Output) int {
-	return func(s *server, out *core.Output) int {
-		if met(s, out) {
-			return 1
-		}
-		return 0
-	}
-}
-
-func countReplies(meets func(r *run, response *core.Response) bool) func(*server, *core.Output) int {
-	return func(s *server, out *core.Output) (n int) {
-		for i := range out.Replies {
-			if meets(s.run, &out.Replies[i]) {
-				n++
-			}
-		}
-		return n
-	}
-}
-
-// detectorsOf returns the detectors that a scenario uses, by phase.
-func detectorsOf(s *Scenario) (picked [detectorPhases][]probeDetector) {
-	for _, sight := range probeDetectors {
-		if slices.Contains(s.RequiredProbes, sight.probe) || sight.probe == probeLeads && s.Administration.Clients > 0 {
-			picked[sight.phase] = append(picked[sight.phase], sight)
-		}
-	}
-	return picked
-}
-
-// reportDetectedProbes runs the detectors of one phase and reports the probes that the step reached.
-func (s *server) reportDetectedProbes(phase int, outbox *netsim.Outbox[Packet]) {
-	if detectors := s.run.ruleSet.detectors[phase]; len(detectors) > 0 { // small enough to be inlined
-		s.runProbeDetectors(detectors, outbox)
-	}
-}
-
-func (s *server) runProbeDetectors(detectors []probeDetector, outbox *netsim.Outbox[Packet]) {
-	for _, detector := range detectors {
-		for range detector.times(s, &s.run.output) {
-			outbox.Probe(string(detector.probe))
-		}
-	}
+	}},
+	{probeRestores, func(s *server, _ *core.Output) bool { return s.isRestoring() }},
 }
 
 // areAllKnownPeersDead reports whether all other nodes in a node's VIEW are dead.

@@ -72,7 +72,6 @@ const (
 	atSendTransfer                   // sent a request for a state transfer, or part of one
 	atNewWrite                       // a client's write was assigned its dot: accepted, newWrite
 	atImport                         // like atNewWrite, for an import
-	atCommit                         // a node is the first to apply some entries of a shard's log: commit
 	atEffect                         // a node is the first to apply a client's write: newWrite
 	atCollect                        // a machine collected a tombstone: newWrite
 
@@ -116,7 +115,6 @@ type observation struct {
 	entry         view.Entry
 	accepted      *core.AcceptedWrite
 	newWrite      *writeRecord
-	commit        *logHistory
 
 	number   int32 // index into run.plan and run.opStates
 	response *core.Response
@@ -176,7 +174,7 @@ var rules []*rule
 
 // groupOrder lists all groups in the order in which their rules are checked.
 var groupOrder = []ruleGroup{
-	backupsRules, conditionsRules, shardLogRules, configurationRules, adminRules, durabilityRules, expiryRules,
+	backupsRules, conditionsRules, configurationRules, adminRules, durabilityRules, expiryRules,
 	listingsRules, membersRules, messagesRules, ownersRules, queriesRules, replicationRules, requestsRules, sessionsRules,
 	stopsRules,
 }

@@ -28,7 +28,7 @@ type hotRuleState struct {
 	receivedPeerClock bool // a peer has sent its clock
 	catchUp           catchUp
 	verifiedVoters    verifiedVoters
-	sentMessageCounts sentMessageCounts
+	heartbeatCounts   heartbeatCounts
 }
 
 // setMapEntry sets a map element, allocating the map if it is nil.

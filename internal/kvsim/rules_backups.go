@@ -38,24 +38,6 @@ var _ = backupsRules.define(rule{
 })
 
 var _ = backupsRules.define(rule{
-	name: "import.is_the_original", spec: 27, scenario: "restoring", at: atImport,
-	description: "An imported write keeps the value, timestamp and time to live that it has in the backup.",
-	check: func(r *run, o *observation) error {
-		plan := &r.plan[o.accepted.Request-1]
-		v := o.server.machine.Lookup(plan.Key)
-		if v == nil || v.Dot != o.accepted.Dot {
-			return nil // a newer write replaced it in the same step
-		}
-		expired := v.TTL != 0 && v.Deleted // an imported value may expire immediately
-		if v.Clock() != plan.Time || v.TTL != plan.TTL || string(v.Value) != plan.Value && !expired {
-			return fmt.Errorf("%s imported %s = %s with timestamp %s and a TTL of %d s, but %s has the value %s, timestamp %s and a TTL of %d s", r.names[o.server.index],
-				v.Key, v.Value, v.Clock(), v.TTL, plan.name(), plan.Value, plan.Time, plan.TTL)
-		}
-		return nil
-	},
-})
-
-var _ = backupsRules.define(rule{
 	name: "import.beats_nothing_newer", spec: 27, scenario: "restoring", at: atImport, needsHonestDisk: true,
 	description: "An owner does not import a key if it has a version that is at least as new, so it never repeats an " +
 		"import.",

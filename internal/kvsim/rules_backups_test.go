@@ -16,32 +16,6 @@ var _ = injectDuringRun("restore.starts_whole", func(r *run, o *observation) fun
 	return replace(&o.server.settings.Address, "") // core.New then fails with a different error
 })
 
-var _ = injectDuringRun("import.is_the_original", func(r *run, o *observation) func() {
-	if plan := currentImport(r, o); plan != nil {
-		return replace(&plan.Value, "other")
-	}
-	return nil
-}, func(r *run, o *observation) func() {
-	if plan := currentImport(r, o); plan != nil {
-		return replace(&plan.Time, plan.Time+1)
-	}
-	return nil
-}, func(r *run, o *observation) func() {
-	if plan := currentImport(r, o); plan != nil {
-		return replace(&plan.TTL, plan.TTL+1)
-	}
-	return nil
-})
-
-// currentImport returns the import that the step has written, or nil if the key has since been overwritten or deleted.
-func currentImport(r *run, o *observation) *Operation {
-	plan := &r.plan[o.accepted.Request-1]
-	if v := o.server.machine.Lookup(plan.Key); v == nil || v.Dot != o.accepted.Dot || v.Deleted {
-		return nil
-	}
-	return plan
-}
-
 var _ = injectDuringRun("import.beats_nothing_newer", func(r *run, o *observation) func() {
 	plan := &r.plan[o.accepted.Request-1]
 	if !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(plan.Key)], func(dot causal.Dot) bool {

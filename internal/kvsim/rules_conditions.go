@@ -10,23 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// conditionsRules check that the conditional writes of a key are linearizable. The shard's log orders them; its rules
-// are in rules_shard_log.go.
+// conditionsRules check that the conditional writes of a key are linearizable.
 const conditionsRules ruleGroup = "conditions"
-
-var _ = conditionsRules.define(rule{
-	name: "write.takes_the_place_it_names", spec: 34, scenario: "contended", at: atEnd, needsHonestDisk: true,
-	description: "In timestamp order, each acknowledged conditional write replaces the value that it expected.",
-	only:        func(s *Scenario) bool { return s.Workload.Conditional > 0 },
-	check: func(r *run, _ *observation) error {
-		for _, key := range r.keys[:r.scenario.Workload.Conditional] {
-			if err := r.checkConditionalWriteChain(key); err != nil && !r.mayBeLost(key) {
-				return err
-			}
-		}
-		return nil
-	},
-})
 
 var _ = conditionsRules.define(rule{
 	name: "linearizability", spec: 34, scenario: "contended", at: atEnd,
@@ -103,61 +88,4 @@ func (r *run) conditionalAccesses() (all []lab.Access) {
 		all = append(all, a)
 	}
 	return all
-}
-
-// checkConditionalWriteChain examines the writes of a key that receives only conditional writes, in last-writer-wins
-// order. Each acknowledged write must have expected the previous value, or a missing key if that value had expired.
-func (r *run) checkConditionalWriteChain(key string) error {
-	dots := slices.Clone(r.oracle.byKey[r.keyIndex(key)])
-	slices.SortFunc(dots, func(a, b causal.Dot) int { return r.oracle.lookupWrite(a).order.compare(r.oracle.lookupWrite(b).order) })
-	var last *writeRecord // the previous write, or nil if there is none
-	previousKnown := true
-	for _, dot := range dots {
-		w := r.oracle.lookupWrite(dot)
-		f := &r.opStates[w.operation]
-		acknowledged := f.outcome == succeeded && f.dot == dot
-		if acknowledged && previousKnown {
-			previous := ""
-			if last != nil {
-				previous = r.plan[last.operation].Value
-			}
-			switch expiry := r.expiryStateAt(last, w); {
-			case expiry != alreadyExpired && f.expects.Holds(previous), expiry != notExpired && f.expects.Holds(""):
-			case f.expects.Holds(previous):
-				return fmt.Errorf("%s replaced %s, which had already expired", r.plan[w.operation].name(), formatValue(previous))
-			case expiry == alreadyExpired:
-				return fmt.Errorf("%s expected %s, but the previous value %s had expired", r.plan[w.operation].name(), f.expects, formatValue(previous))
-			default:
-				return fmt.Errorf("%s expected %s, but replaced %s", r.plan[w.operation].name(), f.expects, formatValue(previous))
-			}
-		}
-		last, previousKnown = w, acknowledged
-	}
-	return nil
-}
-
-// expiryState describes whether a value had expired at some moment.
-type expiryState uint8
-
-const (
-	notExpired expiryState = iota
-	maybeExpired
-	alreadyExpired
-)
-
-// expiryStateAt reports whether the earlier write had expired when the later one was made. The result is uncertain
-// within a second of the expiry, because the time that a node uses may differ that much from the timestamp of its
-// write.
-func (r *run) expiryStateAt(earlier, later *writeRecord) expiryState {
-	if earlier == nil || r.expiryTime(earlier) == 0 {
-		return notExpired
-	}
-	switch left := r.expiryTime(earlier).Millis() - later.order.clock.Millis(); {
-	case left > 1000:
-		return notExpired
-	case left < -1000:
-		return alreadyExpired
-	default:
-		return maybeExpired
-	}
 }

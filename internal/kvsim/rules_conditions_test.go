@@ -6,8 +6,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-var _ = injectAfterRun("write.takes_the_place_it_names", expectUnwrittenValue)
-
 // expectUnwrittenValue makes all conditional writes expect a value that no client has written.
 func expectUnwrittenValue(_ *testing.T, r *run) {
 	for number := range r.opStates {

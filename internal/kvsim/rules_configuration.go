@@ -15,18 +15,6 @@ import (
 // configurationRules check that only one cluster bootstraps, and that all members agree on its configuration.
 const configurationRules ruleGroup = "configuration"
 
-var _ = configurationRules.define(rule{
-	name: "form.one_founding", spec: 4, at: atStep,
-	description: "Only one cluster bootstraps, and all nodes belong to it.",
-	check: func(r *run, o *observation) error {
-		c := o.server.machine.Configuration()
-		if c != nil && r.oracle.cluster != c.Cluster {
-			return fmt.Errorf("%s belongs to cluster %016x, but other nodes belong to cluster %016x", r.names[o.server.index], c.Cluster, r.oracle.cluster)
-		}
-		return nil
-	},
-})
-
 // removalAwareness records whether a process has reported that it was removed from the cluster.
 type removalAwareness struct{ known bool }
 

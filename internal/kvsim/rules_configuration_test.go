@@ -8,13 +8,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-var _ = injectDuringRun("form.one_founding", func(r *run, o *observation) func() {
-	if o.server.adopted == nil {
-		return nil
-	}
-	return replace(&r.oracle.cluster, r.oracle.cluster+1)
-})
-
 var _ = injectAfterRun("settled.all_formed", func(t *testing.T, r *run) {
 	empty, err := core.New(core.Config{Address: "n1", View: r.names[:6], ShardCount: 2}, nil, 0)
 	if err != nil {

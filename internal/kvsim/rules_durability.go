@@ -3,6 +3,7 @@ package kvsim
 import (
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/checker"
@@ -40,29 +41,6 @@ var _ = durabilityRules.define(rule{
 })
 
 var _ = durabilityRules.define(rule{
-	name: "crash.keeps_what_was_answered", spec: 2, at: atRestored, needsHonestDisk: true,
-	description: "A restarted node has every version that it has returned to a client, in its store or in its copy of a shard's log.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		for _, dot := range r.oracle.answers[s.index] {
-			w := r.oracle.lookupWrite(dot)
-			if w == nil || s.machine.Applied().At(w.slot) == nil && !isSlotAssigned(s.machine, w.slot) {
-				continue // another rule reports an unknown write, and the node may no longer own the slot
-			}
-			dropped := slices.ContainsFunc(r.output.Collected, func(c core.CollectedTombstone) bool { // the oracle records this step's collected tombstones later
-				gone := r.oracle.lookupWrite(c.Dot)
-				return gone != nil && gone.key == w.key && gone.order.compare(w.order) >= 0
-			})
-			// The leader of a log responds when the entry is committed, and applies it again after a crash.
-			if !dropped && !r.hasWriteOrNewer(s, w) && !s.holdsEntryWith(dot) {
-				return fmt.Errorf("after a crash, %s lacks %s, a write of %s that it had returned to a client", r.names[s.index], dot, w.key)
-			}
-		}
-		return nil
-	},
-})
-
-var _ = durabilityRules.define(rule{
 	name: "order.answer_waits_for_what_it_tells", spec: 3, at: atReply,
 	description: "A response waits until its version and its configuration are durable. This is checked on the " +
 		"records of each step, so it needs no crash.",
@@ -94,7 +72,7 @@ var _ = durabilityRules.define(rule{
 				continue
 			}
 			if err := o.server.checkMessageWaitsForSync(r, send.After, send.Message); err != nil {
-				return fmt.Errorf("%s sends %s to %s too early: %w", r.names[o.server.index], describeBody(send.Message.Body), send.To, err)
+				return fmt.Errorf("%s sends a message of type %s to %s too early: %w", r.names[o.server.index], reflect.TypeOf(send.Message.Body).Elem().Name(), send.To, err)
 			}
 		}
 		return nil

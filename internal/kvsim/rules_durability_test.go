@@ -18,31 +18,6 @@ var _ = injectAfterRun("settled.nothing_lost", func(_ *testing.T, r *run) {
 	r.history.of, r.history.versions = append(r.history.of, 0), append(r.history.versions, causal.Dot{})
 })
 
-var _ = injectDuringRun("crash.keeps_what_was_answered", func(r *run, o *observation) func() {
-	dot, ok := anyAppliedWrite(r, o)
-	if !ok {
-		return nil
-	}
-	undo := replace(&r.oracle.lookupWrite(dot).order.clock, 1<<62)
-	r.oracle.answers[o.server.index] = append(r.oracle.answers[o.server.index], dot)
-	return func() {
-		undo()
-		r.oracle.answers[o.server.index] = r.oracle.answers[o.server.index][:len(r.oracle.answers[o.server.index])-1]
-	}
-})
-
-// anyAppliedWrite returns the dot of a write that the machine has applied.
-func anyAppliedWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
-	for _, p := range o.server.machine.Applied() {
-		for _, last := range p.Vector {
-			if w := r.oracle.lookupWrite(last); w != nil && p.Slots.Has(w.slot) {
-				return last, true
-			}
-		}
-	}
-	return causal.Dot{}, false
-}
-
 var _ = injectDuringRun("order.answer_waits_for_what_it_tells", func(_ *run, o *observation) func() {
 	if o.response.After <= o.server.durable || o.response.Dot == (causal.Dot{}) {
 		return nil

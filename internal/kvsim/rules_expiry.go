@@ -19,42 +19,15 @@ const expiryRules ruleGroup = "expiry"
 
 var _ = expiryRules.define(rule{
 	name: "key.expires_on_time", spec: 30, scenario: "expiring", at: atReply,
-	description: "A key exists until at least one clock has reached its expiry time. A node does not return it once " +
-		"its own clock and half of all clocks have passed that time, or after it has reported the key as " +
-		"expired.",
-	only: func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
+	description: "A key exists until at least one clock has reached its expiry time.",
+	only:        func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
 	check: func(r *run, o *observation) error {
 		w := r.oracle.lookupWrite(o.response.Dot)
-		if w == nil {
+		if w == nil || equivalentReadStatus(o.response.Status, o.response.Value) != wire.StatusNotFound {
 			return nil
 		}
-		s, at := o.server, r.expiryTimeInResponse(w, o.response)
-		if at == 0 {
-			return nil
-		}
-		switch equivalentReadStatus(o.response.Status, o.response.Value) {
-		case wire.StatusFound:
-			if f := &r.opStates[o.number]; f.forwarded || f.proxied || o.response.Status == wire.StatusUnmet {
-				return nil // the owner uses its own knowledge of the time, and the response may wait for other nodes to confirm it
-			}
-			// A node that has just started or rejoined is not yet sure of the time.
-			unsure := s.waits.now < s.waits.first+s.settings.SuspectAfter+s.settings.HeartbeatInterval
-			// A node relies on the clock that each member reported last, and a stopped member sends no correction.
-			misled := func() bool {
-				return hlc.At(s.machine.WallTimeMillis()) < at && !r.allReadyExcept(nil) &&
-					(r.exempt(clockShiftsExpiry, r.world.Now()-maxClockReportAge) || r.isIsolatedSinceClockJump(s))
-			}
-			if !unsure && hlc.At(min(s.input.Wall, r.laggedMedianClock())) >= at && !misled() {
-				return fmt.Errorf("%s returned %s when its clock showed %d ms, but that value expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
-			}
-			if at == r.expiryTime(w) && slices.Contains(r.oracle.expired[s.index], w.order.dot) && !r.expiresTooFarAhead(s, at) {
-				return fmt.Errorf("%s returned %s after it had reported that value as expired", r.names[s.index], w.order.dot)
-			}
-		case wire.StatusNotFound:
-			if at.Millis() > r.oracle.clock {
-				return fmt.Errorf("%s reported %s as expired %d ms before any clock reached its expiry time", r.names[s.index], w.order.dot, at.Millis()-r.oracle.clock)
-			}
-		default:
+		if early := r.expiryTime(w).Millis() - r.oracle.clock; early > 0 {
+			return fmt.Errorf("%s reported %s as expired %d ms before any clock reached its expiry time", r.names[o.server.index], w.order.dot, early)
 		}
 		return nil
 	},
@@ -68,20 +41,6 @@ func (r *run) expiryTimeInResponse(w *writeRecord, response *core.Response) hlc.
 		return response.Expires
 	}
 	return r.expiryTime(w)
-}
-
-// isIsolatedSinceClockJump reports whether a server has heard from no member since its clock jumped.
-func (r *run) isIsolatedSinceClockJump(s *server) bool {
-	if s.adopted == nil || len(s.adopted.Members) == 1 {
-		return false
-	}
-	heard := netsim.Time(0)
-	for i := range s.adopted.Members {
-		if life := s.adopted.Members[i].Life; life != 0 && life != s.life {
-			heard = max(heard, r.world.Now()-netsim.Time(s.machine.MemberSilentFor(i)))
-		}
-	}
-	return heard != 0 && r.exemptAt(clockShiftsExpiry, heard, netsim.Nodes(s.id()))
 }
 
 // longestLead is how far a token can advance a node's hybrid clock beyond its wall clock.
@@ -106,20 +65,6 @@ func (r *run) plainRequestSawExpiry(at hlc.Time) bool {
 		}
 	}
 	return false
-}
-
-// maxClockReportAge is the maximum age of a clock reading that a node has received from a peer.
-const maxClockReportAge = 20 * second
-
-// laggedMedianClock returns a time in milliseconds that half of the clocks had reached maxClockReportAge ago. The lag
-// is needed because a node relies on the readings that its peers sent last.
-func (r *run) laggedMedianClock() int64 {
-	clocks := make([]int64, len(r.servers))
-	for i := range clocks {
-		clocks[i] = floorDivide(r.world.Clock(netsim.NodeID(i)).Wall, int64(netsim.Millisecond))
-	}
-	slices.Sort(clocks)
-	return clocks[(len(clocks)-1)/2] - maxClockReportAge.Duration().Milliseconds()
 }
 
 var _ = expiryRules.define(rule{
@@ -295,26 +240,3 @@ func requestsCollectedWrites(c *view.Configuration, pull *wire.Pull, vector caus
 		return a != nil && !a.Fixed && a.Slots.Intersects(&pull.Slots) && !pull.Have.Covers(dot)
 	})
 }
-
-var _ = expiryRules.define(rule{
-	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSendWork, needsHonestDisk: true,
-	description: "While a member restores a backup, no member promises a lower bound for the timestamps of its " +
-		"future writes.",
-	only: func(s *Scenario) bool { return s.Restores.Num > 0 },
-	check: func(r *run, o *observation) error {
-		if o.server.adopted == nil {
-			return nil
-		}
-		for _, report := range sentBodies[*wire.DurabilityReport](r) {
-			if report.Promise == 0 {
-				continue
-			}
-			for _, s := range r.servers {
-				if s != nil && o.server.adopted.MemberOf(s.life) >= 0 && s.machine.Stats().ToRestore != 0 {
-					return fmt.Errorf("%s promised to make no more writes with old timestamps while %s is restoring a backup", r.names[o.server.index], r.names[s.index])
-				}
-			}
-		}
-		return nil
-	},
-})

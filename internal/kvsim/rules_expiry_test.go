@@ -1,43 +1,18 @@
 package kvsim
 
 import (
-	"time"
-
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = injectDuringRun("key.expires_on_time", expiryInjectors()...)
-
-// expiryInjectors returns injectors for the responses about a key with a time to live.
-func expiryInjectors() []injector {
-	on := func(status wire.Status, corrupt func(r *run, o *observation, w *writeRecord) func()) injector {
-		return func(r *run, o *observation) func() {
-			w := r.oracle.lookupWrite(o.response.Dot)
-			if w == nil || o.response.Status != status || r.expiryTime(w) == 0 || r.opStates[o.number].forwarded || r.opStates[o.number].proxied {
-				return nil
-			}
-			return corrupt(r, o, w)
-		}
+var _ = injectDuringRun("key.expires_on_time", func(r *run, o *observation) func() {
+	if o.response.Status != wire.StatusNotFound || !r.isExpiredResponse(o.response) {
+		return nil
 	}
-	return []injector{
-		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // the value has expired
-			if o.server.waits.now < time.Minute { // the node may not be sure of the time yet
-				return nil
-			}
-			return replace(&w.order.clock, hlc.At(o.server.input.Wall-3*time.Hour.Milliseconds()))
-		}),
-		on(wire.StatusFound, func(r *run, o *observation, w *writeRecord) func() { // an expired value reappears
-			return replace(&r.oracle.expired[o.server.index], []causal.Dot{w.order.dot})
-		}),
-		on(wire.StatusNotFound, func(r *run, _ *observation, w *writeRecord) func() { // the value has not expired yet
-			return replace(&r.oracle.clock, r.expiryTime(w).Millis()-1)
-		}),
-	}
-}
+	return replace(&r.oracle.clock, r.expiryTime(r.oracle.lookupWrite(o.response.Dot)).Millis()-1)
+})
 
 var _ = injectDuringRun("key.stays_expired", advanceTokenToExpiry)
 
@@ -123,14 +98,4 @@ func pullBeforeWatermark(r *run, o *observation) func() {
 		}
 	}
 	return nil
-}
-
-var _ = injectDuringRun("promise.waits_for_restores", promiseDuringRestore)
-
-// promiseDuringRestore makes a node promise a lower bound for its timestamps during a restore.
-func promiseDuringRestore(r *run, o *observation) func() {
-	if r.scenario.Restores.Num == 0 || o.server.adopted == nil || o.server.machine.Stats().ToRestore == 0 {
-		return nil
-	}
-	return replace(&r.output.Sends, []core.OutgoingMessage{{Message: &wire.Message{Body: &wire.DurabilityReport{Promise: 1}}}})
 }

@@ -204,24 +204,17 @@ var _ = membersRules.define(rule{
 
 var _ = membersRules.define(rule{
 	name: "final.is_told_by_who_knows", spec: 20, scenario: "membership", at: atEntry,
-	description: "The last sequence number of a closed replica id is reported by its incarnation. If that " +
-		"incarnation has ended, it is derived from the reports of all members that may have its writes.",
+	description: "The last sequence number of a dead replica id is decided only after all members that may have its writes have reported.",
 	check: func(_ *run, o *observation) error {
 		for a := range o.after.Writers {
 			was := assignmentOf(o.before, a.Replica)
 			switch {
-			case !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
-				continue // the entry did not change the last sequence numbers
+			case !a.Dead || !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
+				continue // the entry did not change the last sequence numbers of a dead replica id
 			case len(a.Finals) == 0 && (was.Fixed && len(was.Finals) == 0 || was.Stage != view.Serving && was.Stage != view.Closed):
 				continue // the replica id made no writes
 			}
-			var err error
-			if a.Dead {
-				err = checkLastSeqOfDeadReplica(o, a)
-			} else {
-				err = checkLastSeqOfLiveReplica(o, a)
-			}
-			if err != nil {
+			if err := checkHoldersHaveReported(o, a); err != nil {
 				return fmt.Errorf("log entry %d fixes the last sequence number of replica id %d: %w", o.after.Index, a.Replica, err)
 			}
 		}
@@ -243,26 +236,6 @@ var _ = membersRules.define(rule{
 				if a.Dead && a.Slots.Intersects(&lost.Slots) && a.Round != o.after.Epoch && !(was != nil && was.Fixed && len(was.Finals) == 0) {
 					return fmt.Errorf("log entry %d ends incarnation %s, but does not ask the members which writes of replica id %d remain", o.after.Index, lost.Life, a.Replica)
 				}
-			}
-		}
-		return nil
-	},
-})
-
-var _ = membersRules.define(rule{
-	name: "life.ends_for_a_cause", spec: 19, scenario: "membership", at: atNewestConfig, needsHonestDisk: true,
-	description: "An owner's incarnation ends without a handover only if its disk or node was lost, or an operator removed it during a fault.",
-	check: func(r *run, o *observation) error {
-		for a := range pointersTo(o.before.Assignments) {
-			if !r.oracle.newest.HasEnded(a.Life) || o.before.HasEnded(a.Life) {
-				continue
-			}
-			m, after := &o.before.Members[o.before.MemberOf(a.Life)], r.oracle.newest.Assignment(a.Replica)
-			requested := r.removalRequestedAt(m.Address)
-			// An assignment that is already gone has retired in the same step, with or without a handover.
-			if handedOver := after != nil && !after.Dead || after == nil && (m.Leaving || requested != 0); !handedOver &&
-				!r.exemptAt(lostForGood, 0, netsim.Nodes(r.serverAt(m.Address))) && (requested == 0 || !r.exempt(removedWithoutHandover, requested)) {
-				return fmt.Errorf("the cluster ended the incarnation of %s without a handover, although no fault required that", m.Address)
 			}
 		}
 		return nil

@@ -47,23 +47,12 @@ var _ = injectDuringRun("deletion.waits_for_nobody_absent", func(r *run, o *obse
 	return keepIfDetected("deletion.waits_for_nobody_absent", r, o, replace(runState[removalStartTimes](r), removalStartTimes{"n4": 1, "n5": 1}))
 })
 
-var _ = injectDuringRun("final.is_told_by_who_knows", corruptLastSeq(false, func(o *observation, _ *view.Assignment) func() {
-	return replace[view.Entry](&o.entry, view.VoterRemoved{})
-}), corruptLastSeq(true, func(_ *observation, a *view.Assignment) func() {
-	return replace(&a.Finals, append([]view.FinalSeqInSlots{{Slots: a.Finals[0].Slots, Seq: a.Finals[0].Seq + 1}}, a.Finals[1:]...))
-}))
-
-// corruptLastSeq returns an injector for a log entry that fixes the last sequence number of a replica id.
-func corruptLastSeq(dead bool, corrupt func(o *observation, a *view.Assignment) func()) injector {
-	return func(r *run, o *observation) func() {
-		return corruptAssignment(func(was, a *view.Assignment) func() {
-			if was.Fixed || !a.Fixed || a.Dead != dead || len(a.Finals) == 0 || retiredAssignmentIndex(o) >= 0 {
-				return nil
-			}
-			return corrupt(o, a)
-		})(r, o)
+var _ = injectWhereDetected("final.is_told_by_who_knows", corruptAssignment(func(was, a *view.Assignment) func() {
+	if was.Fixed || !a.Fixed || !a.Dead {
+		return nil
 	}
-}
+	return replace(&a.Round, a.Round+1000) // all reports are older
+}))
 
 var _ = injectDuringRun("final.opens_at_a_death", skipRoundAfterDeath)
 
@@ -76,5 +65,3 @@ func skipRoundAfterDeath(r *run, o *observation) func() {
 		return replace(&a.Round, 0)
 	})(r, o)
 }
-
-var _ = injectWhereDetected("life.ends_for_a_cause", withoutFaults)

@@ -3,7 +3,6 @@ package kvsim
 import (
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -35,26 +34,13 @@ var _ = injectDuringRun("message.is_for_one_life", func(r *run, o *observation) 
 	return nil
 })
 
-var _ = injectDuringRun("message.is_asked_seldom", exhaustMessageLimit, sendHelloTwice)
-
-// sendHelloTwice makes a node send the same Hello message twice in one step.
-func sendHelloTwice(r *run, _ *observation) func() {
-	send := findSend[*wire.Hello](r, -1)
-	if send == nil {
-		return nil
-	}
-	return replace(&r.output.Sends, []core.OutgoingMessage{*send, *send})
-}
-
-// exhaustMessageLimit raises a node's count of heartbeats to a peer to the limit.
-func exhaustMessageLimit(r *run, o *observation) func() {
+var _ = injectDuringRun("message.is_asked_seldom", func(r *run, o *observation) func() {
 	send := findSend[*wire.Heartbeat](r, -1)
 	if send == nil {
 		return nil
 	}
-	l := o.server.hot.sentMessageCounts.counterFor(o.server, send)
-	return replace(&l.count, l.most)
-}
+	return replace(&o.server.hot.heartbeatCounts.sent[r.serverAt(send.To)], maxHeartbeats)
+})
 
 var _ = injectAfterRun("world.is_quiet", func(_ *testing.T, r *run) { r.scenario.MaxEvents = 200 })
 

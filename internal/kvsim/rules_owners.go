@@ -111,7 +111,7 @@ var _ = ownersRules.define(rule{
 	check: func(r *run, o *observation) error {
 		last := processState[reshardProgress](o.server)
 		s, now, heartbeat := o.server, r.world.Now(), netsim.Time(o.server.settings.HeartbeatInterval)
-		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || view.IncarnationID(s.log.Leader) != s.life ||
+		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || !s.leads ||
 			slices.Contains(r.output.Probes, core.ProbeReshardGivenUp) {
 			*last = reshardProgress{since: now}
 			return nil

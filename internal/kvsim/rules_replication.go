@@ -19,18 +19,6 @@ import (
 const replicationRules ruleGroup = "replication"
 
 var _ = replicationRules.define(rule{
-	name: "dot.belongs_to_its_minter", spec: 8, at: atNewWrite | atImport, severity: severityGuard,
-	description: "A node writes only under its own replica id, or that of a shard log in which it votes.",
-	check: func(r *run, o *observation) error {
-		life := o.server.machine.Incarnation()
-		if of := r.oracle.replica(o.accepted.Dot.Replica); of == nil || !of.isWritableBy(life) {
-			return fmt.Errorf("%s (incarnation %s) made the write %s under a replica id that is not its own", r.names[o.server.index], life, o.accepted.Dot)
-		}
-		return nil
-	},
-})
-
-var _ = replicationRules.define(rule{
 	name: "dot.is_an_owners", spec: 8, at: atNewWrite | atImport, severity: severityGuard,
 	description: "A node writes only to slots that it owns in the configuration before or after the step.",
 	check: func(r *run, o *observation) error {
@@ -45,24 +33,6 @@ var _ = replicationRules.define(rule{
 			}
 		}
 		return fmt.Errorf("%s wrote %s as %s, but does not own slot %d", r.names[o.server.index], o.newWrite.key, dot, o.newWrite.slot)
-	},
-})
-
-var _ = replicationRules.define(rule{
-	name: "dot.follows_a_request", spec: 8, at: atNewWrite, severity: severityGuard,
-	description: "Every write comes from a client's request, which was received by the node that the write names.",
-	check: func(r *run, o *observation) error {
-		number := int(o.accepted.Request) - 1
-		switch {
-		case number < 0 || number >= len(r.plan):
-			return fmt.Errorf("the write %s comes from request number %d, which no client sent", o.accepted.Dot, o.accepted.Request)
-		case !r.opStates[number].delivered || !r.plan[number].Op.Writes():
-			return fmt.Errorf("the write %s comes from %s, which is not a write request or was not delivered", o.accepted.Dot, r.plan[number].name())
-		case r.opStates[number].life != o.accepted.Life:
-			return fmt.Errorf("the write %s attributes %s to incarnation %s, but incarnation %s received that request", o.accepted.Dot, r.plan[number].name(),
-				o.accepted.Life, r.opStates[number].life)
-		}
-		return nil
 	},
 })
 

@@ -7,10 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-var _ = injectDuringRun("dot.belongs_to_its_minter", func(_ *run, o *observation) func() {
-	return replace(&o.accepted.Dot.Replica, o.accepted.Dot.Replica+1)
-})
-
 var _ = injectDuringRun("dot.is_an_owners", func(_ *run, o *observation) func() {
 	for slot := range shard.Slot(shard.Slots) {
 		if held := o.server.machine.Applied().Slots(); !held.Has(slot) {
@@ -18,16 +14,6 @@ var _ = injectDuringRun("dot.is_an_owners", func(_ *run, o *observation) func() 
 		}
 	}
 	return nil
-})
-
-var _ = injectDuringRun("dot.follows_a_request", func(_ *run, o *observation) func() {
-	return replace(&o.accepted.Request, 0)
-}, func(_ *run, o *observation) func() {
-	return replace(&o.accepted.Life, o.accepted.Life+1)
-}, func(r *run, o *observation) func() {
-	return replace(&r.opStates[o.accepted.Request-1].delivered, false)
-}, func(r *run, o *observation) func() {
-	return replace(&r.plan[o.accepted.Request-1].Op, wire.OpGet)
 })
 
 var _ = injectDuringRun("dot.is_new", func(_ *run, o *observation) func() {

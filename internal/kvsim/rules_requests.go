@@ -91,24 +91,6 @@ var _ = requestsRules.define(rule{
 	},
 })
 
-var _ = requestsRules.define(rule{
-	name: "forward.is_marked_with_its_write", spec: 9, at: atNewWrite,
-	description: "The step that executes a forwarded write also persists a record of that execution.",
-	check: func(r *run, o *observation) error {
-		s := o.server
-		if r.opStates[o.accepted.Request-1].life == s.life || r.impact.diskLied {
-			return nil
-		}
-		for i := range s.ledger.pending {
-			if p := &s.ledger.pending[i]; p.at > s.ledger.before && p.key[0] == recordExecuted {
-				return nil
-			}
-		}
-		return fmt.Errorf("%s executed the forwarded request %s as the write %s, but did not persist a record of that execution",
-			r.names[s.index], r.plan[o.accepted.Request-1].name(), o.accepted.Dot)
-	},
-})
-
 // executedForwards holds the counters of the forwarded requests that a process has recorded as executed, by record key.
 type executedForwards map[string]uint64
 

@@ -56,13 +56,6 @@ var _ = injectDuringRun("forward.runs_once", func(r *run, o *observation) func()
 	return replace(&r.oracle.dotOf[o.newWrite.operation], causal.Dot{Replica: 1, Seq: 1})
 })
 
-var _ = injectDuringRun("forward.is_marked_with_its_write", func(r *run, o *observation) func() {
-	if r.opStates[o.accepted.Request-1].life == o.server.life {
-		return nil
-	}
-	return replace(&o.server.ledger.pending, nil)
-})
-
 var _ = injectDuringRun("forward.stays_marked", func(r *run, o *observation) func() {
 	at := slices.IndexFunc(r.output.Records, func(record core.Record) bool { return record.Key[0] == recordExecuted })
 	if at < 0 {

@@ -37,6 +37,7 @@ type run struct {
 
 	oracle   oracle
 	forwards map[forwardID]forwardedRequest
+	entries  entryCopies
 	history  sessionHistory
 	impact   faultImpact
 	rolling  rollingRestart
@@ -96,6 +97,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	clear(r.servers)
 	clear(r.removing)
 	clear(r.forwards)
+	clear(r.entries)
 	for i := range r.clients {
 		r.clients[i] = client{run: r, index: i, operations: r.clients[i].operations[:0], session: i, last: -1, before: -1}
 	}

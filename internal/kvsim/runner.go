@@ -63,7 +63,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.nodeNames(), Boot: run.boot,
 				Network: s.Network, Disk: run.disk, Schedule: schedule,
 				StartWithin: s.StartWithin, StartAt: s.chooseStartTimes(netsim.Seed(seed)), Stored: run.initialDisks(), ChaosEnd: s.ChaosEnd, End: s.End,
-				Encode: shell.AppendPacket, Frozen: true, Describe: describePacket, Invariant: run.afterEvent,
+				Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: run.afterEvent,
 			}
 		},
 		Begin: func(w *netsim.World[Packet]) { run.world = w },
@@ -82,7 +82,7 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 		},
 	}, options.Options)
 	result.Seed, result.Scenario, result.Operations = seed, s.Name, int(run.repairs)
-	if counts := StatsOf(&result); counts.Operations > 0 {
+	if counts := shell.StatsOf(&result); counts.Operations > 0 {
 		result.Answered = int(counts.Operations - counts.Unanswered)
 	}
 	return result

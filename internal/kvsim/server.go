@@ -8,12 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
+
+// Packet is a message on the simulated network.
+type Packet = shell.Packet
 
 // server is one process of a simulated node. It does the IO for a core.Machine, as httpnode does in production.
 // State that only one rule needs belongs in processState.
@@ -43,6 +45,7 @@ type server struct {
 	have       causal.Coverage     // applied vector after the step
 	log        consensus.Status
 	leads      bool // leads the configuration log
+	elected    bool // became that leader in the step
 	reborn     bool // learned of a false sync only after the cluster had settled
 
 	// The state of the disk.
@@ -198,7 +201,7 @@ func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.
 // step feeds one input to the machine, runs the rules on its output, and performs the output's effects.
 func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[Packet]) {
 	r, out := s.run, &s.run.output
-	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
+	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), shell.MemoryOf(outbox)
 	s.leaverSilence = s.longestLeaverSilence(input.Mono - s.input.Mono)
 	s.input, r.received = input, input.Message
@@ -247,7 +250,6 @@ func (s *server) appendRecords(out *core.Output, outbox *netsim.Outbox[Packet]) 
 func (s *server) applyOutput(now netsim.Clock, out *core.Output, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	s.waits.recordStep(now, out)
-	s.reportDetectedProbes(beforeSends, outbox)
 	for i := range out.Sends {
 		s.sendOrBatch(now, &out.Sends[i], outbox)
 		r.observeForwarding(s, out.Sends[i].Message)
@@ -264,11 +266,17 @@ func (s *server) applyOutput(now netsim.Clock, out *core.Output, outbox *netsim.
 		s.sendResponse(&out.Replies[i], outbox)
 	}
 	r.emitReasons(outbox)
-	s.reportDetectedProbes(beforeProbes, outbox)
+	if s.elected && r.scenario.Administration.Clients > 0 {
+		outbox.Probe(probeLeads)
+	}
 	for _, probe := range out.Probes {
 		outbox.Probe(string(probe))
 	}
-	s.reportDetectedProbes(afterProbes, outbox)
+	for _, d := range r.ruleSet.detectors {
+		if d.reached(s, out) {
+			outbox.Probe(string(d.probe))
+		}
+	}
 	s.scrambleWrittenRecords(out.Records)
 	outbox.WakeAt(s.flushBatches(now, netsim.Time(out.WakeAt), outbox))
 }
@@ -292,11 +300,6 @@ func (s *server) sendResponse(response *core.Response, outbox *netsim.Outbox[Pac
 	}
 	*kept = shell.Response{Response: *response}
 	kept.Token = r.buffers.arena.clone(response.Token)
-	// A write can wait for its replicas until its slot has moved.
-	if !f.forwarded && !f.proxied && isSlotAssigned(s.machine, shard.SlotOf(r.plan[number].Key)) {
-		f.source = responseSource{life: s.life, epoch: s.machine.Configuration().Epoch}
-	}
-	f.source.full = outbox.DiskFull()
 	outbox.Send(r.clientNode(r.plan[number].Client), Packet{Response: kept}, netsim.Position(response.After))
 }
 
@@ -313,11 +316,3 @@ func (s *server) isWiped() bool { return s.durable > 0 && s.run.world.Appended(s
 
 // AppendState implements netsim.StateEncoder.
 func (s *server) AppendState(buf []byte) []byte { return s.machine.AppendState(buf) }
-
-func floorDivide(a, b int64) int64 {
-	q := a / b
-	if a%b < 0 {
-		q--
-	}
-	return q
-}

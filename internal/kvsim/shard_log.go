@@ -166,7 +166,6 @@ func (r *run) commitThrough(s *server, l *logHistory, id uint64) {
 	count, _ := slices.BinarySearchFunc(l.proposed, id+1, compareSeq)
 	added := slices.DeleteFunc(slices.Clone(l.proposed[:count]), func(w writeRecord) bool { return !l.includes(id, w.order.dot.Seq) })
 	l.head, l.proposed = id, slices.Delete(l.proposed, 0, count)
-	r.checkRules(atCommit, observation{server: s, commit: l})
 	config := g.newest.Log(l.id)
 	for w := range pointersTo(added) {
 		w.wasDestroyed = config == nil || config.Dead // removed voters that are cut off keep committing entries

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/netsim/lab"
-
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // found sweeps until the first real failure, obtained by checking linearizability, which the store does not
@@ -236,7 +236,7 @@ func TestTraceOmitsUnstartedFaults(t *testing.T) {
 	if len(result.Story) != 1 || result.Story[0].Text != "n1 is paused for 2 s" {
 		t.Errorf("%+v", result.Story)
 	}
-	if StatsOf(&result).Idle != 2 || StatsOf(&result).Faults != 1 {
-		t.Errorf("%+v", StatsOf(&result))
+	if shell.StatsOf(&result).Idle != 2 || shell.StatsOf(&result).Faults != 1 {
+		t.Errorf("%+v", shell.StatsOf(&result))
 	}
 }

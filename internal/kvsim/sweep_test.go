@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -94,7 +95,7 @@ func TestScheduleCanBeGiven(t *testing.T) {
 	drawn := NewRunner(s).Run(5)
 	given := NewRunner(s).RunWith(5, Options{Schedule: s.Schedule(5)})
 	none := NewRunner(s).RunWith(5, Options{Schedule: netsim.Schedule{}})
-	if drawn.Digest != given.Digest || drawn.Digest == none.Digest || StatsOf(&none).Faults != 0 {
+	if drawn.Digest != given.Digest || drawn.Digest == none.Digest || shell.StatsOf(&none).Faults != 0 {
 		t.Errorf("digests %016x drawn, %016x given, %016x without", drawn.Digest, given.Digest, none.Digest)
 	}
 }
@@ -132,13 +133,13 @@ func TestOverlap(t *testing.T) {
 // Sweep is the result of a sweep, with the store's statistics.
 type Sweep struct {
 	lab.SweepResult
-	Stats Stats
+	Stats shell.Stats
 }
 
 // RunSweep runs a range of seeds.
 func RunSweep(ctx context.Context, s Scenario, options lab.SweepOptions) Sweep {
 	total := Sweep{}
-	options.Each = func(r *lab.Result) { total.Stats.Add(StatsOf(r)) }
+	options.Each = func(r *lab.Result) { total.Stats.Add(shell.StatsOf(r)) }
 	total.SweepResult = lab.Sweep(ctx, s.System(), options)
 	return total
 }

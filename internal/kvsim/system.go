@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -116,13 +115,4 @@ func (s scenarioSystem) Judge() string {
 		return Linearizability
 	}
 	return ""
-}
-
-// StatsOf returns the store's statistics for a run.
-func StatsOf(r *lab.Result) Stats {
-	if m, ok := r.Details.(mixed.Stats); ok {
-		return mixedStats(m)
-	}
-	s, _ := r.Details.(Stats) // absent if the harness panicked
-	return s
 }

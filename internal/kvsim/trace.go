@@ -12,6 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -77,7 +78,7 @@ func (r *run) failureTrace(result *lab.Result) []lab.TraceEntry {
 // makePrintable escapes the keys in trace entries and in their explanations.
 func makePrintable(entries []lab.TraceEntry) {
 	for s := range pointersTo(entries) {
-		if s.Text = escapeUnprintable(s.Text); s.Why != nil {
+		if s.Text = shell.EscapeUnprintable(s.Text); s.Why != nil {
 			makePrintable(*s.Why)
 		}
 	}

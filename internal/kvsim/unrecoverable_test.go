@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -81,8 +82,8 @@ func TestTheDeadAreDeleted(t *testing.T) {
 	if c := r.run.oracle.newest; c.MemberAt("n2") >= 0 || len(c.Members) != 5 {
 		t.Errorf("left are %v", r.run.expectedView())
 	}
-	if plain := r.Run(1); StatsOf(&plain).Admin+StatsOf(&plain).AdminWithheld != 0 || r.run.world.Len() != 12 {
-		t.Errorf("somebody administers a store that nothing happens to: %+v", StatsOf(&plain))
+	if plain := r.Run(1); shell.StatsOf(&plain).Admin+shell.StatsOf(&plain).AdminWithheld != 0 || r.run.world.Len() != 12 {
+		t.Errorf("somebody administers a store that nothing happens to: %+v", shell.StatsOf(&plain))
 	}
 }
 
@@ -155,7 +156,7 @@ func TestSavedByAMessage(t *testing.T) {
 	plan := []Operation{{Number: 32, At: 4200 * netsim.Millisecond, Node: 2, Op: wire.OpPut, Key: "k4", Value: `"A"`, Timeout: 6 * netsim.Second}}
 	r := NewRunner(s)
 	result := r.RunWith(3193, Options{Plan: plan, Schedule: faults, Phases: lab.Phases{ChaosEnd: 6 * netsim.Second, Settled: 26 * netsim.Second, End: 36 * netsim.Second}})
-	if result.Verdict != lab.Holds || StatsOf(&result).Writes != 1 || StatsOf(&result).Lost != 0 {
-		t.Errorf("%v, %+v", result.Failure, StatsOf(&result))
+	if result.Verdict != lab.Holds || shell.StatsOf(&result).Writes != 1 || shell.StatsOf(&result).Lost != 0 {
+		t.Errorf("%v, %+v", result.Failure, shell.StatsOf(&result))
 	}
 }

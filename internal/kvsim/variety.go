@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -147,11 +148,8 @@ func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Op
 // missingKeys are read along with other keys but never written.
 var missingKeys = []string{"", "none"}
 
-// padding is the filler character that lengthens keys and values. Capsules and traces abbreviate it.
-const padding = "~"
-
 func padded(text string, size int) string {
-	return text + strings.Repeat(padding, max(0, size-len(text)))
+	return text + strings.Repeat(shell.Padding, max(0, size-len(text)))
 }
 
 // paddedValue pads a JSON string to the given size.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -34,7 +35,7 @@ func TestVarietyRoundTrips(t *testing.T) {
 func TestKeysAsWords(t *testing.T) {
 	keys := slices.Concat(oddKeys, []string{"", `""`, "%41", "~{3}", "~~~~{2}~~~~~", "#"})
 	for _, key := range keys {
-		if word := escapeKey(key); unescapeKey(word) != key || escapeUnprintable(word) != word {
+		if word := escapeKey(key); unescapeKey(word) != key || shell.EscapeUnprintable(word) != word {
 			t.Errorf("%q is written %s, and read as %q", key, word, unescapeKey(word))
 		}
 	}

@@ -26,37 +26,6 @@ func (r *run) isRelayingReplyAbout(dot causal.Dot) bool {
 	return ok && b.Dot == dot
 }
 
-func describeBody(b wire.Body) string {
-	switch b.(type) {
-	case *wire.Heartbeat:
-		return "a heartbeat"
-	case *wire.DurabilityReport:
-		return "a durability report"
-	case *wire.Pull:
-		return "a pull"
-	case *wire.Batch:
-		return "writes"
-	case *wire.State:
-		return "part of a state transfer"
-	case *wire.BootstrapVote:
-		return "a bootstrap vote"
-	case *wire.Forward:
-		return "a forwarded request"
-	case *wire.Reply:
-		return "the reply to a forwarded request"
-	case *wire.Raft, *wire.Propose:
-		return "a message of the configuration log"
-	case *wire.Configuration, *wire.Welcome:
-		return "its configuration"
-	case *wire.LogAppend, *wire.LogAck, *wire.LogVote:
-		return "a message of a shard's log"
-	case *wire.Notice:
-		return "a notice"
-	default:
-		return "a handshake message"
-	}
-}
-
 // checkMessageWaitsForSync returns an error if message m, which is released at log position after, reveals anything
 // that is not durable by then.
 func (s *server) checkMessageWaitsForSync(r *run, after core.Position, m *wire.Message) error {

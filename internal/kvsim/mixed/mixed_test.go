@@ -14,7 +14,7 @@ import (
 )
 
 func find(name string) (lab.System, error) {
-	s := Scenario{ID: name, Nodes: 6, Shards: 2, Describe: func(shell.Packet) string { return "packet" }}
+	s := Scenario{ID: name, Nodes: 6, Shards: 2}
 	switch name {
 	case "mixed-three":
 		s.Nodes, s.Shards = 3, 1
@@ -66,7 +66,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 		if again := c.Run(func(string) {}); c.DescribeMismatch(&again, false) != "" {
 			t.Errorf("seed %d: %s", seed, c.DescribeMismatch(&again, false))
 		}
-		if stats := first.Details.(Stats); stats.Writes < 20 {
+		if stats := first.Details.(shell.Stats); stats.Writes < 20 {
 			t.Errorf("seed %d: only %d writes were acknowledged", seed, stats.Writes)
 		}
 	}
@@ -124,7 +124,7 @@ func TestMisleadingCapsules(t *testing.T) {
 func TestLiveness(t *testing.T) {
 	const operation = "at 10s A-0 n1 write n0 put 10000000000000 if-absent within 4s"
 	for faults, succeeds := range map[string]bool{"at 2s for 18s crash n3": true, "at 2s for 18s crash n2,n3": false} {
-		if r := replay(t, faults, operation); r.Verdict != lab.Holds || (r.Details.(Stats).Writes == 1) != succeeds {
+		if r := replay(t, faults, operation); r.Verdict != lab.Holds || (r.Details.(shell.Stats).Writes == 1) != succeeds {
 			t.Errorf("%s: got %v %q and %+v", faults, r.Verdict, r.Failure.Rule(), r.Details)
 		}
 	}

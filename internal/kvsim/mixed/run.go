@@ -125,7 +125,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
 		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
-		Encode:  shell.AppendPacket, Frozen: true, Describe: r.Describe, Invariant: r.afterEvent,
+		Encode:  shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,
 		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 			if int(b.ID) >= r.Nodes {
 				return workload.NewClient(&r.log, r.plan, int(b.ID)-r.Nodes)
@@ -204,21 +204,9 @@ func (r *run) check(violation error) *lab.Failure {
 	return f
 }
 
-// Stats counts the calls of a run by their outcome. Each retry is a call.
-type Stats struct {
-	Calls, Succeeded, Rejected, Unknown, Unanswered uint64
-	Writes, MayBeLost                               uint64 // acknowledged writes, and those that were on destroyed disks only
-	Faults, IdleFaults                              uint64 // those with and without an effect
-	Overlapping                                     uint64 // calls during a fault that had an effect
-}
-
-func (r *run) stats(result *lab.Result) (s Stats) {
-	for i := range r.faults {
-		if r.faults[i].Touched > 0 {
-			s.Faults++
-		}
-	}
-	s.IdleFaults = uint64(len(r.faults)) - s.Faults
+// stats counts the calls of a run by their outcome. Each retry counts as an operation.
+func (r *run) stats(result *lab.Result) (s shell.Stats) {
+	s.CountFaults(r.faults)
 	for i := range r.log.Calls {
 		c := &r.log.Calls[i]
 		if c.Final {
@@ -227,20 +215,20 @@ func (r *run) stats(result *lab.Result) (s Stats) {
 		if broken, steady := faults.Broken(r.faults, r.Nodes, netsim.Time(c.Invoked), netsim.Time(c.Returned)); broken != 0 || !steady {
 			s.Overlapping++
 		}
-		switch s.Calls++; {
+		switch s.Operations++; {
 		case r.log.Attempts[i].Response == nil:
 			s.Unanswered++
 		case c.Status == oracle.Unknown:
 			s.Unknown++
 		case !c.Status.Definite():
-			s.Rejected++
+			s.Refused++
 		default:
-			s.Succeeded++
+			s.AtOnce++
 			result.Answered++
 		}
 		if c.Changes != nil && (c.Status == oracle.OK || c.Status == oracle.Unconfirmed) {
 			if s.Writes++; c.LostAt != 0 {
-				s.MayBeLost++
+				s.Lost++
 				result.Excused = append(result.Excused, fmt.Sprintf("%s: the write of %s, from %v on", oracle.DestroyedDisks.Name, c.Name, c.LostAt))
 			}
 		}

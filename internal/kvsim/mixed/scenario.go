@@ -32,8 +32,6 @@ type Scenario struct {
 	CutsLinks bool
 	// Observe, if not nil, is called after a run with each request that a client has sent.
 	Observe func(r *shell.Request)
-	// Describe describes a packet, for traces.
-	Describe func(p shell.Packet) string
 }
 
 // The phases of a run.

@@ -1,10 +1,13 @@
 // Package shell runs a core.Machine as a node of the simulator. It does the IO that package httpnode does in
 // production, and checks nothing.
 //
-//	node.go     the node and its packets
-//	page.go     assembling the pages of listings and watches
-//	watcher.go  a client's copy of the keys that it watches
-//	records.go  the format of the simulated disk
+//	node.go      the node and its packets
+//	page.go      assembling the pages of listings and watches
+//	watcher.go   a client's copy of the keys that it watches
+//	records.go   the format of the simulated disk
+//	describe.go  descriptions of packets, for traces
+//	escape.go    making keys and values printable
+//	stats.go     the statistics of a run
 package shell
 
 import (

@@ -1,4 +1,4 @@
-package kvsim
+package shell
 
 import (
 	"fmt"
@@ -9,14 +9,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
-// Packet is a message on the simulated network.
-type Packet = shell.Packet
-
-// describePacket describes a packet, for traces.
-func describePacket(p Packet) string {
+// Describe describes a packet, for traces.
+func Describe(p Packet) string {
 	switch {
 	case p.Request != nil:
 		r := p.Request
@@ -26,13 +22,13 @@ func describePacket(p Packet) string {
 		if r.Op.IsAdministrative() {
 			return fmt.Sprintf("request %d: %s %s shard %s count %d", r.ID, r.Op, r.Member, r.Shard, r.Count)
 		}
-		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, escapeUnprintable(r.Key), compressPadding(string(r.Value)))
+		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, EscapeUnprintable(r.Key), CompressPadding(string(r.Value)))
 	case p.Response != nil:
 		r := p.Response
 		if r.Outcome != (view.Outcome{}) {
 			return fmt.Sprintf("response %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
 		}
-		return fmt.Sprintf("response %d: %s %s, dot %s at %s %s", r.ID, r.Status, escapeUnprintable(compressPadding(string(r.Value))), r.Dot, r.Clock, r.Reason)
+		return fmt.Sprintf("response %d: %s %s, dot %s at %s %s", r.ID, r.Status, EscapeUnprintable(string(r.Value)), r.Dot, r.Clock, r.Reason)
 	}
 	if p.Cancel != 0 {
 		return fmt.Sprintf("request %d cancelled: the client disconnected", p.Cancel)
@@ -41,7 +37,7 @@ func describePacket(p Packet) string {
 	if err != nil {
 		return err.Error()
 	}
-	return escapeUnprintable(describeMessage(m))
+	return EscapeUnprintable(describeMessage(m))
 }
 
 // describeMessage describes a peer message, for traces.
@@ -116,10 +112,10 @@ func describeFirstWrite(writes []store.Version) string {
 func describeTxnRequest(encoded []byte) string {
 	write, _ := wire.ReadWrite(encoded) // encoded by a simulated client, so valid
 	var keys []string
-	for change := range pointersTo(write.Changes) {
-		keys = append(keys, change.Key)
+	for i := range write.Changes {
+		keys = append(keys, write.Changes[i].Key)
 	}
-	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with idempotency key "+write.ID) + wordIf(write.Alone, ", without a quorum")
+	return "change " + strings.Join(keys, ",") + WordIf(write.ID != "", " with idempotency key "+write.ID) + WordIf(write.Alone, ", without a quorum")
 }
 
 // describeTxnPhase describes a forwarded transaction phase, for traces.
@@ -157,7 +153,7 @@ func describeSystemKey(key string) string {
 
 func describeDecision(d *hidden.Decision) string {
 	verdict := [...]string{hidden.Undecided: "a fence", hidden.Committed: "the commit", hidden.Failed: "the failure"}[d.Verdict]
-	return fmt.Sprintf("%s of attempt %x%s", verdict, d.Attempt.Nonce, wordIf(d.Final, " (final)"))
+	return fmt.Sprintf("%s of attempt %x%s", verdict, d.Attempt.Nonce, WordIf(d.Final, " (final)"))
 }
 
 // describeSystemVersion describes a version of a system key.
@@ -170,8 +166,16 @@ func describeSystemVersion(v *store.Version) string {
 		return fmt.Sprintf("%s for attempt %x of %s", name, intent.Nonce, describeSystemKey(intent.Decision))
 	case kind == store.KindDecision:
 		d := hidden.DecisionOf(v.Value)
-		return name + ": " + describeDecision(&d) + wordIf(v.TTL != 0, ", which expires")
+		return name + ": " + describeDecision(&d) + WordIf(v.TTL != 0, ", which expires")
 	default:
 		return name
 	}
+}
+
+// WordIf returns word if wanted is true, and otherwise "".
+func WordIf(wanted bool, word string) string {
+	if wanted {
+		return word
+	}
+	return ""
 }

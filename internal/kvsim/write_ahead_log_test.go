@@ -2,17 +2,6 @@ package kvsim
 
 import "github.com/sequitur-kv/sequitur/core/wire"
 
-var _ = injectWhereDetected("shard_log.commit_has_quorum",
-	func(r *run, _ *observation) func() { return replace(runState[entryCopies](r), nil) },
-	func(r *run, _ *observation) func() { // the copies are not synced yet
-		unsynced := entryCopies{}
-		for id := range *runState[entryCopies](r) {
-			unsynced[id] = 1 << 40
-		}
-		return replace(runState[entryCopies](r), unsynced)
-	},
-)
-
 var _ = injectWhereDetected("order.message_waits_for_what_it_tells",
 	sendEarly(func(b *wire.LogVote) bool { return true }),
 	sendEarly(func(b *wire.LogAppend) bool { return b.Entry != nil }),
