@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -25,7 +26,7 @@ func newRulesCommand() *cobra.Command {
 		Short: "List the rules that are checked in every run",
 		Long: `rules lists the properties that the simulator checks, by group. Each entry shows the rule's section
 of SPEC.md, its description, and the scenario that targets it. A scenario checks every rule that
-applies to it. The rules are defined in internal/kvsim/rules_*.go. The mixed scenarios
+applies to it. The rules are defined in internal/kvsim/invariants/rules_*.go. The mixed scenarios
 check only the group oracle, which is in internal/kvsim/oracle.
 
 Arguments filter the list: a rule must contain every WORD, and a number selects a section of SPEC.md.
@@ -43,7 +44,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 			case exemptions:
 				return listExemptions(c, wanted)
 			}
-			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
+			found := slices.DeleteFunc(kvsim.Rules(), func(r invariants.Rule) bool {
 				text := strings.ToLower(strings.Join([]string{r.Name, r.Promise, r.Scenario, r.Says, formatRuleNotes(r)}, " "))
 				return slices.ContainsFunc(wanted, func(word string) bool {
 					if section, err := strconv.Atoi(strings.TrimPrefix(word, "§")); err == nil {
@@ -52,7 +53,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 					return !strings.Contains(text, strings.ToLower(word))
 				})
 			})
-			if at := slices.IndexFunc(wanted, kvsim.IsRemovedRule); at >= 0 {
+			if at := slices.IndexFunc(wanted, invariants.IsRemovedRule); at >= 0 {
 				return fmt.Errorf("the rule %s has been removed; docs/simulator/oracle.md describes the checks that replace it", wanted[at])
 			}
 			if len(found) == 0 {
@@ -87,7 +88,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 // listExemptions prints the exemptions, the conditions under which the simulator does not enforce a rule. It prints
 // only those whose text contains all of the wanted words.
 func listExemptions(c *cobra.Command, wanted []string) error {
-	found := slices.DeleteFunc(kvsim.Exemptions(), func(e kvsim.Exemption) bool {
+	found := slices.DeleteFunc(kvsim.Exemptions(), func(e invariants.Exemption) bool {
 		text := strings.ToLower(e.Name + " " + e.Description + " " + formatExemptionConditions(&e) + " " + strings.Join(e.Faults, " "))
 		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 	})
@@ -100,18 +101,18 @@ func listExemptions(c *cobra.Command, wanted []string) error {
 			printWithHangingIndent(w, fmt.Sprintf("%25s", "requires:"), formatExemptionConditions(&found[i]))
 		}
 		fmt.Fprintln(w)
-		printWithHangingIndent(w, "Disruptions:", strings.Join(kvsim.Disruptions(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
+		printWithHangingIndent(w, "Disruptions:", strings.Join(invariants.Disruptions(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
 	})
 }
 
-func formatExemptionConditions(e *kvsim.Exemption) string {
+func formatExemptionConditions(e *invariants.Exemption) string {
 	causes := e.Conditions
 	if len(e.Faults) > 0 {
 		when := "a recent"
 		if e.Permanent {
 			when = "an earlier"
 		}
-		kinds, disruptions := e.Faults, kvsim.Disruptions()
+		kinds, disruptions := e.Faults, invariants.Disruptions()
 		if rest := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return slices.Contains(disruptions, k) }); len(kinds)-len(rest) == len(disruptions) {
 			kinds = append([]string{"any disruption"}, rest...)
 		}
@@ -122,7 +123,7 @@ func formatExemptionConditions(e *kvsim.Exemption) string {
 
 // formatRuleNotes returns the notes printed next to a rule: the name of the scenario that tests it, and any conditions
 // under which it is not checked or not reported.
-func formatRuleNotes(r kvsim.Rule) string {
+func formatRuleNotes(r invariants.Rule) string {
 	text := r.Scenario
 	if r.Lesser {
 		text += "; reported only if no worse violation follows"
@@ -150,11 +151,11 @@ sweep must reach.`,
 			if len(args) == 1 {
 				return describeScenario(c, args[0])
 			}
-			rows, modifiers := kvsim.Rows(), kvsim.Modifiers()
+			rows, modifiers := kvsim.Rows(), invariants.Modifiers()
 			return printJSONOrText(c, map[string]any{"scenarios": rows, "additions": modifiers}, func(w io.Writer) {
 				if seeds {
-					fmt.Fprintln(w, kvsim.SwarmName, kvsim.SwarmSeeds)
-					for _, row := range slices.DeleteFunc(rows, func(row kvsim.Row) bool { return row.Seeds == 0 }) {
+					fmt.Fprintln(w, invariants.SwarmName, invariants.SwarmSeeds)
+					for _, row := range slices.DeleteFunc(rows, func(row invariants.Row) bool { return row.Seeds == 0 }) {
 						fmt.Fprintln(w, row.Name, row.Seeds)
 					}
 					return
@@ -164,7 +165,7 @@ sweep must reach.`,
 					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "-")
 					printWithHangingIndent(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "no base")+")")
 				}
-				printWithHangingIndent(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "feature interactions: each seed picks a random scenario and random modifiers")
+				printWithHangingIndent(w, fmt.Sprintf("%-23s %5d ", invariants.SwarmName, invariants.SwarmSeeds), "feature interactions: each seed picks a random scenario and random modifiers")
 				fmt.Fprintf(w, "\n%-15s effect\n", "modifier")
 				for _, a := range modifiers {
 					printWithHangingIndent(w, fmt.Sprintf("%-15s", a.Name), a.Says)
@@ -186,7 +187,7 @@ func describeScenario(c *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	if _, ok := system.(lab.Swarm); ok && kvsim.ChecksInvariants(system) {
+	if _, ok := system.(lab.Swarm); ok && invariants.ChecksInvariants(system) {
 		return describeSwarmScenario(c, system)
 	}
 	drawn, faults := map[string]uint64{}, 0
@@ -220,7 +221,7 @@ func describeScenario(c *cobra.Command, name string) error {
 // describeSwarmScenario prints the store features that the swarm scenario combines at random. Its runs must cover every
 // pair of them.
 func describeSwarmScenario(c *cobra.Command, system lab.System) error {
-	features := kvsim.Features()
+	features := invariants.Features()
 	return printJSONOrText(c, map[string]any{"name": system.Name(), "features": features}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s\nEach feature below must be tested together with every other feature and every kind of fault.\nRun \"simulate sweep --show pairs\" to see which pairs are covered.\n", system)
 		fmt.Fprintf(w, "\n%-11s %-15s active while\n", "feature", "modifier")

@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
 func TestRules(t *testing.T) {
 	stdout, _, _ := start(t, binary, "rules", "--json")
-	var all []kvsim.Rule
+	var all []invariants.Rule
 	if err := json.Unmarshal([]byte(stdout), &all); err != nil || len(all) != len(kvsim.Rules()) {
 		t.Errorf("%d rules: %v", len(all), err)
 	}
@@ -30,13 +31,13 @@ func TestRules(t *testing.T) {
 }
 
 func TestCostOfRules(t *testing.T) {
-	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "crash.keeps_what_was_answered")
-	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_what_was_answered$`)
+	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "have.covers_what_is_held")
+	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  have.covers_what_is_held$`)
 	if strings.Count(stdout, "%") != 1 {
 		t.Errorf("more than one rule is listed:\n%s", stdout)
 	}
 	stdout, _, _ = start(t, binary, "rules", "--cost", "--json", "--scenario", "swarm", "--seeds", "2..2")
-	var costs kvsim.Costs
+	var costs invariants.Costs
 	if err := json.Unmarshal([]byte(stdout), &costs); err != nil || costs.Scenario != "swarm" || costs.Seeds != 1 || len(costs.Rules) < 50 {
 		t.Errorf("%+v: %v", costs, err)
 	}

@@ -22,6 +22,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/judgecmd"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
@@ -40,12 +42,12 @@ A seed determines every random choice in a run, so it gives the same run on ever
 a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule, a text file that
 "simulate replay" reruns and "simulate shrink" minimizes.`,
 		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: ` (see "simulate scenarios")`,
-		Explorable: kvsim.Reshards(), ExploreFlag: "reshard",
-		Judge: kvsim.Linearizability, JudgeHelp: "also check linearizability, which plain reads and writes do not guarantee",
+		Explorable: invariants.Reshards(), ExploreFlag: "reshard",
+		Judge: invariants.Linearizability, JudgeHelp: "also check linearizability, which plain reads and writes do not guarantee",
 		TableAliases: map[string]string{"excuses": "exemptions"},
 		Figures:      func() command.Stats { return &sweepStats{} },
 		Draw: func(w io.Writer, system lab.System, seed uint64) error {
-			return kvsim.Visualize(w, system, seed)
+			return invariants.Visualize(w, system, seed)
 		},
 		More: []*cobra.Command{
 			newRulesCommand(), newScenariosCommand(), judgecmd.NewJudgeCommand(command.Exit), judgecmd.NewConvertCommand(command.Exit),
@@ -55,10 +57,10 @@ a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule
 }
 
 // sweepStats sums the statistics of the simulated store, such as operations and faults, over the runs of many seeds.
-type sweepStats struct{ kvsim.Stats }
+type sweepStats struct{ shell.Stats }
 
 // Add implements command.Stats.
-func (f *sweepStats) Add(r *lab.Result) { f.Stats.Add(kvsim.StatsOf(r)) }
+func (f *sweepStats) Add(r *lab.Result) { f.Stats.Add(shell.StatsOf(r)) }
 
 // Lines implements command.Stats.
 func (f *sweepStats) Lines() string {

@@ -23,9 +23,6 @@ var mixedRows = []struct {
 	{mixed.Scenario{ID: "mixed-limited", Nodes: 6, Shards: 2, Limited: true}, 60, "the same as mixed, with low limits on log entries, terms and replication buffers"},
 }
 
-// mixedRunsCounter is the row of a tally that counts the runs of these scenarios.
-const mixedRunsCounter = "mixed runs"
-
 // findMixed returns the mixed scenario with a name, or nil.
 func findMixed(name string) lab.System {
 	for _, row := range mixedRows {
@@ -57,20 +54,4 @@ func ObserveTransactions(seed uint64, observe func(*core.Request)) {
 		}
 	}
 	s.Run(seed)
-}
-
-// oracleRules describes the rules of the mixed scenarios.
-func oracleRules() (all []Rule) {
-	for _, r := range mixed.Rules() {
-		all = append(all, Rule{Name: r.Name, Promise: "oracle", Says: r.Description, Scenario: "mixed"})
-	}
-	return all
-}
-
-// oracleExemptions describes the exemptions of the mixed scenarios.
-func oracleExemptions() (all []Exemption) {
-	for _, e := range mixed.Exemptions() {
-		all = append(all, Exemption{Name: e.Name, Description: e.Description, Faults: []string{}, Conditions: []string{"the oracle of the mixed scenarios; it covers single writes or responses"}})
-	}
-	return all
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -31,7 +32,7 @@ func (s removedScenario) String() string {
 
 // Cast implements lab.System. It has as many nodes and clients as the largest of the removed scenarios.
 func (removedScenario) Cast() lab.Cast {
-	return Scenario{Servers: 9, Workload: Workload{Clients: 22}}.System().Cast()
+	return invariants.Scenario{Servers: 9, Workload: invariants.Workload{Clients: 22}}.System().Cast()
 }
 
 // Of implements lab.Swarm.
@@ -58,7 +59,7 @@ func (s removedScenario) Replay(c *lab.Case, _ lab.Options) lab.Result {
 }
 
 // HasRemoved implements lab.RuleRemover.
-func (removedScenario) HasRemoved(rule string) bool { return IsRemovedRule(rule) }
+func (removedScenario) HasRemoved(rule string) bool { return invariants.IsRemovedRule(rule) }
 
 // ParseRequest implements lab.System.
 func (removedScenario) ParseRequest(_ *lab.Operation, words, flags []string) (lab.Request, error) {

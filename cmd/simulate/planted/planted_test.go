@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 )
 
 const root = "../../.."
@@ -165,7 +165,7 @@ func TestChangedConstants(t *testing.T) {
 			t.Fatal(err)
 		}
 		const seeds = 20
-		same, runner := 0, kvsim.NewRunner(kvsim.Standard())
+		same, runner := 0, invariants.NewRunner(invariants.Standard())
 		for seed := range uint64(seeds) {
 			var changed struct{ Digest string }
 			runJSON(t, exec.Command(binary, "run", "--seed", fmt.Sprint(seed), "--json"), &changed)

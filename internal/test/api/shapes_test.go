@@ -26,6 +26,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
@@ -44,11 +45,11 @@ func TestSimulatedClientsCoverRowShapes(t *testing.T) {
 		}
 	}
 	t.Logf("the rows have %d shapes", len(missing))
-	scenario, err := kvsim.ScenarioNamed(mix)
+	scenario, err := invariants.ScenarioNamed(mix)
 	if err != nil {
 		t.Fatal(err)
 	}
-	runner := kvsim.NewRunner(scenario)
+	runner := invariants.NewRunner(scenario)
 	observe := func(request *core.Request) {
 		for _, shape := range shapesOf(t, request) {
 			delete(missing, shape)

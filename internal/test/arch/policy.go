@@ -326,7 +326,7 @@ var table = []packagePolicy{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each
 		// receives.
 		packages:  "./internal/test/api",
-		testAllow: []string{"./core/...", "./httpnode", "./internal/test/api", "./internal/kvsim", "./internal/recording"},
+		testAllow: []string{"./core/...", "./httpnode", "./internal/test/api", "./internal/kvsim/...", "./internal/recording"},
 	},
 	{
 		// The tests of this package run the production node, including its IO code, in the simulator. Only tests may

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
-	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 )
 
 // searchWithRandomScenarios searches for each bug with randomly composed scenarios (the swarm). It ignores the
@@ -18,7 +18,7 @@ func searchWithRandomScenarios(ctx context.Context, out io.Writer, builder *plan
 	var seeds []float64
 	for _, bug := range bugs {
 		s := bugScore{bug: bug}
-		s.bug.Scenario = kvsim.SwarmName
+		s.bug.Scenario = invariants.SwarmName
 		if _, err := s.findFirstFailingSeed(ctx, builder, dir, seedLimit); err != nil {
 			return fmt.Errorf("%s: %w", bug.Name, err)
 		}

@@ -1,0 +1,84 @@
+package kvsim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Rows returns the scenario table.
+func Rows() []invariants.Row {
+	all := invariants.Rows()
+	for _, row := range mixedRows {
+		all = append(all, invariants.Row{Name: row.ID, Seeds: row.seeds, Purpose: row.purpose})
+	}
+	return all
+}
+
+// Systems returns a lab.System for each row of the scenario table.
+func Systems() (all []lab.System) {
+	for _, row := range Rows() {
+		system, err := Find(row.Name)
+		if err != nil {
+			panic(err) // the row names an unknown base or modifier
+		}
+		all = append(all, system)
+	}
+	return all
+}
+
+// Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers.
+func Find(name string) (lab.System, error) {
+	if isRemovedScenario(name) {
+		return removedScenario(name), nil
+	}
+	parts := strings.Split(name, "+")
+	switch system := findMixed(parts[0]); {
+	case parts[0] == invariants.SwarmName:
+		return invariants.Swarm(parts[1:], func(seed uint64) lab.System { return pickMixed(seed, 3) })
+	case system != nil && len(parts) > 1:
+		return nil, fmt.Errorf("kvsim: the scenario %s has its own workload and faults, and takes no modifiers", parts[0])
+	case system != nil:
+		return system, nil
+	}
+	s, err := invariants.ScenarioNamed(name)
+	if err != nil {
+		return nil, err
+	}
+	return s.System(), nil
+}
+
+// ParseCapsule parses the capsule of a scenario. docs/simulator/reference.md describes the format.
+func ParseCapsule(text string) (lab.Capsule, error) { return lab.ParseCapsule(text, Find) }
+
+// Swarm returns the swarm with no fixed modifiers. A third of its seeds run a mixed scenario.
+func Swarm() lab.System {
+	system, _ := Find(invariants.SwarmName) // fails only for an invalid name
+	return system
+}
+
+// Rules describes all rules, sorted by group.
+func Rules() []invariants.Rule {
+	all := invariants.Rules()
+	for _, r := range mixed.Rules() {
+		all = append(all, invariants.Rule{Name: r.Name, Promise: "oracle", Says: r.Description, Scenario: "mixed"})
+	}
+	slices.SortStableFunc(all, func(a, b invariants.Rule) int { return strings.Compare(a.Promise, b.Promise) })
+	return all
+}
+
+// Exemptions describes all exemptions: those of the invariants, and then those of the oracle.
+func Exemptions() []invariants.Exemption {
+	all := invariants.Exemptions()
+	for _, e := range mixed.Exemptions() {
+		all = append(all, invariants.Exemption{
+			Name: e.Name, Description: e.Description, Faults: []string{},
+			Conditions: []string{"the oracle of the mixed scenarios; it covers single writes or responses"},
+		})
+	}
+	return all
+}

@@ -1,0 +1,42 @@
+package kvsim
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// TestExemptionsAreDocumented checks that the manual lists every exemption.
+func TestExemptionsAreDocumented(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/simulator/oracle.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range Exemptions() {
+		if !strings.Contains(string(manual), "`"+e.Name+"`") {
+			t.Errorf("docs/simulator/oracle.md does not list the exemption %s", e.Name)
+		}
+	}
+}
+
+// TestSwarmRunsBothHarnesses checks the share of the seeds that run a mixed scenario.
+func TestSwarmRunsBothHarnesses(t *testing.T) {
+	for name, want := range map[string][2]int{"swarm": {75, 125}, "swarm+turns": {0, 0}} {
+		system, err := Find(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		count := 0
+		for seed := range uint64(300) {
+			if !invariants.ChecksInvariants(system.(lab.Swarm).Of(seed)) {
+				count++
+			}
+		}
+		if count < want[0] || count > want[1] {
+			t.Errorf("%s: %d of 300 seeds run a mixed scenario, want %d to %d", name, count, want[0], want[1])
+		}
+	}
+}

@@ -1,5 +1,0 @@
-//go:build !race && !wasm
-
-package kvsim
-
-const slow = false

@@ -1,0 +1,225 @@
+package invariants
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// The audit checks a cluster after the faults have ended: no request is waiting, replicas and views agree, no
+// acknowledged write is lost, and every node accepts every token that the cluster issued. One half inspects the
+// machines at a single instant; the other sends ordinary client requests.
+
+// auditTimeout is the timeout of audit reads. No faults are active by then.
+const auditTimeout = 2 * netsim.Second
+
+// auditWriteGap is the delay between the clients' audit writes. Because some disks are slow, these writes time out only
+// auditWriteGap before the end of the run.
+const auditWriteGap = 50 * netsim.Millisecond
+
+// longSync is the sync time above which an election and a commit may outlast the timeout of a conditional write.
+const longSync = 200 * netsim.Millisecond
+
+// auditGap returns the delay between the starts of successive clients' audits.
+func (s *Scenario) auditGap() netsim.Time {
+	if s.Workload.Clients > 10 {
+		return second / 10
+	}
+	return second
+}
+
+// planAudit appends the audit requests, client by client.
+func (r *run) planAudit(plan []Operation) []Operation {
+	s := r.scenario
+	for client := range s.Workload.Clients {
+		asked := 0
+		ask := func(o Operation) {
+			// Clients run one after another, because together they might overload a node.
+			o.Number, asked = asked, asked+1
+			o.Client, o.At, o.Timeout = client, s.Settled+netsim.Time(client)*s.auditGap(), auditTimeout
+			plan = append(plan, o)
+		}
+		for number := range s.Audits {
+			draw := r.seed.Stream("audit", uint64(client), uint64(number))
+			node := int(draw.Below(uint64(s.Servers)))
+			ask(Operation{Node: node, Op: wire.OpGet, Key: r.keys[draw.Below(uint64(len(r.keys)))]})
+		}
+		if s.Workload.Listing.Num > 0 {
+			ask(Operation{Node: client % s.Servers, Op: wire.OpList, Key: "k", Count: len(r.keys)})
+		}
+		for node := client; node < s.Servers; node += s.Workload.Clients {
+			ask(Operation{Node: node, Op: wire.OpView})
+			for id := range max(s.Shards, s.Administration.MostShards) {
+				ask(Operation{Node: node, Op: wire.OpKeyCount, Shard: shard.ID(id + 1)})
+			}
+		}
+	}
+	for client := range s.Workload.Clients {
+		if s.Audits > 0 {
+			plan = append(plan, r.auditWrite(client))
+		}
+	}
+	return plan
+}
+
+// auditWrite returns a client's last operation. It checks that a healed cluster accepts every kind of write at any
+// node.
+func (r *run) auditWrite(client int) Operation {
+	s, draw := r.scenario, r.seed.Stream("audit write", uint64(client))
+	o := Operation{
+		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*s.auditGap() + netsim.Time(client)*auditWriteGap,
+		Node: int(draw.Below(uint64(s.Servers))), Op: wire.OpPut, Key: r.keys[draw.Below(uint64(len(r.keys)))], Value: `"` + clientName(client) + `-last"`,
+		Copies: core.WriteConcern(draw.Below(3)),
+	}
+	o.Timeout = s.End - o.At - auditWriteGap
+	if s.Workload.isConditional(o.Key) {
+		o.If = s.Workload.chooseCondition(r.seed, client, o.Number)
+	}
+	return o
+}
+
+func (r *run) isAudit(opIndex int32) bool { return opIndex >= r.audits && !r.isImport(opIndex) }
+
+// auditTokenSource picks the operation whose token an audit read sends, or returns -1.
+func (r *run) auditTokenSource(opIndex int32) int32 {
+	if r.plan[opIndex].Op != wire.OpGet || len(r.withTokens) == 0 {
+		return -1
+	}
+	audit := &r.plan[opIndex]
+	key := netsim.Seed(r.seed.Draw("audited", uint64(audit.Client), uint64(audit.Number)))
+	// The highest score wins, so that removing an operation affects only the reads that used its token.
+	best, score := int32(-1), uint64(0)
+	for _, candidate := range r.withTokens {
+		o := &r.plan[candidate]
+		if at := key.At(uint64(o.Client), uint64(o.Number)); best < 0 || at > score {
+			best, score = candidate, at
+		}
+	}
+	return best
+}
+
+// beginAudit runs the rules that inspect the nodes once the cluster has had time to settle. Only the first call has an
+// effect.
+func (r *run) beginAudit() {
+	if r.settled {
+		return
+	}
+	r.settled = true
+	r.findings.nonFatal = false // a run that has already failed stops here
+	if r.cannotBootstrap() {
+		return
+	}
+	r.accountForLosses()
+	r.checkRules(atSettled, observation{})
+}
+
+// mayAuditWriteFail reports whether an audit write may end with the given status although all faults have ended.
+func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
+	switch status {
+	case wire.StatusUnmet:
+		return o.If != unconditional
+	case wire.StatusUnconfirmed, wire.StatusOverloaded:
+		return status == wire.StatusUnconfirmed && r.hasLostQuorum() || (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.exempt(lowLimits, o.At)
+	case wire.StatusUnknown, wire.StatusNoMajority:
+		if status == wire.StatusUnknown && r.mayHaveIgnoredForward(o.At) {
+			return true
+		}
+		return o.If != unconditional && (r.hasLostQuorum() || status == wire.StatusNoMajority && r.isConfigChangeStuck() ||
+			r.scenario.chooseDiskModel(r.seed).Sync.Max > longSync && r.exempt(slowDisk, o.At))
+	default:
+		return false
+	}
+}
+
+// forwardSyncs is the number of syncs that a forwarded write may wait for. The sender must persist the request's
+// sequence number, and the owner must persist the write. Each may wait for the sync in progress and for the next one.
+const forwardSyncs = 4
+
+// timedOutOnSlowSyncs reports whether a forwarded write ended with an unknown outcome because the disks are so slow
+// that its syncs alone could exceed the forwarding timeout.
+func (r *run) timedOutOnSlowSyncs(o *observation) bool {
+	f := &r.opStates[o.number]
+	if o.status() != wire.StatusUnknown || !f.forwarded {
+		return false
+	}
+	timeout := netsim.Time(f.process.settings.ForwardTimeout)
+	return r.world.Now()-f.invoked >= timeout && forwardSyncs*r.disk.Sync.Max > timeout && r.exempt(slowDisk, f.invoked)
+}
+
+// isAwaitingVoterStatus reports whether a member is unready only because it is not yet a Raft voter, while a
+// configuration log with low limits and slow disks is still replacing lost voters.
+func (r *run) isAwaitingVoterStatus(notReadyReason string) bool {
+	return strings.HasPrefix(notReadyReason, "This node has no vote yet") && r.impact.destructive && r.scenario.VariesSettings &&
+		r.impact.votersChanged >= r.world.Now()-r.recoveryPeriod() && r.exempt(slowDisk, r.world.Now()) && r.exempt(lowLimits, 0)
+}
+
+// normalizeEarlyExpiries replaces the values that some replica expired early with the tombstones they will become.
+func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
+	for _, e := range r.impact.early {
+		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.key && held.Version == e.dot.String() })
+		if w := r.oracle.lookupWrite(e.dot); at >= 0 && w != nil && r.exemptAt(clockShiftsExpiry, 0, netsim.Nodes(e.server)) {
+			list[at] = r.deletionEntry(e.key, w.order, true)
+		}
+	}
+	return list
+}
+
+// mayOverloadNode reports whether more than MaxWaiting audit writes may queue at a node that handles the given write.
+// All conditional writes go to the leader of the shard's log, which can be any owner.
+func (r *run) mayOverloadNode(last *Operation) bool {
+	together, owner := 0, r.oracle.newest.Layout.Owner(shard.SlotOf(last.Key))
+	mayDecide := func(node int) bool {
+		return last.If != unconditional && r.isMember(node) && r.servers[node].machine.Shard() == owner
+	}
+	for number := r.audits; number < r.backups.first; number++ {
+		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != unconditional || mayDecide(o.Node)) {
+			together++
+		}
+	}
+	return together > r.scenario.Core.MaxWaiting
+}
+
+// keyCounts holds the number of keys in each shard of the settled cluster.
+type keyCounts struct {
+	live      []uint64
+	transient []uint64 // live keys that may disappear at any time
+}
+
+// countKeys counts the keys in each shard of the settled cluster.
+func (r *run) countKeys() keyCounts {
+	size := len(r.oracle.newest.Shards) + 1
+	c := keyCounts{make([]uint64, size), make([]uint64, size)}
+	for _, key := range r.keys {
+		id := r.oracle.newest.Layout.Owner(shard.SlotOf(key))
+		var v *store.Version
+		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {
+			v = r.servers[at].machine.Lookup(key)
+		}
+		early := slices.ContainsFunc(r.impact.early, func(e earlyExpiry) bool {
+			return e.key == key && e.due > r.rightTime() && (v == nil || v.Dot == e.dot)
+		})
+		if disputed := early || r.mayReplicasDisagree(key); disputed || v != nil && !v.Deleted {
+			c.live[id]++
+			if disputed || v.TTL != 0 {
+				c.transient[id]++
+			}
+		}
+	}
+	return c
+}
+
+// maxKeysAddedByAudit returns the maximum number of keys that the audit writes can have added.
+func (r *run) maxKeysAddedByAudit() (n uint64) {
+	for number := r.audits; number < r.backups.first; number++ {
+		if r.plan[number].Op.Writes() && r.opStates[number].sent {
+			n++
+		}
+	}
+	return n
+}

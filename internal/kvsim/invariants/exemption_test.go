@@ -1,0 +1,70 @@
+package invariants
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// TestExemptionNeedsItsCause checks that a fault justifies an exemption only if it has the right kind, had an effect,
+// hit the right node, and was recent.
+func TestExemptionNeedsItsCause(t *testing.T) {
+	const anywhere = ^netsim.NodeSet(0)
+	for _, test := range []struct {
+		faults    string
+		exemption *exemption
+		since     netsim.Time
+		at        netsim.NodeSet
+		want      bool
+	}{
+		{"at 4s for 1s crash n1", removedWithoutHandover, 6 * second, anywhere, true},
+		{"at 4s for 1s crash n1", removedWithoutHandover, 11 * second, anywhere, false},
+		{"at 4s for 1s crash n1", stopDisturbed, 7 * second, anywhere, false},
+		{"at 4s for 1s crash n1", lostForGood, 0, anywhere, false},
+		{"at 4s for 1s wipe n1", lostForGood, 50 * second, netsim.Nodes(0), true},
+		{"at 4s for 1s wipe n1", lostForGood, 0, netsim.Nodes(1), false},
+		{"at 4s for 3s delay 900ms all", stopDisturbed, 0, anywhere, true},
+		{"at 4s for 3s delay 5ms all", stopDisturbed, 0, anywhere, false},
+		{"at 4s for 1ns block n1 -> n2", stopDisturbed, 0, anywhere, false},
+	} {
+		r, _ := runWritesWithFaults(t, test.faults)
+		if got := r.exemptAt(test.exemption, test.since, test.at); got != test.want {
+			t.Errorf("%s, %s since %v: got %t", test.faults, test.exemption.name, test.since, got)
+		}
+	}
+}
+
+// TestRunListsItsExemptions checks that a result quotes the fault behind an exemption, and that a run with harmless
+// faults needs none.
+func TestRunListsItsExemptions(t *testing.T) {
+	_, result := runWritesWithFaults(t, "at 20s for 1s wipe n1")
+	if !slices.ContainsFunc(result.Excused, func(line string) bool {
+		return strings.HasPrefix(line, "lost-for-good, first at ") && strings.HasSuffix(line, `justified by "at 20s for 1s wipe n1"`)
+	}) || result.Tally.At("excuse lost-for-good: wipe", 0) != 1 {
+		t.Errorf("with a lost disk: %q", result.Excused)
+	}
+	if _, result = runWritesWithFaults(t, "at 4s for 6s isolate n1"); len(result.Excused) > 0 {
+		t.Errorf("with a partition: %q", result.Excused)
+	}
+}
+
+// TestCapsuleOfRemovedRule checks that such a capsule loads and runs, and is not reported as fixed.
+func TestCapsuleOfRemovedRule(t *testing.T) {
+	for _, r := range rules {
+		if IsRemovedRule(r.name) {
+			t.Errorf("the rule %s is listed as removed", r.name)
+		}
+	}
+	text := regexp.MustCompile(`(?m)^expect .*`).ReplaceAllString(read(t, "testdata/holds/expired-for-one-token.capsule"), "expect violated answer.is_prompt")
+	capsule, err := parseCapsule(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	result := capsule.Run(nil)
+	if got := capsule.DescribeMismatch(&result, true); !strings.Contains(got, "answer.is_prompt has been removed") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -1,0 +1,99 @@
+package invariants
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// TestHolds replays the capsules in testdata/holds. Each once violated a rule, and is named after the cause.
+func TestHolds(t *testing.T) {
+	files, err := filepath.Glob("testdata/holds/*.capsule")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no capsules: %v", err)
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		capsule, err := parseCapsule(string(text))
+		if err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		result := capsule.Run(nil)
+		if differs := capsule.DescribeMismatch(&result, true); differs != "" {
+			t.Errorf("%s: %s", file, differs)
+		}
+	}
+}
+
+// TestReplaced checks that a node which was absent while all others were replaced finds the cluster again, and that
+// half of the voters suffice although the new incarnations know few of them.
+func TestReplaced(t *testing.T) {
+	if s := sweep(t, scenarioNamed("replaced"), seeds(150)); s.Stats.Operations == 0 {
+		t.Error("nobody uses the store")
+	}
+}
+
+// replayed returns a runner that has just run a capsule from testdata/holds.
+func replayed(t *testing.T, name string, s Scenario) *Runner {
+	t.Helper()
+	text, err := os.ReadFile("testdata/holds/" + name + ".capsule")
+	if err != nil {
+		t.Fatal(err)
+	}
+	capsule, err := parseCapsule(string(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	runner := NewRunner(s)
+	runner.Replay(&capsule.Case, lab.Options{})
+	return runner
+}
+
+// TestExpiredAheadNeedsAPlainRequest checks that a key must not reappear if only conditional requests found it
+// expired.
+func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
+	r := replayed(t, "expired-for-one-token", scenarioNamed("standard+expiry+wrong-clock")).run
+	read := slices.IndexFunc(r.plan, func(o Operation) bool { return o.name() == "A-1" })
+	at := r.expiryTime(r.oracle.lookupWrite(r.opStates[read].dot))
+	if !r.expiresTooFarAhead(r.servers[0], at) {
+		t.Error("a plain read is no excuse")
+	}
+	for number := range r.plan { // the audit reads that key, too
+		r.plan[number].If = ifSeen
+	}
+	if r.expiresTooFarAhead(r.servers[0], at) {
+		t.Error("a conditional request is an excuse")
+	}
+}
+
+// TestDisputedKeysAreFew checks that replicas may differ only in the keys of two writes with the same dot.
+func TestDisputedKeysAreFew(t *testing.T) {
+	disputed := func(r *run) (keys []string) {
+		for _, key := range r.keys {
+			if r.mayReplicasDisagree(key) {
+				keys = append(keys, key)
+			}
+		}
+		return keys
+	}
+	s := scenarioNamed("collecting-lying")
+	s.Audits = 0 // the audit would overwrite these keys
+	runner := replayed(t, "name-given-twice-under-way", s)
+	if keys := disputed(runner.run); !slices.Equal(keys, []string{"k0", "k2"}) {
+		t.Errorf("disputed are %v, want the keys of both deletions", keys)
+	}
+	count := 0
+	for seed := range seeds(200) {
+		runner.Run(seed)
+		count += len(disputed(runner.run))
+	}
+	if count > 5 {
+		t.Errorf("%d keys are disputed in %d runs", count, seeds(200))
+	}
+}

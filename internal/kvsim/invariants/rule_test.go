@@ -1,0 +1,231 @@
+package invariants
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// injector injects a violation into a real run, at a moment when the rule holds. It returns a function that undoes the
+// change, or nil if the moment is unsuitable.
+type injector func(r *run, o *observation) (undo func())
+
+// finalInjector permanently injects a violation into a finished run.
+type finalInjector func(t *testing.T, r *run)
+
+// The injectors that show that each rule can fail, by rule name. There is at least one for each way in which a rule can
+// fail.
+var (
+	injectorsOf     = map[string][]injector{}
+	finalInjectorOf = map[string]finalInjector{}
+)
+
+// injectDuringRun registers injectors for a rule. Its result lets a package-level declaration call it.
+func injectDuringRun(name string, injectors ...injector) bool {
+	injectorsOf[name] = append(injectorsOf[name], injectors...)
+	return true
+}
+
+// injectAfterRun registers the finalInjector of a rule.
+func injectAfterRun(name string, inject finalInjector) bool {
+	finalInjectorOf[name] = inject
+	return true
+}
+
+func ruleNamed(name string) *rule {
+	return rules[slices.IndexFunc(rules, func(r *rule) bool { return r.name == name })]
+}
+
+// scenarioNamed returns the named scenario or mix, and panics if there is none.
+func scenarioNamed(name string) Scenario {
+	s, err := ScenarioNamed(name)
+	if err != nil {
+		panic(err)
+	}
+	return s
+}
+
+// TestRulesAreComplete checks that each rule has a unique name, a section of SPEC.md, a description, a scenario and an
+// injector.
+func TestRulesAreComplete(t *testing.T) {
+	spec, names, covered := read(t, "../../../SPEC.md"), map[string]bool{}, map[string]bool{}
+	for _, r := range rules {
+		s, err := ScenarioNamed(cmp.Or(r.scenario, "standard"))
+		switch {
+		case names[r.name]:
+			t.Errorf("two rules are named %s", r.name)
+		case !strings.Contains(spec, fmt.Sprintf("\n## %d. ", r.spec)):
+			t.Errorf("%s: SPEC.md has no section %d", r.name, r.spec)
+		case !strings.HasSuffix(r.description, ".") || r.at == 0 || r.check == nil:
+			t.Errorf("%s lacks a description, hooks or a check function", r.name)
+		case err != nil || r.only != nil && !r.only(&s):
+			t.Errorf("%s is not checked in its own scenario: %v", r.name, err)
+		case len(injectorsOf[r.name]) == 0 && finalInjectorOf[r.name] == nil:
+			t.Errorf("%s has no injector that shows that it can fail: add one to the tests of the group %s", r.name, r.group)
+		}
+		names[r.name], covered[strconv.Itoa(r.spec)] = true, true
+	}
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(injectorsOf)), slices.Collect(maps.Keys(finalInjectorOf))) {
+		if !names[name] {
+			t.Errorf("%s has an injector, but is not a rule", name)
+		}
+	}
+	// §1 only defines terms, each scenario requires the coverage probes of §25, the tests of httpnode cover §33 (TLS and
+	// authentication), and the oracle checks §36 to §38.
+	withoutRules := []string{"1", "25", "33", "36", "37", "38"}
+	for _, section := range regexp.MustCompile(`(?m)^## (\d+)\. `).FindAllStringSubmatch(spec, -1) {
+		if !covered[section[1]] && !slices.Contains(withoutRules, section[1]) {
+			t.Errorf("no rule checks §%s of SPEC.md", section[1])
+		}
+	}
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// TestEveryRuleCanFail runs each injector at the first suitable moment of the rule's scenario. The rule must hold
+// before, fail with the injected violation, and hold again after it is undone.
+func TestEveryRuleCanFail(t *testing.T) {
+	skipIfShort(t)
+	scenarios := map[string]bool{}
+	for _, r := range rules {
+		scenarios[cmp.Or(r.scenario, "standard")] = true
+	}
+	for name := range scenarios {
+		pending, planted := map[string][]injector{}, slices.Clone(rules)
+		for i, r := range rules {
+			if cmp.Or(r.scenario, "standard") == name && len(injectorsOf[r.name]) > 0 {
+				pending[r.name] = injectorsOf[r.name]
+				planted[i] = withInjectors(t, r, pending)
+			}
+		}
+		runner := NewRunner(scenarioNamed(name))
+		runner.run.ruleSet = newRuleSet(&runner.scenario, planted)
+		for seed := uint64(0); seed < 200 && len(pending) > 0; seed++ {
+			if result := runner.Run(seed); result.Failure != nil {
+				t.Fatalf("%s, seed %d: %s\n%s", name, seed, result.Failure.Headline(), result.Failure.Explanation)
+			}
+		}
+		for rule, left := range pending {
+			t.Errorf("%s: %d of its injectors found no suitable moment in %s", rule, len(left), name)
+		}
+	}
+}
+
+// withInjectors wraps a rule so that every check also tries the rule's remaining injectors.
+func withInjectors(t *testing.T, original *rule, pending map[string][]injector) *rule {
+	hooked := *original
+	hooked.check = func(r *run, o *observation) error {
+		err := original.check(r, o)
+		var left []injector
+		for _, inject := range pending[hooked.name] {
+			undo := inject(r, o)
+			if undo == nil {
+				left = append(left, inject)
+				continue
+			}
+			mustFail(t, original, r, o)
+			undo()
+			if again := original.check(r, o); again != nil {
+				t.Errorf("%s still fails after the violation was undone: %v", hooked.name, again)
+			}
+		}
+		if pending[hooked.name] = left; len(left) == 0 {
+			delete(pending, hooked.name)
+		}
+		return err
+	}
+	return &hooked
+}
+
+func mustFail(t *testing.T, rule *rule, r *run, o *observation) {
+	t.Helper()
+	if err := rule.check(r, o); err == nil {
+		t.Errorf("%s does not detect an injected violation", rule.name)
+	} else {
+		plainWords(t, err.Error())
+	}
+}
+
+// TestEveryWreckIsNoticed applies each finalInjector to a run that passed, and expects its rule to fail.
+func TestEveryWreckIsNoticed(t *testing.T) {
+	for name, inject := range finalInjectorOf {
+		t.Run(name, func(t *testing.T) {
+			rule := ruleNamed(name)
+			s := scenarioNamed(cmp.Or(rule.scenario, "standard"))
+			s.Audits = 0 // check the state as it was when the cluster settled
+			r := finishedRunOf(t, s)
+			o := &observation{hook: rule.at, server: r.servers[0]}
+			if err := rule.check(r, o); err != nil {
+				t.Fatalf("the rule fails in a healthy run: %v", err)
+			}
+			inject(t, r)
+			mustFail(t, rule, r, o)
+		})
+	}
+}
+
+// TestEveryHookFires checks that every hook fires, since a rule whose hook never fires cannot fail.
+func TestEveryHookFires(t *testing.T) {
+	var fired hook
+	listeners := []*rule{{updates: stateUpdates{1<<numHooks - 1: func(_ *run, o *observation) { fired |= o.hook }}}}
+	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "conditional"} {
+		runner := NewRunner(scenarioNamed(name))
+		runner.run.ruleSet = newRuleSet(&runner.scenario, listeners)
+		for seed := range uint64(4) {
+			runner.Run(seed)
+		}
+	}
+	if missed := (1<<numHooks - 1) &^ fired &^ atOverrun; missed != 0 { // see TestMessageStormIsDetected
+		t.Errorf("the hooks %b never fire", missed)
+	}
+}
+
+// TestSeverities checks, for each severity, whether a violation stops the run and which violation is reported.
+func TestSeverities(t *testing.T) {
+	fails := func(name string, w severity, at hook) *rule {
+		return &rule{name: name, severity: w, at: at, check: func(*run, *observation) error { return errors.New("the rule is violated") }}
+	}
+	for _, test := range []struct {
+		rules   []*rule
+		named   string
+		settles bool
+	}{
+		{[]*rule{fails("a", severityFatal, atStep), fails("b", severityGuard, atStep)}, "b", false},
+		{[]*rule{fails("a", severityNonFatal, atStep), fails("b", severityFatal, atNewWrite)}, "a", true},
+		{[]*rule{fails("a", severityMinor, atStep), fails("b", severityFatal, atNewWrite)}, "b", false},
+		{[]*rule{fails("a", severityMinor, atStep)}, "a", true},
+		{[]*rule{fails("a", severityMinor, atHeal)}, "a", true}, // atHeal has no server
+	} {
+		runner := NewRunner(brief())
+		runner.run.ruleSet = newRuleSet(&runner.scenario, test.rules)
+		result := runner.Run(1)
+		if settled := runner.run.world.Now() >= runner.scenario.Settled; result.Failure == nil || result.Failure.Name != test.named || settled != test.settles {
+			t.Errorf("want rule %s and settled = %t; got %v and %t", test.named, test.settles, result.Failure, settled)
+		}
+	}
+}
+
+// TestRuleThatPanics checks that the failure identifies the rule that panicked.
+func TestRuleThatPanics(t *testing.T) {
+	misplaced := *ruleNamed("reply.answers_an_open_request")
+	misplaced.at = atStep // atStep has no response
+	runner := NewRunner(brief())
+	runner.run.ruleSet = newRuleSet(&runner.scenario, []*rule{&misplaced})
+	if f := runner.Run(1).Failure; f == nil || !strings.HasPrefix(f.Explanation, "the rule at rules_requests.go:") {
+		t.Errorf("%+v", f)
+	}
+}

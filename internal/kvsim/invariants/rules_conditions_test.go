@@ -1,0 +1,30 @@
+package invariants
+
+import (
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// expectUnwrittenValue makes all conditional writes expect a value that no client has written.
+func expectUnwrittenValue(_ *testing.T, r *run) {
+	for number := range r.opStates {
+		r.opStates[number].expects = valueCondition{value: `"another"`}
+	}
+}
+
+var _ = injectAfterRun("linearizability", expectUnwrittenValue)
+
+var _ = injectDuringRun("condition.agrees_with_its_answer",
+	replaceCondition(wire.StatusUnmet, valueCondition{not: true}), replaceCondition(wire.StatusCreated, valueCondition{any: true}),
+	replaceCondition(wire.StatusReplaced, valueCondition{not: true, any: true}))
+
+// replaceCondition returns an injector that changes the condition of a write whose response has the given status.
+func replaceCondition(status wire.Status, e valueCondition) injector {
+	return func(r *run, o *observation) func() {
+		if o.response.Status != status || r.plan[o.number].If == unconditional {
+			return nil
+		}
+		return replace(&r.opStates[o.number].expects, e)
+	}
+}

@@ -1,0 +1,89 @@
+package invariants
+
+import (
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Runner runs seeds of one scenario sequentially, reusing its memory. It is not safe for concurrent use.
+type Runner struct {
+	scenario Scenario
+	phases   lab.Phases // the scenario's original phases
+	run      *run
+}
+
+// NewRunner returns a runner for a scenario.
+func NewRunner(s Scenario) *Runner {
+	r := &Runner{scenario: s, phases: s.Phases}
+	r.scenario.Workload.Names = s.Workload.keys()
+	r.run = newRun(&r.scenario)
+	return r
+}
+
+// Options modifies a run. The zero value changes nothing.
+type Options struct {
+	lab.Options
+	Plan     []Operation     // if not nil, replaces the generated operations
+	Schedule netsim.Schedule // if not nil, replaces the generated faults
+	Phases   lab.Phases      // if not zero, replaces the scenario's phases
+	Branches []netsim.Branch // points from which random choices use another seed
+
+	// walk, if not nil, drives the start of the run. It returns true if the rest of the run can be skipped.
+	walk func(w *netsim.World[Packet]) bool
+}
+
+// Run implements lab.Runner.
+func (r *Runner) Run(seed uint64) lab.Result { return r.RunWith(seed, Options{}) }
+
+// Replay implements lab.Runner.
+func (r *Runner) Replay(c *lab.Case, o lab.Options) lab.Result {
+	options := Options{Options: o, Plan: planOfCase(c), Schedule: c.Faults, Phases: c.Phases, Branches: c.Branches}
+	if options.Schedule == nil {
+		options.Schedule = netsim.Schedule{}
+	}
+	return r.RunWith(c.Seed, options)
+}
+
+// RunWith runs one seed with options. The caller owns the result, including its failure.
+func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
+	s, run := &r.scenario, r.run
+	if s.Phases = r.phases; options.Phases != (lab.Phases{}) {
+		s.Phases = options.Phases
+	}
+	result := lab.RunSimulation(lab.Setup[Packet]{
+		Config: func() netsim.Config[Packet] {
+			schedule := options.Schedule
+			if schedule == nil {
+				schedule = s.Schedule(netsim.Seed(seed))
+			}
+			run.reset(netsim.Seed(seed), options.Plan, schedule)
+			run.trace.wanted, run.impact.explored = options.Tell, options.walk != nil
+			return netsim.Config[Packet]{
+				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.nodeNames(), Boot: run.boot,
+				Network: s.Network, Disk: run.disk, Schedule: schedule,
+				StartWithin: s.StartWithin, StartAt: s.chooseStartTimes(netsim.Seed(seed)), Stored: run.initialDisks(), ChaosEnd: s.ChaosEnd, End: s.End,
+				Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: run.afterEvent,
+			}
+		},
+		Begin: func(w *netsim.World[Packet]) { run.world = w },
+		Walk: func(w *netsim.World[Packet]) bool {
+			return options.walk != nil && options.walk(w) && w.Violation() == nil && run.findings.failure == nil
+		},
+		Judge: func(_ *netsim.World[Packet], violation error) *lab.Failure {
+			return printableFailure(run.finalFailure(violation))
+		},
+		Tell: func(_ *netsim.World[Packet], result *lab.Result) {
+			result.Ruin, result.Details, result.Recovery = run.describeUnrecoverableDamage(), run.computeStats(result.Faults), run.recoveryTime()
+			run.addSweepCounters(result)
+			if options.Tell {
+				result.Story = run.failureTrace(result)
+			}
+		},
+	}, options.Options)
+	result.Seed, result.Scenario, result.Operations = seed, s.Name, int(run.repairs)
+	if counts := shell.StatsOf(&result); counts.Operations > 0 {
+		result.Answered = int(counts.Operations - counts.Unanswered)
+	}
+	return result
+}

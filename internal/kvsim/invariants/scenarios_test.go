@@ -1,0 +1,104 @@
+package invariants
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+func TestRowsAreComplete(t *testing.T) {
+	for i, row := range rows {
+		if s, err := ScenarioNamed(row.Name); err != nil || s.Name != row.Name {
+			t.Errorf("%s is called %q: %v", row.Name, s.Name, err)
+		}
+		if slices.Index(ScenarioNames(), row.Name) != i || row.Purpose == "" {
+			t.Errorf("%s needs a name of its own and a purpose", row.Name)
+		}
+	}
+	for _, base := range []string{"", "itself", "standart"} {
+		if _, err := findScenarioIn([]Row{rows[0], {Name: "itself", Of: base}}, "itself"); err == nil || !strings.Contains(err.Error(), "base of scenario itself") {
+			t.Errorf("a row with the base %q: %v", base, err)
+		}
+	}
+}
+
+func TestNamesOfMixes(t *testing.T) {
+	for name, want := range map[string]string{
+		"nonsense+turns":       `unknown scenario "nonsense" (known: standard, `,
+		"standard+nonsense":    `unknown scenario modifier "nonsense" (known: administration, `,
+		"standard+":            `unknown scenario modifier ""`,
+		"membership+turns":     "membership already includes modifier turns",
+		"lying+expiry+expiry":  "expiry is given twice",
+		"conditions+turns":     "as in standard+conditions+turns",
+		"single+quorums":       "single has one node",
+		"rolling+haste":        "rolling has a fixed schedule",
+		"collecting+deletions": "collecting already includes modifier deletions",
+	} {
+		if _, err := ScenarioNamed(name); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", name, err, want)
+		}
+	}
+	if name := scenarioNamed("lying+expiry+conditions").Name; name != "lying+conditions+expiry" {
+		t.Errorf("the order of the additions matters: %s", name)
+	}
+	if mix := scenarioNamed("hanging+lying-disk"); !slices.Equal(mix.UncheckedRules(), []string{"hang.others_serve"}) {
+		t.Errorf("not judged are %v", mix.UncheckedRules())
+	}
+	for _, name := range []string{"standard+disk-faults+haste", "disks+administration", "contended+disk-faults"} {
+		if kinds := scenarioNamed(name).Faults.Kinds; !slices.Contains(kinds, netsim.Tear) || !slices.Contains(kinds, netsim.Block) {
+			t.Errorf("%s has lost some faults: %v", name, kinds)
+		}
+	}
+}
+
+// TestModifiersCombine runs every pair of modifiers, and all of them together. Each run must pass, and a pair must differ
+// from its first modifier alone.
+func TestModifiersCombine(t *testing.T) {
+	skipIfShort(t)
+	all := "standard"
+	for i, first := range modifiers {
+		all += "+" + first.Name
+		alone := NewRunner(scenarioNamed("standard+" + first.Name))
+		for _, second := range modifiers[i+1:] {
+			name := "standard+" + first.Name + "+" + second.Name
+			for seed := uint64(1); holdsAsMix(t, name, seed) == alone.Run(seed).Digest; seed++ {
+				if seed == 12 {
+					t.Errorf("%s: %s adds nothing", name, second.Name)
+					break
+				}
+			}
+		}
+	}
+	holdsAsMix(t, all, 1)
+}
+
+// TestRowsAcceptModifiers runs each row with every third modifier that it accepts.
+func TestRowsAcceptModifiers(t *testing.T) {
+	skipIfShort(t)
+	for i, row := range rows {
+		for k := i % 3; k < len(modifiers); k += 3 {
+			if s, err := ScenarioNamed(row.Name + "+" + modifiers[k].Name); err == nil {
+				holdsAsMix(t, s.Name, 1)
+			}
+		}
+	}
+}
+
+// holdsAsMix runs a seed through its capsule and returns the digest.
+func holdsAsMix(t *testing.T, name string, seed uint64) uint64 {
+	t.Helper()
+	system := scenarioNamed(name).System()
+	written := lab.Capsule{System: system, Case: system.Draw(seed), Verdict: lab.Holds}
+	capsule, err := parseCapsule(written.Format())
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	result := capsule.Run(nil)
+	if result.Failure != nil {
+		t.Errorf("%s, seed %d: %s\n%s", name, seed, result.Failure.Headline(), result.Failure.Explanation)
+	}
+	return result.Digest
+}
