@@ -19,7 +19,7 @@ import (
 // observeStep updates the oracle from the step that a server has just taken, and runs the rules that apply to the step.
 func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	r, out, o := s.run, &s.run.output, &s.selfObservation
-	r.oracle.clock = max(r.oracle.clock, s.input.Wall, s.machine.WallTimeMillis())
+	s.observeClock()
 	s.times.gap, s.times.stepped = r.world.Now()-s.times.stepped, r.world.Now()
 	s.log, s.chance = s.machine.LogStatus(), r.sampleSeed.At(uint64(s.index), uint64(r.world.Now()))
 	if s.formerLife = s.life; s.life != s.machine.Incarnation() {
@@ -63,6 +63,16 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerReturned) {
 		s.times.peerChanged = r.world.Now()
 	}
+}
+
+// observeClock records the wall times that a server's latest step has used. Timers run before the input, so a step in
+// which a peer's notice corrects the node's time has also used the uncorrected one.
+func (s *server) observeClock() {
+	g, wall, mono := &s.run.oracle, s.machine.WallTimeMillis(), s.input.Mono.Milliseconds()
+	if _, ok := receivedBody[*wire.Notice](s.run); ok {
+		g.clock = max(g.clock, s.wallOffset+mono)
+	}
+	g.clock, s.wallOffset = max(g.clock, s.input.Wall, wall), wall-mono
 }
 
 // hooksOfStep returns the hooks from atStep to atProbe that fire for the latest step.

@@ -37,6 +37,7 @@ type server struct {
 	stepped    bool
 	input      core.Input
 	times      processTimes
+	wallOffset int64  // the machine's wall time minus its monotonic time, in milliseconds
 	chance     uint64 // random value for sampling checks; derived from the time, not from earlier steps
 	life       view.IncarnationID
 	formerLife view.IncarnationID  // incarnation before the step
