@@ -58,7 +58,7 @@ func TestCapsuleOfRemovedRule(t *testing.T) {
 			t.Errorf("the rule %s is listed as removed", r.name)
 		}
 	}
-	text := regexp.MustCompile(`(?m)^expect .*`).ReplaceAllString(read(t, "testdata/holds/expired-for-one-token.capsule"), "expect violated answer.is_prompt")
+	text := regexp.MustCompile(`(?m)^expect .*`).ReplaceAllString(read(t, "../testdata/holds/expired-for-one-token.capsule"), "expect violated answer.is_prompt")
 	capsule, err := parseCapsule(text)
 	if err != nil {
 		t.Fatal(err)

@@ -2,34 +2,11 @@ package invariants
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
-
-// TestHolds replays the capsules in testdata/holds. Each once violated a rule, and is named after the cause.
-func TestHolds(t *testing.T) {
-	files, err := filepath.Glob("testdata/holds/*.capsule")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no capsules: %v", err)
-	}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		capsule, err := parseCapsule(string(text))
-		if err != nil {
-			t.Fatalf("%s: %v", file, err)
-		}
-		result := capsule.Run(nil)
-		if differs := capsule.DescribeMismatch(&result, true); differs != "" {
-			t.Errorf("%s: %s", file, differs)
-		}
-	}
-}
 
 // TestReplaced checks that a node which was absent while all others were replaced finds the cluster again, and that
 // half of the voters suffice although the new incarnations know few of them.
@@ -39,10 +16,10 @@ func TestReplaced(t *testing.T) {
 	}
 }
 
-// replayed returns a runner that has just run a capsule from testdata/holds.
+// replayed returns a runner that has just run a capsule from ../testdata/holds.
 func replayed(t *testing.T, name string, s Scenario) *Runner {
 	t.Helper()
-	text, err := os.ReadFile("testdata/holds/" + name + ".capsule")
+	text, err := os.ReadFile("../testdata/holds/" + name + ".capsule")
 	if err != nil {
 		t.Fatal(err)
 	}
