@@ -35,20 +35,25 @@ func (s settingSource) newRetryingClient(addressOrURL string, connections int) (
 	if err != nil {
 		return nil, err
 	}
-	c := &retryingClient{baseURL: nc.baseURL(addressOrURL), client: nc.newHTTPClient(&http.Transport{MaxIdleConnsPerHost: connections})}
+	c := &retryingClient{client: nc.newHTTPClient(&http.Transport{MaxIdleConnsPerHost: connections})}
 	c.client.Timeout = bulkRequestTimeout
+	c.baseURL, err = nc.parseNodeURL(addressOrURL)
+	return c, err
+}
+
+// parseNodeURL returns the base URL for host:port or a URL.
+func (nc *nodeClient) parseNodeURL(addressOrURL string) (string, error) {
 	if !strings.Contains(addressOrURL, "://") {
-		return c, checkAddress(addressOrURL, addressOrURL)
+		return nc.baseURL(addressOrURL), checkAddress(addressOrURL, addressOrURL)
 	}
 	u, err := url.Parse(addressOrURL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return nil, usagef("%q is not a node URL; http://host:port is expected", addressOrURL)
+		return "", usagef("%q is not a node URL; http://host:port is expected", addressOrURL)
 	}
 	if u.Scheme == "http" && nc.tlsConfig != nil { // the secret would be sent in the clear
-		return nil, usagef("%s does not use TLS, but a TLS certificate or CA is configured; use https://%s", addressOrURL, u.Host)
+		return "", usagef("%s does not use TLS, but a TLS certificate or CA is configured; use https://%s", addressOrURL, u.Host)
 	}
-	c.baseURL = u.Scheme + "://" + u.Host
-	return c, nil
+	return u.Scheme + "://" + u.Host, nil
 }
 
 func (c *retryingClient) close() { c.client.CloseIdleConnections() }

@@ -51,6 +51,7 @@ separate process with its own data directory, which you can kill and restart.`,
 	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
 	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
 		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), hideUnderDeprecatedName(newCertsCommand(env), "doors"))
+	root.AddCommand(newGetCommand(env), newPutCommand(env), newDeleteCommand(env), newListCommand(env), newWatchCommand(env))
 	groupFlagsInHelp(root)
 	return root
 }
@@ -76,7 +77,7 @@ func exactArgs(count int, usage string) cobra.PositionalArgs {
 // userFacingErrorText returns the text of err without package prefixes, which mean nothing to a user.
 func userFacingErrorText(err error) string {
 	text := err.Error()
-	for _, prefix := range []string{"httpnode: ", "disk: ", "core: "} {
+	for _, prefix := range []string{"httpnode: ", "disk: ", "core: ", "client: "} {
 		text = strings.TrimPrefix(text, prefix)
 	}
 	return strings.ReplaceAll(text, ": backup: ", ": ") // this prefix follows a file name

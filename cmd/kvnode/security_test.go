@@ -128,6 +128,7 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	for _, args := range [][]string{
 		{"status", address}, {"backup", address, filepath.Join(out, "backup")}, {"import", address, lines}, {"export", address}, {"healthcheck", address},
 		{"backup", "--cluster", address, filepath.Join(out, "cluster")},
+		{"put", "typed", "1", "--endpoints", address, "--session-dir", out}, {"get", "typed", "--endpoints", address, "--session-dir", out},
 	} {
 		if args[0] != "healthcheck" { // it needs no credentials
 			if code, _, said := runWithEnv(t, nil, args...); code == exitOK {

@@ -1,0 +1,193 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/client"
+)
+
+const (
+	endpointsFlag  = "endpoints"
+	sessionDirFlag = "session-dir"
+)
+
+// keyClient is the state of one run of kvnode get, put, delete, list or watch.
+type keyClient struct {
+	keyPrinter
+	env       environment
+	timeout   time.Duration
+	noSession bool
+
+	store   *client.Store
+	session *savedSession // nil if the session is not saved
+}
+
+// newKeyCommand adds the common flags to command, and makes it call action once it is connected to the cluster.
+func (k *keyClient) newKeyCommand(command *cobra.Command, action func(ctx context.Context, args []string) error) *cobra.Command {
+	command.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, stop := cancelOnSignal(cmd.Context())
+		defer stop()
+		state, err := k.connect(ctx, settingSource{cmd, k.env.getenv})
+		if err != nil {
+			return err
+		}
+		defer k.store.Close()
+		ctx = client.WithSession(ctx, state)
+		defer k.saveSession(ctx)
+		// The session is saved before any output, since a reader of the output may start the next command at once.
+		k.out = bufio.NewWriterSize(writerFunc(func(p []byte) (int, error) {
+			k.saveSession(ctx)
+			return k.env.stdout.Write(p)
+		}), 64<<10)
+		return cmp.Or(action(ctx, args), k.out.Flush())
+	}
+	command.Flags().BoolVar(&k.asJSON, "json", false, "print JSON, one object per line")
+	command.Flags().BoolVar(&k.noSession, "no-session", false, "neither use nor update the saved session")
+	command.Flags().DurationVar(&k.timeout, "timeout", 30*time.Second, "time limit of a request, including retries")
+	addSettingFlags(command, []setting{
+		{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of any nodes (default: the local node, or " + defaultAddress + ")"},
+		{flag: sessionDirFlag, usage: "save the causal session in `DIR` (default: kvnode in the user's cache directory)"},
+	})
+	addClientFlags(command)
+	return command
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
+
+// connect creates k.store, and returns the state of the saved session with its cluster.
+func (k *keyClient) connect(ctx context.Context, settings settingSource) (state string, err error) {
+	if k.timeout <= 0 {
+		return "", usagef("--timeout must be positive, got %v", k.timeout)
+	}
+	nc, urls, err := endpointURLs(settings)
+	if err != nil {
+		return "", err
+	}
+	web := nc.newHTTPClient(new(http.Transport))
+	cluster, responding, err := k.findCluster(ctx, web, urls)
+	if err != nil {
+		return "", err
+	}
+	if !k.noSession {
+		if state, err = k.loadSession(settings, cluster); err != nil {
+			return "", err
+		}
+	}
+	// The client discovers the other members. Another endpoint might belong to a different cluster than the session.
+	k.store, err = client.New(client.Config{Nodes: []string{responding}, Transport: web.Transport, Patience: k.timeout})
+	return state, err
+}
+
+func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err error) {
+	list, _ := settings.lookup(endpointsFlag)
+	if list == "" {
+		nc, list, err = clientAndTargetAddress(settings, nil)
+	} else {
+		nc, err = settings.newNodeClient()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	for endpoint := range strings.SplitSeq(list, ",") {
+		url, err := nc.parseNodeURL(strings.TrimSpace(endpoint))
+		if err != nil {
+			return nil, nil, err
+		}
+		urls = append(urls, url)
+	}
+	return nc, urls, nil
+}
+
+// findCluster returns the first of urls to respond as a member of a cluster, and the id of that cluster.
+func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []string) (cluster uint64, url string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+	defer cancel()
+	type result struct {
+		cluster uint64
+		url     string
+		err     error
+	}
+	results := make(chan result, len(urls))
+	for _, url := range urls {
+		go func() {
+			cluster, err := fetchClusterID(ctx, &retryingClient{baseURL: url, client: web})
+			results <- result{cluster, url, err}
+		}()
+	}
+	for range urls {
+		r := <-results
+		if r.err == nil {
+			return r.cluster, r.url, nil
+		}
+		err = errors.Join(err, r.err)
+	}
+	return 0, "", err
+}
+
+func fetchClusterID(ctx context.Context, node *retryingClient) (uint64, error) {
+	text, _, err := node.sendOnce(ctx, http.MethodGet, "/sequitur/nodes", "", "")
+	if err != nil {
+		return 0, err
+	}
+	var status struct{ Cluster string }
+	_ = json.Unmarshal(text, &status) // leaves the id empty
+	id, err := strconv.ParseUint(status.Cluster, 16, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%s is not a member of a cluster; see kvnode status", node.baseURL)
+	}
+	return id, nil
+}
+
+// loadSession reads the saved session. A default directory that is unusable, as in the container image, only causes a
+// warning.
+func (k *keyClient) loadSession(settings settingSource, cluster uint64) (state string, err error) {
+	given, _ := settings.lookup(sessionDirFlag)
+	dir := given
+	if given == "" {
+		dir, err = os.UserCacheDir()
+		dir = filepath.Join(dir, "kvnode")
+	}
+	session := &savedSession{dir: filepath.Join(dir, fmt.Sprintf("%016x", cluster))}
+	if err == nil {
+		err = session.load(k.env.stderr)
+	}
+	switch {
+	case err == nil:
+		k.session = session
+	case given != "":
+		return "", usagef("cannot load the session: %w", err)
+	default:
+		k.abandonSession(err)
+	}
+	return session.state, nil
+}
+
+// saveSession does not fail the command, whose write may have taken effect.
+func (k *keyClient) saveSession(ctx context.Context) {
+	if k.session == nil {
+		return
+	}
+	if err := k.session.save(ctx); err != nil {
+		k.abandonSession(err)
+	}
+}
+
+func (k *keyClient) abandonSession(err error) {
+	k.session = nil
+	fmt.Fprintf(k.env.stderr, "warning: cannot save the session, so the next command may read older values: %v; use --session-dir or --no-session\n", err)
+}

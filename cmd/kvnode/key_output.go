@@ -1,0 +1,85 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/httpnode"
+)
+
+// keyPrinter prints keys and values. out keeps the first write error until it is flushed.
+type keyPrinter struct {
+	out                         *bufio.Writer
+	asJSON, keysOnly, valueOnly bool
+	verbatim                    bool // print a string value without any quoting
+}
+
+// printEntry prints the key and the value on a line each, or as a line of an export.
+func (p *keyPrinter) printEntry(e client.Entry) {
+	if p.asJSON {
+		if p.keysOnly {
+			e = client.Entry{Key: e.Key}
+		}
+		fmt.Fprintf(p.out, "{%s}\n", entryMembers(e))
+		return
+	}
+	if !p.valueOnly {
+		fmt.Fprintln(p.out, printableText(e.Key))
+	}
+	if !p.keysOnly {
+		fmt.Fprintln(p.out, p.valueText(e.Value))
+	}
+}
+
+// printChanges prints one step of a watch. As JSON, it is one line, so that a reader can apply it as a whole.
+func (p *keyPrinter) printChanges(changes []client.Change) {
+	var objects []string
+	for _, c := range changes {
+		switch {
+		case p.asJSON && c.Deleted:
+			objects = append(objects, fmt.Sprintf(`{%s,"deleted":true}`, entryMembers(client.Entry{Key: c.Key})))
+		case p.asJSON:
+			objects = append(objects, fmt.Sprintf(`{%s}`, entryMembers(c.Entry)))
+		case c.Deleted:
+			fmt.Fprintf(p.out, "DELETE\n%s\n\n", printableText(c.Key))
+		default:
+			fmt.Fprintln(p.out, "PUT")
+			p.printEntry(c.Entry)
+		}
+	}
+	if len(objects) > 0 {
+		fmt.Fprintf(p.out, "{\"changes\":[%s]}\n", strings.Join(objects, ","))
+	}
+}
+
+// entryMembers returns the JSON object of e without its braces. If e has only a key, so has the result.
+func entryMembers(e client.Entry) []byte {
+	text := httpnode.AppendEntry(nil, &httpnode.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires})
+	return bytes.TrimSuffix(text[1:len(text)-1], []byte(`,"value":`))
+}
+
+// valueText returns the contents of a JSON string, and any other value as JSON.
+func (p *keyPrinter) valueText(value json.RawMessage) string {
+	text := string(value)
+	_ = json.Unmarshal(value, &text) // leaves text unchanged unless the value is a string
+	if p.verbatim {
+		return text
+	}
+	return printableText(text)
+}
+
+// printableText quotes text if it could break a line, control a terminal, or be mistaken for quoted text.
+func printableText(text string) string {
+	unsafe := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) }
+	if !utf8.ValidString(text) || strings.HasPrefix(text, `"`) || strings.ContainsFunc(text, unsafe) {
+		return strconv.Quote(text)
+	}
+	return text
+}
