@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -32,6 +33,7 @@ type backupImporter struct {
 	overloaded bool            // the last import was rejected as overloaded; start no more until one finishes
 	waitFor    Position        // start no more imports until this position is durable
 	retryAt    time.Duration   // when the failed imports are retried
+	failure    string          // the reason for the last failed import; "" once an import succeeds with none left to retry
 }
 
 // pendingImport is a key from a backup that has yet to be written into the cluster, with its sequence number in the
@@ -70,14 +72,16 @@ func (i *backupImporter) startImportBatch() {
 	if len(i.pending) == 0 && len(i.failed) > 0 && i.mono >= i.retryAt {
 		i.pending, i.failed = i.failed, nil
 	}
+	size := 0 // the shell holds several copies of a batch until it is durable
 	for range i.config.Limits.ImportBatch {
-		if len(i.pending) == 0 || i.active >= i.maxInFlight() {
+		if len(i.pending) == 0 || i.active >= i.maxInFlight() || size >= i.config.CopyBytes {
 			break
 		}
 		next := i.pending[0]
 		i.pending[0] = pendingImport{}
 		i.pending = i.pending[1:]
 		i.active++
+		size += len(next.Value)
 		i.submit(importIDFlag|RequestID(next.number), next.BackupEntry)
 	}
 	i.waitFor = i.latestPosition()
@@ -111,8 +115,12 @@ func (i *backupImporter) handleImportResult(c *call, r callResult) {
 	i.overloaded = r.status == wire.StatusOverloaded && i.active > 0
 	if r.status.Succeeded() && !i.readOnly { // a read-only node cannot persist the completion
 		i.addRecord(recordImport, codec.AppendFixed64(nil, number), nil)
+		if len(i.failed) == 0 {
+			i.failure = ""
+		}
 		return
 	}
+	i.failure = cmp.Or(r.reason, "A shard is unavailable or overloaded")
 	i.probe(ProbeImportFailed)
 	i.retryAt = i.mono + i.config.RetryInterval
 	i.failed = append(i.failed, pendingImport{number, BackupEntry{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.importTime, TTL: c.ttl}})

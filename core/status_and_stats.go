@@ -122,6 +122,7 @@ type Stats struct {
 	Copying      bool          // a state transfer from another replica is in progress
 	Restored     uint64        // keys of ToRestore that are durable at an owner
 	ToRestore    uint64        // keys to import from a backup; zero when all are done
+	RestoreError string        // why some of these keys have to be retried, or ""
 	Expiring     bool          // the format of this node's records allows keys with a TTL
 	LeadsShard   bool          // this node is the leader of its shard's log
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
@@ -145,6 +146,9 @@ func (m *Machine) Stats() Stats {
 	}
 	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-m.imports.remainingCount(), m.imports.total
+		if f.RestoreError = m.imports.failure; m.readOnly {
+			f.RestoreError = m.describeOutOfSpace(m.self)
+		}
 	}
 	if m.configuration != nil {
 		m.addLogStats(&f)

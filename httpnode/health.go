@@ -72,6 +72,9 @@ func (n *Node) restoreProgressMessage() (text string) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if f := m.Stats(); f.ToRestore > 0 {
 			text = fmt.Sprintf("Node is restoring: %s of %s keys are in the store", words.Grouped(f.Restored), words.Grouped(f.ToRestore))
+			if f.RestoreError != "" {
+				text += ". It retries the others: " + f.RestoreError
+			}
 		}
 	})
 	return text

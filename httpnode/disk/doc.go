@@ -7,6 +7,7 @@
 // # Reading order
 //
 //	open_and_recover.go   Log: Open, Restore, Close, the default of --min-free
+//	load_limit.go         rejecting stored data that exceeds the memory limit
 //	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
 //	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
 //	synced_watermark.go   the recorded durable position, which detects a truncated log

@@ -119,6 +119,10 @@ func (f *RestoreWriter) Complete() error {
 	if err := f.flush(); err != nil {
 		return err
 	}
+	// Otherwise the node would replay the write-ahead log, which Pebble then keeps in memory.
+	if err := f.log.store.runUntilFatalError(f.log.store.db.Flush); err != nil {
+		return f.log.wrapErrorForOperator(err)
+	}
 	if err := errors.Join(f.log.closeStore(), f.log.store.err()); err != nil {
 		return f.log.wrapErrorForOperator(err)
 	}

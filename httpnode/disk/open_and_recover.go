@@ -38,6 +38,7 @@ type Options struct {
 	MinFree uint64
 
 	// MaxMemory is the memory limit of the process in bytes, or 0 for none. A low limit shrinks Pebble's memtables.
+	// Restore fails if the stored data does not fit.
 	MaxMemory uint64
 
 	Logger *slog.Logger // nil: discard
@@ -114,7 +115,7 @@ func (l *Log) open() (err error) {
 }
 
 // Restore reads all stored records when the node starts, before anything in the database is modified. It returns
-// ErrCorrupt or an operating system error.
+// ErrCorrupt, an operating system error, or an error if the records exceed Options.MaxMemory.
 func (l *Log) Restore() ([]core.Record, core.Position, error) {
 	records, position, err := l.readRecords()
 	if errors.Is(err, ErrCorrupt) && l.setsAside {
@@ -156,7 +157,11 @@ func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	case err != nil:
 		return nil, 0, err
 	}
-	records, position, err := s.readAllRecords(l.countRestoredRecord)
+	limit := &loadLimit{maxMemory: l.maxMemory}
+	records, position, err := s.readAllRecords(limit, l.countRestoredRecord)
+	if err == nil && !limit.fits() { // not wrapped, which would report the data as corrupt
+		return nil, 0, errors.Join(limit.err(l.dir), s.close())
+	}
 	if err == nil && position < l.known.position {
 		err = fmt.Errorf("synced data is missing: the log ends at position %d, but was synced up to position %d", position, l.known.position)
 	}

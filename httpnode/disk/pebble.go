@@ -104,8 +104,8 @@ func (s *pebbleStore) runUntilFatalError(f func() error) error {
 const slabSize = 256 << 10
 
 // readAllRecords returns all records in the database and the log position after them. It calls onRecord once per
-// record.
-func (s *pebbleStore) readAllRecords(onRecord func()) (records []core.Record, position core.Position, err error) {
+// record. Records beyond limit are only counted.
+func (s *pebbleStore) readAllRecords(limit *loadLimit, onRecord func()) (records []core.Record, position core.Position, err error) {
 	err = s.runUntilFatalError(func() error {
 		var slab []byte
 		iterator, err := s.db.NewIter(nil)
@@ -119,6 +119,10 @@ func (s *pebbleStore) readAllRecords(onRecord func()) (records []core.Record, po
 			}
 			switch key := iterator.Key(); {
 			case len(key) > 0 && key[0] != positionKey[0]:
+				if !limit.add(value) {
+					records = nil
+					continue
+				}
 				if size := len(key) + len(value); size > cap(slab)-len(slab) {
 					slab = make([]byte, 0, max(size, slabSize))
 				}
