@@ -51,7 +51,7 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	} else if d := hidden.DecisionOf(v.Value); d.Final {
 		attempt = d.Attempt
 	}
-	if member := rc.configuration.MemberOf(attempt.Life); attempt.Life != 0 && member >= 0 && (member == rc.self || rc.isPeerAvailable(member)) {
+	if member := rc.configuration.MemberOf(attempt.Life); member >= 0 && (member == rc.self || rc.isPeerAvailable(member)) {
 		return rc.config.ForwardTimeout
 	}
 	return rc.config.HeartbeatInterval

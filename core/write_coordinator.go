@@ -55,10 +55,6 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		ch.host.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
 		return
 	}
-	if ch.stopRequested && (len(write.Changes) > 1 || !write.Alone) {
-		ch.host.respond(c, callResult{status: wire.StatusForming, reason: reasonStopping})
-		return
-	}
 	if len(ch.running) >= ch.config.MaxWaiting {
 		ch.probe(ProbeOverloaded)
 		ch.host.respond(c, callResult{status: wire.StatusOverloaded})

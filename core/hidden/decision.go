@@ -63,15 +63,7 @@ func AppendDecision(buf []byte, d *Decision) []byte {
 	buf = append(codec.AppendUint(codec.AppendBool(buf, d.Final), uint64(d.Fence)), byte(d.Verdict))
 	buf = appendFingerprint(appendAttempt(buf, &d.Attempt), d.Print, d.Digest, d.Brief)
 	buf = causal.AppendContext(codec.AppendBool(codec.AppendBytes(buf, d.Outcome), d.Large), d.Context)
-	return appendKeys(buf, d.Keys)
-}
-
-func appendKeys(buf []byte, keys []string) []byte {
-	buf = codec.AppendUint(buf, uint64(len(keys)))
-	for _, key := range keys {
-		buf = codec.AppendString(buf, key)
-	}
-	return buf
+	return codec.AppendStrings(buf, d.Keys)
 }
 
 // DecisionOf decodes the output of AppendDecision. Outcome aliases value. Empty input yields the zero Decision.

@@ -72,7 +72,7 @@ func (s *Step) Encode() []byte {
 		}
 		buf = appendFingerprint(append(buf, s.ID[:]...), s.Print, s.Digest, s.Brief)
 	case Resolve:
-		buf = appendKeys(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Keys)
+		buf = codec.AppendStrings(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Keys)
 	}
 	return buf
 }
