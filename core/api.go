@@ -19,6 +19,9 @@ type Config struct {
 	View       []string // addresses of the initial members; Address is added if absent
 	ShardCount int      // initial number of shards; 0 means unspecified
 
+	// Location is the node's zone and region. Shards and voters are spread over the locations of the members.
+	Location view.Location
+
 	// Entropy is fresh randomness for this boot, of which at least 128 bits must be unpredictable. It seeds all jitter
 	// and, for a node with an empty disk, the node's random incarnation id.
 	Entropy [32]byte

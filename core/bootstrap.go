@@ -11,7 +11,9 @@ import (
 
 // startSeekingCluster starts looking for a cluster to join or to bootstrap.
 func (m *Machine) startSeekingCluster(earlierVote view.BootstrapProposal) {
-	m.stage, m.bootstrapper = stageSeeking, forming.New(m.identity, m.config.View, m.config.ShardCount, earlierVote)
+	self := m.identity
+	self.Location = m.config.Location
+	m.stage, m.bootstrapper = stageSeeking, forming.New(self, m.config.View, m.config.ShardCount, earlierVote)
 }
 
 // notServingStatus returns the status and reason with which this node rejects all requests, or zero if it is serving.
@@ -102,6 +104,8 @@ func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
 		if len(m.raft.Status().Voters) > 0 {
 			w.Decides, w.Missing = m.raft.majorityStatus()
 		}
+	} else if m.stage == stageSeeking {
+		w.Location = m.bootstrapper.Location()
 	}
 	m.out.Sends = append(m.out.Sends, OutgoingMessage{To: hello.Address, After: max(m.incarnationSavedAt, m.latestPosition()), Message: message})
 	m.discovery.addHelloSender(hello.Address)

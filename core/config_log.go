@@ -228,7 +228,7 @@ func (l *configLog) reconcileVoters() {
 			desired = append(desired, consensus.ID(members[i].Life))
 		}
 	}
-	l.ReconcileMembers(desired)
+	l.ReconcileAndSpread(desired, l.affinity)
 	if l.mono < l.nextUnseat {
 		return
 	}

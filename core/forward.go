@@ -11,15 +11,15 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// pickOwner picks another member that serves the call's shard and is up. A key always gets the same member while that
-// member stays up, and each retry (counted by tries) gets the next one. A member with a full disk gets no writes. Since
-// it may lag, it gets reads only if no other owner is up.
+// pickOwner picks another member that serves the call's shard and is up, preferably in the same zone or region. A key
+// always gets the same member while that member stays up, and each retry (counted by tries) gets the next one. A member
+// with a full disk gets no writes. Since it may lag, it gets reads only if no other owner is up.
 //
 // The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
 // skipped for its full disk, or -1.
 func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
-	start := int(c.slot) + tries
+	start := pl.nearestFrom(members, int(c.slot)) + tries
 	if c.condition.Asked {
 		start = 0 // the first owner usually leads the log
 	}

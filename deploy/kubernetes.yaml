@@ -75,6 +75,11 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: sequitur}
+        - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
@@ -94,6 +99,10 @@ spec:
                 sequitur-3.sequitur-nodes:8085,sequitur-4.sequitur-nodes:8085,sequitur-5.sequitur-nodes:8085"
             - name: SHARD_COUNT
               value: "2"
+            # Kubernetes 1.35 and later copy this label from the pod's node. Without it, ZONE is empty.
+            - name: ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             # Enables TLS and authentication if the secret described at the top exists. DOORS is the older
             # name of CERTS_DIR. Every image understands it, so a rollback cannot turn security off.
             - name: DOORS

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/forming"
@@ -107,6 +108,8 @@ func (c Config) Check() error {
 		return fmt.Errorf("httpnode: the maximum key length is %d bytes; it must be between 0 and %d to fit into a request", c.MaxKeyLength, LargestMaxKeyLength)
 	case c.Machine.RepeatWindow != 0 && c.Machine.RepeatWindow < minRepeatWindow:
 		return fmt.Errorf("httpnode: the idempotency window must be at least one minute, got %v", c.Machine.RepeatWindow)
+	case !isLocationName(c.Machine.Location.Zone) || !isLocationName(c.Machine.Location.Region):
+		return fmt.Errorf("httpnode: the zone and the region must each have at most %d bytes of printable text, got %.300q", maxLocationName, c.Machine.Location)
 	case shards < 0:
 		return fmt.Errorf("httpnode: the shard count must be at least 1, got %d", shards)
 	case shards > 1 && len(nodes) < 2*shards:
@@ -114,6 +117,12 @@ func (c Config) Check() error {
 			shards, 2*shards, strings.Join(nodes, ", "), len(nodes))
 	}
 	return nil
+}
+
+const maxLocationName = 255
+
+func isLocationName(name string) bool {
+	return len(name) <= maxLocationName && !strings.ContainsFunc(name, func(r rune) bool { return r == unicode.ReplacementChar || !unicode.IsPrint(r) })
 }
 
 // connectionMemory is the approximate memory of one connection, in bytes.

@@ -75,6 +75,7 @@
 //	stats_snapshot.go           a consistent snapshot of all stats
 //	metrics.go                  /metrics
 //	status.go                   /sequitur/status and the node list for clients
+//	placement_risks.go          the shards and quorums that depend on one zone
 //	frontpage.go                serves the node's web page (--no-page). The page is in frontpage/: page.html,
 //	                            node.js (status, members), keys.js (keys), follow.js (watch events), api.js (requests)
 package httpnode

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -174,3 +175,5 @@ func bootstrapConfig(shards int, addresses ...string) *view.Configuration {
 func heartbeat(n uint64) *wire.Message {
 	return &wire.Message{Epoch: n, From: 1, To: 2, Body: new(wire.Heartbeat)}
 }
+
+func (*fakeMachine) LogStatus() consensus.Status { return consensus.Status{} }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -25,6 +26,7 @@ type stateMachine interface {
 	Shard() shard.ID
 	Applied() causal.Coverage
 	Stats() core.Stats
+	LogStatus() consensus.Status
 	Up(member int) bool
 	Silent(member int) time.Duration
 	Unconfirmed(member int) uint64

@@ -1170,6 +1170,7 @@ components:
         tombstones-kept-for: {type: string, description: The member that is delaying the removal of tombstones.}
         tombstones-kept-why: {type: string}
         min-release: {type: string}
+        placement-risks: {type: array, items: {type: string}, description: What the loss of one zone or region would stop.}
         upgrade-waits-for: {type: array, items: {type: string}}
         waiting: {type: integer, description: Requests waiting for dependencies or other nodes.}
         parked: {type: integer, description: Requests waiting for dependencies.}
@@ -1197,6 +1198,8 @@ components:
         replica: {type: integer}
         up: {type: boolean}
         silent-seconds: {type: integer}
+        zone: {type: string}
+        region: {type: string}
         disk-full: {type: boolean}
         unconfirmed: {type: integer, description: Writes of this node that the member has not acknowledged.}
         release: {type: string}

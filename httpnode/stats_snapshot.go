@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -43,6 +44,7 @@ type memberStats struct {
 	silent      time.Duration
 	unconfirmed uint64 // this node's writes that the member has not acknowledged
 	full        bool   // its disk is full
+	votes       bool   // it is a voter of the configuration log
 }
 
 // snapshotStats collects all stats under one lock. If the engine is not running, only notServing is set.
@@ -67,6 +69,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 		for i, member := range configuration.Members {
 			s.members = append(s.members, memberStats{
 				Member: member, state: memberStateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),
+				votes: slices.Contains(m.LogStatus().Voters, consensus.ID(member.Life)),
 			})
 		}
 	})

@@ -38,6 +38,8 @@ type Status struct {
 
 	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log
 
+	PlacementRisks []string `json:"placement-risks"` // the shards and quorums that the loss of one zone or region would stop
+
 	MinRelease      string   `json:"min-release"`       // oldest release that a member may run; "" before bootstrap
 	UpgradeWaitsFor []string `json:"upgrade-waits-for"` // members that keep MinRelease from rising: down, or not yet upgraded
 
@@ -84,6 +86,8 @@ type MemberStatus struct {
 	Full        bool   `json:"disk-full"`      // the member's disk is full, so it accepts no writes
 	Unconfirmed uint64 `json:"unconfirmed"`    // this node's writes that the member has not acknowledged
 	Release     string `json:"release"`        // its version number; "earlier" if before 0.4.0; "" if unknown
+	Zone        string `json:"zone,omitempty"`
+	Region      string `json:"region,omitempty"`
 }
 
 // Status returns the node's current status.
@@ -96,7 +100,7 @@ func (n *Node) Status() Status {
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
-		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{},
+		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{}, PlacementRisks: placementRisks(s.members, s.shards),
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
@@ -114,6 +118,7 @@ func (n *Node) Status() Status {
 	}
 	for i, m := range s.members {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
+		status.Members[i].Zone, status.Members[i].Region = m.Location.Zone, m.Location.Region
 		status.Members[i].Release = n.memberSoftwareVersion(m.Address)
 		if s.MinRelease < release.V050 && m.Life != 0 && (!m.up || release.Parse(status.Members[i].Release) < release.V050) {
 			status.UpgradeWaitsFor = append(status.UpgradeWaitsFor, m.Address)

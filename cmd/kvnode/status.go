@@ -82,6 +82,8 @@ type clusterStatus struct {
 	Nodes    []nodeStatus `json:"nodes"` // sorted by shard, then by address; nodes without a shard come last
 
 	Reshard httpnode.ReshardStatus `json:"reshard"`
+
+	PlacementRisks []string `json:"placement-risks,omitempty"`
 }
 
 // nodeStatus is the status of one member.
@@ -93,6 +95,8 @@ type nodeStatus struct {
 	Silent  uint64           `json:"silent-seconds"` // time since the first node last heard from this member
 	Missing uint64           `json:"missing"`        // unconfirmed writes; the maximum over all peers
 	Release string           `json:"release"`        // "earlier" before 0.4.0; empty if unknown
+	Zone    string           `json:"zone,omitempty"`
+	Region  string           `json:"region,omitempty"`
 	Error   string           `json:"error,omitempty"`
 	Status  *httpnode.Status `json:"status"` // the member's own report; null if it did not respond
 }
@@ -111,12 +115,13 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 	report := &clusterStatus{
 		Serving: first.Serving, Obstacle: first.Obstacle, Cluster: first.Cluster, Epoch: first.Epoch,
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
-		Nodes: make([]nodeStatus, len(first.Members)),
+		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks,
 	}
 	var fetching sync.WaitGroup
 	for i, member := range first.Members {
 		node := &report.Nodes[i]
 		*node = nodeStatus{Address: member.Address, Shard: member.Shard, State: member.State, Up: member.Up, Silent: member.Silent, Release: member.Release}
+		node.Zone, node.Region = member.Zone, member.Region
 		if member.Address == first.Address {
 			node.Status = first
 			continue

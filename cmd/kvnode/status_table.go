@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/fatih/color"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
@@ -49,6 +51,12 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 	for i := range s.Nodes {
 		rows = append(rows, s.Nodes[i].tableRow(s.Leader))
 	}
+	if slices.ContainsFunc(s.Nodes, func(n nodeStatus) bool { return n.Zone+n.Region != "" }) {
+		rows[0] = slices.Insert(rows[0], 2, "zone")
+		for i, n := range s.Nodes {
+			rows[i+1] = slices.Insert(rows[i+1], 2, cmp.Or(view.Location{Region: n.Region, Zone: n.Zone}.String(), "–"))
+		}
+	}
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
@@ -64,7 +72,12 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 			return err
 		}
 	}
-	return nil
+	if len(s.PlacementRisks) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(w, "%s\nEach shard needs replicas in three zones. To spread the members again, reshard with the current count:\n"+
+		"  PUT /key-value-store-shard/reshard {\"shard-count\":%d}\n", alarm.Sprint("warning: "+strings.Join(s.PlacementRisks, "\nwarning: ")), s.Shards)
+	return err
 }
 
 // formatReshardProgress describes the progress of the last reshard.

@@ -76,10 +76,16 @@ func (l *Log) finalizeVoterChange() {
 // No change deprives the live voters of their majority, as far as the leader knows. It notices a silent peer within
 // an election timeout.
 func (l *Log) ReconcileMembers(desired []ID) bool {
+	return l.ReconcileAndSpread(desired, func(ID, ID) int { return 0 })
+}
+
+// ReconcileAndSpread is like ReconcileMembers, but chooses the voters so that the sum of their pairwise affinities is
+// low. If a learner would be a better voter, it removes a voter, which then returns as a learner.
+func (l *Log) ReconcileAndSpread(desired []ID, affinity func(a, b ID) int) bool {
 	if !l.IsLeader() || l.status.Applied < l.pendingChangeIndex {
 		return false
 	}
-	kind, id := l.nextMembershipChange(desired)
+	kind, id := l.nextMembershipChange(desired, affinity)
 	if id == 0 {
 		return false
 	}
@@ -92,7 +98,7 @@ func (l *Log) ReconcileMembers(desired []ID) bool {
 }
 
 // nextMembershipChange returns the next change for ReconcileMembers. The ID is zero if there is none.
-func (l *Log) nextMembershipChange(desired []ID) (pb.ConfChangeType, ID) {
+func (l *Log) nextMembershipChange(desired []ID, affinity func(a, b ID) int) (pb.ConfChangeType, ID) {
 	for _, id := range l.status.Learners {
 		if !slices.Contains(desired, id) {
 			return pb.ConfChangeRemoveNode, id
@@ -107,13 +113,42 @@ func (l *Log) nextMembershipChange(desired []ID) (pb.ConfChangeType, ID) {
 			return pb.ConfChangeAddLearnerNode, id
 		}
 	}
-	if id := l.learnerToPromote(desired); id != 0 {
+	if id := l.learnerToPromote(desired, affinity); id != 0 {
 		return pb.ConfChangeAddNode, id
 	}
 	if self := l.config.Self; !more && !slices.Contains(desired, self) && l.canRemoveVoter(self) {
 		return pb.ConfChangeRemoveNode, self
 	}
-	return 0, 0
+	return pb.ConfChangeRemoveNode, l.voterToReplace(affinity)
+}
+
+// voterToReplace returns a voter in whose place a learner would have less affinity to the other voters, or zero. It
+// returns zero unless all voters are alive.
+func (l *Log) voterToReplace(affinity func(a, b ID) int) ID {
+	voters := l.status.Voters
+	if len(voters) < MaxVoters || l.now-l.leaderSince < l.config.ElectionTimeout || slices.ContainsFunc(voters, func(id ID) bool { return !l.isAlive(id) }) {
+		return 0
+	}
+	for _, id := range voters {
+		if id != l.config.Self && l.hasBetterLearner(id, affinity) {
+			return id
+		}
+	}
+	return 0
+}
+
+// hasBetterLearner reports whether a learner that is alive has less affinity than id to the voters other than id.
+func (l *Log) hasBetterLearner(id ID, affinity func(a, b ID) int) bool {
+	sum := func(candidate ID) (total int) {
+		for _, voter := range l.status.Voters {
+			if voter != id {
+				total += affinity(candidate, voter)
+			}
+		}
+		return total
+	}
+	own := sum(id)
+	return slices.ContainsFunc(l.status.Learners, func(learner ID) bool { return l.isAlive(learner) && sum(learner) < own })
 }
 
 // voterToRemove returns the next Raft voter that is not in desired and should be removed. If id is zero and more is
@@ -160,8 +195,8 @@ func (l *Log) countVoters(matches func(ID) bool) (count int) {
 }
 
 // learnerToPromote returns the first desired learner that has acknowledged all committed entries, or zero. Promoting a
-// lagging learner could make the majority wait for it.
-func (l *Log) learnerToPromote(desired []ID) ID {
+// lagging learner could make the majority wait for it. It waits for a learner with less affinity to catch up.
+func (l *Log) learnerToPromote(desired []ID, affinity func(a, b ID) int) ID {
 	if len(l.status.Voters) >= MaxVoters || len(l.status.Learners) == 0 {
 		return 0
 	}
@@ -172,7 +207,7 @@ func (l *Log) learnerToPromote(desired []ID) ID {
 		}
 	})
 	for _, id := range desired {
-		if slices.Contains(ready, id) {
+		if slices.Contains(ready, id) && !l.hasBetterLearner(id, affinity) {
 			return id
 		}
 	}

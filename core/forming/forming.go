@@ -58,6 +58,9 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 		if i := slices.IndexFunc(addresses, func(a string) bool { return SameAddress(a, p.Address) }); i >= 0 {
 			f.peers[i] = peer{member: p, known: true, view: addresses, shardCount: voted.ShardCount}
 		}
+		if p.Life == self.Life { // votes with two locations could form two clusters
+			self.Location = p.Location
+		}
 	}
 	f.peers[f.self] = peer{member: self, known: true, view: addresses, shardCount: shardCount, vote: voted}
 	return f
@@ -65,6 +68,15 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 
 // Peers returns the sorted addresses of all initial members, including this node.
 func (f *Bootstrapper) Peers() []string { return f.view }
+
+// Location returns the location for this node's Welcome messages. It is zero if the node is joining a cluster, whose
+// members may run release 0.4.0.
+func (f *Bootstrapper) Location() view.Location {
+	if f.JoinStatusMessage() != "" {
+		return view.Location{}
+	}
+	return f.peers[f.self].member.Location
+}
 
 // NewHello returns the Hello message that asks the peer at index to identify itself. challenge is a new, nonzero nonce
 // that the response must echo. Responses to earlier challenges no longer count.
@@ -93,7 +105,7 @@ func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.We
 		return !w.Formed
 	}
 	p.challenge = 0
-	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key}
+	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location}
 	p.known, p.mismatched = true, view.InitialMember{}
 	p.view, p.shardCount = w.View, w.ShardCount
 	p.formed, p.hasQuorum, p.missingVoters = w.Formed, w.Decides, w.Missing

@@ -28,9 +28,10 @@ type SecretShare [16]byte
 // InitialMember is one of the first nodes of a cluster: an address, the incarnation that responded there, and its share
 // of the secret.
 type InitialMember struct {
-	Address string
-	Life    IncarnationID
-	Key     SecretShare
+	Address  string
+	Life     IncarnationID
+	Key      SecretShare
+	Location Location
 }
 
 // BootstrapProposal holds the bootstrap parameters, which determine the first configuration. All initial members must
@@ -48,6 +49,10 @@ func (f BootstrapProposal) Equal(other BootstrapProposal) bool {
 	return f.ShardCount == other.ShardCount && f.MinRelease == other.MinRelease && slices.Equal(f.Founders, other.Founders)
 }
 
+func (f BootstrapProposal) hasLocations() bool {
+	return slices.ContainsFunc(f.Founders, func(m InitialMember) bool { return m.Location != Location{} })
+}
+
 // AppendBootstrapProposal appends the canonical encoding of f.
 func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 	if f.MinRelease != 0 { // the zero is an invalid shard count, so release 0.4.0 rejects the proposal
@@ -60,10 +65,16 @@ func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 		buf = codec.AppendFixed64(buf, uint64(m.Life))
 		buf = append(buf, m.Key[:]...)
 	}
+	if f.hasLocations() {
+		for _, m := range f.Founders {
+			buf = AppendLocation(buf, m.Location)
+		}
+	}
 	return buf
 }
 
-// ReadBootstrapProposal decodes the output of AppendBootstrapProposal.
+// ReadBootstrapProposal decodes the output of AppendBootstrapProposal. If the proposal has a MinRelease, it must be the
+// rest of the input.
 func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
 	f := BootstrapProposal{ShardCount: int(r.UintMax(shard.MaxShards))}
 	if f.ShardCount == 0 {
@@ -81,14 +92,19 @@ func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
 		}
 		f.Founders = append(f.Founders, m)
 	}
-	if f.ShardCount == 0 || len(f.Founders) == 0 {
+	located := f.MinRelease != 0 && r.Remaining() > 0
+	for i := 0; located && i < len(f.Founders); i++ {
+		f.Founders[i].Location = ReadLocation(r)
+	}
+	if f.ShardCount == 0 || len(f.Founders) == 0 || located != f.hasLocations() {
 		r.Fail()
 	}
 	return f
 }
 
 // InitialConfiguration returns the first configuration of a cluster, with index and epoch 1. The initial members get
-// replica ids from 1 in address order, and fill the shards in contiguous groups whose sizes differ by at most one.
+// replica ids from 1 in address order, and fill the shards in groups whose sizes differ by at most one. The groups are
+// contiguous, unless they have to be spread over zones or regions.
 func InitialConfiguration(f BootstrapProposal) *Configuration {
 	raw := AppendBootstrapProposal(nil, f)
 	id := sha256.Sum256(append([]byte("sequitur cluster id\x00"), raw...))
@@ -105,9 +121,14 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 		NextReplica: causal.ReplicaID(len(f.Founders) + 1),
 		MinRelease:  f.MinRelease,
 	}
+	locations, homes := make([]Location, len(f.Founders)), make([]shard.ID, len(f.Founders))
 	for i, m := range f.Founders {
-		home := shard.ID(i*f.ShardCount/len(f.Founders) + 1)
-		c.Members[i] = Member{Address: m.Address, Life: m.Life, Joined: 1}
+		locations[i], homes[i] = m.Location, shard.ID(i*f.ShardCount/len(f.Founders)+1)
+	}
+	spreadShards(locations, homes, len(homes), f.ShardCount)
+	for i, m := range f.Founders {
+		home := homes[i]
+		c.Members[i] = Member{Address: m.Address, Location: m.Location, Life: m.Life, Joined: 1}
 		c.Assignments[i] = Assignment{
 			Replica: causal.ReplicaID(i + 1), Life: m.Life, Shard: home, Slots: c.Layout.SlotsOf(home),
 			Born: 1, Since: 1, Stage: Serving,

@@ -20,6 +20,7 @@
 //	join_leave.go              incarnations that join, leave (C5) or are expelled
 //	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
 //	reshard.go                 placing members in a reshard; switching to the new layout (C3); rollback
+//	location.go                zones and regions, and spreading each shard over them
 //	promote_retire.go          after every entry: learners become owners (C2), replica ids retire (C4)
 //	shard_log.go               the log of each shard: its voters, its seal, and the upgrade that creates it
 //	awaited_reports.go         the reports that the configuration is waiting for
@@ -46,6 +47,7 @@ import (
 // Member is a node that belongs to the cluster.
 type Member struct {
 	Address     string
+	Location    Location
 	Life        IncarnationID // its incarnation; zero if it is invited but has not joined
 	Joined      uint64        // index of the log entry that made it a member
 	Leaving     bool          // it will be removed once it has handed over its data and has no vote

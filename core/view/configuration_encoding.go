@@ -12,13 +12,16 @@ import (
 const (
 	configurationVersion = 1
 	shardLogsVersion     = 2 // adds MinRelease, UpgradedAt and Logs
+	locationsVersion     = 3 // adds the locations of the members; used only if there are any
 )
 
 // AppendConfiguration appends the canonical encoding of c, for log snapshots and for peers. The encoding has
 // everything that Apply depends on, including the cluster's secret.
 func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	version := byte(configurationVersion)
-	if c.MinRelease != 0 {
+	if c.HasLocations() {
+		version = locationsVersion
+	} else if c.MinRelease != 0 {
 		version = shardLogsVersion
 	}
 	buf = append(buf, version)
@@ -62,13 +65,16 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	for i := range c.Logs {
 		buf = appendShardLog(buf, &c.Logs[i])
 	}
+	for i := 0; version == locationsVersion && i < len(c.Members); i++ {
+		buf = AppendLocation(buf, c.Members[i].Location)
+	}
 	return buf
 }
 
 // ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
 // the reader has failed.
 func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
-	if version := r.Byte(); version != configurationVersion && version != shardLogsVersion {
+	if version := r.Byte(); version < configurationVersion || version > locationsVersion {
 		r.Fail()
 	}
 	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
@@ -109,7 +115,8 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	for c.Reports = makeSliceWithCappedCapacity[ReportedProgress](n); n > 0 && r.Err() == nil; n-- {
 		c.Reports = append(c.Reports, ReportedProgress{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
-	if c.Rounds = r.Uint(); header.Byte() == shardLogsVersion {
+	version := header.Byte()
+	if c.Rounds = r.Uint(); version >= shardLogsVersion {
 		if c.MinRelease, c.UpgradedAt = readRelease(r), hlc.Time(r.Uint()); !c.HasShardLogs() {
 			r.Fail()
 		}
@@ -117,7 +124,10 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 			c.Logs = append(c.Logs, readShardLog(r))
 		}
 	}
-	if r.Err() == nil && !c.isConsistent() {
+	for i := 0; version == locationsVersion && i < len(c.Members); i++ {
+		c.Members[i].Location = ReadLocation(r)
+	}
+	if r.Err() == nil && (!c.isConsistent() || c.HasLocations() != (version == locationsVersion)) {
 		r.Fail()
 	}
 	if r.Err() != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal or Upgrade. An entry
-// only records a request or an observation. Configuration.Apply computes the changes that follow from it.
+// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade or Locate. An
+// entry only records a request or an observation. Configuration.Apply computes the changes that follow from it.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -97,6 +97,7 @@ const (
 	kindExpel     = 9
 	kindSeal      = 10
 	kindUpgrade   = 11
+	kindLocate    = 12
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -111,6 +112,7 @@ func (e VoterRemoved) kind() byte { return kindUnseat }
 func (e Expel) kind() byte        { return kindExpel }
 func (e Seal) kind() byte         { return kindSeal }
 func (e Upgrade) kind() byte      { return kindUpgrade }
+func (e Locate) kind() byte       { return kindLocate }
 
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
@@ -133,6 +135,8 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = Seal{Final: causal.Dot{Replica: readReplica(r), Seq: r.Uint()}, Time: hlc.Time(r.Uint())}
 	case kindUpgrade:
 		e = Upgrade{Release: readRelease(r), Epoch: r.Uint(), Time: hlc.Time(r.Uint())}
+	case kindLocate:
+		e = Locate{Life: IncarnationID(r.Fixed64()), Location: ReadLocation(r)}
 	case kindReport:
 		e = readReport(r)
 	default:
@@ -206,6 +210,10 @@ func (e Seal) append(buf []byte) []byte {
 
 func (e Upgrade) append(buf []byte) []byte {
 	return codec.AppendUint(codec.AppendUint(codec.AppendUint(buf, uint64(e.Release)), e.Epoch), uint64(e.Time))
+}
+
+func (e Locate) append(buf []byte) []byte {
+	return AppendLocation(codec.AppendFixed64(buf, uint64(e.Life)), e.Location)
 }
 
 func (e Report) append(buf []byte) []byte {

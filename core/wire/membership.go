@@ -41,6 +41,8 @@ type Welcome struct {
 	Store      []byte // its configuration, encoded by view.AppendConfiguration; nil unless Formed
 	Decides    bool   // a majority of the voters seems to be up; false if the voters are unknown
 	Missing    string // the voters that are down, or ""
+
+	Location view.Location // of a sender that may bootstrap a cluster; release 0.4.0 can decode only the zero value
 }
 
 func (*Welcome) kind() kind { return kindWelcome }
@@ -54,6 +56,8 @@ func (b *Welcome) append(buf []byte) []byte {
 	if b.Formed {
 		buf = codec.AppendBool(codec.AppendBytes(buf, b.Store), b.Decides)
 		buf = codec.AppendString(buf, b.Missing)
+	} else if b.Location != (view.Location{}) {
+		buf = view.AppendLocation(buf, b.Location)
 	}
 	return buf
 }
@@ -65,6 +69,10 @@ func (b *Welcome) read(r *codec.Reader) {
 	b.View, b.ShardCount = readViewAndShardCount(r)
 	if b.Formed = r.Bool(); b.Formed {
 		b.Store, b.Decides, b.Missing = bytes.Clone(r.Bytes()), r.Bool(), r.String()
+	} else if r.Remaining() > 0 {
+		if b.Location = view.ReadLocation(r); b.Location == (view.Location{}) {
+			r.Fail()
+		}
 	}
 }
 

@@ -115,10 +115,11 @@ func environment(t *testing.T, variables []core.EnvVar, pod string) map[string]s
 			continue // comes from an optional secret
 		}
 		if v.ValueFrom != nil {
-			if v.ValueFrom.FieldRef == nil || v.ValueFrom.FieldRef.FieldPath != "metadata.name" {
+			fields := map[string]string{"metadata.name": pod, "metadata.labels['" + core.LabelTopologyZone + "']": "zone-a"}
+			if v.ValueFrom.FieldRef == nil || fields[v.ValueFrom.FieldRef.FieldPath] == "" {
 				t.Fatalf("%s comes from %+v", v.Name, v.ValueFrom)
 			}
-			known[v.Name] = pod
+			known[v.Name] = fields[v.ValueFrom.FieldRef.FieldPath]
 			continue
 		}
 		known[v.Name] = regexp.MustCompile(`\$\(\w+\)`).ReplaceAllStringFunc(v.Value, func(reference string) string {

@@ -1,0 +1,70 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/api"
+)
+
+// TestZones gives zones to a running cluster, repairs its placement, and then kills each zone in turn during a reshard.
+func TestZones(t *testing.T) {
+	skipIfShort(t)
+	const zoneSize, limit, reshard = 3, time.Minute, "/key-value-store-shard/reshard"
+	c := newClusterIn(t, t.TempDir(), 3*zoneSize, "SHARD_COUNT=3")
+	startInZone := func(i int) { c.start(t, i, fmt.Sprint("ZONE=z", i/zoneSize)) }
+	awaitStatus := func(text string, count int) {
+		t.Helper()
+		c.until(t, limit, 0, "/sequitur/status", func(r api.Response) bool { return strings.Count(r.Text, text) == count })
+	}
+	awaitReady := func() {
+		t.Helper()
+		c.waitServing(t)
+		for i := range c.addresses {
+			c.until(t, limit, i, "/readyz", func(r api.Response) bool { return r.Status == 200 })
+		}
+		c.until(t, limit, 0, reshard, func(r api.Response) bool { return r.Members["phase"] == "idle" })
+	}
+	awaitStatus(`"placement-risks":[]`, 1)
+	for i := range c.addresses {
+		c.processes[i].kill()
+		startInZone(i)
+	}
+	awaitStatus(`"zone":`, len(c.addresses))
+	awaitStatus("would make the shard unavailable", 3)
+	awaitReady()
+	if r := c.request(t, 0, "PUT", reshard, `{"shard-count":3}`); r.Status != 200 {
+		t.Fatalf("repairing the placement: %v", r)
+	}
+	for zone := range 3 {
+		awaitReady()
+		awaitStatus(`"placement-risks":[]`, 1)
+		survivor, resharded := (zone+1)%3*zoneSize, make(chan struct{})
+		epoch := c.request(t, survivor, "GET", "/sequitur/status", "").Members["epoch"]
+		go func() {
+			defer close(resharded)
+			_, _ = c.try(survivor, "PUT", reshard, fmt.Sprintf(`{"shard-count":%d}`, 1+zone%2*2)) // it may be rolled back
+		}()
+		c.until(t, limit, survivor, "/sequitur/status", func(r api.Response) bool { return r.Members["epoch"] != epoch })
+		for i := range zoneSize {
+			c.processes[zone*zoneSize+i].kill()
+		}
+		for key, deadline := 0, time.Now().Add(limit); key < 30; {
+			r := c.request(t, survivor, "POST", fmt.Sprint(api.KeysPath, key), `{"add":1}`, "Idempotency-Key", fmt.Sprint(zone))
+			if r.Status == 503 && time.Now().Before(deadline) {
+				continue
+			}
+			if key++; fmt.Sprint(r.Members["value"]) != fmt.Sprint(zone+1) {
+				t.Fatalf("without zone %d, an addition got %v", zone, r)
+			}
+		}
+		for i := range zoneSize {
+			startInZone(zone*zoneSize + i)
+		}
+		<-resharded
+	}
+}

@@ -1,0 +1,40 @@
+package core
+
+import (
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// reportLocation proposes this node's zone and region to the configuration log, if the configuration has others.
+func (l *configLog) reportLocation() {
+	if !l.configuration.HasShardLogs() || l.configuration.Members[l.self].Location == l.config.Location {
+		return
+	}
+	if entry := (view.Locate{Life: l.identity.Life, Location: l.config.Location}); !l.proposeEntry(entry) && !l.IsLeader() {
+		l.proposeViaPeer(entry)
+	}
+}
+
+// affinity returns the affinity between the locations of two members of the configuration log.
+func (pl *placement) affinity(a, b consensus.ID) int {
+	locationOf := func(id consensus.ID) view.Location {
+		if i := pl.configuration.MemberOf(view.IncarnationID(id)); i >= 0 {
+			return pl.configuration.Members[i].Location
+		}
+		return view.Location{}
+	}
+	return locationOf(a).Affinity(locationOf(b))
+}
+
+// nearestFrom returns the first position from start on at which the circular list members has one of the available
+// peers that are nearest to this node. It returns start if this node has no location.
+func (pl *placement) nearestFrom(members []int, start int) int {
+	here, nearest, highest := pl.config.Location, start, -1
+	for at := start; here != (view.Location{}) && at < start+len(members); at++ {
+		member := members[at%len(members)]
+		if affinity := here.Affinity(pl.configuration.Members[member].Location); affinity > highest && pl.canPeerAcceptWrites(member) {
+			nearest, highest = at, affinity
+		}
+	}
+	return nearest
+}

@@ -1,0 +1,121 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// Location is the failure domain of a node. Either name may be empty. Zones of different regions are distinct, even if
+// they have the same name.
+type Location struct{ Region, Zone string }
+
+// String returns the names of the region and the zone, separated by a slash if both are set.
+func (l Location) String() string {
+	if l.Region == "" || l.Zone == "" {
+		return l.Region + l.Zone
+	}
+	return l.Region + "/" + l.Zone
+}
+
+// sameRegion is the affinity of two zones of one region. It is so high that no number of shared zones outweighs it.
+const sameRegion = 1 << 10
+
+// Affinity measures how close two locations are: zero for different regions, and highest for the same zone. A group of
+// nodes is best spread if the sum of its affinities is lowest.
+func (l Location) Affinity(other Location) int {
+	switch {
+	case l.Region != other.Region:
+		return 0
+	case l.Zone != other.Zone:
+		return sameRegion
+	default:
+		return sameRegion + 1
+	}
+}
+
+// AppendLocation appends the encoding of l.
+func AppendLocation(buf []byte, l Location) []byte {
+	return codec.AppendString(codec.AppendString(buf, l.Region), l.Zone)
+}
+
+// ReadLocation decodes the output of AppendLocation.
+func ReadLocation(r *codec.Reader) Location { return Location{Region: r.String(), Zone: r.String()} }
+
+// HasLocations reports whether any member has a zone or a region.
+func (c *Configuration) HasLocations() bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.Location != Location{} })
+}
+
+// Locate is the log entry in which a member reports its location. It moves no data.
+type Locate struct {
+	Life     IncarnationID
+	Location Location
+}
+
+func (e Locate) apply(c *pendingConfig) Outcome {
+	i := c.MemberOf(e.Life)
+	if i < 0 || c.Members[i].Location == e.Location || !c.HasShardLogs() { // release 0.4.0 cannot decode locations
+		return Outcome{}
+	}
+	c.Members[i].Location = e.Location
+	c.startEpoch()
+	return Outcome{Result: Done}
+}
+
+// spreadShards changes the shards that were chosen for members, unless each zone and each region is already divided
+// evenly among the count shards. locations and homes are parallel, and start with the up members that are reachable.
+// The numbers of these per shard still differ by at most one.
+func spreadShards(locations []Location, homes []shard.ID, up, count int) {
+	isUneven := func(l Location) bool {
+		zones, regions := countByShard(locations, homes, l, count)
+		return slices.Max(zones) > slices.Min(zones)+1 || slices.Max(regions) > slices.Min(regions)+1
+	}
+	if len(slices.Compact(slices.Clone(locations))) < 2 || !slices.ContainsFunc(locations, isUneven) {
+		return
+	}
+	// Dealing the members in the order of their locations divides every zone and every region evenly.
+	places := make(map[Location][]shard.ID)
+	for i, l := range slices.SortedFunc(slices.Values(locations[:up]), func(a, b Location) int {
+		return cmp.Or(strings.Compare(a.Region, b.Region), strings.Compare(a.Zone, b.Zone))
+	}) {
+		places[l] = append(places[l], shard.ID(i%count+1))
+	}
+	var moving []int
+	for i, l := range locations[:up] {
+		if at := slices.Index(places[l], homes[i]); at >= 0 {
+			places[l] = slices.Delete(places[l], at, at+1)
+		} else {
+			moving = append(moving, i)
+		}
+	}
+	for _, i := range moving {
+		l := locations[i]
+		homes[i], places[l] = places[l][0], places[l][1:]
+	}
+	for i := up; i < len(homes); i++ {
+		zones, regions := countByShard(locations[:i], homes[:i], locations[i], count)
+		for id := range count {
+			if home := homes[i] - 1; cmp.Or(zones[id]-zones[home], regions[id]-regions[home]) < 0 {
+				homes[i] = shard.ID(id + 1)
+			}
+		}
+	}
+}
+
+// countByShard returns how many members of the zone and of the region of l each shard has. Shard 1 has index 0.
+func countByShard(locations []Location, homes []shard.ID, l Location, count int) (zones, regions []int) {
+	zones, regions = make([]int, count), make([]int, count)
+	for i, other := range locations {
+		if other == l {
+			zones[homes[i]-1]++
+		}
+		if other.Region == l.Region {
+			regions[homes[i]-1]++
+		}
+	}
+	return zones, regions
+}
