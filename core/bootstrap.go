@@ -42,11 +42,12 @@ func (m *Machine) notServingStatus() (Status, string) {
 // sendHellos sends Hello to the other initial members, and repeats this node's bootstrap vote if it has cast one. It
 // logs the reason for not serving whenever that reason changes.
 func (m *Machine) sendHellos() {
+	m.helloRounds++
 	for i, address := range m.bootstrapper.Peers() {
-		if address != m.identity.Address {
+		if address != m.identity.Address && m.isInHelloRound(i) {
 			// The Hello is sent only once this node's incarnation id is on disk. Otherwise peers could vote for an id
 			// that a crash then erases.
-			m.sendToAddress(address, 0, m.incarnationSavedAt, m.bootstrapper.NewHello(i, m.random.Uint64()|1))
+			m.sendToAddress(address, 0, m.incarnationSavedAt, m.bootstrapper.RepeatHello(i, m.random.Uint64()|1))
 		}
 	}
 	outside := append(slices.Clone(m.discovery.joinTargets), m.discovery.helloSenders...)
@@ -56,7 +57,7 @@ func (m *Machine) sendHellos() {
 			m.sendToAddress(address, 0, m.incarnationSavedAt, m.discovery.newHello())
 		}
 	}
-	m.castBootstrapVote()
+	m.castBootstrapVote(true)
 	if status, reason := m.notServingStatus(); reason != m.loggedNotServingReason {
 		m.loggedNotServingReason = reason
 		if status != 0 {
@@ -65,9 +66,21 @@ func (m *Machine) sendHellos() {
 	}
 }
 
+// isInHelloRound reports whether this node sends to the initial member with the given index during the current heartbeat
+// interval. In a large cluster the members take turns, so that slow responses do not cause ever more requests. A node
+// that knows of an existing cluster sends to all; see addJoinTargets.
+func (m *Machine) isInHelloRound(index int) bool {
+	if m.wasMember || m.stage == stageDeleted || len(m.discovery.joinTargets) > 0 {
+		return true
+	}
+	peers, most := m.bootstrapper.Peers(), m.config.Limits.FullMesh
+	self, _ := slices.BinarySearch(peers, m.identity.Address)
+	return (self+index+m.helloRounds)%((len(peers)+most-1)/most) == 0
+}
+
 // castBootstrapVote chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes
-// agree.
-func (m *Machine) castBootstrapVote() {
+// agree. It sends an unchanged vote only if repeat is set.
+func (m *Machine) castBootstrapVote(repeat bool) {
 	if m.stage == stageDeleted {
 		return
 	}
@@ -83,8 +96,8 @@ func (m *Machine) castBootstrapVote() {
 		m.addRecord(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
 	}
 	body := &wire.BootstrapVote{Founding: proposal}
-	for _, f := range proposal.Founders {
-		if f.Address != m.identity.Address {
+	for i, f := range proposal.Founders {
+		if (fresh || repeat) && m.isInHelloRound(i) && f.Address != m.identity.Address {
 			m.sendToAddress(f.Address, f.Life, m.latestPosition(), body)
 		}
 	}
@@ -127,7 +140,7 @@ func (m *Machine) receiveWelcome(message *wire.Message, welcome *wire.Welcome) {
 	case welcome.Formed:
 		m.handleWelcomeConfiguration(message, welcome)
 	default:
-		m.castBootstrapVote()
+		m.castBootstrapVote(false)
 	}
 }
 

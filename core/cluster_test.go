@@ -16,6 +16,7 @@ import (
 // cluster runs machines over a network and disks that the test controls. Nothing happens on its own: messages stay in
 // flight until they are delivered, and time passes only in advance.
 type cluster struct {
+	sent         int // messages so far
 	t            testing.TB
 	names        []string
 	nodes        map[string]*node
@@ -261,6 +262,7 @@ func (c *cluster) flush(n *node) {
 
 // deliver delivers one message.
 func (c *cluster) deliver(e envelope) {
+	c.sent++
 	m, err := wire.Decode(e.data)
 	if err != nil {
 		c.t.Fatalf("%s: %v", e.link(), err)

@@ -43,6 +43,7 @@
 //	replica_state.go     the local data, and the durable part that is advertised to peers
 //	message_dispatch.go  dispatch of peer messages; exchange of configurations
 //	heartbeat.go         heartbeats, periodic maintenance and failure detection
+//	sparse_heartbeats.go failure detection in a large cluster
 //	notice.go            the messages that report a node's clock and announce its shutdown
 //	boot_number.go       recognizing messages from an earlier process of a member
 //	coverage_probes.go   the rare events that the simulator and the metrics count

@@ -102,6 +102,7 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 	if c.step != nil {
 		c.forward.Value = c.step.Encode()
 	}
+	m.peers[target].awaited = true
 	m.sendToMember(target, after, c.forward)
 }
 

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
@@ -21,7 +22,11 @@ func (m *Machine) sendHeartbeats() {
 		}
 		return
 	}
-	m.broadcast(m.currentHeartbeat())
+	if m.isSparse() {
+		m.sendSparseHeartbeats()
+	} else {
+		m.broadcast(m.currentHeartbeat())
+	}
 	m.sendNotices()
 	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleIndex()
@@ -99,7 +104,7 @@ func (m *Machine) markHeardFrom(from int) {
 		m.discovery.markClusterReached(m.addressOf(from))
 	}
 	p := &m.peers[from]
-	if m.detector.MarkHeardFrom(from, m.mono) {
+	if p.awaited = false; m.detector.MarkHeardFrom(from, m.mono) {
 		p.unverified, p.ackedStop = p.stopping && p.boot == 0, false
 		m.probe(ProbePeerReturned)
 		m.log("%s is up again", m.addressOf(from))
@@ -118,6 +123,9 @@ func (m *Machine) detectFailures() {
 	for _, member := range m.expired {
 		m.probe(ProbePeerDown)
 		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)
+	}
+	if m.isSparse() && slices.ContainsFunc(m.expired, func(member int) bool { return !m.isDistant(member) }) {
+		m.reportSilentNeighbor()
 	}
 	for _, member := range m.expired {
 		m.failRequestsForwardedTo(m.incarnationOf(member))

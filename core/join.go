@@ -180,6 +180,7 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	m.reset(m.nodeEnv)
 	m.position, m.dirty, m.imports = position, dirty, imports
 	m.nextHeartbeat, m.imports.waitFor = m.mono, 0
+	m.wasMember = true
 	m.generateIncarnation()
 	m.probe(ProbeStartedOver)
 	m.out.Forget = true

@@ -54,8 +54,9 @@ type Limits struct {
 	ImportBatch  int // imports started in one step; no more start until these are durable; 64
 	ImportWindow int // imports in flight; 64
 
-	Formers int // most recent former members to which Hello is still sent; 64
-	Callers int // most recent Hello senders that a node without a cluster contacts; 64
+	FullMesh int // most members that all exchange heartbeats; must be the same on all nodes; 16
+	Formers  int // most recent former members to which Hello is still sent; 64
+	Callers  int // most recent Hello senders that a node without a cluster contacts; 64
 
 	LogBytes            int // size of configuration log entries that triggers compaction; 1 MiB
 	LogMessageBytes     int // size of the entries in one Raft message, or of a shard log's entry; a soft limit; 256 KiB
@@ -90,6 +91,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.SlabBytes, 64<<10)
 	setDefault(&l.ImportBatch, 64)
 	setDefault(&l.ImportWindow, 64)
+	setDefault(&l.FullMesh, 16)
 	setDefault(&l.Formers, 64)
 	setDefault(&l.Callers, 64)
 	setDefault(&l.LogBytes, ofLog.CompactBytes)

@@ -56,6 +56,8 @@ type Machine struct {
 
 	// State for finding or bootstrapping a cluster; see bootstrap.go and join.go.
 	bootstrapper           *forming.Bootstrapper
+	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
+	helloRounds            int                    // calls of sendHellos
 	incarnationUnsaved     bool                   // the incarnation is not persisted yet
 	incarnationSavedAt     Position               // position of the incarnation's record
 	restoredVote           view.BootstrapProposal // bootstrap vote of an earlier boot
@@ -65,6 +67,7 @@ type Machine struct {
 	nextConfigRequest      time.Duration          // earliest time to request a newer configuration again
 
 	heartbeat            *wire.Heartbeat // the last heartbeat sent
+	distant              distantChecks
 	waiting              waitingCalls
 	streams              []replicationStream // incoming replication streams, by replica id
 	seenIntentChanges    uint64              // store.TransactionChangeCount when the calls blocked by intents were last checked

@@ -70,6 +70,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	switch body := message.Body.(type) {
 	case *wire.Heartbeat:
 		m.receiveHeartbeat(from, body)
+	case *wire.Ping:
+		m.receivePing(from, body)
 	case *wire.Batch:
 		m.receiveBatch(from, body)
 	case *wire.Pull:

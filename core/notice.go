@@ -13,7 +13,7 @@ func (m *Machine) sendNotices() {
 		p := &m.peers[i]
 		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
 		// times of the writes that are forwarded to it are wrong or missing.
-		if due || p.latest == 0 && p.restoreStateKnown && m.detector.Up(i) {
+		if due && (doubtful || m.stopping || !m.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && m.detector.Up(i) {
 			m.sendNotice(i, p.estimatePeerClockAt(m.mono), doubtful || m.stopping || !p.isCurrentClockKnown())
 		}
 	}

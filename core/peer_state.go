@@ -16,8 +16,10 @@ type peerState struct {
 	epoch        uint64        // highest epoch that it is known to have
 	nextConfigAt time.Duration // earliest time to send it the configuration again
 	nextFinalsAt time.Duration // the same for shareFinalsOfLogs
+	nextPongAt   time.Duration // earliest time to respond to its next ping
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 
+	awaited bool           // it has been sent a ping or a request, and has been silent since
 	release release.Number // the release announced since the last request; see upgrade.go
 
 	// boot is the peer's highest known boot number, or zero if it sends none. The counters come from the newest

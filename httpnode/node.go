@@ -9,8 +9,10 @@ import (
 	"net/http"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
@@ -134,6 +136,23 @@ func (n *Node) Close() error {
 // garbage.
 const heapBallastBytes = 32 << 20
 
+var ballast struct {
+	sync.Mutex
+	weak.Pointer[[heapBallastBytes]byte]
+}
+
+// sharedBallast returns the one ballast of all nodes that are running in this process.
+func sharedBallast() *[heapBallastBytes]byte {
+	ballast.Lock()
+	defer ballast.Unlock()
+	b := ballast.Value()
+	if b == nil {
+		b = new([heapBallastBytes]byte)
+		ballast.Pointer = weak.Make(b)
+	}
+	return b
+}
+
 // Run listens, boots the machine and serves until ctx is done. It then shuts down gracefully (see ShutdownConfig) and
 // returns nil. It returns an error if it cannot listen, the log fails or the machine panics.
 func (n *Node) Run(ctx context.Context) (err error) {
@@ -147,7 +166,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		"shard_count", n.config.Machine.ShardCount, "volatile", n.config.Machine.Volatile)
 	n.guard.LogConfig(n.logger, isLocalListener(listener))
 	if most := n.config.MaxMemory; most == 0 || most >= 32*heapBallastBytes {
-		defer runtime.KeepAlive(make([]byte, heapBallastBytes))
+		defer runtime.KeepAlive(sharedBallast())
 	}
 	guarded := n.newLimitListener(listener)
 	n.listener.Store(guarded)

@@ -14,6 +14,7 @@
 //	generate_certs.go           kvnode certs, which generates certificates and secrets
 //	generate_client_secret.go   kvnode client, which generates the secret of one client
 //	local_cluster.go            --local: a cluster in one process; local_cluster_security.go adds --certs-dir
+//	local_cluster_pipes.go      the in-memory connections of a large cluster in one process
 //	local_cluster_processes.go  --local with --data-dir: one process per node
 //	resume_process_unix.go      resuming a stopped node process so that it can exit (also resume_process_other.go)
 //	demo.go                     kvnode demo; demo_steps.go has its steps, and demo_client.go sends and prints requests

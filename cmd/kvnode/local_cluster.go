@@ -17,7 +17,7 @@ import (
 )
 
 // maxLocalNodes is the maximum number of nodes for --local.
-const maxLocalNodes = 64
+const maxLocalNodes = 128
 
 type localClusterOptions struct{ nodes, port int }
 
@@ -118,6 +118,13 @@ func newLocalCluster(shared httpnode.Config, addresses []string) (*localCluster,
 			return fail(fmt.Errorf("cannot listen on %s, try another --port: %w", address, err))
 		}
 		listeners = append(listeners, listener)
+	}
+	if len(addresses) > maxNodesOverTCP {
+		pipes := make(pipeNetwork)
+		for i := range listeners {
+			listeners[i] = pipes.listen(listeners[i])
+		}
+		shared.Dialer = pipes
 	}
 	for i := range addresses {
 		config := localNodeConfig(shared, addresses, i)

@@ -42,10 +42,10 @@ func canonicalView(addresses []string) []string {
 // spellings of this node's address, it keeps the one given in own.
 func deduplicateAddresses(addresses []string, own string) []string {
 	kept := make([]string, 0, len(addresses))
+	seen := map[string]bool{canonicalAddress(own): true}
 	for _, address := range addresses {
-		again := func(other string) bool { return SameAddress(address, other) }
-		if address == own || !again(own) && !slices.ContainsFunc(kept, again) {
-			kept = append(kept, address)
+		if canonical := canonicalAddress(address); address == own || !seen[canonical] {
+			kept, seen[canonical] = append(kept, address), true
 		}
 	}
 	return kept

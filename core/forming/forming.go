@@ -14,6 +14,7 @@
 package forming
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,6 +40,7 @@ type peer struct {
 	known         bool
 	mismatched    view.InitialMember // the node that responded here under another name, if any
 	view          []string
+	viewDiffers   bool // from this node's
 	shardCount    int
 	formed        bool                   // the peer belongs to a cluster
 	hasQuorum     bool                   // the peer sees a majority of that cluster's voters as up
@@ -90,6 +92,11 @@ func NewWelcome(h *wire.Hello, self view.InitialMember, addresses []string, shar
 	return &wire.Welcome{Address: self.Address, Challenge: h.Challenge, Key: self.Key, View: addresses, ShardCount: shardCount}
 }
 
+// RepeatHello is like NewHello, but keeps the previous challenge until it has a response, so that a slow response counts.
+func (f *Bootstrapper) RepeatHello(index int, challenge uint64) *wire.Hello {
+	return f.NewHello(index, cmp.Or(f.peers[index].challenge, challenge))
+}
+
 // ReceiveWelcome processes the Welcome message w from the given incarnation. It reports whether w is a valid response
 // to the latest Hello sent to that peer.
 func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.Welcome) bool {
@@ -107,7 +114,7 @@ func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.We
 	p.challenge = 0
 	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location}
 	p.known, p.mismatched = true, view.InitialMember{}
-	p.view, p.shardCount = w.View, w.ShardCount
+	p.view, p.viewDiffers, p.shardCount = w.View, !SameView(w.View, f.view), w.ShardCount
 	p.formed, p.hasQuorum, p.missingVoters = w.Formed, w.Decides, w.Missing
 	return true
 }
@@ -232,7 +239,7 @@ func (f *Bootstrapper) NotServingReason() string {
 			return "Cluster cannot form: " + describeAddressMismatch(f.view[i], p.mismatched, own.member)
 		case !p.known:
 			missing = append(missing, f.view[i])
-		case !SameView(p.view, own.view):
+		case p.viewDiffers:
 			return fmt.Sprintf("Cluster cannot form: VIEW of %s is %s, VIEW of %s is %s; start all nodes with the same VIEW",
 				f.view[i], strings.Join(p.view, ","), f.view[f.self], strings.Join(own.view, ","))
 		case p.shardCount != 0 && p.shardCount != f.requestedShardCount():

@@ -149,3 +149,14 @@ func (*Propose) kind() kind { return kindPropose }
 func (b *Propose) append(buf []byte) []byte { return codec.AppendBytes(buf, b.Entry) }
 
 func (b *Propose) read(r *codec.Reader) { b.Entry = bytes.Clone(r.Bytes()) }
+
+// Ping requests a Heartbeat from a member that does not send them regularly.
+type Ping struct {
+	RollCall bool // a neighbor of the sender has gone down, so the receiver should ping all members
+}
+
+func (*Ping) kind() kind { return kindPing }
+
+func (b *Ping) append(buf []byte) []byte { return codec.AppendBool(buf, b.RollCall) }
+
+func (b *Ping) read(r *codec.Reader) { b.RollCall = r.Bool() }

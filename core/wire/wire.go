@@ -78,7 +78,9 @@ const (
 	kindNumberedNotice    kind = 27
 	kindNumberedReport    kind = 28
 
-	kindEnd kind = 29
+	kindPing kind = 29 // since 0.5.0
+
+	kindEnd kind = 30
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -122,6 +124,8 @@ func newBody(k kind) Body {
 		return new(Notice)
 	case kindRelease:
 		return new(Release)
+	case kindPing:
+		return new(Ping)
 	case kindLogAppend:
 		return new(LogAppend)
 	case kindLogAck:

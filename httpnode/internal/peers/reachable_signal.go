@@ -6,7 +6,7 @@ import (
 )
 
 // silenceThreshold is how long no message may arrive from a peer before it counts as unreachable. A reachable peer
-// sends a heartbeat every 500 ms.
+// sends a heartbeat every 500 ms, or responds to a ping.
 const silenceThreshold = 600 * time.Millisecond
 
 // reachableSignal notifies the sender goroutine that a peer has become reachable: a message from the peer has arrived
@@ -15,7 +15,7 @@ const silenceThreshold = 600 * time.Millisecond
 // sender back off after each failed attempt.
 type reachableSignal struct {
 	mu        sync.Mutex
-	lastHeard time.Time     // when the last message arrived
+	lastHeard time.Time     // when the last message arrived, or an idle sender started
 	next      chan struct{} // closed by broadcast
 }
 

@@ -41,6 +41,12 @@ func TestTransportReturns(t *testing.T) {
 	t.Run("other", func(t *testing.T) { testReturn(t, false) })
 }
 
+func signalOf(t *Transport, address string) *reachableSignal {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.peers[address].link.reachable
+}
+
 func testReturn(t *testing.T, itself bool) {
 	received := make(chan uint64, 10)
 	peer := fakeNode(t, epochsOf(received))
@@ -60,6 +66,13 @@ func testReturn(t *testing.T, itself bool) {
 	if itself {
 		from = to
 		n.transport.anyPeer.recordMessage() // other peers were never silent
+		r := signalOf(n.transport, to)
+		r.mu.Lock()
+		if r.lastHeard.IsZero() {
+			t.Error("the silence of the peer is not counted from the request, so a prompt response would replace the connection")
+		}
+		r.lastHeard = r.lastHeard.Add(-silenceThreshold)
+		r.mu.Unlock()
 	}
 	frame, _ := AppendFrame(nil, heartbeat(0))
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(frame))

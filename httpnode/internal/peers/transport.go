@@ -78,8 +78,9 @@ func (t *Transport) dialerFor(to string) Dialer {
 		return t.network
 	}
 	d := &net.Dialer{Timeout: dialTimeout}
-	if own := loopbackIPv4(t.self); own != nil && loopbackIPv4(to) != nil { // 127.x.y.z cannot reach anything else, not even ::1
-		// Bind the source address, so that nodes on 127.x.y.z see each other under their own addresses.
+	// Bind the source address, so that nodes on 127.x.y.z see each other under their own addresses. Such an address
+	// cannot reach anything else, not even ::1. Binding takes a port for each connection, so omit it for the default.
+	if own := loopbackIPv4(t.self); own != nil && loopbackIPv4(to) != nil && !own.Equal(net.IPv4(127, 0, 0, 1)) {
 		d.LocalAddr = &net.TCPAddr{IP: own}
 	}
 	return d
@@ -216,6 +217,9 @@ func (t *Transport) Close(timeout time.Duration) {
 func (t *Transport) runSender(p *peer) {
 	p.linkMu.Lock()
 	defer p.linkMu.Unlock()
+	if p.failingSince.IsZero() { // a peer may be silent while it is sent nothing, so its response must not replace the connection
+		p.link.reachable.recordMessage()
+	}
 	for delay := minBackoff; ; {
 		// Yield to goroutines that are about to queue messages, so that under load more messages are sent in one HTTP
 		// chunk.

@@ -88,6 +88,8 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("notice, clock %d ms, wants reply %t, stopping %t, acknowledges shutdown %t", b.Wall, b.Asked, b.Stopping, b.Parted)
 	case *wire.Release:
 		return fmt.Sprintf("release %d, wants reply %t", b.Number, b.Asked)
+	case *wire.Ping:
+		return fmt.Sprintf("ping, roll call %t", b.RollCall)
 	case *wire.BootstrapVote:
 		return fmt.Sprintf("bootstrap vote for %d initial members", len(b.Founding.Founders))
 	}

@@ -1,0 +1,106 @@
+package core_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+func newLargeCluster(t *testing.T, nodes int) *cluster {
+	var n byte
+	return newCluster(t, nodes, nodes/3, func(config *core.Config) { config.Entropy[2], n = n, n+1 })
+}
+
+// messagesPerNode returns how many messages a node sends on average during the next d.
+func (c *cluster) messagesPerNode(d time.Duration) float64 {
+	before := c.sent
+	c.advance(d)
+	return float64(c.sent-before) / float64(len(c.nodes))
+}
+
+func TestTrafficOfLargeCluster(t *testing.T) {
+	large := 96
+	if testing.Short() {
+		large = 24
+	}
+	var bootstrap, idle [2]float64
+	for i, nodes := range []int{12, large} {
+		c := newLargeCluster(t, nodes)
+		bootstrap[i], idle[i] = c.messagesPerNode(2*time.Second)/float64(nodes-1), c.messagesPerNode(8*time.Second)/8
+		t.Logf("%d nodes: %.1f messages per node and peer to start, then %.1f per node and second", nodes, bootstrap[i], idle[i])
+		c.wantDown(c.names)
+	}
+	if bootstrap[1] > bootstrap[0] || idle[1] > idle[0] {
+		t.Errorf("the traffic grows with the cluster: %v per peer to start, %v when idle", bootstrap, idle)
+	}
+}
+
+// wantDown checks that each observer is ready, and considers exactly the given nodes to be down.
+func (c *cluster) wantDown(observers []string, down ...string) {
+	c.t.Helper()
+	for _, name := range observers {
+		m := c.nodes[name].machine
+		if reason := m.NotReadyReason(); reason != "" {
+			c.t.Fatalf("%s is not ready: %s", name, reason)
+		}
+		for i, member := range m.Configuration().Members {
+			if m.IsMemberUp(i) == slices.Contains(down, member.Address) {
+				c.t.Fatalf("%s considers %s to be up: %t", name, member.Address, m.IsMemberUp(i))
+			}
+		}
+	}
+}
+
+func TestLargeClusterDetectsFailures(t *testing.T) {
+	c := newLargeCluster(t, 24)
+	c.advance(3 * time.Second)
+	names := slices.Sorted(slices.Values(c.names))
+	const detection = 6 * time.Second
+
+	// A whole shard fails.
+	for _, name := range names[:3] {
+		c.crash(name)
+	}
+	c.advance(detection)
+	c.wantDown(names[3:], names[:3]...)
+	for _, name := range names[:3] {
+		c.restart(name)
+	}
+	c.advance(2 * time.Second)
+	c.wantDown(names)
+
+	// Most nodes have no neighbor on the other side of this partition.
+	for _, a := range names[:12] {
+		for _, b := range names[12:] {
+			c.cut[a+"->"+b], c.cut[b+"->"+a] = true, true
+		}
+	}
+	c.advance(detection)
+	c.wantDown(names[:12], names[12:]...)
+	c.wantDown(names[12:], names[:12]...)
+	clear(c.cut)
+	c.advance(3 * time.Second)
+	c.wantDown(names)
+
+	// Only requests can reveal quickly that the link between two distant nodes has failed.
+	c.cut[names[0]+"->"+names[9]], c.cut[names[9]+"->"+names[0]] = true, true
+	for i := range 200 {
+		c.get(names[0], fmt.Sprint("k", i), "")
+	}
+	c.advance(2500 * time.Millisecond)
+	c.wantDown(names[:1], names[9])
+}
+
+func TestBootstrapWithSlowResponses(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.held["*->* welcome"] = true
+	c.advance(time.Millisecond)
+	c.cut["*->* hello"] = true // only the first round gets responses
+	c.advance(3 * time.Second)
+	clear(c.held)
+	c.advance(2 * time.Second)
+	c.wantDown(c.names)
+}

@@ -1,0 +1,80 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// In a large cluster, a node exchanges heartbeats only with its neighbors: the replicas of its slots, and the two members
+// next to it in address order. It presumes that every other member is up, and pings such a distant member only while it
+// has a reason to doubt that (§4).
+
+// distantChecks schedules the pings of distant members.
+type distantChecks struct {
+	turn         int           // counts heartbeat intervals; selects the member that is pinged without a reason
+	rollCall     bool          // some member has gone down, so all should be pinged
+	nextRollCall time.Duration // earliest time for that
+}
+
+// isSparse reports whether the cluster is too large for heartbeats between all members.
+func (pl *placement) isSparse() bool {
+	return len(pl.others) >= pl.config.Limits.FullMesh && pl.configuration.HasShardLogs()
+}
+
+// isDistant reports whether this node and another member send each other no regular heartbeats.
+func (pl *placement) isDistant(member int) bool {
+	if !pl.isSparse() {
+		return false
+	}
+	n := len(pl.others)
+	next, _ := slices.BinarySearch(pl.others, pl.self)
+	return member != pl.others[next%n] && member != pl.others[(next+n-1)%n] &&
+		!slices.ContainsFunc(pl.sources, func(s siblingReplica) bool { return s.member == member })
+}
+
+// sendSparseHeartbeats sends the heartbeats and pings of one interval. While this node or the cluster is in an unusual
+// state, all members get heartbeats.
+func (m *Machine) sendSparseHeartbeats() {
+	d, heartbeat := &m.distant, m.currentHeartbeat()
+	unusual := heartbeat.Full || heartbeat.Restoring || m.stopping || !m.configuration.AllReplicasServing()
+	rollCall := d.rollCall && m.mono >= d.nextRollCall
+	if d.turn++; rollCall {
+		d.rollCall, d.nextRollCall = false, m.mono+m.config.SuspectAfter
+	}
+	for at, i := range m.others {
+		distant, p := m.isDistant(i), &m.peers[i]
+		if !distant || unusual {
+			m.sendToMember(i, 0, heartbeat)
+		}
+		if !distant {
+			continue
+		}
+		hasTurn := at == (m.self+d.turn)%len(m.others)
+		if hasTurn {
+			m.sendNotice(i, p.estimatePeerClockAt(m.mono), !p.isCurrentClockKnown())
+		}
+		p.awaited = p.awaited || hasTurn || rollCall || !m.canPeerAcceptWrites(i) || p.restoring || !p.restoreStateKnown || p.epoch < m.configuration.Epoch
+		if p.awaited {
+			m.sendToMember(i, 0, &wire.Ping{})
+		} else {
+			m.detector.MarkHeardFrom(i, m.mono)
+		}
+	}
+}
+
+// reportSilentNeighbor makes all members check each other, because the neighbor may be only one of many nodes behind a
+// partition.
+func (m *Machine) reportSilentNeighbor() {
+	m.distant.rollCall = true
+	m.broadcast(&wire.Ping{RollCall: true})
+}
+
+func (m *Machine) receivePing(from int, ping *wire.Ping) {
+	m.distant.rollCall = m.distant.rollCall || ping.RollCall
+	if p := &m.peers[from]; m.mono >= p.nextPongAt { // delayed pings arrive in a burst
+		p.nextPongAt = m.mono + m.config.HeartbeatInterval/2
+		m.sendToMember(from, 0, m.currentHeartbeat())
+	}
+}
