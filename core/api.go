@@ -21,6 +21,8 @@ type Config struct {
 
 	// Location is the node's zone and region. Shards and voters are spread over the locations of the members.
 	Location view.Location
+	// LeaderRegion is the region whose nodes should lead the shard logs, or "". It should be the same on all nodes.
+	LeaderRegion string
 
 	// Entropy is fresh randomness for this boot, of which at least 128 bits must be unpredictable. It seeds all jitter
 	// and, for a node with an empty disk, the node's random incarnation id.

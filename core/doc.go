@@ -106,7 +106,7 @@
 //	discovery.go       finding nodes that were away or deleted, or have the disk of another cluster
 //	config_log.go      running Raft, proposals, compaction
 //	config_apply.go    adopting a new configuration, and rerouting calls
-//	location.go        this node's zone and region; choosing the nearest replica
+//	location.go        this node's zone and region; choosing the nearest replica, and the region of leaders
 //	upgrade.go         the upgrade from release 0.4.0, and what that release leaves behind
 //	admin_request.go   membership and reshard requests; rollback of a stalled reshard
 //	member_removal.go  expelling a leaving member

@@ -21,7 +21,7 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
 	start := pl.nearestFrom(members, int(c.slot)) + tries
 	if c.condition.Asked {
-		start = 0 // the first owner usually leads the log
+		start = max(0, slices.IndexFunc(members, pl.isInLeaderRegion)) // this owner usually leads the log
 	}
 	full = -1
 	for i := range members {

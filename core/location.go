@@ -1,6 +1,8 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -37,4 +39,37 @@ func (pl *placement) nearestFrom(members []int, start int) int {
 		}
 	}
 	return nearest
+}
+
+// isInLeaderRegion reports whether a member is in the preferred region for leaders. Without a preference, all are.
+func (pl *placement) isInLeaderRegion(member int) bool {
+	return pl.config.LeaderRegion == "" || pl.configuration.Members[member].Location.Region == pl.config.LeaderRegion
+}
+
+// leaderRank orders the members by their claim to lead a shard's log. The lowest rank comes first.
+func (pl *placement) leaderRank(member int) int {
+	if pl.isInLeaderRegion(member) {
+		return member
+	}
+	return member + len(pl.configuration.Members)
+}
+
+// yieldToLeaderRegion makes a leader outside the preferred region step down between two entries, if a voter in that
+// region has acknowledged an entry of this term. All voters then send their commands there, which makes it campaign.
+func (s *shardLogs) yieldToLeaderRegion(l *shardLog) (yielded bool) {
+	if s.isInLeaderRegion(s.self) || l.hasWork() {
+		return false
+	}
+	next := s.preferredCandidate(l)
+	if !s.isInLeaderRegion(next) || termOf(l.voters[slices.Index(l.Voters, s.incarnationOf(next))].match) != l.term {
+		return false
+	}
+	s.stepDown(l)
+	l.leader = s.incarnationOf(next)
+	for voter := range l.Voters {
+		if member := s.memberOfVoter(l, voter); member >= 0 {
+			s.sendLeaderHint(l, member)
+		}
+	}
+	return true
 }

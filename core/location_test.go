@@ -51,3 +51,50 @@ func TestRequestsStayInTheirZone(t *testing.T) {
 		}
 	}
 }
+
+// newRegionalCluster starts one shard with n1 to n3 in the region "west", and n4 and n5 in "east", which should lead.
+func newRegionalCluster(t *testing.T) *cluster {
+	c := newCluster(t, 5, 1, func(config *core.Config) {
+		if config.Location.Region, config.LeaderRegion = "west", "east"; config.Address > "n3" {
+			config.Location.Region = "east"
+		}
+	})
+	c.advance(3 * time.Second)
+	return c
+}
+
+func TestLocalWriteConcern(t *testing.T) {
+	for _, test := range []struct {
+		down []string
+		want wire.Status
+	}{{[]string{"n3", "n4", "n5"}, wire.StatusCreated}, {[]string{"n2", "n3"}, wire.StatusUnconfirmed}} {
+		c := newRegionalCluster(t)
+		for _, name := range test.down {
+			c.crash(name)
+		}
+		id := c.do("n1", core.Request{Op: wire.OpPut, Key: "k", Value: []byte("1"), Copies: core.CopiesLocal})
+		if c.advance(6 * time.Second); c.replies[id].Status != test.want {
+			t.Errorf("without %v: got %v, want %v", test.down, c.replies[id].Status, test.want)
+		}
+	}
+}
+
+func TestLeaderReturnsToItsRegion(t *testing.T) {
+	c := newRegionalCluster(t)
+	wantLeader := func(name string) {
+		t.Helper()
+		c.advance(3 * time.Second)
+		for range 3 {
+			c.wantReplayed(wire.Write{RequireQuorum: true, Changes: []wire.Change{{Key: "n", Action: wire.Add, Amount: 1}}}, false)
+		}
+		if log, _ := c.nodes[name].machine.LeadsLog(); log == 0 {
+			t.Errorf("%s is not the leader", name)
+		}
+	}
+	wantLeader("n4")
+	c.crash("n4")
+	c.crash("n5")
+	wantLeader("n1")
+	c.restart("n5")
+	wantLeader("n5")
+}

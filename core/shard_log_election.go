@@ -77,15 +77,15 @@ func (s *shardLogs) availableLeader(l *shardLog) int {
 	return -1
 }
 
-// preferredCandidate returns the member that should campaign if the log has no leader: the first available voter.
-// Agreeing on one avoids split votes.
+// preferredCandidate returns the member that should campaign if the log has no leader: the first available voter in
+// the preferred region, or else in any region. Agreeing on one avoids split votes.
 func (s *shardLogs) preferredCandidate(l *shardLog) int { return s.firstVoterBesides(l, -1) }
 
 // firstVoterBesides returns the member index of the first available voter other than the member except.
 func (s *shardLogs) firstVoterBesides(l *shardLog, except int) int {
 	first := s.self
 	for _, voter := range l.Voters {
-		if member := s.configuration.MemberOf(voter); member >= 0 && member < first && member != except && s.canPeerAcceptWrites(member) {
+		if member := s.configuration.MemberOf(voter); member >= 0 && s.leaderRank(member) < s.leaderRank(first) && member != except && s.canPeerAcceptWrites(member) {
 			first = member
 		}
 	}

@@ -112,7 +112,7 @@ func (j *joint) respondWithDecision(d *hidden.Decision, r callResult) {
 func (j *joint) complete(d *hidden.Decision, commit, response callResult) {
 	c := j.changer.configuration
 	mayHaveLearners := c != nil && !c.AllReplicasServing() // they count as replicas, but not in a quorum
-	keys, needed := d.Keys, j.copies == CopiesAll || j.copies == CopiesMajority && (j.Alone || mayHaveLearners)
+	keys, needed := d.Keys, j.copies == CopiesAll || j.copies == CopiesLocal || j.copies == CopiesMajority && (j.Alone || mayHaveLearners)
 	if needed && d.Attempt.Arbiter == hidden.ByLog {
 		keys = nil
 		for i := range j.Changes {
@@ -185,8 +185,8 @@ func (e *internalTask) finishCommit(pl *placement, d *hidden.Decision, keys []st
 	byLog := d.Attempt.Arbiter == hidden.ByLog
 	if byLog {
 		context = d.Context // the response's context includes the request's, which may be later than the commit
-	} else if d.Attempt.NeedsQuorum() { // an intent that a quorum has needs its decision until a quorum has its end
-		copies = max(copies, CopiesMajority)
+	} else if d.Attempt.NeedsQuorum() && copies != CopiesAll { // an intent that a quorum has needs its decision until a quorum has its end
+		copies = CopiesMajority
 	}
 	e.resolve(pl, keys, d.Attempt, d.Context.Clock, context, copies, func(r callResult) {
 		if then(r.status.Succeeded()); r.status.Succeeded() && len(d.Keys) > 0 {

@@ -22,6 +22,7 @@ const (
 	CopiesOne      WriteConcern = iota
 	CopiesMajority              // more than half of the replicas: the write survives the loss of all others
 	CopiesAll                   // every replica, including those that are down
+	CopiesLocal                 // more than half of the replicas in the region of the node that receives the request
 )
 
 // writeConcernTracker holds responses until their write concern is met.
@@ -73,11 +74,24 @@ func (cf *writeConcernTracker) isCommitQuorumAMajority(c *call, dot causal.Dot) 
 	return l != nil && l.Stage == view.Serving && len(l.Voters)/2 >= len(cf.replicaMembersFor(c))/2
 }
 
+// countedReplicas returns the members that count toward the write concern of c. For CopiesLocal those are the replicas
+// in this node's region, unless it has none.
+func (cf *writeConcernTracker) countedReplicas(c *call) []int {
+	replicas, members := cf.replicaMembersFor(c), cf.configuration.Members
+	if c.copies == CopiesLocal {
+		isRemote := func(i int) bool { return members[i].Location.Region != members[cf.self].Location.Region }
+		if local := slices.DeleteFunc(slices.Clone(replicas), isRemote); len(local) > 0 {
+			return local
+		}
+	}
+	return replicas
+}
+
 // countReplicas returns the number of replicas known to hold the write durably, and the number that c requires. If the
 // write's replica id has retired, all replicas have the write. The exception is a writer that was removed or lost its
 // data before the response, whose write may be lost.
 func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want int) {
-	replicas := cf.replicaMembersFor(c)
+	replicas := cf.countedReplicas(c)
 	writer := cf.configuration.Assignment(r.dot.Replica)
 	if writer != nil {
 		c.writer = writer.Life
@@ -94,9 +108,9 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 		}
 	}
 	want = max(1, len(replicas)) // there may be no replicas left
-	if c.copies == CopiesMajority {
+	if c.copies == CopiesMajority || c.copies == CopiesLocal {
 		want = len(replicas)/2 + 1
-		if len(owners) > 0 { // the barrier of a command queries only owners, so learners cannot stand in for them
+		if len(owners) > 0 && c.copies == CopiesMajority { // the barrier of a command queries only owners, so learners cannot stand in for them
 			want = max(want, have-ownersHave+len(owners)/2+1)
 		}
 	}
@@ -120,7 +134,7 @@ func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.
 // request at a time, which serves all waiting writes; writes that arrive meanwhile trigger the next request as soon as
 // it responds. A replica that does not have the write when it responds confirms it in a later heartbeat.
 func (cf *writeConcernTracker) pollReplicas(c *call) {
-	for _, i := range cf.replicaMembersFor(c) {
+	for _, i := range cf.countedReplicas(c) {
 		p := &cf.peers[i]
 		if i == cf.self || cf.isWriteDurableAt(i, c, c.result.dot) {
 			continue
@@ -176,7 +190,7 @@ func (cf *writeConcernTracker) markUnconfirmed(c *call, r *callResult) {
 	cf.probe(ProbeUnconfirmed)
 	r.status = wire.StatusUnconfirmed
 	r.reason = fmt.Sprintf("The write took effect, but only %d of its %s confirmed it; %d were requested. It may still reach the others",
-		have, formatReplicaCountWithVerb(len(cf.replicaMembersFor(c))), want)
+		have, formatReplicaCountWithVerb(len(cf.countedReplicas(c))), want)
 	if have == 0 && cf.configuration.HasEnded(c.writer) {
 		r.reason = reasonMayBeLost
 	}

@@ -916,7 +916,7 @@ components:
     ShardId: {type: string, pattern: "^[1-9][0-9]*$"}
     Expires: {type: string, format: date-time, description: When the key expires. Absent if it never does.}
     TTL: {type: integer, minimum: 1, maximum: 4294967295, description: The time to live of the key in seconds.}
-    W: {type: string, enum: ["1", majority, all], description: How many replicas must have the write before the response.}
+    W: {type: string, enum: ["1", local, majority, all], description: How many replicas must have the write before the response.}
     Quorum:
       type: boolean
       description: >-
@@ -1136,6 +1136,8 @@ components:
             properties:
               address: {$ref: "#/components/schemas/Address"}
               shard-id: {type: string, description: Empty if the node has no shard.}
+              zone: {type: string}
+              region: {type: string}
     Status:
       type: object
       required: [message, address, serving, members]

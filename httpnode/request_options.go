@@ -266,7 +266,7 @@ func (opts *requestOptions) setWriteOption(kind optionKind, name, text string) {
 }
 
 func (opts *requestOptions) setWriteConcern(text string) {
-	copies, known := map[string]core.WriteConcern{"1": core.CopiesOne, "majority": core.CopiesMajority, "all": core.CopiesAll}[strings.ToLower(text)]
+	copies, known := map[string]core.WriteConcern{"1": core.CopiesOne, "local": core.CopiesLocal, "majority": core.CopiesMajority, "all": core.CopiesAll}[strings.ToLower(text)]
 	switch {
 	case !known:
 		opts.recordError("Write concern w is not 1, majority or all")

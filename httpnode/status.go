@@ -153,6 +153,10 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 	for i := range s.Members {
 		if m := &s.Members[i]; s.Serving && m.Up {
 			text = appendJSONString(append(append(text, separator...), `{"address":`...), m.Address)
+			if m.Zone+m.Region != "" {
+				text = appendJSONString(append(text, `,"zone":`...), m.Zone)
+				text = appendJSONString(append(text, `,"region":`...), m.Region)
+			}
 			text = append(appendJSONString(append(text, `,"shard-id":`...), m.Shard), '}')
 			separator = ","
 		}
