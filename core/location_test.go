@@ -98,3 +98,18 @@ func TestLeaderReturnsToItsRegion(t *testing.T) {
 	c.restart("n5")
 	wantLeader("n5")
 }
+
+// A node that changes its zone after its bootstrap vote keeps that vote, and reports the new zone later.
+func TestZoneChangesDuringBootstrap(t *testing.T) {
+	c := newCluster(t, 3, 1, func(config *core.Config) { config.Location.Zone = config.Address })
+	c.cut["*->* vote"] = true
+	c.advance(time.Second)
+	c.crash("n1")
+	c.nodes["n1"].config.Location.Zone = "new"
+	c.restart("n1")
+	clear(c.cut)
+	c.advance(5 * time.Second)
+	if got := c.nodes["n2"].machine.Configuration(); got.Members[0].Location.Zone != "new" || got.Epoch != 2 {
+		t.Errorf("n1 is in zone %v in epoch %d", got.Members[0].Location, got.Epoch)
+	}
+}

@@ -92,7 +92,9 @@ func (m *Machine) validateRestoredState() error {
 		// the old vote while this node casts a new one.
 		addresses := make([]string, len(m.restoredVote.Founders))
 		for i, f := range m.restoredVote.Founders {
-			addresses[i] = f.Address
+			if addresses[i] = f.Address; f.Life == own.Life {
+				own.Location = f.Location // it keeps the location of its vote until the bootstrap
+			}
 		}
 		count := m.restoredVote.ShardCount
 		if !forming.SameView(addresses, m.config.View) || !slices.Contains(m.restoredVote.Founders, own) ||

@@ -21,6 +21,7 @@ var mixedRows = []struct {
 	{mixed.Scenario{ID: "mixed-five", Nodes: 5, Shards: 1}, 0, "the same on one shard of five nodes, where the leader and one follower are not a quorum"},
 	{mixed.Scenario{ID: "mixed-links", Nodes: 6, Shards: 2, CutsLinks: true}, 60, "the same as mixed, with single links failing in the middle of transactions"},
 	{mixed.Scenario{ID: "mixed-limited", Nodes: 6, Shards: 2, Limited: true}, 60, "the same as mixed, with low limits on log entries, terms and replication buffers"},
+	{mixed.Scenario{ID: "mixed-regions", Nodes: 9, Shards: 3, Regions: 3}, 60, "the same on three shards that span three distant regions, one of which fails"},
 }
 
 // findMixed returns the mixed scenario with a name, or nil.
@@ -34,7 +35,7 @@ func findMixed(name string) lab.System {
 }
 
 // swarmMixedNames are the mixed scenarios that a random choice picks from. A repeated name is picked more often.
-var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five"}
+var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five", "mixed-regions"}
 
 // pickMixed returns a mixed scenario for one in oneIn seeds, and otherwise nil.
 func pickMixed(seed, oneIn uint64) lab.System {

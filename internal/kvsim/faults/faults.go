@@ -12,11 +12,12 @@ import (
 
 // Shape describes the cluster and the phases of a run.
 type Shape struct {
-	Nodes, Shards int         // at the start; each shard is a contiguous group of nodes
-	From, To      netsim.Time // the period of the random faults
-	Round         netsim.Time // the time between two bursts of operations, of which the first is at From
-	Heals         netsim.Time // the end of the outage of a minority, which starts just before the last burst
-	CutsLinks     bool        // the random faults are those of linkFailures
+	Nodes, Shards int              // at the start; each shard is a contiguous group of nodes
+	Regions       []netsim.NodeSet // if there are any, the shards are spread over them instead
+	From, To      netsim.Time      // the period of the random faults
+	Round         netsim.Time      // the time between two bursts of operations, of which the first is at From
+	Heals         netsim.Time      // the end of the outage of a minority, which starts just before the last burst
+	CutsLinks     bool             // the random faults are those of linkFailures
 }
 
 const milli = netsim.Millisecond
@@ -55,6 +56,13 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 			schedule = append(schedule, netsim.Fault{Kind: netsim.Isolate, Nodes: node, Peers: all &^ node, At: at - before, For: before + milli})
 		}
 		schedule = append(schedule, netsim.Fault{Kind: netsim.Wipe, Nodes: node, At: at, For: draw.Between(100*milli, netsim.Second)})
+	}
+	if len(s.Regions) > 0 { // a whole region fails
+		f := outage(&draw, s, 0, lastBurst, s.Heals-lastBurst)
+		if f.Nodes = s.Regions[draw.Below(uint64(len(s.Regions)))]; f.Kind == netsim.Isolate {
+			f.Peers = all &^ f.Nodes
+		}
+		return append(schedule, f)
 	}
 	size := s.Nodes / s.Shards
 	for first := 0; first < s.Nodes && size >= 3; first += size {

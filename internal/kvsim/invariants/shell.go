@@ -183,7 +183,9 @@ func (s *Scenario) varyNodeSettings(seed netsim.Seed, node int, c *core.Config) 
 func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 	draw := seed.Stream("limits", uint64(node))
 	l.OrderKept = cmp.Or(l.OrderKept, draw.Between(100*netsim.Millisecond, 10*netsim.Second).Duration())
-	l.FullMesh = cmp.Or(l.FullMesh, 4)
+	if seed%4 == 1 { // the same on all nodes
+		l.FullMesh = cmp.Or(l.FullMesh, 4)
+	}
 	l.BriefWindow = cmp.Or(l.BriefWindow, 10*time.Second)
 	l.ResendPerByte = cmp.Or(l.ResendPerByte, time.Nanosecond)
 	for _, limit := range []struct {

@@ -97,7 +97,8 @@ func validate(c *lab.Case) error {
 }
 
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
-// session, one in a fresh session at each node, and one of each key by a command.
+// session, one in a fresh session at each node, and one of each key by a command. Last, a client waits for the lease,
+// which has expired by then, so earlier waiters must not block it.
 func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 	plan := slices.Clone(c.Operations)
 	for i := range workload.Clients + s.Nodes {
@@ -112,7 +113,7 @@ func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 			Request: workload.Request{Kind: workload.Write, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}},
 		})
 	}
-	return plan
+	return append(plan, lab.Operation{Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Wait}})
 }
 
 func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
@@ -124,11 +125,15 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	return netsim.Config[shell.Packet]{
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
+		Links:   r.links(20 * milli), // in proportion to the short timeouts
 		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
 		Encode:  shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,
 		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 			if int(b.ID) >= r.Nodes {
 				return workload.NewClient(&r.log, r.plan, int(b.ID)-r.Nodes)
+			}
+			if r.Regions > 0 {
+				config.Location.Region = fmt.Sprint(r.regionOf(int(b.ID)))
 			}
 			return shell.Boot(b, config, func(n *shell.Node) { r.afterStep(int(b.ID), n) })
 		},

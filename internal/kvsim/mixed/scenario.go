@@ -26,6 +26,8 @@ import (
 type Scenario struct {
 	ID            string
 	Nodes, Shards int
+	// Regions, if not zero, divides the nodes into that many contiguous groups, with slow links between them.
+	Regions int
 	// Limited lowers the limits of the shards' logs and of replication further.
 	Limited bool
 	// CutsLinks replaces the random faults with failures of single links.
@@ -72,9 +74,9 @@ func (s Scenario) Cast() lab.Cast {
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
 	schedule := faults.Generate(netsim.Seed(seed), faults.Shape{
-		Nodes: s.Nodes, Shards: s.Shards, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
+		Nodes: s.Nodes, Shards: s.Shards, Regions: s.regions(), From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
 	})
-	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes}
+	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, HasRegions: s.Regions > 0}
 	for _, f := range schedule {
 		if f.At+f.For == outageEnd {
 			shape.Failing |= f.Nodes
@@ -120,10 +122,32 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 			Contended: count(1, 2), Sorted: count(2, 12), Listed: count(1, 6), Lapses: count(1, 4), Expired: count(1, 2), Tombstones: count(1, 3),
 		}
 	}
+	if s.Regions > 0 { // the last region does not exist
+		c.LeaderRegion, c.Limits.FullMesh = fmt.Sprint(draw.Below(uint64(s.Regions+1))), count(4, 12)
+	}
 	if s.Limited {
 		c.Limits.Uncommitted, c.Limits.TermWrites, c.Limits.Executed = count(1, 4), count(10, 200), count(8, 32)
 		c.MaxBufferedSize = count(600, 2600)
 	}
 	c.Limits.BriefWindow = millis(8000, 10_000) // clients retry for half of it, which covers workload.LongTimeout
 	return c
+}
+
+func (s Scenario) regionOf(node int) int { return node * s.Regions / s.Nodes }
+
+// regions returns the nodes of each region.
+func (s Scenario) regions() []netsim.NodeSet {
+	regions := make([]netsim.NodeSet, s.Regions)
+	for node := 0; node < s.Nodes && s.Regions > 0; node++ {
+		regions[s.regionOf(node)] |= netsim.Nodes(netsim.NodeID(node))
+	}
+	return regions
+}
+
+// links returns the links between the regions, which take the given time in each direction.
+func (s Scenario) links(latency netsim.Time) (links []netsim.Link) {
+	for _, nodes := range s.regions() {
+		links = append(links, netsim.Link{From: nodes, To: netsim.FirstNodes(s.Nodes) &^ nodes, Latency: netsim.Range{Min: latency, Max: latency}})
+	}
+	return links
 }

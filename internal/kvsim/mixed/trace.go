@@ -43,6 +43,8 @@ func describeRequest(call *oracle.Call, a *workload.Attempt) string {
 	text := "read " + strings.Join(call.Keys, " ")
 	if call.Changes != nil {
 		text = workload.FormatChanges(call.Changes)
+	} else if call.Keys == nil {
+		text = "wait"
 	}
 	if call.ID != "" {
 		text += ", id=" + call.ID
@@ -53,7 +55,7 @@ func describeRequest(call *oracle.Call, a *workload.Attempt) string {
 	if call.RequireQuorum {
 		text += ", quorum"
 	}
-	text += map[core.WriteConcern]string{core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
+	text += map[core.WriteConcern]string{core.CopiesLocal: ", w=local", core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
 	if a.Request.Tokens == "" {
 		text += ", no token"
 	}

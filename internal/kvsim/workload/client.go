@@ -249,7 +249,9 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	}
 	call := &c.log.Calls[c.call]
 	call.Returned, c.log.Attempts[c.call].Response = now.Duration(), response
-	if response != nil {
+	if response != nil && t.Kind == Wait {
+		decodeWait(response, &t.Request, call)
+	} else if response != nil {
 		decode(response, op, call, c.start)
 	}
 	retry := call.Status == oracle.Rejected

@@ -17,13 +17,10 @@ import (
 // encode returns the request that httpnode would pass to the machine for a call.
 func encode(call *oracle.Call, planned *Request) *shell.Request {
 	r := &shell.Request{}
-	switch planned.Concern {
-	case "majority":
-		r.Copies = core.CopiesMajority
-	case "all":
-		r.Copies = core.CopiesAll
-	}
+	r.Copies = map[string]core.WriteConcern{"local": core.CopiesLocal, "majority": core.CopiesMajority, "all": core.CopiesAll}[planned.Concern]
 	switch {
+	case planned.Kind == Wait:
+		r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &wire.Write{Changes: []wire.Change{{Key: "l0", Action: wire.Wait, Ticket: planned.ticket}}})
 	case planned.Kind == Reshard:
 		r.Op, r.Count = wire.OpReshard, planned.Shards
 	case planned.Kind == List, planned.Kind == Watch:
@@ -141,6 +138,16 @@ func decode(r *shell.Response, op core.Op, call *oracle.Call, start time.Time) {
 				result.Expires = time.UnixMilli(e.Expires.Millis()).Sub(start)
 			}
 			call.Results = append(call.Results, result)
+		}
+	}
+}
+
+// decodeWait is like decode, for a Wait. To the oracle that is a read of no keys, which is rejected until it is ready.
+func decodeWait(r *shell.Response, planned *Request, call *oracle.Call) {
+	call.Status = oracle.Rejected
+	if outcome, _ := wire.ReadOutcome(r.Value); len(outcome.Effects) == 1 {
+		if planned.ticket, _ = strconv.ParseUint(string(outcome.Effects[0].Value), 10, 64); outcome.Effects[0].Status == wire.StatusNotFound {
+			call.Status = oracle.OK
 		}
 	}
 }

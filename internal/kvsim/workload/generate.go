@@ -28,6 +28,8 @@ type Shape struct {
 	Round    netsim.Time    // the time between two bursts of them
 	Probe    netsim.Time    // when each client sends a few more in fresh sessions, to check liveness
 	Failing  netsim.NodeSet // the nodes that faults take out at the start of the last round
+
+	HasRegions bool // some writes use w=local
 }
 
 // ClientName returns the name of a client: A, B, …
@@ -189,6 +191,9 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		g.add(o, r)
 		return
 	}
+	if key[0] == 'l' && o.Timeout < LongTimeout/4 { // the lease may stay held, so a wait need not succeed
+		g.add(o, Request{Kind: Wait})
+	}
 	r, keys, name := Request{Kind: Write, Fresh: fresh}, []string{key}, g.nextName(o.Client)
 	if g.Chance(g.transactions) {
 		keys = g.severalKeys(key)
@@ -198,7 +203,9 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	}
 	r.Quorum = len(keys) > 1 && !oracle.NeedsQuorum(r.Changes) && g.Below(3) == 0
 	if g.Chance(g.concerns) {
-		r.Concern = pick(g, "majority", "majority", "all")
+		if r.Concern = pick(g, "majority", "majority", "all"); g.HasRegions && g.Below(3) == 0 {
+			r.Concern = "local"
+		}
 	}
 	if g.Chance(g.ids) {
 		r.ID = pick(g, AutoID, name)

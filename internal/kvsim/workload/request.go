@@ -32,6 +32,7 @@ const (
 	Watch   Kind = "watch"   // reads all keys by updating the session's copy with the events since its last watch
 	Write   Kind = "write"   // applies Changes atomically
 	Resend  Kind = "resend"  // repeats the client's write with the idempotency key ID
+	Wait    Kind = "wait"    // waits for its turn to acquire the lease
 	Reshard Kind = "reshard" // changes the number of shards
 )
 
@@ -47,14 +48,15 @@ type Request struct {
 	Keys     []string
 	Changes  []oracle.Change
 	ID       string // the idempotency key: "", AutoID, or one that the application chose
-	Concern  string // the write concern: "", "1", "majority" or "all"
+	Concern  string // the write concern: "", "1", "local", "majority" or "all"
 	Quorum   bool   // require a quorum even if the changes need none
 	Reversed bool   // Resend: list the changes in reverse order
 	Shards   int
-	Fresh    bool // start a new session first
-	Aside    bool // use a new session for this operation only
-	Once     bool // do not retry
-	Garbled  bool // also send a text that is not a token
+	ticket   uint64 // Wait: from the last response
+	Fresh    bool   // start a new session first
+	Aside    bool   // use a new session for this operation only
+	Once     bool   // do not retry
+	Garbled  bool   // also send a text that is not a token
 }
 
 var (
@@ -144,10 +146,10 @@ func Parse(words, flags []string) (r Request, err error) {
 		if r.Shards, err = strconv.Atoi(strings.Join(words, " ")); err != nil || r.Shards < 1 {
 			err = fmt.Errorf("reshard needs a positive number of shards, got %q", strings.Join(words, " "))
 		}
-	case List, Watch, Resend:
+	case List, Watch, Resend, Wait:
 		flags = slices.Concat(words, flags)
 	default:
-		err = fmt.Errorf("unknown request %q (known: read, list, watch, write, resend, reshard)", r.Kind)
+		err = fmt.Errorf("unknown request %q (known: read, list, watch, write, resend, wait, reshard)", r.Kind)
 	}
 	if err != nil {
 		return r, err
@@ -156,7 +158,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		switch name, value, _ := strings.Cut(flag, "="); {
 		case name == "id" && value != "":
 			r.ID = value
-		case name == "w" && slices.Contains([]string{"1", "majority", "all"}, value):
+		case name == "w" && slices.Contains([]string{"1", "local", "majority", "all"}, value):
 			r.Concern = value
 		case flag == "quorum":
 			r.Quorum = true
@@ -171,7 +173,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, quorum, reversed, fresh, aside, once, garbled)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()
