@@ -22,6 +22,8 @@ COPY --from=build --chown=65532:65532 /image/data /data
 COPY --from=build --chown=65532:65532 /image/doors /doors
 # Listen on all interfaces, so that published ports work even if the node's address is localhost.
 ENV DATA_DIR=/data LISTEN_ADDRESS=0.0.0.0
+# A large export sorts its keys in a temporary file, and the image has no /tmp.
+ENV TMPDIR=/data
 USER 65532:65532
 EXPOSE 8085
 # Healthy means that the node responds and has been ready at least once. The start period is long,
