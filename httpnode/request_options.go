@@ -193,8 +193,13 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 // applyToWrite copies the idempotency key, the quorum option and the write concern w=1 (one replica suffices) from the
 // options to write. Normally w=1 sets write.Alone. A write that needs a quorum, such as a conditional PUT, uses one
 // despite w=1. If such a write also has an idempotency key or the quorum option, w=1 is an error.
+//
+// A plain write with w=local and a generated idempotency key sets write.Alone too, so that it stays in its region.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
 	write.ID, write.RequireQuorum = opts.id, opts.quorum
+	if opts.copies == core.CopiesLocal && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix) {
+		write.Alone = !write.NeedsQuorum()
+	}
 	if !opts.hasCopies || opts.copies != core.CopiesOne || opts.problem != "" {
 		return
 	}
