@@ -28,6 +28,7 @@ type clusterMember struct {
 	Address string
 	Shard   string `json:"shard-id"`
 	Up      bool
+	location
 }
 
 // discoverMembersIfDue refreshes the list of cluster members in the background, if it is time for the next refresh.
@@ -43,7 +44,7 @@ func (s *Store) discoverMembers() {
 	known := s.nodes.nodesByPreference(-1)
 	found := s.fetchStatuses(known)
 	var cluster, firstNode string
-	members, reached := map[string]string{}, map[string]bool{} // members maps an address to its shard
+	members, reached := map[string]clusterMember{}, map[string]bool{} // by address
 	var others []*node
 	for i, n := range known {
 		st := found[i]
@@ -67,7 +68,7 @@ func (s *Store) discoverMembers() {
 			if _, twice := members[m.Address]; !twice && !reached[m.Address] {
 				others = append(others, &node{baseURL: scheme + "://" + m.Address, rank: rand.Uint32()})
 			}
-			members[m.Address] = m.Shard
+			members[m.Address] = m
 		}
 	}
 	for i, st := range s.fetchStatuses(others) {

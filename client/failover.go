@@ -27,7 +27,11 @@ const maxConcurrentCalls = 256
 func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse, error) {
 	sess := s.sessionOf(ctx)
 	tokens := sess.beginCall(s, r.scope)
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	timeout := s.timeout
+	if r.longPoll {
+		timeout = longPollTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel() // cancels the hedged requests of a read
 	defer sess.endCall(ctx)
 	if reason := s.nodes.configError(); reason != "" {

@@ -136,12 +136,13 @@ func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens [
 		return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
 	}
 	var query []string
-	if attempt.singleReplica {
-		query = append(query, "w=1")
-	} else if r.replicas != "" {
+	if r.replicas != "" {
 		query = append(query, "w="+r.replicas)
+	} else if attempt.singleReplica {
+		query = append(query, "w=1")
 	}
-	if r.requireQuorum {
+	// With w=local, a generated idempotency key does not imply a quorum.
+	if r.requireQuorum || r.replicas == localReplicas && attempt.id != "" && !attempt.singleReplica {
 		query = append(query, "quorum=true")
 	}
 	attempt.upload = s.uploads.allowance(ctx, len(r.body))

@@ -40,7 +40,7 @@ const (
 type writeAttempt struct {
 	id            string        // the idempotency key; "" if none
 	requireID     bool          // skip nodes that would ignore the idempotency key
-	singleReplica bool          // send w=1, so that the write needs no quorum despite its idempotency key
+	singleReplica bool          // one replica applies the write despite its idempotency key: w=1 or w=local
 	window        time.Duration // how long the idempotency key is kept; set by adaptToNode
 	upload        time.Duration // the time allowed for sending the body, in addition to maxWriteDelay
 }
@@ -71,14 +71,15 @@ func (r *request) isUnsupportedByOldNodes() bool {
 }
 
 // nextAttempt returns the parameters for the next attempt of a write. An unconditional Put or Delete asks for the
-// acknowledgment of a single replica (w=1), and so needs no quorum, as long as no earlier attempt has had an unknown
-// outcome. A quorum is always required if the caller supplied the idempotency key, because even the first attempt may
-// then repeat an earlier call.
+// acknowledgment of a single replica (w=1) or region (w=local), and so needs no quorum, as long as no earlier attempt
+// has had an unknown outcome. A quorum is always required if the caller supplied the idempotency key, because even the
+// first attempt may then repeat an earlier call.
 func (c *callState) nextAttempt() writeAttempt {
 	r := c.request
 	return writeAttempt{
 		id: c.id, requireID: r.idSource == callerIdempotencyKey || c.maybeApplied && !r.repeatable,
-		singleReplica: !r.isUnsupportedByOldNodes() && !r.needsQuorum && r.replicas == "" && r.idSource == randomIdempotencyKey && !c.maybeApplied,
+		singleReplica: !r.isUnsupportedByOldNodes() && !r.needsQuorum && (r.replicas == "" || r.replicas == localReplicas) &&
+			r.idSource == randomIdempotencyKey && !c.maybeApplied,
 	}
 }
 

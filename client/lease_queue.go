@@ -13,6 +13,9 @@ import (
 // for about a second.
 const longPollHedgeDelay = 2 * time.Second
 
+// longPollTimeout replaces Config.Patience for a waiter, because that may be too short to reach a second node.
+const longPollTimeout = 30 * time.Second
+
 // Acquire is like [Store.TryAcquire], but waits while another client holds the lease or the cluster is unavailable,
 // until ctx ends. Waiters get the lease in order of arrival, except at nodes of release 0.4.0.
 func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {

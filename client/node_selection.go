@@ -20,11 +20,15 @@ const (
 	maxWriteDelay          = 2 * time.Second  // a write that is in transit for longer must not be applied
 )
 
+// location is the zone and region of a node or of the client. Either may be empty.
+type location struct{ Zone, Region string }
+
 // node is a member of the cluster, or an address from the Config.
 type node struct {
 	baseURL      string        // scheme and host of its URLs
 	configured   bool          // it is listed in the Config
 	shard        string        // its shard; "" if none or unknown
+	location     location      // zero if none or unknown
 	latency      time.Duration // measured in the last discovery; 0 if unknown
 	avoidUntil   time.Time     // other nodes are preferred until then
 	unresponsive bool          // its last response did not arrive; it is tried last until one does
@@ -36,10 +40,11 @@ type node struct {
 	rank         uint32        // a random tie-breaker that spreads clients over equally near nodes
 }
 
-// nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, holds
-// a replica of the key, and has a low latency. All calls on a key prefer the same node, so that node already has the
-// client's writes.
+// nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, is in
+// the client's region, holds a replica of the key, is in the client's zone, and has a low latency, in that order. All
+// calls on a key prefer the same node, so that node already has the client's writes.
 type nodeSet struct {
+	here          location // of the client
 	mu            sync.Mutex
 	all           []*node
 	shards        [shard.Slots]string // the shard of each slot, learned from responses
@@ -71,12 +76,19 @@ func (s *nodeSet) nodesByPreference(slot int) []*node {
 	}
 	cost := func(n *node) (c int) {
 		if n.unresponsive {
-			c += 8
+			c += 32
 		}
 		if n.avoidUntil.After(now) {
-			c += 4
+			c += 16
+		}
+		remote := s.here.Region != "" && n.location.Region != s.here.Region
+		if remote {
+			c += 8
 		}
 		if n.shard != owner {
+			c += 4
+		}
+		if remote || s.here.Zone != "" && n.location.Zone != s.here.Zone {
 			c += 2
 		}
 		if n.latency == 0 || n.latency > 2*nearest+time.Millisecond {
@@ -186,15 +198,16 @@ func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
 // updateFromMemberLists updates the set of known nodes from the member lists that the nodes reported. statuses[i] is
 // the status of nodes[i], or nil if that node did not respond. A discovered node that did not respond is dropped,
 // unless no node reported any members: the whole cluster may then be down, and any node may be the first to come back.
-func (s *nodeSet) updateFromMemberLists(nodes []*node, statuses []*clusterStatus, shardByAddress map[string]string) {
+func (s *nodeSet) updateFromMemberLists(nodes []*node, statuses []*clusterStatus, byAddress map[string]clusterMember) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all = s.all[:0]
 	for i, n := range nodes {
 		if statuses[i] != nil {
-			n.shard = shardByAddress[statuses[i].Address]
+			member := byAddress[statuses[i].Address]
+			n.shard, n.location = member.Shard, member.location
 		}
-		if n.configured || statuses[i] != nil || len(shardByAddress) == 0 {
+		if n.configured || statuses[i] != nil || len(byAddress) == 0 {
 			s.all = append(s.all, n)
 		}
 	}

@@ -23,6 +23,10 @@ type Config struct {
 	TLS       *tls.Config       // sets the trusted CAs (default: the system's); if set, host:port implies https
 	Transport http.RoundTripper // if set, replaces the built-in transport, and TLS only selects https
 	Patience  time.Duration     // timeout of a call, including retries (default 30 s); its context may end it sooner
+
+	// Zone and Region are the client's location, named as in the nodes' settings ZONE and REGION. The client prefers
+	// the nodes in its region, among those the replicas of a key, and among those the ones in its zone.
+	Zone, Region string
 }
 
 // Store is a client for one cluster. It is safe for concurrent use. It runs up to 256 calls at a time, and queues the
@@ -83,6 +87,7 @@ func New(config Config) (*Store, error) {
 		}
 		s.nodes.addConfiguredNode(base)
 	}
+	s.nodes.here = location{Zone: config.Zone, Region: config.Region}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }

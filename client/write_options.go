@@ -76,10 +76,19 @@ func conditionOption(header, value string) Option {
 // WaitForMajority makes a write wait until a majority of the replicas have stored it.
 func WaitForMajority() Option { return writeConcernOption("majority") }
 
+// WaitForLocalMajority makes a write wait until a majority of the replicas in one region have stored it. That is the
+// region of the node that receives the write, so set [Config].Region. An unconditional Put or Delete does not wait for
+// other regions, unless it is retried or has the option [IdempotencyKey].
+//
+// Nodes of release 0.4.0 do not support this option, and reject the write as [Invalid].
+func WaitForLocalMajority() Option { return writeConcernOption(localReplicas) }
+
+const localReplicas = "local"
+
 // WaitForAllReplicas makes a write wait until all replicas have stored it, including replicas that are currently down.
 func WaitForAllReplicas() Option { return writeConcernOption("all") }
 
-// writeConcernOption returns an Option that makes a write wait for the given replicas: "majority" or "all".
+// writeConcernOption returns an Option that makes a write wait for the given replicas: "local", "majority" or "all".
 func writeConcernOption(replicas string) Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.replicas = replicas }}
 }

@@ -13,13 +13,11 @@ import threading
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator
 from concurrent import futures
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._cancel import canceled, raise_if_canceled
 from ._change import Change, Result
 from ._entry import Entry, Page
-from ._errors import OutcomeUnknown, Unavailable
 from ._http import TICK
 from ._lease import Lease
 from ._nodes import MAX_CALLS
@@ -110,9 +108,9 @@ class AsyncStore:
 
     def __init__(
         self, nodes: str | Iterable[str], *, secret: str = "", tls: ssl.SSLContext | None = None,
-        timeout: float = 30.0, discover: bool = True,
+        timeout: float = 30.0, discover: bool = True, zone: str = "", region: str = "",
     ) -> None:
-        self._store = Store(nodes, secret=secret, tls=tls, timeout=timeout, discover=discover)
+        self._store = Store(nodes, secret=secret, tls=tls, timeout=timeout, discover=discover, zone=zone, region=region)
         self._pool = futures.ThreadPoolExecutor(MAX_THREADS, "sequitur")
 
     def close(self) -> None:
@@ -205,8 +203,8 @@ class AsyncLease:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        with suppress(Unavailable, OutcomeUnknown):  # the key expires by itself
-            await self.release()
+        self.ended.set()
+        await asyncio.wrap_future(_spawn(self._lease.__exit__))  # unlike _run, this finishes if the task is canceled
 
 
 class AsyncWatch:
@@ -214,7 +212,7 @@ class AsyncWatch:
 
     def __init__(self, watch: Watch) -> None:
         self._watch = watch
-        self._pending: futures.Future[Step | None] | None = None
+        self._pending: asyncio.Task[Step | None] | None = None
         self._close = weakref.finalize(self, watch.__exit__)
 
     @property
@@ -229,9 +227,10 @@ class AsyncWatch:
 
     async def __anext__(self) -> Step:
         watch = self._watch  # the thread must not keep self alive
-        self._pending = self._pending or _spawn(lambda: next(watch, None))
-        step, self._pending = await asyncio.wrap_future(self._pending), None
-        if step is None:
+        pending = self._pending = self._pending or asyncio.create_task(_run(lambda: next(watch, None)))
+        await asyncio.wait([pending])  # a canceled wait neither cancels the task nor leaves a callback on it
+        self._pending = None
+        if (step := pending.result()) is None:
             raise StopAsyncIteration
         return step
 

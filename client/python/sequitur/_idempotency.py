@@ -25,7 +25,7 @@ class RetryState:
         self.maybe_applied = False  # an earlier attempt may have been applied
         self.deadline = math.inf  # retries stop at this time
         self.settled_at = -math.inf  # after this time, no earlier attempt can still be applied
-        self.single_replica = False  # the last attempt had an idempotency key and w=1
+        self.single_replica = False  # the last attempt had an idempotency key, but needed no quorum
         self.upload = 0.0  # the time allowed for the last attempt's body, in addition to MAX_WRITE_DELAY
         self._nodes, self._request, self._size = nodes, request, len(request.body or b"")
         self._id = GENERATED_PREFIX + secrets.token_urlsafe(16) if request.id is True else request.id or ""
@@ -60,9 +60,11 @@ class RetryState:
         if self._id.startswith(GENERATED_PREFIX):
             self._window = min(self._window, GENERATED_WINDOW)
         self.upload = self._nodes.uploads.allowance(self._size, timeout - 1 - MAX_WRITE_DELAY - SETTLE_TIME)
-        self.single_replica = simple and self._window > 0 and not (request.needs_quorum or request.replicas)
-        query = {"w": "1"} if self.single_replica else {"w": request.replicas} if request.replicas else {}
-        if request.quorum:
+        w = request.replicas or "1"
+        self.single_replica = simple and self._window > 0 and not request.needs_quorum and w in ("1", "local")
+        query = {"w": w} if self.single_replica or request.replicas else {}
+        # With w=local, a generated idempotency key does not imply a quorum.
+        if request.quorum or w == "local" and self._window and not self.single_replica:
             query["quorum"] = "true"
         if node.clock_offset is not None:
             late = datetime.fromtimestamp(self._latest_arrival + node.clock_offset, timezone.utc)

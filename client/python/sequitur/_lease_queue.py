@@ -19,6 +19,7 @@ from ._request import Reply, Request
 from ._session import Session
 
 POLL_INTERVAL = 0.1  # seconds between reads of a held lease, if the node has no queue
+WAIT_TIMEOUT = 30.0  # replaces the client's timeout, which may be too short to reach a second node
 LEAVE_TIMEOUT = 0.25  # a waiter that fails to leave is soon skipped anyway
 
 
@@ -66,7 +67,7 @@ class LeaseWaiter:
     def _poll(self) -> bool:
         """Wait for up to a second, and return whether it is the caller's turn."""
         try:
-            fields = self._send("wait", min(self._timeout, self._remaining())).fields
+            fields = self._send("wait", min(WAIT_TIMEOUT, self._remaining())).fields
             self._ticket = fields["ticket"]
             return bool(fields["ready"])
         except (Invalid, Denied):  # release 0.4.0 has no queue; the next request reports any other cause

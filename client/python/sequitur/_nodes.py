@@ -33,6 +33,8 @@ class Node:
     base: str  # scheme and host of its URLs
     configured: bool = False
     shard: str = ""
+    other_region: bool = False  # the client has a region, and the node is not known to be in it
+    other_zone: bool = False  # the same for the zone
     latency: float = math.inf  # measured in the last discovery
     avoid_until: float = -math.inf  # other nodes are preferred until then
     unresponsive: bool = False  # its last response did not arrive
@@ -61,14 +63,14 @@ def parse_node_url(text: str, scheme: str) -> str:
 
 
 class Nodes:
-    def __init__(self, bases: Iterable[str], transport: Transport, discover: bool) -> None:
+    def __init__(self, bases: Iterable[str], transport: Transport, discover: bool, zone: str, region: str) -> None:
         self.transport = transport
         self.uploads = UploadTimer()
         self.queue = threading.Semaphore(MAX_CALLS)
         self.cluster_prefix = ""  # the common prefix of the cluster's tokens, once known
         self.mixed_until = -math.inf  # until then, some member is assumed not to support idempotency keys
-        self._all = [Node(base, configured=True) for base in bases]
-        self._discover = discover
+        self._all = [Node(base, configured=True, other_region=bool(region), other_zone=bool(zone)) for base in bases]
+        self._discover, self._zone, self._region = discover, zone, region
         self._owners: dict[str, str] = {}
         self._lock = threading.Lock()
         self._last_discovery = -math.inf
@@ -76,15 +78,16 @@ class Nodes:
         self._config_error = ""
 
     def order(self, key: str = "") -> list[Node]:
-        """Return the nodes in order of preference: responsive, a replica of the key, and near."""
+        """Return the nodes in order of preference: responsive, same region, a replica of the key, same zone, fast."""
         if self._config_error:
             raise Invalid(self._config_error)
         self.discover_if_due()
         nodes, now, owner = self._all, time.monotonic(), self._owners.get(key)
         near = 2 * min(node.latency for node in nodes) + 0.001
-        return sorted(
-            nodes, key=lambda n: (n.unresponsive, n.avoid_until > now, n.shard != owner, n.latency > near, n.rank)
-        )
+        return sorted(nodes, key=lambda n: (
+            n.unresponsive, n.avoid_until > now, n.other_region, n.shard != owner, n.other_zone, n.latency > near,
+            n.rank,
+        ))
 
     def record_shard(self, key: str, shard: str) -> None:
         if len(self._owners) >= MAX_CACHED_KEYS:
@@ -146,7 +149,7 @@ class Nodes:
             self._config_error = "the nodes belong to different clusters; list only the nodes of one cluster"
             return
         members = {
-            member["address"]: (node.base.partition(":")[0], member["shard-id"])
+            member["address"]: (node.base.partition(":")[0], member)
             for node, status in found.items()
             for member in status["nodes"]
         }
@@ -155,7 +158,10 @@ class Nodes:
         others = [Node(base) for base in bases - {node.base for node in known} if self._discover]
         found.update((n, s) for n, s in self._fetch_statuses(others).items() if s["cluster"] in clusters)
         for node, status in found.items():
-            node.shard = members.get(status["address"], ("", ""))[1]
+            member = members.get(status["address"], ("", {}))[1]
+            node.shard = member.get("shard-id", "")
+            node.other_region = bool(self._region) and member.get("region") != self._region
+            node.other_zone = bool(self._zone) and (node.other_region or member.get("zone") != self._zone)
         # If no node reported members, keep all nodes: any of them may be the first to come back.
         self._all = [node for node in known + others if node.configured or node in found or not members]
         self._last_discovery = time.monotonic()

@@ -31,7 +31,7 @@ LIST_PATH = "/key-value-store-keys"
 DELETE: Final = object()
 """Return this from the function passed to Store.update to delete the key."""
 
-Replicas = Literal["majority", "all"]
+Replicas = Literal["local", "majority", "all"]
 
 
 class Store:
@@ -41,6 +41,9 @@ class Store:
     from them, unless discover is false. secret is the client's secret for a secured cluster. tls sets
     the trusted CAs; if it is given, host:port implies https. timeout limits each call, including its
     retries, in seconds.
+
+    zone and region are the client's location, named as in the nodes' settings. The client prefers the
+    nodes in its region, among those the replicas of a key, and among those the ones in its zone.
 
     Each write carries a random idempotency key, and is retried until its outcome is known. Pass a
     string as id to set your own key, so that a later call with the same id receives the original
@@ -53,14 +56,14 @@ class Store:
 
     def __init__(
         self, nodes: str | Iterable[str], *, secret: str = "", tls: ssl.SSLContext | None = None,
-        timeout: float = 30.0, discover: bool = True,
+        timeout: float = 30.0, discover: bool = True, zone: str = "", region: str = "",
     ) -> None:
         given = [nodes] if isinstance(nodes, str) else nodes
         bases = [parse_node_url(text, "https" if tls else "http") for text in given]
         if not bases:
             raise Invalid("nodes must list at least one node")
         transport = Transport(_header("secret", secret.strip()), tls)
-        self._nodes = Nodes(bases, transport, discover)
+        self._nodes = Nodes(bases, transport, discover, zone, region)
         self._session = Session()
         self._timeout = positive("timeout", timeout)
 

@@ -20,7 +20,7 @@ export class RetryState {
   maybeApplied = false; // an earlier attempt may have been applied
   deadline = Infinity; // retries stop at this time
   settledAt = -Infinity; // after this time, no earlier attempt can still be applied
-  singleReplica = false; // the last attempt had an idempotency key and w=1
+  singleReplica = false; // the last attempt had an idempotency key, but needed no quorum
   upload = 0; // the time allowed for the last attempt's body, in addition to MAX_WRITE_DELAY
   readonly #size: number; // of the body, in bytes
   #id: string;
@@ -64,9 +64,10 @@ export class RetryState {
     if (this.#id.startsWith(GENERATED_PREFIX)) this.#window = Math.min(this.#window, GENERATED_WINDOW);
     const timeout = Math.min(callDeadline, this.deadline) - this.#sent;
     this.upload = this.nodes.uploads.allowance(this.#size, timeout - 1000 - MAX_WRITE_DELAY - SETTLE_TIME);
-    this.singleReplica = simple && this.#window > 0 && !needsQuorum && !replicas;
-    const query = new URLSearchParams(this.singleReplica ? { w: "1" } : replicas ? { w: replicas } : {});
-    if (quorum) query.set("quorum", "true");
+    this.singleReplica = simple && this.#window > 0 && !needsQuorum && (!replicas || replicas === "local");
+    const query = new URLSearchParams(replicas ? { w: replicas } : this.singleReplica ? { w: "1" } : {});
+    // With w=local, a generated idempotency key does not imply a quorum.
+    if (quorum || (replicas === "local" && this.#window > 0 && !this.singleReplica)) query.set("quorum", "true");
     if (node.clockOffset !== undefined) {
       query.set("until", new Date(this.#latestArrival + node.clockOffset).toISOString());
     }

@@ -11,7 +11,7 @@ const HEALTH_CHECK_TIME = 1000; // the wait before a health check, and the timeo
 const MAX_CACHED_KEYS = 10_000; // the number of keys whose shard is cached
 
 export class Node {
-  shard = "";
+  member?: Member; // undefined until it has been discovered
   latency = Infinity; // measured in the last discovery
   avoidUntil = -Infinity; // other nodes are preferred until then
   unresponsive = false; // its last response did not arrive
@@ -48,11 +48,21 @@ export class Node {
   }
 }
 
+interface Location {
+  zone?: string;
+  region?: string;
+}
+
+interface Member extends Location {
+  address: string;
+  "shard-id": string;
+}
+
 interface Status {
   address: string;
   cluster: string;
   "repeat-window-seconds"?: number;
-  nodes: { address: string; "shard-id": string }[];
+  nodes: Member[];
 }
 
 export function parseNodeUrl(text: string): string {
@@ -79,21 +89,29 @@ export class Nodes {
   #lastDiscovery = -Infinity; // Infinity while a discovery is running
   #configError = "";
 
-  constructor(bases: string[], secret: string, private readonly discover: boolean, send: typeof fetch) {
+  constructor(
+    bases: string[], secret: string, private readonly config: Location & { discover?: boolean }, send: typeof fetch,
+  ) {
     this.#all = bases.map((base) => new Node(base, true));
     this.#headers = secret ? { Authorization: "Bearer " + secret } : {};
     this.#fetch = (url, init) => send(url, init); // a browser's fetch throws if it is called as a method
   }
 
-  /** Returns the nodes in order of preference: responsive, a replica of the key, and near. */
+  /** Returns the nodes in order of preference: responsive, same region, a replica of the key, same zone, fast. */
   order(key = ""): Node[] {
     if (this.#configError) throw new StoreError("invalid", this.#configError);
     this.discoverIfDue();
     const time = now();
     const owner = this.#owners.get(key);
     const near = 2 * Math.min(...this.#all.map((node) => node.latency)) + 1;
-    const cost = (n: Node) =>
-      8 * +n.unresponsive + 4 * +(n.avoidUntil > time) + 2 * +(n.shard !== owner) + +(n.latency > near) + n.rank;
+    const { zone, region } = this.config;
+    const cost = (n: Node) => {
+      const otherRegion = Boolean(region) && n.member?.region !== region;
+      const otherZone = otherRegion || (Boolean(zone) && n.member?.zone !== zone);
+      const otherShard = !owner || n.member?.["shard-id"] !== owner;
+      const penalties = [n.unresponsive, n.avoidUntil > time, otherRegion, otherShard, otherZone, n.latency > near];
+      return penalties.reduce((sum, penalty) => 2 * sum + +penalty, 0) + n.rank;
+    };
     return [...this.#all].sort((a, b) => cost(a) - cost(b));
   }
 
@@ -165,22 +183,23 @@ export class Nodes {
       return;
     }
     const reached = new Set([...found.values()].map((status) => status.address));
-    const shards = new Map<string, string>();
+    const members = new Map<string, Member>();
     const others: Node[] = [];
     for (const [node, status] of found) {
-      for (const { address, "shard-id": shard } of status.nodes) {
+      for (const member of status.nodes) {
+        const { address } = member;
         const base = `${new URL(node.base).protocol}//${address}`;
-        const isNew = !reached.has(address) && !shards.has(address) && !known.some((n) => n.base === base);
-        if (isNew && this.discover) others.push(new Node(base));
-        shards.set(address, shard);
+        const isNew = !reached.has(address) && !members.has(address) && !known.some((n) => n.base === base);
+        if (isNew && (this.config.discover ?? true)) others.push(new Node(base));
+        members.set(address, member);
       }
     }
     for (const [node, status] of await this.#fetchStatuses(others)) {
       if (clusters.has(status.cluster)) found.set(node, status);
     }
-    for (const [node, status] of found) node.shard = shards.get(status.address) ?? "";
+    for (const [node, status] of found) node.member = members.get(status.address);
     // If no node reported members, keep all nodes: any of them may be the first to come back.
-    this.#all = [...known, ...others].filter((node) => node.configured || found.has(node) || shards.size === 0);
+    this.#all = [...known, ...others].filter((node) => node.configured || found.has(node) || members.size === 0);
   }
 
   async #fetchStatuses(nodes: Node[]): Promise<Map<Node, Status>> {

@@ -8,13 +8,17 @@ export interface Config {
   timeoutMs?: number;
   /** If `false`, the client uses only the given nodes. */
   discover?: boolean;
+  /** The client's region, named as in the nodes' setting `REGION`. It prefers the nodes there to all others. */
+  region?: string;
+  /** The client's zone, named as in the nodes' setting `ZONE`. Among the replicas of a key, it prefers those there. */
+  zone?: string;
   /** Replaces the global `fetch`, for example to trust another CA. */
   fetch?: typeof fetch;
 }
 
 export interface WriteOptions extends CallOptions {
   /** How many replicas must have the write on disk before the call returns. */
-  replicas?: "majority" | "all";
+  replicas?: "local" | "majority" | "all";
   /**
    * The idempotency key. By default each write has a random one, and is retried until its outcome is
    * known. Set your own so that a later call with the same id receives the original response. With

@@ -34,7 +34,7 @@ export class Store {
     if (this.#given.length === 0) throw new StoreError("invalid", "nodes must list at least one node");
     positive("timeoutMs", config.timeoutMs ?? 1);
     const secret = header("secret", config.secret?.trim() ?? "");
-    this.#nodes = new Nodes(this.#given, secret, config.discover ?? true, config.fetch ?? fetch);
+    this.#nodes = new Nodes(this.#given, secret, this.#config, config.fetch ?? fetch);
   }
 
   /** Returns a client that shares this one's nodes but has a new session, starting from `seen`. */
@@ -149,7 +149,9 @@ export class Store {
     if (waitMs <= 0) return tryAcquire();
     encode(key, [{ key, lease: holder, ttl: seconds(ttl) }, ...changes].map(fieldsOf)); // fail before the wait
     const wait = new Scope(signal, waitMs);
-    const call = (request: Request, until: AbortSignal) => this.#leaseSession().#call(request, { signal: until });
+    // The client's own timeout may be too short for a waiter to reach a second node.
+    const call = (request: Request, until: AbortSignal) =>
+      this.#leaseSession().#call(request, { signal: until }, DEFAULT_TIMEOUT);
     const waiter = new LeaseWaiter(call, key, wait.signal);
     // If an attempt with an unknown outcome has acquired only the lease, it simply expires.
     return waiter.acquire(tryAcquire, changes.length === 0).finally(() => wait.end());
@@ -242,8 +244,9 @@ export class Store {
     }
   }
 
-  async #call(request: Request, { signal }: CallOptions): Promise<Reply> {
-    const timeout = this.#config.timeoutMs ?? DEFAULT_TIMEOUT;
+  async #call(
+    request: Request, { signal }: CallOptions, timeout = this.#config.timeoutMs ?? DEFAULT_TIMEOUT,
+  ): Promise<Reply> {
     const scope = new Scope(signal, timeout);
     try {
       return await new Call(this.#nodes, this.#session, request, scope.signal, now() + timeout).run();

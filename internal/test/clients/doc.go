@@ -21,6 +21,7 @@
 //	values_test.go        cases: tags, comparison by value, expiry, large values
 //	snapshots_test.go     cases: torn pages, snapshots, read-modify-write transactions
 //	lease_queue_test.go   cases: waiting for a lease, and changes together with a lease
+//	regions_test.go       cases: the nearest node, and w=local
 //	examples_test.go      a case that runs the examples while nodes are killed
 //	packages_test.go      installing the packages; Python's asyncio client
 package clients

@@ -31,7 +31,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"listed tags": testListedTags, "comparison by value": testComparisonByValue, "huge number": testHugeNumber,
 	"expiry": testExpiringCountersAndSets, "slow upload": testSlowUpload, "torn page": testTornPage, "transact": testTransact,
 	"leave queue": testLeaveQueue, "lease without queue": testLeaseWithoutQueue, "lease with changes": testLeaseWithChanges,
-	"examples": testExamples,
+	"examples": testExamples, "arrival order": testArrivalOrder, "waiter fails over": testWaiterFailsOver,
+	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.
@@ -47,15 +48,6 @@ const (
 	pythonPath    = "PYTHONPATH=" + root + "/client/python:" + root + "/examples/python"
 	driverTimeout = time.Minute // ends a driver that hangs
 )
-
-// TestArrivalOrder does not run in parallel with the other cases. A waiter that an overloaded machine delays by half a
-// second counts as dead, and is skipped.
-func TestArrivalOrder(t *testing.T) {
-	optIn(t)
-	for name, command := range map[string][]string{"Go": nil, "Python": python("driver.py"), "TypeScript": typeScript(t)} {
-		t.Run(name, func(t *testing.T) { testArrivalOrder(t, newDriver(t, command)) })
-	}
-}
 
 func TestGo(t *testing.T) {
 	optIn(t)

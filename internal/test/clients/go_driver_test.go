@@ -95,7 +95,11 @@ func (g *goDriver) open(name string, nodes []string, config object) error {
 		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
 	}
 	secret, _ := config["secret"].(string)
-	store, err := client.New(client.Config{Nodes: nodes, Secret: secret, Transport: transport, Patience: seconds(config["timeout"])})
+	zone, _ := config["zone"].(string)
+	region, _ := config["region"].(string)
+	store, err := client.New(client.Config{
+		Nodes: nodes, Secret: secret, Transport: transport, Patience: seconds(config["timeout"]), Zone: zone, Region: region,
+	})
 	if err != nil {
 		return &client.Error{Code: client.Invalid, Reason: err.Error()}
 	}
@@ -177,6 +181,8 @@ func (a arguments) options(i int) (options []client.Option) {
 			options = append(options, client.WithoutIdempotencyKey())
 		case name == "replicas" && value == "all":
 			options = append(options, client.WaitForAllReplicas())
+		case name == "replicas" && value == "local":
+			options = append(options, client.WaitForLocalMajority())
 		case ok:
 			options = append(options, option)
 		}

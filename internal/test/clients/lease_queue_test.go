@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/core"
 )
 
 // ticketOf returns the ticket in r, and reports whether r has the action "wait" or "leave".
@@ -28,13 +29,15 @@ func ticketOf(r *http.Request, action string) (ticket string, ok bool) {
 
 // testArrivalOrder queues four waiters at different nodes, each of which gets one 503, and two waiters that die.
 func testArrivalOrder(t *testing.T, d *driver) {
-	store := storetest.New(t)
-	holder := d.open("a", object{}, store.Addresses()...)
+	// A waiter that is silent for one heartbeat interval counts as dead, so allow for a busy machine.
+	config := core.Config{ShardCount: 1, HeartbeatInterval: 3 * time.Second, SuspectAfter: 9 * time.Second, RetryInterval: 100 * time.Millisecond}
+	sites := startSites(t, config, "/a", "/b", "/c")
+	holder := d.openPinned("a", 20, sites[0].url)
 	holder.do("try acquire", "lease", "holder", 600).succeeds()
-	url := "http://" + store.Nodes[0].Address + "/key-value-store/lease"
+	url := sites[0].url + "/key-value-store/lease"
 	var waiters []remote
 	for i := range 4 {
-		node := store.Nodes[i%len(store.Nodes)]
+		node := sites[i%len(sites)].node
 		f := newFaultProxy(t, node)
 		waiter := d.another().openPinned("a", 20, f.url)
 		if i%2 == 0 {
@@ -67,6 +70,21 @@ func testArrivalOrder(t *testing.T, d *driver) {
 	if !slices.IsSorted(tokens) {
 		t.Errorf("the fencing tokens in order of arrival are %d", tokens)
 	}
+}
+
+// testWaiterFailsOver has a waiter whose requests hang, and whose call timeout is shorter than a long poll.
+func testWaiterFailsOver(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	proxies := []*faultProxy{newFaultProxy(t, node), newFaultProxy(t, node)}
+	for _, f := range proxies {
+		f.set(func(_ int64, _ http.ResponseWriter, r *http.Request) {
+			if _, waits := ticketOf(r, "wait"); waits {
+				<-r.Context().Done()
+			}
+		})
+	}
+	d.openPinned("a", 0.5, proxies[0].url, proxies[1].url).send("take turn", "lease")
+	await(t, "the waiter has tried both nodes", func() bool { return len(proxies[0].attempts()) > 0 && len(proxies[1].attempts()) > 0 })
 }
 
 // testLeaveQueue has a waiter that cannot use its turn.

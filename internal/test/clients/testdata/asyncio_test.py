@@ -106,6 +106,48 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
             meet.wait()
         await (await self.store.acquire(self.key, "bo", ttl=600)).release()
 
+    async def test_cancel_during_release(self) -> None:
+        lease = await self.store.acquire(self.key, "ada", ttl=600)
+        meet, original = threading.Barrier(2), Lease.release
+
+        def release(*args: Any) -> None:
+            meet.wait()
+            meet.wait()
+            original(*args)
+
+        with mock.patch.object(Lease, "release", release):
+            task = asyncio.create_task(lease.__aexit__())
+            await asyncio.to_thread(meet.wait)
+            await self.cancel(task)
+            meet.wait()
+        await (await self.store.acquire(self.key, "bo", ttl=600, wait=20)).release()
+
+    async def test_waits_do_not_block_calls(self) -> None:
+        with mock.patch("sequitur._async.MAX_THREADS", 1), mock.patch("sequitur._nodes.MAX_CALLS", 1):
+            store = AsyncStore(os.environ["NODE"])
+
+        async def take_turn() -> None:
+            await (await store.acquire(self.key, "bo", ttl=600)).release()
+
+        async with store, store.watch(self.key + "done") as watch:
+            await watch.__anext__()
+            async with await store.acquire(self.key, "ada", ttl=600):
+                waits = asyncio.gather(watch.__anext__(), *(take_turn() for _ in range(10)))
+                for _ in range(10):
+                    await store.add(self.key + "count", 1)
+                await store.put(self.key + "done", True)
+            await waits
+
+    async def test_canceled_waits_are_freed(self) -> None:
+        async with self.store.watch(self.key) as watch:
+            await watch.__anext__()
+            for _ in range(100):
+                task = asyncio.create_task(watch.__anext__())
+                await asyncio.sleep(0)  # lets the task start
+                await self.cancel(task)
+            gc.collect()
+            self.assertLess(sum(isinstance(o, asyncio.Future) for o in gc.get_objects()), 100)
+
     async def test_lost_lease(self) -> None:
         lease = await self.store.acquire(self.key, "ada", ttl=3)
         await self.store.delete(self.key, quorum=True)

@@ -41,7 +41,7 @@ async function serve(n) {
 }
 
 const commands = {
-  open(n, nodes, { timeout, secret, discover }) {
+  open(n, nodes, { timeout, ...config }) {
     const origins = (reached[n] = new Set());
     const noting = async (url, init) => {
       if (bursting && url.endsWith("/healthz")) return fetch("data:,"); // on a busy machine it would time out
@@ -50,7 +50,7 @@ const commands = {
       return response;
     };
     // Node has the authority from NODE_EXTRA_CA_CERTS.
-    stores[n] = new Store(nodes, { secret, discover, timeoutMs: timeout && timeout * 1000, fetch: noting });
+    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting });
   },
   together: (n, ...list) => Promise.all(list.map((command) => run(n, ...command))),
   burst(n, ...list) {

@@ -1,0 +1,141 @@
+package clients
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode"
+)
+
+// site is a node with a location, behind a proxy.
+type site struct {
+	*faultProxy
+	node *storetest.Node // only its Address is set
+	stop func()
+}
+
+// startSites starts a cluster with one node for each location, which has the form "region/zone".
+func startSites(t *testing.T, config core.Config, locations ...string) (sites []site) {
+	t.Helper()
+	var listeners []net.Listener
+	for range locations {
+		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		must(t, err)
+		listeners, config.View = append(listeners, listener), append(config.View, listener.Addr().String())
+	}
+	for i, listener := range listeners {
+		config.Address = listener.Addr().String()
+		config.Location.Region, config.Location.Zone, _ = strings.Cut(locations[i], "/")
+		running, err := httpnode.New(httpnode.Config{Machine: config, Listener: listener})
+		must(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			if err := running.Run(ctx); err != nil {
+				t.Error(err)
+			}
+		}()
+		node := &storetest.Node{Address: config.Address}
+		sites = append(sites, site{newFaultProxy(t, node), node, func() { cancel(); <-ended }})
+		t.Cleanup(sites[i].stop)
+	}
+	for _, s := range sites {
+		await(t, "the node lists all locations", func() bool {
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/sequitur/nodes", nil)
+			return strings.Count(recordResponse(s.node, r).Body.String(), `"zone"`) == len(sites)
+		})
+	}
+	return sites
+}
+
+// openAt creates a client with a location, which uses only the proxies of sites.
+func (d *driver) openAt(location string, sites []site) remote {
+	d.t.Helper()
+	var urls []string
+	for _, s := range sites {
+		urls = append(urls, s.url)
+	}
+	region, zone, _ := strings.Cut(location, "/")
+	return d.open(location, object{"discover": false, "region": region, "zone": zone}, urls...)
+}
+
+// awaitUse waits until the client sends two writes to each of eight keys to s. The second write knows the key's shard.
+func (c remote) awaitUse(s site) {
+	c.t.Helper()
+	await(c.t, "the client in "+c.name+" uses the nearest node", func() bool {
+		s.routeTo(s.node)
+		for i := range 16 {
+			c.do("put", fmt.Sprint("k", i/2), i).succeeds()
+		}
+		return len(s.attempts()) == 16
+	})
+}
+
+func testNearestNode(t *testing.T, d *driver) {
+	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "east/b", "west/a")
+	d.openAt("/b", sites).awaitUse(sites[1])
+	d.openAt("west/", sites).awaitUse(sites[2])
+	c := d.openAt("east/a", sites)
+	for _, s := range sites {
+		c.awaitUse(s)
+		s.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+			rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
+		})
+	}
+}
+
+// testRegionBeforeReplica has a region with a replica of only one of two shards.
+func testRegionBeforeReplica(t *testing.T, d *driver) {
+	sites := startSites(t, core.Config{ShardCount: 2}, "east/a", "west/a", "west/b", "west/c")
+	d.openAt("east/b", sites).awaitUse(sites[0])
+}
+
+func testLocalWrite(t *testing.T, d *driver) {
+	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "east/b", "west/a", "west/b")
+	east, local := sites[0], object{"replicas": "local"}
+	c := d.openAt("east/a", sites[:1])
+	other, err := client.New(client.Config{Nodes: []string{east.node.Address}})
+	must(t, err)
+	defer other.Close()
+	east.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("quorum") != (n > 1) {
+			t.Errorf("attempt %d has the query %s; only retries need a quorum", n, r.URL.RawQuery)
+		}
+		if n == 1 {
+			cutOff(east.node, -1)(w, r)
+		}
+		if err := other.Put(r.Context(), "k", "later", client.WaitForAllReplicas()); err != nil {
+			t.Error(err)
+		}
+		proxyTo(sites[2].node, w, r)
+	})
+	c.do("put", "k", "first", local).succeeds()
+	if got := slices.Compact(east.attempts()); !slices.Equal(got, []string{"id1 w=local"}) {
+		t.Errorf("the client has sent %q, want one idempotency key and w=local", got)
+	}
+	east.routeTo(east.node)
+	c.do("get", "k").returns("later")
+	c.do("add", "n", 1, local).returns(1)
+	c.do("put", "k", 1, object{"replicas": "local", "ifAbsent": true}).fails("not-met")
+	c.do("put", "k", 1, object{"replicas": "all"}).succeeds()
+
+	sites[2].stop()
+	sites[3].stop()
+	east.routeTo(east.node)
+	c.do("put", "k", 2, local).succeeds()
+	c.do("delete", "k", local).returns(true)
+	east.wantAttempts(t, "id1 w=local", "id2 w=local")
+
+	sites[1].stop()
+	c.do("put", "k", 3, local).fails("took-effect")
+}
