@@ -6,6 +6,7 @@ import io
 import os
 import socket
 import ssl
+import threading
 import time
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
@@ -13,7 +14,7 @@ from contextlib import contextmanager, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any
 
-from ._cancel import raise_if_canceled
+from ._cancel import canceled, raise_if_canceled
 
 CONNECT_TIMEOUT = 2.0
 TICK = 0.05  # seconds between calls of a WaitCheck
@@ -56,6 +57,14 @@ class _Reader(io.RawIOBase):
         super().close()
 
 
+def _check_interval() -> float:
+    """Return the seconds between calls of a WaitCheck.
+
+    AsyncStore may have hundreds of waiting threads. If each woke every TICK, they would starve its event loop.
+    """
+    return min(max(TICK, threading.active_count() / 1000), 1.0) if canceled.get() else TICK
+
+
 def _is_open(sock: socket.socket) -> bool:
     """Return whether an idle connection is still open. A write on a closed one has an unknown outcome."""
     try:
@@ -86,7 +95,7 @@ class Transport:
             raise_if_canceled()
             connection.sock.settimeout(timeout)
             connection.request(method, path, body, {**self._headers, **headers})
-            connection.sock.settimeout(TICK)
+            connection.sock.settimeout(_check_interval())
 
             def respond(sock: socket.socket, method: str) -> HTTPResponse:
                 return HTTPResponse(_Reader(sock, wait_check), method=method)  # type: ignore[arg-type]
