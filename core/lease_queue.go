@@ -46,8 +46,9 @@ func (m *Machine) waitForLease(c *call) {
 	}
 	change := &c.step.Change
 	w := &leaseWaiter{ticket: change.Ticket, request: c, until: m.mono + min(m.config.RetryInterval, m.config.ForwardTimeout/2)}
-	// A client that cannot use its turn, for example because another shard is down, must not block the others.
-	if at, found := q.find(w.ticket); w.ticket == 0 || found && q.waiters[at].notified {
+	// A client that cannot use its turn, for example because another shard is down, must not block the others. Nor
+	// must a ticket from the distant future exhaust the tickets.
+	if at, found := q.find(w.ticket); w.ticket == 0 || w.ticket > 2*uint64(m.minTimestamp(c)) || found && q.waiters[at].notified {
 		w.ticket = min(max(uint64(m.minTimestamp(c)), q.last+1), wire.MaxTicket)
 	}
 	q.remove(func(old *leaseWaiter) bool { return old.ticket == change.Ticket })

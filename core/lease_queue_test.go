@@ -161,3 +161,12 @@ func TestLeaseQueueAfterFailedAcquisition(t *testing.T) {
 	first.ready, first.pending = false, 0
 	l.wantReady(0, 1)
 }
+
+func TestLeaseQueueReplacesImpossibleTicket(t *testing.T) {
+	l := newLeaseTest(t, 60)
+	for _, ticket := range []uint64{wire.MaxTicket, 0, 0} {
+		l.waiters = append(l.waiters, &waiter{node: "n2", ticket: ticket})
+		l.run(0)
+	}
+	l.wantRotation()
+}

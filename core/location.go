@@ -1,8 +1,6 @@
 package core
 
 import (
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -52,24 +50,4 @@ func (pl *placement) leaderRank(member int) int {
 		return member
 	}
 	return member + len(pl.configuration.Members)
-}
-
-// yieldToLeaderRegion makes a leader outside the preferred region step down between two entries, if a voter in that
-// region has acknowledged an entry of this term. All voters then send their commands there, which makes it campaign.
-func (s *shardLogs) yieldToLeaderRegion(l *shardLog) (yielded bool) {
-	if s.isInLeaderRegion(s.self) || l.hasWork() {
-		return false
-	}
-	next := s.preferredCandidate(l)
-	if !s.isInLeaderRegion(next) || termOf(l.voters[slices.Index(l.Voters, s.incarnationOf(next))].match) != l.term {
-		return false
-	}
-	s.stepDown(l)
-	l.leader = s.incarnationOf(next)
-	for voter := range l.Voters {
-		if member := s.memberOfVoter(l, voter); member >= 0 {
-			s.sendLeaderHint(l, member)
-		}
-	}
-	return true
 }

@@ -79,7 +79,7 @@ func TestLocalWriteConcern(t *testing.T) {
 	}
 }
 
-func TestLeaderReturnsToItsRegion(t *testing.T) {
+func TestElectionsPreferTheLeaderRegion(t *testing.T) {
 	c := newRegionalCluster(t)
 	wantLeader := func(name string) {
 		t.Helper()
@@ -96,6 +96,7 @@ func TestLeaderReturnsToItsRegion(t *testing.T) {
 	c.crash("n5")
 	wantLeader("n1")
 	c.restart("n5")
+	c.crash("n1")
 	wantLeader("n5")
 }
 

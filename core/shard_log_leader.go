@@ -48,9 +48,6 @@ func (s *shardLogs) isLeading() bool {
 // lead does the leader's work: it commits entries, runs barriers, and appends new entries.
 func (s *shardLogs) lead(l *shardLog) {
 	s.commitAcknowledgedEntries(l)
-	if s.yieldToLeaderRegion(l) {
-		return
-	}
 	for more := true; more; more = s.beginBarrierIfNeeded(l) {
 		s.completeBarrier(l)
 		s.appendEmptyEntryIfNeeded(l)

@@ -205,7 +205,6 @@ func setCausalTokenHeader(w http.ResponseWriter, response *core.Response) {
 	}
 }
 
-// appendValueField appends the "value" field, unless value is empty.
 // appendOutcomeFields appends the JSON fields for the outcome of a successful change, unless outcome is nil.
 func appendOutcomeFields(buf []byte, change *wire.Change, outcome *wire.Outcome) []byte {
 	if outcome == nil {

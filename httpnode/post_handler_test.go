@@ -68,7 +68,7 @@ func TestWritesSentToMachine(t *testing.T) {
 			fmt.Sprintf(`{"key":"b","add":2,"if-match":[%q,%s]}`, quoted, quoted),
 			`{"key":"c","lease":"ada","ttl":3}`,
 		), nil, wire.Write{Changes: changes{
-			{Key: "\xff", Action: wire.Check, If: wire.Condition{Asked: true, Tags: []wire.Tag{two}}, Lease: 7},
+			{Key: "\xff", Action: wire.Check, If: wire.Condition{Asked: true, ByValue: true, Tags: []wire.Tag{two, wire.ValueCondition([]byte(`{"a":[2.0]}`)).Tags[1]}}, Lease: 7},
 			{Key: "a", Action: wire.Put, Value: []byte(`{"b":1}`), TTL: 9, If: wire.Condition{Asked: true, Not: true}},
 			{Key: "b", Action: wire.Add, Amount: 2, If: wire.Condition{Asked: true, Tags: []wire.Tag{one, one}}},
 			{Key: "c", Action: wire.Acquire, Value: []byte(`"ada"`), TTL: 3},

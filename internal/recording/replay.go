@@ -151,7 +151,7 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	p.Input = core.Input{
 		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
 		Snapshotting: first&inputSnapshotting != 0,
-		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
+		Wall:         p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
 	}
 	switch p.Input.Kind {
 	case core.InputWake, core.InputStop:

@@ -32,7 +32,7 @@ class LeaseWaiter:
         self._ticket = ""
 
     def acquire(self, try_acquire: Callable[[], Lease], repeatable: bool) -> Lease:
-        """Call try_acquire at each turn, and once when the time is up, which yields the error."""
+        """Call try_acquire at each turn, and once when the time is up if the caller has no place in the queue."""
         try:
             return self._take_turns(try_acquire, repeatable)
         except BaseException:
@@ -58,11 +58,16 @@ class LeaseWaiter:
 
     def _await_turn(self) -> None:
         try:
-            while self._remaining() and not self._poll():
-                pass
+            while self._remaining():
+                if self._poll():
+                    return
         except Unavailable:
             if self._remaining():
                 raise
+        if self._ticket:  # a last attempt could overtake the waiters ahead
+            error = NotMet("the wait for the lease timed out", self._key)
+            error.current = self._call(Request("GET", self._path, self._key), self._timeout).entry(self._key)
+            raise error
 
     def _poll(self) -> bool:
         """Wait for up to a second, and return whether it is the caller's turn."""

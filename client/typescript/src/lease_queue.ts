@@ -1,8 +1,8 @@
 import { MAX_BACKOFF, MIN_BACKOFF } from "./call.js";
-import { hasCode } from "./errors.js";
+import { hasCode, StoreError } from "./errors.js";
 import { pathOf } from "./escape.js";
 import type { Lease } from "./lease.js";
-import { isUntrusted, type Reply, type Request } from "./request.js";
+import { entryIn, isUntrusted, type Reply, type Request } from "./request.js";
 import { Scope, sleep } from "./time.js";
 
 const POLL_INTERVAL = 100; // ms between reads of a held lease, if the node has no queue
@@ -16,9 +16,10 @@ export class LeaseWaiter {
     private readonly call: (request: Request, signal: AbortSignal) => Promise<Reply>,
     private readonly key: string,
     private readonly signal: AbortSignal,
+    private readonly callerSignal = new AbortController().signal,
   ) {}
 
-  /** Calls `tryAcquire` at each turn, and once when the wait ends, which yields the error. */
+  /** Calls `tryAcquire` at each turn, and once when the wait ends if the caller has no place in the queue. */
   async acquire(tryAcquire: () => Promise<Lease>, repeatable: boolean): Promise<Lease> {
     try {
       return await this.#takeTurns(tryAcquire, repeatable);
@@ -51,6 +52,11 @@ export class LeaseWaiter {
       for (let ready = false; !ready; ) ready = await this.#poll();
     } catch (error) {
       if (!this.signal.aborted) throw error;
+      if (!this.#ticket) return;
+      // A last attempt could overtake the waiters ahead.
+      const timedOut = new StoreError("not-met", "the wait for the lease timed out", this.key);
+      timedOut.current = entryIn(await this.#send("GET", undefined, this.callerSignal), this.key);
+      throw timedOut;
     }
   }
 

@@ -152,7 +152,7 @@ export class Store {
     // The client's own timeout may be too short for a waiter to reach a second node.
     const call = (request: Request, until: AbortSignal) =>
       this.#leaseSession().#call(request, { signal: until }, DEFAULT_TIMEOUT);
-    const waiter = new LeaseWaiter(call, key, wait.signal);
+    const waiter = new LeaseWaiter(call, key, wait.signal, signal);
     // If an attempt with an unknown outcome has acquired only the lease, it simply expires.
     return waiter.acquire(tryAcquire, changes.length === 0).finally(() => wait.end());
   }

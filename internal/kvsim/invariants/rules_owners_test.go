@@ -62,7 +62,7 @@ var _ = injectDuringRun("owner.has_copied_all", corruptAssignment(func(was, a *v
 var _ = injectDuringRun("learner.copies_anew", func(r *run, o *observation) func() {
 	if e, ok := o.entry.(view.Report); ok && o.server != nil && len(e.Ready) > 0 {
 		if a := assignmentOf(o.before, e.Ready[0]); a != nil && a.Stage == view.Learning && a.Since != a.Born && e.Epoch >= a.Since {
-			return replace(runState[fullTransfers](r), nil)
+			return keepIfDetected("learner.copies_anew", r, o, replace(runState[fullTransfers](r), nil)) // it may have needed no transfer
 		}
 	}
 	return nil

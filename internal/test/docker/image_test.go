@@ -36,7 +36,7 @@ func TestImage(t *testing.T) {
 	for format, want := range map[string]string{
 		"{{.Config.User}}":                  fmt.Sprintf("%d:%d", user, user),
 		"{{json .Config.ExposedPorts}}":     `{"8085/tcp":{}}`,
-		"{{json .Config.Env}}":              `["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin","DATA_DIR=/data","LISTEN_ADDRESS=0.0.0.0"]`,
+		"{{json .Config.Env}}":              `["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin","DATA_DIR=/data","LISTEN_ADDRESS=0.0.0.0","TMPDIR=/data"]`,
 		"{{json .Config.Entrypoint}}":       `["/kvnode"]`,
 		"{{json .Config.Healthcheck.Test}}": `["CMD","/kvnode","healthcheck"]`,
 	} {
