@@ -97,6 +97,7 @@ func TestElectionsPreferTheLeaderRegion(t *testing.T) {
 	wantLeader("n1")
 	c.restart("n5")
 	c.crash("n1")
+	c.restart("n1")
 	wantLeader("n5")
 }
 
