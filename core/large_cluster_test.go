@@ -22,14 +22,15 @@ func (c *cluster) messagesPerNode(d time.Duration) float64 {
 }
 
 func TestTrafficOfLargeCluster(t *testing.T) {
-	large := 96
 	if testing.Short() {
-		large = 24
+		t.Skip("skipped in short mode: runs 96 nodes")
 	}
 	var bootstrap, idle [2]float64
-	for i, nodes := range []int{12, large} {
+	for i, nodes := range []int{12, 96} {
 		c := newLargeCluster(t, nodes)
-		bootstrap[i], idle[i] = c.messagesPerNode(2*time.Second)/float64(nodes-1), c.messagesPerNode(8*time.Second)/8
+		bootstrap[i] = c.messagesPerNode(10*time.Second) / float64(nodes-1)
+		c.wantDown(c.names)
+		idle[i] = c.messagesPerNode(8*time.Second) / 8
 		t.Logf("%d nodes: %.1f messages per node and peer to start, then %.1f per node and second", nodes, bootstrap[i], idle[i])
 		c.wantDown(c.names)
 	}
