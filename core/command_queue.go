@@ -92,7 +92,7 @@ func (m *Machine) promoteCounterReset(c *call, current *store.Version) bool {
 		return false
 	}
 	decided := current.Metadata().Expires != 0 && !current.Deleted
-	if current.IsCounterOrSet() {
+	if !decided && current.IsCounterOrSet() {
 		state := current.State()
 		decided = state.Kind() == merge.Counter && state.DecidedAt() != 0
 	}

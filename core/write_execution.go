@@ -3,7 +3,6 @@ package core
 import (
 	"bytes"
 	"strconv"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -175,7 +174,7 @@ func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *st
 	if change.Action == wire.Add || !m.configuration.HasShardLogs() {
 		mark.Time = 0
 	}
-	state, ok := m.crdtStateOf(current)
+	state, ok := m.crdtStateOf(current, change.Action)
 	kind := state.Kind()
 	if change.Action == wire.Amend {
 		if !ok || kind == merge.Counter {
@@ -199,8 +198,8 @@ func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *st
 	if expires == 0 {
 		next.SetState(&state, nil)
 	} else {
-		next.Value, next.Notes = state.Value(), store.Metadata{Expires: expires}.Encode()
-		next.TTL = max(1, secondsOf(time.Duration(expires.Millis()-now.Millis())*time.Millisecond))
+		next.Value = state.Value()
+		next.SetExpiry(now, expires)
 	}
 	if len(change.Insert) > 0 && len(next.Value) > m.config.MaxSetBytes {
 		return wire.StatusUnfit
@@ -216,12 +215,14 @@ func isUsableAsCounter(sum int64, v *store.Version) bool {
 
 // crdtStateOf returns the version v as the state of a counter or set. ok is false if its value cannot be used as
 // either.
-func (m *Machine) crdtStateOf(v *store.Version) (state merge.State, ok bool) {
+func (m *Machine) crdtStateOf(v *store.Version, action wire.Action) (state merge.State, ok bool) {
 	switch {
 	case v == nil:
 		return merge.State{Since: m.collector.watermark.Clock}, true
-	case v.IsCounterOrSet():
-		state = v.State()
+	case v.IsCounterOrSet() && !(v.Deleted && v.TTL != 0 && action == wire.Add): // a counter can replace an expired set
+		if state = v.State(); v.Deleted {
+			state.Elements = nil
+		}
 		state.Writes = state.Writes.Raise(v.Dot)
 		return state, true
 	case v.Deleted:

@@ -36,13 +36,8 @@ func Meet(a, b *State) bool {
 	if shares[0].Author == Decided { // the counter replaces the value of the later base write
 		a.Floor, a.OnValue, a.Base, a.Absorbed = b.Floor, b.OnValue, a.Base+a.Absorbed, 0
 	}
-	var elements []Element
-	for _, e := range a.Elements {
-		if e.Marks = slices.DeleteFunc(slices.Clone(e.Marks), earlier); len(e.Marks) > 0 {
-			elements = append(elements, e)
-		}
-	}
-	a.Shares, a.Elements = shares, elements
+	a.Shares = shares
+	a.dropInsertions(earlier)
 	return true
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/jsonvalue"
 )
 
@@ -90,6 +91,25 @@ func (s *State) Amend(by Mark, insert, remove [][]byte) {
 	}
 	s.Elements = appendMarked(kept, sortDistinct(slices.Clone(insert)), by)
 	slices.SortFunc(s.Elements, func(a, b Element) int { return bytes.Compare(a.Text, b.Text) })
+}
+
+// InsertedBefore reports whether all shares of s have insertions, and all of these are earlier than t.
+func (s *State) InsertedBefore(t hlc.Time) bool {
+	return !slices.ContainsFunc(s.Shares, func(share Share) bool { return share.Time == 0 || share.Time >= t })
+}
+
+// DropBase removes the elements that only the base write has inserted.
+func (s *State) DropBase() { s.dropInsertions(func(m Mark) bool { return m == Mark{} }) }
+
+// dropInsertions undoes the selected insertions. It does not modify memory that other states share.
+func (s *State) dropInsertions(selected func(Mark) bool) {
+	var elements []Element
+	for _, e := range s.Elements {
+		if e.Marks = slices.DeleteFunc(slices.Clone(e.Marks), selected); len(e.Marks) > 0 {
+			elements = append(elements, e)
+		}
+	}
+	s.Elements = elements
 }
 
 // sortDistinct sorts texts in place and drops duplicates.

@@ -11,7 +11,7 @@
 // A plain write resets the key, and discards the updates that did not see it, with two exceptions:
 //
 //   - Insertions with a later timestamp are kept, and so are their removals. They apply to the array that was written,
-//     or to the empty set if the write left anything else or has a TTL.
+//     or to the empty set if the write left anything else.
 //
 //   - A counter with a later decision keeps the value of that decision, which replaces the written value.
 //

@@ -19,12 +19,15 @@ type Metadata struct {
 	Receipts []byte // idempotency records of earlier writes, until they get their own system keys; see package hidden
 	State    []byte // an encoded merge.State; nil for a plain version
 	// Expires is the expiry time of a counter or set with a time to live, which its updates pass on from version to
-	// version. Such a version has no State, because only commands update it.
+	// version. It has a State only if it is a set that has been merged with concurrent insertions.
 	Expires hlc.Time
 }
 
 // expiresBytes is the size of an encoded Metadata.Expires. It takes the place of State, which is always longer.
 const expiresBytes = 8
+
+// expiresAndState precedes Metadata.Expires if a State follows. It is an overlong varint, with which no State begins.
+const expiresAndState = "\x80\x00"
 
 // Encode returns the encoding of n for Version.Notes.
 func (n Metadata) Encode() []byte {
@@ -34,7 +37,10 @@ func (n Metadata) Encode() []byte {
 	buf := make([]byte, 0, 16+len(n.Receipts)+len(n.State))
 	buf = codec.AppendBytes(codec.AppendUint(buf, n.Joint), n.Receipts)
 	if n.Expires != 0 {
-		return codec.AppendFixed64(buf, uint64(n.Expires))
+		if len(n.State) > 0 {
+			buf = append(buf, expiresAndState...)
+		}
+		buf = codec.AppendFixed64(buf, uint64(n.Expires))
 	}
 	return append(buf, n.State...)
 }
@@ -52,6 +58,10 @@ func (v *Version) Metadata() (n Metadata) {
 		n.Expires = hlc.Time(r.Fixed64())
 	case r.Remaining() > 0:
 		n.State = r.Raw(r.Remaining())
+		if rest, both := bytes.CutPrefix(n.State, []byte(expiresAndState)); both && len(rest) > expiresBytes {
+			r = codec.NewReader(rest)
+			n.Expires, n.State = hlc.Time(r.Fixed64()), rest[expiresBytes:]
+		}
 	}
 	return n
 }

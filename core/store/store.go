@@ -263,7 +263,7 @@ func (s *Store) PutIfNewer(v *Version, position uint64) PutResult {
 	}
 	if v.TTL != 0 {
 		s.lowerNextExpiry(v.Expires())
-		if v.Deleted && result == Stored { // it expired at another replica
+		if v.Deleted && (result == Stored || result == Joined) { // it expired at another replica
 			s.expiryLog.add(v, s.limits.Lapses)
 		}
 	}

@@ -19,6 +19,13 @@ func (v *Version) Expires() hlc.Time {
 	return v.Clock() + hlc.At(int64(v.TTL)*1000)
 }
 
+// SetExpiry makes v, whose timestamp is now, expire at the given time.
+func (v *Version) SetExpiry(now, at hlc.Time) {
+	notes := v.Metadata()
+	notes.Expires = at
+	v.Notes, v.TTL = notes.Encode(), uint32(max(1, (at.Millis()-now.Millis()+999)/1000))
+}
+
 // ExpiredBy reports whether v is a value that has expired at the time now.
 func (v *Version) ExpiredBy(now hlc.Time) bool { return v.TTL != 0 && !v.Deleted && v.Expires() <= now }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
@@ -21,9 +22,9 @@ func MergeVersions(here, v *Version) *Version {
 	}
 	a, b := here.mergeState(), v.mergeState()
 	switch {
-	case !theirs && a.Outlives(b.Floor, !b.OnValue):
+	case !theirs && a.Outlives(b.Floor, !b.OnValue), v.TTL != 0 && here.TTL == 0 && b.Floor.Clock <= a.Since:
 		return here
-	case !mine && b.Outlives(a.Floor, !a.OnValue):
+	case !mine && b.Outlives(a.Floor, !a.OnValue), here.TTL != 0 && v.TTL == 0 && a.Floor.Clock <= b.Since:
 		return v
 	case merge.Meet(&a, &b):
 		return joinStates(here, v, a, b)
@@ -40,17 +41,40 @@ func (v *Version) mergeState() merge.State {
 	if v.IsCounterOrSet() {
 		return v.State()
 	}
-	// Do not treat a value with a TTL as the base of a counter or set: it may have expired at some replicas but not at
-	// others.
-	onValue := !v.Deleted && v.TTL == 0
-	if s, ok := merge.Found(v.Rank(), v.Value); ok && onValue {
-		return s
+	s, ok := merge.Found(v.Rank(), v.Value)
+	if v.TTL != 0 { // it may have expired at other replicas, so nothing that outlasts it may depend on its value
+		return merge.State{Floor: s.Floor, Elements: s.Elements}
 	}
-	return merge.State{Floor: v.Rank(), OnValue: onValue}
+	if !ok {
+		return merge.State{Floor: s.Floor, OnValue: !v.Deleted}
+	}
+	return s
+}
+
+// baseExpiry returns the expiry time of the later base write of here and v, whose states are a and b. It returns zero
+// if that write does not expire, or if one of the versions is known to outlast it. expired reports whether a replica
+// has reached that time.
+func baseExpiry(here, v *Version, a, b *merge.State) (at hlc.Time, expired bool) {
+	switch order := a.Floor.Compare(b.Floor); {
+	case order > 0:
+		v = here
+	case order < 0:
+		here = v
+	}
+	if here.TTL == 0 || v.TTL == 0 {
+		return 0, false
+	}
+	if v.IsCounterOrSet() { // its timestamp, which Expires takes into account, depends on the order of merging
+		return v.Metadata().Expires, here.Deleted || v.Deleted
+	}
+	return v.Expires(), here.Deleted || v.Deleted
 }
 
 // joinStates returns a new version that merges here, with its state a, and v, with its state b. Its context and its
 // Writes cover both, even if one is a plain write.
+//
+// Insertions that did not see a write with a time to live expire with it. The tombstone keeps their state, so later
+// merges do not depend on when a replica reached the expiry.
 func joinStates(here, v *Version, a, b merge.State) *Version {
 	joined := &Version{Key: v.Key, Dot: here.Dot}
 	if cmp.Or(cmp.Compare(v.Clock(), here.Clock()), cmp.Compare(v.Dot.Replica, here.Dot.Replica), cmp.Compare(v.Dot.Seq, here.Dot.Seq)) > 0 {
@@ -67,6 +91,15 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 	}
 	a.Writes, b.Writes = a.Writes.Raise(here.Dot), b.Writes.Raise(v.Dot)
 	s := merge.Join(&a, &b)
-	joined.SetState(&s, receipts)
+	expires, expired := baseExpiry(here, v, &a, &b)
+	if expires != 0 && !s.InsertedBefore(expires) {
+		s.DropBase()
+		expires = 0
+	}
+	if joined.SetState(&s, receipts); expires != 0 {
+		if joined.SetExpiry(joined.Clock(), expires); expired {
+			return joined.ExpiryTombstone()
+		}
+	}
 	return joined
 }

@@ -21,6 +21,7 @@ type keyWrite struct {
 	version        *store.Version
 	past           uint64 // a bit for each write that it has seen, including itself
 	reset, timed   bool
+	findsExpired   bool // an update that starts from an expired value
 	insert, remove string
 }
 
@@ -40,7 +41,10 @@ func stateOf(v *store.Version) (s merge.State, ok bool) {
 	case v.IsCounterOrSet():
 		s = v.State()
 		s.Writes = v.Writes(nil)
-		return s, true
+		if v.Deleted {
+			s.Elements = nil
+		}
+		return s, v.TTL == 0 || v.Deleted
 	case v.Deleted:
 		return merge.State{Floor: v.Rank()}, true
 	}
@@ -64,7 +68,9 @@ func drawHistory(t *rapid.T, counters bool) (h keyHistory) {
 		if rapid.IntRange(0, 3).Draw(t, "decided") == 3 {
 			mark.Author, pasts[at] = merge.Decided, pasts[at]|decided
 		}
-		state, ok := stateOf(h.merge(t, pasts[at]))
+		current := h.merge(t, pasts[at])
+		state, ok := stateOf(current)
+		w.findsExpired = current != nil && current.TTL != 0
 		switch kind := rapid.IntRange(0, 5).Draw(t, "kind"); {
 		case ok && kind < 2 && counters && state.Kind() != merge.Set:
 			state.Add(mark, 1<<n)
@@ -84,6 +90,9 @@ func drawHistory(t *rapid.T, counters bool) (h keyHistory) {
 				v.Value, v.TTL = []byte(value), rapid.Uint32Range(0, 3).Draw(t, "ttl")/3
 			}
 			v.Deleted, v.Notes = v.Value == nil, store.Metadata{Joint: rapid.Uint64Range(0, 1).Draw(t, "joint")}.Encode()
+			if v.TTL != 0 {
+				v.SetExpiry(v.Clock(), v.Clock()+hlc.Time(rapid.IntRange(1, 8).Draw(t, "lifetime")))
+			}
 		}
 		pasts[at] |= 1 << n
 		if w.past = pasts[at]; mark.Author == merge.Decided {
@@ -124,7 +133,7 @@ func (h keyHistory) merge(t *rapid.T, selected uint64) *store.Version {
 // valueOf returns the value of v, such that it does not matter whether v has expired.
 func valueOf(v *store.Version) string {
 	if v.TTL != 0 {
-		return "expires with write " + strconv.FormatUint(v.Dot.Seq, 10)
+		return "expires at " + strconv.FormatUint(uint64(v.Metadata().Expires), 10)
 	}
 	return string(v.Value)
 }
@@ -139,19 +148,23 @@ func (h keyHistory) model() string {
 	}
 	isSet, elements := false, []string{}
 	keep := func(i int, element string) {
-		removes := func(w keyWrite) bool { return w.past>>i&1 != 0 && (w.remove == element || w.insert == element) }
+		removes := func(w keyWrite) bool {
+			return w.past>>i&1 != 0 && (w.remove == element || w.insert == element || w.findsExpired)
+		}
 		if !slices.ContainsFunc(h[i+1:], removes) {
 			elements = append(elements, element)
 		}
 	}
+	expires := base >= 0 && h[base].version.TTL != 0
 	for i := base + 1; i < len(h); i++ {
 		if w := h[i]; base < 0 || w.past>>base&1 != 0 || w.timed && w.insert != "" {
+			expires = expires && w.past>>base&1 == 0 && w.version.Clock() < h[base].version.Expires()
 			if isSet = true; w.insert != "" {
 				keep(i, w.insert)
 			}
 		}
 	}
-	if !isSet {
+	if !isSet || expires {
 		return valueOf(h[base].version)
 	}
 	if base >= 0 && h[base].version.TTL == 0 && bytes.HasPrefix(h[base].version.Value, []byte("[")) {
@@ -181,6 +194,9 @@ func TestMergeConverges(t *testing.T) {
 		one, other := h.merge(t, selected), h.merge(t, selected)
 		if valueOf(one) != valueOf(other) {
 			t.Fatalf("two orders give %s and %s", valueOf(one), valueOf(other))
+		}
+		if !one.Deleted && !other.Deleted && !bytes.Equal(one.Value, other.Value) {
+			t.Fatalf("before the expiry, two orders give %s and %s", one.Value, other.Value)
 		}
 		var named uint64
 		for i, w := range h {

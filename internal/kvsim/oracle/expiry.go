@@ -49,13 +49,13 @@ func (a *historyChecker) latestExpiry(w *write) Time {
 	return at + a.maxClockError(w.knownAt+w.TTL)
 }
 
-// mayBeGone reports whether the value that w leaves may have vanished by the given time without a reset. It may have
-// expired, or, if it is a set that expires, have been replaced by a later insertion that did not see it.
+// mayBeGone reports whether the value that w leaves may have expired by the given time. A change of a set also expires
+// with an earlier write that it did not see.
 func (a *historyChecker) mayBeGone(w *write, by Time) bool {
-	return a.mayExpire(w) && (a.earliestExpiry(w) <= by || slices.ContainsFunc(a.writes[w.Key], func(insertion *write) bool {
-		return insertion.Action == Insert && insertion != w && insertion.TTL == 0 && insertion.expires == 0 && insertion.invoked <= by &&
-			!(insertion.command && w.command) && !insertion.mustObserve(w.event) && !a.isOlder(insertion, w)
-	}))
+	return slices.ContainsFunc(a.writes[w.Key], func(base *write) bool {
+		joins := (w.Action == Insert || w.Action == Remove) && !(w.command && base.command) && !w.mustObserve(base.event) && !a.isOlder(w, base)
+		return (base == w || joins) && a.mayExpire(base) && a.earliestExpiry(base) <= by
+	})
 }
 
 // checkExpiryTimes checks the expiry time in the response to each update. It must result from the time to live of that

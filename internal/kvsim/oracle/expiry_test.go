@@ -32,9 +32,13 @@ func expiryCases() []testCase {
 		{name: "a refresh keeps the window", history: history(first, send(1, refreshing(add("k", add2))).gives(add1+add2).at(3, 4).until(4)), rule: ruleExpiry},
 		{name: "two additions start the same window", rule: ruleSerializable,
 			history: history(first, send(1, windowed(add("k", add2))).gives(add2).at(1, 2).until(4))},
-		{name: "a plain insertion replaces an expiring set that it did not see", history: history(
+		{name: "a plain insertion replaces an expiring set that it did not see", rule: ruleUpdate, history: history(
 			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).creates(), read(0, "s", `["b"]`))},
-		{name: "a command does not", rule: ruleUpdate, history: history(
+		{name: "a plain insertion expires with a set that it did not see", history: history(
+			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).creates(), read(1, "s", "").at(5, 6))},
+		{name: "a plain insertion expires before that set", rule: ruleUpdate, history: history(
+			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).creates(), read(1, "s", ""))},
+		{name: "a command replaces an expiring set", rule: ruleUpdate, history: history(
 			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).id("x").until(4), read(0, "s", `["b"]`))},
 	}
 }
