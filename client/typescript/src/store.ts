@@ -99,6 +99,7 @@ export class Store {
   async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
     if (!changes[0]) throw new StoreError("invalid", "a write must have at least one change");
     const { key } = changes[0];
+    rejectConditions(key, options);
     const fields = changes.map(fieldsOf);
     const request: Request = {
       method: "POST", path: LIST_PATH, key, body: encode(key, { changes: fields }),
@@ -258,11 +259,21 @@ export class Store {
 
 function write(method: Request["method"], key: string, options: PutOptions): Request {
   const { ifAbsent, quorum, replicas } = options;
+  rejectConditions(key, options, "ifAbsent", "ifMatch");
   const ifMatch = tagFor(key, options);
   const headers: Record<string, string> = ifMatch === undefined ? {} : { "If-Match": header("tag", ifMatch) };
   if (ifAbsent) headers["If-None-Match"] = "*";
   const needsQuorum = ifAbsent || ifMatch !== undefined;
   return { method, path: pathOf(key), key, headers, replicas, id: idOf(options), needsQuorum, quorum };
+}
+
+/** Rejects options that look like conditions but are not supported. Ignoring one would make the write unconditional. */
+function rejectConditions(key: string, options: object, ...supported: string[]): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (/^if/i.test(name) && value !== undefined && !supported.includes(name)) {
+      throw new StoreError("invalid", `this call has no option ${name}; set the condition on a change of write`, key);
+    }
+  }
 }
 
 function idOf({ id = true }: WriteOptions): string | boolean {

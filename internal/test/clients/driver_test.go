@@ -32,7 +32,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"expiry": testExpiringCountersAndSets, "slow upload": testSlowUpload, "torn page": testTornPage, "transact": testTransact,
 	"leave queue": testLeaveQueue, "lease without queue": testLeaseWithoutQueue, "lease with changes": testLeaseWithChanges,
 	"examples": testExamples, "arrival order": testArrivalOrder, "waiter fails over": testWaiterFailsOver,
-	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
+	"timed-out waiter": testTimedOutWaiter,
+	"nearest node":     testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.
@@ -68,6 +69,7 @@ func TestTypeScript(t *testing.T) {
 	command := typeScript(t)
 	runCases(t, cases, command)
 	runCases(t, scriptCases, command)
+	runCases(t, map[string]func(*testing.T, *driver){"unknown condition": testUnknownCondition}, command)
 }
 
 // python returns the command that runs a script in testdata.

@@ -105,6 +105,20 @@ func testLeaveQueue(t *testing.T, d *driver) {
 	})
 }
 
+// testTimedOutWaiter has a waiter whose time runs out while the lease is free, but it is another waiter's turn.
+func testTimedOutWaiter(t *testing.T, d *driver) {
+	config := core.Config{ShardCount: 1, HeartbeatInterval: time.Minute, SuspectAfter: 3 * time.Minute, RetryInterval: 100 * time.Millisecond}
+	site := startSites(t, config, "/a")[0]
+	c := d.openPinned("a", 20, site.url)
+	c.do("add", "ready", 1, object{}).succeeds()
+	first := httptest.NewRequestWithContext(t.Context(), http.MethodPost, site.url+"/key-value-store/lease", strings.NewReader(`{"wait":""}`))
+	if response := recordResponse(site.node, first); response.Code != http.StatusOK {
+		t.Fatalf("the first waiter got %d %s", response.Code, response.Body)
+	}
+	c.do("acquire", "lease", "second", 600, 3)
+	c.do("read", list{"lease"}).returns(object{})
+}
+
 // testLeaseWithoutQueue rejects requests to wait, as release 0.4.0 does.
 func testLeaseWithoutQueue(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]

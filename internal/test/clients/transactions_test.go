@@ -188,3 +188,11 @@ func testLeaseCutOff(t *testing.T, d *driver) {
 	ada.do("write holding", list{object{"key": "k", "value": 1}}).fails("not-met")
 	bo.do("write holding", list{object{"key": "k", "value": 2}}).succeeds()
 }
+
+// testUnknownCondition passes options that the compiler would reject, as a JavaScript program can.
+func testUnknownCondition(t *testing.T, d *driver) {
+	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
+	c.do("put", "k", 1, object{"ifValue": 0}).fails("invalid")
+	c.do("add", "k", 1, object{"ifMatch": "*"}).fails("invalid")
+	c.do("read", list{"k"}).returns(object{})
+}
