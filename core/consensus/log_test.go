@@ -328,6 +328,19 @@ func TestMajorityIsKept(t *testing.T) {
 	}
 }
 
+// TestNewLeaderStaysForMajority checks that a leader does not count on a voter from which it has yet to hear.
+func TestNewLeaderStaysForMajority(t *testing.T) {
+	w := newCluster(t, 3, 100)
+	w.stop(w.leader())
+	next := w.leader()
+	w.mustCommit(fmt.Sprintf("leave %d", next.life))
+	w.runFor(5 * election)
+	if voters := next.log.Status().Voters; !slices.Equal(voters, ids(1, 3)) {
+		t.Fatalf("voters are %d", voters)
+	}
+	w.mustCommit("op 1")
+}
+
 // TestSilentGoFirst checks that of two voters to remove, the silent one is removed before the live one.
 func TestSilentGoFirst(t *testing.T) {
 	w := newCluster(t, 3, 100)

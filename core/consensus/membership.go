@@ -177,10 +177,13 @@ func (l *Log) isAlive(id ID) bool {
 	return id == l.config.Self || !l.IsDead(id) && l.now-spoke < l.config.ElectionTimeout
 }
 
-// canRemoveVoter reports whether a majority of the voters other than id is alive.
+// canRemoveVoter reports whether a majority of the voters other than id is known to be alive.
 func (l *Log) canRemoveVoter(id ID) bool {
 	rest := l.countVoters(func(voter ID) bool { return voter != id })
-	alive := l.countVoters(func(voter ID) bool { return voter != id && l.isAlive(voter) })
+	alive := l.countVoters(func(voter ID) bool {
+		_, heard := l.lastHeard[voter]
+		return voter != id && (heard || voter == l.config.Self) && l.isAlive(voter)
+	})
 	return alive > rest/2
 }
 
