@@ -122,7 +122,7 @@ func (r *run) checkImportIsPresent(o *Operation) error {
 			continue
 		}
 		v := s.machine.Lookup(o.Key)
-		if gone := r.droppedTombstone(s, o.Key); v == nil && gone != nil && gone.order.clock >= o.Time {
+		if gone := r.droppedTombstone(s, o.Key); gone != nil && gone.order.clock >= o.Time && (v == nil || r.revivesDeletedKey(v.Dot, gone)) {
 			continue
 		}
 		if v == nil || v.Clock() < o.Time {
