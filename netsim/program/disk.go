@@ -65,19 +65,20 @@ type journalEntry struct {
 // inode is a file or a directory.
 type inode struct {
 	fileAttributes
-	number    uint64
-	entries   map[string]*inode // directory entries; nil for other files
-	target    string            // target of a symbolic link
-	device    descriptor        // for a device file, the descriptor that open returns; otherwise nil
-	links     int               // number of hard links
-	parent    *inode            // directory of the newest link
-	name      string            // name of the newest link
-	lastEntry int               // sequence number of the last journal entry that affects it
-	modified  int64             // mtime, by the host's clock
-	changed   int64             // ctime: also covers mode and names
-	length    int
-	data      []byte    // may be shorter than length, since programs preallocate; the rest reads as zeros
-	treeFile  *treeFile // if not nil, data is shared with this file of a FileTree
+	number      uint64
+	entries     map[string]*inode // directory entries; nil for other files
+	target      string            // target of a symbolic link
+	device      descriptor        // for a device file, the descriptor that open returns; otherwise nil
+	specialType byte              // typeStream for a Unix socket, typePipe for a pipe; otherwise zero
+	links       int               // number of hard links
+	parent      *inode            // directory of the newest link
+	name        string            // name of the newest link
+	lastEntry   int               // sequence number of the last journal entry that affects it
+	modified    int64             // mtime, by the host's clock
+	changed     int64             // ctime: also covers mode and names
+	length      int
+	data        []byte    // may be shorter than length, since programs preallocate; the rest reads as zeros
+	treeFile    *treeFile // if not nil, data is shared with this file of a FileTree
 	// journaledSize is the file's length as recorded in the node's durable log and in the journal. dirty holds the
 	// pages that were written and are not yet in the log.
 	journaledSize int

@@ -102,6 +102,9 @@ func (d *disk) applyRecord(record []byte) {
 		if kind == typeDirectory && !made.isDir() {
 			made.entries = map[string]*inode{}
 		}
+		if kind == typeStream {
+			made.specialType = typeStream
+		}
 		made.mode = uint32(r.readUvarint())
 		made.target = string(r)
 		d.addEntry(made, in, name)

@@ -68,6 +68,8 @@
 //	host_calls_file.go, open_file.go  open, stat, rename, fsync; open files, path resolution, writes to a full disk
 //	directory.go, file_attributes.go  directory listing order; chmod and chown
 //	file_lock.go, mmap.go             flock and fcntl; mmap
+//	inotify.go, inotify_events.go     inotify instances and their watches; the events of each file operation
+//	pipe.go                           os.Pipe
 //	disk.go, disk_record.go           the file system as processes see it; its records in the node's log
 //	durability.go                     what each sync makes durable, and which unsynced changes survive a power loss
 //	power_loss.go                     recovering a disk and reporting lost data; lost, corrupted and misplaced writes

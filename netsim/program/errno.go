@@ -31,6 +31,7 @@ const (
 	eNoSys      errno = 52
 	eNotDir     errno = 54
 	eNotEmpty   errno = 55
+	eNoDevice   errno = 60
 	eOverflow   errno = 61
 	ePerm       errno = 63
 	ePipe       errno = 64

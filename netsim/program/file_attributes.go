@@ -22,11 +22,15 @@ const (
 	modeHomeDir  = 0o700
 	modeFile     = 0o644
 	modeDevice   = 0o666
+	modePipe     = 0o600
 	defaultUmask = 0o022
 )
 
 // typeBits maps a WASI file type to the type bits of a Linux mode.
-var typeBits = map[byte]uint32{typeCharDevice: 0o020000, typeDirectory: 0o040000, typeFile: 0o100000, typeStream: 0o140000, typeLink: 0o120000}
+var typeBits = map[byte]uint32{
+	typePipe: 0o010000, typeCharDevice: 0o020000, typeDirectory: 0o040000,
+	typeFile: 0o100000, typeLink: 0o120000, typeStream: 0o140000,
+}
 
 // attributesForNewFile returns the attributes of a file that the process creates now.
 func (p *process) attributesForNewFile() fileAttributes {
@@ -59,10 +63,11 @@ var attributeCalls = []hostCall{
 		return errno(before)
 	}},
 	{"attributes", "iiiiiii", func(p *process, m api.Memory, a []uint64) errno {
-		i, err := p.inodeFromArgs(m, a)
+		at, err := p.fileFromArgs(m, a)
 		if err != ok {
 			return err
 		}
+		i := at.inode
 		to := i.fileAttributes
 		for k, value := range []*uint32{&to.mode, &to.uid, &to.gid} {
 			if given := uint32(a[4+k]); int32(given) != -1 {
@@ -74,25 +79,26 @@ var attributeCalls = []hostCall{
 		}
 		p.node.disk.setAttributes(i, to)
 		i.changed = p.wallClock()
+		p.notifyFile(at, inAttrib)
 		return ok
 	}},
 }
 
-// inodeFromArgs returns the file that a host call refers to. The call's arguments a hold a directory descriptor, and a
+// fileFromArgs returns the file that a host call refers to. The call's arguments a hold a directory descriptor, and a
 // path relative to that directory. If the path is empty, it returns the file of the descriptor itself.
-func (p *process) inodeFromArgs(m api.Memory, a []uint64) (*inode, errno) {
+func (p *process) fileFromArgs(m api.Memory, a []uint64) (resolvedPath, errno) {
 	if a[2] == 0 {
 		if f := p.openFileByFD(a[0]); f != nil {
-			return f.inode, ok
+			return f.location(), ok
 		}
-		return nil, eBadf
+		return resolvedPath{}, eBadf
 	}
 	at, err := p.resolvePathArg(m, a[0], a[1], a[2], a[3] != 0)
 	switch {
 	case err != ok:
-		return nil, err
+		return resolvedPath{}, err
 	case at.inode == nil:
-		return nil, eNoEnt
+		return resolvedPath{}, eNoEnt
 	}
-	return at.inode, ok
+	return at, ok
 }

@@ -30,7 +30,7 @@ func negErrno(e errno) errno { return -e }
 func exportHostCalls(ctx context.Context, r wazero.Runtime) error {
 	for module, tables := range map[string][][]hostCall{
 		"wasi_snapshot_preview1": {processCalls, descriptorCalls, fileCalls},
-		"netsim":                 {netsimCalls, mapCalls, attributeCalls},
+		"netsim":                 {netsimCalls, mapCalls, attributeCalls, inotifyCalls},
 	} {
 		builder := r.NewHostModuleBuilder(module)
 		for _, table := range tables {
@@ -192,6 +192,8 @@ var netsimCalls = []hostCall{
 		return eBadf
 	}},
 	{"fcntl", "iii", withOpenFile(hostFcntl)},
+	{"pipe", "i", hostPipe},
+	{"socket_file", "iii", withResolvedPath(1, hostCreateSocketFile)},
 	{"lacks", "ii", func(p *process, m api.Memory, a []uint64) errno {
 		p.unsupportedCall = readString(m, a[0], a[1])
 		return ok

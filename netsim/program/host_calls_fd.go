@@ -15,6 +15,7 @@ const (
 	typeFile       = 4
 	typeStream     = 6 // a socket
 	typeLink       = 7
+	typePipe       = 8 // not in WASI; programs recognize a pipe by its mode
 )
 
 // nonBlocking is the WASI flag of a non-blocking descriptor. The Go runtime waits for such descriptors with
@@ -56,6 +57,9 @@ var descriptorCalls = []hostCall{
 		}
 		p.descriptors[a[0]] = nil
 		d.close()
+		if f, isFile := d.(*openFile); isFile {
+			p.notifyClose(f)
+		}
 		return ok
 	}},
 	{"fd_fdstat_get", "ii", func(p *process, m api.Memory, a []uint64) errno {

@@ -68,6 +68,8 @@ var fileCalls = []hostCall{
 			return eBadf
 		case *openFile:
 			return d.inode.writeStat(m, a[1])
+		case pipeReader, pipeWriter:
+			return (&inode{fileAttributes: fileAttributes{mode: modePipe}, specialType: typePipe}).writeStat(m, a[1])
 		}
 		return (&inode{fileAttributes: fileAttributes{mode: modeDevice}}).writeStat(m, a[1])
 	}},
@@ -80,6 +82,7 @@ var fileCalls = []hostCall{
 		p.node.traceFile("truncated", f.inode, fmt.Sprintf("to %d bytes", a[1]))
 		p.node.truncateMappings(f.inode)
 		p.touchFiles(f.inode)
+		p.notifyFile(f.location(), inModify)
 		return ok
 	})},
 	{"fd_readdir", "iiili", withOpenFile(hostReadDir)},
@@ -106,6 +109,7 @@ var fileCalls = []hostCall{
 		made := p.node.disk.create(at.parent, at.name, true, p.attributesForNewFile().mode)
 		p.node.traceFile("created", made, "")
 		p.touchFiles(made, at.parent)
+		p.notifyCreate(at, made)
 		return ok
 	})},
 	{"path_unlink_file", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at resolvedPath, _ []uint64) errno {
@@ -118,6 +122,7 @@ var fileCalls = []hostCall{
 		p.touchFiles(at.parent)
 		p.node.traceFile("removed", at.inode, "")
 		p.node.disk.remove(at)
+		p.notifyRemove(at)
 		return ok
 	})},
 	{"path_remove_directory", "iii", withResolvedPath(1, func(p *process, _ api.Memory, at resolvedPath, _ []uint64) errno {
@@ -134,6 +139,7 @@ var fileCalls = []hostCall{
 		p.touchFiles(at.parent)
 		p.node.traceFile("removed", at.inode, "")
 		p.node.disk.remove(at)
+		p.notifyRemove(at)
 		return ok
 	})},
 	{"path_rename", "iiiiii", withResolvedPath(1, func(p *process, m api.Memory, from resolvedPath, a []uint64) errno {
@@ -158,6 +164,7 @@ var fileCalls = []hostCall{
 		p.node.traceFile("renamed", from.inode, "to "+to.path())
 		p.node.disk.rename(from, to)
 		from.inode.changed = p.wallClock()
+		p.notifyRename(from, to)
 		return ok
 	})},
 	{"path_filestat_set_times", "iiiilli", withResolvedPath(2, func(p *process, _ api.Memory, at resolvedPath, a []uint64) errno {
@@ -170,6 +177,7 @@ var fileCalls = []hostCall{
 		case a[6]&now != 0:
 			p.touchFiles(at.inode)
 		}
+		p.notifyFile(at, inAttrib)
 		return ok
 	})},
 	{"path_link", "iiiiiii", withResolvedPath(2, func(p *process, m api.Memory, from resolvedPath, a []uint64) errno {
@@ -187,6 +195,7 @@ var fileCalls = []hostCall{
 		p.touchFiles(to.parent)
 		p.node.traceFile("linked", from.inode, "to "+to.path())
 		p.node.disk.link(from.inode, to)
+		p.notifyCreate(to, from.inode)
 		return ok
 	})},
 	{"path_symlink", "iiiii", func(p *process, m api.Memory, a []uint64) errno {
@@ -202,6 +211,7 @@ var fileCalls = []hostCall{
 		made := p.node.disk.symlink(at, readString(m, a[0], a[1]))
 		p.node.traceFile("created", made, "as a symlink to "+quoteUnprintable(made.target))
 		p.touchFiles(made, at.parent)
+		p.notifyCreate(at, made)
 		return ok
 	}},
 	{"path_readlink", "iiiiii", withResolvedPath(1, func(_ *process, m api.Memory, at resolvedPath, a []uint64) errno {
@@ -265,10 +275,13 @@ func hostPathOpen(p *process, m api.Memory, a []uint64) errno {
 	case i == nil:
 		i = disk.create(at.parent, at.name, false, p.attributesForNewFile().mode)
 		p.touchFiles(i, at.parent)
+		p.notifyCreate(at, i)
 	case flags&openExclusive != 0 && flags&openCreate != 0:
 		return eExist
 	case !i.isDir() && flags&openDirectory != 0:
 		return eNotDir
+	case i.specialType == typeStream:
+		return eNoDevice
 	case i.isDir() && a[5]&rightWrite != 0:
 		return eIsDir
 	}
@@ -281,13 +294,30 @@ func hostPathOpen(p *process, m api.Memory, a []uint64) errno {
 		p.touchFiles(i)
 	}
 	f := &openFile{
-		node: p.node, inode: i, appends: a[7]&flagAppend != 0, syncEachWrite: a[7]&(flagDataSync|flagSync) != 0,
+		node: p.node, inode: i, parent: at.parent, name: at.name,
+		appends: a[7]&flagAppend != 0, syncEachWrite: a[7]&(flagDataSync|flagSync) != 0,
 		reads: a[5]&rightRead != 0, writes: a[5]&rightWrite != 0,
 	}
 	if f.writes {
 		p.node.program.module.openedForWriting.Store(true)
 	}
+	p.notifyFile(f.location(), inOpen)
+	if existed := at.inode != nil; existed && flags&openTruncate != 0 {
+		p.notifyFile(at, inModify)
+	}
 	m.WriteUint32Le(uint32(a[8]), p.addDescriptor(f))
+	return ok
+}
+
+// hostCreateSocketFile creates the file that names a Unix socket.
+func hostCreateSocketFile(p *process, _ api.Memory, at resolvedPath, _ []uint64) errno {
+	if at.inode != nil {
+		return eInUse
+	}
+	file := p.node.disk.createInode(at, typeStream, modeAll&^p.umask, "")
+	p.node.traceFile("created", file, "as a socket")
+	p.touchFiles(file, at.parent)
+	p.notifyCreate(at, file)
 	return ok
 }
 
@@ -300,6 +330,8 @@ func (i *inode) wasiFileType() byte {
 		return typeLink
 	case i.device != nil:
 		return typeCharDevice
+	case i.specialType != 0:
+		return i.specialType
 	}
 	return typeFile
 }

@@ -19,6 +19,7 @@ var roles = []string{
 	"files", "flags", "modes", "lengths", "removed", "times", "locks", "parts", "maps",
 	"directories", "renames", "paths", "below", "links",
 	"connections", "resets", "deadlines", "ports", "datagrams", "sockets", "process", "errors", "calls", "numbers", "shapes",
+	"pipes", "signals", "goroutines", "socket-files", "watches", "zone", "unknown-zone",
 }
 
 //go:embed testdata/linux/differences.txt

@@ -15,18 +15,23 @@ import (
 type openFile struct {
 	node          *Node
 	inode         *inode
-	offset        int  // position of the next read or write
-	appends       bool // O_APPEND
-	syncEachWrite bool // O_SYNC: each write is synced
-	reads         bool // opened for reading
-	writes        bool // opened for writing
-	failNextWrite bool // the last write was cut short by a fault
+	parent        *inode // directory in which it was opened
+	name          string // name by which it was opened
+	offset        int    // position of the next read or write
+	appends       bool   // O_APPEND
+	syncEachWrite bool   // O_SYNC: each write is synced
+	reads         bool   // opened for reading
+	writes        bool   // opened for writing
+	failNextWrite bool   // the last write was cut short by a fault
 
 	listing []resolvedPath // snapshot of a directory being read, so that concurrent changes do not shift entries
 }
 
 // maxFileSize is the maximum size of a simulated file, in bytes. It is limited because files are held in memory.
 const maxFileSize = 1 << 30
+
+// location returns the file with the name by which it was opened.
+func (f *openFile) location() resolvedPath { return resolvedPath{f.parent, f.name, f.inode} }
 
 // readable implements descriptor.
 func (f *openFile) readable() bool { return true }
@@ -61,6 +66,7 @@ func (f *openFile) readAt(buf []byte, at int) (int, errno) {
 		return 0, eIO
 	}
 	f.node.flushMappings(f.inode)
+	f.node.process.notifyFile(f.location(), inAccess)
 	return copy(buf, f.inode.readRange(at, min(at+len(buf), f.inode.length))), ok
 }
 
@@ -105,6 +111,7 @@ func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 	}
 	f.node.disk.write(f.inode, buf[:room], at)
 	f.node.process.touchFiles(f.inode)
+	f.node.process.notifyFile(f.location(), inModify)
 	f.node.refreshMappings(f.inode, at, at+room)
 	f.node.traceWrite(f.inode, room)
 	return room, ok

@@ -44,6 +44,8 @@ type process struct {
 	clock         netsim.Time
 	clockReadTime netsim.Time // duration of the last clock read, or callTime
 	descriptors   []descriptor
+	inotifies     []*inotify // the descriptors that are inotify instances
+	renames       uint32     // number of renames so far; the cookie of their inotify events
 	random        *rand.ChaCha8
 	callHash      netsim.Seed // hash of all host calls
 	mode          uint32      // mode of the next file created

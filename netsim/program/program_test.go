@@ -221,7 +221,8 @@ func TestProcess(t *testing.T) {
 		"panic":   {"exit status 2", "one ended with exit status 2; set Program.Restart to restart it\npanic: oh\n\ngoroutine 1 [running]:\nmain.main"},
 		"rule":    {"sums", "one: 1 is not 2"},
 		"calls":   {"unsupported", "one ended with exit status 2, probably because it needs a feature that the simulator does not support; the last unsupported call was Mkfifo\npanic: "},
-		"pipe":    {"unsupported", "one ended with exit status 1, probably because it needs a feature that the simulator does not support\npipe: function not implemented"},
+		"kill":    {"exit status 143", "one ended with exit status 143; set Program.Restart to restart it\nsignal: terminated"},
+		"dup":     {"unsupported", "one ended with exit status 1, probably because it needs a feature that the simulator does not support\ndup: function not implemented"},
 		"forever": {"spins", "one is stuck in a busy loop"},
 	} {
 		r := runTester(t, testWorld{nodes: "one " + role})

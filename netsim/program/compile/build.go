@@ -48,6 +48,7 @@ type builder struct {
 	nativeArgs                []string            // arguments for a native go build
 	packages                  []listedPackage
 	pointsOverlay             string // the overlay with the interruption points
+	preferLinuxFiles          bool   // build the main module from its Linux files even if it compiles without them
 }
 
 func newBuilder(ctx context.Context, name string, arguments []string) (*builder, error) {
@@ -59,6 +60,8 @@ func newBuilder(ctx context.Context, name string, arguments []string) (*builder,
 	if err != nil {
 		return nil, err
 	}
+	g.goFlags, arguments = moveGoFlagsToArguments(g.goFlags, arguments)
+	g.tags = buildTags(arguments)
 	if files, _ := cutFlag("modfile", arguments); len(files) > 0 {
 		g.modfile = absolutePath(g.dir, files[len(files)-1])
 	}
@@ -68,6 +71,7 @@ func newBuilder(ctx context.Context, name string, arguments []string) (*builder,
 	}
 	race, arguments := cutRaceFlag(arguments)
 	if race {
+		g.tags = append(g.tags, "race")
 		if g.compiler, err = g.raceCompiler(ctx, cache); err != nil {
 			return nil, err
 		}
@@ -83,6 +87,7 @@ func newBuilder(ctx context.Context, name string, arguments []string) (*builder,
 	}
 	b.interruptedModules, b.args = cutFlag("interrupt", arguments)
 	g.tests, g.ported = name == "test", map[string]string{}
+	b.preferLinuxFiles = g.tests
 	return b, nil
 }
 
@@ -109,9 +114,14 @@ func runBuild(ctx context.Context, name string, arguments []string) (string, err
 		}
 		goOutput := b.env.restoreSourcePositions(string(out), b.pointsOverlay)
 		list := b.env.addImportersAndCauses(b.env.failedPackages(goOutput), b.packages)
-		if more, err := b.markToBuildFromLinuxFiles(list); err != nil {
+		switch more, err := b.markToBuildFromLinuxFiles(list); {
+		case err != nil:
 			return "", err
-		} else if !more {
+		case more:
+		case b.preferLinuxFiles && len(b.env.ported) > 0:
+			b.preferLinuxFiles = false
+			clear(b.env.ported)
+		default:
 			return "", cmp.Or(environmentError(goOutput), b.nativeBuildError(ctx, list, goOutput), buildFailureError(list, goOutput, failed))
 		}
 	}
@@ -122,7 +132,7 @@ func (b *builder) command(ctx context.Context, name string) (*exec.Cmd, error) {
 }
 
 // loadPackages lists the program's packages and inserts their interruption points. Two problems are evident from the
-// list alone: a module that needs a patched copy, and a package that has no files for WebAssembly. After fixing one of
+// list alone: a module that needs a patched copy, and a package that needs its Linux files. After fixing one of
 // them, it lists the packages again.
 func (b *builder) loadPackages(ctx context.Context) (err error) {
 	for more := true; more; {
@@ -134,6 +144,13 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 			if err := b.nativeBuildError(ctx, nil, ""); err != nil {
 				return err
 			}
+		}
+		if b.preferLinuxFiles {
+			changed, err := b.useLinuxFilesForMainModule()
+			if err != nil {
+				return err
+			}
+			more = more || changed
 		}
 		if more {
 			continue
@@ -150,6 +167,23 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 	}
 	b.pointsOverlay, err = b.env.writeInterruptionOverlay(b.cache, b.packages, b.interruptedModules, b.args)
 	return err
+}
+
+// useLinuxFilesForMainModule switches the listed packages of the main module to their Linux source files, and reports
+// whether any of them changed.
+func (b *builder) useLinuxFilesForMainModule() (more bool, err error) {
+	for i := range b.packages {
+		p := &b.packages[i]
+		if p.Module == nil || !p.Module.Main {
+			continue
+		}
+		changed, err := b.env.useLinuxFilesForMainModulePackage(b.cache, p.Dir)
+		if err != nil {
+			return false, err
+		}
+		more = more || changed
+	}
+	return more, nil
 }
 
 // markToBuildFromLinuxFiles marks the packages in list so that the next attempt builds them from their Linux source

@@ -49,7 +49,7 @@ func (g *buildEnv) restoreSourcePositions(goOutput, overlay string) string {
 			m[2] += ":" + strconv.Itoa(originalColumn(replaced[name], m[2], m[3]))
 		}
 		if g.ported[name] != "" {
-			name = strings.NewReplacer("_world.go", ".go", "_world_test.go", "_test.go").Replace(name)
+			name = nameBeforePorting(name)
 		}
 		if below, err := filepath.Rel(g.dir, name); err == nil && len(below) < len(name) {
 			if name = below; filepath.Dir(below) == "." {

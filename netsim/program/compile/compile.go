@@ -30,6 +30,9 @@ func Program(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 }
 
 // Tests compiles the tests of a package, as go test -c does, and returns their WebAssembly. flags are as for go build.
+//
+// The packages of the main module and their tests are built from the files that Linux would use. If those do not
+// compile for the simulator, packages that compile for WebAssembly are built from their WebAssembly files instead.
 func Tests(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 	return compileCached(ctx, "test", pkg, flags)
 }
@@ -100,6 +103,7 @@ func (g *buildEnv) goCommand(ctx context.Context, arguments ...string) *exec.Cmd
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), arguments...)
 	cmd.Dir = g.dir
 	cmd.Env = append(cmd.Environ(), "GOTOOLCHAIN=local", "GOROOT="+g.Root)
+	cmd.Env = append(cmd.Env, "GOFLAGS="+cmp.Or(g.goFlags, " "))  // an empty value would restore the one from go env -w
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" { // less garbage collection in the compiler and linker
 		cmd.Env = append(cmd.Env, "GOGC=400", "GOMEMLIMIT=2GiB")
 	}
@@ -177,9 +181,9 @@ func findBuildEnv(ctx context.Context, dir string) (*buildEnv, error) {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return nil, fmt.Errorf("compile: -C: %s is not a directory", dir)
 	}
-	cmd := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOVERSION", "GOMOD", "GOWORK", "GOMODCACHE")
+	cmd := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOVERSION", "GOMOD", "GOWORK", "GOMODCACHE", "GOFLAGS")
 	cmd.Dir = dir
-	var env struct{ GOROOT, GOVERSION, GOMOD, GOWORK, GOMODCACHE string }
+	var env struct{ GOROOT, GOVERSION, GOMOD, GOWORK, GOMODCACHE, GOFLAGS string }
 	if err := decodeCommandJSON(cmd, &env); errors.Is(err, exec.ErrNotFound) {
 		return nil, fmt.Errorf("%w; is Go installed and in PATH?", err)
 	} else if err != nil {
@@ -189,7 +193,7 @@ func findBuildEnv(ctx context.Context, dir string) (*buildEnv, error) {
 		env.GOWORK = ""
 	}
 	version, _, _ := strings.Cut(env.GOVERSION, " ") // drop the list of experiments
-	return &buildEnv{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modCache: env.GOMODCACHE}, nil
+	return &buildEnv{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modCache: env.GOMODCACHE, goFlags: env.GOFLAGS}, nil
 }
 
 // commandOutput runs a go command and returns its standard output. An error includes the command's standard error.

@@ -169,3 +169,17 @@ func TestSizeTags(t *testing.T) {
 		t.Error("the tags are for programs in which only Gin imports the library")
 	}
 }
+
+func TestGoFlags(t *testing.T) {
+	for _, test := range []struct{ goFlags, arguments, remaining, extended string }{
+		{"", ".", "", "."},
+		{"-v -tags=a -mod=vendor '-ldflags=-s -w'", ".", "-v '-ldflags=-s -w'", "-tags=a|-mod=vendor|."},
+		{`-tags=a "--tags=b c" -race`, ".", "", "--tags=b c|-race|."},
+		{"-tags=a -race", "-tags|b|-race=false|.", "", "-tags|b|-race=false|."},
+	} {
+		remaining, extended := moveGoFlagsToArguments(test.goFlags, strings.Split(test.arguments, "|"))
+		if remaining != test.remaining || strings.Join(extended, "|") != test.extended {
+			t.Errorf("%+v: got GOFLAGS %q and arguments %q", test, remaining, extended)
+		}
+	}
+}

@@ -3,8 +3,7 @@
 // Package compile builds ordinary Go programs as WebAssembly for netsim/program to run.
 //
 // It runs go build for GOOS=wasip1 with an overlay that replaces a few lines of the standard library, so that TCP,
-// syncs and goroutine scheduling come from the simulated world. Programs never receive signals: package signal blocks
-// forever. The Go installation is not modified.
+// syncs and goroutine scheduling come from the simulated world. The Go installation is not modified.
 //
 // It supports the same setups as go build: vendoring, go.work, and modules of any age. The user's go.mod, go.sum and
 // go.work are not modified either. A module that needs patches is copied to the user's cache directory, and the copy
@@ -13,12 +12,14 @@
 // # Reading order
 //
 //	compile.go, build.go       Program and Tests; running go build, and retrying with Linux files if it fails
+//	goflags.go                 the flags in GOFLAGS that the build must interpret
 //	list_packages.go           listing a program's packages and modules
 //	build_errors.go            diagnosing a failed build, and comparing it with a native build
 //	syntax_locator.go          selecting a syntax node by declaration and structure
 //	syntax_edit.go             rewriting a syntax node without changing line numbers
 //	stdlib_edits.go            the edits of the standard library. The code that they call is in std/:
 //	                           errors (Linux's messages), net, os, poll, runtime (scheduling), signal, testing, race
+//	machine_edits.go           the edits for signals, pipes, time zones and Unix sockets
 //	overlay.go                 applies the edits to the installed Go, and caches the overlay
 //	linux.go, linux_stubs.go   finding the Linux declarations that a package lacks; generating constants and stubs
 //	linux_port.go              building a package from its Linux files

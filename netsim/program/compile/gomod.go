@@ -112,6 +112,7 @@ func (g *buildEnv) moveModCacheOverlaysToModuleCopies(cache string, arguments []
 		g.addModuleFile(name, text)
 		delete(replace, name)
 	}
+	g.userOverlay = replace
 	list, err := writeOverlay(cache, "given", replace)
 	return append([]string{"-overlay", list}, others...), err
 }

@@ -155,3 +155,47 @@ func TestPatchMismatch(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestTestsUseLinuxFiles checks which files a test binary is built from, and that they keep their names.
+func TestTestsUseLinuxFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: compiles programs")
+	}
+	testFile := func(header, name string) string {
+		return header + "\n\npackage m\nimport (\"testing\"; \"m/lib\")\nfunc " + name + "(t *testing.T) { t.Log(lib.Name) }\n"
+	}
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -tags=extra -mod=mod")
+	dir := writeFiles(t, map[string]string{
+		"go.mod":           "module m\n\ngo 1.26\n",
+		"lib/lib_linux.go": "package lib\nconst Name = `the Linux library\n//go:build linux`\n",
+		"lib/other.go":     "//go:build !linux\n\npackage lib\nconst Name = `the portable library`\n",
+		"a_linux_test.go":  testFile("", "TestBySuffix"),
+		"b_test.go":        testFile("\ufeff//go:build unix\r", "TestByConstraint"),
+		"c_test.go":        testFile("//go:build linux && extra", "TestByTag"),
+		"d_test.go":        testFile("//go:build !linux", "TestNotLinux"),
+		"e_wasip1_test.go": testFile("", "TestOnlyWasm"),
+	})
+	check := func(contents map[string]bool) {
+		t.Helper()
+		wasm, err := Tests(t.Context(), ".", "-C", dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for text, want := range contents {
+			if got := strings.Contains(string(wasm), text); got != want {
+				t.Errorf("the binary contains %q: %t, want %t", text, got, want)
+			}
+		}
+	}
+	check(map[string]bool{
+		"TestBySuffix": true, "TestByConstraint": true, "TestByTag": true, "TestNotLinux": false, "TestOnlyWasm": false,
+		"the Linux library\n//go:build linux": true, "m/a_linux_test.go": true, dir: false,
+	})
+
+	// The stubs of package syscall include no variables.
+	const unportable = "package lib\nimport \"syscall\"\nvar Name = syscall.SocketDisableIPv6\n"
+	if err := os.WriteFile(filepath.Join(dir, "lib", "lib_linux.go"), []byte(unportable), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	check(map[string]bool{"the portable library": true, "TestBySuffix": false})
+}

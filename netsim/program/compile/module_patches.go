@@ -62,9 +62,10 @@ var modulePatches = []modulePatch{
 			fileEditsWithReason("files can be locked", "flock_unix.go", treatBuildTagAs("wasip1", "openbsd")),
 			fileEditsWithReason("files can be locked", "flock_others.go", treatBuildTagAs("wasip1", "unix"))),
 	},
-	// These two modules compile for WebAssembly, but fail at run time unless they are built from their Linux files.
+	// These modules compile for WebAssembly, but fail at run time unless they are built from their Linux files.
 	{path: "github.com/edsrzf/mmap-go", ported: []string{"."}},
 	{path: "github.com/blevesearch/mmap-go", ported: []string{"."}},
+	{path: "github.com/fsnotify/fsnotify", ported: []string{".", "internal"}},
 	{
 		path:  "github.com/dgraph-io/badger/v4",
 		files: map[string]string{"y/world_wasip1.go": "modules/badger.go.txt"},

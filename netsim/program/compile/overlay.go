@@ -23,11 +23,15 @@ var std embed.FS
 // stdlibAdditions maps paths below GOROOT/src to the embedded files that are added there.
 var stdlibAdditions = map[string]string{
 	"net/world_wasip1.go":                "std/net.go.txt",
+	"net/world_unixsock_wasip1.go":       "std/unixsock.go.txt",
+	"time/world_zone_wasip1.go":          "std/timezone.go.txt",
 	"os/world_wasip1.go":                 "std/os.go.txt",
 	"os/signal/world_wasip1.go":          "std/signal.go.txt",
 	"internal/poll/world_wasip1.go":      "std/poll.go.txt",
 	"syscall/world_wasip1.go":            "std/syscall.go.txt",
 	"syscall/world_errors_wasip1.go":     "std/errors.go.txt",
+	"syscall/world_kill_wasip1.go":       "std/kill.go.txt",
+	"syscall/world_inotify_wasip1.go":    "std/inotify.go.txt",
 	"syscall/world_attributes_wasip1.go": "std/attributes.go.txt",
 	"syscall/world_linux_wasip1.go":      "std/linux.go.txt",
 	"syscall/world_calls_wasip1.go":      "std/calls.go.txt",
@@ -43,10 +47,12 @@ type buildEnv struct {
 	modfile            string // value of -modfile, which replaces Mod; may be empty
 	work               string // path of go.work; may be empty
 	modCache           string // the module cache
+	goFlags            string // GOFLAGS for the go command
 	tests              bool   // building a test binary
 	compiler           string // the -toolexec program for -race; empty without -race
 	stdOverlay         string // overlay file of the standard library; empty until written
 	syscalls           *parsedPackage
+	tags               []string // the user's build tags
 
 	modInfo     goModFile
 	vendor      string                       // the vendor directory; empty if the build does not use one
@@ -54,6 +60,7 @@ type buildEnv struct {
 	copies      map[string]string            // directory of a patched copy → module path
 	ported      map[string]string            // overlay for ported packages of the main module; an empty value deletes the file
 	userFiles   map[string]map[string][]byte // files that the user adds, by module
+	userOverlay map[string]string            // replacements of the user's -overlay flags
 	renamed     map[string]string            // replacement module path → original path
 
 	unreachable map[moduleVersion]error // modules that could not be downloaded

@@ -6,7 +6,7 @@ import "slices"
 
 // stdlibEdits are all edits of the standard library, in the order in which they are applied. The functions that the
 // inserted code calls are in the directory std.
-var stdlibEdits = slices.Concat(testingEdits, runtimeEdits, socketEdits, socketOptionEdits, processEdits, fileSystemEdits)
+var stdlibEdits = slices.Concat(testingEdits, runtimeEdits, socketEdits, socketOptionEdits, processEdits, fileSystemEdits, machineEdits)
 
 // These are the paths, relative to GOROOT/src, of the standard library files that several edits apply to.
 const (
@@ -50,8 +50,6 @@ var testingEdits = slices.Concat(
 var runtimeEdits = slices.Concat(
 	fileEditsWithReason("the runtime does not spin while it waits for signals", "os/signal/signal_unix.go",
 		locateFunc("loop").replaceBody("worldSignals()")),
-	fileEditsWithReason("signal.Stop does not wait for a signal receiver that never starts", "runtime/sigqueue.go",
-		locateFunc("signalWaitUntilIdle").loopWithConditionOn("sigReceiving").condition().replace("false")),
 	fileEditsWithReason("the seed decides which goroutine runs next, as under the race detector", "runtime/proc.go",
 		locateDecl("randomizeScheduler").value().replace("true")),
 	fileEditsWithReason("a goroutine that becomes runnable can run first, as it does natively", "runtime/proc.go",
@@ -81,12 +79,8 @@ var socketEdits = slices.Concat(
 		locateFunc("fakeNetFD.assignFakeAddr").callOf("IPv4").replace("IPv4zero")),
 	fileEditsWithReason("ephemeral UDP ports do not collide with the ports of servers", fakeNet,
 		locateFunc("fakeNetFD.assignFakeAddr").callOf("nextPortCounter.CompareAndSwap").argument(1).replace("worldFirstPort-1")),
-	fileEditsWithReason("a Unix socket can be in the current directory", fakeNet,
-		locateFunc("validateResolvedAddr").ifWithConditionOn("i").condition().replace("i < 0"),
-		locateFunc("validateResolvedAddr").ifWithConditionOn("i").insertBefore("if i == 0 && !os.IsPathSeparator(sa.Name[0]) { return nil }")),
 	fileEditsWithReason("socket errors match Linux", fakeNet,
-		locateFunc("fakeListen").callOf("os.NewSyscallError").argument(0).replace(`"bind"`),
-		locateFunc("fakeConnect").callOf("sockets.Load").enclosingStatement().nextStatement().returnValue().replace(`os.NewSyscallError("connect", syscall.ENOENT)`)),
+		locateFunc("fakeListen").callOf("os.NewSyscallError").argument(0).replace(`"bind"`)),
 	fileEditsWithReason("socket errors match Linux", "net/fd_fake.go",
 		locateDecl("readSyscallName").value().replace(`"read"`),
 		locateDecl("writeSyscallName").value().replace(`"write"`)),

@@ -16,6 +16,8 @@ var roles = map[string]func(){
 	"directories": directories, "renames": renames, "paths": paths, "below": below, "links": links,
 	"connections": connections, "resets": resets, "deadlines": deadlines, "ports": ports, "datagrams": datagrams, "sockets": sockets,
 	"process": process, "errors": texts, "calls": calls, "numbers": numbers, "shapes": shapes,
+	"pipes": pipes, "signals": signals, "goroutines": goroutines, "socket-files": socketFiles, "watches": watches,
+	"zone": timeZone(":America/New_York"), "unknown-zone": timeZone("Nowhere"),
 }
 
 func main() { roles[os.Args[1]]() }

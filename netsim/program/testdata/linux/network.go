@@ -183,6 +183,7 @@ func datagrams() {
 	two, err := net.Dial("udp", one.LocalAddr().String())
 	check(err)
 	say("address of who dialed", two.LocalAddr().(*net.UDPAddr).IP)
+	say("buffers", two.(*net.UDPConn).SetWriteBuffer(65000), one.(*net.UDPConn).SetReadBuffer(65000))
 	say("a free port", one.LocalAddr().(*net.UDPAddr).Port >= 32768)
 	buf := make([]byte, 4)
 	for _, text := range []string{"short", "", "next"} {

@@ -23,11 +23,12 @@ func main() {
 		"count": count, "ask": ask, "give": give, "take": take, "dial": dial, "self": self, // network
 		"files": files, "unix": likeUnix, "mapped": func() { mapped(0); time.Sleep(time.Hour) }, "leaves": func() { mapped(4096) }, "syncs": syncs, "journal": journal, "machine": machine, // disk
 		"order": order, "later": func() { time.Sleep(time.Second); order() }, "keeps": keeps, "signals": signals, "spin": spin, "rule": rule, "marks": marks, "calls": calls, "pid": pid, // process
-		"sockets": sockets, "addresses": addresses, "echo": echo, "near": near, "hold": hold, "rest": rest, "call": call, "shout": shout, "pipe": func() {
-			_, _, err := os.Pipe()
-			fmt.Println(err)
+		"sockets": sockets, "addresses": addresses, "echo": echo, "near": near, "hold": hold, "rest": rest, "call": call, "shout": shout, "dup": func() {
+			_, err := syscall.Dup(1)
+			fmt.Println("dup:", err)
 			os.Exit(1)
 		},
+		"kill": func() { fmt.Println(syscall.Kill(os.Getpid(), syscall.SIGTERM)) },
 		"forever": func() {
 			ready := false
 			go func() { ready = true }()
