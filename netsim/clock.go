@@ -19,7 +19,7 @@ func (w *World[M]) distortedClock(p *process[M], touches uint64) Clock {
 	}
 	for _, index := range w.active[ofClocks] {
 		fault := &w.faults[index]
-		if !fault.Nodes.Has(p.id) {
+		if !fault.Nodes.Has(w.hostOf(p.id)) {
 			continue
 		}
 		offset := fault.clockOffset(w.now)

@@ -13,8 +13,12 @@ type Config[M any] struct {
 	Seed Seed
 	// Branches lists the times at which the run switches to another seed, in ascending order.
 	Branches []Branch
-	// Names of the nodes (at most MaxNodes), used in schedules and traces.
+	// Names of the nodes, used in schedules and traces. More than MaxNodes require Hosts.
 	Names []string
+	// Hosts has an entry for each node after the first MaxNodes, which a NodeSet cannot hold. It names one of those first
+	// nodes, which then stands for both in all faults, triggers and Links, as if they ran on one computer. With NoNode,
+	// the node is in no set, which suits a client.
+	Hosts []NodeID
 	// Boot creates a node's state machine, at the start of the run and after each crash. Its argument holds the node's
 	// log and previous state, from which it restores whatever should survive a restart.
 	Boot func(boot Boot[M]) Node[M]
@@ -117,6 +121,9 @@ func (c *Config[M]) validate() error {
 	if err := validateNodeNames(c.Names); err != nil {
 		return err
 	}
+	if err := c.validateHosts(); err != nil {
+		return err
+	}
 	switch {
 	case c.Boot == nil:
 		return errors.New("netsim: Config.Boot is nil; set it to a function that creates a node")
@@ -148,4 +155,16 @@ func (c *Config[M]) validate() error {
 		}
 	}
 	return c.Schedule.Validate(len(c.Names))
+}
+
+func (c *Config[M]) validateHosts() error {
+	if extra := max(0, len(c.Names)-MaxNodes); len(c.Hosts) != extra {
+		return fmt.Errorf("netsim: there are %d nodes, and each one after the first %d needs an entry in Config.Hosts, which has %d", len(c.Names), MaxNodes, len(c.Hosts))
+	}
+	for i, host := range c.Hosts {
+		if host < NoNode || host >= MaxNodes {
+			return fmt.Errorf("netsim: the host of %s must be one of the first %d nodes or NoNode, got %d", c.Names[MaxNodes+i], MaxNodes, host)
+		}
+	}
+	return nil
 }

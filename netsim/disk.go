@@ -176,7 +176,7 @@ func (w *World[M]) applySlowSyncFaults(e *event[M], due Time) Time {
 	at := due
 	for _, index := range w.active[ofDisks] {
 		fault := &w.faults[index]
-		if fault.Kind == SlowSync && fault.number > e.seen && fault.Nodes.Has(e.node) {
+		if fault.Kind == SlowSync && fault.number > e.seen && fault.Nodes.Has(w.hostOf(e.node)) {
 			if later := min(due+fault.Amount, fault.until); later > due {
 				at = max(at, later)
 				fault.touched++
@@ -191,7 +191,7 @@ func (w *World[M]) applySlowSyncFaults(e *event[M], due Time) Time {
 // that fault's FaultReport.Touched counter, to record that the fault had an effect.
 func (w *World[M]) recordDiskFaultHit(kind FaultKind, id NodeID) *runningFault {
 	for _, index := range w.active[ofDisks] {
-		if fault := &w.faults[index]; fault.Kind == kind && fault.Nodes.Has(id) {
+		if fault := &w.faults[index]; fault.Kind == kind && fault.Nodes.Has(w.hostOf(id)) {
 			fault.touched++
 			return fault
 		}
@@ -237,7 +237,7 @@ func (w *World[M]) crashOnWriteError(p *process[M], fault *runningFault) {
 	if w.tracing {
 		w.traceText(w.config.Names[p.id] + " exits after a write error")
 	}
-	fault.crashed |= Nodes(p.id)
+	fault.crashed = append(fault.crashed, p.id)
 	w.crashProcess(p, FailDisk)
 }
 

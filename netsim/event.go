@@ -123,7 +123,7 @@ func (w *World[M]) admitOrRequeue(slot int32) bool {
 	at := w.now
 	for _, index := range w.active[ofHandling] {
 		fault := &w.faults[index]
-		if !fault.Nodes.Has(e.node) {
+		if !fault.Nodes.Has(w.hostOf(e.node)) {
 			continue
 		}
 		switch {

@@ -1,6 +1,9 @@
 package netsim
 
-import "iter"
+import (
+	"iter"
+	"slices"
+)
 
 // runningFault is a scheduled fault with its run-time state.
 type runningFault struct {
@@ -19,7 +22,7 @@ type runningFault struct {
 	began, ended Time
 	cuts         bool // cached from faultKindInfo
 	// crashed holds the nodes that this fault, if it is a FailDisk, has crashed by failing their sync.
-	crashed NodeSet
+	crashed []NodeID
 	touched uint64
 	// checks counts the operations for which a probabilistic fault has randomly decided whether to fail them. For an
 	// Interrupt fault, it instead counts the preemption points that the program passed in the most recent event that
@@ -27,6 +30,8 @@ type runningFault struct {
 	checks    uint64
 	countedAt Time // time of that event
 }
+
+func (f *runningFault) hasCrashed(id NodeID) bool { return slices.Contains(f.crashed, id) }
 
 // FaultReport describes the effect of a fault.
 type FaultReport struct {
@@ -119,7 +124,7 @@ func (w *World[M]) recordFault(kind eventKind, index int32, word string) {
 func (w *World[M]) processesHitBy(f *runningFault) iter.Seq[*process[M]] {
 	return func(yield func(*process[M]) bool) {
 		for i := range w.nodes {
-			if p := &w.nodes[i]; f.Nodes.Has(p.id) && !yield(p) {
+			if p := &w.nodes[i]; f.Nodes.Has(w.hostOf(p.id)) && !yield(p) {
 				return
 			}
 		}
@@ -184,7 +189,7 @@ func (w *World[M]) endFault(index int32) {
 		case Crash, Wipe, Tear, Stop, Replace:
 			w.scheduleRestart(p)
 		case FailDisk:
-			if f.crashed.Has(p.id) {
+			if f.hasCrashed(p.id) {
 				w.scheduleRestart(p)
 			}
 		case Freeze:

@@ -11,7 +11,7 @@ func (o *Outbox[M]) PassPreemptionPoints(points uint32) (next uint32, until Time
 	next = math.MaxUint32
 	for _, index := range w.active[ofPrograms] {
 		f := &w.faults[index]
-		if !f.Nodes.Has(o.id) || f.touched > 0 {
+		if !f.Nodes.Has(w.hostOf(o.id)) || f.touched > 0 {
 			continue
 		}
 		if f.checks > 0 && f.countedAt < w.now { // rewrite it as an equivalent fault that began later

@@ -44,7 +44,7 @@ func (w *World[M]) activeFaultsOnLink(l *link, from, to NodeID) []int32 {
 	if l.changes != w.changes {
 		l.changes, l.faults = w.changes, l.faults[:0]
 		for _, i := range w.active[ofLinks] {
-			if w.faults[i].affectsLink(from, to) {
+			if w.faults[i].affectsLink(w.hostOf(from), w.hostOf(to)) {
 				l.faults = append(l.faults, i)
 			}
 		}
@@ -259,7 +259,7 @@ func (w *World[M]) applyLinkFaults(slot int32) dispatchResult {
 // effect of the fault that crashed the receiver (FaultReport.Touched).
 func (w *World[M]) countMessageLostToCrash(id NodeID) {
 	for _, i := range w.active[ofProcesses] {
-		if w.faults[i].Nodes.Has(id) {
+		if w.faults[i].Nodes.Has(w.hostOf(id)) {
 			w.faults[i].touched++
 			return
 		}

@@ -1,6 +1,7 @@
 package netsim
 
 import (
+	"errors"
 	"fmt"
 	"math/bits"
 	"strings"
@@ -9,8 +10,8 @@ import (
 // NodeID is a node's index in Config.Names.
 type NodeID int
 
-// MaxNodes is the maximum number of nodes in a simulation. It lets a NodeSet fit in 64 bits, with two bits left for the
-// placeholders Met and ButMet.
+// MaxNodes is the maximum number of nodes in a NodeSet, which has 64 bits, two of them for the placeholders Met and
+// ButMet. A simulation with more nodes needs Config.Hosts.
 const MaxNodes = 62
 
 // NodeSet is a set of nodes; the zero value is empty.
@@ -88,6 +89,7 @@ func (s NodeSet) nth(n int) NodeID {
 // ButMet is "all but met".
 func (s NodeSet) format(names []string) string {
 	var b strings.Builder
+	names = names[:min(len(names), MaxNodes)]
 	if s == FirstNodes(len(names))|ButMet {
 		return "all but met"
 	}
@@ -142,6 +144,9 @@ func parseNodeSet(text string, names []string) (NodeSet, error) {
 		if from < 0 || until < 0 || from > until {
 			return 0, fmt.Errorf("unknown node %q (known: %s)", part, strings.Join(names, ", "))
 		}
+		if until >= MaxNodes {
+			return 0, fmt.Errorf("a fault can name only the first %d nodes, up to %s, got %q; later nodes share the faults of their hosts", MaxNodes, names[MaxNodes-1], part)
+		}
 		for ; from <= until; from++ {
 			set |= 1 << uint(from)
 		}
@@ -160,8 +165,8 @@ func indexOf(names []string, name string) int {
 
 // validateNodeNames rejects node names that would be ambiguous in a schedule.
 func validateNodeNames(names []string) error {
-	if len(names) == 0 || len(names) > MaxNodes {
-		return fmt.Errorf("netsim: the number of node names must be between 1 and %d, got %d", MaxNodes, len(names))
+	if len(names) == 0 {
+		return errors.New("netsim: at least one node name is required")
 	}
 	for i, name := range names {
 		if !isValidNodeName(name) {

@@ -228,13 +228,13 @@ func (w *World[M]) faultKeepingNodeDown(id NodeID) int {
 	newest, index := uint64(0), NoFault
 	for i := range w.faults {
 		f := &w.faults[i]
-		down := f.crashed
+		down := f.hasCrashed(id)
 		switch f.Kind {
 		case Crash, Wipe, Tear, Kill, Stop, Replace:
-			down = f.Nodes
+			down = f.Nodes.Has(w.hostOf(id))
 		default:
 		}
-		if down.Has(id) && f.number > newest && f.ended == 0 {
+		if down && f.number > newest && f.ended == 0 {
 			newest, index = f.number, i
 		}
 	}

@@ -81,7 +81,7 @@ func (o *Outbox[M]) BreaksConnection() bool {
 func (o *Outbox[M]) chanceFaultHits(w *World[M], kind FaultKind) bool {
 	for _, index := range w.active[ofDisks] {
 		f := &w.faults[index]
-		if f.Kind != kind || !f.Nodes.Has(o.id) {
+		if f.Kind != kind || !f.Nodes.Has(w.hostOf(o.id)) {
 			continue
 		}
 		f.checks++

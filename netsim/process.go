@@ -15,6 +15,7 @@ type process[M any] struct {
 	out    Outbox[M]
 	up     bool
 	booted bool
+	killed bool
 	// boot is the number of times that the node has booted. It distinguishes the current process from earlier ones.
 	boot uint64
 	// startAt is the earliest start time from Config.StartAt, or zero.
@@ -148,10 +149,11 @@ func (w *World[M]) crashDisk(p *process[M], kind FaultKind) {
 
 // killPermanently crashes a process permanently. It returns false if the process was already killed.
 func (w *World[M]) killPermanently(p *process[M]) bool {
-	if w.killed.Has(p.id) {
+	if p.killed {
 		return false
 	}
-	w.killed |= Nodes(p.id)
+	p.killed = true
+	w.killed |= Nodes(w.hostOf(p.id))
 	w.crashProcess(p, Kill)
 	return true
 }

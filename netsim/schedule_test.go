@@ -167,7 +167,7 @@ func TestParseScheduleExplainsErrors(t *testing.T) {
 
 func TestInvalidNodeNames(t *testing.T) {
 	for _, bad := range [][]string{
-		nil, {""}, {"a b"}, {"a,b"}, {"a|b"}, {"a>b"}, {"all"}, {"via"}, {"from"}, {"met"}, {"others"}, {"but"}, {"a..b"}, {".a"}, {"a."}, {"a", "a"}, names(65),
+		nil, {""}, {"a b"}, {"a,b"}, {"a|b"}, {"a>b"}, {"all"}, {"via"}, {"from"}, {"met"}, {"others"}, {"but"}, {"a..b"}, {".a"}, {"a."}, {"a", "a"},
 	} {
 		if _, err := ParseSchedule("", bad); err == nil {
 			t.Errorf("names %q were taken", bad)

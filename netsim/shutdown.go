@@ -53,7 +53,7 @@ func (w *World[M]) exitProcess(p *process[M]) {
 // isBeingReplaced reports whether an active Replace fault erases the node's disk when its process ends.
 func (w *World[M]) isBeingReplaced(id NodeID) bool {
 	for _, index := range w.active[ofProcesses] {
-		if f := &w.faults[index]; f.Kind == Replace && f.Nodes.Has(id) {
+		if f := &w.faults[index]; f.Kind == Replace && f.Nodes.Has(w.hostOf(id)) {
 			return true
 		}
 	}

@@ -145,6 +145,9 @@ func (f *Fault) resolveTrigger(id NodeID, begins Time) (Fault, bool) {
 
 // fireTriggers starts the faults whose triggers match a probe that a node has reported.
 func (w *World[M]) fireTriggers(name string, id NodeID) {
+	if id = w.hostOf(id); id == NoNode {
+		return
+	}
 	waiting := w.waitingFaults[:0]
 	for _, index := range w.waitingFaults {
 		f := &w.faults[index]

@@ -94,7 +94,7 @@ func (w *World[M]) initLinkRandomness(key Seed) {
 		l.key = Seed(key.At(uint64(from), uint64(to)))
 		latency := w.config.Network.Latency
 		for _, special := range w.config.Links {
-			if special.From.Has(NodeID(from)) && special.To.Has(NodeID(to)) {
+			if special.From.Has(w.hostOf(NodeID(from))) && special.To.Has(w.hostOf(NodeID(to))) {
 				latency, l.bandwidth = special.Latency, special.Bandwidth
 			}
 		}
@@ -236,6 +236,14 @@ func (w *World[M]) Len() int { return len(w.nodes) }
 
 // Name returns the name of a node.
 func (w *World[M]) Name(id NodeID) string { return w.config.Names[id] }
+
+// hostOf returns the member of a NodeSet that stands for a node, or NoNode. See Config.Hosts.
+func (w *World[M]) hostOf(id NodeID) NodeID {
+	if id < MaxNodes {
+		return id
+	}
+	return w.config.Hosts[id-MaxNodes]
+}
 
 // Node returns the state machine of a node. If the node has crashed, it is in the state in which it died.
 func (w *World[M]) Node(id NodeID) Node[M] { return w.nodes[id].node }

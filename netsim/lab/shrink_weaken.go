@@ -131,17 +131,14 @@ func removeNode(f *netsim.Fault, one netsim.NodeSet) bool {
 
 // useFewerNodes redirects operations from rarely used nodes to more frequently used ones.
 func (s *shrinker) useFewerNodes() {
-	var used [netsim.MaxNodes]int
-	for i := range s.best.Operations {
-		used[s.best.Operations[i].Node]++
-	}
 	var nodes []int
-	for node := range used {
-		if used[node] > 0 {
-			nodes = append(nodes, node)
+	used := make(map[int]int)
+	for _, o := range s.best.Operations {
+		if used[o.Node]++; used[o.Node] == 1 {
+			nodes = append(nodes, o.Node)
 		}
 	}
-	slices.SortStableFunc(nodes, func(a, b int) int { return cmp.Compare(used[a], used[b]) })
+	slices.SortFunc(nodes, func(a, b int) int { return cmp.Or(used[a]-used[b], a-b) })
 	var list []shrinkCandidate
 	for i, from := range nodes {
 		for _, to := range slices.Backward(nodes[i+1:]) {

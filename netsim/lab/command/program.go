@@ -53,6 +53,11 @@ type Program struct {
 	// Find looks up a system by name. Set it if there are systems besides those in Systems.
 	Find     func(name string) (lab.System, error)
 	FindHelp string // appended to the help of --scenario, which lists only the first few names
+	// Parameters are flags that adjust the selected system. --nodes 9 appends "+nodes=9" to the name that Find receives.
+	// The resulting system must have a name that Find accepts, so that its capsules can be replayed.
+	Parameters []Parameter
+	// ParameterScenario, if set, replaces the default of --scenario when one of Parameters is given.
+	ParameterScenario string
 	// Explorable lists the systems for the explore command. Nil means those in Systems that support it.
 	Explorable []lab.Explorable
 	// ExploreFlag is the name of the explore command's flag that selects a system from Explorable. The default is
@@ -71,6 +76,9 @@ type Program struct {
 	// More holds additional commands. Their errors are reported as usage or input errors, unless they come from Exit.
 	More []*cobra.Command
 }
+
+// Parameter is a flag of the commands that run seeds. See Program.Parameters.
+type Parameter struct{ Name, Help string }
 
 // Stats collects statistics of a run or a sweep.
 type Stats interface {

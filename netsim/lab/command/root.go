@@ -25,9 +25,19 @@ type commandState struct {
 	written        map[uint64]string // capsule file names, by seed
 }
 
-// selectedSystem returns the system selected by --scenario. It enables the optional check Program.Judge if its flag is
-// set.
-func (c *commandState) selectedSystem() (lab.System, error) {
+// selectedSystem returns the system selected by --scenario and Program.Parameters, which it appends to c.scenario. It
+// enables the optional check Program.Judge if its flag is set.
+func (c *commandState) selectedSystem(command *cobra.Command) (lab.System, error) {
+	flags, parameters := command.Flags(), ""
+	for _, p := range c.Parameters {
+		if flags.Changed(p.Name) {
+			parameters += "+" + p.Name + "=" + flags.Lookup(p.Name).Value.String()
+		}
+	}
+	if parameters != "" && c.ParameterScenario != "" && !flags.Changed("scenario") {
+		c.scenario = c.ParameterScenario
+	}
+	c.scenario += parameters
 	s, err := c.findSystem(c.scenario)
 	if err != nil || !c.judged {
 		return s, err
@@ -58,6 +68,9 @@ func (c *commandState) scenarioHelp() string {
 func (c *commandState) addRunFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringVar(&c.scenario, "scenario", c.Systems[0].Name(), c.scenarioHelp())
+	for _, p := range c.Parameters {
+		flags.String(p.Name, "", p.Help)
+	}
 	if c.Judge != "" {
 		flags.BoolVar(&c.judged, c.Judge, false, c.JudgeHelp)
 	}
@@ -146,6 +159,9 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 		if name != "" {
 			root.Flags().AddFlag(sweep.Flags().Lookup(name))
 		}
+	}
+	for _, parameter := range p.Parameters {
+		root.Flags().AddFlag(sweep.Flags().Lookup(parameter.Name))
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(newRunCommand(c), sweep, newReplayCommand(c), newShrinkCommand(c), newHuntCommand(c), newExplainCommand(c), newInspectCommand(c), newMergeCommand(c))

@@ -19,9 +19,9 @@ func newRunCommand(c *commandState) *cobra.Command {
 		Short: "Run one seed",
 		Long:  "run simulates one seed and prints the verdict, statistics and the digest, a hash of all events.\nRuns with the same digest are identical.",
 		Args:  rejectArgs("--seed 7"),
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.judged = c.judged || html != "" && c.Judge != ""
-			system, err := c.selectedSystem()
+			system, err := c.selectedSystem(cmd)
 			if err != nil {
 				return err
 			}

@@ -29,7 +29,7 @@ To split a range across ten computers, run it with --json and --part 0/10 to --p
 combine the outputs with merge.`,
 		Args: rejectArgs("--seeds 1..1000"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			system, err := c.selectedSystem()
+			system, err := c.selectedSystem(cmd)
 			if err != nil {
 				return err
 			}
