@@ -42,6 +42,11 @@ A seed determines every random choice in a run, so it gives the same run on ever
 a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule, a text file that
 "simulate replay" reruns and "simulate shrink" minimizes.`,
 		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: ` (see "simulate scenarios")`,
+		ParameterScenario: "mixed", Parameters: []command.Parameter{
+			{Name: "nodes", Help: "run a mixed scenario (by default \"mixed\") on `N` nodes"},
+			{Name: "shards", Help: "run a mixed scenario on `N` shards (default: keep the size of its shards)"},
+			{Name: "regions", Help: "divide the nodes of a mixed scenario into `N` distant regions, one of which fails"},
+		},
 		Explorable: invariants.Reshards(), ExploreFlag: "reshard",
 		Judge: invariants.Linearizability, JudgeHelp: "also check linearizability, which plain reads and writes do not guarantee",
 		TableAliases: map[string]string{"excuses": "exemptions"},

@@ -116,6 +116,26 @@ func TestRunHolds(t *testing.T) {
 		`^seed 5: no violation$`, `operations +300: \d+ % succeeded`, `faults +\d+ injected, overlapping \d+ %`, `digest +[0-9a-f]{16}$`)
 }
 
+// TestClusterFlags checks that the printed command and the capsule of a failure reproduce it on the same cluster.
+func TestClusterFlags(t *testing.T) {
+	skipIfShort(t)
+	dir := t.TempDir()
+	stdout, _, _ := startIn(t, dir, broken, strings.Fields("sweep --seeds 1..20 --first-failure --nodes 7 --shards 2 --regions 3")...)
+	for label, want := range map[string]int{"reproduce": command.ExitViolated, "replay": command.ExitHolds} {
+		printed := regexp.MustCompile(label + ` +simulate (.*)`).FindStringSubmatch(stdout)
+		if printed == nil {
+			t.Fatalf("no command to %s in\n%s", label, stdout)
+		}
+		again, stderr, code := startIn(t, dir, broken, strings.Fields(printed[1])...)
+		if code != want {
+			t.Errorf("%s: exit code %d, want %d\n%s", printed[1], code, want, stderr)
+		}
+		if label == "reproduce" {
+			expect(t, again, `7 nodes, 2 shards, 3 regions 20ms apart`)
+		}
+	}
+}
+
 func TestSweepHolds(t *testing.T) {
 	stdout, stderr, code := start(t, binary, "sweep", "--seeds", "1..20", "--workers", "2")
 	if code != command.ExitHolds || stderr != "" {

@@ -31,19 +31,20 @@ func Systems() (all []lab.System) {
 	return all
 }
 
-// Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers.
+// Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers, or a
+// mixed scenario, optionally followed by parameters.
 func Find(name string) (lab.System, error) {
 	if isRemovedScenario(name) {
 		return removedScenario(name), nil
 	}
 	parts := strings.Split(name, "+")
 	switch system := findMixed(parts[0]); {
+	case system != nil:
+		return system.(mixed.Scenario).WithParameters(parts[1:])
+	case strings.Contains(name, "="):
+		return nil, fmt.Errorf("kvsim: nodes, shards and regions can be set only for the mixed scenarios, got %q", parts[0])
 	case parts[0] == invariants.SwarmName:
 		return invariants.Swarm(parts[1:], func(seed uint64) lab.System { return pickMixed(seed, 3) })
-	case system != nil && len(parts) > 1:
-		return nil, fmt.Errorf("kvsim: the scenario %s has its own workload and faults, and takes no modifiers", parts[0])
-	case system != nil:
-		return system, nil
 	}
 	s, err := invariants.ScenarioNamed(name)
 	if err != nil {

@@ -22,6 +22,7 @@ var mixedRows = []struct {
 	{mixed.Scenario{ID: "mixed-links", Nodes: 6, Shards: 2, CutsLinks: true}, 60, "the same as mixed, with single links failing in the middle of transactions"},
 	{mixed.Scenario{ID: "mixed-limited", Nodes: 6, Shards: 2, Limited: true}, 60, "the same as mixed, with low limits on log entries, terms and replication buffers"},
 	{mixed.Scenario{ID: "mixed-regions", Nodes: 9, Shards: 3, Regions: 3}, 60, "the same on three shards that span three distant regions, one of which fails"},
+	{mixed.Scenario{ID: "mixed-large", Nodes: 18, Shards: 6}, 10, "the same on six shards of three nodes, too many for heartbeats between all of them"},
 }
 
 // findMixed returns the mixed scenario with a name, or nil.
@@ -41,6 +42,9 @@ var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-fou
 func pickMixed(seed, oneIn uint64) lab.System {
 	draw := netsim.Seed(seed).Stream("mixed")
 	if i := int(draw.Below(oneIn * uint64(len(swarmMixedNames)))); i < len(swarmMixedNames) {
+		if draw.Below(24) == 0 { // its runs are slow
+			return findMixed("mixed-large")
+		}
 		return findMixed(swarmMixedNames[i])
 	}
 	return nil

@@ -12,12 +12,14 @@ import (
 
 // Shape describes the cluster and the phases of a run.
 type Shape struct {
-	Nodes, Shards int              // at the start; each shard is a contiguous group of nodes
-	Regions       []netsim.NodeSet // if there are any, the shards are spread over them instead
-	From, To      netsim.Time      // the period of the random faults
-	Round         netsim.Time      // the time between two bursts of operations, of which the first is at From
-	Heals         netsim.Time      // the end of the outage of a minority, which starts just before the last burst
-	CutsLinks     bool             // the random faults are those of linkFailures
+	Nodes      int              // that faults can name
+	Unshared   int              // how many of them, from the first, are the host of no other node
+	ShardSizes []int            // of the initial shards among those, which are contiguous
+	Regions    []netsim.NodeSet // if there are any, the shards are spread over them instead
+	From, To   netsim.Time      // the period of the random faults
+	Round      netsim.Time      // the time between two bursts of operations, of which the first is at From
+	Heals      netsim.Time      // the end of the outage of a minority, which starts just before the last burst
+	CutsLinks  bool             // the random faults are those of linkFailures
 }
 
 const milli = netsim.Millisecond
@@ -51,7 +53,7 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 		schedule = swarm.Draw(seed)
 	}
 	if draw.Below(4) == 0 { // one disk is destroyed, often with writes that no other has
-		node, at := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Nodes)))), draw.Between(s.From+2*netsim.Second, s.To)
+		node, at := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Unshared)))), draw.Between(s.From+2*netsim.Second, s.To)
 		if before := draw.Between(milli, 2*netsim.Second); draw.Below(3) > 0 {
 			schedule = append(schedule, netsim.Fault{Kind: netsim.Isolate, Nodes: node, Peers: all &^ node, At: at - before, For: before + milli})
 		}
@@ -64,8 +66,8 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 		}
 		return append(schedule, f)
 	}
-	size := s.Nodes / s.Shards
-	for first := 0; first < s.Nodes && size >= 3; first += size {
+	first := 0
+	for _, size := range s.ShardSizes {
 		offset := int(draw.Below(uint64(size)))
 		if first == 0 && rotates {
 			offset = 1
@@ -74,6 +76,7 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 			node, at := netsim.NodeID(first+(offset+i)%size), lastBurst-draw.Between(0, 20*milli)
 			schedule = append(schedule, outage(&draw, s, node, at, s.Heals-at))
 		}
+		first += size
 	}
 	return schedule
 }

@@ -178,7 +178,7 @@ func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
 	var onBroken, onOthers, needed causal.Context
 	for node, disk := range r.disksAtCall[i] {
 		of := &onOthers
-		if broken.Has(netsim.NodeID(node)) {
+		if broken.Has(r.hostOf(node)) {
 			of = &onBroken
 		}
 		for _, part := range disk {

@@ -43,7 +43,7 @@ func Exemptions() []oracle.Rule {
 func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
 	l := r.layoutAt(to)
 	broken, up = faults.Broken(r.faults, r.Nodes, from, to)
-	if !up || l.Configuration == nil || broken.Has(netsim.NodeID(node)) || l.adopters(from)&^broken == 0 {
+	if !up || l.Configuration == nil || broken.Has(r.hostOf(node)) || r.adopters(l, from)&^broken == 0 {
 		return broken, false
 	}
 	isDestroyed := func(m *view.Member) bool {
@@ -55,7 +55,7 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 	connected := func(members []int) bool {
 		count := 0
 		for _, m := range members {
-			if member := &l.Members[m]; !isDestroyed(member) && !broken.Has(netsim.NodeID(slices.Index(r.cast.Names, member.Address))) {
+			if member := &l.Members[m]; !isDestroyed(member) && !broken.Has(r.hostOf(slices.Index(r.cast.Names, member.Address))) {
 				count++
 			}
 		}

@@ -163,3 +163,17 @@ at 5s A-3 n5 watch within 1s`)
 		t.Errorf("got %v with the trace %+v", r.Verdict, r.Story)
 	}
 }
+
+// TestSnapshotAndLocalWrite checks that a snapshot is stale only without a quorum, and that a PUT with w=local and a
+// generated idempotency key is plain.
+func TestSnapshotAndLocalWrite(t *testing.T) {
+	r := replay(t, "at 2s for 10s crash n3\nat 6s for 6s crash n2", `
+		at 4s A-0 n1 write n0 put 10000000000000 within 1s w=local id=auto
+		at 5s B-0 n2 snapshot within 1s
+		at 8s B-1 n1 snapshot within 4s`)
+	for _, want := range []string{"A-0, w=local, no token -> ok, n0 was absent", "snapshot, no token -> ok, n0 = 1", "snapshot, no token -> ok, stale, n0 = 1"} {
+		if r.Verdict != lab.Holds || !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool { return strings.Contains(e.Text, want) }) {
+			t.Errorf("got %v, want a pass with %q in the trace %+v", r.Verdict, want, r.Story)
+		}
+	}
+}

@@ -41,11 +41,11 @@ type timedConfiguration struct {
 	adoptedAt map[int]netsim.Time // by node, if it adopted the configuration while that was the newest
 }
 
-// adopters returns the nodes that had adopted the configuration by a time.
-func (c *timedConfiguration) adopters(by netsim.Time) (nodes netsim.NodeSet) {
+// adopters returns the hosts of the nodes that had adopted a configuration by a time.
+func (s Scenario) adopters(c timedConfiguration, by netsim.Time) (nodes netsim.NodeSet) {
 	for node, at := range c.adoptedAt {
 		if at <= by {
-			nodes |= netsim.Nodes(netsim.NodeID(node))
+			nodes |= netsim.Nodes(s.hostOf(node))
 		}
 	}
 	return nodes
@@ -125,9 +125,9 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	return netsim.Config[shell.Packet]{
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
-		Links:   r.links(20 * milli), // in proportion to the short timeouts
-		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
-		Encode:  shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,
+		Links:   r.links(regionLatency), Hosts: r.hosts(),
+		Disk:   netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
+		Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,
 		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 			if int(b.ID) >= r.Nodes {
 				return workload.NewClient(&r.log, r.plan, int(b.ID)-r.Nodes)
@@ -154,8 +154,8 @@ func (r *run) afterStep(node int, n *shell.Node) {
 }
 
 func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
-	if w.Events() > maxEvents {
-		return fmt.Errorf("more than %d events: the nodes are in a message storm", maxEvents)
+	if limit := maxEvents * uint64(max(1, r.Nodes*max(6, r.Nodes/r.Shards)/54)); w.Events() > limit {
+		return fmt.Errorf("more than %d events: the nodes are in a message storm", limit)
 	}
 	r.noteLosses()
 	r.noteDisksAtTransactions()

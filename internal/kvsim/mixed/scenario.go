@@ -4,6 +4,7 @@
 // held a write, come from inside the nodes.
 //
 //	scenario.go  the scenarios, and the settings of the nodes
+//	cluster.go   the size, regions and hosts of the cluster
 //	run.go       running a case
 //	disks.go     which writes were on destroyed disks only
 //	liveness.go  which operations had to succeed
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
@@ -26,7 +28,7 @@ import (
 type Scenario struct {
 	ID            string
 	Nodes, Shards int
-	// Regions, if not zero, divides the nodes into that many contiguous groups, with slow links between them.
+	// Regions, if not zero, divides the nodes into that many groups, with slow links between them.
 	Regions int
 	// Limited lowers the limits of the shards' logs and of replication further.
 	Limited bool
@@ -48,7 +50,7 @@ const (
 	outageEnd      = livenessProbes + workload.LongTimeout + second/2
 	finalReads     = outageEnd + 8*second
 	runEnd         = finalReads + workload.LongTimeout + second/2
-	maxEvents      = 200_000 // about ten times as many as a run needs
+	maxEvents      = 200_000 // about ten times as many as a run of up to nine nodes needs
 )
 
 // Name implements lab.System.
@@ -56,14 +58,18 @@ func (s Scenario) Name() string { return s.ID }
 
 // String describes the scenario in one line.
 func (s Scenario) String() string {
-	return fmt.Sprintf("%s: %d nodes, %d per shard; %d clients mix all kinds of writes on %d keys", s.ID, s.Nodes, s.Nodes/s.Shards, workload.Clients, len(workload.Keys()))
+	cluster := fmt.Sprintf("%d nodes, %s", s.Nodes, words.Counted(s.Shards, "shard"))
+	if s.Regions > 0 {
+		cluster += fmt.Sprintf(", %d regions %v apart", s.Regions, regionLatency)
+	}
+	return fmt.Sprintf("%s: %s; %d clients mix all kinds of writes on %d keys", s.ID, cluster, workload.Clients, len(workload.Keys()))
 }
 
 // Cast implements lab.System.
 func (s Scenario) Cast() lab.Cast {
 	c := lab.Cast{Nodes: s.Nodes, Again: `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`}
 	for i := range s.Nodes {
-		c.Names = append(c.Names, fmt.Sprintf("n%d", i+1))
+		c.Names = append(c.Names, fmt.Sprintf("n%0*d", len(fmt.Sprint(s.Nodes)), i+1)) // shards form in the order of the names
 	}
 	for i := range workload.Clients + 1 {
 		c.Names, c.Clients = append(c.Names, fmt.Sprintf("c%d", i+1)), append(c.Clients, workload.ClientName(i))
@@ -73,24 +79,30 @@ func (s Scenario) Cast() lab.Cast {
 
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
+	unshared := s.Nodes
+	if s.Nodes > netsim.MaxNodes {
+		unshared = unsharedHosts
+	}
 	schedule := faults.Generate(netsim.Seed(seed), faults.Shape{
-		Nodes: s.Nodes, Shards: s.Shards, Regions: s.regions(), From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
+		Nodes: min(s.Nodes, netsim.MaxNodes), Unshared: unshared, ShardSizes: s.shardSizes(unshared), Regions: s.regions(),
+		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
 	})
-	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, HasRegions: s.Regions > 0}
+	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Local: s.Regions > 0 || s.Nodes > 6}
 	for _, f := range schedule {
 		if f.At+f.For == outageEnd {
 			shape.Failing |= f.Nodes
 		}
 	}
+	end := runEnd + netsim.Time(s.Nodes/10)*second // each node gets a final read
 	return lab.Case{
-		Seed: seed, Phases: lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: runEnd},
+		Seed: seed, Phases: lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: end},
 		Faults: schedule, Operations: workload.Generate(netsim.Seed(seed), shape),
 	}
 }
 
 // ParseRequest implements lab.System.
-func (Scenario) ParseRequest(_ *lab.Operation, words, flags []string) (lab.Request, error) {
-	return workload.Parse(words, flags)
+func (Scenario) ParseRequest(_ *lab.Operation, request, flags []string) (lab.Request, error) {
+	return workload.Parse(request, flags)
 }
 
 // Runner implements lab.System.
@@ -115,6 +127,7 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 		AdministrationWait: 3 * time.Second, ReshardPatience: 3 * time.Second, CopyPause: millis(1, 50), RepeatWindow: millis(10_000, 20_000),
 		MaxWaiting: count(8, 30), MaxBuffered: count(4, 16), ChunkBytes: count(200, 1000), CopyBytes: count(400, 2000),
 	}
+	c.MaxWaiting *= max(1, s.Nodes/6) // a listing waits for all shards at once
 	c.SuspectAfter = 3 * c.HeartbeatInterval
 	if draw.Below(2) == 0 || s.Limited {
 		c.Limits = core.Limits{
@@ -123,7 +136,10 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 		}
 	}
 	if s.Regions > 0 { // the last region does not exist
-		c.LeaderRegion, c.Limits.FullMesh = fmt.Sprint(draw.Below(uint64(s.Regions+1))), count(4, 12)
+		c.LeaderRegion = fmt.Sprint(draw.Below(uint64(s.Regions + 1)))
+		if s.Nodes <= 16 { // larger clusters use sparse heartbeats by default
+			c.Limits.FullMesh = count(4, 12)
+		}
 	}
 	if s.Limited {
 		c.Limits.Uncommitted, c.Limits.TermWrites, c.Limits.Executed = count(1, 4), count(10, 200), count(8, 32)
@@ -131,23 +147,4 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 	}
 	c.Limits.BriefWindow = millis(8000, 10_000) // clients retry for half of it, which covers workload.LongTimeout
 	return c
-}
-
-func (s Scenario) regionOf(node int) int { return node * s.Regions / s.Nodes }
-
-// regions returns the nodes of each region.
-func (s Scenario) regions() []netsim.NodeSet {
-	regions := make([]netsim.NodeSet, s.Regions)
-	for node := 0; node < s.Nodes && s.Regions > 0; node++ {
-		regions[s.regionOf(node)] |= netsim.Nodes(netsim.NodeID(node))
-	}
-	return regions
-}
-
-// links returns the links between the regions, which take the given time in each direction.
-func (s Scenario) links(latency netsim.Time) (links []netsim.Link) {
-	for _, nodes := range s.regions() {
-		links = append(links, netsim.Link{From: nodes, To: netsim.FirstNodes(s.Nodes) &^ nodes, Latency: netsim.Range{Min: latency, Max: latency}})
-	}
-	return links
 }

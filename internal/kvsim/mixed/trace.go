@@ -15,9 +15,13 @@ import (
 
 // failureTrace lists the faults and the calls in time order, up to the failure.
 func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
+	hosts := slices.Clone(r.cast.Names)
+	for node := netsim.MaxNodes; node < r.Nodes; node++ {
+		hosts[r.hostOf(node)] += "+" + hosts[node]
+	}
 	for i := range r.faults {
 		if fault := &r.faults[i]; fault.Touched > 0 {
-			trace = append(trace, lab.TraceEntry{At: fault.Began, Text: lab.DescribeFault(fault, r.cast.Names)})
+			trace = append(trace, lab.TraceEntry{At: fault.Began, Text: lab.DescribeFault(fault, hosts)})
 		}
 	}
 	for _, a := range r.log.Reshards {
@@ -45,11 +49,13 @@ func describeRequest(call *oracle.Call, a *workload.Attempt) string {
 		text = workload.FormatChanges(call.Changes)
 	} else if call.Keys == nil {
 		text = "wait"
+	} else if a.Request.Snapshot {
+		text = "snapshot"
 	}
 	if call.ID != "" {
 		text += ", id=" + call.ID
 	}
-	if call.NoQuorum {
+	if call.NoQuorum && a.Request.Copies == core.CopiesOne {
 		text += ", w=1"
 	}
 	if call.RequireQuorum {
@@ -75,6 +81,9 @@ func describeResponse(call *oracle.Call, a *workload.Attempt) string {
 	}
 	if call.Replayed {
 		words = append(words, "replayed")
+	}
+	if a.Request.Snapshot && !call.Barrier {
+		words = append(words, "stale")
 	}
 	if call.Torn {
 		words = append(words, "torn")

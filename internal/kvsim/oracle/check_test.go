@@ -106,6 +106,7 @@ func final(c *Call)    { c.Final = true }
 func majority(c *Call) { c.Majority = true }
 func noQuorum(c *Call) { c.NoQuorum = true }
 func replayed(c *Call) { c.Replayed = true }
+func barrier(c *Call)  { c.Barrier = true }
 func torn(c *Call)     { c.Torn = true }
 func quorumUp(c *Call) { c.QuorumUp = true }
 func lost(c *Call)     { c.LostAt = 1500 * time.Millisecond }
@@ -242,6 +243,8 @@ func commandCases() []testCase {
 func anomalyCases() []testCase {
 	transfer, reversed := []Change{add("a", add1), add("b", add1)}, []Change{add("b", add1), add("a", add1)}
 	return []testCase{
+		{name: "a snapshot misses a majority write", rule: ruleStale, history: history(send(0, put("k", put1)).with(majority), read(1, "k", "").with(barrier))},
+		{name: "a snapshot misses a write on one replica", history: history(send(0, put("k", put1)), read(1, "k", "").with(barrier))},
 		{name: "a command misses a majority write", rule: ruleStale,
 			history: history(send(0, put("k", put1)).with(majority), send(1, Change{Key: "k", Action: Put, Value: fmt.Sprint(int64(put2)), If: IfAbsent}))},
 		{name: "a counter goes back", rule: ruleUpdate,

@@ -21,6 +21,9 @@
 // the counter already had such an addition and a quorum was up. The response to a command must report that it was
 // committed. docs/store/guarantees.md lists all exceptions, and Exemptions those that the checks have to allow for.
 //
+// A snapshot is checked like any read of all keys. Unless it is marked as stale, it must also see every earlier command,
+// and every plain write that a majority has acknowledged.
+//
 // Values must identify the writes that produced them; value.go explains how.
 //
 // # Reading order

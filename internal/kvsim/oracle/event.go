@@ -19,6 +19,7 @@ type event struct {
 	result   int   // the first call with a definite response, or else the first call
 	name     string
 	command  bool
+	barrier  bool // see Call.Barrier
 	status   Status
 	writes   []*write
 	observed []observedValue
@@ -92,7 +93,7 @@ func (a *historyChecker) groupCallsIntoEvents() {
 		}
 		e := commands[identity]
 		if e == nil {
-			e = &event{index: len(a.events), result: i, name: c.Name, command: c.IsCommand(), status: Rejected, invoked: c.Invoked}
+			e = &event{index: len(a.events), result: i, name: c.Name, command: c.IsCommand(), barrier: c.Barrier, status: Rejected, invoked: c.Invoked}
 			a.events = append(a.events, e)
 		}
 		if identity != "" {
@@ -190,7 +191,7 @@ func valueObservedByChange(c *Change, result *Result) (v observedValue, ok bool)
 
 // mustObserve reports whether the store's guarantees require e to see the effects of other, on every key of e.
 func (e *event) mustObserve(other *event) bool {
-	return e.prior.has(other.index) || e.command && other.durableAt < e.invoked
+	return e.prior.has(other.index) || (e.command || e.barrier) && other.durableAt < e.invoked
 }
 
 // isOlder reports whether the timestamp of a write is certainly lower than that of another write of the same key. A

@@ -33,7 +33,7 @@ func (r *valueCheck) whyWriteMustBeVisible(w *write) string {
 	case r.past.has(w.index):
 		return "is in the causal past of the request"
 	case r.reader.mustObserve(w.event):
-		return "was on a majority before the command began"
+		return "was on a majority before the request began"
 	case r.call.Final && w.knownAt < r.reader.invoked:
 		return "took effect before the cluster settled"
 	}

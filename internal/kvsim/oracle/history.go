@@ -39,6 +39,7 @@ type Call struct {
 	Commit   Commit   // whether a quorum committed the write, according to the response
 	Replayed bool     // the response repeats that of an earlier call with the same idempotency key
 	Torn     bool     // the response says that its keys may not be consistent with each other
+	Barrier  bool     // a snapshot that is not marked as stale, which must see what a command would
 
 	// The remaining fields are facts about the run that the client does not know.
 

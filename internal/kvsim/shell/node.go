@@ -1,8 +1,11 @@
 // Package shell runs a core.Machine as a node of the simulator. It does the IO that package httpnode does in
 // production, and checks nothing.
 //
+// # Reading order
+//
 //	node.go      the node and its packets
 //	page.go      assembling the pages of listings and watches
+//	snapshot.go  the barriers before a snapshot of the cluster
 //	watcher.go   a client's copy of the keys that it watches
 //	records.go   the format of the simulated disk
 //	describe.go  descriptions of packets, for traces
@@ -39,6 +42,8 @@ type Request struct {
 	Query page.Query // for wire.OpList
 	Watch *Watch     // for wire.OpList, if it is a watch
 	Until int64      // the wall-clock time after which a write is rejected, as the parameter until; zero for none
+	// Snapshot makes a new watch read the cluster as kvnode backup --cluster --allow-stale does.
+	Snapshot bool
 
 	// received is set when the request first reaches the node, so that duplicates are ignored. A real request has its
 	// own connection, so the network cannot duplicate it.
@@ -52,6 +57,7 @@ type Response struct {
 	End     string       // the key at which the page ends
 	More    bool         // another page follows
 	Torn    bool         // the page is not causally complete
+	Barrier bool         // the snapshot is not stale: it follows a barrier in each shard
 }
 
 // AppendPacket appends an encoding of p to buf. The simulator includes it in the hash that identifies a run.
@@ -192,6 +198,7 @@ func (n *Node) receiveRequest(now netsim.Clock, from netsim.NodeID, r *Request, 
 func (n *Node) step(now netsim.Clock, input core.Input, out *Outbox) {
 	input.Wall, input.Mono = now.Wall/int64(netsim.Millisecond), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = n.durable, out.DiskFull(), MemoryOf(out)
+	input.Snapshotting = slices.ContainsFunc(n.pages.pending, func(p *pendingPage) bool { return p.snapshot != nil })
 	o := &n.output
 	n.Machine.Step(input, o)
 	if len(o.Records) > 0 {

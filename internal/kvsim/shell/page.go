@@ -60,6 +60,7 @@ type pendingPage struct {
 	failure   *core.Response
 	waits     []core.RequestID // by source, the requests for the next change; the page starts when one returns
 	changed   bool             // one of them has returned
+	snapshot  *snapshot        // if not nil, waits holds barriers instead, and all must return
 }
 
 // Len returns the number of pending pages.
@@ -78,6 +79,9 @@ func (ps *Pages) Start(now netsim.Clock, r *Request, out *Outbox) {
 	if r.Query.After != "" || r.Watch != nil {
 		out.Probe(ProbeNextPage)
 	}
+	if r.Snapshot && ps.Machine.Configuration() != nil {
+		ps.runBarriers(now, p, out)
+	}
 	if w := r.Watch; w != nil && w.Waits && w.Token != "" && ps.Machine.Configuration() != nil { // otherwise there is already something to return
 		ps.awaitChange(now, p, out)
 	}
@@ -91,6 +95,9 @@ func (ps *Pages) restart(p *pendingPage) {
 			q.Since, _ = page.ParseWatchPosition(c, w.Token)
 			q.Since.Expired = w.Expired
 		}
+	}
+	if s := p.snapshot; s != nil {
+		c, q.Least = s.configuration, &s.start
 	}
 	p.Page = page.New(c, q, p.request.Tokens)
 	p.requested, p.deadline, p.resumes = make([]core.RequestID, len(p.Sources)), 0, 0
@@ -200,6 +207,8 @@ func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
 		case !late && !watches && slices.ContainsFunc(p.Sources, func(s page.ShardSource) bool { return s.NeedsQuery() }): // the last part had no keys
 		case !p.MergeResponses(late):
 			return true
+		case p.snapshot != nil:
+			p.snapshot.drained = append(p.snapshot.drained, p.DrainChanges()...)
 		}
 	}
 	panic("a page keeps requesting parts, although each is returned at once")
@@ -237,6 +246,9 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 	for _, p := range ps.pending {
 		if at := slices.Index(p.waits, r.ID); at >= 0 {
 			p.waits[at], p.changed = 0, true
+			if p.snapshot != nil {
+				p.handleBarrier(&r)
+			}
 		}
 		at := slices.Index(p.requested, r.ID)
 		if at < 0 {
@@ -250,7 +262,7 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 			}
 			p.MergeToken(string(r.Token))
 			p.after = max(p.after, r.After)
-		case (r.Status == wire.StatusMoved || r.Status == wire.StatusNoShard) && now.Mono < p.since+PageTimeout:
+		case (r.Status == wire.StatusMoved || r.Status == wire.StatusNoShard) && now.Mono < p.since+PageTimeout && p.snapshot == nil:
 			p.resumes = now.Mono + movedPause
 			clear(p.requested)
 		case p.NextQuery(source).Since != nil && p.request.Watch == nil:
@@ -263,12 +275,18 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 
 // response returns the response for a finished page.
 func (p *pendingPage) response(out *Outbox) *Response {
+	if p.snapshot != nil && p.failure == nil && p.MayLackDependencies() {
+		p.failure = &core.Response{Status: wire.StatusUncovered}
+	}
 	if f := p.failure; f != nil {
 		return &Response{Response: core.Response{ID: p.request.ID, Status: f.Status, Reason: f.Reason, After: max(p.after, f.After)}}
 	}
 	r := &Response{Response: core.Response{ID: p.request.ID, Status: wire.StatusAnswered, After: p.after}, Entries: p.Entries()}
 	if p.request.Watch != nil {
 		r.Clock = p.WatchPosition().Expired
+	}
+	if s := p.snapshot; s != nil {
+		r.Entries, r.Barrier = append(s.drained, r.Entries...), !s.stale
 	}
 	r.End, r.More, r.Token = p.RangeEndAndToken()
 	if r.Torn = p.MayLackDependencies(); r.Torn {

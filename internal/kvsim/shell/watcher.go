@@ -48,7 +48,7 @@ func (w *Watcher) Apply(r *Response) *Response {
 		}
 	}
 	w.position = Watch{Token: string(r.Token), Expired: r.Clock}
-	whole := &Response{Response: r.Response, Torn: r.Torn}
+	whole := &Response{Response: r.Response, Torn: r.Torn, Barrier: r.Barrier}
 	for _, key := range slices.Sorted(maps.Keys(w.entries)) {
 		whole.Entries = append(whole.Entries, w.entries[key])
 	}

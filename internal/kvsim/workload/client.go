@@ -139,8 +139,10 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		RequireQuorum: t.Quorum, Final: c.plan[t.operation].At >= c.log.Phases.Settled,
 	}
 	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.
-	if t.ID == AutoID && t.id != "" && t.Concern == "" && !t.Quorum && !t.maybeApplied && isPlainReset(t.Changes) {
+	if t.ID == AutoID && t.id != "" && (t.Concern == "" || t.Concern == "local") && !t.Quorum && !t.maybeApplied && isPlainReset(t.Changes) {
 		call.NoQuorum = true
+	} else if t.Concern == "local" && t.id != "" {
+		call.RequireQuorum = true
 	}
 	c.log.requests++
 	c.pending, c.wake = encode(&call, &t.Request), min(t.deadline, now.Mono+t.timeout)
@@ -150,7 +152,7 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	if t.Garbled {
 		c.pending.Tokens += ",garbled"
 	}
-	if t.Kind == Watch {
+	if t.Kind == Watch || t.Kind == Snapshot {
 		c.pending.Watch = c.watcher.Next(false)
 	}
 	attempt := Attempt{Operation: t.operation, Node: t.node, At: now.Mono, Request: c.pending}
@@ -192,6 +194,8 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 		}
 	case t.Kind == List, t.Kind == Watch:
 		t.Keys = Keys()
+	case t.Kind == Snapshot:
+		t.Keys, t.Aside = Keys(), true
 	}
 	if t.id = t.ID; t.ID == AutoID {
 		t.id, t.idExpires = wire.GeneratedIDPrefix+t.name, now+c.log.BriefWindow/2
@@ -201,7 +205,7 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	}
 	if c.resume = nil; t.Aside {
 		session, token := c.session, c.token
-		c.resume = func() { c.session, c.token = session, token }
+		c.resume = func() { c.session, c.token, c.watcher = session, token, shell.Watcher{} }
 	}
 	if t.Fresh || t.Aside {
 		c.newSession()
@@ -244,7 +248,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 		c.task = nil
 		return
 	}
-	if t.Kind == Watch && response != nil {
+	if (t.Kind == Watch || t.Kind == Snapshot) && response != nil {
 		response = c.watcher.Apply(response)
 	}
 	call := &c.log.Calls[c.call]

@@ -23,8 +23,8 @@ func encode(call *oracle.Call, planned *Request) *shell.Request {
 		r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &wire.Write{Changes: []wire.Change{{Key: "l0", Action: wire.Wait, Ticket: planned.ticket}}})
 	case planned.Kind == Reshard:
 		r.Op, r.Count = wire.OpReshard, planned.Shards
-	case planned.Kind == List, planned.Kind == Watch:
-		r.Op, r.Query = wire.OpList, page.Query{Limit: len(call.Keys), Values: true}
+	case planned.Kind == List, planned.Kind == Watch, planned.Kind == Snapshot:
+		r.Op, r.Query, r.Snapshot = wire.OpList, page.Query{Limit: len(call.Keys), Values: true}, planned.Kind == Snapshot
 	case len(call.Keys) > 1:
 		r.Op, r.Query = wire.OpList, page.Query{Keys: call.Keys, Limit: len(call.Keys), Values: true}
 	case len(call.Keys) == 1:
@@ -99,7 +99,7 @@ func decode(r *shell.Response, op core.Op, call *oracle.Call, start time.Time) {
 	switch call.Status = statusOf(r.Status); {
 	case !call.Status.Definite():
 	case op == wire.OpList:
-		call.Torn = r.Torn
+		call.Torn, call.Barrier = r.Torn, r.Barrier
 		for _, key := range call.Keys {
 			result := oracle.Result{Key: key}
 			if at := slices.IndexFunc(r.Entries, func(e wire.Entry) bool { return string(e.Key) == key }); at >= 0 {

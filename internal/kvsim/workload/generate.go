@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -13,7 +14,7 @@ import (
 )
 
 const (
-	// Clients is the number of clients that use keys. One more client, the operator, sends the reshards.
+	// Clients is the number of clients that use keys. One more client, the operator, sends reshards and snapshots.
 	Clients = 5
 	// LongTimeout is the longest timeout of an operation. Liveness is required of the operations that have it.
 	LongTimeout = 4 * netsim.Second
@@ -29,7 +30,7 @@ type Shape struct {
 	Probe    netsim.Time    // when each client sends a few more in fresh sessions, to check liveness
 	Failing  netsim.NodeSet // the nodes that faults take out at the start of the last round
 
-	HasRegions bool // some writes use w=local
+	Local bool // some writes use w=local
 }
 
 // ClientName returns the name of a client: A, B, …
@@ -94,10 +95,36 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	if shape.Nodes >= 4 && g.Below(3) == 0 {
 		for _, from := range []netsim.Time{shape.From, (shape.From + shape.To) / 2} {
 			o := lab.Operation{Client: Clients, At: from + g.Between(0, 4*shape.Round), Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}
-			g.add(o, Request{Kind: Reshard, Shards: 1 + int(g.Below(uint64(shape.Nodes/2)))})
+			least := max(1, shape.Nodes/6) // the traffic of a shard grows with the square of its size
+			g.add(o, Request{Kind: Reshard, Shards: least + int(g.Below(uint64(shape.Nodes/2-least+1)))})
 		}
 	}
+	if g.Below(3) == 0 { // not always, because their barriers spread writes, which hides other bugs
+		g.addSnapshots()
+	}
 	return slices.Concat(g.plan[:]...)
+}
+
+// addSnapshots lets the operator take snapshots during each burst of operations. The other clients take them instead of
+// listings, so that some overlap a reshard. Like a watch, a snapshot may wait for a broken node, so it is not retried.
+func (g *generator) addSnapshots() {
+	snapshot := Request{Kind: Snapshot, Once: true}
+	for _, plan := range g.plan {
+		for i, o := range plan {
+			if o.Request.(Request).Kind == List && o.At != g.Probe {
+				plan[i].Request = snapshot
+			}
+		}
+	}
+	for start := g.From; start < g.To; start += g.Round {
+		for range 2 {
+			g.add(lab.Operation{Client: Clients, At: start + g.Between(0, g.Round/8), Node: int(g.Below(uint64(g.Nodes))), Timeout: pick(g, g.Round, g.Round, 4*g.Round)}, snapshot)
+		}
+	}
+	slices.SortStableFunc(g.plan[Clients], func(a, b lab.Operation) int { return cmp.Compare(a.At, b.At) })
+	for i := range g.plan[Clients] {
+		g.plan[Clients][i].Number = i
+	}
 }
 
 func pick[T any](g *generator, choices ...T) T { return choices[g.Below(uint64(len(choices)))] }
@@ -203,7 +230,7 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	}
 	r.Quorum = len(keys) > 1 && !oracle.NeedsQuorum(r.Changes) && g.Below(3) == 0
 	if g.Chance(g.concerns) {
-		if r.Concern = pick(g, "majority", "majority", "all"); g.HasRegions && g.Below(3) == 0 {
+		if r.Concern = pick(g, "majority", "majority", "all"); g.Local && g.Below(3) == 0 {
 			r.Concern = "local"
 		}
 	}

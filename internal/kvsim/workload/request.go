@@ -27,13 +27,14 @@ type Kind string
 
 // The kinds of requests.
 const (
-	Read    Kind = "read"    // reads Keys: one with GET, several as a page
-	List    Kind = "list"    // reads all keys as a range
-	Watch   Kind = "watch"   // reads all keys by updating the session's copy with the events since its last watch
-	Write   Kind = "write"   // applies Changes atomically
-	Resend  Kind = "resend"  // repeats the client's write with the idempotency key ID
-	Wait    Kind = "wait"    // waits for its turn to acquire the lease
-	Reshard Kind = "reshard" // changes the number of shards
+	Read     Kind = "read"     // reads Keys: one with GET, several as a page
+	List     Kind = "list"     // reads all keys as a range
+	Watch    Kind = "watch"    // reads all keys by updating the session's copy with the events since its last watch
+	Snapshot Kind = "snapshot" // reads all keys as a backup of the cluster does, without a token
+	Write    Kind = "write"    // applies Changes atomically
+	Resend   Kind = "resend"   // repeats the client's write with the idempotency key ID
+	Wait     Kind = "wait"     // waits for its turn to acquire the lease
+	Reshard  Kind = "reshard"  // changes the number of shards
 )
 
 // AutoID stands for a random idempotency key that the client adds, and drops if it must.
@@ -146,10 +147,10 @@ func Parse(words, flags []string) (r Request, err error) {
 		if r.Shards, err = strconv.Atoi(strings.Join(words, " ")); err != nil || r.Shards < 1 {
 			err = fmt.Errorf("reshard needs a positive number of shards, got %q", strings.Join(words, " "))
 		}
-	case List, Watch, Resend, Wait:
+	case List, Watch, Snapshot, Resend, Wait:
 		flags = slices.Concat(words, flags)
 	default:
-		err = fmt.Errorf("unknown request %q (known: read, list, watch, write, resend, wait, reshard)", r.Kind)
+		err = fmt.Errorf("unknown request %q (known: read, list, watch, snapshot, write, resend, wait, reshard)", r.Kind)
 	}
 	if err != nil {
 		return r, err
