@@ -21,12 +21,5 @@
 //	writetest.go          --write-test
 //	writetest_secrets.go  keeping secrets out of the generated test
 //	collect_secrets.go    collecting secrets; package output masks them in the output
-//
-// The files of "try test":
-//
-//	flaky.go                flags, the search and its exit code
-//	flaky_changed_tests.go  -since: the tests that have changed since a commit
-//	flaky_report.go         the report: which goroutine was delayed, and how likely the failure is
-//	flaky_replay.go         -again, and the commands that reproduce a run
-//	flaky_saved_runs.go     -keep and -kept: saving failures as a regression test
+//	flaky.go              connects "try test", which package flaky implements, to the console and the servers
 package try

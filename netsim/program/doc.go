@@ -77,6 +77,7 @@
 //	initial_tree.go                   a real directory as the initial content of the disk
 //	interruption_points.go            counting the points between statements, and delaying a goroutine at one
 //	execution_path.go                 recording the interruption points that a process passes
+//	test_run.go                       test binaries: delays, busy loops, and goroutines that can never continue
 //	races.go                          -race: passes memory accesses to package races
 //	file_trace.go, process_status.go  for failure traces: file operations; why a program does not respond
 //	inspect.go, goroutine_stacks.go   a host's files and blocked goroutines, for inspection and failure reports

@@ -18,6 +18,8 @@ type ExecutionPath struct {
 	Points uint32
 	// Held lists the goroutines that were delayed.
 	Held []RecordedDelay
+	// Test, if not nil, schedules the goroutines of a test binary in place of Interrupt faults.
+	Test *TestRun
 }
 
 // InterruptionPointVisit records that a goroutine passed an interruption point.
@@ -32,6 +34,9 @@ type InterruptionPointVisit struct {
 type Place struct {
 	Function, File string
 	Line           int
+	// Column is set for the interruption points of a test binary, except for those that delay a new goroutine at its go
+	// statement.
+	Column int
 }
 
 // RecordedDelay records that the simulator delayed a goroutine: when, for how long, and at which source position.

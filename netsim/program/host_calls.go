@@ -74,6 +74,7 @@ func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...ap
 			}
 		}
 		p.callHash = netsim.Seed(p.callHash.At(a[:len(params)]...))
+		p.testRun().countWork(1)
 		p.advanceClockForHostCall(isPolling, !clock || a[0] != 0)
 		result := c.handler(p, mod.Memory(), a)
 		if len(results) > 0 {

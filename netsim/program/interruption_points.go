@@ -61,6 +61,9 @@ func (c *interruptionPointCounter) reportPassedPoints(out *netsim.Outbox[Message
 		left, _ := c.memory.ReadUint32Le(c.countdownAddr)
 		out.PassPreemptionPoints(c.budget - left)
 		c.passedSinceBlocked += uint64(c.budget - left)
+		if c.path != nil {
+			c.path.Points += c.budget - left
+		}
 		c.budget = left
 	}
 }
@@ -85,6 +88,8 @@ func (c *interruptionPointCounter) setCountdown(next uint32) {
 	switch {
 	case !c.path.hasReachedVisitLimit():
 		c.budget = 1
+	case c.path != nil && c.path.Test != nil:
+		c.budget = c.path.Test.pointsUntilStop(c.path.Points)
 	case c.passedSinceBlocked < c.preemptLimit:
 		c.budget = uint32(min(uint64(next), c.preemptLimit-c.passedSinceBlocked))
 	}
@@ -108,6 +113,9 @@ func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 	}
 	next, until := p.node.out.PassPreemptionPoints(c.budget)
 	c.setCountdown(next)
+	if t := p.testRun(); t != nil {
+		return p.scheduleTestPoint(t)
+	}
 	switch {
 	case until > p.clock:
 		c.lastDelay = until - p.node.now.Mono
@@ -123,11 +131,16 @@ func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 }
 
 // recordInterruption records the goroutine that the simulator is delaying, and its source position.
-func (p *process) recordInterruption(goroutine uint64, function, file string, line uint32) {
+func (p *process) recordInterruption(goroutine uint64, at Place) {
 	if p.node.program.Path != nil {
-		p.node.program.Path.Held = append(p.node.program.Path.Held, RecordedDelay{p.clock, p.points.lastDelay, goroutine, Place{function, file, int(line)}})
+		p.node.program.Path.Held = append(p.node.program.Path.Held, RecordedDelay{p.clock, p.points.lastDelay, goroutine, at})
 	}
-	p.node.traceText(fmt.Sprintf("interrupted goroutine %d for %s in %s (%s:%d)", goroutine, p.points.lastDelay, function, path.Base(file), line))
+	p.node.traceText(fmt.Sprintf("interrupted goroutine %d for %s in %s (%s:%d)", goroutine, p.points.lastDelay, at.Function, path.Base(at.File), at.Line))
+}
+
+// readPlace decodes the host call arguments function, file and line.
+func readPlace(m api.Memory, a []uint64) Place {
+	return Place{Function: readString(m, a[0], a[1]), File: readString(m, a[2], a[3]), Line: int(uint32(a[4]))}
 }
 
 // exportInterruptionCalls registers the host calls that the program makes at interruption points. They take no
@@ -136,11 +149,13 @@ func (p *process) recordInterruption(goroutine uint64, function, file string, li
 func exportInterruptionCalls(builder wazero.HostModuleBuilder) {
 	const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
-		a[0] = uint64(ctx.Value(processContextKey{}).(*process).handleCountdownExpiry(mod.Memory(), uint32(a[0])))
+		p := ctx.Value(processContextKey{}).(*process)
+		p.testRun().countWork(0)
+		a[0] = uint64(p.handleCountdownExpiry(mod.Memory(), uint32(a[0])))
 	}), []api.ValueType{i32}, []api.ValueType{i64}).Export("points")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		m := mod.Memory()
-		ctx.Value(processContextKey{}).(*process).recordInterruption(a[0], readString(m, a[1], a[2]), readString(m, a[3], a[4]), uint32(a[5]))
+		ctx.Value(processContextKey{}).(*process).recordInterruption(a[0], readPlace(m, a[1:]))
 	}), []api.ValueType{i64, i32, i32, i32, i32, i32}, nil).Export("interrupted")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, a []uint64) {
 		a[0] = 0
@@ -149,7 +164,9 @@ func exportInterruptionCalls(builder wazero.HostModuleBuilder) {
 		}
 	}), nil, []api.ValueType{i32}).Export("shuffles")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, _ []uint64) {
-		ctx.Value(processContextKey{}).(*process).userReadClock = true
+		p := ctx.Value(processContextKey{}).(*process)
+		p.testRun().countWork(0)
+		p.userReadClock = true
 	}), nil, nil).Export("looked")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, a []uint64) {
 		p := ctx.Value(processContextKey{}).(*process)
@@ -157,6 +174,7 @@ func exportInterruptionCalls(builder wazero.HostModuleBuilder) {
 	}), []api.ValueType{i64, i64}, []api.ValueType{i32}).Export("visit")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
 		m := mod.Memory()
-		ctx.Value(processContextKey{}).(*process).points.path.Places[a[0]] = Place{readString(m, a[1], a[2]), readString(m, a[3], a[4]), int(uint32(a[5]))}
+		ctx.Value(processContextKey{}).(*process).points.path.Places[a[0]] = readPlace(m, a[1:])
 	}), []api.ValueType{i64, i32, i32, i32, i32, i32}, nil).Export("place")
+	exportTestCalls(builder)
 }

@@ -111,6 +111,9 @@ func (p *process) runModule(m *compiledModule) {
 	ctx := context.WithValue(context.Background(), processContextKey{}, p)
 	core, err := m.instantiate(ctx)
 	if err == nil {
+		if t := p.testRun(); t != nil {
+			t.fuel = core.ExportedGlobal(rewrite.FuelGlobalName)
+		}
 		_, err = core.ExportedFunction(rewrite.StartFunctionName).Call(ctx)
 		switch core.ExportedGlobal(rewrite.FuelGlobalName).Get() {
 		case 0:

@@ -35,6 +35,14 @@ func (n *Node) Condition() string {
 // HasExited reports whether the program has exited by itself and will not be restarted.
 func (n *Node) HasExited() bool { return n.process != nil && n.process.exited && n.restartAt == 0 }
 
+// ExitStatus returns the exit status of the program, or 0 if it is running.
+func (n *Node) ExitStatus() int {
+	if n.process == nil {
+		return 0
+	}
+	return int(n.process.exitCode)
+}
+
 // ListeningPorts returns the ports that the program listens on, in ascending order.
 func (n *Node) ListeningPorts() []int {
 	ports := make([]int, 0, len(n.stack.listeners))

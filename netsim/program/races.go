@@ -25,6 +25,9 @@ func (p *process) detectRaces(m api.Memory, events, count, report, maxWords uint
 	if !found {
 		return 0
 	}
+	if t := p.testRun(); t != nil {
+		t.Races++
+	}
 	words := r.EncodeAsWords(int(maxWords))
 	for i, w := range words {
 		m.WriteUint64Le(report+8*uint32(i), w)

@@ -286,7 +286,7 @@ var table = []packagePolicy{
 	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/base/words", "go.yaml.in/yaml/v3"}},
 	{
 		packages: "./internal/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/output", "./internal/base/secret", "./internal/version", "./internal/base/words"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/flaky", "./internal/try/output", "./internal/base/lines", "./internal/base/secret", "./internal/version", "./internal/base/words"}, terminal...),
 
 		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},

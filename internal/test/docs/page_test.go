@@ -14,6 +14,8 @@ var (
 	fence = regexp.MustCompile("(?ms)(^Save this as `([a-z_.]+)`:\n\n)?^```([a-z]*)\n(.*?)^```\n")
 	timed = regexp.MustCompile(`\(\d+\.\d+s\)|\t\d+\.\d+s`)
 	tried = regexp.MustCompile(`in \d+ s, compiled in \d+ s`)
+	today = regexp.MustCompile(`(-again '?\d+),\d{4}-\d\d-\d\d`)
+	cache = regexp.MustCompile(`-overlay .*/try-delays/\w+`)
 )
 
 // TestPages follows each tutorial in an empty module, and compares the output with the page. With WRITE=1 it writes
@@ -97,7 +99,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 	}
 }
 
-// normalizeOutput replaces timings, which vary between runs, and drops the go command's own lines.
+// normalizeOutput replaces timings, dates and paths, which vary between runs, and drops the go command's own lines.
 func normalizeOutput(output string) string {
 	var b strings.Builder
 	for line := range strings.Lines(output) {
@@ -107,6 +109,7 @@ func normalizeOutput(output string) string {
 		if strings.HasPrefix(line, "  … ") {
 			continue // a progress line
 		}
+		line = cache.ReplaceAllString(today.ReplaceAllString(line, "$1,2026-12-28"), "-overlay ~/.cache/try-delays/5f0c")
 		b.WriteString(tried.ReplaceAllString(timed.ReplaceAllString(line, "(0.4s)"), "in 1 s, compiled in 9 s"))
 	}
 	return b.String()

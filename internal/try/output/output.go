@@ -98,15 +98,20 @@ func (w *Writer) ShowStatus(line string) {
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
 // WriteJSON writes a value as indented JSON. It masks each string separately, so the document stays valid.
-func (w *Writer) WriteJSON(value any) error {
-	document, err := encodeJSON(value)
+func (w *Writer) WriteJSON(value any) error { return w.writeJSON(value, "  ") }
+
+// WriteJSONLine is like WriteJSON, but writes a single line.
+func (w *Writer) WriteJSONLine(value any) error { return w.writeJSON(value, "") }
+
+func (w *Writer) writeJSON(value any, indent string) error {
+	document, err := encodeJSON(value, indent)
 	if err != nil {
 		return err
 	}
 	document = jsonString.ReplaceAllStringFunc(document, func(quoted string) string {
 		var text string
-		_ = json.Unmarshal([]byte(quoted), &text)                   // it has just been encoded
-		quoted, _ = encodeJSON(w.secrets.Mask(withoutColors(text))) // a string always encodes
+		_ = json.Unmarshal([]byte(quoted), &text)                       // it has just been encoded
+		quoted, _ = encodeJSON(w.secrets.Mask(withoutColors(text)), "") // a string always encodes
 		return escapeJSON(strings.TrimSuffix(quoted, "\n"))
 	})
 	w.mutex.Lock()
@@ -115,11 +120,11 @@ func (w *Writer) WriteJSON(value any) error {
 	return err
 }
 
-func encodeJSON(value any) (string, error) {
+func encodeJSON(value any, indent string) (string, error) {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
+	encoder.SetIndent("", indent)
 	err := encoder.Encode(value)
 	return b.String(), err
 }

@@ -70,7 +70,7 @@ func originalColumn(file, line, column string) int {
 	if l < 1 || l > len(lines) || c < 1 || c > len(lines[l-1])+1 {
 		return c
 	}
-	return len(strings.NewReplacer(pointCall, "", pointImport, "").Replace(lines[l-1][:c-1])) + 1
+	return len(insertedText.ReplaceAllString(lines[l-1][:c-1], "")) + 1
 }
 
 // failedPackages returns the packages named in the output of go build, each with its first error.

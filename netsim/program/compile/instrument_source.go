@@ -14,6 +14,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -24,7 +25,13 @@ import (
 const (
 	pointImport = "; import netsimWorld \"runtime\"" // appended to the package clause, so that line numbers stay the same
 	pointCall   = "netsimWorld.WorldPoint(); "
+	// testPointCall is the interruption point of test binaries. It identifies its statement by the column.
+	testPointCall = "if netsimWorld.WorldDue() { netsimWorld.WorldStop(%d) }; "
 )
+
+// insertedText matches the text that insertInterruptionPoints adds.
+var insertedText = regexp.MustCompile(regexp.QuoteMeta(pointImport) + "|" + regexp.QuoteMeta(pointCall) + "|(;;)?" +
+	strings.Replace(regexp.QuoteMeta(testPointCall), "%d", `\d+`, 1))
 
 // writeInterruptionOverlay writes an overlay to dir that adds an interruption point before each statement of the main
 // module, and of the modules in others. It skips files that the user's -overlay flags in arguments replace.
@@ -57,7 +64,7 @@ func (g *buildEnv) writeInterruptionOverlay(dir string, packages []listedPackage
 			if err != nil {
 				return "", err
 			}
-			changed := insertInterruptionPoints(source)
+			changed := insertInterruptionPoints(source, g.tests)
 			if changed == nil || other && g.addModuleFile(name, changed) { // files in the module cache cannot be overlaid
 				continue
 			}
@@ -76,8 +83,8 @@ func (g *buildEnv) writeInterruptionOverlay(dir string, packages []listedPackage
 }
 
 // insertInterruptionPoints returns source with interruption points. It returns nil if the file needs none, already has
-// them, or does not parse.
-func insertInterruptionPoints(source []byte) []byte {
+// them, or does not parse. In a test binary, a function without results also gets a point before its deferred calls.
+func insertInterruptionPoints(source []byte, tests bool) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
 	if err != nil || ast.IsGenerated(file) || bytes.HasPrefix(source[set.Position(file.Name.End()).Offset:], []byte(pointImport)) {
@@ -85,13 +92,19 @@ func insertInterruptionPoints(source []byte) []byte {
 	}
 	var places []int
 	at := func(p token.Pos) { places = append(places, set.Position(p).Offset) }
+	enter := func(signature *ast.FuncType, body *ast.BlockStmt) bool {
+		if tests && body != nil && signature.Results == nil && slices.ContainsFunc(body.List, isDefer) {
+			at(body.Rbrace)
+		}
+		return !isSingleReturnWithoutCalls(body)
+	}
 	ast.Inspect(file, func(n ast.Node) bool {
 		var list []ast.Stmt
 		switch n := n.(type) {
 		case *ast.FuncDecl:
-			return !isNosplit(n) && !isSingleReturnWithoutCalls(n.Body)
+			return !isNosplit(n) && enter(n.Type, n.Body)
 		case *ast.FuncLit:
-			return !isSingleReturnWithoutCalls(n.Body)
+			return enter(n.Type, n.Body)
 		case *ast.ForStmt:
 			if len(n.Body.List) == 0 {
 				at(n.Body.Rbrace)
@@ -119,10 +132,27 @@ func insertInterruptionPoints(source []byte) []byte {
 	begin := set.Position(file.Name.End()).Offset
 	changed := append(append(make([]byte, 0, len(source)+len(pointCall)*(len(places)+2)), source[:begin]...), pointImport...)
 	for _, place := range places {
-		changed = append(append(changed, source[begin:place]...), pointCall...)
+		changed = append(append(changed, source[begin:place]...), pointAt(source, place, tests)...)
 		begin = place
 	}
 	return append(changed, source[begin:]...)
+}
+
+// pointAt returns the text of the interruption point at an offset of source.
+func pointAt(source []byte, offset int, tests bool) string {
+	if !tests {
+		return pointCall
+	}
+	call := fmt.Sprintf(testPointCall, offset-bytes.LastIndexByte(source[:offset], '\n'))
+	if source[offset] == '}' { // the preceding statement may be on the same line
+		return ";;" + call
+	}
+	return call
+}
+
+func isDefer(s ast.Stmt) bool {
+	_, ok := s.(*ast.DeferStmt)
+	return ok
 }
 
 // isSingleReturnWithoutCalls reports whether a function body is a single return statement without calls. Such a

@@ -36,6 +36,7 @@ var stdlibAdditions = map[string]string{
 	"syscall/world_linux_wasip1.go":      "std/linux.go.txt",
 	"syscall/world_calls_wasip1.go":      "std/calls.go.txt",
 	"runtime/world_wasip1.go":            "std/runtime.go.txt",
+	"runtime/world_tests_wasip1.go":      "std/runtime-tests.go.txt",
 	"testing/world_wasip1.go":            "std/testing.go.txt",
 }
 

@@ -42,9 +42,13 @@ var testingEdits = slices.Concat(
 	fileEditsWithReason("the simulator learns of a failure right after its message", "testing/testing.go",
 		locateFunc("common.Fail").insertAtStart("c.worldFailed()")),
 	fileEditsWithReason("tests can run in any order", "testing/testing.go",
-		locateFunc("M.Run").callOf("parseCpuList").insertAfter("m.worldOrder()")),
+		locateFunc("M.Run").callOf("parseCpuList").insertAfter("m.worldBefore()")),
 	fileEditsWithReason("goroutines that outlive the last test keep running for a while", "testing/testing.go",
 		locateFunc("M.Run").callOf("m.stopAlarm").insertAfter("worldAfter()")),
+	fileEditsWithReason("a delay does not count as an allocation", "testing/allocs.go",
+		locateFunc("AllocsPerRun").insertAtStart("runtime.WorldSetUndisturbed(true); defer runtime.WorldSetUndisturbed(false)")),
+	fileEditsWithReason("a goroutine of a test can start late", "runtime/proc.go",
+		locateFunc("newproc").insertAtStart("if worldTesting && worldStartLate(fn, sys.GetCallerPC()) { return }")),
 )
 
 var runtimeEdits = slices.Concat(

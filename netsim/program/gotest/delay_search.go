@@ -3,16 +3,22 @@
 package gotest
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
-	"time"
+	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 // SearchOptions configures a DelaySearch for a goroutine delay that makes a test fail.
 type SearchOptions struct {
-	// Runs is the maximum number of runs per test. Zero means as many as time allows.
+	// Runs is the budget of a test, in runs. A run that computes a lot counts as several, and explaining a failure takes
+	// additional ones. With zero, the budget is 2,000 runs, of which a simple test uses only a part.
 	Runs int
 	// Latest is the longest goroutine delay to try. Failures that need a longer delay are very rare in practice.
 	Latest netsim.Time
@@ -20,6 +26,15 @@ type SearchOptions struct {
 	Again *Run
 	// Races, if set, makes the search keep looking for a data race after it has found another kind of failure.
 	Races bool
+	// Leaks, if set, makes a leaked goroutine a failure. Otherwise it appears in Result.Leak.
+	Leaks bool
+	// Seeds is the number of seeds for a test that starts no goroutine and always executes the same statements, unless
+	// Runs is set. Zero means 500.
+	Seeds int
+	// Shuffle selects the first order of Suite.SearchTogether, as for go test -shuffle. Zero means source order. If
+	// FixedOrder is set, it is the only order.
+	Shuffle    int64
+	FixedOrder bool
 }
 
 // Result describes what a DelaySearch has found out about one test.
@@ -27,249 +42,318 @@ type Result struct {
 	Test    string   `json:"test"`
 	Verdict Verdict  `json:"verdict"`
 	Runs    int      `json:"runs"`
-	Places  int      `json:"places"`            // distinct pairs of goroutine and position selected for a delay
+	Places  int      `json:"places"`            // distinct source positions at which a goroutine was delayed
 	First   Outcome  `json:"first"`             // outcome of the run without delays
 	Finding *Finding `json:"finding,omitempty"` // a failing run, if others pass
 	Needs   bool     `json:"needs,omitempty"`   // the test fails alone, but passes after the preceding tests
-}
 
-// Finding is a failing run of a test that passes in other runs.
-type Finding struct {
-	Run     Run     `json:"run"`
-	Outcome Outcome `json:"outcome"`
-	// Least is the shortest delay that causes the failure. It is zero if the goroutine order or the start time is
-	// enough.
-	Least netsim.Time          `json:"least_ns"`
-	Late  []DelayedGoroutine   `json:"late,omitempty"`
-	Waits *BlockedTestPosition `json:"waits,omitempty"`
-	// Order lists the other tests that must run first for this test to fail. It is nil if the test can fail on its own.
-	// If it is set, the failure needs no goroutine delay.
-	Order *OrderDependency `json:"order,omitempty"`
+	Leak       *Finding `json:"leak,omitempty"`       // a passing run that leaves a goroutine blocked forever
+	Concurrent bool     `json:"concurrent,omitempty"` // the test runs more than one goroutine at a time
+	Unfinished bool     `json:"unfinished,omitempty"` // the search was canceled before it had used its budget
+	Reason     string   `json:"reason,omitempty"`     // explains the verdicts Unable, Untried and Skipped
 }
 
 const (
-	// maxPoints is the maximum number of interruption points that one run records. A search would not have time to try
-	// a delay at more points than that.
-	maxPoints = 200_000
-	// maxRounds limits the rounds of a search. A round delays each goroutine once at each of its source positions, by
-	// one of five durations, so each duration is tried twice.
-	maxRounds = 10
-	// timeSlice is the real time for which DelaySearch.Step runs before it returns, so that other searches can
-	// continue.
-	timeSlice = 300 * time.Millisecond
+	defaultRuns   = 2000
+	defaultSeeds  = 500
+	defaultRounds = 10
+	seedsPerRound = 25
+	// maxDelays is the maximum number of delays in one run.
+	maxDelays = 4
+	// shortestDelay lets all other goroutines run until they block.
+	shortestDelay = 50 * netsim.Microsecond
 )
 
-// DelaySearch runs a test repeatedly, delaying a different goroutine each time, and looks for the failure that needs
-// the shortest delay.
+// DelaySearch runs a test repeatedly with different seeds, delays and start times, and looks for its most likely
+// failure. It proceeds in rounds, each of which varies one passing run.
 type DelaySearch struct {
 	*testRunner
-	test    string
 	options SearchOptions
-	runs    int
+	ctx     context.Context // of the current Step
 	random  *rand.Rand
-	tried   map[goroutinePosition]int
-	first   *Outcome
-	found   *Finding
 
-	round           uint64 // starts at 1
-	run             Run    // this round's run, without delays
-	delay           netsim.Time
-	pending         []uint32 // points still to be tried in this round
-	bestBeforeRound *Finding // the best finding before this round
-	staleRounds     int      // consecutive rounds without a better finding
-	finished        bool
+	budget, spent, runs int
+	round, foundInRound int
+	finished            bool
+
+	first      *Outcome
+	firstWork  uint64
+	concurrent bool
+	base       Run         // the passing run that this round varies
+	lastSeed   uint64      // the highest seed tried
+	delayLimit netsim.Time // options.Latest, or less if that is too slow to simulate
+
+	schedules map[uint64]bool        // hashes of the paths of undisturbed runs
+	attempts  map[attempt]bool       // single delays already tried
+	tried     map[delayTarget]int    // how often each target was delayed
+	places    map[program.Place]bool // where goroutines were delayed
+
+	found, leak *Finding
+	sampled     map[string]*Finding // results of sampleSeeds, by Outcome.Position
+	stalled     string              // why a run could not be completed
 }
 
-// goroutinePosition is a goroutine at a source position.
-type goroutinePosition struct {
-	goroutine uint32
-	place     uint64
+// attempt is a delay in a run whose undisturbed path has the given hash.
+type attempt struct {
+	schedule uint64
+	GoroutineDelay
 }
 
 // NewDelaySearch prepares a search for goroutine delays that make one test fail. Only the subtests that match pattern
 // run.
 func (s *Suite) NewDelaySearch(test, pattern string, options SearchOptions) (*DelaySearch, error) {
-	r, err := s.newRunner(singleTestPattern(test, pattern))
+	r, err := s.newRunner(NarrowPattern(pattern, test))
 	if err != nil {
 		return nil, err
 	}
-	return &DelaySearch{testRunner: r, test: test, options: options, random: rand.New(rand.NewPCG(1, 2)), tried: map[goroutinePosition]int{}, delay: options.Latest}, nil
+	r.test, r.leaksFail = test, options.Leaks
+	return newDelaySearch(r, options), nil
 }
 
-// Step continues the search briefly, and reports whether there is more to try.
-func (x *DelaySearch) Step(ctx context.Context) bool {
-	x.searchDeadline, _ = ctx.Deadline()
-	for begin := time.Now(); !x.finished && time.Since(begin) < timeSlice; {
-		switch {
-		case ctx.Err() != nil:
-			return false
-		case x.options.Runs > 0 && x.runs >= x.options.Runs:
-			x.finished = true
-		case x.first == nil:
-			x.runBaseline()
-		case len(x.pending) == 0:
-			x.nextRound()
-		default:
-			x.tryNextDelayPoint()
-		}
+func newDelaySearch(r *testRunner, options SearchOptions) *DelaySearch {
+	return &DelaySearch{
+		testRunner: r, options: options, random: rand.New(rand.NewPCG(1, 2)),
+		budget: cmp.Or(options.Runs, defaultRuns), base: Run{Seed: 1}, lastSeed: 1, delayLimit: options.Latest,
+		schedules: map[uint64]bool{}, attempts: map[attempt]bool{}, tried: map[delayTarget]int{},
+		places: map[program.Place]bool{}, sampled: map[string]*Finding{},
 	}
-	return !x.finished
+}
+
+// Step runs one round of the search, and reports whether there is more to try. The first step runs the test
+// undisturbed.
+func (x *DelaySearch) Step(ctx context.Context) bool {
+	if x.ctx = ctx; x.finished || ctx.Err() != nil {
+		return false
+	}
+	switch {
+	case x.first == nil:
+		x.runBaseline()
+	case x.concurrent:
+		x.runConcurrentRound()
+	default:
+		x.searchSequentialTest()
+	}
+	if x.path.Visits = nil; ctx.Err() == nil {
+		x.round++
+		x.finished = !x.hasBudget()
+	}
+	return x.hasBudget()
 }
 
 // Result returns the result of the search so far.
 func (x *DelaySearch) Result() Result {
-	r := Result{Test: x.test, Verdict: Untried, Runs: x.runs, Places: len(x.tried)}
+	r := Result{Test: x.test, Verdict: Untried, Runs: x.runs, Places: len(x.places), Concurrent: x.concurrent, Unfinished: !x.finished, Leak: x.leak}
 	if x.first != nil {
-		r.First, r.Verdict = *x.first, x.first.Verdict
+		r.First = *x.first
 	}
-	if x.searchDeadline = (time.Time{}); x.found != nil {
-		x.explainFailure()
+	switch {
+	case x.found != nil:
+		x.explainFailure(x.found)
 		r.Verdict, r.Finding = x.found.Outcome.Verdict, x.found
+	case !x.finished && x.round < 2:
+		r.Reason = errCanceled.Error()
+	case r.First.failed():
+		r.Verdict = r.First.Verdict
+	case r.First.Verdict != Passes:
+		r.Verdict, r.Reason = r.First.Verdict, r.First.Message
+	case x.stalled != "":
+		r.Verdict, r.Reason = Unable, "the first run passed, but a later one could not be completed: "+x.stalled
+	case x.options.Runs != 1 && (x.runs == 1 || x.concurrent && len(x.places) == 0):
+		r.Verdict, r.Reason = Unable, fmt.Sprintf("the budget of %d runs is too small, because one run of this test counts as %d", x.budget, r.First.cost)
+	default:
+		r.Verdict = Passes
+	}
+	if x.leak != nil {
+		x.explainFailure(x.leak)
 	}
 	return r
 }
 
-func (x *DelaySearch) runAndCountAttempt(run Run, points int) Outcome {
+func (x *DelaySearch) hasBudget() bool {
+	return !x.finished && x.stalled == "" && x.spent < x.budget && x.ctx.Err() == nil
+}
+
+// try executes a run and charges it to the budget.
+func (x *DelaySearch) try(run Run, record bool) Outcome {
+	o := x.runOnce(run, record)
 	x.runs++
-	return x.runOnce(run, points)
+	x.spent += o.cost
+	if o.Verdict == Unable && !errors.Is(x.abandoned, errCanceled) && !errors.Is(x.abandoned, errSlowDelay) {
+		x.stalled = o.Message
+	}
+	for _, h := range x.path.Held {
+		x.places[h.Place] = true
+	}
+	if o.Verdict == Passes && len(o.Blocked) > 0 && (x.leak == nil || len(run.Holds) < len(x.leak.Run.Holds)) {
+		x.leak = &Finding{Run: run, Outcome: o, Cause: CauseSchedule}
+	}
+	return o
 }
 
-// runBaseline runs the test without delays. If the test fails, further runs determine whether it always fails or
-// depends on the goroutine order.
+// explore tries a new run, investigates it if it fails, and reports whether it passed.
+func (x *DelaySearch) explore(run Run, record bool) bool {
+	x.cancel, x.workLimit = x.ctx.Done(), 4*x.firstWork+20*workPerRun
+	o := x.try(run, record)
+	x.cancel, x.workLimit = nil, 0
+	if errors.Is(x.abandoned, errSlowDelay) {
+		x.delayLimit = min(x.delayLimit, max(run.maxDelay()/4, shortestDelay))
+	}
+	if o.failed() {
+		x.investigate(run, o)
+	}
+	return o.Verdict == Passes
+}
+
+// runBaseline runs the test undisturbed, and then replays options.Again.
 func (x *DelaySearch) runBaseline() {
-	begin := x.nowMinusCompileTime()
-	first := x.runAndCountAttempt(Run{Seed: 1}, 0)
-	if first.Verdict == Unable && !x.searchDeadline.IsZero() && time.Now().After(x.searchDeadline) && x.nowMinusCompileTime().Sub(begin) < runTimeout {
-		x.finished = true // the search ran out of time
+	x.cancel = x.ctx.Done()
+	first := x.try(x.base, true)
+	if x.cancel = nil; errors.Is(x.abandoned, errCanceled) {
 		return
 	}
-	x.first = &first
-	if x.nowMinusCompileTime().Sub(begin) > runTimeout { // delays are pointless in a CPU-bound test
+	x.first, x.firstWork, x.concurrent = &first, x.path.Test.Work, x.isConcurrent()
+	if x.schedules[x.scheduleHash()] = true; first.Verdict == Passes {
+		x.learnFinishers()
+	}
+	switch again := x.options.Again; {
+	case first.failed() && x.options.Runs != 1 && x.findPassingSeed():
+		x.investigate(Run{Seed: 1, Tests: x.base.Tests}, first)
+	case first.Verdict != Passes:
 		x.finished = true
-		return
+	case again != nil:
+		x.delayLimit = max(x.delayLimit, 2*again.maxDelay()) // an edit may have renumbered the points
 	}
-	if x.options.Runs == 1 {
-		return
-	}
-	if first.Verdict == Passes {
-		if again := x.options.Again; again != nil {
-			if o := x.runAndCountAttempt(*again, 0); o.failed() {
-				x.found, x.finished = &Finding{Run: *again, Outcome: o, Least: again.maxDelay()}, true
-				return
-			}
-		}
-		x.tryEdgeCaseStartDates()
-		return
-	}
-	if x.finished = true; first.failed() && x.findPassingRun() {
-		x.found = &Finding{Run: Run{Seed: 1}, Outcome: first}
+	if x.options.Again != nil && !x.finished {
+		x.replay(*x.options.Again)
 	}
 }
 
-// findPassingRun reports whether a test whose first run failed passes in any other run. It tries other goroutine
-// orders, and short delays, which let goroutines proceed that would run in parallel outside the simulator.
-func (x *DelaySearch) findPassingRun() bool {
-	begin := time.Now()
-	hasTime := func() bool { return time.Since(begin) < 2*runTimeout }
-	for seed := uint64(2); seed < 12 && hasTime(); seed++ {
-		if o := x.runAndCountAttempt(Run{Seed: seed}, 0); o.Verdict == Passes {
-			return true
-		}
+// replay repeats a run of an earlier search. If it still fails, the search is over.
+func (x *DelaySearch) replay(run Run) {
+	args := x.program.Args
+	if run.Tests != nil {
+		x.program.Args = slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return strings.HasPrefix(arg, "-test.run=") })
 	}
-	x.runAndCountAttempt(Run{Seed: 1}, maxPoints)
-	points := x.chooseDelayPoints()
-	const maxTries = 100
-	for _, point := range points[max(0, len(points)-maxTries):] {
-		if !hasTime() {
-			break
-		}
-		if o := x.runAndCountAttempt(Run{Seed: 1, Holds: []GoroutineDelay{{Point: point, For: netsim.Millisecond}}}, 0); o.Verdict == Passes {
+	if o := x.try(run, false); o.failed() {
+		x.found, x.finished = &Finding{Run: run, Outcome: o, Least: run.maxDelay(), Cause: CauseReplay}, true
+	} else {
+		x.program.Args = args
+	}
+}
+
+// nextSeed returns an undisturbed run with a new seed.
+func (x *DelaySearch) nextSeed() Run {
+	x.lastSeed++
+	return Run{Seed: x.lastSeed, Tests: x.base.Tests}
+}
+
+// findPassingSeed reports whether a test whose first run failed passes with another seed, which becomes the base.
+func (x *DelaySearch) findPassingSeed() bool {
+	for range affordable(x.first, 1, 30) {
+		if run := x.nextSeed(); x.try(run, false).Verdict == Passes {
+			x.base = run
 			return true
 		}
 	}
 	return false
 }
 
-// nextRound starts the next round of the search. Rounds differ in the goroutine order, in the length of the delay, and
-// in which pass of a goroutine through a source position is delayed. The length varies because a short delay can hit a
-// timing window that a longer one skips.
-func (x *DelaySearch) nextRound() {
-	if x.staleRounds++; x.found != x.bestBeforeRound {
-		x.staleRounds = 0
+// searchSequentialTest is the whole search for a test with one goroutine, which only time and random numbers can fail.
+func (x *DelaySearch) searchSequentialTest() {
+	seeds := cmp.Or(x.options.Runs, min(cmp.Or(x.options.Seeds, defaultSeeds), defaultSeeds))
+	if x.options.Runs == 0 {
+		x.budget = x.spent + max(seeds+200, 3*x.first.cost)
 	}
-	if x.round == maxRounds || x.found != nil && x.staleRounds == 2 && !x.isLookingForRace() {
-		x.finished = true // no rounds are left, or two rounds found no failure with half the delay
-		return
+	if x.found == nil {
+		x.trySingleDelays(x.delayLimit)
 	}
-	x.bestBeforeRound = x.found
-	x.run = Run{Seed: 1 + x.round}
-	if x.found == nil || x.isLookingForRace() {
-		x.delay = x.options.Latest >> (3 * (x.round % 5))
+	x.tryClocks()
+	for i := 0; i < seeds && x.found == nil && x.hasBudget(); i++ {
+		if record := i < 5; x.explore(x.nextSeed(), record) && record && !x.schedules[x.scheduleHash()] && x.options.Runs == 0 {
+			seeds, x.budget = defaultSeeds, max(x.budget, defaultSeeds)
+		}
 	}
-	x.round++
-	if o := x.runAndCountAttempt(x.run, maxPoints); o.failed() {
-		x.found = &Finding{Run: x.run, Outcome: o}
-		if x.finished = !x.isLookingForRace(); x.finished {
+	x.finished = x.ctx.Err() == nil
+}
+
+// runConcurrentRound delays each goroutine of the base run at each of its positions, and then selects the next base.
+func (x *DelaySearch) runConcurrentRound() {
+	exhausted := x.trySingleDelays(x.roundDelay())
+	if x.round == 1 {
+		x.tryClocks()
+	}
+	if x.round > 1 && x.found == nil && (exhausted || x.round%2 == 1) {
+		x.trySeveralDelays()
+	}
+	x.trySeeds()
+	if x.options.Runs == 0 && x.round == defaultRounds || x.found != nil && !x.options.Races && x.round > x.foundInRound+1 {
+		x.finished = true
+	}
+}
+
+// roundDelay returns the delay of this round. It varies, because a short delay can hit a window that a long one skips.
+func (x *DelaySearch) roundDelay() netsim.Time {
+	schedule := []netsim.Time{x.delayLimit, x.delayLimit, shortestDelay, x.delayLimit / 8, x.delayLimit, x.delayLimit / 64, x.delayLimit / 2}
+	if x.round <= len(schedule) {
+		return max(schedule[x.round-1], shortestDelay)
+	}
+	return x.randomDelay(x.delayLimit)
+}
+
+// randomDelay returns a delay up to limit, with a roughly uniform logarithm.
+func (x *DelaySearch) randomDelay(limit netsim.Time) netsim.Time {
+	upper := limit >> x.random.IntN(13)
+	return max(upper-netsim.Time(x.random.Int64N(int64(upper)/2+1)), min(limit, shortestDelay))
+}
+
+// trySeeds runs the test undisturbed. The first seed with a new schedule becomes the base, or else the last one.
+func (x *DelaySearch) trySeeds() {
+	isNew := false
+	for i, until := 0, x.spent+4*seedsPerRound; i < seedsPerRound && x.spent < until && x.hasBudget(); i++ {
+		if run := x.nextSeed(); x.explore(run, !isNew) && !isNew {
+			hash := x.scheduleHash()
+			x.base, isNew, x.schedules[hash] = run, !x.schedules[hash], true
+		}
+	}
+}
+
+// trySingleDelays runs the base once for each candidate, and reports whether a round's share of the budget covered
+// them all. After a failure, it looks only for failures that need half the delay, and so are more likely.
+func (x *DelaySearch) trySingleDelays(delay netsim.Time) (exhausted bool) {
+	if !x.hasBudget() || !x.explore(x.base, true) {
+		return false
+	}
+	schedule, until := x.scheduleHash(), x.spent+x.budget/3
+	for _, c := range x.chooseCandidates() {
+		if delay = min(delay, x.delayLimit); x.found != nil && x.found.Cause == CauseDelay && !x.options.Races {
+			delay = min(delay, x.found.Least/2)
+		}
+		if !x.hasBudget() || x.spent > until {
+			return false
+		}
+		x.tried[c.delayTarget]++
+		if a := (attempt{schedule, GoroutineDelay{c.point, delay}}); !x.attempts[a] {
+			x.attempts[a] = true
+			x.explore(x.base.withDelay(c.point, delay), false)
+		}
+	}
+	return true
+}
+
+// trySeveralDelays adds delays to a run one at a time. Each is at a point that the run reaches after the previous
+// delay has begun, so it can be in code that only a delay leads to. Their sum is at most delayLimit.
+func (x *DelaySearch) trySeveralDelays() {
+	for until := x.spent + min(4*len(x.tried), x.budget/12); x.spent < until && x.found == nil; {
+		run, after, left := x.nextSeed(), uint32(0), x.delayLimit
+		for x.hasBudget() && x.explore(run, true) && len(run.Holds) < maxDelays && left > 0 {
+			if after = x.randomPointAfter(after); after == 0 {
+				break
+			}
+			delay := x.randomDelay(left)
+			run, left = run.withDelay(after, delay), left-delay
+		}
+		if !x.hasBudget() {
 			return
 		}
 	}
-	x.pending = x.chooseDelayPoints()
-}
-
-// isLookingForRace reports whether the search is still looking for a data race.
-func (x *DelaySearch) isLookingForRace() bool {
-	return x.options.Races && (x.found == nil || !x.found.Outcome.Race)
-}
-
-// tryNextDelayPoint runs the test once, delaying a goroutine at the next interruption point that this round has not
-// tried yet.
-func (x *DelaySearch) tryNextDelayPoint() {
-	run := x.run
-	run.Holds = []GoroutineDelay{{Point: x.pending[0], For: x.delay}}
-	x.pending = x.pending[1:]
-	begin := time.Now()
-	o := x.runAndCountAttempt(run, 0)
-	if !o.failed() {
-		if time.Since(begin) > timeSlice && x.delay > netsim.Millisecond { // long delays are slow if a ticker keeps firing
-			x.delay /= 4
-		}
-		return
-	}
-	if x.found != nil && x.isLookingForRace() && !o.Race {
-		return
-	}
-	x.found = x.minimizeDelay(run, o)
-	if x.isLookingForRace() {
-		return
-	}
-	x.delay = x.found.Least / 2 // look for a failure that needs a shorter delay, and so is more likely
-	x.finished = x.delay < netsim.Microsecond
-}
-
-// chooseDelayPoints returns the interruption points at which to delay a goroutine in this round, in chronological
-// order: one for each pair of goroutine and source position in the last run. A goroutine may pass a position many
-// times. The first round picks the first pass, the second round the last, and later rounds a random one.
-func (x *DelaySearch) chooseDelayPoints() (points []uint32) {
-	visits := map[goroutinePosition][]uint32{}
-	var order []goroutinePosition
-	for _, v := range x.path.Visits {
-		at := goroutinePosition{v.Goroutine, v.Place}
-		if visits[at] == nil {
-			order = append(order, at)
-		}
-		visits[at] = append(visits[at], v.Point)
-	}
-	for _, at := range order {
-		all := visits[at]
-		which := x.random.IntN(len(all))
-		switch x.tried[at] {
-		case 0:
-			which = 0
-		case 1:
-			which = len(all) - 1
-		}
-		points = append(points, all[which])
-		x.tried[at]++
-	}
-	return points
 }

@@ -14,13 +14,20 @@
 //
 // # Reading order
 //
-//	list_packages.go, suite.go  listing packages; building one, running its tests, and comparing failures
-//	parse_output.go             parses the output of a test binary: which test failed, and its message
-//	delay_search.go             finds the goroutine and the line at which a delay makes a test fail
-//	minimize_delay.go           finds the shortest such delay
-//	order_dependence.go         tests that fail after other tests (-shuffle)
-//	edge_dates.go               tests that fail at some date or time of day
-//	explain_failure.go          identifies the delayed goroutine of a failing run, and the code that did not wait for it
+//	list_packages.go, suite.go  listing packages, and building one
+//	test_patterns.go            the patterns of -run and -skip
+//	runner.go, outcome.go       executing one run, and its verdict
+//	parse_output.go             the output of a test binary: which test failed, and its message
+//	stack_dump.go               parsing goroutine stacks
+//	blocked_goroutines.go       deadlocks, leaks and idle workers
+//	source_files.go             the loops and synchronizing statements of the module
+//	delay_search.go             the search for one test: its rounds and its budget
+//	delay_candidates.go         choosing where to delay a goroutine
+//	clocks.go                   start times, clock ticks, time zones and edge dates
+//	causes.go                   confirming the cause of a failure, and finding the shortest delay
+//	order_dependence.go         running tests together, in several orders and in parallel
+//	explain_failure.go          the delayed goroutine of a failing run, and the code that did not wait for it
+//	native_overlay.go           reproducing a delay with go test -overlay
 //	deprecated.go               former names, kept for compatibility
 //
 // The package has a build constraint because it runs WebAssembly and the go command.

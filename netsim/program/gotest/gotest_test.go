@@ -8,10 +8,20 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 )
+
+var buildOnce = sync.OnceValues(func() (*Suite, error) {
+	packages, err := ListPackages(context.Background(), "", "./testdata/late")
+	if err != nil {
+		return nil, err
+	}
+	return Build(context.Background(), packages[0])
+})
 
 // built compiles the tests of testdata/late.
 func built(t *testing.T) *Suite {
@@ -19,20 +29,22 @@ func built(t *testing.T) *Suite {
 	if testing.Short() {
 		t.Skip("skipped in short mode: compiles tests")
 	}
-	packages, err := ListPackages(t.Context(), "", "./testdata/late")
-	if err != nil || len(packages) != 1 {
-		t.Fatal(packages, err)
-	}
-	suite, err := Build(t.Context(), packages[0])
+	suite, err := buildOnce()
 	if err != nil {
 		t.Fatal(err)
 	}
+	suite.Day = time.Date(2026, time.March, 17, 0, 0, 0, 0, time.UTC)
 	return suite
 }
 
-func searched(t *testing.T, s *Suite, test string) Result {
+// searched searches one test. A test that is expected to pass would use its whole budget, so it gets a smaller one.
+func searched(t *testing.T, s *Suite, test string, expected Verdict) Result {
 	t.Helper()
-	x, err := s.NewDelaySearch(test, "", SearchOptions{Latest: 500 * netsim.Millisecond})
+	options := SearchOptions{Latest: 500 * netsim.Millisecond}
+	if expected == Passes {
+		options.Runs = 80
+	}
+	x, err := s.NewDelaySearch(test, "", options)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,10 +67,10 @@ func TestSearch(t *testing.T) {
 		says    []string
 	}{
 		"TestSleeps":     {Fails, true, [2]netsim.Time{4900 * netsim.Microsecond, 5500 * netsim.Microsecond}, []string{"late_test.go:30: 0 counted, want 1", "late.go:1", "late_test.go:27 sleep"}},
-		"TestOrder":      {Fails, true, [2]netsim.Time{}, []string{"TestOrder/of_two", "the other one was first"}},
+		"TestOrder":      {Fails, true, [2]netsim.Time{0, shortestDelay}, []string{"TestOrder/of_two", "the other one was first"}},
 		"TestHangs":      {Hangs, true, [2]netsim.Time{19 * netsim.Millisecond, 22 * netsim.Millisecond}, []string{"late_test.go:54", "chan receive"}},
 		"TestYear":       {Fails, true, [2]netsim.Time{}, []string{"another month", "2028-02-29"}},
-		"TestCommand":    {Unable, false, [2]netsim.Time{}, []string{"exec"}},
+		"TestCommand":    {Fails, false, [2]netsim.Time{}, []string{"exec"}},
 		"TestBroken":     {Fails, false, [2]netsim.Time{}, []string{"late_test.go:72: panic: runtime error: index out of range"}},
 		"TestHolds":      {Passes, false, [2]netsim.Time{}, nil},
 		"TestBubble":     {Passes, false, [2]netsim.Time{}, nil},
@@ -74,12 +86,12 @@ func TestSearch(t *testing.T) {
 	if o, err := suite.Run("^TestMany$", Run{Seed: 1}); err != nil || o.Verdict != Passes { // switching goroutines takes no simulated time
 		t.Errorf("TestMany: %+v, %v", o, err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "TestMany" })
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "TestMany" || strings.HasPrefix(name, "TestCause") })
 	if len(names) != len(want) {
 		t.Errorf("the tests are %q", names)
 	}
 	for _, name := range names {
-		r, w := searched(t, suite, name), want[name]
+		r, w := searched(t, suite, name, want[name].verdict), want[name]
 		o, said := r.First, ""
 		if f := r.Finding; f != nil {
 			o = f.Outcome
@@ -94,7 +106,7 @@ func TestSearch(t *testing.T) {
 				t.Errorf("%s: %v late is enough, want %v", name, f.Least, w.least)
 			}
 			for range 3 {
-				if again, err := suite.Run(singleTestPattern(name, ""), f.Run); err != nil || !again.isSameFailure(&f.Outcome) || again.Digest != f.Outcome.Digest {
+				if again, err := suite.Run(NarrowPattern("", name), f.Run); err != nil || !again.isSameFailure(&f.Outcome) || again.Digest != f.Outcome.Digest {
 					t.Errorf("%s: the same run is another one: %+v, %v", name, again, err)
 				}
 			}

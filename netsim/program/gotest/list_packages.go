@@ -29,10 +29,14 @@ func (p *Package) PathInModule() string {
 	return strings.Trim(strings.TrimPrefix(p.ImportPath, p.Module), "/")
 }
 
-// ListPackages returns the packages that match the go test patterns and have tests.
+// ListPackages returns the packages that match the go test patterns and have tests. Build flags may precede the
+// patterns.
 func ListPackages(ctx context.Context, tags string, patterns ...string) ([]Package, error) {
-	args := append([]string{"list", "-e", "-tags", tags, "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Error"}, patterns...)
-	cmd := exec.CommandContext(ctx, "go", args...)
+	args := []string{"list", "-e", "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Error"}
+	if tags != "" { // an empty flag would override GOFLAGS
+		args = append(args, "-tags", tags)
+	}
+	cmd := exec.CommandContext(ctx, "go", append(args, patterns...)...)
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
 	out, err := cmd.Output()

@@ -4,9 +4,12 @@ package gotest
 
 import (
 	"context"
+	"maps"
 	"math/rand" //nolint:depguard // go test -shuffle uses this generator
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // OrderDependency lists the tests that must run before or alongside a test to make it fail.
@@ -18,91 +21,194 @@ type OrderDependency struct {
 }
 
 const (
-	ordersPerPackage = 6    // orders tried per package: source order, -shuffle=1 and so on
+	ordersPerPackage = 6    // runs of all tests together: source order, -shuffle=1 and so on
+	seedsPerPackage  = 400  // runs together, including those of only the quick tests
 	maxShuffleSeeds  = 1000 // -shuffle values tried to reproduce a minimal order
 )
+
+// groupSearch runs tests that pass alone together in one process.
+type groupSearch struct {
+	*DelaySearch
+	all      []string // the package's tests, in source order
+	passing  map[string]*Result
+	findings map[string]*Finding
+}
+
+// SearchTogether runs tests that pass alone in one process: in several orders, with many seeds, and with delays in the
+// parallel ones. It returns a finding for each test that then fails, and the number of runs.
+func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern string, options SearchOptions) (map[string]*Finding, int, error) {
+	all, err := s.TestNames("")
+	if err != nil {
+		return nil, 0, err
+	}
+	r, err := s.newRunner(pattern)
+	if err != nil {
+		return nil, 0, err
+	}
+	options.Again = nil
+	g := groupSearch{DelaySearch: newDelaySearch(r, options), passing: map[string]*Result{}, findings: map[string]*Finding{}}
+	g.ctx = ctx
+	g.all = slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "Test") }) // go test shuffles only these
+	total := netsim.Time(0)
+	for i := range passing {
+		if took := passing[i].First.Took; total+took < s.Limit/2 { // exceeding the limit would look like a hang
+			total, g.passing[passing[i].Test] = total+took, &passing[i]
+		}
+	}
+	g.tryOrders()
+	for options.Latest > 0 && g.delayParallelTests() {
+	}
+	return g.findings, g.runs, nil
+}
 
 // FindOrderDependentFailures finds tests that depend on the order of execution. It runs the named tests, each of which
 // passes alone, together in several orders, and returns a finding for each test that then fails.
 func (s *Suite) FindOrderDependentFailures(ctx context.Context, names []string) (map[string]*Finding, error) {
-	all, err := s.TestNames("")
-	if err != nil {
-		return nil, err
+	passing := make([]Result, len(names))
+	for i, name := range names {
+		passing[i].Test = name
 	}
-	all = slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "Test") }) // examples and fuzz tests run after the tests
-	found := map[string]*Finding{}
-	for shuffle := range int64(ordersPerPackage) {
-		order := slices.DeleteFunc(shuffledOrder(all, shuffle), func(name string) bool { return !slices.Contains(names, name) })
-		for len(order) > 1 && ctx.Err() == nil {
-			o, err := s.runInOrder(ctx, order)
-			if err != nil {
-				return nil, err
-			}
-			test, _, _ := strings.Cut(o.Test, "/")
-			at := slices.Index(order, test)
-			if !o.failed() || at < 0 {
-				break
-			}
-			if found[test] == nil {
-				f := &Finding{Run: Run{Seed: 1}, Outcome: o, Order: &OrderDependency{After: slices.Clone(order[:at])}}
-				if alone, err := s.runInOrder(ctx, order[:at+1]); err != nil {
-					return nil, err
-				} else if !alone.isSameFailure(&o) { // later tests contribute to the failure
-					f.Order.After, f.Order.Beside = slices.Delete(slices.Clone(order), at, at+1), true
-				}
-				if err := s.minimizeOrder(ctx, test, f); err != nil {
-					return nil, err
-				}
-				f.Order.Shuffle = findShuffleSeed(all, f.Order.testSequence(test, f.Order.After))
-				found[test] = f
-			}
-			order = slices.Delete(order, at, at+1) // others may fail as well
-		}
-	}
-	return found, nil
+	found, _, err := s.SearchTogether(ctx, passing, "", SearchOptions{Runs: ordersPerPackage})
+	maps.DeleteFunc(found, func(_ string, f *Finding) bool { return f.Order == nil })
+	return found, err
 }
 
-// runInOrder runs the given tests once, in order, in one process.
-func (s *Suite) runInOrder(ctx context.Context, tests []string) (Outcome, error) {
-	r, err := s.newRunner("", "NETSIM_TESTS="+strings.Join(tests, ","))
-	if err != nil {
-		return Outcome{}, err
-	}
-	r.searchDeadline, _ = ctx.Deadline()
-	return r.runOnce(Run{Seed: 1}, 0), nil
+// remaining returns the wanted tests that have not failed yet, in the order of go test -shuffle=seed.
+func (g *groupSearch) remaining(seed int64, wanted func(*Result) bool) []string {
+	return slices.DeleteFunc(shuffledOrder(g.all, seed), func(name string) bool {
+		return g.passing[name] == nil || g.findings[name] != nil || !wanted(g.passing[name])
+	})
 }
 
-// testSequence returns the names of test and of the tests in others, in the order in which they run.
-func (o *OrderDependency) testSequence(test string, others []string) []string {
-	if o.Beside {
-		return append([]string{test}, others...)
+// tryOrders runs the tests without delays. Starting a process takes longer than most tests, so this is also the
+// cheapest way to give them hundreds of seeds.
+func (g *groupSearch) tryOrders() {
+	for i := int64(0); g.ctx.Err() == nil && (i < ordersPerPackage || i < seedsPerPackage && g.hasBudget()); i++ {
+		shuffle := g.options.Shuffle
+		if !g.options.FixedOrder {
+			shuffle += i
+		}
+		run := Run{Seed: uint64(i + 1), Tests: g.remaining(shuffle, func(r *Result) bool { return i < ordersPerPackage || r.First.cost <= 2 })}
+		if len(run.Tests) < 2 {
+			return
+		}
+		g.cancel = g.ctx.Done()
+		o := g.try(run, false)
+		switch g.cancel = nil; {
+		case o.failed():
+			spent := g.spent
+			g.explainOrder(run, o)
+			g.spent = spent
+			i-- // other tests may fail in the same order
+		case o.Verdict == Unable: // too slow
+			i = max(i, ordersPerPackage-1)
+		}
 	}
-	return append(slices.Clone(others), test)
 }
 
-// minimizeOrder shrinks f.Order.After, the tests that run first, to a smaller set after which test still fails. It
-// tries to remove groups of tests, starting with half of them and ending with single tests.
-func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) error {
-	for size := (len(f.Order.After) + 1) / 2; size > 0 && len(f.Order.After) > 1; {
-		fewer := false
-		for from := 0; from < len(f.Order.After) && !fewer && ctx.Err() == nil; from += size {
-			some := slices.Delete(slices.Clone(f.Order.After), from, min(from+size, len(f.Order.After)))
-			if len(some) == 0 {
-				continue
-			}
-			o, err := s.runInOrder(ctx, f.Order.testSequence(test, some))
-			if err != nil {
-				return err
-			}
-			if fewer = o.isSameFailure(&f.Outcome); fewer {
-				f.Order.After, f.Outcome = some, o
+// explainOrder determines whether a failure needs other tests, and which.
+func (g *groupSearch) explainOrder(run Run, o Outcome) {
+	test := g.culprit(&o, run.Tests)
+	f, seeds := &Finding{Run: run, Outcome: o, Cause: CauseOrder}, uint64(1)
+	if !g.recurs(&o, func(i int) Run { return Run{Seed: run.Seed + uint64(i), Tests: run.Tests} }) {
+		if alone := g.searchSubset([]string{test}, g.budget); alone != nil && alone.Outcome.isSameFailure(&o) {
+			g.record(test, alone)
+			return
+		}
+		f.Cause, seeds = CauseSchedule, uint64(affordable(&o, 2, 20))
+	}
+	g.minimizeTests(test, f, func(tests []string) {
+		for i := range seeds {
+			if g.reproduces(f, Run{Seed: f.Run.Seed + i, Tests: tests}) {
+				return
 			}
 		}
-		if !fewer || size > len(f.Order.After) {
-			size /= 2
+	})
+	g.record(test, f)
+}
+
+// delayParallelTests searches for a delay that fails one of the parallel tests, and reports whether it found one.
+func (g *groupSearch) delayParallelTests() bool {
+	tests := g.remaining(0, func(r *Result) bool { return len(r.First.Tests) > 0 && r.First.Tests[0].Parallel })
+	if len(tests) < 2 {
+		return false
+	}
+	f := g.searchSubset(tests, g.options.Runs)
+	if f == nil {
+		return false
+	}
+	g.try(f.Run, true)
+	test, sites := g.culprit(&f.Outcome, tests), g.delaySites(&f.Run)
+	g.minimizeTests(test, f, func(tests []string) {
+		for i := range uint64(affordable(&f.Outcome, 2, 8)) {
+			run := f.Run
+			run.Seed, run.Tests = run.Seed+i, tests
+			if run, _ = g.delayAtSites(run, sites); g.reproduces(f, run) {
+				return
+			}
+		}
+	})
+	g.record(test, f)
+	return true
+}
+
+// searchSubset runs a whole DelaySearch on some tests.
+func (g *groupSearch) searchSubset(tests []string, runs int) *Finding {
+	options := g.options
+	options.Runs = runs
+	x := newDelaySearch(g.testRunner, options)
+	for x.base.Tests = tests; x.Step(g.ctx); {
+	}
+	g.runs += x.runs
+	return x.found
+}
+
+// culprit returns the test to report a failure under. Go blames a race or a panic on whichever test is running, so a
+// test that the stacks name takes precedence. It must be called right after the failing run.
+func (g *groupSearch) culprit(o *Outcome, tests []string) string {
+	running, _, _ := strings.Cut(o.Test, "/")
+	stacks := o.Message
+	if !o.Race {
+		stacks = strings.Join(g.output.panicLines, "\n")
+	}
+	isNamed := func(test string) bool {
+		return strings.Contains(stacks, "."+test+".") || strings.Contains(stacks, "."+test+"(") || strings.Contains(stacks, " after "+test+" has")
+	}
+	selected := slices.Contains(tests, running)
+	if i := slices.IndexFunc(tests, isNamed); i >= 0 && !(selected && isNamed(running)) {
+		return tests[i]
+	}
+	if selected {
+		return running
+	}
+	return tests[len(tests)-1]
+}
+
+// minimizeTests removes other tests from f.Run.Tests, first in large groups and then one by one. attempt updates f if
+// the failure also occurs with the given tests.
+func (g *groupSearch) minimizeTests(test string, f *Finding, attempt func(tests []string)) {
+	for size := len(f.Run.Tests); size > 0; size /= 2 {
+		for end := len(f.Run.Tests); end > 0 && g.ctx.Err() == nil; end -= size {
+			group := f.Run.Tests[max(0, end-size):end]
+			fewer := slices.DeleteFunc(slices.Clone(f.Run.Tests), func(name string) bool { return name != test && slices.Contains(group, name) })
+			if len(fewer) < len(f.Run.Tests) {
+				attempt(fewer)
+			}
 		}
 	}
-	return nil
+}
+
+// record completes the finding for a test.
+func (g *groupSearch) record(test string, f *Finding) {
+	tests := f.Run.Tests
+	if at := slices.Index(tests, test); len(tests) > 1 {
+		f.Order = &OrderDependency{After: slices.Delete(slices.Clone(tests), at, at+1), Beside: at < len(tests)-1, Shuffle: findShuffleSeed(g.all, tests)}
+		f.Order.Beside = f.Order.Beside || len(f.Outcome.Tests) > 0 && f.Outcome.Tests[0].Parallel
+	} else if f.Cause == CauseOrder {
+		f.Cause = CauseSchedule
+	}
+	g.explainFailure(f)
+	g.findings[test] = f
 }
 
 // FindTestsThatNeedOthers finds tests that pass only after other tests have run. failing lists tests that fail on their
@@ -114,8 +220,9 @@ func (s *Suite) FindTestsThatNeedOthers(ctx context.Context, passing, failing []
 		if err != nil || ctx.Err() != nil {
 			break
 		}
+		tests := slices.DeleteFunc(slices.Clone(all), func(other string) bool { return other != name && !slices.Contains(passing, other) })
 		var o Outcome
-		o, err = s.runInOrder(ctx, slices.DeleteFunc(slices.Clone(all), func(other string) bool { return other != name && !slices.Contains(passing, other) }))
+		o, err = s.Run("", Run{Seed: 1, Tests: tests})
 		if slices.ContainsFunc(o.Tests, func(t TestResult) bool { return t.Name == name && t.Result == "PASS" }) {
 			pass = append(pass, name)
 		}

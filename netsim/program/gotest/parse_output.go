@@ -4,6 +4,7 @@ package gotest
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -14,21 +15,27 @@ type TestResult struct {
 	Name           string
 	Result         string // PASS, FAIL or SKIP; empty if it has not finished
 	Parallel       bool
+	paused         bool
 	lines          []string
 	linesAtFailure int // len(lines) when the test failed
 }
 
-// testOutput is the parsed output of a test binary, grouped by test.
+// testOutput is the parsed output of a test binary, grouped by test. A test can print anything, so race and
+// panicLines count only if the race detector or the exit status confirms them.
 type testOutput struct {
 	tests        []TestResult
-	current      int      // 1-based index of the test that is printing; 0 if none
-	panicLines   []string // a panic or fatal error, and the lines after it
-	race         []string // the first data race report
-	raceLines    int      // number of race report delimiters seen
+	index        map[string]int // 1-based indexes of tests, by name
+	current      int            // 1-based index of the test that is printing; 0 if none
+	panicLines   []string       // a panic or fatal error, and the lines after it
+	race         []string       // the first data race report
+	inRace       bool           // that report is not complete yet
+	other        []string       // the first lines after the latest test
 	lastOutputAt netsim.Time
 	// failedAt is when the first test reported a failure.
 	failedAt netsim.Time
 }
+
+const maxOtherLines = 20
 
 // raceLine delimits a data race report.
 const raceLine = "=================="
@@ -49,10 +56,14 @@ func (w *testOutput) parseLine(at netsim.Time, line string) {
 		}
 		line = rest
 		if m := statusLine.FindStringSubmatch(line); m != nil {
-			w.current = w.findOrAddTest(m[2])
-			switch t := &w.tests[max(w.current, 1)-1]; m[1] {
+			if w.current, w.other = w.findOrAddTest(m[2]), nil; w.current == 0 {
+				return
+			}
+			switch t := &w.tests[w.current-1]; m[1] {
 			case "PAUSE":
-				t.Parallel = true
+				t.Parallel, t.paused = true, true
+			case "CONT":
+				t.paused = false
 			case "FAIL":
 				t.linesAtFailure = len(t.lines)
 				if w.failedAt == 0 {
@@ -67,19 +78,15 @@ func (w *testOutput) parseLine(at netsim.Time, line string) {
 			return
 		}
 	}
-	if line == raceLine {
-		w.raceLines++
-		return
-	}
-	if w.raceLines%2 == 1 {
-		if w.raceLines == 1 {
-			w.race = append(w.race, line)
-		}
-		return
-	}
-	if w.panicLines != nil || strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
+	switch {
+	case w.inRace && line == raceLine:
+		w.inRace = false
+	case w.inRace, w.race == nil && line == "WARNING: DATA RACE":
+		w.inRace, w.race = true, append(w.race, line)
+	case strings.HasPrefix(line, "panic: "), strings.HasPrefix(line, "fatal error: "):
+		w.panicLines = []string{line}
+	case w.panicLines != nil:
 		w.panicLines = append(w.panicLines, line)
-		return
 	}
 	w.appendLine(line)
 }
@@ -89,6 +96,8 @@ func (w *testOutput) appendLine(line string) {
 	if w.current > 0 {
 		t := &w.tests[w.current-1]
 		t.lines = append(t.lines, line)
+	} else if line != "PASS" && line != "FAIL" && len(w.other) < maxOtherLines {
+		w.other = append(w.other, line)
 	}
 }
 
@@ -97,29 +106,49 @@ func (w *testOutput) findOrAddTest(name string) int {
 	if name == "" {
 		return 0
 	}
-	for i := len(w.tests) - 1; i >= 0; i-- {
-		if w.tests[i].Name == name {
-			return i + 1
-		}
+	if w.index == nil {
+		w.index = map[string]int{}
 	}
-	w.tests = append(w.tests, TestResult{Name: name})
-	return len(w.tests)
+	if w.index[name] == 0 {
+		w.tests = append(w.tests, TestResult{Name: name})
+		w.index[name] = len(w.tests)
+	}
+	return w.index[name]
 }
 
 // firstFailedTest returns the first failed test, or its innermost failed subtest. It returns nil if no test failed.
-func (w *testOutput) firstFailedTest() (innermost *TestResult) {
+// It considers only the given top-level tests, if any, because a test may run others that it expects to fail.
+func (w *testOutput) firstFailedTest(among ...string) (innermost *TestResult) {
 	for i := range w.tests {
-		if t := &w.tests[i]; t.Result == "FAIL" && (innermost == nil || strings.HasPrefix(t.Name, innermost.Name+"/")) {
+		switch t := &w.tests[i]; {
+		case t.Result != "FAIL":
+		case innermost == nil && (among == nil || slices.Contains(among, t.Name)),
+			innermost != nil && strings.HasPrefix(t.Name, innermost.Name+"/"):
 			innermost = t
 		}
 	}
 	return innermost
 }
 
+// skipReason reports whether a test or all of its subtests were skipped, and returns the message of the last one.
+func (w *testOutput) skipReason(test string) (reason string, skipped bool) {
+	for i := range w.tests {
+		switch t := &w.tests[i]; {
+		case t.Result == "SKIP":
+			if reason, skipped = lastLogEntry(t.lines), true; t.Name == test {
+				return reason, true
+			}
+		case !slices.ContainsFunc(w.tests[i:], func(sub TestResult) bool { return strings.HasPrefix(sub.Name, t.Name+"/") }):
+			return "", false
+		}
+	}
+	return reason, skipped
+}
+
 // runningTestName returns the name of the innermost unfinished test.
 func (w *testOutput) runningTestName() (name string) {
 	for i := range w.tests {
-		if t := &w.tests[i]; t.Result == "" && (name == "" || strings.HasPrefix(t.Name, name+"/")) {
+		if t := &w.tests[i]; t.Result == "" && !t.paused && (name == "" || strings.HasPrefix(t.Name, name+"/")) {
 			name = t.Name
 		}
 	}
@@ -143,16 +172,15 @@ func (w *testOutput) failureMessage(t *TestResult) string {
 var logLine = regexp.MustCompile(`^ +\S+\.go:\d+: `)
 
 // lastLogEntry returns the last entry that the test logged before it failed, starting with its source position.
-func (t *TestResult) lastLogEntry() string {
-	from := 0
-	for i, line := range t.lines[:t.linesAtFailure] {
+func (t *TestResult) lastLogEntry() string { return lastLogEntry(t.lines[:t.linesAtFailure]) }
+
+func lastLogEntry(log []string) string {
+	var entry []string
+	for _, line := range log {
 		if logLine.MatchString(line) {
-			from = i
+			entry = entry[:0]
 		}
+		entry = append(entry, strings.TrimPrefix(line, "    "))
 	}
-	lines := make([]string, 0, t.linesAtFailure-from)
-	for _, line := range t.lines[from:t.linesAtFailure] {
-		lines = append(lines, strings.TrimPrefix(line, "    "))
-	}
-	return strings.TrimSpace(strings.Join(lines, "\n"))
+	return strings.TrimSpace(strings.Join(entry, "\n"))
 }

@@ -1,17 +1,17 @@
-package try
+package flaky
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
+	"maps"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
@@ -21,6 +21,7 @@ import (
 const (
 	savedRunsFile  = "testdata/late.txt"
 	replayTestFile = "late_runs_test.go"
+	replayTestName = "TestLateRuns"
 
 	savedRunsHeader = `# Runs in which tests of this package failed, for "try test -kept" and ` + replayTestFile + `.
 # Each line has a test name and a run, in the format of -again.
@@ -28,73 +29,60 @@ const (
 )
 
 // readSavedRuns returns the runs that are saved in a package's directory, by test name.
-func readSavedRuns(dir string) (map[string]*gotest.Run, error) {
-	text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(savedRunsFile)))
+func readSavedRuns(dir string) (selection, error) {
+	runs := selection{}
+	text, err := readLines(filepath.Join(dir, filepath.FromSlash(savedRunsFile)))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return runs, nil
 	}
-	runs := map[string]*gotest.Run{}
-	number := 0
-	for lines := bufio.NewScanner(strings.NewReader(string(text))); lines.Scan(); {
-		number++
-		fields := strings.Fields(lines.Text())
+	for i, line := range text {
+		fields := strings.Fields(line)
 		if len(fields) == 0 || fields[0][0] == '#' {
 			continue
 		}
-		var run replayRunFlag
 		if len(fields) != 2 {
-			err = errors.New("each line of the file of saved test runs must have a test name and a run identifier, separated by a space")
-		} else {
-			err = run.Set(fields[1])
+			return nil, fmt.Errorf("%s:%d: want a test name and a run identifier, got %q", savedRunsFile, i+1, line)
 		}
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", savedRunsFile, number, err)
+		var saved runFlag
+		if err := saved.Set(fields[1]); err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", savedRunsFile, i+1, err)
 		}
-		runs[fields[0]] = run.run
+		runs[fields[0]] = saved.run
 	}
 	return runs, err
 }
 
-// saveFailingRuns implements -keep. It adds the failing runs in results to the package's file of saved runs, and
+// saveFailingRuns implements -keep. It adds the failing runs of tests to the package's file of saved runs, and
 // generates a test that replays them.
-func (t *flakyTestCommand) saveFailingRuns(p *gotest.Package, results []gotest.Result) error {
+func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error {
 	dir := p.Dir
 	runs, err := readSavedRuns(dir)
 	if err != nil {
 		return err
 	}
-	lines := map[string]string{}
-	for test, run := range runs {
-		lines[test] = (&replayRunFlag{run}).String()
-	}
-	for i := range results {
-		if f := results[i].Finding; f != nil && f.Order == nil {
-			lines[results[i].Test] = (&replayRunFlag{&f.Run}).String()
+	for _, t := range tests {
+		if t.Finding != nil {
+			run := t.Finding.Run
+			run.Day = time.Time{} // fixtures that are renewed later would not be valid on that day
+			runs[t.Test] = &run
 		}
 	}
-	if len(lines) == 0 {
+	if len(runs) == 0 {
 		return nil
 	}
-	var b strings.Builder
-	b.WriteString(savedRunsHeader)
-	names := make([]string, 0, len(lines))
-	for test := range lines {
-		names = append(names, test)
+	text := savedRunsHeader
+	for _, test := range slices.Sorted(maps.Keys(runs)) {
+		text += fmt.Sprintln(test, &runFlag{runs[test]})
 	}
-	slices.Sort(names)
-	for _, test := range names {
-		fmt.Fprintf(&b, "%s %s\n", test, lines[test])
-	}
-	file := filepath.Join(dir, filepath.FromSlash(savedRunsFile))
-	if err := output.ReplaceFile(file, b.String(), t.secrets); err != nil {
+	if err := output.ReplaceFile(filepath.Join(dir, filepath.FromSlash(savedRunsFile)), text, c.Secrets); err != nil {
 		return err
 	}
-	t.printLine("kept", "%s, which go test repeats from now on: %s", savedRunsFile, replayTestFile)
+	c.printf("saved the failing runs in %s; go test replays them through %s\n", savedRunsFile, replayTestFile)
 	beside, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, p.Files[0]), nil, parser.PackageClauseOnly)
 	if err != nil {
 		return err
 	}
-	err = output.CreateFile(filepath.Join(dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, moduleVersion()), t.secrets)
+	err = output.CreateFile(filepath.Join(dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, moduleVersion()), c.Secrets)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}

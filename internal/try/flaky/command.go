@@ -1,0 +1,179 @@
+package flaky
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+)
+
+// Exit codes.
+const (
+	exitOK        = 0
+	exitFailed    = 1
+	exitError     = 2
+	exitUndecided = 3
+)
+
+// Host provides the facilities that "try test" shares with the rest of try.
+type Host struct {
+	Stdout, Stderr *output.Writer
+	Secrets        *secret.Set
+	// CollectSecrets adds the secrets in a module's configuration files to Secrets.
+	CollectSecrets func(root string)
+	// StartProgress shows a progress line until end is called.
+	StartProgress func(text string) (update func(format string, args ...any), end func())
+	// StartServers starts the servers of the flags -real and -schema. shared means that runs must not overlap.
+	StartServers func(ctx context.Context, realFlags, schemas []string) (servers []gotest.Server, shared bool, err error)
+}
+
+// command is one invocation of "try test".
+type command struct {
+	Host
+	options
+
+	servers  []gotest.Server
+	changes  *changeSet       // for -since
+	redJob   testLog          // for -from
+	accepted acceptedFindings // for -accepted
+
+	report report
+	events strings.Builder   // for -jsonfile
+	causes map[string]string // the first test reported for each cause
+}
+
+// report is the result of the command, as -json prints it.
+type report struct {
+	Verdict  string           `json:"verdict"` // holds, violated or undecided
+	Packages []*packageReport `json:"packages"`
+}
+
+type packageReport struct {
+	Package  string        `json:"package"`
+	Error    string        `json:"error,omitempty"` // why it was not tested
+	Compiled float64       `json:"compiled_in_seconds"`
+	Seconds  float64       `json:"seconds"`
+	Runs     int           `json:"runs"`
+	Tests    []*testReport `json:"tests,omitempty"`
+	// Unfinished is set if the time limit ended the search before it had used its budget.
+	Unfinished bool `json:"unfinished,omitempty"`
+}
+
+// Run executes "try test" with the given arguments, and returns its exit code.
+func Run(ctx context.Context, args []string, host Host) (int, error) {
+	c := command{Host: host, causes: map[string]string{}}
+	if err := c.parse(args, c.Stderr); errors.Is(err, flag.ErrHelp) {
+		return exitOK, nil
+	} else if err != nil {
+		return exitError, fmt.Errorf("test: %w", err)
+	}
+	c.Secrets.AddArguments("the command line", slices.Concat(c.real, c.args))
+	packages, err := c.prepare(ctx)
+	if err != nil {
+		return exitError, err
+	}
+	for i := range packages {
+		p := &packages[i]
+		if i == 0 || p.Root != packages[i-1].Root {
+			c.CollectSecrets(p.Root)
+		}
+		c.Secrets.MarkPublic(p.ImportPath)
+		if err := c.testPackage(ctx, p); err != nil {
+			return exitError, err
+		}
+		if ctx.Err() != nil || c.failFast && c.exitCode() == exitFailed {
+			break
+		}
+	}
+	code := c.exitCode()
+	if ctx.Err() != nil && code == exitOK {
+		code = exitUndecided
+	}
+	return code, c.finish(code)
+}
+
+// prepare reads the input files, starts the servers, and returns the packages to test.
+func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err error) {
+	if c.accepted, err = readAccepted(c.acceptedFile, c.accept || !c.given["accepted"]); err != nil {
+		return nil, fmt.Errorf("-accepted: %w", err)
+	}
+	if c.from != "" {
+		if c.redJob, err = readTestLogFile(c.from); err != nil {
+			return nil, fmt.Errorf("-from: %w", err)
+		}
+		if len(c.patterns) == 0 {
+			if c.patterns = c.redJob.failedPackages(); len(c.patterns) == 0 {
+				return nil, nil
+			}
+		}
+	}
+	if len(c.patterns) == 0 {
+		c.patterns = []string{"."}
+	}
+	c.nativeRace = c.race && supportsNativeRace(ctx)
+	listArgs := append(c.buildFlags(c.nativeRace), c.patterns...)
+	if packages, err = gotest.ListPackages(ctx, "", listArgs...); err != nil {
+		return nil, err
+	}
+	if c.since != "" {
+		if c.changes, err = changesSince(ctx, c.since, listArgs); err != nil {
+			return nil, fmt.Errorf("-since: %w", err)
+		}
+	}
+	if len(c.real) > 0 {
+		var shared bool
+		if c.servers, shared, err = c.StartServers(ctx, c.real, c.schemas); shared {
+			c.workers = 1
+		}
+	}
+	return packages, err
+}
+
+func (c *command) allTests() (all []*testReport) {
+	for _, p := range c.report.Packages {
+		all = append(all, p.Tests...)
+	}
+	return all
+}
+
+// exitCode returns the exit code for the packages tested so far.
+func (c *command) exitCode() int {
+	tests := c.allTests()
+	switch {
+	case slices.ContainsFunc(tests, (*testReport).failsJob):
+		return exitFailed
+	case slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return p.Error != "" }):
+		return exitError
+	case len(c.report.Packages) == 0 && c.since != "":
+		return exitOK
+	case !slices.ContainsFunc(tests, (*testReport).wasTested),
+		slices.ContainsFunc(tests, func(t *testReport) bool { return t.Verdict == gotest.Untried }):
+		return exitUndecided
+	}
+	return exitOK
+}
+
+// finish prints the summary and writes the requested files.
+func (c *command) finish(code int) error {
+	switch code {
+	case exitOK:
+		c.report.Verdict = lab.Holds.String()
+	case exitFailed:
+		c.report.Verdict = lab.Violated.String()
+	default:
+		c.report.Verdict = lab.Undecided.String()
+	}
+	c.printSummary()
+	err := errors.Join(c.writeEventFile(), c.writeJUnitFile(), c.writeAccepted())
+	if c.json {
+		return errors.Join(err, c.Stdout.WriteJSON(&c.report))
+	}
+	return err
+}

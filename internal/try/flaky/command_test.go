@@ -1,0 +1,249 @@
+package flaky
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+)
+
+// try runs the command, checks its exit code, and returns its output, followed by its error.
+func try(t *testing.T, want int, args ...string) string {
+	t.Helper()
+	var out strings.Builder
+	secrets := &secret.Set{}
+	code, err := Run(t.Context(), args, Host{
+		Stdout: output.NewWriter(&out, secrets), Stderr: output.NewWriter(io.Discard, secrets), Secrets: secrets,
+		CollectSecrets: func(string) {},
+		StartProgress:  func(string) (func(string, ...any), func()) { return func(string, ...any) {}, func() {} },
+	})
+	if err != nil {
+		out.WriteString(err.Error())
+	}
+	if code != want {
+		t.Errorf("%q: exit code %d, want %d\n%s", args, code, want, &out)
+	}
+	return out.String()
+}
+
+func contains(t *testing.T, text string, want ...string) {
+	t.Helper()
+	if missing := slices.DeleteFunc(want, func(w string) bool { return strings.Contains(text, w) }); len(missing) > 0 {
+		t.Errorf("%q is missing in:\n%s", missing, text)
+	}
+}
+
+func write(t *testing.T, name, text string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, []byte(text), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAgain(t *testing.T) {
+	for _, text := range []string{"7", "1,56:1.02ms", "2,2026-12-31T23:59:59.99Z", "3,5:1s,9:2µs", "4,2026-12-28,TZ=Asia/Tokyo,tests=TestB+TestA,7:1ms"} {
+		var a runFlag
+		if err := a.Set(text); err != nil || a.String() != text {
+			t.Errorf("%q is read as %q, %v", text, a.String(), err)
+		}
+	}
+	for _, text := range []string{"", "x", "1,", "1,5", "1,0:1s", "1,5:-1s", "1,5:1", "1,TZ=", "1,tests="} {
+		if err := (&runFlag{}).Set(text); err == nil {
+			t.Errorf("%q passes", text)
+		}
+	}
+}
+
+func TestFlags(t *testing.T) {
+	var o options
+	err := o.parse([]string{"./a", "-run", "TestX", "-short", "./b", "-count=1", "-timeout=1h", "-mod=vendor", "-args", "-x"}, io.Discard)
+	got := fmt.Sprint(o.patterns, o.runs, o.testFlags(false), o.packageAndArgs(o.run))
+	if want := "[./a ./b] 0 [-mod=vendor -short -timeout=1h0m0s] [TestX -args -x]"; err != nil || got != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
+	for _, args := range [][]string{
+		{"-bench", "."}, {"-for", "0s"}, {"-timeout", "-1s"}, {"-again", "x"}, {"-skip", "a/("}, {"-shuffle", "yes"}, {"-p", "0"},
+		{"-from", "doc.go"}, {"-accepted", "doc.go"}, {"-accepted", "missing"}, {"-schema", "a.sql"},
+	} {
+		contains(t, try(t, exitError, args...), args[0])
+	}
+}
+
+func TestVerdicts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: compiles tests")
+	}
+	t.Setenv("VERDICTS_COLOR", "blue")
+	t.Setenv("VERDICTS_TODAY", time.Now().UTC().Format(time.DateOnly))
+	dir := t.TempDir()
+	events, junit, accepted := filepath.Join(dir, "events"), filepath.Join(dir, "junit"), filepath.Join(dir, "accepted")
+	common := []string{"-count=30", "-p=1", "-skip=Excluded", "./testdata/verdicts", "-args", "-greeting=hello"}
+	out := try(t, exitFailed, append([]string{"-v", "-jsonfile", events, "-junitfile", junit}, common...)...)
+	contains(t, out,
+		"--- ok: TestSettings", "--- ok: TestMisleadingOutput", "--- LEAK: TestLeaks",
+		"--- FAIL: TestBroken  fails in every run", "--- FAIL: TestFailsOnlyNatively  fails with go test",
+		"--- FLAKY: TestStart  fails if a goroutine is delayed by 5.", "same cause as TestStart\n",
+		"--- FLAKY: TestVictim  fails after TestPolluter, and passes alone",
+		"--- NOT TESTED: TestSkips\n    skipped: ", "--- NOT TESTED: TestNativeOnly\n    missing",
+		"--- NOT TESTED: TestFailsOnlySimulated\n    passes with go test",
+		"12 tests: 3 ok, 1 ok with a leak, 2 FAIL, 3 FLAKY, 3 not tested")
+
+	t.Run("overlay", func(t *testing.T) {
+		_, rest, _ := strings.Cut(out, "natively: ")
+		line, _, _ := strings.Cut(rest, "\n")
+		var text []byte
+		for i := 0; i < 3 && !bytes.Contains(text, []byte("FAIL")); i++ { // a busy machine can delay the test as well
+			text, _ = exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(line, "go test", "go test -vet=off", 1)).CombinedOutput()
+		}
+		contains(t, string(text), "not started")
+	})
+	t.Run("junit", func(t *testing.T) {
+		var document junitReport
+		text, err := os.ReadFile(junit)
+		if err := cmp.Or(err, xml.Unmarshal(text, &document)); err != nil {
+			t.Fatal(err)
+		}
+		if s := document.Suites[0]; s.Tests != 12 || s.Failures != 5 || s.Skipped != 3 {
+			t.Errorf("got %d tests, %d failures, %d skipped; want 12, 5, 3", s.Tests, s.Failures, s.Skipped)
+		}
+		contains(t, string(text), `&lt;\x1b[2J&gt;`)
+	})
+	t.Run("from and accept", func(t *testing.T) {
+		out := try(t, exitOK, append([]string{"-from", events, "-run=Broken|Victim|Polluter", "-accept", "-accepted", accepted}, common...)...)
+		contains(t, out, "FAIL (accepted): TestBroken", "FLAKY (accepted): TestVictim  fails after TestPolluter", "2 tests: 2 accepted")
+		const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/verdicts"
+		file, err := readAccepted(accepted, false)
+		victim := gotest.Result{Test: "TestVictim"}
+		if err != nil || !file.has(pkg, &testReport{Result: victim, Status: statusFlaky}) || file.has(pkg, &testReport{Result: victim, Status: statusFail}) {
+			t.Errorf("want TestVictim accepted only as flaky, got %q, %v", file.text, err)
+		}
+	})
+}
+
+func TestExitCode(t *testing.T) {
+	ok, skipped := &testReport{Status: statusOK}, &testReport{Status: statusNotTested}
+	untried := &testReport{Status: statusNotTested, Result: gotest.Result{Verdict: gotest.Untried}}
+	for i, test := range []struct {
+		tests []*testReport
+		want  int
+	}{
+		{[]*testReport{ok, skipped}, exitOK},
+		{[]*testReport{skipped}, exitUndecided},
+		{[]*testReport{ok, untried}, exitUndecided},
+		{[]*testReport{untried, {Status: statusFlaky}}, exitFailed},
+		{[]*testReport{{Status: statusFlaky, Accepted: true}}, exitOK},
+	} {
+		c := command{report: report{Packages: []*packageReport{{Tests: test.tests}}}}
+		if got := c.exitCode(); got != test.want {
+			t.Errorf("case %d: exit code %d, want %d", i, got, test.want)
+		}
+	}
+}
+
+func TestReadTestLog(t *testing.T) {
+	const text = `{"Action":"output","Package":"p","Output":"-test.shuffle 7\n"}
+go: downloading something
+12:00:01 {"Action":"output","Package":"p","Test":"TestA/b","Output":"    a_test.go:3: wrong\n"}
+{"Action":"fail","Package":"p","Test":"TestA/b"}
+{"Action":"fail","Package":"p","Test":"TestA"}
+{"Action":"pass","Package":"p","Test":"TestA"}
+{"Action":"pause","Package":"p","Test":"TestWaiting"}
+{"Action":"run","Package":"p","Test":"TestKilled"}
+{"Action":"pass","Package":"q"}
+`
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
+	for i, encoded := range []string{text, "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), utf16} {
+		log, err := readTestLog(strings.NewReader(encoded))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := log.of("p")
+		if got, want := fmt.Sprintln(log.failedPackages(), p.failedTests(), p.shuffle, p.message("TestA")), "[p] [TestA TestKilled] 7 a_test.go:3: wrong\n"; got != want {
+			t.Errorf("encoding %d: got %q, want %q", i, got, want)
+		}
+		passing := &testReport{Result: gotest.Result{Test: "TestA"}, Status: statusOK}
+		if applyLoggedFailure(passing, p); passing.Status != statusFlaky {
+			t.Errorf("a test that failed only in the log is %s", passing.Status)
+		}
+	}
+}
+
+// TestSince makes one change at a time in a repository that is reached through a symbolic link.
+func TestSince(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: runs git and go list")
+	}
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(t.TempDir(), link); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(link)
+	shell := func(script string) {
+		t.Helper()
+		if out, err := exec.CommandContext(t.Context(), "sh", "-ec", script).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, out)
+		}
+	}
+	const tests = "package a\n\nimport \"testing\"\n\nfunc TestOne(t *testing.T) {\n}\n\nfunc TestTwo(t *testing.T) {\n}\n"
+	for name, text := range map[string]string{
+		"go.mod": "module m\n", "a/a.go": "package a\n\nimport _ \"m/b\"\n", "a/a_test.go": tests, "a/testdata/in.bin": "\x00\x01",
+		"b/b.go": "package b\n\nimport _ \"m/c\"\n", "c/c.go": "package c\n", "a/unused/u.go": "package unused\n", "shared/in.txt": "",
+	} {
+		write(t, name, text)
+	}
+	shell("ln -s ../../shared a/testdata/shared; git init -q; git add .; git -c user.name=x -c user.email=x@example.com commit -qm first")
+	p := gotest.Package{ImportPath: "m/a", Dir: filepath.Join(link, "a"), Files: []string{"a_test.go", "new_test.go"}}
+	for _, change := range [][2]string{
+		{"echo >>a/unused/u.go; echo package b >b/b_test.go; echo >README", "[] false"},
+		{"sed 's/TestTwo(t/TestTwo(_/' a/a_test.go >x; mv x a/a_test.go", "[TestTwo] false"},
+		{"echo var x int >>a/a_test.go", "[] true"},
+		{"echo package a >a/new_test.go", "[] true"},
+		{"echo >>a/testdata/in.bin", "[] true"},
+		{"rm a/a.go", "[] true"},
+		{"echo >>c/c.go", "[] true"},
+		{"echo >>shared/in.txt", "[] true"},
+		{"echo >>go.mod", "[] true"},
+	} {
+		shell("git reset -q --hard; git clean -qfd; " + change[0])
+		changes, err := changesSince(t.Context(), "HEAD", []string{"./a"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(changes.affectedTests(t.Context(), &p)); got != change[1] {
+			t.Errorf("%s: got %s, want %s", change[0], got, change[1])
+		}
+	}
+	contains(t, try(t, exitError, "-since", "nothing", "./a"), "-since: ")
+}
+
+// TestFailureIsKept checks that a saved failure fails again, and passes once it is fixed.
+func TestFailureIsKept(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: compiles tests")
+	}
+	t.Chdir(t.TempDir())
+	const check = "\tselect {\n\tcase <-done:\n\tdefault:\n\t\tt.Error(\"not done\")\n\t}\n"
+	const late = "package late\n\nimport (\n\t\"testing\"\n\t\"time\"\n)\n\nfunc TestLateOne(t *testing.T) {\n\tdone := make(chan bool, 1)\n\tgo func() { done <- true }()\n\ttime.Sleep(time.Millisecond)\n" + check + "}\n"
+	write(t, "go.mod", "module late\n\ngo 1.26\n")
+	write(t, "some_test.go", late)
+	contains(t, try(t, exitFailed, "-keep", "-native=false"), "TestLateOne  fails if a goroutine is delayed by 1", "some_test.go:10", "some_test.go:15: not done", savedRunsFile)
+	contains(t, try(t, exitFailed, "-kept", "-native=false"), "in the replayed run", "some_test.go:15: not done")
+	if out, err := exec.Command("go", "vet", ".").CombinedOutput(); err != nil {
+		t.Errorf("%s: %v\n%s", replayTestFile, err, out)
+	}
+	write(t, "some_test.go", strings.Replace(late, check, "\t<-done\n", 1))
+	contains(t, try(t, exitOK, "-kept", "-count=50"), "ok  late  1 test")
+}

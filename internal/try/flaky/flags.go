@@ -1,0 +1,203 @@
+package flaky
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+)
+
+const usage = `usage: try test [packages] [flags] [-args ARGUMENTS]
+
+try test finds flaky tests and explains them. It runs each package once with go test, and then many times in a simulator
+that delays goroutines and varies random numbers, the clock and the order of the tests. Each test is reported as ok,
+FAIL, FLAKY or not tested.
+
+Examples:
+  try test ./...
+  try test -run TestStop -race ./server
+  try test -from go-test.json
+
+Exit codes:
+  0  no failure was found, except accepted ones
+  1  a test is broken or flaky
+  2  invalid usage or a build error
+  3  nothing was tested, or the time ran out before each test was tested
+
+Flags:
+`
+
+const (
+	// defaultDelay is just enough to outlast the common sleep of 100 ms.
+	defaultDelay = 110 * time.Millisecond
+	// redJobDelay is the default with -from. Those tests are known to fail, so a rare cause is of interest too.
+	redJobDelay = 1100 * time.Millisecond
+	// standardOutput is the file name that makes -jsonfile print its events.
+	standardOutput = "-"
+)
+
+// options holds the command line.
+type options struct {
+	patterns, args []string
+	given          map[string]bool // the flags that were set
+
+	run, skip, tags, mod, shuffle  string
+	short, race, failFast, verbose bool
+	runs, parallel, workers        int
+	timeout                        time.Duration
+
+	limit, maxDelay time.Duration
+	leaks, native   bool
+	real, schemas   []string
+	since, from     string
+	again           runFlag
+	keep, kept      bool
+
+	json, accept                      bool
+	jsonFile, junitFile, acceptedFile string
+
+	nativeRace bool // -race is set, and go test supports it here
+}
+
+func (o *options) flagSet() *flag.FlagSet {
+	flags := flag.NewFlagSet("try test", flag.ContinueOnError)
+	appendTo := func(list *[]string) func(string) error {
+		return func(value string) error { *list = append(*list, value); return nil }
+	}
+	flags.StringVar(&o.run, "run", "", "run only the tests that match `REGEXP`")
+	flags.StringVar(&o.skip, "skip", "", "do not run the tests that match `REGEXP`")
+	flags.StringVar(&o.tags, "tags", "", "build `TAGS`, as for go build")
+	flags.StringVar(&o.mod, "mod", "", "module download `MODE`, as for go build")
+	flags.StringVar(&o.shuffle, "shuffle", "on", "`ORDER` of the tests when they run together: on (several), off, or a seed of go test -shuffle")
+	flags.BoolVar(&o.short, "short", false, "make testing.Short report true")
+	flags.BoolVar(&o.race, "race", false, "enable the race detector")
+	flags.BoolVar(&o.failFast, "failfast", false, "stop after the first finding")
+	flags.BoolVar(&o.verbose, "v", false, "also list the tests that pass")
+	flags.IntVar(&o.runs, "count", 0, "budget of `RUNS` per test (default: up to 2,000); 1 only bypasses the cache of go test")
+	flags.IntVar(&o.parallel, "parallel", 8, "maximum `NUMBER` of parallel tests in a run")
+	flags.IntVar(&o.workers, "p", runtime.GOMAXPROCS(0), "`NUMBER` of tests to search at the same time")
+	flags.DurationVar(&o.timeout, "timeout", 10*time.Minute, "`TIME` limit of go test and, up to 590s of simulated time, of each run")
+	flags.DurationVar(&o.limit, "for", 10*time.Minute, "`TIME` limit of the search in each package")
+	flags.DurationVar(&o.maxDelay, "late", defaultDelay, "maximum `TIME` by which a goroutine is delayed; ten times the default with -from")
+	flags.BoolVar(&o.leaks, "leaks", false, "fail a test that leaks a goroutine, instead of only reporting it")
+	flags.BoolVar(&o.native, "native", true, "compare with a run of go test; off by default with -real")
+	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real))
+	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas))
+	flags.StringVar(&o.since, "since", "", "run only the tests that the changes since `COMMIT` can affect")
+	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test -json")
+	flags.Var(&o.again, "again", "replay a failing `RUN` from a report; if it passes, search for other failures")
+	flags.BoolVar(&o.keep, "keep", false, "save failing runs in "+savedRunsFile+", and generate a test that replays them")
+	flags.BoolVar(&o.kept, "kept", false, "run only the tests with failures saved by -keep, starting with the saved runs")
+	flags.BoolVar(&o.json, "json", false, "print the result as one JSON document")
+	flags.StringVar(&o.jsonFile, "jsonfile", "", "write the events of go test -json to `FILE`, or with - to standard output")
+	flags.StringVar(&o.junitFile, "junitfile", "", "write a JUnit XML report to `FILE`")
+	flags.StringVar(&o.acceptedFile, "accepted", ".try-accepted", "`FILE` of findings that do not affect the exit code")
+	flags.BoolVar(&o.accept, "accept", false, "add all findings to the file of accepted findings")
+	return flags
+}
+
+// parse parses a command line. As with go test, flags may appear before or after the packages. For -h it prints the
+// usage and returns flag.ErrHelp.
+func (o *options) parse(args []string, help io.Writer) error {
+	if i := slices.IndexFunc(args, func(arg string) bool { return arg == "-args" || arg == "--args" }); i >= 0 {
+		args, o.args = args[:i], args[i+1:]
+	}
+	flags := o.flagSet()
+	flags.SetOutput(io.Discard)
+	for len(args) > 0 {
+		switch err := flags.Parse(args); {
+		case errors.Is(err, flag.ErrHelp):
+			fmt.Fprint(help, usage)
+			flags.SetOutput(help)
+			flags.PrintDefaults()
+			return err
+		case err != nil:
+			return fmt.Errorf("%w; run 'try test -h' to list the flags", err)
+		}
+		if args = flags.Args(); len(args) > 0 {
+			o.patterns, args = append(o.patterns, args[0]), args[1:]
+		}
+	}
+	o.given = map[string]bool{}
+	flags.Visit(func(f *flag.Flag) { o.given[f.Name] = true })
+	if o.runs == 1 {
+		o.runs = 0
+	}
+	if o.from != "" && !o.given["late"] {
+		o.maxDelay = redJobDelay
+	}
+	if len(o.real) > 0 && !o.given["native"] { // go test would not use the isolated databases
+		o.native = false
+	}
+	return o.validate()
+}
+
+func (o *options) validate() error {
+	_, shuffleErr := strconv.ParseInt(o.shuffle, 10, 64)
+	switch {
+	case o.runs < 0:
+		return fmt.Errorf("-count must not be negative, got %d", o.runs)
+	case o.timeout < 0:
+		return fmt.Errorf("-timeout must not be negative, got %v", o.timeout)
+	case o.maxDelay <= 0 || o.limit <= 0:
+		return fmt.Errorf("-late and -for must be positive, got -late=%v and -for=%v", o.maxDelay, o.limit)
+	case o.parallel < 1 || o.workers < 1:
+		return fmt.Errorf("-parallel and -p must be positive, got -parallel=%d and -p=%d", o.parallel, o.workers)
+	case shuffleErr != nil && o.shuffle != "on" && o.shuffle != "off":
+		return fmt.Errorf("-shuffle must be on, off or an integer, got %q", o.shuffle)
+	case o.json && o.jsonFile == standardOutput:
+		return errors.New("-json and -jsonfile=- cannot both use standard output")
+	case len(o.schemas) > 0 && len(o.real) == 0:
+		return errors.New("-schema requires -real")
+	case o.from != "" && (o.since != "" || o.kept):
+		return errors.New("-from selects the tests, so it cannot be combined with -since or -kept")
+	}
+	_, err := gotest.SelectTests(nil, o.run, o.skip)
+	return err
+}
+
+// buildFlags returns the flags for go build. It omits those that the user did not set, so that GOFLAGS applies.
+func (o *options) buildFlags(race bool) (flags []string) {
+	if o.given["tags"] {
+		flags = append(flags, "-tags="+o.tags)
+	}
+	if o.mod != "" {
+		flags = append(flags, "-mod="+o.mod)
+	}
+	if race {
+		flags = append(flags, "-race")
+	}
+	return flags
+}
+
+// testFlags returns the user's flags that mean the same to go test and to try test, except -run.
+func (o *options) testFlags(race bool) []string {
+	flags := o.buildFlags(race)
+	if o.short {
+		flags = append(flags, "-short")
+	}
+	if o.skip != "" {
+		flags = append(flags, "-skip="+o.skip)
+	}
+	if o.given["parallel"] {
+		flags = append(flags, fmt.Sprint("-parallel=", o.parallel))
+	}
+	if o.given["timeout"] {
+		flags = append(flags, fmt.Sprint("-timeout=", o.timeout))
+	}
+	return flags
+}
+
+// packageAndArgs returns the end of a command line for a package.
+func (o *options) packageAndArgs(pkg string) []string {
+	if len(o.args) == 0 {
+		return []string{pkg}
+	}
+	return append([]string{pkg, "-args"}, o.args...)
+}

@@ -1,0 +1,99 @@
+package flaky
+
+import (
+	"context"
+	"go/ast"
+	"go/doc"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+)
+
+// declaredTests returns the tests, fuzz tests and examples that go test runs for a package. It reads the source, so the
+// list is complete even if the test binary crashes or cannot be built for the simulator.
+func declaredTests(p *gotest.Package) (names []string, err error) {
+	for _, name := range p.Files {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.ParseComments)
+		if err != nil {
+			return nil, err
+		}
+		for _, d := range file.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && isTestFunc(f) {
+				names = append(names, f.Name.Name)
+			}
+		}
+		for _, e := range doc.Examples(file) {
+			if e.Output != "" || e.EmptyOutput {
+				names = append(names, "Example"+e.Name)
+			}
+		}
+	}
+	return withoutDuplicates(names), nil
+}
+
+var testFuncName = regexp.MustCompile(`^(Test|Fuzz)($|\P{Ll})`)
+
+// isTestFunc reports whether f is a test or a fuzz test. TestMain is one only if it takes a *testing.T.
+func isTestFunc(f *ast.FuncDecl) bool {
+	if f.Recv != nil || !testFuncName.MatchString(f.Name.Name) {
+		return false
+	}
+	for n := range ast.Preorder(f.Type) {
+		if id, ok := n.(*ast.Ident); ok && id.Name == "M" {
+			return false
+		}
+	}
+	return true
+}
+
+func withoutDuplicates(names []string) (unique []string) {
+	for _, name := range names {
+		if !slices.Contains(unique, name) {
+			unique = append(unique, name)
+		}
+	}
+	return unique
+}
+
+// selection restricts the tests of a package, in addition to -run and -skip. A nil selection includes all tests. A value
+// that is not nil is a saved failing run of that test.
+type selection map[string]*gotest.Run
+
+func selectionOf(names []string) selection {
+	s := selection{}
+	for _, name := range names {
+		s[name] = nil
+	}
+	return s
+}
+
+// selectTests applies -kept, -since and -from to a package.
+func (c *command) selectTests(ctx context.Context, p *gotest.Package) (selection, error) {
+	switch {
+	case c.kept:
+		return readSavedRuns(p.Dir)
+	case c.changes != nil:
+		if names, all := c.changes.affectedTests(ctx, p); !all {
+			return selectionOf(names), nil
+		}
+	case c.redJob != nil:
+		log := c.redJob.of(p.ImportPath)
+		if failed := log.failedTests(); len(failed) > 0 || !log.failed() {
+			return selectionOf(failed), nil
+		}
+	}
+	return nil, nil
+}
+
+// filter returns those of the named tests that the flags and the selection include.
+func (c *command) filter(names []string, only selection) []string {
+	names, _ = gotest.SelectTests(names, c.run, c.skip) // validate has checked the patterns
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, selected := only[name]
+		return only != nil && !selected
+	})
+}

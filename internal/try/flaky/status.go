@@ -1,0 +1,185 @@
+package flaky
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+)
+
+// status is the result of a test, from the simulator and go test combined.
+type status string
+
+const (
+	statusOK        status = "ok"
+	statusFail      status = "FAIL"  // it fails in every run
+	statusFlaky     status = "FLAKY" // it has both passed and failed
+	statusNotTested status = "not tested"
+)
+
+// testReport is the result of a test. If it has failed only outside the simulator, Reason describes how.
+type testReport struct {
+	gotest.Result
+	Status        status   `json:"status"`
+	Native        string   `json:"native,omitempty"`         // the result of go test: pass, fail or skip
+	NativeMessage string   `json:"native_message,omitempty"` // of a failure that the simulator did not reproduce
+	Notes         []string `json:"notes,omitempty"`
+	SameAs        string   `json:"same_as,omitempty"` // an earlier test with the same cause
+	Accepted      bool     `json:"accepted,omitempty"`
+	Again         string   `json:"again,omitempty"`    // the command that replays the failure
+	Natively      string   `json:"natively,omitempty"` // a go test command that reproduces it
+
+	published bool
+}
+
+func (t *testReport) wasTested() bool { return t.Status != statusNotTested }
+func (t *testReport) isFailure() bool { return t.Status == statusFail || t.Status == statusFlaky }
+func (t *testReport) failsJob() bool  { return t.isFailure() && !t.Accepted }
+func (t *testReport) leaks() bool     { return t.Status == statusOK && t.Leak != nil }
+
+func (t *testReport) failsInSimulator() bool {
+	return t.Reason == "" && (t.Verdict == gotest.Fails || t.Verdict == gotest.Hangs)
+}
+
+// outcome returns the simulated run that the report shows.
+func (t *testReport) outcome() *gotest.Outcome {
+	switch {
+	case t.Finding != nil:
+		return &t.Finding.Outcome
+	case t.leaks():
+		return &t.Leak.Outcome
+	}
+	return &t.First
+}
+
+// lateLogPanic matches the panic of package testing when a goroutine uses a finished test.
+var lateLogPanic = regexp.MustCompile(`panic: Log in goroutine after \S+ has completed`)
+
+// escapesGoTest reports whether a failure is one that go test usually misses, because it does not wait for leftover
+// goroutines or sees another schedule. A passing native run does not contradict such a failure.
+func escapesGoTest(o *gotest.Outcome) bool {
+	return o.Race || o.Over && (o.Verdict == gotest.Hangs || lateLogPanic.MatchString(o.Message))
+}
+
+// isFinding reports whether a simulated failure is known to be a defect of the test, rather than of the simulator.
+func (t *testReport) isFinding() bool {
+	return t.failsInSimulator() && (t.Finding != nil || escapesGoTest(&t.First) || t.Native == actionFail)
+}
+
+// setStatus decides the status of a test whose search is over.
+func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
+	switch {
+	case t.Finding != nil, t.Needs:
+		t.Status = statusFlaky
+	case t.isFinding(), t.failsInSimulator() && t.Native == "":
+		t.Status = statusFail
+	case t.failsInSimulator():
+		t.Status, t.Verdict = statusNotTested, gotest.Unable
+		t.Reason = "passes with go test, but not in the simulator: " + strings.Join(append([]string{t.First.Message}, t.First.Waiting...), "\n")
+	case t.Verdict == gotest.Passes:
+		t.Status = statusOK
+		s.noteMissingSubtests(t)
+	case t.Verdict == gotest.Skipped:
+		t.Status, t.Reason = statusNotTested, strings.TrimSuffix("skipped: "+t.Reason, ": ")
+	case t.Verdict == gotest.Untried && s.stopped:
+		t.Status, t.Reason = statusNotTested, "stopped by -failfast"
+	default:
+		t.Status = statusNotTested
+	}
+	if t.Native == actionFail && !t.isFailure() {
+		s.applyNativeFailure(ctx, t)
+	}
+	if s.redJob != nil {
+		applyLoggedFailure(t, s.redJob.of(s.pkg.ImportPath))
+	}
+}
+
+// setUnexplained reports a failure that the simulator did not reproduce.
+func (t *testReport) setUnexplained(result status, reason, message string) {
+	if t.wasTested() {
+		t.Notes = append(t.Notes, "no cause found in "+words.Counted(t.Runs, "simulated run"))
+	} else {
+		t.Notes = append(t.Notes, "not tested in the simulator: "+t.Reason)
+	}
+	t.Status, t.Verdict, t.Reason, t.NativeMessage = result, gotest.Fails, reason, message
+}
+
+// applyNativeFailure sets the status of a test that has failed only with go test.
+func (s *packageSearch) applyNativeFailure(ctx context.Context, t *testReport) {
+	switch message := s.nativeLog.message(t.Test); {
+	case !s.passesNativelyAlone(ctx, t.Test):
+		t.setUnexplained(statusFail, "fails with go test", message)
+	case !s.isCausedByOtherTest(message):
+		t.setUnexplained(statusFlaky, "failed with go test, and passed when it ran again alone", message)
+	}
+}
+
+// isCausedByOtherTest reports whether a native failure is a race or a crash in a test that has its own finding. Go
+// reports those under whichever test is running.
+func (s *packageSearch) isCausedByOtherTest(message string) bool {
+	return (isCrash(message) || strings.Contains(message, "race detected during execution of test")) &&
+		slices.ContainsFunc(s.result.Tests, func(other *testReport) bool {
+			return other.isFinding() && (strings.Contains(message, "."+other.Test+".") || strings.Contains(message, "."+other.Test+"("))
+		})
+}
+
+// applyLoggedFailure compares the result of a test with its failure in the log of -from.
+func applyLoggedFailure(t *testReport, log *packageLog) {
+	message := log.message(t.Test)
+	switch o := t.outcome(); {
+	case log.result(t.Test) != actionFail:
+	case t.failsInSimulator():
+		if at, _, _ := strings.Cut(o.Position(), " "); !strings.Contains(message, path.Base(at)) {
+			t.Notes = append(t.Notes, "the failure in the log may be a different one: "+message)
+		}
+	case t.Status == statusOK, t.Native == actionPass:
+		t.setUnexplained(statusFlaky, "failed in the log, but passes here", message)
+	}
+}
+
+// noteMissingSubtests notes the subtests that go test ran and the simulator skipped.
+func (s *packageSearch) noteMissingSubtests(t *testReport) {
+	for _, sub := range t.First.Tests {
+		if sub.Result == "SKIP" && s.nativeLog.result(sub.Name) == actionPass {
+			t.Notes = append(t.Notes, sub.Name+" is not tested: it skips itself in the simulator")
+		}
+	}
+}
+
+// reportFailureOutsideTests adds a failure named TestMain if go test failed and no test accounts for that.
+func (s *packageSearch) reportFailureOutsideTests() {
+	if slices.ContainsFunc(s.result.Tests, (*testReport).isFailure) {
+		return
+	}
+	t := &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Fails}}
+	switch {
+	case s.nativeLog.failed():
+		t.Status, t.Reason, t.NativeMessage = statusFail, "go test fails outside of any test", s.nativeLog.message("")
+	case s.redJob != nil && s.only == nil:
+		t.Status, t.Reason = statusFlaky, "the package failed outside of any test in the log, but not here"
+		t.NativeMessage = s.redJob.of(s.pkg.ImportPath).message("")
+	default:
+		return
+	}
+	s.result.Tests = append(s.result.Tests, t)
+	s.publish(t)
+}
+
+// causeID identifies the cause of a finding, so that tests which share it are explained once. It may be empty.
+func (t *testReport) causeID() string {
+	switch o, f := t.outcome(), t.Finding; {
+	case !t.failsInSimulator() && !t.leaks():
+	case o.Race, len(o.Blocked) > 0:
+		return fmt.Sprint(o.Verdict, " ", o.Position())
+	case f != nil && f.Cause == gotest.CauseDelay && len(f.Late) == 1:
+		return "delay " + f.Late[0].Place
+	case f != nil && f.Cause == gotest.CauseOrder:
+		return fmt.Sprint("after ", f.Order.After)
+	}
+	return ""
+}

@@ -1,0 +1,182 @@
+package flaky
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
+)
+
+// event is one line of go test -json; see "go doc test2json".
+type event struct {
+	Time    time.Time `json:",omitzero"`
+	Action  string
+	Package string  `json:",omitempty"`
+	Test    string  `json:",omitempty"`
+	Elapsed float64 `json:",omitempty"`
+	Output  string  `json:",omitempty"`
+
+	FailedBuild string `json:",omitempty"`
+}
+
+// The actions of events.
+const (
+	actionRun    = "run"
+	actionPause  = "pause"
+	actionOutput = "output"
+	actionPass   = "pass"
+	actionFail   = "fail"
+	actionSkip   = "skip"
+)
+
+// testLog holds the results in a log of go test -json, by package. Build errors are the output of package "".
+type testLog map[string]*packageLog
+
+type packageLog struct {
+	tests       map[string]*loggedTest // includes subtests; "" is the package itself
+	shuffle     int64                  // the seed of -shuffle, or 0
+	buildFailed bool
+}
+
+type loggedTest struct {
+	action string   // its latest state, or actionFail if any repetition has failed
+	output []string // its last lines
+}
+
+// maxLoggedLines limits the output kept for each test.
+const maxLoggedLines = 200
+
+// of returns the log of a package, which is empty if the package did not run.
+func (l testLog) of(pkg string) *packageLog {
+	if l[pkg] == nil {
+		l[pkg] = &packageLog{tests: map[string]*loggedTest{}}
+	}
+	return l[pkg]
+}
+
+// readTestLog parses events. It ignores other lines, and text before an event, such as the timestamps of a CI system.
+func readTestLog(r io.Reader) (testLog, error) {
+	scanner, err := lines.NewScanner(r)
+	if err != nil {
+		return nil, err
+	}
+	log := testLog{}
+	for scanner.Scan() {
+		var e event
+		line := scanner.Bytes()
+		if at := bytes.Index(line, []byte(`{"`)); at >= 0 && json.Unmarshal(line[at:], &e) == nil && e.Action != "" {
+			log.of(e.Package).add(&e)
+		}
+	}
+	return log, scanner.Err()
+}
+
+func readTestLogFile(name string) (testLog, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	log, err := readTestLog(file)
+	if delete(log, ""); err == nil && len(log) == 0 {
+		err = errors.New("no test events found; create the log with go test -json")
+	}
+	for pkg := range log {
+		if strings.HasPrefix(pkg, "-") { // go list would take it for a flag
+			err = fmt.Errorf("invalid package name %q", pkg)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return log, nil
+}
+
+// statusLine matches the lines of package testing and of the go command.
+var statusLine = regexp.MustCompile(`^\s*(=== [A-Z]+ |--- [A-Z]+: |(PASS|FAIL)(\t|\n)|exit status \d+\n)`)
+
+func (p *packageLog) add(e *event) {
+	t := p.tests[e.Test]
+	if t == nil {
+		t = &loggedTest{}
+		p.tests[e.Test] = t
+	}
+	p.buildFailed = p.buildFailed || e.FailedBuild != ""
+	switch seed, isSeed := strings.CutPrefix(e.Output, "-test.shuffle "); {
+	case isSeed && e.Test == "":
+		p.shuffle, _ = strconv.ParseInt(strings.TrimSpace(seed), 10, 64) // 0 is the source order
+	case t.action == actionFail:
+	case e.Output != "":
+		if !statusLine.MatchString(e.Output) {
+			t.addLine(strings.TrimSuffix(strings.TrimPrefix(e.Output, "    "), "\n"))
+		}
+	case e.Action == "cont":
+		t.action = actionRun
+	case slices.Contains([]string{actionRun, actionPause, actionPass, actionFail, actionSkip}, e.Action):
+		t.action = e.Action
+	}
+}
+
+// addLine keeps the last lines of the output, or the first lines of a crash.
+func (t *loggedTest) addLine(line string) {
+	switch {
+	case isCrash(line):
+		t.output = []string{line}
+	case len(t.output) < maxLoggedLines:
+		t.output = append(t.output, line)
+	case !isCrash(t.output[0]):
+		t.output = append(t.output[1:], line)
+	}
+}
+
+func isCrash(line string) bool {
+	return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
+}
+
+// result returns actionPass, actionFail or actionSkip for a test, or "" if it did not run. A test that was running when
+// the process ended has failed. In a package that passed, a failure belongs to a test that was run by another one.
+func (p *packageLog) result(test string) string {
+	switch t := p.tests[test]; {
+	case t == nil, t.action == actionPause:
+		return ""
+	case t.action != actionRun && t.action != actionFail:
+		return t.action
+	case test != "" && p.result("") == actionPass:
+		return actionPass
+	}
+	return actionFail
+}
+
+func (p *packageLog) failed() bool { return p.result("") == actionFail || len(p.failedTests()) > 0 }
+
+// failedTests returns the failed top-level tests, sorted by name.
+func (p *packageLog) failedTests() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.tests)), func(name string) bool {
+		return name == "" || strings.Contains(name, "/") || p.result(name) != actionFail
+	})
+}
+
+// message returns the output of a test's failed subtests, and its own.
+func (p *packageLog) message(test string) string {
+	var text []string
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(p.tests))) {
+		if name == test || strings.HasPrefix(name, test+"/") && p.result(name) == actionFail {
+			text = append(text, p.tests[name].output...)
+		}
+	}
+	return strings.TrimSpace(strings.Join(text, "\n"))
+}
+
+func (l testLog) failedPackages() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l)), func(pkg string) bool { return !l[pkg].failed() })
+}

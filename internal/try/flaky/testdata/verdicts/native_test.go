@@ -1,0 +1,7 @@
+//go:build !netsim
+
+package verdicts
+
+import "testing"
+
+func TestNativeOnly(*testing.T) {}

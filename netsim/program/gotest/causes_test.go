@@ -1,0 +1,81 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import (
+	"cmp"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+func TestCauses(t *testing.T) {
+	suite := built(t)
+	for _, test := range []struct {
+		name            string
+		verdict         Verdict
+		cause           Cause
+		delays, blocked int
+	}{
+		{"Deadlock", Hangs, CauseDelay, 1, 2},
+		{"IdleWorker", Passes, "", 0, 0},
+		{"Leak", Passes, CauseSchedule, 1, 1},
+		{"Random", Fails, CauseSeed, 0, 0},
+		{"SeededByTime", Fails, CauseSeed, 0, 0},
+		{"Tick", Fails, CauseTick, 0, 0},
+		{"Zone", Fails, CauseZone, 0, 0},
+		{"Expiry", Passes, "", 0, 0},
+		{"TwoDelays", Fails, CauseDelay, 2, 0},
+		{"BusyLoops", Passes, "", 0, 0},
+		{"Cleanup", Fails, CauseDelay, 1, 0},
+	} {
+		r := searched(t, suite, "TestCause"+test.name, test.verdict)
+		f, blocked := cmp.Or(r.Finding, r.Leak, &Finding{Repeats: true}), 0
+		for _, g := range f.Outcome.Blocked {
+			blocked += g.Count
+		}
+		if r.Verdict != test.verdict || f.Cause != test.cause || len(f.Late) != test.delays || blocked != test.blocked || !f.Repeats || r.Places > r.Runs {
+			t.Errorf("want %+v, got %s %q after %d runs at %d places: %+v", test, r.Verdict, r.Reason, r.Runs, r.Places, f)
+		}
+	}
+}
+
+func TestParallelTestsAreDelayedTogether(t *testing.T) {
+	suite := built(t)
+	var passing []Result
+	for _, name := range []string{"A", "B", "C"} {
+		passing = append(passing, searched(t, suite, "TestCauseParallel"+name, Passes))
+	}
+	found, _, err := suite.SearchTogether(t.Context(), passing, "", SearchOptions{Runs: 60, Latest: netsim.Millisecond})
+	f := cmp.Or(found["TestCauseParallelA"], found["TestCauseParallelB"])
+	if err != nil || len(found) != 1 || f == nil || f.Cause != CauseDelay || len(f.Run.Tests) != 2 || !f.Order.Beside || !f.Repeats {
+		t.Errorf("got %v, %v, %+v; want one finding with a delay and two tests", found, err, f)
+	}
+}
+
+// TestRecordingDoesNotChangeRuns checks the premise of the search: a point has the same meaning in the run that records
+// it and in the run that delays it.
+func TestRecordingDoesNotChangeRuns(t *testing.T) {
+	for seed := range uint64(5) {
+		r, err := built(t).newRunner("^TestHolds$")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if recorded, plain := r.runOnce(Run{Seed: seed}, true), r.runOnce(Run{Seed: seed}, false); recorded.Digest != plain.Digest {
+			t.Errorf("seed %d: digests %x and %x", seed, recorded.Digest, plain.Digest)
+		}
+	}
+}
+
+func TestPatterns(t *testing.T) {
+	for _, test := range []struct{ run, skip, want string }{
+		{"", "B", "^TestA$"},
+		{"A/x|B", "", "^TestA$/x|^TestB$"},
+		{"(A|B)/[/|]", "B/y", "^TestA$/[/|]|^TestB$/[/|]"},
+	} {
+		names, err := SelectTests([]string{"TestA", "TestB"}, test.run, test.skip)
+		if got := NarrowPattern(test.run, names...); err != nil || got != test.want {
+			t.Errorf("%+v: got %q, %v", test, got, err)
+		}
+	}
+}

@@ -1,0 +1,188 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// Verdict classifies the result of a run.
+type Verdict string
+
+// The verdicts.
+const (
+	Passes  Verdict = "passes"
+	Fails   Verdict = "fails"
+	Hangs   Verdict = "hangs"   // the test blocks forever, or leaves goroutines in a deadlock
+	Unable  Verdict = "unable"  // the simulator cannot run the test
+	Untried Verdict = "untried" // the search ran out of time before it had finished its first round
+	Skipped Verdict = "skipped" // the test skipped itself, or all of its subtests
+)
+
+// Outcome is the result of a run.
+type Outcome struct {
+	Verdict Verdict      `json:"verdict"`
+	Test    string       `json:"test,omitempty"`    // the innermost failed test
+	Message string       `json:"message,omitempty"` // its failure message; may have several lines
+	Race    bool         `json:"race,omitempty"`    // Message is a data race report
+	Over    bool         `json:"over,omitempty"`    // a leftover goroutine failed after the tests had ended
+	Took    netsim.Time  `json:"took_ns"`
+	Digest  uint64       `json:"-"`
+	Waiting []string     `json:"waiting,omitempty"` // for a hang: each goroutine and what it is blocked on
+	Tests   []TestResult `json:"-"`
+	// Blocked lists the goroutines that can never continue. A test that passes can leak such goroutines.
+	Blocked []BlockedGoroutine `json:"blocked,omitempty"`
+
+	cost int // the number of runs that this one counts as in a budget
+}
+
+const (
+	// workPerRun is the program.TestRun.Work that takes about as long as the run of an empty test.
+	workPerRun = 300_000
+	// lateFailureWindow is the time after the last test in which a panic counts. Natively, the process has exited by
+	// then.
+	lateFailureWindow = 100 * netsim.Millisecond
+	// panicStatus is the exit status of a Go program after a panic or a fatal error.
+	panicStatus = 2
+)
+
+// failed reports whether a test failed or hung, as opposed to passing or being unable to run.
+func (o *Outcome) failed() bool { return o.Verdict == Fails || o.Verdict == Hangs }
+
+// isSameFailure reports whether two runs fail at the same position.
+func (o *Outcome) isSameFailure(other *Outcome) bool {
+	test, _, _ := strings.Cut(o.Test, "/")
+	otherTest, _, _ := strings.Cut(other.Test, "/")
+	return o.Verdict == other.Verdict && (o.Race || test == otherTest) && o.Position() == other.Position()
+}
+
+var (
+	sourcePosition = regexp.MustCompile(`[\w.-]+\.go:\d+`)
+	digits         = regexp.MustCompile(`0x[0-9a-f]+|\d+`)
+	// raceFrame matches the position of a frame in a race report.
+	raceFrame = regexp.MustCompile(`(?m)^      (\S+\.go:\d+)`)
+)
+
+// Position identifies a failure: by the two accesses of a race, the lines at which goroutines are stuck, or the line
+// that reported it. Failing that, it returns the first line of the message without its numbers.
+func (o *Outcome) Position() string {
+	var positions []string
+	if sections := strings.Split(o.Message, "\n\n"); o.Race {
+		for _, access := range sections[:min(2, len(sections))] {
+			positions = append(positions, accessPosition(access))
+		}
+	}
+	for _, g := range o.Blocked {
+		if !g.Idle {
+			positions = append(positions, g.Stack[0].Place)
+		}
+	}
+	if slices.Sort(positions); positions != nil {
+		return strings.Join(slices.Compact(positions), " ")
+	}
+	first, _, _ := strings.Cut(o.Message, "\n")
+	return cmp.Or(sourcePosition.FindString(first), digits.ReplaceAllString(first, ""))
+}
+
+// accessPosition returns the innermost position outside the runtime in one stack of a race report.
+func accessPosition(stack string) string {
+	for _, frame := range raceFrame.FindAllStringSubmatch(stack, -1) {
+		if !isRuntimeFile(frame[1]) {
+			return frame[1]
+		}
+	}
+	return ""
+}
+
+// classify returns the outcome of the latest run. The exit status, the race detector and the results of package testing
+// decide the verdict. What the test printed only supplies the message.
+func (r *testRunner) classify(run *Run, result *lab.Result) Outcome {
+	t, work := r.path.Test, int(r.path.Test.Work/workPerRun)
+	o := Outcome{Verdict: Passes, Took: cmp.Or(t.EndedAt, r.output.lastOutputAt), Digest: result.Digest, Tests: r.output.tests}
+	o.cost = 1 + min(work, 10+work/4) // the discount leaves slow tests a useful number of runs
+	selected := run.Tests
+	if selected == nil && r.test != "" {
+		selected = []string{r.test}
+	}
+	if failed := r.output.firstFailedTest(selected...); failed != nil {
+		o.Verdict, o.Test, o.Message = Fails, failed.Name, r.output.failureMessage(failed)
+	}
+	switch {
+	case t.Races > 0:
+		o.Verdict, o.Race, o.Message = Fails, true, strings.Join(r.output.race, "\n")
+		if o.Message == "" && result.Failure != nil { // a race before the first test ends the process
+			o.Message = explanation(result.Failure)
+		}
+	case r.abandoned != nil && o.Verdict == Passes:
+		o.Verdict, o.Message = Unable, r.abandoned.Error()
+	case t.InGracePeriod && (o.failed() || !r.crashedSoonAfterTests()):
+	case result.Failure != nil:
+		r.classifyAbnormalEnd(&o, result.Failure)
+	case o.Verdict == Passes && run.Tests == nil:
+		r.classifyLeftovers(&o)
+	}
+	if o.Verdict == Passes && r.test != "" {
+		if reason, skipped := r.output.skipReason(r.test); skipped {
+			o.Verdict, o.Message = Skipped, reason
+		} else if i := r.output.index[r.test]; i == 0 || o.Tests[i-1].Result == "" {
+			o.Verdict, o.Message = Unable, "the test binary exited without a result for this test"
+		}
+	}
+	return o
+}
+
+func (r *testRunner) crashedSoonAfterTests() bool {
+	t := r.path.Test
+	return r.output.lastOutputAt <= max(t.EndedAt, t.DelayedUntil)+lateFailureWindow && r.node.ExitStatus() == panicStatus
+}
+
+// classifyAbnormalEnd completes the outcome of a run whose process did not exit with status 0.
+func (r *testRunner) classifyAbnormalEnd(o *Outcome, f *lab.Failure) {
+	crash := ""
+	if r.node.ExitStatus() == panicStatus {
+		crash = strings.Join(r.output.panicLines, "\n")
+	}
+	running := r.output.runningTestName()
+	switch rule := f.Rule(); {
+	case rule == "eventually", strings.HasPrefix(crash, "fatal error: all goroutines are asleep"):
+		o.Verdict, o.Test, o.Message = Hangs, running, "the test never finishes; blocked goroutines:"
+		o.setBlocked(r.describeBlocked(parseGoroutines(cmp.Or(r.node.stacks, crash))))
+	case strings.HasPrefix(crash, "fatal error: out of memory"):
+		o.Verdict, o.Message = Unable, "the test needs more than the 1 GiB of memory available to a simulated process"
+	case crash != "":
+		o.Verdict, o.Test, o.Message = Fails, max(o.Test, running), r.panicMessage(crash)
+		o.Over = o.Test == "" && len(o.Tests) > 0
+	case o.failed():
+	case rule == "spins", rule == program.OutsideRule:
+		o.Verdict, o.Message = Unable, explanation(f)
+	case r.path.Test.EndedAt > 0:
+		o.Verdict, o.Over = Fails, true
+		o.Message = fmt.Sprintf("the test binary exited with status %d\n%s", r.node.ExitStatus(), strings.Join(r.output.other, "\n"))
+	default:
+		o.Verdict, o.Test, o.Message = Fails, running, "the test binary "+explanation(f)
+	}
+}
+
+// simulatorAdvice matches the parts of a failure that do not apply to tests, and the status lines of package testing.
+var simulatorAdvice = regexp.MustCompile(`^t1 |; set Program.Restart to restart it|\n` + framingByte + `.*`)
+
+func explanation(f *lab.Failure) string { return simulatorAdvice.ReplaceAllString(f.Explanation, "") }
+
+// panicMessage returns the message of a panic, with its position in the module.
+func (r *testRunner) panicMessage(crash string) string {
+	text := strings.TrimSuffix(r.output.panicLines[0], " [recovered, repanicked]")
+	for _, g := range parseGoroutines(crash) {
+		if at := g.innermostFrameIn(r.suite.Package.Module); at != nil && g.state == "running" {
+			return fmt.Sprintf("%s: %s\n%s", r.suite.formatPosition(*at), text, trimPackagePath(at.Function))
+		}
+	}
+	return text
+}

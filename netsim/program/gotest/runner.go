@@ -1,0 +1,204 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// GoroutineDelay describes one goroutine delay. The goroutine that reaches the Point-th interruption point of the run,
+// counted from 1, is delayed for the duration For.
+type GoroutineDelay struct {
+	Point uint32      `json:"point"`
+	For   netsim.Time `json:"for_ns"`
+}
+
+// Run holds the inputs that determine one simulated execution of a test.
+type Run struct {
+	Seed  uint64           `json:"seed"`
+	Clock time.Time        `json:"clock,omitzero"` // start time; if zero, the seed selects a time in the morning of Day
+	Holds []GoroutineDelay `json:"holds,omitempty"`
+	Day   time.Time        `json:"day,omitzero"`    // zero means Suite.Day
+	Zone  string           `json:"zone,omitempty"`  // overrides the environment variable TZ
+	Tests []string         `json:"tests,omitempty"` // if not nil, only these tests run, in this order
+}
+
+// withDelay returns a copy of the run with one more delay.
+func (run *Run) withDelay(point uint32, delay netsim.Time) Run {
+	other := *run
+	other.Holds = append(slices.Clone(run.Holds), GoroutineDelay{point, delay})
+	return other
+}
+
+// maxDelay returns the longest delay in the run.
+func (run *Run) maxDelay() (longest netsim.Time) {
+	for _, h := range run.Holds {
+		longest = max(longest, h.For)
+	}
+	return longest
+}
+
+const (
+	// maxVisits is the maximum number of interruption points that one run records.
+	maxVisits = 200_000
+	// maxEvents limits the events of a run. It lets a ticker of one millisecond reach defaultLimit.
+	maxEvents = 1_500_000
+	// runTimeout limits the real time of a run.
+	runTimeout = 30 * time.Second
+	// loopbackLatency is the latency between the tests and a server.
+	loopbackLatency = 50 * netsim.Microsecond
+)
+
+// The reasons for abandoning a run.
+var (
+	errTimeout    = fmt.Errorf("a simulated run computed for more than %v", runTimeout)
+	errManyEvents = fmt.Errorf("a simulated run did not end within %d timer and network events", maxEvents)
+	errCanceled   = errors.New("out of time")
+	errSlowDelay  = errors.New("a fast ticker makes the delay too expensive to simulate")
+)
+
+// testRunner runs a selection of a suite's tests repeatedly.
+type testRunner struct {
+	suite   *Suite
+	program *program.Program
+	system  lab.Runner
+	draw    func(seed uint64) lab.Case
+
+	test      string          // the only test selected, or ""
+	leaksFail bool            // see SearchOptions.Leaks
+	finishers map[string]bool // the go statements whose goroutines did not get stuck in the first run
+	cancel    <-chan struct{} // abandons the run
+	workLimit uint64          // if not zero, abandons a run that exceeds it during a delay
+
+	// The state of the current or latest run.
+	output    testOutput
+	path      program.ExecutionPath
+	node      *testNode
+	deadline  time.Time // by the clock of nowMinusCompileTime
+	abandoned error
+}
+
+// testNode is the node that runs the tests. It captures the goroutine stacks when the run ends or is stopped for
+// inspection.
+type testNode struct {
+	*program.Node
+	stacks string
+}
+
+// Inside implements lab.Inspectable.
+func (m *testNode) Inside() []string {
+	m.stacks = m.GoroutineStacks()
+	return nil
+}
+
+// newRunner creates a runner for the tests that match pattern, as for go test -run.
+func (s *Suite) newRunner(pattern string) (*testRunner, error) {
+	args := []string{"-test.v=test2json", "-test.timeout=0", "-test.paniconexit0", "-test.run=" + pattern}
+	if s.Short {
+		args = append(args, "-test.short")
+	}
+	if s.Skip != "" {
+		args = append(args, "-test.skip="+s.Skip)
+	}
+	r := &testRunner{suite: s, program: s.program.With(append(args, s.Args...)...)}
+	r.program.Prints, r.program.Path, r.program.Enough = r.output.parseLine, &r.path, r.shouldAbandon
+	r.program.Forward = map[int]string{}
+	plan := lab.Plan[program.Message]{
+		Name: "test", Faults: netsim.Swarm{Kinds: []netsim.FaultKind{}}, Heals: s.Limit, Ends: s.Limit + netsim.Second,
+		Nodes: lab.Nodes("t", 1, func(b netsim.Boot[program.Message]) *testNode {
+			r.node = &testNode{Node: r.program.Boot(b)}
+			return r.node
+		}),
+		Network: netsim.Network{Latency: netsim.Range{Min: loopbackLatency, Max: loopbackLatency}},
+		Always:  r.checkLimits,
+		Eventually: func(*netsim.World[program.Message]) error {
+			if !r.node.HasExited() {
+				r.node.stacks = r.node.GoroutineStacks()
+				return errors.New("did not finish")
+			}
+			return nil
+		},
+	}
+	for _, server := range s.Servers {
+		plan.Nodes = append(plan.Nodes, lab.Nodes(server.Name, 1, server.Boot)...)
+		r.program.Forward[server.Port] = fmt.Sprintf("%s1:%d", server.Name, server.Port)
+	}
+	system, err := lab.New(plan)
+	if err != nil {
+		return nil, err
+	}
+	r.system, r.draw = system.Runner(), system.Draw
+	return r, nil
+}
+
+// nowMinusCompileTime returns the current real time, minus the time spent so far on generating machine code.
+func (r *testRunner) nowMinusCompileTime() time.Time {
+	return time.Now().Add(-r.program.CompileTime())
+}
+
+// shouldAbandon reports whether the run has exceeded its real-time limit or was canceled.
+func (r *testRunner) shouldAbandon() bool {
+	select {
+	case <-r.suite.Done:
+		r.abandoned = errCanceled
+	case <-r.cancel:
+		r.abandoned = errCanceled
+	default:
+		if r.nowMinusCompileTime().After(r.deadline) {
+			r.abandoned = errTimeout
+		}
+	}
+	return r.abandoned != nil
+}
+
+// checkLimits is called after each event. It returns the reason for abandoning the run, if there is one.
+func (r *testRunner) checkLimits(w *netsim.World[program.Message]) error {
+	if t := r.path.Test; r.workLimit > 0 && t.Work > r.workLimit && w.Now() < t.DelayedUntil {
+		r.abandoned = errSlowDelay
+	} else if w.Events() > maxEvents {
+		r.abandoned = errManyEvents
+	} else if w.Events()%16 == 0 {
+		r.shouldAbandon()
+	}
+	return r.abandoned
+}
+
+// simulate executes a run. If record is set, r.path then lists the interruption points that it passed.
+func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Result {
+	control := &program.TestRun{Delays: map[uint32]netsim.Time{}}
+	for _, h := range run.Holds {
+		control.Delays[h.Point] = h.For
+	}
+	r.output, r.path = testOutput{}, program.ExecutionPath{Places: r.path.Places, Test: control}
+	if record {
+		r.path.Most = maxVisits
+	}
+	r.program.Env = r.suite.environment(run)
+	r.deadline, r.abandoned = r.nowMinusCompileTime().Add(runTimeout), nil
+	c := r.draw(run.Seed)
+	c.Faults = nil
+	skew := netsim.Time(r.suite.startTime(run).UnixNano() - netsim.DefaultEpoch)
+	for node := range netsim.NodeID(1 + len(r.suite.Servers)) {
+		c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Skew, For: r.suite.Limit, Amount: skew, Nodes: netsim.Nodes(node)})
+	}
+	return r.system.Replay(&c, options)
+}
+
+// runOnce executes a run and classifies its result.
+func (r *testRunner) runOnce(run Run, record bool) Outcome {
+	result := r.simulate(&run, record, lab.Options{})
+	return r.classify(&run, &result)
+}
+
+// goroutineStacksAt runs the tests up to the given time, and returns the stacks of all goroutines.
+func (r *testRunner) goroutineStacksAt(run Run, at netsim.Time) string {
+	r.simulate(&run, false, lab.Options{Look: &lab.Breakpoint{At: at}})
+	return r.node.stacks
+}

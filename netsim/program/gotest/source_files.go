@@ -1,0 +1,92 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import (
+	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// sourceFile is a parsed file of the module under test.
+type sourceFile struct {
+	path      string
+	text      []byte
+	syntax    *ast.File
+	positions *token.File
+	loopLines map[int]bool // the lines inside a loop of the same function that may be endless
+	sendLines map[int]bool // the select statements that send
+	syncLines map[int]bool // the lines that appear to synchronize with other goroutines or to use the clock
+}
+
+// synchronization matches source text that probably affects or observes other goroutines. It only guides the search.
+var synchronization = regexp.MustCompile(`<-|\b(select|go)\b|\b(atomic|time|context)\.[A-Z]\w*\(|` +
+	`(?i:lock|wait|done|signal|broadcast|load|store|swap|close|cancel|stop|reset|\.add|\.do|\.err|read|write)\(`)
+
+func (s *Suite) isInModule(at program.Place) bool {
+	return strings.HasPrefix(at.File, s.Package.Module+"/")
+}
+
+func (s *Suite) isInLoop(at program.Place) bool { return s.source(at).loopLines[at.Line] }
+
+// source returns the file of a position. The result is empty if the file is not in the module or cannot be parsed.
+func (s *Suite) source(at program.Place) *sourceFile {
+	if cached, ok := s.sources.Load(at.File); ok {
+		return cached.(*sourceFile)
+	}
+	file := &sourceFile{}
+	if name, ok := strings.CutPrefix(at.File, s.Package.Module+"/"); ok {
+		file = parseSourceFile(filepath.Join(s.Package.Root, filepath.FromSlash(name)))
+	}
+	s.sources.Store(at.File, file)
+	return file
+}
+
+func isSendCase(clause ast.Stmt) bool {
+	_, sends := clause.(*ast.CommClause).Comm.(*ast.SendStmt)
+	return sends
+}
+
+func parseSourceFile(name string) *sourceFile {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return &sourceFile{}
+	}
+	set := token.NewFileSet()
+	syntax, err := parser.ParseFile(set, name, text, parser.SkipObjectResolution)
+	if err != nil {
+		return &sourceFile{}
+	}
+	f := &sourceFile{path: name, text: text, syntax: syntax, positions: set.File(syntax.Pos()), loopLines: map[int]bool{}, syncLines: map[int]bool{}, sendLines: map[int]bool{}}
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		f.syncLines[i+1] = synchronization.Match(line)
+	}
+	mark := func(n ast.Node, inLoop bool) {
+		for line := f.positions.Line(n.Pos()); line <= f.positions.Line(n.End()); line++ {
+			f.loopLines[line] = inLoop
+		}
+	}
+	for n := range ast.Preorder(syntax) {
+		switch n := n.(type) {
+		case *ast.ForStmt:
+			mark(n, true)
+		case *ast.RangeStmt:
+			if n.Value == nil { // it may range over a channel
+				mark(n, true)
+			}
+		case *ast.SelectStmt:
+			f.sendLines[f.positions.Line(n.Pos())] = slices.ContainsFunc(n.Body.List, isSendCase)
+		case *ast.FuncLit, *ast.GoStmt:
+			mark(n, false)
+		}
+	}
+	return f
+}

@@ -1,0 +1,80 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// splitPattern splits a pattern of go test -run into its alternatives, and each of those into one regular expression
+// per level of subtests. Separators inside brackets and parentheses do not count.
+func splitPattern(pattern string) [][]string {
+	alternatives := [][]string{nil}
+	depth, inClass, from := 0, false, 0
+	endLevel := func(at int) {
+		last := &alternatives[len(alternatives)-1]
+		*last, from = append(*last, pattern[from:at]), at+1
+	}
+	for i := 0; i < len(pattern); i++ {
+		switch c := pattern[i]; {
+		case c == '\\':
+			i++
+		case inClass, c == '[':
+			inClass = c != ']'
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case c == '/' && depth == 0:
+			endLevel(i)
+		case c == '|' && depth == 0:
+			endLevel(i)
+			alternatives = append(alternatives, nil)
+		}
+	}
+	endLevel(len(pattern))
+	return alternatives
+}
+
+// matchingAlternatives returns the alternatives of a valid pattern whose first level matches a top-level test.
+func matchingAlternatives(pattern, test string) [][]string {
+	return slices.DeleteFunc(splitPattern(pattern), func(levels []string) bool {
+		matched, _ := regexp.MatchString(levels[0], test)
+		return !matched
+	})
+}
+
+// SelectTests returns those of the top-level tests that go test runs with the given values of -run and -skip.
+func SelectTests(names []string, run, skip string) ([]string, error) {
+	for _, option := range [][2]string{{"-run", run}, {"-skip", skip}} {
+		for _, level := range slices.Concat(splitPattern(option[1])...) {
+			if _, err := regexp.Compile(level); err != nil {
+				return nil, fmt.Errorf("%s: %w", option[0], err)
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return len(matchingAlternatives(run, name)) == 0 ||
+			skip != "" && slices.ContainsFunc(matchingAlternatives(skip, name), func(levels []string) bool { return len(levels) == 1 })
+	}), nil
+}
+
+// NarrowPattern returns a pattern for go test -run that matches exactly the given top-level tests, and those of their
+// subtests that pattern matches.
+func NarrowPattern(pattern string, tests ...string) string {
+	var narrowed []string
+	for _, test := range tests {
+		alternatives := matchingAlternatives(pattern, test)
+		if len(alternatives) == 0 {
+			alternatives = splitPattern(pattern)
+		}
+		for _, levels := range alternatives {
+			levels[0] = "^" + regexp.QuoteMeta(test) + "$"
+			narrowed = append(narrowed, strings.Join(levels, "/"))
+		}
+	}
+	return strings.Join(slices.Compact(narrowed), "|")
+}

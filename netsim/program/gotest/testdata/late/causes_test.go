@@ -1,0 +1,124 @@
+package late
+
+import (
+	"math/rand/v2"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestCauseDeadlock(*testing.T) {
+	var a, b Counter
+	lockBoth := func(first, second *Counter) {
+		first.mutex.Lock()
+		defer first.mutex.Unlock()
+		second.Sum()
+	}
+	go lockBoth(&a, &b)
+	go lockBoth(&b, &a)
+}
+
+func TestCauseIdleWorker(*testing.T) {
+	jobs := make(chan func())
+	go func() {
+		for job := range jobs {
+			job()
+		}
+	}()
+	jobs <- func() {}
+}
+
+func TestCauseLeak(*testing.T) {
+	result := make(chan int)
+	go func() { result <- 1 }()
+	select {
+	case <-result:
+	case <-time.After(time.Millisecond):
+	}
+}
+
+func TestCauseRandom(t *testing.T) {
+	lucky := make(chan bool)
+	go func() { lucky <- rand.IntN(30) > 0 }()
+	if !<-lucky {
+		t.Error("bad luck")
+	}
+}
+
+// A delay changes the random numbers of this test, but is not the cause of its failure.
+func TestCauseSeededByTime(t *testing.T) {
+	now := make(chan time.Time)
+	go func() { now <- time.Now() }()
+	if rand.New(rand.NewPCG(uint64((<-now).UnixNano()), 0)).IntN(8) == 0 {
+		t.Error("bad luck")
+	}
+}
+
+func TestCauseTick(t *testing.T) {
+	created := time.Now().Unix()
+	if created != time.Now().Unix() {
+		t.Error("another second")
+	}
+}
+
+func TestCauseZone(t *testing.T) {
+	if time.Unix(0, 0).Year() != 1970 {
+		t.Error("another year")
+	}
+}
+
+func TestCauseExpiry(t *testing.T) {
+	if time.Now().Year() > 2026 {
+		t.Error("the certificate has expired")
+	}
+}
+
+func TestCauseTwoDelays(t *testing.T) {
+	var responses atomic.Int32
+	time.AfterFunc(0, func() { responses.Add(1) })
+	time.AfterFunc(0, func() { responses.Add(1) })
+	time.Sleep(time.Millisecond)
+	if responses.Load() == 0 {
+		t.Error("neither replica has responded")
+	}
+}
+
+func TestCauseBusyLoops(*testing.T) {
+	var done atomic.Bool
+	go done.Store(true)
+	for !done.Load() {
+		runtime.Gosched()
+	}
+	go func() {
+		for done.Load() {
+		}
+	}()
+}
+
+func TestCauseCleanup(t *testing.T) {
+	var closed atomic.Bool
+	t.Cleanup(func() { closed.Store(true) })
+	ready := make(chan bool)
+	go func() {
+		close(ready)
+		if closed.Load() {
+			panic("used after cleanup")
+		}
+	}()
+	<-ready
+}
+
+var owner atomic.Pointer[testing.T]
+
+func claim(t *testing.T) {
+	t.Parallel()
+	owner.Store(t)
+	if owner.Load() != t {
+		t.Error("another owner")
+	}
+}
+
+func TestCauseParallelA(t *testing.T) { claim(t) }
+func TestCauseParallelB(t *testing.T) { claim(t) }
+func TestCauseParallelC(t *testing.T) { t.Parallel() }

@@ -1,0 +1,180 @@
+//go:build !js && !wasip1
+
+package program
+
+import (
+	"context"
+	"math"
+
+	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/api"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// TestRun controls and observes one run of a test binary, for package gotest. The runtime reports its results through
+// host calls, so a test cannot forge them by printing.
+type TestRun struct {
+	// Delays maps the number of an interruption point to the delay of the goroutine that reaches it.
+	Delays map[uint32]netsim.Time
+
+	// DelayedUntil is the time at which the delays so far end.
+	DelayedUntil netsim.Time
+	// EndedAt is the time at which the last test ended, or zero. Leftover goroutines then get a grace period.
+	EndedAt netsim.Time
+	// InGracePeriod reports whether that period has begun and not ended.
+	InGracePeriod bool
+	// Blocked lists the goroutines that could never continue after the grace period.
+	Blocked []BlockedGoroutine
+	// Races is the number of data races detected.
+	Races int
+	// Work estimates the processor time used, in loop iterations. It does not depend on the speed of the computer.
+	Work uint64
+
+	fuel          api.Global
+	hostCalls     uint64
+	callsWhenIdle uint64      // hostCalls soon after the process last blocked
+	stepsAtEnd    uint64      // the value of steps at EndedAt
+	skip          netsim.Time // the duration of the last time slice that was fast-forwarded
+}
+
+// BlockedGoroutine is a goroutine that can never continue.
+type BlockedGoroutine struct {
+	ID      uint64
+	Reason  string  // Go's wait reason, such as "chan send"
+	Started Place   // its go statement
+	Stack   []Place // innermost frame first
+}
+
+const (
+	// testSlice is the number of interruption points after which a test binary may be preempted.
+	testSlice = 1 << 10
+	// A test that passes computingAfter points without blocking is preempted, and its statements take a realistic time.
+	// After spinningAfter points it probably waits for a timer, so they take longer.
+	computingAfter, computingPointTime = 1 << 16, 2 * netsim.Nanosecond
+	spinningAfter, spinningPointTime   = 1 << 22, 150 * netsim.Nanosecond
+	// A test that does busyLoopWork during a delay without blocking probably waits for the delayed goroutine.
+	busyLoopWork = 1 << 20
+	// The grace period ends after graceTime, or after graceSteps if a busy loop or a fast ticker is left.
+	graceTime, graceSteps = 2 * netsim.Second, 100_000
+	// hostCallWork is the cost of a host call, in loop iterations.
+	hostCallWork = 64
+)
+
+// testRun returns the TestRun of the process, or nil if it is an ordinary program.
+func (p *process) testRun() *TestRun {
+	if path := p.node.program.Path; path != nil {
+		return path.Test
+	}
+	return nil
+}
+
+// pointsUntilStop returns the number of interruption points until the next delay or the end of the time slice.
+func (t *TestRun) pointsUntilStop(passed uint32) uint32 {
+	next := testSlice - passed%testSlice
+	for point := range t.Delays {
+		if point > passed {
+			next = min(next, point-passed)
+		}
+	}
+	return next
+}
+
+// scheduleTestPoint returns the result of handleCountdownExpiry for a test binary.
+func (p *process) scheduleTestPoint(t *TestRun) int64 {
+	c := &p.points
+	if delay := t.Delays[c.path.Points]; delay > 0 {
+		c.lastDelay, t.DelayedUntil, t.skip = delay, max(t.DelayedUntil, p.clock+delay), 0
+		return int64(delay)
+	}
+	if c.path.Points%testSlice == 0 {
+		if took := t.sliceTime(c.passedSinceBlocked, p.clock); took > 0 {
+			p.advanceClock(took)
+			return math.MinInt64
+		}
+	}
+	if c.path.hasReachedVisitLimit() {
+		return 0
+	}
+	return requestVisitReport
+}
+
+// sliceTime returns the simulated duration of the time slice that ends now, or zero to let the goroutine continue. busy
+// is the number of points since the process last blocked. During a delay and the grace period the duration grows
+// exponentially, so that a busy loop needs little real time to get through them.
+func (t *TestRun) sliceTime(busy uint64, now netsim.Time) netsim.Time {
+	if busy <= testSlice {
+		t.callsWhenIdle = t.hostCalls
+	}
+	isBusyLoop := busy+(t.hostCalls-t.callsWhenIdle)*hostCallWork >= busyLoopWork
+	switch {
+	case isBusyLoop && now < t.DelayedUntil, busy >= testSlice && t.InGracePeriod:
+		t.skip = min(max(t.skip+t.skip/2, 10*netsim.Microsecond), graceTime)
+		if now < t.DelayedUntil {
+			return min(t.skip, t.DelayedUntil-now)
+		}
+		return t.skip
+	case busy >= spinningAfter:
+		return testSlice * spinningPointTime
+	case busy >= computingAfter, busy >= testSlice && t.EndedAt > 0:
+		return testSlice * computingPointTime
+	}
+	return 0
+}
+
+// nextGraceSleep returns how long the main goroutine sleeps next in the grace period, or zero to end that period.
+func (t *TestRun) nextGraceSleep(points uint32, now netsim.Time) netsim.Time {
+	steps := uint64(points) + t.hostCalls*hostCallWork/4
+	if !t.InGracePeriod {
+		t.InGracePeriod, t.EndedAt, t.stepsAtEnd, t.skip = true, now, steps, 0
+	}
+	const shortest = 20 * netsim.Microsecond
+	elapsed := now - max(t.EndedAt, t.DelayedUntil)
+	switch {
+	case elapsed < 0:
+		return shortest - elapsed
+	case elapsed < graceTime && steps-t.stepsAtEnd < graceSteps:
+		return max(elapsed, shortest)
+	}
+	t.InGracePeriod = false
+	return 0
+}
+
+// countWork adds the loop iterations since the previous host call, and the given number of system calls.
+func (t *TestRun) countWork(calls uint64) {
+	if t == nil {
+		return
+	}
+	t.hostCalls += calls
+	t.Work += uint64(-uint32(t.fuel.Get())) + hostCallWork // the fuel counts down from 1<<32
+}
+
+// exportTestCalls registers the host calls of test binaries. Like interruption points, they take no simulated time.
+func exportTestCalls(builder wazero.HostModuleBuilder) {
+	const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
+	export := func(name string, params, results []api.ValueType, handle func(*process, api.Memory, []uint64)) {
+		builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {
+			handle(ctx.Value(processContextKey{}).(*process), mod.Memory(), a)
+		}), params, results).Export(name)
+	}
+	export("test_place", []api.ValueType{i64, i32, i32, i32, i32, i32, i32, i64}, nil, func(p *process, m api.Memory, a []uint64) {
+		at := readPlace(m, a[1:])
+		if at.Column = int(uint32(a[6])); a[7] != 0 {
+			p.recordInterruption(a[7], at)
+		} else {
+			p.points.path.Places[a[0]] = at
+		}
+	})
+	export("test_grace", nil, []api.ValueType{i64}, func(p *process, _ api.Memory, a []uint64) {
+		p.points.reportPassedPoints(p.node.out)
+		a[0] = uint64(p.testRun().nextGraceSleep(p.node.program.Path.Points, p.clock))
+	})
+	export("test_blocked", []api.ValueType{i64, i32, i32, i32, i32, i32, i32, i32}, nil, func(p *process, m api.Memory, a []uint64) {
+		t, at := p.testRun(), readPlace(m, a[1:])
+		if last := len(t.Blocked) - 1; last >= 0 && t.Blocked[last].ID == a[0] {
+			t.Blocked[last].Stack = append(t.Blocked[last].Stack, at)
+		} else {
+			t.Blocked = append(t.Blocked, BlockedGoroutine{ID: a[0], Reason: readString(m, a[6], a[7]), Started: at})
+		}
+	})
+}
