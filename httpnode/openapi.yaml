@@ -647,6 +647,7 @@ paths:
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}

@@ -274,7 +274,7 @@ func (opts *requestOptions) setWriteConcern(text string) {
 	copies, known := map[string]core.WriteConcern{"1": core.CopiesOne, "local": core.CopiesLocal, "majority": core.CopiesMajority, "all": core.CopiesAll}[strings.ToLower(text)]
 	switch {
 	case !known:
-		opts.recordError("Write concern w is not 1, majority or all")
+		opts.recordError("Write concern w is not 1, local, majority or all")
 	case opts.hasCopies && opts.copies != copies:
 		opts.recordError("Write concern w is given twice")
 	}

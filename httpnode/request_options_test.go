@@ -45,7 +45,7 @@ func TestRequestOptions(t *testing.T) {
 		{"PUT", "until=soon", `{"value":1}`, nil, 0, 0, "", "until is \\\"soon\\\"; a time such as 2026-01-31T12:00:00Z is expected"},
 		{"PUT", "ttl=5", `{"value":1,"ttl":6}`, nil, 0, 0, "", "ttl is given twice: 6 and 5"},
 		{"PUT", "w=all", `{"value":1,"w":"majority"}`, nil, 0, 0, "", "Write concern w is given twice"},
-		{"PUT", "", `{"value":1,"w":3}`, nil, 0, 0, "", "Write concern w is not 1, majority or all"},
+		{"PUT", "", `{"value":1,"w":3}`, nil, 0, 0, "", "Write concern w is not 1, local, majority or all"},
 		{"PUT", "ttl=60s", `{"value":1}`, nil, 0, 0, "", "ttl is 60s; a whole number of seconds from 1 to 4294967295 is expected"},
 		{"PUT", "ttl=", `{"value":1}`, nil, 0, 0, "", "ttl is empty; a whole number of seconds from 1 to 4294967295 is expected"},
 		{"PUT", "", `{"value":1,"causal-metadata":"A","Causal-Metadata":"A"}`, nil, 0, 0, "", "causal-metadata is given twice"},

@@ -47,6 +47,9 @@ type clusterSnapshot struct {
 // runBarriers commits an entry in the log of each shard, and adds it to s.start. A replica that has the entry also has
 // every write that a quorum acknowledged before. An error means that some shard has committed nothing.
 func (s *clusterSnapshot) runBarriers(ctx context.Context) error {
+	if !s.configuration.HasShardLogs() {
+		return errors.New("the upgrade from release 0.4.0 is incomplete")
+	}
 	shards := s.configuration.Shards
 	responses := make([]core.Response, len(shards))
 	var running sync.WaitGroup

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
@@ -37,9 +38,14 @@ func snapshotKeyPrefix(r *http.Request, _ httprouter.Params) string {
 	return r.URL.Query().Get("prefix")
 }
 
-// serveSnapshot sends the keys under a prefix as a backup.ScopeStream. If it fails after the header, the stream lacks
+// serveSnapshot sends the keys under a prefix in the backup format. If it fails after the header, the stream lacks
 // its summary, and a trailer gives the reason.
 func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil || len(query) > 1 || len(query["prefix"]) != len(query) {
+		writeError(w, r, http.StatusBadRequest, fmt.Sprintf("The query is %.100q; only one URL-encoded prefix is allowed", r.URL.RawQuery))
+		return
+	}
 	e, prefix := h.node.engine, snapshotKeyPrefix(r, params)
 	reason, c := e.notServingReason(), e.currentConfiguration()
 	if reason != "" || c == nil {
@@ -59,7 +65,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	defer e.pauseTombstoneCollection()()
 
 	header := backup.Header{
-		Scope: backup.ScopeStream, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
+		Scope: backup.ScopeCluster, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
 		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true, Stale: h.node.restoreProgressMessage(),
 	}
 	stats := e.snapshotStats()
@@ -75,7 +81,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Trailer", backup.ErrorTrailer)
 	setNoStore(w.Header())
-	err := writeSnapshot(ctx, w, header, &snapshot)
+	err = writeSnapshot(ctx, w, header, &snapshot)
 	if errors.Is(err, errSnapshotOutdated) {
 		time.AfterFunc(snapshotRetryGrace, e.pauseTombstoneCollection())
 	}

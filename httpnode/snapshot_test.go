@@ -61,3 +61,15 @@ func TestSlowSnapshotSeesDeletions(t *testing.T) {
 		}
 	})
 }
+
+// TestSnapshotQuery checks that a mistyped prefix does not select all keys.
+func TestSnapshotQuery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := realNode(t, Config{})
+		for query, want := range map[string]int{"prefix=a": 200, "prefx=a": 400, "prefix=%zz": 400, "prefix=a&prefix=b": 400} {
+			if got := do(n.Handler(), http.MethodGet, snapshotPath+"?"+query, "").Code; got != want {
+				t.Errorf("%s: got status %d, want %d", query, got, want)
+			}
+		}
+	})
+}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
@@ -36,6 +36,8 @@ type backupFileReport struct {
 	Bytes int64  `json:"bytes"`
 	backup.Header
 	backup.Summary
+
+	newest hlc.Time // the latest timestamp of an entry
 }
 
 func newBackupCommand(env environment) *cobra.Command {
@@ -102,10 +104,7 @@ func newBackupSource(cmd *cobra.Command, env environment, args []string, cluster
 		return nil, err
 	case cluster:
 		client := &retryingClient{baseURL: nc.baseURL(address), client: nc.newHTTPClient(new(http.Transport))}
-		request := snapshotRequest{env: env, client: client, allowStale: allowStale}
-		if args[1] != stdioName {
-			request.tempDir = filepath.Dir(args[1])
-		}
+		request := snapshotRequest{env: env, client: client, allowStale: allowStale, fallback: "omit --cluster, and back up one node of each shard"}
 		return request.writeBackup, nil
 	case allowStale:
 		return nil, usagef("--allow-stale requires --cluster")
@@ -117,8 +116,8 @@ func newBackupSource(cmd *cobra.Command, env environment, args []string, cluster
 
 func (r *backupFileReport) summaryLine() string {
 	if r.Scope == backup.ScopeCluster {
-		return fmt.Sprintf("%s: %s of cluster %s at %s, %.1f MiB",
-			r.File, words.Counted(r.Keys, "key"), r.Cluster, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
+		return fmt.Sprintf("%s: %s of cluster %s at %s, %.1f MiB", // a key that changed meanwhile has several values
+			r.File, words.Counted(r.Keys, "value"), r.Cluster, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
 	}
 	origin := r.Address
 	if r.Shard != "" {
@@ -174,6 +173,15 @@ func createPrivateFile(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 }
 
+// partialFile is a backup file that is being written.
+type partialFile struct{ *os.File }
+
+// clear discards all that has been written.
+func (f partialFile) clear() error {
+	_, err := f.Seek(0, io.SeekStart)
+	return errors.Join(err, f.Truncate(0))
+}
+
 // backupToFile writes a backup to a temporary file, verifies it by reading it back, and renames it to path. On an
 // error it removes the temporary file.
 func backupToFile(ctx context.Context, env environment, source backupSource, path string) (report *backupFileReport, err error) {
@@ -187,7 +195,7 @@ func backupToFile(ctx context.Context, env environment, source backupSource, pat
 			err = errors.Join(err, os.Remove(part))
 		}
 	}()
-	sent, err := source(ctx, file)
+	sent, err := source(ctx, partialFile{file})
 	if err == nil {
 		err = file.Sync()
 	}
@@ -306,7 +314,7 @@ func backupResponseError(address string, response *http.Response) error {
 	return fmt.Errorf("%s rejected the request: %s", address, reason)
 }
 
-// idleTimeoutReader restarts timer on every read, so that the timer fires only if the download stalls.
+// idleTimeoutReader runs timer during each read, so that it fires if the download stalls, but not if the output does.
 type idleTimeoutReader struct {
 	io.Reader
 	timer *time.Timer
@@ -314,12 +322,13 @@ type idleTimeoutReader struct {
 
 func (r *idleTimeoutReader) Read(p []byte) (int, error) {
 	r.timer.Reset(backupIdleTimeout)
+	defer r.timer.Stop()
 	return r.Reader.Read(p)
 }
 
-// readBackup reads and validates a whole backup file. If onEntry is not nil, it is called for every entry. Errors from
-// onEntry are returned unchanged; other errors include the file name.
-func readBackup(ctx context.Context, env environment, path string, onEntry func(*core.BackupEntry) error) (*backupFileReport, error) {
+// readBackup reads and validates a whole backup file. If sink is not nil, it receives every entry. Errors from
+// sink are returned unchanged; other errors include the file name.
+func readBackup(ctx context.Context, env environment, path string, sink entrySink) (*backupFileReport, error) {
 	file := os.Stdin
 	if path == stdioName {
 		path = "standard input"
@@ -336,27 +345,27 @@ func readBackup(ctx context.Context, env environment, path string, onEntry func(
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	if reader.Header.Scope == backup.ScopeStream {
-		return nil, fmt.Errorf("%s is a download of /sequitur/snapshot, not a backup; use kvnode backup --cluster", path)
-	}
 	bar := newProgressBar(env, "checking "+filepath.Base(path), reader.Header.Expected)
 	defer bar.finish()
-	for {
-		s, err := reader.Next()
-		if errors.Is(err, io.EOF) {
-			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary}, nil
-		}
-		if err == nil && ctx.Err() != nil {
-			err = errInterrupted
+	for newest := hlc.Time(0); ; bar.increment() {
+		e, err := reader.Next()
+		restarted := errors.Is(err, backup.ErrRestarted)
+		switch newest = max(newest, e.Time); {
+		case errors.Is(err, io.EOF):
+			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary, newest: newest}, nil
+		case err != nil && !restarted:
+			return nil, fmt.Errorf("%s: %w", path, err)
+		case ctx.Err() != nil:
+			return nil, fmt.Errorf("%s: %w", path, errInterrupted)
+		case sink == nil:
+			continue
+		case restarted:
+			err = sink.begin(reader.Header)
+		default:
+			err = sink.add(e)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
+			return nil, err
 		}
-		if onEntry != nil {
-			if err := onEntry(&s); err != nil {
-				return nil, err
-			}
-		}
-		bar.increment()
 	}
 }

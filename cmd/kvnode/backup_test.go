@@ -54,7 +54,7 @@ func savedIn(t *testing.T, paths ...string) map[string]core.BackupEntry {
 		r, err := backup.NewReader(file)
 		for err == nil {
 			var s core.BackupEntry
-			if s, err = r.Next(); err == nil && s.Time > all[s.Key].Time {
+			if s, err = r.Next(); err == nil && (s.Time > all[s.Key].Time || r.Header.Scope == backup.ScopeCluster) {
 				all[s.Key] = s
 			}
 		}

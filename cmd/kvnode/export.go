@@ -59,17 +59,18 @@ the file as a whole is consistent only if one run has written it.`,
 // exportKeys writes to w all keys that begin with prefix and sort after afterKey, with their values. It then prints how
 // many keys it exported.
 func exportKeys(ctx context.Context, env environment, client *retryingClient, w io.Writer, prefix, afterKey string) error {
-	s, err := snapshotRequest{env: env, client: client, prefix: prefix, allowStale: true}.download(ctx)
-	if err != nil {
+	s := &entrySorter{limit: sorterMemory}
+	defer s.close()
+	request := snapshotRequest{env: env, client: client, prefix: prefix, allowStale: true, fallback: "run export with the kvnode program of that release"}
+	if err := request.download(ctx, s); err != nil {
 		return fmt.Errorf("no keys were exported: %w", err)
 	}
-	defer s.close()
 	progress := env
 	if isTerminal(w) { // a bar would overwrite the keys
 		progress.stderr = io.Discard
 	}
 	out, keys := bufio.NewWriterSize(w, 64<<10), 0
-	_, err = s.writeKeys(ctx, progress, func(e *core.BackupEntry) error {
+	err := s.writeKeys(ctx, progress, func(e *core.BackupEntry) error {
 		if e.Key <= afterKey {
 			return nil
 		}

@@ -24,6 +24,9 @@ const (
 	sessionDirFlag = "session-dir"
 )
 
+// slowEndpointWait is how long a command waits for the other endpoints once one has responded.
+const slowEndpointWait = 200 * time.Millisecond
+
 // keyClient is the state of one run of kvnode get, put, delete, list or watch.
 type keyClient struct {
 	keyPrinter
@@ -32,7 +35,8 @@ type keyClient struct {
 	noSession bool
 
 	store   *client.Store
-	session *savedSession // nil if the session is not saved
+	node    *retryingClient // the first endpoint that responded
+	session *savedSession   // nil if the session is not saved
 }
 
 // newKeyCommand adds the common flags to command, and makes it call action once it is connected to the cluster.
@@ -88,8 +92,8 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 			return "", err
 		}
 	}
-	// The client discovers the other members. Another endpoint might belong to a different cluster than the session.
-	k.store, err = client.New(client.Config{Nodes: []string{responding}, Transport: web.Transport, Patience: k.timeout})
+	k.node = &retryingClient{baseURL: responding[0], client: web}
+	k.store, err = client.New(client.Config{Nodes: responding, Transport: web.Transport, Patience: k.timeout})
 	return state, err
 }
 
@@ -113,8 +117,9 @@ func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err er
 	return nc, urls, nil
 }
 
-// findCluster returns the first of urls to respond as a member of a cluster, and the id of that cluster.
-func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []string) (cluster uint64, url string, err error) {
+// findCluster returns those of urls that respond as members of a cluster, and the id of that cluster. The client needs all
+// of them to fail over if the members' own addresses are unreachable, as with containers.
+func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []string) (cluster uint64, responding []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
 	type result struct {
@@ -130,13 +135,22 @@ func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []st
 		}()
 	}
 	for range urls {
-		r := <-results
-		if r.err == nil {
-			return r.cluster, r.url, nil
+		switch r := <-results; {
+		case r.err != nil:
+			err = errors.Join(err, r.err)
+		case responding == nil:
+			cluster, responding = r.cluster, []string{r.url}
+			time.AfterFunc(slowEndpointWait, cancel)
+		case r.cluster != cluster:
+			return 0, nil, usagef("the endpoints %s and %s belong to different clusters", responding[0], r.url)
+		default:
+			responding = append(responding, r.url)
 		}
-		err = errors.Join(err, r.err)
 	}
-	return 0, "", err
+	if responding == nil {
+		return 0, nil, err
+	}
+	return cluster, responding, nil
 }
 
 func fetchClusterID(ctx context.Context, node *retryingClient) (uint64, error) {

@@ -5,6 +5,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
@@ -162,5 +165,46 @@ func TestWatchStartsOver(t *testing.T) {
 	got := known.apply(client.Step{All: true, Changes: []client.Change{put("same", "1"), put("changed", "2"), put("new", "1")}})
 	if want := []client.Change{put("changed", "2"), put("new", "1"), {Entry: client.Entry{Key: "gone"}, Deleted: true}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestWatchWithoutAShard(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := newCluster(t, 4, "SHARD_COUNT=2")
+	c.request(t, 0, "PUT", keysPath+"k?w=all", `{"value":1}`)
+	args := []string{"watch", "k", "--initial", "--no-session", "--endpoints", c.addresses[0]}
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	warning := ""
+	run(ctx, args, environment{
+		getenv: func(string) string { return "" },
+		stdout: outputFunc(func(string) { c.processes[2].kill(); c.processes[3].kill() }),
+		stderr: outputFunc(func(text string) { warning += text; stop() }),
+	})
+	if !strings.Contains(warning, "not up to date: Shard 2") {
+		t.Errorf("a running watch printed %q", warning)
+	}
+	if _, stderr := command(t, exitFailed, append(args, "--timeout=300ms")...); !strings.Contains(stderr, "did not start within 300ms: Shard 2") {
+		t.Errorf("a new watch printed %q", stderr)
+	}
+}
+
+// clusterByHost responds to each request as a member of the cluster whose id is the host name.
+type clusterByHost struct{}
+
+func (clusterByHost) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	fmt.Fprintf(w, `{"cluster":%q}`, r.URL.Hostname())
+	return w.Result(), nil
+}
+
+func TestSeveralEndpoints(t *testing.T) {
+	k, web := &keyClient{timeout: time.Minute}, &http.Client{Transport: clusterByHost{}}
+	if id, urls, err := k.findCluster(t.Context(), web, []string{"http://a:1", "http://none:1", "http://a:2"}); id != 0xa || len(urls) != 2 {
+		t.Errorf("got cluster %x at %v, want both members: %v", id, urls, err)
+	}
+	if _, urls, err := k.findCluster(t.Context(), web, []string{"http://a:1", "http://b:1"}); err == nil {
+		t.Errorf("got %v, want an error for endpoints of two clusters", urls)
 	}
 }

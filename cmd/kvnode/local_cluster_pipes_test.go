@@ -2,12 +2,20 @@ package main
 
 import (
 	"context"
+	"encoding/base64"
+	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/cookiejar"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
 func TestLargeLocalCluster(t *testing.T) {
@@ -25,9 +33,55 @@ func TestLargeLocalCluster(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute)
 	if c.startNodes(ctx); !c.waitReady(ctx) {
 		t.Errorf("the cluster is not ready: %s", c.nodes[0].Status().Unready)
+	} else {
+		t.Run("tokens", func(t *testing.T) { testTokenSize(t, addresses) })
 	}
 	stop()
 	if err := c.wait(); err != nil {
 		t.Error(err)
+	}
+}
+
+// testTokenSize writes through every node and to the log of every shard, in one cookie session. Its token must name only
+// the current replicas and logs, also after a reshard, and so fit into a cookie with 100 nodes.
+func testTokenSize(t *testing.T, addresses []string) {
+	jar, _ := cookiejar.New(nil) // never fails
+	web := &http.Client{Jar: jar, Transport: new(http.Transport)}
+	defer web.CloseIdleConnections()
+	var seen causal.Context
+	send := func(node int, method, path, body string) {
+		t.Helper()
+		c := retryingClient{baseURL: "http://" + addresses[node%len(addresses)], client: web}
+		_, text, err := c.send(t.Context(), method, path, body, "")
+		if err != nil || len(text) > cookie.MaxTokenLength {
+			t.Fatalf("%s %s: token of %d bytes: %v", method, path, len(text), err)
+		}
+		if raw, _ := base64.RawURLEncoding.DecodeString(text); len(raw) > 0 {
+			seen = causal.ReadContext(new(codec.NewReader(raw[1+8:])), nil) // after the version and the cluster id
+		}
+	}
+	writeEverywhere := func(shards int) {
+		t.Helper()
+		for i, deadline := 0, time.Now().Add(time.Minute); i < 10*len(addresses) || len(seen.Vector) != len(addresses)+shards; i++ {
+			if time.Now().After(deadline) {
+				t.Fatalf("the token has %d entries, want one for each of %d nodes and %d shards", len(seen.Vector), len(addresses), shards)
+			}
+			send(i, http.MethodPut, fmt.Sprintf("/key-value-store/k%d?session=cookie", i), `{"value":1}`)
+			send(i, http.MethodPost, fmt.Sprint("/key-value-store/n", i), `{"add":1,"min":0}`)
+		}
+	}
+	writeEverywhere(16)
+	send(0, http.MethodPut, "/key-value-store-shard/reshard", `{"shard-count":12}`)
+	writeEverywhere(12)
+
+	// During a reshard of 100 nodes in 50 shards, a token names two layouts. Each node has made 30 billion writes, and
+	// each log has the highest possible position.
+	seen.Vector = nil
+	for id := range causal.ReplicaID(2 * (100 + 50)) {
+		seen.Vector = append(seen.Vector, causal.Dot{Replica: id + 1, Seq: []uint64{30e9, 30e9, 1<<64 - 1}[id%3]})
+	}
+	text, _ := token.NewCodec(1, token.Secret{}).Append(nil, nil, seen)
+	if t.Logf("the longest token of 100 nodes has %d bytes", len(text)); len(text) > cookie.MaxTokenLength {
+		t.Errorf("a cookie holds only %d bytes", cookie.MaxTokenLength)
 	}
 }

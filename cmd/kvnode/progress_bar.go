@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/vbauerster/mpb/v8"
@@ -10,24 +11,30 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// progressBar is a progress bar for reading keys. It is shown only on a terminal.
+// progressBar shows the progress of reading keys: as a bar on a terminal, and otherwise as an occasional line.
 type progressBar struct {
-	container *mpb.Progress
-	bar       *mpb.Bar
-	done      uint64
+	container   *mpb.Progress
+	bar         *mpb.Bar // nil without a terminal
+	out         io.Writer
+	what        string
+	done, total uint64
+	nextLine    time.Time
 }
 
-// keysPerBarUpdate is the number of keys between updates of the bar.
-const keysPerBarUpdate = 1024
+const (
+	keysPerBarUpdate     = 64
+	progressLineInterval = 10 * time.Second
+)
 
-// newProgressBar shows a progress bar on standard error, if that is a terminal. keys is an estimate of the total.
+// newProgressBar shows progress on standard error. keys is an estimate of the total.
 func newProgressBar(env environment, what string, keys uint64) *progressBar {
-	b := &progressBar{}
+	b := &progressBar{out: env.stderr, what: what, total: keys, nextLine: time.Now().Add(progressLineInterval)}
 	if !isTerminal(env.stderr) {
 		return b
 	}
 	b.container = mpb.New(mpb.WithOutput(env.stderr), mpb.WithWidth(24), mpb.WithRefreshRate(150*time.Millisecond))
-	b.bar = b.container.New(int64(max(keys, 1)), mpb.BarStyle().Lbound("").Filler("━").Tip("━").Padding(" ").Rbound(""),
+	// With an initial total, the bar would end as soon as it reaches the estimate.
+	b.bar = b.container.New(0, mpb.BarStyle().Lbound("").Filler("━").Tip("━").Padding(" ").Rbound(""),
 		mpb.BarRemoveOnComplete(),
 		mpb.PrependDecorators(decor.Name(what+"  ")),
 		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Any(func(s decor.Statistics) string {
@@ -38,8 +45,14 @@ func newProgressBar(env environment, what string, keys uint64) *progressBar {
 }
 
 func (b *progressBar) increment() {
-	if b.done++; b.bar != nil && b.done%keysPerBarUpdate == 0 {
+	switch b.done++; {
+	case b.done%keysPerBarUpdate != 0:
+	case b.bar != nil:
+		b.bar.SetTotal(int64(max(b.total, b.done)), false)
 		b.bar.SetCurrent(int64(b.done))
+	case time.Now().After(b.nextLine):
+		b.nextLine = time.Now().Add(progressLineInterval)
+		fmt.Fprintf(b.out, "%s: %s keys so far\n", b.what, words.Grouped(b.done))
 	}
 }
 

@@ -10,9 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 )
 
@@ -97,6 +96,7 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 		if err != nil {
 			return nil, err
 		}
+		warnIfStale(env, f.Header)
 		report.Files = append(report.Files, f)
 		report.Entries += f.Keys + f.Deletions
 	}
@@ -138,12 +138,17 @@ func restoreToDir(ctx context.Context, env environment, files []string, part res
 	if err != nil {
 		return nil, err
 	}
+	if err := checkNoMixedSnapshots(report.Files); err != nil {
+		return nil, err
+	}
 	report.Directory = dir
 	filling, err := disk.NewRestoreWriter(dir, disk.Options{})
 	if err != nil {
 		return nil, classifyDiskError(err)
 	}
-	report.Entries, err = writeImportRecords(ctx, env, filling, files, part)
+	imports := &importWriter{filling: filling, dir: dir, part: part}
+	err = imports.writeFiles(ctx, env, report.Files)
+	report.Entries = imports.entries
 	if failed := filling.Close(); err == nil {
 		err = failed // after a failed write, Close would only repeat that error
 	}
@@ -153,53 +158,17 @@ func restoreToDir(ctx context.Context, env environment, files []string, part res
 	return report, nil
 }
 
-// writeImportRecords writes every entry of the backup files to the data directory, as records that the node imports
-// when it starts. It returns the number of entries.
-func writeImportRecords(ctx context.Context, env environment, filling *disk.RestoreWriter, files []string, part restorePart) (entries uint64, err error) {
-	end, clock := core.EndOfImportRecords, uint64(0)
-	for _, path := range files {
-		file, err := readBackup(ctx, env, path, func(s *core.BackupEntry) error {
-			if !part.has(s.Key) {
-				return nil
+// checkNoMixedSnapshots rejects a backup of a whole cluster together with another backup of that cluster. The result
+// would be a state that the cluster never had.
+func checkNoMixedSnapshots(files []*backupFileReport) error {
+	for _, whole := range files {
+		for _, other := range files {
+			if whole != other && whole.Scope == backup.ScopeCluster && whole.Cluster == other.Cluster {
+				return usagef("%s holds the whole cluster, and would not be consistent together with %s; restore only one of them", whole.File, other.File)
 			}
-			if s.TTL != 0 {
-				end = core.EndOfImportRecordsWithTTL
-			}
-			entries++
-			return filling.Add(core.ImportRecord(entries, s))
-		})
-		if err != nil {
-			return 0, err
-		}
-		clock = max(clock, file.Clock)
-	}
-	records := entries
-	for _, marker := range clockMarkers(hlc.Time(clock)) {
-		records++
-		if err := filling.Add(core.ImportRecord(records, &marker)); err != nil {
-			return 0, err
 		}
 	}
-	for _, r := range end(records) {
-		if err := filling.Add(r); err != nil {
-			return 0, err
-		}
-	}
-	return entries, filling.Complete()
-}
-
-// clockMarkers returns the deletion of an unused key in each slot, with the timestamp clock, unless that is zero.
-// Importing them advances the hybrid clock of every shard. New fencing tokens then exceed those of leases that were
-// released before the backup, even if the old cluster's clocks were ahead.
-func clockMarkers(clock hlc.Time) (markers []core.BackupEntry) {
-	var marked [shard.Slots]bool
-	for i := 0; clock != 0 && len(markers) < shard.Slots; i++ {
-		key := fmt.Sprintf("sequitur-restore-%v-%d", clock, i)
-		if slot := shard.SlotOf(key); !marked[slot] {
-			marked[slot], markers = true, append(markers, core.BackupEntry{Key: key, Deleted: true, Time: clock})
-		}
-	}
-	return markers
+	return nil
 }
 
 // restorePart is the value of --part. index counts from 1.

@@ -23,34 +23,29 @@ type snapshotRequest struct {
 	env        environment
 	client     *retryingClient
 	prefix     string
-	tempDir    string // "" is the system's default
+	fallback   string // advice for a node that is too old to serve snapshots
 	allowStale bool   // accept a snapshot that may lack acknowledged writes
 }
 
-// snapshot is a downloaded snapshot. It must be closed.
-type snapshot struct {
-	entrySorter
-	header backup.Header
+// entrySink receives the entries of a snapshot or a backup file.
+type entrySink interface {
+	// begin discards the entries so far, because a snapshot starts or starts over.
+	begin(backup.Header) error
+	add(core.BackupEntry) error
 }
 
-// download fetches the snapshot. After a temporary failure it starts over.
-func (r snapshotRequest) download(ctx context.Context) (*snapshot, error) {
+// download passes the snapshot to sink as it arrives. After a temporary failure it starts over.
+func (r snapshotRequest) download(ctx context.Context, sink entrySink) error {
 	deadline, reported := time.Now().Add(bulkRetryTimeout), ""
 	for attempt := 1; ; attempt++ {
-		s := &snapshot{entrySorter: entrySorter{dir: r.tempDir, limit: sorterMemory}}
-		err := r.downloadOnce(ctx, s)
-		if err == nil {
-			if s.header.Stale != "" {
-				fmt.Fprintf(r.env.stderr, "warning: acknowledged writes may be missing: %s\n", s.header.Stale)
-			}
-			return s, nil
-		}
-		s.close()
+		err := r.downloadOnce(ctx, sink)
 		switch {
+		case err == nil:
+			return nil
 		case ctx.Err() != nil:
-			return nil, errInterrupted
+			return errInterrupted
 		case isPermanentError(err), !r.client.hasResponded.Load(), attempt >= minSnapshotAttempts && time.Now().After(deadline):
-			return nil, err
+			return err
 		case attempt > 1 && err.Error() != reported: // a single failure is routine
 			reported = err.Error()
 			fmt.Fprintf(r.env.stderr, "retrying: %s\n", reported)
@@ -62,7 +57,7 @@ func (r snapshotRequest) download(ctx context.Context) (*snapshot, error) {
 	}
 }
 
-func (r snapshotRequest) downloadOnce(ctx context.Context, s *snapshot) error {
+func (r snapshotRequest) downloadOnce(ctx context.Context, sink entrySink) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	idle := time.AfterFunc(backupIdleTimeout, cancel)
@@ -80,16 +75,16 @@ func (r snapshotRequest) downloadOnce(ctx context.Context, s *snapshot) error {
 	r.client.hasResponded.Store(true)
 	switch status := response.StatusCode; {
 	case status == http.StatusNotFound:
-		return invalidRequestError{fmt.Errorf("%s does not serve snapshots; check that it is a node of release 0.5.0 or later", node)}
+		return invalidRequestError{fmt.Errorf("%s does not serve snapshots, which need release 0.5.0; if kvnode status shows an earlier release, %s", node, r.fallback)}
 	case status >= http.StatusInternalServerError:
 		return backupResponseError(node, response)
 	case status != http.StatusOK:
 		return invalidRequestError{backupResponseError(node, response)}
 	}
-	err = r.readStream(&idleTimeoutReader{response.Body, idle}, s)
+	err = r.readStream(&idleTimeoutReader{response.Body, idle}, sink)
 	switch reason := response.Trailer.Get(backup.ErrorTrailer); {
-	case err == nil:
-		return nil
+	case err == nil, isPermanentError(err):
+		return err
 	case reason != "":
 		return errors.New(reason)
 	case ctx.Err() != nil:
@@ -102,64 +97,75 @@ func (r snapshotRequest) downloadOnce(ctx context.Context, s *snapshot) error {
 	return err
 }
 
-// readStream adds the entries of a backup.ScopeStream to s.
-func (r snapshotRequest) readStream(body io.Reader, s *snapshot) error {
+// readStream passes one attempt at a snapshot to sink. Errors of the sink are permanent.
+func (r snapshotRequest) readStream(body io.Reader, sink entrySink) error {
 	reader, err := backup.NewReader(body)
 	if err != nil {
 		return err
 	}
-	if s.header = reader.Header; s.header.Stale != "" && !r.allowStale {
-		return fmt.Errorf("%s; pass --allow-stale to accept a backup that may lack acknowledged writes", s.header.Stale)
+	if stale := reader.Header.Stale; stale != "" && !r.allowStale {
+		return fmt.Errorf("%s; pass --allow-stale to accept a backup that may lack acknowledged writes", stale)
 	}
-	bar := newProgressBar(r.env, "reading the cluster", s.header.Expected)
-	defer bar.finish()
-	for {
-		e, err := reader.Next()
-		if errors.Is(err, io.EOF) {
-			s.header.Expected = reader.Summary.Keys
-			return nil
-		} else if err != nil {
-			return err
-		}
-		s.header.Clock = max(s.header.Clock, uint64(e.Time))
-		if err := s.add(e); err != nil {
-			return invalidRequestError{err}
+	if err := sink.begin(reader.Header); err != nil {
+		return invalidRequestError{err}
+	}
+	bar := newProgressBar(r.env, "reading the cluster", reader.Header.Expected)
+	e, err := reader.Next()
+	for ; err == nil; e, err = reader.Next() {
+		if err = sink.add(e); err != nil {
+			err = invalidRequestError{err}
+			break
 		}
 		bar.increment()
 	}
+	if bar.finish(); !errors.Is(err, io.EOF) {
+		return err
+	}
+	warnIfStale(r.env, reader.Header)
+	return nil
 }
 
-// writeKeys calls write for each key in byte order, shows the progress, and returns the number of keys.
-func (s *snapshot) writeKeys(ctx context.Context, env environment, write func(*core.BackupEntry) error) (keys uint64, err error) {
-	bar := newProgressBar(env, "writing", s.header.Expected)
-	defer bar.finish()
-	err = s.forEach(func(e *core.BackupEntry) error {
-		if ctx.Err() != nil {
-			return errInterrupted
-		}
-		keys++
-		bar.increment()
-		return write(e)
-	})
-	return keys, err
+func warnIfStale(env environment, header backup.Header) {
+	if header.Stale != "" {
+		fmt.Fprintf(env.stderr, "warning: acknowledged writes may be missing: %s\n", printableText(header.Stale))
+	}
 }
 
-// writeBackup downloads the snapshot, and writes it to file as a backup of the cluster.
-func (r snapshotRequest) writeBackup(ctx context.Context, file io.Writer) (*backupFileReport, error) {
+// writeBackup writes the snapshot to out as it arrives.
+func (r snapshotRequest) writeBackup(ctx context.Context, out io.Writer) (*backupFileReport, error) {
 	defer r.client.close()
-	s, err := r.download(ctx)
-	if err != nil {
+	sink := &backupSink{out: out}
+	if err := r.download(ctx, sink); err != nil {
 		return nil, fmt.Errorf("no backup was made: %w", err)
 	}
-	defer s.close()
-	report := &backupFileReport{Header: s.header}
-	report.Scope = backup.ScopeCluster
-	w, err := backup.NewWriter(file, report.Header)
-	if err != nil {
-		return nil, err
+	return &sink.report, sink.writer.Close()
+}
+
+// backupSink writes a backup of the cluster.
+type backupSink struct {
+	out    io.Writer
+	writer *backup.Writer
+	report backupFileReport
+}
+
+func (s *backupSink) begin(header backup.Header) (err error) {
+	s.report = backupFileReport{Header: header}
+	if file, ok := s.out.(partialFile); ok {
+		if err := file.clear(); err != nil {
+			return err
+		}
+	} else if s.writer != nil {
+		return s.writer.Restart(header)
 	}
-	if report.Keys, err = s.writeKeys(ctx, r.env, w.Add); err != nil {
-		return nil, err
+	s.writer, err = backup.NewWriter(s.out, header)
+	return err
+}
+
+func (s *backupSink) add(e core.BackupEntry) error {
+	if e.Deleted {
+		s.report.Deletions++
+	} else {
+		s.report.Keys++
 	}
-	return report, w.Close()
+	return s.writer.Add(&e)
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"container/heap"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +29,7 @@ type entrySorter struct {
 
 	entries []numberedEntry
 	size    int
+	count   uint64   // of all entries, including those in the file
 	file    *os.File // nil until the first run is full
 	ends    []int64  // the offset after each run
 }
@@ -43,7 +45,14 @@ func compareEntries(a, b numberedEntry) int {
 	return cmp.Or(strings.Compare(a.Key, b.Key), b.number-a.number)
 }
 
+func (s *entrySorter) begin(backup.Header) error {
+	s.close()
+	*s = entrySorter{dir: s.dir, limit: s.limit}
+	return nil
+}
+
 func (s *entrySorter) add(e core.BackupEntry) error {
+	s.count++
 	s.entries = append(s.entries, numberedEntry{e, len(s.entries)})
 	if s.size += len(e.Key) + len(e.Value) + sortEntryOverhead; s.size < s.limit {
 		return nil
@@ -130,6 +139,19 @@ func (s *entrySorter) forEach(yield func(*core.BackupEntry) error) error {
 		return fmt.Errorf("cannot read the temporary file: %w", err)
 	}
 	return nil
+}
+
+// writeKeys is like forEach, but shows the progress, and stops when ctx ends.
+func (s *entrySorter) writeKeys(ctx context.Context, env environment, write func(*core.BackupEntry) error) error {
+	bar := newProgressBar(env, "writing", s.count)
+	defer bar.finish()
+	return s.forEach(func(e *core.BackupEntry) error {
+		if ctx.Err() != nil {
+			return errInterrupted
+		}
+		bar.increment()
+		return write(e)
+	})
 }
 
 func (s *entrySorter) close() {

@@ -176,7 +176,7 @@ func TestClusterRestore(t *testing.T) {
 	before, _ := command(t, exitOK, "export", c.url(1))
 	expires := c.request(t, 0, "GET", keysPath+"window", "").Members["expires"]
 	content, summary := command(t, exitOK, "backup", "--cluster", c.addresses[1], "-")
-	if !strings.Contains(summary, "6 keys of cluster") {
+	if !strings.Contains(summary, "6 values of cluster") {
 		t.Errorf("the summary is %q", summary)
 	}
 	for _, damaged := range []string{content[:len(content)-1], strings.Replace(content, "binary", "binarz", 1)} {
@@ -189,7 +189,7 @@ func TestClusterRestore(t *testing.T) {
 	for _, part := range []string{"0/2", "3/2", "1", "1/2x"} {
 		command(t, exitUsage, "restore", "--data-dir", dir, "--part", part, path)
 	}
-	command(t, exitFailed, "restore", "--data-dir", dir, emptyBackup(t, backup.Header{Scope: backup.ScopeStream}))
+	command(t, exitUsage, "restore", "--data-dir", dir, path, file(t, "second", content))
 
 	c.restoreAll(t, 2, map[int][]string{0: {path, "--part=1/2"}, 3: {path, "--part=2/2"}})
 	for i := range c.addresses {

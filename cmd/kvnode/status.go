@@ -83,7 +83,9 @@ type clusterStatus struct {
 
 	Reshard httpnode.ReshardStatus `json:"reshard"`
 
-	PlacementRisks []string `json:"placement-risks,omitempty"`
+	PlacementRisks  []string `json:"placement-risks,omitempty"`
+	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
+	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
 }
 
 // nodeStatus is the status of one member.
@@ -144,6 +146,9 @@ func (s *clusterStatus) aggregateNodeReports() {
 	missing := make(map[string]uint64)
 	for i := range s.Nodes {
 		if status := s.Nodes[i].Status; status != nil {
+			if s.MinRelease == "" {
+				s.MinRelease, s.UpgradeWaitsFor = status.MinRelease, status.UpgradeWaitsFor
+			}
 			for _, member := range status.Members {
 				missing[member.Address] = max(missing[member.Address], member.Unconfirmed)
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/fatih/color"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -72,12 +74,61 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 			return err
 		}
 	}
-	if len(s.PlacementRisks) == 0 {
-		return nil
+	for _, warning := range append(s.upgradeWarnings(), s.PlacementRisks...) {
+		if _, err := fmt.Fprintln(w, alarm.Sprint("warning: "+warning)); err != nil {
+			return err
+		}
 	}
-	_, err := fmt.Fprintf(w, "%s\nEach shard needs replicas in three zones. To spread the members again, reshard with the current count:\n"+
-		"  PUT /key-value-store-shard/reshard {\"shard-count\":%d}\n", alarm.Sprint("warning: "+strings.Join(s.PlacementRisks, "\nwarning: ")), s.Shards)
+	_, err := io.WriteString(w, s.placementAdvice())
 	return err
+}
+
+// upgradeWarnings names the members that have to be upgraded.
+func (s *clusterStatus) upgradeWarnings() (warnings []string) {
+	if len(s.UpgradeWaitsFor) > 0 {
+		warnings = append(warnings, fmt.Sprintf("the upgrade is incomplete, so writes that need a quorum can fail; start %s with release %v",
+			strings.Join(s.UpgradeWaitsFor, ", "), release.Current))
+	}
+	for _, n := range s.Nodes {
+		if n.Status != nil && release.Parse(n.Release) < release.Parse(s.MinRelease) {
+			warnings = append(warnings, fmt.Sprintf("the cluster rejects %s, whose release is too old; upgrade it to %s or later", n.Address, s.MinRelease))
+		}
+	}
+	return warnings
+}
+
+// placementAdvice returns lines that explain how to remove the placement risks, if there are any.
+func (s *clusterStatus) placementAdvice() string {
+	switch {
+	case len(s.PlacementRisks) == 0:
+		return ""
+	case s.canReshardSpreadMembers():
+		return fmt.Sprintf("To spread the members evenly, reshard with the current count:\n  PUT /key-value-store-shard/reshard {\"shard-count\":%d}\n", s.Shards)
+	default:
+		return "To survive such a loss, each shard needs replicas in three zones or regions. Add nodes where they are missing.\n"
+	}
+}
+
+// canReshardSpreadMembers reports whether the cluster has several locations, and the members of some zone or region are
+// unassigned or divided unevenly among the shards.
+func (s *clusterStatus) canReshardSpreadMembers() bool {
+	zones, regions := map[view.Location][]int{}, map[view.Location][]int{} // members by shard; index 0 is for none
+	count := func(in map[view.Location][]int, l view.Location, shard string) {
+		if in[l] == nil {
+			in[l] = make([]int, s.Shards+1)
+		}
+		if id, _ := strconv.Atoi(shard); id >= 0 && id <= s.Shards {
+			in[l][id]++
+		}
+	}
+	for _, n := range s.Nodes {
+		if n.State != "invited" && n.State != "leaving" {
+			count(zones, view.Location{Region: n.Region, Zone: n.Zone}, n.Shard)
+			count(regions, view.Location{Region: n.Region}, n.Shard)
+		}
+	}
+	all := slices.AppendSeq(slices.Collect(maps.Values(zones)), maps.Values(regions))
+	return len(zones) > 1 && s.Shards > 0 && slices.ContainsFunc(all, func(n []int) bool { return n[0] > 0 || slices.Max(n[1:]) > slices.Min(n[1:])+1 })
 }
 
 // formatReshardProgress describes the progress of the last reshard.

@@ -171,6 +171,20 @@ func TestTable(t *testing.T) {
 	}
 }
 
+func TestStatusNamesOutdatedNodes(t *testing.T) {
+	for want, upgraded := range map[string]*httpnode.Status{
+		"start old:1 with release":                                     {Release: "0.5.0", MinRelease: "0.4.0", UpgradeWaitsFor: []string{"old:1"}},
+		"rejects old:1, whose release is too old; upgrade it to 0.5.0": {Release: "0.5.0", MinRelease: "0.5.0"},
+	} {
+		s := &clusterStatus{Cluster: "1", Nodes: []nodeStatus{{Address: "old:1", Status: &httpnode.Status{Release: "0.4.0"}}, {Address: "new:1", Status: upgraded}}}
+		s.aggregateNodeReports()
+		var out strings.Builder
+		if err := printStatus(&out, s, false); err != nil || !strings.Contains(out.String(), want) || strings.Count(out.String(), "warning:") != 1 {
+			t.Errorf("want one warning with %q, got %v\n%s", want, err, &out)
+		}
+	}
+}
+
 // TestDebugAddress fetches profiles, and checks the warning for an address that is not on the loopback.
 func TestDebugAddress(t *testing.T) {
 	addresses, err := freeAddresses(1)

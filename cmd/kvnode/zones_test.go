@@ -68,3 +68,20 @@ func TestZones(t *testing.T) {
 		<-resharded
 	}
 }
+
+func TestReshardAdvice(t *testing.T) {
+	// Each member is a zone and a shard.
+	for members, want := range map[string]bool{
+		"a1 a1 a2 a2": false, "a1 a1 a1 a1 a2 a2 a": false, "a1 b1 a2 b2": false, "a1 a1 b1 a2 b2 b2": false,
+		"a1 a1 b2 b2": true, "a1 b1 a2 b2 c c": true,
+	} {
+		s := &clusterStatus{Cluster: "1", Shards: 2, PlacementRisks: []string{"a risk"}}
+		for member := range strings.FieldsSeq(members) {
+			s.Nodes = append(s.Nodes, nodeStatus{Zone: member[:1], Shard: member[1:]})
+		}
+		var out strings.Builder
+		if err := printStatus(&out, s, false); err != nil || strings.Contains(out.String(), "/reshard") != want {
+			t.Errorf("%s: want advice to reshard: %v; got %v\n%s", members, want, err, &out)
+		}
+	}
+}

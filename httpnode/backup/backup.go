@@ -5,8 +5,9 @@
 //	block…
 //
 // A block consists of a length (4 bytes, big-endian), a payload of that length, and the XXH64 of all preceding bytes
-// of the file (8 bytes). The first byte of a payload is its kind: h for the header (once, first), e for entries, and
+// of the file (8 bytes). The first byte of a payload is its kind: h for the header (first), e for entries, and
 // t for the summary (once, last). This detects files that are truncated, corrupt or spliced together.
+// In a backup of a cluster, a further header cancels all blocks before it.
 package backup
 
 import (
@@ -14,11 +15,12 @@ import (
 	"time"
 )
 
-// Format is the newest version of the backup file format. Each file is written with the oldest version that can
-// represent its contents.
+// Format is the newest version of the file format for backups of a node. Each file is written with the oldest version
+// that can represent its contents.
 const (
-	Format      = 2 // adds expiring keys
-	firstFormat = 1
+	Format        = 2 // adds expiring keys
+	firstFormat   = 1
+	clusterFormat = 3 // for ScopeCluster, which earlier releases would restore by timestamp
 )
 
 const magic = "Sequitur backup, format "
@@ -43,6 +45,10 @@ var (
 	ErrDamaged = errors.New("backup: the file is corrupt or truncated")
 )
 
+// ErrRestarted is returned by Reader.Next where a backup of a cluster has started over. The caller must discard the
+// entries that it has read, and can then continue to read.
+var ErrRestarted = errors.New("backup: the snapshot starts over")
+
 // Header describes the origin of a backup.
 type Header struct {
 	Cluster  string    `json:"cluster"`      // "" if the node belonged to no cluster
@@ -65,11 +71,10 @@ type Scope string
 // The scopes.
 const (
 	ScopeNode    Scope = ""        // the keys and deletions of one node; the latest timestamp of a key wins
-	ScopeCluster Scope = "cluster" // a consistent snapshot of all shards, with one entry for each existing key
-	ScopeStream  Scope = "stream"  // such a snapshot as a node sends it; the last entry of a key wins, whatever its timestamp
+	ScopeCluster Scope = "cluster" // a consistent snapshot of all shards; the last entry of a key wins, whatever its timestamp
 )
 
-// ErrorTrailer is the HTTP trailer in which a node explains why a ScopeStream is incomplete.
+// ErrorTrailer is the HTTP trailer in which a node explains why a snapshot of the cluster is incomplete.
 const ErrorTrailer = "X-Snapshot-Error"
 
 // Summary counts the entries of a backup.

@@ -47,8 +47,8 @@ func NewReader(from io.Reader) (*Reader, error) {
 	switch {
 	case err != nil || format < 1:
 		return nil, fmt.Errorf("%w: the first line is %q", ErrForeign, first)
-	case format > Format:
-		return nil, fmt.Errorf("%w: the file has format %d, this release reads format %d", ErrNewer, format, Format)
+	case format > clusterFormat:
+		return nil, fmt.Errorf("%w: the file has format %d, this release reads format %d", ErrNewer, format, clusterFormat)
 	}
 	kind, payload, err := r.readBlock()
 	if err == nil && (kind != headerBlock || json.Unmarshal(payload, &r.Header) != nil) {
@@ -58,8 +58,8 @@ func NewReader(from io.Reader) (*Reader, error) {
 	return r, err
 }
 
-// Next returns the next entry, or io.EOF after the last entry of an intact backup. Other errors are ErrDamaged and
-// those of the underlying reader.
+// Next returns the next entry, or io.EOF after the last entry of an intact backup. Other errors are ErrRestarted,
+// ErrDamaged and those of the underlying reader.
 func (r *Reader) Next() (core.BackupEntry, error) {
 	for r.rest.Remaining() == 0 {
 		kind, payload, err := r.readBlock()
@@ -68,6 +68,12 @@ func (r *Reader) Next() (core.BackupEntry, error) {
 			return core.BackupEntry{}, err
 		case kind == entriesBlock:
 			r.rest = codec.NewReader(payload)
+		case kind == headerBlock && r.Header.Scope == ScopeCluster:
+			r.Header, r.Summary = Header{Expiring: true}, Summary{}
+			if json.Unmarshal(payload, &r.Header) != nil || r.Header.Scope != ScopeCluster {
+				return core.BackupEntry{}, damagedErrorf("a header block is not valid")
+			}
+			return core.BackupEntry{}, ErrRestarted
 		case kind == summaryBlock:
 			return core.BackupEntry{}, r.checkSummary(payload)
 		default:

@@ -23,7 +23,9 @@ type Writer struct {
 func NewWriter(to io.Writer, header Header) (*Writer, error) {
 	w := &Writer{to: to, sum: xxhash.New()}
 	format := firstFormat
-	if header.Expiring {
+	if header.Scope == ScopeCluster {
+		format = clusterFormat
+	} else if header.Expiring {
 		format = Format
 	}
 	first := fmt.Appendf(nil, "%s%d\n", magic, format)
@@ -31,11 +33,19 @@ func NewWriter(to io.Writer, header Header) (*Writer, error) {
 	if _, err := to.Write(first); err != nil {
 		return nil, err
 	}
-	if err := w.writeJSONBlock(headerBlock, header); err != nil {
+	if err := w.Restart(header); err != nil {
 		return nil, err
 	}
-	w.beginBlock(entriesBlock)
 	return w, nil
+}
+
+// Restart cancels all entries so far, and replaces the header. It is for output that cannot be truncated, and requires
+// ScopeCluster.
+func (w *Writer) Restart(header Header) error {
+	err := w.writeJSONBlock(headerBlock, header)
+	w.beginBlock(entriesBlock)
+	w.summary = Summary{}
+	return err
 }
 
 // Add appends an entry.
