@@ -12,6 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -26,7 +27,9 @@ type backupImporter struct {
 	submit func(RequestID, BackupEntry) // starts a write; the result is delivered later
 
 	inProgress bool   // all import records were written, and some imports are not done
-	total      uint64 // number of imports in the restore
+	total      uint64 // number of keys in the restore; a snapshot begins with further imports
+	snapshot   bool   // the backup is of a whole cluster
+	awaited    bool   // this member is Restoring in the configuration; the restore stays in progress until that ends
 	pending    []pendingImport
 	failed     []pendingImport // to be retried
 	active     int             // number in flight
@@ -85,7 +88,7 @@ func (i *backupImporter) startImportBatch() {
 		i.submit(importIDFlag|RequestID(next.number), next.BackupEntry)
 	}
 	i.waitFor = i.latestPosition()
-	if i.remainingCount() == 0 {
+	if i.remainingCount() == 0 && !i.awaited {
 		i.addRecord(recordImport, nil, nil)
 		i.log("restore complete: the cluster has all %d keys of the backup, or newer versions of them", i.total)
 		i.inProgress, i.total, i.pending, i.failed = false, 0, nil, nil
@@ -139,7 +142,42 @@ func (i *backupImporter) persistUnfinishedImports() {
 		r := ImportRecord(p.number, &p.BackupEntry)
 		i.addRecord(recordImport, r.Key[1:], r.Value)
 	}
-	i.addRecord(recordImport, nil, codec.AppendUint(nil, i.total))
+	count := codec.AppendUint(nil, i.total)
+	if i.snapshot {
+		i.requireSchema(shardLogSchema)
+		count = codec.AppendBool(count, true)
+	}
+	i.addRecord(recordImport, nil, count)
+}
+
+// reportRestored proposes that the cluster stop waiting for this node's imports, once they are durable. A node
+// that has lost its disk has no restore in progress, so the cluster keeps waiting.
+func (l *configLog) reportRestored() {
+	if l.imports.awaited && l.imports.canStartImports() && l.imports.remainingCount() == 0 {
+		l.proposeAnywhere(view.Restored{Life: l.identity.Life})
+	}
+}
+
+// updateRestoreWait derives restoreWait from a new configuration. When the wait ends, this node may still lack imports
+// that its siblings have.
+func (m *Machine) updateRestoreWait() {
+	m.imports.awaited = m.configuration.Members[m.self].Restoring
+	if address := m.configuration.RestoringMember(); address != "" {
+		m.restoreWait = "The cluster serves no keys until " + address + " has restored its backup"
+	} else if m.restoreWait != "" {
+		m.restoreWait = ""
+		m.beginCatchUp(m.mono + m.config.SuspectAfter)
+	}
+}
+
+// RestoringMember returns the address of a member that is known to be importing a backup, or "" if there is none.
+func (m *Machine) RestoringMember() string {
+	for i := range m.peers {
+		if m.configuration.Members[i].Restoring || m.peers[i].restoring || i == m.self && m.imports.inProgress {
+			return m.addressOf(i)
+		}
+	}
+	return ""
 }
 
 // checkActiveCount returns an error if the count of imports in flight differs from the number of imports among calls.
@@ -236,6 +274,14 @@ func EndOfImportRecords(n uint64) []Record { return endOfBackupRecords(n, firstS
 // EndOfImportRecordsWithTTL is like EndOfImportRecords, for a backup in which some keys may have a TTL. Releases that
 // do not support TTLs reject these records.
 func EndOfImportRecordsWithTTL(n uint64) []Record { return endOfBackupRecords(n, expiringSchema) }
+
+// EndOfSnapshotImportRecords is like EndOfImportRecordsWithTTL, for the backup of a whole cluster. A cluster that the node
+// bootstraps serves no keys until the imports are done. Only the last n imports count as keys in the progress.
+func EndOfSnapshotImportRecords(n uint64) []Record {
+	records := endOfBackupRecords(n, shardLogSchema)
+	records[1].Value = codec.AppendBool(records[1].Value, true)
+	return records
+}
 
 func endOfBackupRecords(n, schema uint64) []Record {
 	return []Record{

@@ -12,7 +12,7 @@ import (
 // startSeekingCluster starts looking for a cluster to join or to bootstrap.
 func (m *Machine) startSeekingCluster(earlierVote view.BootstrapProposal) {
 	self := m.identity
-	self.Location = m.config.Location
+	self.Location, self.Restoring = m.config.Location, m.imports.inProgress && m.imports.snapshot
 	m.stage, m.bootstrapper = stageSeeking, forming.New(self, m.config.View, m.config.ShardCount, earlierVote)
 }
 
@@ -118,7 +118,7 @@ func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
 			w.Decides, w.Missing = m.raft.majorityStatus()
 		}
 	} else if m.stage == stageSeeking {
-		w.Location = m.bootstrapper.Location()
+		m.bootstrapper.ExtendWelcome(w)
 	}
 	m.out.Sends = append(m.out.Sends, OutgoingMessage{To: hello.Address, After: max(m.incarnationSavedAt, m.latestPosition()), Message: message})
 	m.discovery.addHelloSender(hello.Address)

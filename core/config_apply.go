@@ -79,6 +79,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	if m.catchingUp && (old == nil || old.Epoch != next.Epoch) {
 		m.beginCatchUp(m.catchUpBy) // start again: transfers and durability reports are valid only within one epoch
 	}
+	m.updateRestoreWait()
 	m.rerouteWaitingCalls()
 	m.transfers.fetchMissingData()
 }

@@ -26,7 +26,7 @@ func (e *nodeEnv) recordWindow(brief bool) time.Duration {
 	return e.config.RepeatWindow
 }
 
-const reused = "The id is that of another write" + nothingWritten
+const reused = "The idempotency key was already used for a different write; use a new one" + nothingWritten
 
 // newReceipt returns the version that stores the effect of the call c, which was executed at the time t.
 func newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration) store.Version {

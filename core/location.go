@@ -7,10 +7,14 @@ import (
 
 // reportLocation proposes this node's zone and region to the configuration log, if the configuration has others.
 func (l *configLog) reportLocation() {
-	if !l.configuration.HasShardLogs() || l.configuration.Members[l.self].Location == l.config.Location {
-		return
+	if l.configuration.HasShardLogs() && l.configuration.Members[l.self].Location != l.config.Location {
+		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location})
 	}
-	if entry := (view.Locate{Life: l.identity.Life, Location: l.config.Location}); !l.proposeEntry(entry) && !l.IsLeader() {
+}
+
+// proposeAnywhere proposes entry, through a peer if this node knows no leader.
+func (l *configLog) proposeAnywhere(entry view.Entry) {
+	if !l.proposeEntry(entry) && !l.IsLeader() {
 		l.proposeViaPeer(entry)
 	}
 }

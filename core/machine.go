@@ -77,6 +77,7 @@ type Machine struct {
 	disk            diskHangDetector
 	dueAt           time.Duration // the last Output.WakeAt; zero before the first step
 	pauseDelayUntil time.Duration // client writes wait until then after a pause
+	restoreWait     string        // the reason for rejecting requests for keys while the cluster is restored, or ""
 	catchingUp      bool          // this node was away, and may have missed writes
 	catchUpBy       time.Duration // writes wait for the catch-up until then
 	resumedAt       uint64        // serial.Counter at the end of the last long pause

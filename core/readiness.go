@@ -15,6 +15,8 @@ func (m *Machine) NotReadyReason() string {
 		return reason
 	}
 	switch {
+	case m.restoreWait != "":
+		return m.restoreWait
 	case m.isCopyingOwnShard():
 		return "This node is copying its shard from other nodes"
 	case m.diskHangs:

@@ -93,7 +93,7 @@ func (m *Machine) validateRestoredState() error {
 		addresses := make([]string, len(m.restoredVote.Founders))
 		for i, f := range m.restoredVote.Founders {
 			if addresses[i] = f.Address; f.Life == own.Life {
-				own.Location = f.Location // it keeps the location of its vote until the bootstrap
+				own.Location, own.Restoring = f.Location, f.Restoring // it keeps those of its vote until the bootstrap
 			}
 		}
 		count := m.restoredVote.ShardCount
@@ -164,6 +164,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	case recordImport:
 		if len(record.Key) == 1 {
 			m.imports.inProgress, m.imports.total = true, r.Uint()
+			m.imports.snapshot = r.Remaining() > 0 && r.Bool()
 		} else {
 			m.imports.pending = append(m.imports.pending, pendingImport{number: id.Fixed64(), BackupEntry: ReadBackupEntry(&r)})
 		}

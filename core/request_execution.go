@@ -33,6 +33,10 @@ func (m *Machine) handleClientRequest(r *Request) {
 		m.respondToClusterQuery(c, r.Shard)
 		return
 	}
+	if m.restoreWait != "" {
+		m.respond(c, callResult{status: wire.StatusForming, reason: m.restoreWait})
+		return
+	}
 	if r.Op.Writes() && m.configuration.Members[m.self].Leaving {
 		m.respond(c, callResult{status: wire.StatusForming, reason: reasonLeaving})
 		return
@@ -59,6 +63,9 @@ func (m *Machine) handleClientRequest(r *Request) {
 // importKey starts the write of one key from a backup.
 func (m *Machine) importKey(id RequestID, s BackupEntry) {
 	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, importTime: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timerIndex: -1, waitIndex: -1}
+	if m.restoreWait != "" {
+		m.current.copies = CopiesMajority // the first commands must see the key
+	}
 	if s.Deleted {
 		m.current.op = wire.OpDelete
 	}

@@ -40,8 +40,9 @@ func describeSaved(saved *core.BackupEntry) string {
 	return text + " at " + clockText(saved.Time)
 }
 
-// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [max-waiting-bytes=N] [manual] [cut]: boots a node
-// with backups to import; with cut, only half of the restore's records were written.
+// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [max-waiting-bytes=N] [manual] [cut] [snapshot]:
+// boots a node with backups to import; with cut, only half of the restore's records were written. With snapshot, they
+// count as the backup of a whole cluster.
 func (s *script) cmdRestore(d directive) {
 	name := d.word(0)
 	var units [][]core.Record
@@ -50,7 +51,11 @@ func (s *script) cmdRestore(d directive) {
 			units = append(units, []core.Record{core.ImportRecord(uint64(len(units)+1), &s.saved[label][i])})
 		}
 	}
-	units = append(units, core.EndOfImportRecords(uint64(len(units))))
+	end := core.EndOfImportRecords
+	if d.has("snapshot") {
+		end = core.EndOfSnapshotImportRecords
+	}
+	units = append(units, end(uint64(len(units))))
 	if d.has("cut") {
 		units = units[:len(units)/2]
 	}

@@ -145,7 +145,7 @@ func (m *Machine) Stats() Stats {
 		ClockLead: m.clocks.hybridClockLead(),
 	}
 	if m.imports.inProgress {
-		f.Restored, f.ToRestore = m.imports.total-m.imports.remainingCount(), m.imports.total
+		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total
 		if f.RestoreError = m.imports.failure; m.readOnly {
 			f.RestoreError = m.describeOutOfSpace(m.self)
 		}

@@ -44,7 +44,8 @@ type writeConcernTracker struct {
 // write for its write concern. It reports whether it did. A deletion that found nothing waits too: a client that
 // retries a deletion needs to know that the key will stay deleted.
 func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult) (waits bool) {
-	if c.copies == CopiesOne || c.state == callAwaitingReplicas || r.status > wire.StatusDeleted {
+	repeated := c.isImport() && r.status == wire.StatusAnswered
+	if c.copies == CopiesOne || c.state == callAwaitingReplicas || r.status > wire.StatusDeleted && !repeated {
 		return false
 	}
 	if c.copies == CopiesMajority && r.isWrite() && cf.isCommitQuorumAMajority(c, r.dot) {
@@ -96,7 +97,7 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	if writer != nil {
 		c.writer = writer.Life
 	}
-	found := c.writer == 0 && (r.status == wire.StatusNotFound || c.condition.Asked) // an earlier deletion, or a write of a shard log
+	found := c.writer == 0 && (r.status == wire.StatusNotFound || c.condition.Asked || c.isImport()) // an earlier deletion or import, or a write of a shard log
 	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
 	owners, ownersHave := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving, 0

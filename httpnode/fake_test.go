@@ -177,3 +177,5 @@ func heartbeat(n uint64) *wire.Message {
 }
 
 func (*fakeMachine) LogStatus() consensus.Status { return consensus.Status{} }
+
+func (*fakeMachine) RestoringMember() string { return "" }

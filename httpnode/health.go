@@ -49,8 +49,11 @@ func (n *Node) notReadyReason() (text string) {
 	if n.leaving.Load() {
 		return errorTextForClient(errClosed)
 	}
-	n.engine.inspectMachine(func(m stateMachine) { text = cmp.Or(n.engine.rejectedByPeers(m), m.NotReadyReason()) })
-	return cmp.Or(text, n.restoreProgressMessage())
+	progress := n.restoreProgressMessage()
+	n.engine.inspectMachine(func(m stateMachine) {
+		text = cmp.Or(n.engine.rejectedByPeers(m), m.NotServingReason(), progress, m.NotReadyReason())
+	})
+	return text
 }
 
 // serveReadiness serves the readiness probe, /readyz. It responds with 200 if the node is ready, and otherwise with 503
@@ -66,8 +69,7 @@ func (n *Node) serveReadiness(w http.ResponseWriter, r *http.Request, _ httprout
 	}
 }
 
-// restoreProgressMessage describes the progress of a restore, or returns "" if none is running. During a restore
-// clients are served, but keys may be missing.
+// restoreProgressMessage describes the progress of a restore, or returns "" if none is running.
 func (n *Node) restoreProgressMessage() (text string) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if f := m.Stats(); f.ToRestore > 0 {

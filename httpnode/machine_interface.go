@@ -16,6 +16,7 @@ type stateMachine interface {
 	Configuration() *view.Configuration
 	NotServingReason() string
 	NotReadyReason() string
+	RestoringMember() string
 	CanExit() bool
 	UnreplicatedWarning() string
 	RejoinWarning() string

@@ -103,7 +103,18 @@ func (s *clusterSnapshot) read(ctx context.Context, emit func([]wire.Entry) erro
 	if p.MayLackDependencies() {
 		return errSnapshotOutdated
 	}
-	return nil
+	return s.engine.checkNoRestore()
+}
+
+// checkNoRestore returns an error while any member imports a backup. Imports have no dependencies, so a snapshot could
+// hold any subset of them.
+func (e *engine) checkNoRestore() (err error) {
+	e.inspectMachine(func(m stateMachine) {
+		if address := m.RestoringMember(); address != "" {
+			err = fmt.Errorf("%s is restoring a backup, so a snapshot would be incomplete; wait until that node is ready", address)
+		}
+	})
+	return err
 }
 
 // readRound adds the next part of each shard to p, and reports whether it belongs to the scan of all keys.

@@ -48,6 +48,9 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	}
 	e, prefix := h.node.engine, snapshotKeyPrefix(r, params)
 	reason, c := e.notServingReason(), e.currentConfiguration()
+	if err := e.checkNoRestore(); err != nil {
+		reason = err.Error()
+	}
 	if reason != "" || c == nil {
 		writeUnavailable(w, r, reason)
 		return
@@ -66,7 +69,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 
 	header := backup.Header{
 		Scope: backup.ScopeCluster, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
-		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true, Stale: h.node.restoreProgressMessage(),
+		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true,
 	}
 	stats := e.snapshotStats()
 	if header.Expected = stats.Keys * uint64(len(c.Shards)); header.Expected > largeSnapshotKeys && stats.Tombstones > 0 {

@@ -53,5 +53,15 @@ func TestTooLittleMemory(t *testing.T) {
 	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool {
 		return strings.Contains(fmt.Sprint(r.Members["error"]), "The memory of "+c.addresses[0]+" is full")
 	})
+	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, " of 100 keys") })
+
+	// The stalled restore also stops another node.
+	other := loopbackAddresses(t, 1)[0]
+	start(t, other, "SOCKET_ADDRESS="+other, "VIEW="+c.addresses[0])
+	for _, path := range []string{"/readyz", "/startupz", keysPath + "0", "/key-value-store-keys", "/sequitur/snapshot"} {
+		c.client.PollUntil(t, time.Minute, "http://"+other, path, func(r api.Response) bool {
+			return r.Status == 503 && strings.Contains(r.Text, c.addresses[0]) && strings.Contains(r.Text, " backup")
+		})
+	}
 	wantAllKeys()
 }

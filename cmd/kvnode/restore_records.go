@@ -24,10 +24,10 @@ type importWriter struct {
 
 // writeFiles writes the entries of validated files, and completes the directory.
 func (w *importWriter) writeFiles(ctx context.Context, env environment, files []*backupFileReport) error {
-	var clock hlc.Time
+	clock, snapshot := hlc.Time(0), false
 	for _, f := range files {
 		if f.Scope == backup.ScopeCluster {
-			clock = max(clock, hlc.Time(f.Clock), f.newest)
+			clock, snapshot = max(clock, hlc.Time(f.Clock), f.newest), true
 		}
 	}
 	for _, marker := range clockMarkers(clock) {
@@ -41,10 +41,12 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, files []
 		}
 	}
 	end := core.EndOfImportRecords
-	if w.expiring {
+	if snapshot {
+		end = core.EndOfSnapshotImportRecords
+	} else if w.expiring {
 		end = core.EndOfImportRecordsWithTTL
 	}
-	for _, r := range end(w.records) {
+	for _, r := range end(w.entries) {
 		if err := w.filling.Add(r); err != nil {
 			return err
 		}

@@ -21,7 +21,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
-	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 var backupCount = flag.Int("backups", 15, "number of backups that TestClusterBackupUnderFaults takes")
@@ -193,10 +192,9 @@ func TestClusterRestore(t *testing.T) {
 
 	c.restoreAll(t, 2, map[int][]string{0: {path, "--part=1/2"}, 3: {path, "--part=2/2"}})
 	for i := range c.addresses {
-		c.until(t, 20*time.Second, i, "/readyz", func(api.Response) bool { // until the imports are replicated
-			after, _ := command(t, exitOK, "export", c.url(i))
-			return after == before
-		})
+		if after, _ := command(t, exitOK, "export", c.url(i)); after != before {
+			t.Errorf("node %d is ready with\n%swant\n%s", i+1, after, before)
+		}
 	}
 	if r := c.request(t, 0, "GET", keysPath+"window", ""); expires == nil || r.Members["expires"] != expires {
 		t.Errorf("got %v, want the expiry time %v", r, expires)

@@ -61,7 +61,7 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 			f.peers[i] = peer{member: p, known: true, view: addresses, shardCount: voted.ShardCount}
 		}
 		if p.Life == self.Life { // votes with two locations could form two clusters
-			self.Location = p.Location
+			self.Location, self.Restoring = p.Location, p.Restoring
 		}
 	}
 	f.peers[f.self] = peer{member: self, known: true, view: addresses, shardCount: shardCount, vote: voted}
@@ -71,13 +71,12 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 // Peers returns the sorted addresses of all initial members, including this node.
 func (f *Bootstrapper) Peers() []string { return f.view }
 
-// Location returns the location for this node's Welcome messages. It is zero if the node is joining a cluster, whose
-// members may run release 0.4.0.
-func (f *Bootstrapper) Location() view.Location {
-	if f.JoinStatusMessage() != "" {
-		return view.Location{}
+// ExtendWelcome sets the fields of w that only a bootstrap needs, unless the node is joining a cluster, whose members may
+// run release 0.4.0.
+func (f *Bootstrapper) ExtendWelcome(w *wire.Welcome) {
+	if self := &f.peers[f.self].member; f.JoinStatusMessage() == "" {
+		w.Location, w.Restoring = self.Location, self.Restoring
 	}
-	return f.peers[f.self].member.Location
 }
 
 // NewHello returns the Hello message that asks the peer at index to identify itself. challenge is a new, nonzero nonce
@@ -112,7 +111,7 @@ func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.We
 		return !w.Formed
 	}
 	p.challenge = 0
-	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location}
+	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location, Restoring: w.Restoring}
 	p.known, p.mismatched = true, view.InitialMember{}
 	p.view, p.viewDiffers, p.shardCount = w.View, !SameView(w.View, f.view), w.ShardCount
 	p.formed, p.hasQuorum, p.missingVoters = w.Formed, w.Decides, w.Missing

@@ -28,10 +28,11 @@ type SecretShare [16]byte
 // InitialMember is one of the first nodes of a cluster: an address, the incarnation that responded there, and its share
 // of the secret.
 type InitialMember struct {
-	Address  string
-	Life     IncarnationID
-	Key      SecretShare
-	Location Location
+	Address   string
+	Life      IncarnationID
+	Key       SecretShare
+	Location  Location
+	Restoring bool // see Member.Restoring
 }
 
 // BootstrapProposal holds the bootstrap parameters, which determine the first configuration. All initial members must
@@ -53,6 +54,10 @@ func (f BootstrapProposal) hasLocations() bool {
 	return slices.ContainsFunc(f.Founders, func(m InitialMember) bool { return m.Location != Location{} })
 }
 
+func (f BootstrapProposal) hasRestores() bool {
+	return slices.ContainsFunc(f.Founders, func(m InitialMember) bool { return m.Restoring })
+}
+
 // AppendBootstrapProposal appends the canonical encoding of f.
 func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 	if f.MinRelease != 0 { // the zero is an invalid shard count, so release 0.4.0 rejects the proposal
@@ -65,10 +70,14 @@ func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 		buf = codec.AppendFixed64(buf, uint64(m.Life))
 		buf = append(buf, m.Key[:]...)
 	}
-	if f.hasLocations() {
+	restores := f.hasRestores()
+	if restores || f.hasLocations() {
 		for _, m := range f.Founders {
 			buf = AppendLocation(buf, m.Location)
 		}
+	}
+	for i := 0; restores && i < len(f.Founders); i++ {
+		buf = codec.AppendBool(buf, f.Founders[i].Restoring)
 	}
 	return buf
 }
@@ -96,7 +105,11 @@ func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
 	for i := 0; located && i < len(f.Founders); i++ {
 		f.Founders[i].Location = ReadLocation(r)
 	}
-	if f.ShardCount == 0 || len(f.Founders) == 0 || located != f.hasLocations() {
+	restores := located && r.Remaining() > 0
+	for i := 0; restores && i < len(f.Founders); i++ {
+		f.Founders[i].Restoring = r.Bool()
+	}
+	if f.ShardCount == 0 || len(f.Founders) == 0 || restores != f.hasRestores() || located != (restores || f.hasLocations()) {
 		r.Fail()
 	}
 	return f
@@ -128,7 +141,7 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 	spreadShards(locations, homes, len(homes), f.ShardCount)
 	for i, m := range f.Founders {
 		home := homes[i]
-		c.Members[i] = Member{Address: m.Address, Location: m.Location, Life: m.Life, Joined: 1}
+		c.Members[i] = Member{Address: m.Address, Location: m.Location, Life: m.Life, Joined: 1, Restoring: m.Restoring}
 		c.Assignments[i] = Assignment{
 			Replica: causal.ReplicaID(i + 1), Life: m.Life, Shard: home, Slots: c.Layout.SlotsOf(home),
 			Born: 1, Since: 1, Stage: Serving,
@@ -140,4 +153,25 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 	c.Tokens = token.NewCodec(c.Cluster, c.Secret)
 	c.computeDerivedFields()
 	return c
+}
+
+// RestoringMember returns the address of a member that is Restoring, or "" if there is none.
+func (c *Configuration) RestoringMember() string {
+	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Restoring }); i >= 0 {
+		return c.Members[i].Address
+	}
+	return ""
+}
+
+// Restored is the log entry in which a member that is Restoring reports that it has nothing left to import.
+type Restored struct{ Life IncarnationID }
+
+func (e Restored) apply(c *pendingConfig) Outcome {
+	i := c.MemberOf(e.Life)
+	if i < 0 || !c.Members[i].Restoring {
+		return Outcome{}
+	}
+	c.Members[i].Restoring = false
+	c.startEpoch()
+	return Outcome{Result: Done}
 }

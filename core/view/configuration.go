@@ -51,6 +51,7 @@ type Member struct {
 	Life        IncarnationID // its incarnation; zero if it is invited but has not joined
 	Joined      uint64        // index of the log entry that made it a member
 	Leaving     bool          // it will be removed once it has handed over its data and has no vote
+	Restoring   bool          // the cluster was created from a snapshot, which this member has yet to import
 	Unseated    bool          // it is Leaving, and no longer votes in the log
 	LastRequest uint64        // number of this incarnation's last administrative request
 	LastOutcome Outcome       // outcome of that request

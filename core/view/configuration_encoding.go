@@ -13,17 +13,25 @@ const (
 	configurationVersion = 1
 	shardLogsVersion     = 2 // adds MinRelease, UpgradedAt and Logs
 	locationsVersion     = 3 // adds the locations of the members; used only if there are any
+	restoringVersion     = 4 // adds Member.Restoring; used only while it is set
 )
+
+func (c *Configuration) encodingVersion() byte {
+	switch {
+	case c.RestoringMember() != "":
+		return restoringVersion
+	case c.HasLocations():
+		return locationsVersion
+	case c.MinRelease != 0:
+		return shardLogsVersion
+	}
+	return configurationVersion
+}
 
 // AppendConfiguration appends the canonical encoding of c, for log snapshots and for peers. The encoding has
 // everything that Apply depends on, including the cluster's secret.
 func AppendConfiguration(buf []byte, c *Configuration) []byte {
-	version := byte(configurationVersion)
-	if c.HasLocations() {
-		version = locationsVersion
-	} else if c.MinRelease != 0 {
-		version = shardLogsVersion
-	}
+	version := c.encodingVersion()
 	buf = append(buf, version)
 	buf = codec.AppendFixed64(buf, uint64(c.Cluster))
 	buf = codec.AppendUint(buf, c.Index)
@@ -65,8 +73,10 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	for i := range c.Logs {
 		buf = appendShardLog(buf, &c.Logs[i])
 	}
-	for i := 0; version == locationsVersion && i < len(c.Members); i++ {
-		buf = AppendLocation(buf, c.Members[i].Location)
+	for i := 0; version >= locationsVersion && i < len(c.Members); i++ {
+		if buf = AppendLocation(buf, c.Members[i].Location); version == restoringVersion {
+			buf = codec.AppendBool(buf, c.Members[i].Restoring)
+		}
 	}
 	return buf
 }
@@ -74,7 +84,7 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 // ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
 // the reader has failed.
 func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
-	if version := r.Byte(); version < configurationVersion || version > locationsVersion {
+	if version := r.Byte(); version < configurationVersion || version > restoringVersion {
 		r.Fail()
 	}
 	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
@@ -124,10 +134,10 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 			c.Logs = append(c.Logs, readShardLog(r))
 		}
 	}
-	for i := 0; version == locationsVersion && i < len(c.Members); i++ {
-		c.Members[i].Location = ReadLocation(r)
+	for i := 0; version >= locationsVersion && i < len(c.Members); i++ {
+		c.Members[i].Location, c.Members[i].Restoring = ReadLocation(r), version == restoringVersion && r.Bool()
 	}
-	if r.Err() == nil && (!c.isConsistent() || c.HasLocations() != (version == locationsVersion)) {
+	if r.Err() == nil && (!c.isConsistent() || version != c.encodingVersion()) {
 		r.Fail()
 	}
 	if r.Err() != nil {

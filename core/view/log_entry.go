@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade or Locate. An
-// entry only records a request or an observation. Configuration.Apply computes the changes that follow from it.
+// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate or
+// Restored. An entry only records a request or an observation. Configuration.Apply computes the changes that follow.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -98,6 +98,7 @@ const (
 	kindSeal      = 10
 	kindUpgrade   = 11
 	kindLocate    = 12
+	kindRestored  = 13
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -113,6 +114,7 @@ func (e Expel) kind() byte        { return kindExpel }
 func (e Seal) kind() byte         { return kindSeal }
 func (e Upgrade) kind() byte      { return kindUpgrade }
 func (e Locate) kind() byte       { return kindLocate }
+func (e Restored) kind() byte     { return kindRestored }
 
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
@@ -135,6 +137,8 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = Seal{Final: causal.Dot{Replica: readReplica(r), Seq: r.Uint()}, Time: hlc.Time(r.Uint())}
 	case kindUpgrade:
 		e = Upgrade{Release: readRelease(r), Epoch: r.Uint(), Time: hlc.Time(r.Uint())}
+	case kindRestored:
+		e = Restored{Life: IncarnationID(r.Fixed64())}
 	case kindLocate:
 		e = Locate{Life: IncarnationID(r.Fixed64()), Location: ReadLocation(r)}
 	case kindReport:
@@ -211,6 +215,8 @@ func (e Seal) append(buf []byte) []byte {
 func (e Upgrade) append(buf []byte) []byte {
 	return codec.AppendUint(codec.AppendUint(codec.AppendUint(buf, uint64(e.Release)), e.Epoch), uint64(e.Time))
 }
+
+func (e Restored) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
 
 func (e Locate) append(buf []byte) []byte {
 	return AppendLocation(codec.AppendFixed64(buf, uint64(e.Life)), e.Location)

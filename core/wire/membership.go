@@ -42,7 +42,8 @@ type Welcome struct {
 	Decides    bool   // a majority of the voters seems to be up; false if the voters are unknown
 	Missing    string // the voters that are down, or ""
 
-	Location view.Location // of a sender that may bootstrap a cluster; release 0.4.0 can decode only the zero value
+	Location  view.Location // of a sender that may bootstrap a cluster; release 0.4.0 can decode only the zero value
+	Restoring bool          // likewise; see view.Member.Restoring
 }
 
 func (*Welcome) kind() kind { return kindWelcome }
@@ -56,6 +57,8 @@ func (b *Welcome) append(buf []byte) []byte {
 	if b.Formed {
 		buf = codec.AppendBool(codec.AppendBytes(buf, b.Store), b.Decides)
 		buf = codec.AppendString(buf, b.Missing)
+	} else if b.Restoring {
+		buf = codec.AppendBool(view.AppendLocation(buf, b.Location), true)
 	} else if b.Location != (view.Location{}) {
 		buf = view.AppendLocation(buf, b.Location)
 	}
@@ -70,7 +73,8 @@ func (b *Welcome) read(r *codec.Reader) {
 	if b.Formed = r.Bool(); b.Formed {
 		b.Store, b.Decides, b.Missing = bytes.Clone(r.Bytes()), r.Bool(), r.String()
 	} else if r.Remaining() > 0 {
-		if b.Location = view.ReadLocation(r); b.Location == (view.Location{}) {
+		b.Location, b.Restoring = view.ReadLocation(r), r.Remaining() > 0
+		if b.Restoring && !r.Bool() || !b.Restoring && b.Location == (view.Location{}) {
 			r.Fail()
 		}
 	}
