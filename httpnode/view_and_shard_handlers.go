@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -96,9 +98,24 @@ func (a *clientAPI) serveReshardProgress(w http.ResponseWriter, r *http.Request,
 }
 
 func (a *clientAPI) serveReshard(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	if count, ok := a.readShardCount(w, r); ok && a.submitClusterChange(w, r, core.Request{Op: wire.OpReshard, Count: count}) {
+	switch count, ok := a.readShardCount(w, r); {
+	case !ok:
+	case reshardOutgrowsCookie(a.engine.currentConfiguration(), count):
+		writeError(w, r, http.StatusConflict, "Earlier reshards still wait for some members, and another one could make tokens too long for a cookie; "+
+			"start or delete any members that are down, and try again")
+	case a.submitClusterChange(w, r, core.Request{Op: wire.OpReshard, Count: count}):
 		writeSuccess(w, "Resharding done successfully", nil)
 	}
+}
+
+// maxReplicaIDsInCookie is the number of replica ids whose token fits into one cookie, at 10.4 characters each.
+const maxReplicaIDsInCookie = 380
+
+// reshardOutgrowsCookie reports whether a reshard has to wait until closed replica ids retire. Each reshard adds an id
+// for every member and shard, and tokens keep the old ids as long as a member is down.
+func reshardOutgrowsCookie(c *view.Configuration, shards int) bool {
+	return c != nil && 2*shards <= len(c.Members) && len(c.Assignments)+len(c.Logs)+len(c.Members)+shards > maxReplicaIDsInCookie &&
+		slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage == view.Closed })
 }
 
 // readShardCount parses the body {"shard-count":n}. If that is invalid, it writes the error response and returns false.

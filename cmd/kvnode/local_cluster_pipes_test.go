@@ -15,7 +15,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/httpnode"
-	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
 func TestLargeLocalCluster(t *testing.T) {
@@ -45,6 +44,7 @@ func TestLargeLocalCluster(t *testing.T) {
 // testTokenSize writes through every node and to the log of every shard, in one cookie session. Its token must name only
 // the current replicas and logs, also after a reshard, and so fit into a cookie with 100 nodes.
 func testTokenSize(t *testing.T, addresses []string) {
+	const cookieRoom = 4000      // 4 KiB less the name and the attributes
 	jar, _ := cookiejar.New(nil) // never fails
 	web := &http.Client{Jar: jar, Transport: new(http.Transport)}
 	defer web.CloseIdleConnections()
@@ -53,7 +53,7 @@ func testTokenSize(t *testing.T, addresses []string) {
 		t.Helper()
 		c := retryingClient{baseURL: "http://" + addresses[node%len(addresses)], client: web}
 		_, text, err := c.send(t.Context(), method, path, body, "")
-		if err != nil || len(text) > cookie.MaxTokenLength {
+		if err != nil || len(text) > cookieRoom {
 			t.Fatalf("%s %s: token of %d bytes: %v", method, path, len(text), err)
 		}
 		if raw, _ := base64.RawURLEncoding.DecodeString(text); len(raw) > 0 {
@@ -74,14 +74,14 @@ func testTokenSize(t *testing.T, addresses []string) {
 	send(0, http.MethodPut, "/key-value-store-shard/reshard", `{"shard-count":12}`)
 	writeEverywhere(12)
 
-	// During a reshard of 100 nodes in 50 shards, a token names two layouts. Each node has made 30 billion writes, and
-	// each log has the highest possible position.
+	// Reshards stop at 380 replica ids, and a shard has at least two nodes. Let each node have made 30 billion writes,
+	// and each log have the highest possible position.
 	seen.Vector = nil
-	for id := range causal.ReplicaID(2 * (100 + 50)) {
+	for id := range causal.ReplicaID(380) {
 		seen.Vector = append(seen.Vector, causal.Dot{Replica: id + 1, Seq: []uint64{30e9, 30e9, 1<<64 - 1}[id%3]})
 	}
 	text, _ := token.NewCodec(1, token.Secret{}).Append(nil, nil, seen)
-	if t.Logf("the longest token of 100 nodes has %d bytes", len(text)); len(text) > cookie.MaxTokenLength {
-		t.Errorf("a cookie holds only %d bytes", cookie.MaxTokenLength)
+	if t.Logf("the longest token of 100 nodes has %d bytes", len(text)); len(text) > cookieRoom {
+		t.Errorf("a cookie holds only %d bytes", cookieRoom)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"hash/crc32"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -20,7 +21,7 @@ const (
 	// token's MAC, so they differ between tokens.
 	nameSuffixLen = 11
 	// MaxTokenLength is the length in bytes of the longest token that fits into a cookie. Browsers keep up to 4,096
-	// bytes of a cookie, including its attributes.
+	// bytes of a cookie, including its attributes. A longer token continues in further cookies.
 	MaxTokenLength = 4000
 	// maxDeletedCookies limits how many cookies one response deletes; each takes 54 bytes of header. By default nginx
 	// fails with 502 if the headers of a response exceed 4 KiB, and the client would then never get rid of its cookies.
@@ -32,9 +33,17 @@ func RequestTokens(r *http.Request) (tokens []string) {
 	if len(r.Header["Cookie"]) == 0 {
 		return nil
 	}
-	for _, cookie := range r.Cookies() {
-		if strings.HasPrefix(cookie.Name, namePrefix) && cookie.Name == cookieNameForToken(cookie.Value) {
-			tokens = append(tokens, cookie.Value)
+	cookies := r.Cookies()
+	for _, cookie := range cookies {
+		token := cookie.Value
+		for part := 1; len(token) == part*MaxTokenLength; part++ {
+			name := partName(cookie.Name, part)
+			if i := slices.IndexFunc(cookies, func(c *http.Cookie) bool { return c.Name == name }); i >= 0 {
+				token += cookies[i].Value
+			}
+		}
+		if strings.HasPrefix(cookie.Name, namePrefix) && cookie.Name == cookieNameForToken(token) {
+			tokens = append(tokens, token)
 		}
 	}
 	return tokens
@@ -67,14 +76,11 @@ func cookieAttributes(r *http.Request) string {
 
 // ReplaceTokens adds Set-Cookie headers that store each of tokens in a cookie, and that delete the cookies that came
 // with the request, whose tokens are listed in sent. The new tokens must include all causal dependencies of the sent
-// ones. If a token is too long for a cookie, ReplaceTokens leaves all cookies unchanged.
+// ones.
 func ReplaceTokens(header http.Header, r *http.Request, tokens, sent []string) {
-	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) > MaxTokenLength }) {
-		return
-	}
 	for _, token := range tokens {
 		if !slices.Contains(sent, token) {
-			header.Add("Set-Cookie", cookieNameForToken(token)+"="+token+cookieAttributes(r))
+			forEachPart(token, func(name, value string) { header.Add("Set-Cookie", name+"="+value+cookieAttributes(r)) })
 		}
 	}
 	covered := slices.DeleteFunc(slices.Clone(sent), func(old string) bool { return slices.Contains(tokens, old) })
@@ -85,10 +91,24 @@ func ReplaceTokens(header http.Header, r *http.Request, tokens, sent []string) {
 		covered = slices.Concat(covered[first:], covered[:first])[:maxDeletedCookies]
 	}
 	for _, old := range covered {
-		header.Add("Set-Cookie", cookieNameForToken(old)+"=; Path=/; Max-Age=0")
+		forEachPart(old, func(name, _ string) { header.Add("Set-Cookie", name+"=; Path=/; Max-Age=0") })
 	}
 }
 
 func cookieNameForToken(token string) string {
 	return namePrefix + token[max(0, len(token)-nameSuffixLen):]
+}
+
+// forEachPart calls f for each cookie that stores a part of token.
+func forEachPart(token string, f func(name, value string)) {
+	for at := 0; at < len(token); at += MaxTokenLength {
+		f(partName(cookieNameForToken(token), at/MaxTokenLength), token[at:min(at+MaxTokenLength, len(token))])
+	}
+}
+
+func partName(first string, part int) string {
+	if part == 0 {
+		return first
+	}
+	return first + "." + strconv.Itoa(part)
 }

@@ -84,7 +84,7 @@ func lettersOf(token string) string {
 	return letters
 }
 
-// TestKeep checks that an existing token is not set again, and that a token too long for a browser is not set at all.
+// TestKeep checks that an existing token is not set again.
 func TestKeep(t *testing.T) {
 	const one, two = "a-token-of-this-store", "another-token-of-it"
 	for _, test := range []struct {
@@ -94,7 +94,6 @@ func TestKeep(t *testing.T) {
 		{[]string{one}, nil, []string{"sequitur--this-store=" + one + "; Path=/; HttpOnly; SameSite=Lax"}},
 		{[]string{one}, []string{one}, nil},
 		{[]string{one}, []string{two, one}, []string{"sequitur-token-of-it=; Path=/; Max-Age=0"}},
-		{[]string{two, strings.Repeat("x", MaxTokenLength+1)}, []string{one}, nil},
 		{nil, []string{one}, []string{"sequitur--this-store=; Path=/; Max-Age=0"}},
 	} {
 		header := http.Header{}
@@ -162,6 +161,25 @@ func TestSecure(t *testing.T) {
 		r.Header.Set("X-Forwarded-Proto", test.forwarded)
 		if ReplaceTokens(header, r, []string{"token"}, nil); strings.HasSuffix(header.Get("Set-Cookie"), "; Secure") != test.secure {
 			t.Errorf("%+v: %q", test, header)
+		}
+	}
+}
+
+// TestLongTokens checks that a session advances with tokens of any length, in cookies that a browser keeps.
+func TestLongTokens(t *testing.T) {
+	jar, _ := cookiejar.New(nil) // never fails
+	r := httptest.NewRequest(http.MethodGet, "https://store/", nil)
+	for _, length := range []int{MaxTokenLength, MaxTokenLength + 1, 2 * MaxTokenLength, 9000, 50} {
+		token, header := fmt.Sprintf("%0*d", length, length), http.Header{}
+		ReplaceTokens(header, r, []string{token}, RequestTokens(r))
+		header["Set-Cookie"] = slices.DeleteFunc(header["Set-Cookie"], func(line string) bool { return len(line) > 4096 })
+		jar.SetCookies(r.URL, (&http.Response{Header: header}).Cookies())
+		r.Header.Del("Cookie")
+		for _, cookie := range jar.Cookies(r.URL) {
+			r.AddCookie(cookie)
+		}
+		if got := RequestTokens(r); !slices.Equal(got, []string{token}) || len(r.Cookies()) != (length-1)/MaxTokenLength+1 {
+			t.Errorf("a token of %d bytes left %d tokens in %d cookies", length, len(got), len(r.Cookies()))
 		}
 	}
 }
