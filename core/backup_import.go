@@ -158,8 +158,8 @@ func (l *configLog) reportRestored() {
 	}
 }
 
-// updateRestoreWait derives restoreWait from a new configuration. When the wait ends, this node may still lack imports
-// that its siblings have.
+// updateRestoreWait derives restoreWait from a new configuration. When the wait ends, some imports may not have
+// reached this node yet.
 func (m *Machine) updateRestoreWait() {
 	m.imports.awaited = m.configuration.Members[m.self].Restoring
 	if address := m.configuration.RestoringMember(); address != "" {

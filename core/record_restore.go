@@ -93,7 +93,7 @@ func (m *Machine) validateRestoredState() error {
 		addresses := make([]string, len(m.restoredVote.Founders))
 		for i, f := range m.restoredVote.Founders {
 			if addresses[i] = f.Address; f.Life == own.Life {
-				own.Location, own.Restoring = f.Location, f.Restoring // it keeps those of its vote until the bootstrap
+				own.Location, own.Restoring = f.Location, f.Restoring // its vote fixes both until the bootstrap
 			}
 		}
 		count := m.restoredVote.ShardCount

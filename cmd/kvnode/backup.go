@@ -176,7 +176,7 @@ func createPrivateFile(path string) (*os.File, error) {
 // partialFile is a backup file that is being written.
 type partialFile struct{ *os.File }
 
-// clear discards all that has been written.
+// clear empties the file.
 func (f partialFile) clear() error {
 	_, err := f.Seek(0, io.SeekStart)
 	return errors.Join(err, f.Truncate(0))

@@ -117,7 +117,7 @@ func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err er
 	return nc, urls, nil
 }
 
-// findCluster returns those of urls that respond as members of a cluster, and the id of that cluster. The client needs all
+// findCluster returns the URLs that respond as members of a cluster, and the id of that cluster. The client needs all
 // of them to fail over if the members' own addresses are unreachable, as with containers.
 func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []string) (cluster uint64, responding []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, k.timeout)

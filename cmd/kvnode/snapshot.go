@@ -104,7 +104,7 @@ func (r snapshotRequest) readStream(body io.Reader, sink entrySink) error {
 		return err
 	}
 	if stale := reader.Header.Stale; stale != "" && !r.allowStale {
-		return fmt.Errorf("%s; pass --allow-stale to accept a backup that may lack acknowledged writes", stale)
+		return fmt.Errorf("%s; pass --allow-stale to accept that acknowledged writes may be missing", stale)
 	}
 	if err := sink.begin(reader.Header); err != nil {
 		return invalidRequestError{err}

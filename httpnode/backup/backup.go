@@ -71,7 +71,7 @@ type Scope string
 // The scopes.
 const (
 	ScopeNode    Scope = ""        // the keys and deletions of one node; the latest timestamp of a key wins
-	ScopeCluster Scope = "cluster" // a consistent snapshot of all shards; the last entry of a key wins, whatever its timestamp
+	ScopeCluster Scope = "cluster" // a consistent snapshot of all shards; the last entry of a key wins, regardless of timestamps
 )
 
 // ErrorTrailer is the HTTP trailer in which a node explains why a snapshot of the cluster is incomplete.

@@ -59,7 +59,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 }
 
 // Next returns the next entry, or io.EOF after the last entry of an intact backup. Other errors are ErrRestarted,
-// ErrDamaged and those of the underlying reader.
+// ErrDamaged and read errors.
 func (r *Reader) Next() (core.BackupEntry, error) {
 	for r.rest.Remaining() == 0 {
 		kind, payload, err := r.readBlock()
