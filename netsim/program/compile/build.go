@@ -170,7 +170,7 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 }
 
 // useLinuxFilesForMainModule switches the listed packages of the main module to their Linux source files, and reports
-// whether any of them changed.
+// whether they must be listed again.
 func (b *builder) useLinuxFilesForMainModule() (more bool, err error) {
 	for i := range b.packages {
 		p := &b.packages[i]
@@ -178,7 +178,7 @@ func (b *builder) useLinuxFilesForMainModule() (more bool, err error) {
 			continue
 		}
 		changed, err := b.env.useLinuxFilesForMainModulePackage(b.cache, p.Dir)
-		if err != nil {
+		if err := errors.Join(err, b.env.useLinuxGOOS(b.cache, p)); err != nil {
 			return false, err
 		}
 		more = more || changed

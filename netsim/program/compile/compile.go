@@ -31,8 +31,8 @@ func Program(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 
 // Tests compiles the tests of a package, as go test -c does, and returns their WebAssembly. flags are as for go build.
 //
-// The packages of the main module and their tests are built from the files that Linux would use. If those do not
-// compile for the simulator, packages that compile for WebAssembly are built from their WebAssembly files instead.
+// The packages of the main module and their tests are built from the files that Linux would use, and see
+// runtime.GOOS as "linux". If that does not compile for the simulator, they are built as Program builds them.
 func Tests(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 	return compileCached(ctx, "test", pkg, flags)
 }

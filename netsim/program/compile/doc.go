@@ -23,6 +23,7 @@
 //	overlay.go                 applies the edits to the installed Go, and caches the overlay
 //	linux.go, linux_stubs.go   finding the Linux declarations that a package lacks; generating constants and stubs
 //	linux_port.go              building a package from its Linux files
+//	linux_goos.go              replacing runtime.GOOS with "linux" in the main module of a test
 //	gomod.go, vendor.go        the go.mod or go.work of the build, and files that the user adds; vendored modules
 //	module_copy.go             creating patched copies of modules
 //	module_patches.go          the patches for SQLite, bbolt, bcrypt and others; their files are in modules/

@@ -121,13 +121,18 @@ func (g *buildEnv) useLinuxFilesForMainModulePackage(cache, dir string) (bool, e
 			if g.tests {
 				text = withFileName(text, nameBeforePorting(name))
 			}
-			g.ported[name] = filepath.Join(cache, "ported-"+hashForFileName(name, string(text))+".go")
-			if err := writeFileIfMissing(g.ported[name], text); err != nil {
+			if err := g.addPortedFile(cache, name, text); err != nil {
 				return false, err
 			}
 		}
 	}
 	return more, nil
+}
+
+// addPortedFile adds an overlay entry that gives a file of the main module new content.
+func (g *buildEnv) addPortedFile(cache, name string, text []byte) error {
+	g.ported[name] = filepath.Join(cache, "ported-"+hashForFileName(name, string(text))+".go")
+	return writeFileIfMissing(g.ported[name], text)
 }
 
 // packageClauseOffset returns the offset of the package keyword in source, or the length of source if it has none.

@@ -169,6 +169,8 @@ func TestTestsUseLinuxFiles(t *testing.T) {
 		"go.mod":           "module m\n\ngo 1.26\n",
 		"lib/lib_linux.go": "package lib\nconst Name = `the Linux library\n//go:build linux`\n",
 		"lib/other.go":     "//go:build !linux\n\npackage lib\nconst Name = `the portable library`\n",
+		"os_linux_test.go": "package m\nimport \"runtime\"\nfunc init() { println(`ported for ` + runtime.GOOS) }",
+		"os_test.go":       "package m\nimport \"runtime\"\nfunc init() { println(`built for ` + runtime.GOOS) }",
 		"a_linux_test.go":  testFile("", "TestBySuffix"),
 		"b_test.go":        testFile("\ufeff//go:build unix\r", "TestByConstraint"),
 		"c_test.go":        testFile("//go:build linux && extra", "TestByTag"),
@@ -190,6 +192,7 @@ func TestTestsUseLinuxFiles(t *testing.T) {
 	check(map[string]bool{
 		"TestBySuffix": true, "TestByConstraint": true, "TestByTag": true, "TestNotLinux": false, "TestOnlyWasm": false,
 		"the Linux library\n//go:build linux": true, "m/a_linux_test.go": true, dir: false,
+		"ported for linux": true, "built for linux": true,
 	})
 
 	// The stubs of package syscall include no variables.
@@ -198,4 +201,16 @@ func TestTestsUseLinuxFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(map[string]bool{"the portable library": true, "TestBySuffix": false})
+}
+
+func TestWithLinuxGOOS(t *testing.T) {
+	for source, want := range map[string]string{
+		`package p; import rt "runtime"; const a, b = rt.GOOS, "rt.GOOS"`:     `package p; import rt "runtime"; const a, b = "linux", "rt.GOOS"` + "\nconst _ = rt.GOARCH\n",
+		`package p; import "runtime"; func f(runtime T) { _ = runtime.GOOS }`: "",
+		`package p; import "other/runtime"; const a = runtime.GOOS`:           "",
+	} {
+		if got := string(withLinuxGOOS([]byte(source))); got != want {
+			t.Errorf("withLinuxGOOS(%q) = %q, want %q", source, got, want)
+		}
+	}
 }
