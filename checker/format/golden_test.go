@@ -119,7 +119,7 @@ c"]}
 			"INFO  jepsen.util - 0\t:fail\t:cas\t[1 2]\n" +
 			"2020-01-01 12:00:00,000{GMT}\tINFO\t[jepsen worker 1] jepsen.print: 1\t:info\t:write\t:timed-out\n" +
 			"INFO  jepsen.util - 0\t:invoke\t:cas\t[1 3]\nINFO  jepsen.util - 0\t:fail\t:cas\t[1 3]\t:refused\n",
-		want: "0: swap register 1>2 @1-3 unmet; 1: write register 4 @2-4 indeterminate; " +
+		want: "0: swap register 1>2 @1-3 failed; 1: write register 4 @2-4 indeterminate; " +
 			"0: swap register 1>3 @5-6 failed",
 		remark: "1 line of the log without an event ignored"},
 	{name: "a table", format: JepsenLog,

@@ -99,8 +99,9 @@ func (j *jepsenConverter) eventTime(e *jepsenEvent, session int) (now int64, tim
 	case j.byOrder:
 		now, timed = j.events, true
 	case !e.time.isNil():
-		if now, timed = e.time.integer(); !timed {
-			return 0, false, fmt.Errorf("the time is %s; it must be a whole number of nanoseconds", e.time)
+		timed = true
+		if now, err = j.out.parseTime(e.time.timeText()); err != nil {
+			return 0, false, err
 		}
 	}
 	j.latest = max(j.latest, now)

@@ -15,7 +15,7 @@ const defaultRegisterKey = "register"
 func (j *jepsenConverter) eventOperations(e *jepsenEvent, completion bool) (ops []checker.Operation, err error) {
 	switch {
 	case e.f.isNil(), e.f.isWord("txn"), e.value.item(0).isSequence() && isMicroOperationName(e.value.item(0).item(0)):
-		ops, err = j.parseMicroOperations(e.value)
+		ops, err = j.parseMicroOperations(e.value, e.kind.isWord("ok"))
 	default:
 		ops = make([]checker.Operation, 1)
 		err = j.parseSingleOperation(&ops[0], e, completion)
@@ -36,8 +36,9 @@ func isMicroOperationName(v *parsedValue) bool {
 	return v.isWord("r") || v.isWord("w") || v.isWord("append")
 }
 
-// parseMicroOperations reads [[:r key value] [:w key value] [:append key element] …].
-func (j *jepsenConverter) parseMicroOperations(v *parsedValue) ([]checker.Operation, error) {
+// parseMicroOperations reads [[:r key value] [:w key value] [:append key element] …]. A read needs its value
+// only if it was acknowledged.
+func (j *jepsenConverter) parseMicroOperations(v *parsedValue, acknowledged bool) ([]checker.Operation, error) {
 	if !v.isSequence() {
 		return nil, fmt.Errorf("the :value of a transaction is %s; it must be a vector of operations, "+
 			"such as [[:r 1 nil] [:w 2 3]]", v)
@@ -46,12 +47,16 @@ func (j *jepsenConverter) parseMicroOperations(v *parsedValue) ([]checker.Operat
 	for i := range ops {
 		op, step := &ops[i], &v.items[i]
 		verb, content := step.item(0), step.item(2)
-		if content == nil || len(step.items) > 3 {
+		read := verb.isWord("r") || verb.isWord("read")
+		if read && step.isPair() && !acknowledged {
+			content = &parsedValue{}
+		}
+		if keepQuotes(content); content == nil || len(step.items) > 3 {
 			return nil, fmt.Errorf("invalid operation %s in a transaction: "+
 				"expected [:r KEY VALUE], [:w KEY VALUE] or [:append KEY ELEMENT]", step)
 		}
 		op.Key = j.out.internKey(step.item(1).canonicalText())
-		switch read := verb.isWord("r") || verb.isWord("read"); {
+		switch {
 		case read && content.isSequence():
 			op.Kind, op.List = checker.ReadList, listFromSequence(content)
 		case read && content.shape == set:
@@ -72,6 +77,17 @@ func (j *jepsenConverter) parseMicroOperations(v *parsedValue) ([]checker.Operat
 		}
 	}
 	return ops, nil
+}
+
+// keepQuotes makes the quotes of a string such as "4" a part of its text, because Jepsen's checkers distinguish it from
+// the number 4. It also does that for the items of a sequence.
+func keepQuotes(v *parsedValue) {
+	if v.isQuotedInteger() {
+		v.text = []byte(`"` + string(v.text) + `"`)
+	}
+	for i := 0; v.item(i) != nil; i++ {
+		keepQuotes(v.item(i))
+	}
 }
 
 // setWriteOrDelete makes op a write of version, or a deletion if version is empty.
@@ -95,6 +111,10 @@ func (j *jepsenConverter) parseSingleOperation(op *checker.Operation, e *jepsenE
 		return unsupportedWorkloadError("an event has the function "+e.f.String(), jepsenWorkloadName(f))
 	}
 	key, content := eventKeyAndValue(e, op.Kind)
+	growing := e.key != nil && (f == "get" || f == "put" || f == "append") // the key holds a string that starts empty
+	if !growing {
+		keepQuotes(content)
+	}
 	if op.Key = defaultRegisterKey; key != nil {
 		op.Key = j.out.internKey(key.canonicalText())
 	}
@@ -118,7 +138,7 @@ func (j *jepsenConverter) parseSingleOperation(op *checker.Operation, e *jepsenE
 		return unsupportedWorkloadError("a "+f+" has the collection "+content.String(), "set")
 	}
 	op.Version = j.out.versionFromValue(content)
-	if e.key != nil && (f == "get" || f == "put" || f == "append") { // the key holds a string that starts empty
+	if growing {
 		if op.Version == `""` && len(content.text) == 0 {
 			op.Version = ""
 		}

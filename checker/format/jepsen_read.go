@@ -65,7 +65,9 @@ func (p *jepsenEventParser) readEvent() error {
 type jepsenLogParser struct {
 	in *inputBuffer
 	*jepsenConverter
-	table bool // the last event had no logger prefix
+	logged bool // the first event had a logger prefix, so events without one are quotations in a report
+	table  bool // it had none
+	prose  bool // an error or a report has begun, and may continue on the next line
 
 	rest    inputBuffer // of the line
 	scanner valueScanner
@@ -120,6 +122,20 @@ func looksLikeJepsenEvent(line []byte) bool {
 	return false
 }
 
+// expectsEvent reports whether a line that is not an event is a damaged one, rather than other output.
+func (p *jepsenLogParser) expectsEvent(line []byte) bool {
+	if !p.table {
+		return looksLikeJepsenEvent(line)
+	}
+	for _, report := range []string{"{:", "Everything looks good", "Analysis invalid"} {
+		if bytes.HasPrefix(line, []byte(report)) {
+			return false
+		}
+	}
+	process, rest := cutField(line)
+	return !p.prose || isDigits(process) && (len(rest) == 0 || rest[0] == ':')
+}
+
 func (p *jepsenLogParser) parseNext() error {
 	line, err := p.in.nextLine()
 	if err == nil {
@@ -138,7 +154,11 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 		return nil
 	case p.in.unterminated && p.out.allowTruncated:
 		return errUnterminated
-	case !ok && !p.table && !looksLikeJepsenEvent(line):
+	case ok && p.logged && !l.logged:
+		p.out.addCountedWarning("event", "without a logger's name ignored, as part of a report")
+		return nil
+	case !ok && !p.expectsEvent(line):
+		p.prose = true
 		p.out.addCountedWarning("line", "of the log without an event ignored")
 		return nil
 	case !ok, len(l.rest) == 0:
@@ -147,7 +167,8 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 	case p.in.unterminated:
 		p.out.warnMissingFinalNewline(p.in.line)
 	}
-	p.table = !l.logged
+	p.table = p.table || !l.logged
+	p.logged, p.prose = !p.table, true
 	e := jepsenEvent{
 		line: p.in.line, process: &parsedValue{shape: atom, text: bytes.TrimPrefix(l.process, []byte(":"))},
 		kind: &parsedValue{shape: keyword, text: l.kind[1:]}, f: &parsedValue{shape: keyword, text: l.f[1:]},
@@ -162,11 +183,7 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 	if e.value, err = p.scanner.readRecord(); err != nil {
 		return fmt.Errorf("the value of the Jepsen event, %.100q, is not valid EDN", l.rest)
 	}
-	// A failed compare-and-set found an unexpected value only if its line has no error. If it failed for another
-	// reason, an error follows or replaces its value.
-	e.unmet = e.kind.isWord("fail") && e.f.isWord("cas") && e.value.isSequence() && len(skipSpace(p.rest.rest)) == 0
-	if e.unmet {
-		p.out.addCountedWarning("failed cas operation", "without an error, taken to have found another value")
-	}
+	problem := bytes.TrimSpace(p.rest.rest)
+	e.unmet, p.prose = bytes.EqualFold(problem, []byte(":unmet")), len(problem) > 0
 	return p.addEvent(&e)
 }

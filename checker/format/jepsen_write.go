@@ -117,7 +117,9 @@ func writeJepsen(w bufferedPrinter, f Format, h checker.History, transactions []
 		process, problem := sessionNumber(h, op.Session), ""
 		switch unmet := m.completion && op.Outcome == checker.Unmet; f {
 		case JepsenLog:
-			if kind == "fail" && op.Kind == checker.Swap && !unmet {
+			if unmet {
+				problem = "\t:unmet"
+			} else if kind == "fail" && op.Kind == checker.Swap { // release 0.4.0 reads it as unmet without an error
 				problem = "\t:failed"
 			}
 			w.printf("%s\t:%s\t:%s\t%s%s\n", process, kind, function, content, problem)
@@ -201,7 +203,7 @@ func (n jepsenNotation) formatVersion(name string) string {
 }
 
 func (jepsenNotation) formatScalar(name string) string {
-	if isCanonicalNumber(strings.TrimPrefix(name, "-")) && name != "-0" {
+	if spellsInteger(name) {
 		return name
 	}
 	return quoteJSON(name)

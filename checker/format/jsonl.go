@@ -23,6 +23,8 @@ type jsonLinesParser struct {
 	last          map[int]int // by session: the number of its latest transaction
 	unknownFields []string    // fields outside of the schema
 	ops           []checker.Operation
+
+	numbers, quotedNumbers bool // some version was like 4, and some like "4"
 }
 
 func newJSONLinesParser(in *inputBuffer, out *parserOutput) parser {
@@ -157,8 +159,13 @@ func (p *jsonLinesParser) parseVersions(op *checker.Operation, record *parsedVal
 		return errors.New(`a read needs a "version" or a "value"; use null if it found nothing`)
 	case (op.Kind == checker.Swap) != (expected != nil):
 		return errors.New(`"expected" is required for a swap and not allowed otherwise; use null for an absent key`)
-	case op.Kind != checker.ReadList && list != nil, op.Kind == checker.ReadList && !list.isSequence() && acknowledged:
+	case op.Kind != checker.ReadList && !list.isNil(),
+		op.Kind == checker.ReadList && acknowledged && (list == nil || !list.isNil() && !list.isSequence()):
 		return errors.New(`an array in "list" is required for the "op" list and not allowed otherwise`)
+	}
+	p.numbers = p.numbers || version.isScalar() && version.shape == atom && !version.isBool()
+	if p.quotedNumbers = p.quotedNumbers || version.isQuotedInteger(); p.numbers && p.quotedNumbers {
+		p.out.warn(`some versions are numbers and some are strings of digits; in this format, 4 and "4" are the same version`)
 	}
 	op.Version, op.Expected = p.out.versionFromValue(version), p.out.versionFromValue(expected)
 	if !content.isNil() {
@@ -185,7 +192,11 @@ func (p *jsonLinesParser) parseOptionalFields(op *checker.Operation, record *par
 			return errors.New(`"stamp" must be a string, such as "7.1"`)
 		}
 		if at := slices.IndexFunc(attributeNames, name.isWord); at >= 0 {
-			err = setOutcomeOrAttribute(op, attributeNames[at]+"="+string(v.canonicalText()))
+			text := string(v.canonicalText())
+			if name.isWord("start") || name.isWord("end") {
+				text = v.timeText()
+			}
+			err = p.out.setOutcomeOrAttribute(op, attributeNames[at]+"="+text)
 		} else if field := name.String(); len(p.unknownFields) < maxUnknownFields && !slices.Contains(p.unknownFields, field) {
 			p.unknownFields = append(p.unknownFields, field)
 			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " is not recognized here and is ignored")

@@ -96,7 +96,7 @@ func (p *textParser) parseLine(line string) (err error) {
 		return p.parseTransactionBoundary(session, line)
 	}
 	op := checker.Operation{Session: session, Kind: kindNamed(p.row[1]), Outcome: checker.Acknowledged, Line: p.in.line}
-	if err := parseTextOperation(&op, p.row, line); err != nil {
+	if err := p.parseOperation(&op, p.row, line); err != nil {
 		return err
 	}
 	op.Key = p.out.internKey([]byte(op.Key))
@@ -163,8 +163,8 @@ func (p *textParser) parseTransactionBoundary(session int, line string) error {
 	return nil
 }
 
-// parseTextOperation fills in an operation from the words of its line.
-func parseTextOperation(op *checker.Operation, row []string, line string) error {
+// parseOperation fills in an operation from the words of its line.
+func (p *textParser) parseOperation(op *checker.Operation, row []string, line string) error {
 	needed := 4
 	switch {
 	case op.Kind == checker.Swap:
@@ -185,7 +185,7 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 	for _, detail := range row[needed:] {
 		switch {
 		case isOutcomeOrAttribute(detail):
-			if err := setOutcomeOrAttribute(op, detail); err != nil {
+			if err := p.out.setOutcomeOrAttribute(op, detail); err != nil {
 				return err
 			}
 		case op.Kind == checker.Read && strings.HasPrefix(row[3], "["):
@@ -267,7 +267,7 @@ func isOutcomeOrAttribute(word string) bool {
 	return outcomeNamed(word) != 0
 }
 
-func setOutcomeOrAttribute(op *checker.Operation, word string) (err error) {
+func (o *parserOutput) setOutcomeOrAttribute(op *checker.Operation, word string) (err error) {
 	name, text, _ := strings.Cut(word, "=")
 	switch strings.ToLower(name) {
 	case "value":
@@ -281,9 +281,9 @@ func setOutcomeOrAttribute(op *checker.Operation, word string) (err error) {
 	case "note":
 		op.Note = text
 	case "start":
-		op.Invoked, err = parseTime(text)
+		op.Invoked, err = o.parseTime(text)
 	case "end":
-		op.Returned, err = parseTime(text)
+		op.Returned, err = o.parseTime(text)
 	case "stamp":
 		op.Stamp, err = parseStamp(text)
 	default:
@@ -295,10 +295,23 @@ func setOutcomeOrAttribute(op *checker.Operation, word string) (err error) {
 	return err
 }
 
-// parseTime parses an integer, a duration or an RFC 3339 time, and returns it in nanoseconds.
-func parseTime(text string) (int64, error) {
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return n, nil
+// parseTime parses a number, a duration or an RFC 3339 time, and returns it in nanoseconds. Numbers are seconds if the
+// first one other than 0 has a decimal point, and otherwise nanoseconds.
+func (o *parserOutput) parseTime(text string) (int64, error) {
+	whole, fraction, point := strings.Cut(text, ".")
+	if n, err := strconv.ParseInt(whole, 10, 64); err == nil && (!point || isDigits(fraction)) {
+		switch {
+		case o.timeUnit == 0 && point, o.timeUnit == time.Second:
+			o.timeUnit, text = time.Second, text+"s"
+		case strings.Trim(fraction, "0") != "":
+			return 0, fmt.Errorf("the time %.100q is in seconds, but earlier times were read as nanoseconds; "+
+				"if all are seconds, write the first one with a decimal point", text)
+		default:
+			if n != 0 {
+				o.timeUnit = time.Nanosecond
+			}
+			return n, nil
+		}
 	}
 	if d, err := time.ParseDuration(text); err == nil {
 		return int64(d), nil
@@ -306,7 +319,8 @@ func parseTime(text string) (int64, error) {
 	if t, err := time.Parse(time.RFC3339Nano, text); err == nil && t.Equal(time.Unix(0, t.UnixNano())) {
 		return t.UnixNano(), nil
 	}
-	return 0, fmt.Errorf("%.100q is not a valid time; write whole nanoseconds, or a time such as 1.5ms or 2026-01-31T12:00:00.5Z", text)
+	return 0, fmt.Errorf("%.100q is not a valid time; write whole nanoseconds, seconds with a decimal point, "+
+		"or a time such as 1.5ms or 2026-01-31T12:00:00.5Z", text)
 }
 
 // parseStamp parses a last-writer-wins timestamp, which is written as CLOCK or as CLOCK.TIE with a tie-breaker.

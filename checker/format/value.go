@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // valueKind is the type of a parsed EDN or JSON value, such as a keyword, a sequence or a mapping.
@@ -23,6 +24,7 @@ const (
 // which stands for a missing value.
 type parsedValue struct {
 	shape valueKind
+	point bool // a JSON number was written with a decimal point and no exponent
 	line  int
 	text  []byte
 	items []parsedValue
@@ -69,6 +71,23 @@ func (v *parsedValue) integer() (n int64, ok bool) {
 	}
 	n, err := strconv.ParseInt(string(v.text), 10, 64)
 	return n, err == nil
+}
+
+// timeText returns the text of a time. Unlike canonicalText, it keeps 2.0 apart from 2.
+func (v *parsedValue) timeText() string {
+	if v.point && !bytes.ContainsAny(v.text, ".e") {
+		return string(v.text) + ".0"
+	}
+	return string(v.canonicalText())
+}
+
+// isQuotedInteger reports whether v is a string such as "4".
+func (v *parsedValue) isQuotedInteger() bool {
+	return v != nil && v.shape == quoted && spellsInteger(string(v.text))
+}
+
+func spellsInteger(text string) bool {
+	return isCanonicalNumber(strings.TrimPrefix(text, "-")) && text != "-0"
 }
 
 // canonicalText returns the text that represents v as a key or version. Equal values give the same text in EDN and
