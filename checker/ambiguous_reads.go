@@ -70,13 +70,6 @@ func (c *ambiguousReadSolver) checkGuessWithMinimalWitness(guess []int32) Verdic
 	return g.minimizeWitness(c.level, v)
 }
 
-// graphWithoutAmbiguousReads returns the graph of the dependencies that exist regardless of which writes the ambiguous
-// reads returned.
-func (c *ambiguousReadSolver) graphWithoutAmbiguousReads() *causalGraph {
-	c.applyGuess(nil)
-	return newCausalGraph(c.historyIndex, newBudget(c.historyIndex, c.limits))
-}
-
 // heuristicsForLevel returns the heuristics to try for guessing which writes the ambiguous reads returned. The last one
 // models the current consistency level most closely.
 func (c *ambiguousReadSolver) heuristicsForLevel() []guessHeuristics {

@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
@@ -22,144 +21,107 @@ const (
 )
 
 const (
-	// These constants give the memory use of findAnomalies. It was measured in an unfavorable case, in which most
+	// These constants give the memory use of an anomalyFinder. It was measured in an unfavorable case, in which most
 	// transactions lie on dependency cycles.
 	anomalyBytesPerOperation   = 200
 	anomalyBytesPerTransaction = 700
 	anomalyBytesPerElement     = 300 // per element that was read but never appended
-
-	defaultAnomalySteps = 1 << 28 // default if Limits.Steps is 0
 )
 
-// anomalyResults holds the anomalies that findAnomalies found, and the reasons why a level remains undecided.
-type anomalyResults struct {
-	found   []Anomaly // the clearest first
-	weakest []Level   // for each anomaly: the weakest level that forbids it
+// anomalyFinder finds the anomalies of a history, and decides the levels that are defined by them. Transactions are
+// numbered as in the index.
+type anomalyFinder struct {
+	*historyIndex
+	limits   Limits
+	ops      []Operation
+	seenBy   map[int32]int  // by indeterminate transaction: a read that saw one of its writes
+	optional map[int32]bool // the transactions with a write that an ambiguous read may have seen
+
+	longestRead map[string]int // by key: the read of its longest list
+	position    []int32        // by append: its 1-based position in that list, or 0
+	registers   bool           // some key is not a list
+	timed       bool           // some acknowledged transaction has times
+
+	graph     *adya.Graph
+	unordered []unorderedWrites
+	nonCycles map[string]Anomaly // anomalies other than cycles, by name
+	found     []Anomaly          // the clearest first
+
+	searches   map[adya.Model]orderSearch
+	freeBytes  int64 // the memory that a search may use
+	spentSteps int64
 
 	// These fields explain why a level is undecided even if no anomaly violates it, or are empty. undecidedReason
-	// applies to all isolation levels, snapshotReason to snapshot isolation, and realTimeReason to strict
-	// serializability.
-	undecidedReason, snapshotReason, realTimeReason string
+	// applies to all isolation levels, and realTimeReason to strict serializability.
+	undecidedReason, realTimeReason string
 }
 
-// verdictFor returns the verdict on level, which must be SnapshotIsolation, Serializable or StrictSerializable.
-func (a anomalyResults) verdictFor(level Level) Verdict {
-	v := Verdict{Level: level, Read: None, Stale: None, Newer: None}
-	if i := slices.IndexFunc(a.weakest, level.Implies); i >= 0 {
-		found := a.found[i]
-		v.Status, v.Rule = Violated, Anomalous
-		v.Story, v.Edges, v.Witness = found.Story, found.Edges, found.Witness
-		return v
-	}
-	v.Reason = a.undecidedReason
-	if level == SnapshotIsolation {
-		v.Reason = cmp.Or(v.Reason, a.snapshotReason)
-	}
-	if level == StrictSerializable {
-		v.Reason = cmp.Or(v.Reason, a.realTimeReason)
-	}
-	if v.Reason == "" {
-		v.Status = Holds
-	}
-	return v
-}
-
-func (a *anomalyResults) add(anomaly Anomaly, weakest Level) {
-	a.found, a.weakest = append(a.found, anomaly), append(a.weakest, weakest)
-}
-
-// findAnomalies finds the anomalies of a history. If the history has only lists with unique elements, it finds every
-// anomaly that affects a verdict. Otherwise it finds only those that are certain.
-func findAnomalies(h History, limits Limits) anomalyResults {
+// newAnomalyFinder finds the anomalies that a history has in any order of its writes.
+func newAnomalyFinder(index *historyIndex, limits Limits) *anomalyFinder {
+	x := &anomalyFinder{historyIndex: index, limits: limits, ops: index.history.Operations}
 	// The dependency graph has up to 12 edges per operation, and their indices must fit in an int32.
-	n, most := len(h.Operations), min(limits.operationLimit(), 1<<26)
+	n, most := len(x.ops), min(limits.operationLimit(), 1<<26)
 	if n > most {
-		return anomalyResults{undecidedReason: "the history has " + formatCount(n, "operation") + ", and the limit is " +
-			formatInt(int64(most)) + "; check a shorter one"}
+		x.undecidedReason = "the history has " + formatCount(n, "operation") + ", and the limit is " +
+			formatInt(int64(most)) + "; check a shorter one"
+		return x
 	}
-	transactions := h.Transactions()
-	need := int64(n)*anomalyBytesPerOperation + int64(len(transactions))*anomalyBytesPerTransaction
-	if need > limits.byteLimit() {
-		return outOfMemoryAnomalyResults(need)
+	need := int64(n)*anomalyBytesPerOperation + int64(len(x.head))*anomalyBytesPerTransaction
+	if x.lists { // the links of the list elements stay in memory
+		need += linkBytes * int64(x.allocatedDependencyCount())
 	}
-	x := newAnomalyFinder(h, transactions)
-	for _, ops := range x.operationsByKey() {
-		if need := need + x.maxElementsWithoutAppend(ops)*anomalyBytesPerElement; need > limits.byteLimit() {
-			return outOfMemoryAnomalyResults(need)
+	if !x.fitsInMemory(need) {
+		return x
+	}
+	x.graph, x.position = adya.New(len(x.head), x.transaction), make([]int32, n)
+	isList := make([]bool, len(x.keys))
+	for key, ops := range x.listOperationsByKey() {
+		if !x.fitsInMemory(need + x.maxElementsWithoutAppend(ops)*anomalyBytesPerElement) {
+			x.graph = nil
+			return x
 		}
-		x.findKeyAnomalies(ops)
+		isList[key] = x.examineList(ops)
 	}
+	x.freeBytes = limits.byteLimit() - need
+	x.findRegisterAnomalies(isList)
 	x.addUnorderedWriteEdges()
 	x.addSessionEdges()
 	x.addTokenEdges()
 	x.addRealTimeEdges()
 	x.addNonCycleAnomalies()
-	x.addCycleAnomalies(x.graph.CyclicSubgraph(), limits)
-	return x.result
+	x.addCycleAnomalies()
+	return x
 }
 
-func outOfMemoryAnomalyResults(need int64) anomalyResults {
-	return anomalyResults{undecidedReason: "the search for anomalies may need " + formatInt(need>>20+1) +
-		" MiB, which exceeds the memory limit; raise the limit or check a shorter history"}
-}
-
-// anomalyFinder is the state of findAnomalies. Transactions are numbered as in History.Transactions.
-type anomalyFinder struct {
-	history      History
-	ops          []Operation
-	transactions [][]int
-	owner        []int32 // by operation: its transaction
-	seenBy       []int   // by transaction: a read that saw one of its writes, or None
-
-	longest  map[string]int // by key: the read of its longest list
-	position []int32        // by append: its 1-based position in that list, or 0
-
-	graph     *adya.Graph
-	unordered []unorderedWrites
-	nonCycles map[string]Anomaly // anomalies other than cycles, by name
-	result    anomalyResults
+// fitsInMemory reports whether need is within the limit. If not, all levels are undecided.
+func (x *anomalyFinder) fitsInMemory(need int64) bool {
+	if need > x.limits.byteLimit() {
+		x.undecidedReason = "the search for anomalies may need " + formatInt(need>>20+1) +
+			" MiB, which exceeds the memory limit; raise the limit or check a shorter history"
+	}
+	return need <= x.limits.byteLimit()
 }
 
 // unorderedWrites is a set of writes to one key that follow a known version, in an order that no read reveals.
 type unorderedWrites struct {
-	last        int   // the append that they follow, or None
-	reads       []int // the reads of that version
-	writes      []int // grouped by transaction
-	searchOrder bool  // whether to search for their order
+	last   int   // the append that they follow, or None
+	reads  []int // the reads of that version
+	writes []int // grouped by transaction
 }
 
-func newAnomalyFinder(h History, transactions [][]int) *anomalyFinder {
-	x := &anomalyFinder{
-		history: h, ops: h.Operations, transactions: transactions,
-		owner: make([]int32, len(h.Operations)), position: make([]int32, len(h.Operations)),
-		longest: make(map[string]int), nonCycles: make(map[string]Anomaly),
+// listOperationsByKey returns the operations of each key, grouped by transaction, or nil if the history has no lists.
+// It omits unacknowledged reads.
+func (x *anomalyFinder) listOperationsByKey() [][]int {
+	if !x.lists {
+		return nil
 	}
-	for t, ops := range x.transactions {
-		for _, i := range ops {
-			x.owner[i] = int32(t)
-		}
-	}
-	x.seenBy = slices.Repeat([]int{None}, len(x.transactions))
-	x.graph = adya.New(len(x.transactions), x.owner)
-	return x
-}
-
-// operationsByKey returns the operations of each key, grouped by transaction. It omits unacknowledged reads.
-func (x *anomalyFinder) operationsByKey() [][]int {
-	var keys [][]int
-	numbers := make(map[string]int)
-	for _, ops := range x.transactions {
-		for _, i := range ops {
+	keys := make([][]int, len(x.keys))
+	for t := range int32(len(x.head)) {
+		for i := range x.operationsOf(t) {
 			op := &x.ops[i]
-			if !op.Kind.Writes() && op.Outcome != Acknowledged {
-				continue
+			if key, known := x.keys[op.Key]; known && (op.Kind.Writes() || op.Outcome == Acknowledged) {
+				keys[key] = append(keys[key], int(i))
 			}
-			number, known := numbers[op.Key]
-			if !known {
-				number, keys = len(keys), append(keys, nil)
-				numbers[op.Key] = number
-			}
-			keys[number] = append(keys[number], i)
 		}
 	}
 	return keys
@@ -200,8 +162,9 @@ func (x *anomalyFinder) maxElementsWithoutAppend(ops []int) (stray int64) {
 	return stray
 }
 
-// findKeyAnomalies derives the anomalies and dependency edges from the operations of one key.
-func (x *anomalyFinder) findKeyAnomalies(ops []int) {
+// examineList reports whether the operations of a key use it as a list, and if so derives their anomalies and
+// dependency edges.
+func (x *anomalyFinder) examineList(ops []int) bool {
 	listed := func(i int) bool { return x.ops[i].Kind == Append || x.ops[i].Kind == ReadList }
 	list := slices.ContainsFunc(ops, func(i int) bool { return listed(i) && !x.hasFailed(i) })
 	register := slices.ContainsFunc(ops, func(i int) bool { return !listed(i) && !x.hasFailed(i) })
@@ -210,18 +173,16 @@ func (x *anomalyFinder) findKeyAnomalies(ops []int) {
 		x.markUndecidable(ops[0], "is used as a list and as a register")
 	case list:
 		x.findListAnomalies(slices.DeleteFunc(ops, func(i int) bool { return !listed(i) }))
-	case register:
-		x.markUndecidable(ops[0], "is a register")
-		x.findRegisterAnomalies(slices.DeleteFunc(ops, listed))
 	}
+	return list
 }
 
 // markUndecidable records that no isolation level can be proved to hold, because of the key of operation i. The
 // argument why completes the sentence "the key x ...".
 func (x *anomalyFinder) markUndecidable(i int, why string) {
-	if x.result.undecidedReason == "" {
-		x.result.undecidedReason = "no violation was found, but the key " + quoteIfNeeded(x.ops[i].Key) + " " + why +
-			"; only lists with unique elements can prove that the level holds"
+	if x.undecidedReason == "" {
+		x.undecidedReason = "no violation was found, but the key " + quoteIfNeeded(x.ops[i].Key) + " " + why +
+			"; a proof needs registers, or lists with unique elements"
 	}
 }
 
@@ -234,26 +195,33 @@ func (x *anomalyFinder) countAnomaly(name string, explain func(*anomalyExplainer
 		found = explainer.buildAnomaly(name)
 	}
 	found.Count++
-	x.nonCycles[name] = found
+	x.nonCycles = setInMap(x.nonCycles, name, found)
 }
 
 func (x *anomalyFinder) hasFailed(i int) bool {
 	return x.ops[i].Outcome != Acknowledged && x.ops[i].Outcome != Indeterminate
 }
 
-// tookEffect reports whether operation i definitely took effect. Call it only after all keys are examined.
-func (x *anomalyFinder) tookEffect(i int) bool {
-	return x.ops[i].Outcome == Acknowledged || x.seenBy[x.owner[i]] != None
+// tookEffect reports whether a transaction definitely took effect, given the reads that were examined so far.
+func (x *anomalyFinder) tookEffect(t int32) bool {
+	_, seen := x.seenBy[t]
+	return seen || x.isAcknowledged(t)
+}
+
+// mayBeVisible reports whether the transaction of operation i needs a place in the order. No known dependency starts
+// at an optional transaction, so it can always come last, which is the same as not taking effect.
+func (x *anomalyFinder) mayBeVisible(i int) bool {
+	return x.tookEffect(x.transaction[i]) || x.optional[x.transaction[i]]
 }
 
 // markWriteObserved records that the operation with index read returned the data of the operation with index write.
 func (x *anomalyFinder) markWriteObserved(write, read int) {
-	if x.seenBy[x.owner[write]] == None {
-		x.seenBy[x.owner[write]] = read
+	if t := x.transaction[write]; !x.tookEffect(t) {
+		x.seenBy = setInMap(x.seenBy, t, read)
 	}
 }
 
-func (x *anomalyFinder) sameTransaction(i, j int) bool { return x.owner[i] == x.owner[j] }
+func (x *anomalyFinder) sameTransaction(i, j int) bool { return x.transaction[i] == x.transaction[j] }
 
 // eachTransaction splits the operations of a key by transaction and calls visit for each group.
 func (x *anomalyFinder) eachTransaction(ops []int, visit func(group []int)) {
@@ -270,7 +238,7 @@ func (x *anomalyFinder) eachTransaction(ops []int, visit func(group []int)) {
 // keys are examined, because only then is it known which of these writes took effect.
 func (x *anomalyFinder) addUnorderedWriteEdges() {
 	for _, tail := range x.unordered {
-		writes := slices.DeleteFunc(tail.writes, func(i int) bool { return !x.tookEffect(i) })
+		writes := slices.DeleteFunc(tail.writes, func(i int) bool { return !x.mayBeVisible(i) })
 		writes = slices.CompactFunc(writes, x.sameTransaction)
 		if tail.last != None {
 			for _, write := range writes {
@@ -278,63 +246,47 @@ func (x *anomalyFinder) addUnorderedWriteEdges() {
 			}
 		}
 		x.graph.AddAntiDependencies(tail.reads, writes)
-		if tail.searchOrder {
-			x.graph.AddUnorderedWrites(writes)
+		for _, write := range writes {
+			if x.hasFlag(int32(write), flagList) {
+				x.graph.AddWrite(x.key[write], int32(write))
+			}
 		}
 	}
 }
 
-// addNonCycleAnomalies adds the anomalies that are not cycles to the result, simplest first. Every level forbids them.
+// addNonCycleAnomalies adds the anomalies that are not cycles to the result, simplest first.
 func (x *anomalyFinder) addNonCycleAnomalies() {
 	for _, name := range []string{
 		anomalyGarbage, anomalyAborted, anomalyDirty, anomalyDuplicate, anomalyFuture,
 		anomalyIntermediate, anomalyInternal, anomalyIncompatible, anomalyLost,
 	} {
 		if found, known := x.nonCycles[name]; known {
-			x.result.add(found, SnapshotIsolation)
+			if found.weakest = SnapshotIsolation; name == anomalyGarbage || name == anomalyDuplicate {
+				found.weakest = ReadUncommitted
+			}
+			x.found = append(x.found, found)
 		}
 	}
 }
 
-// addCycleAnomalies adds the cycles to the result. If nothing found so far violates snapshot isolation, it also
-// searches the possible orders of the unordered writes, since each order may lead to a violation.
-func (x *anomalyFinder) addCycleAnomalies(cyclic adya.CyclicSubgraph, limits Limits) {
-	for _, f := range cyclic.Cycles() {
+// addCycleAnomalies adds the cycles of the known dependencies to the result.
+func (x *anomalyFinder) addCycleAnomalies() {
+	for _, f := range x.graph.CyclicSubgraph().Cycles() {
 		explainer := x.newExplainer()
 		explainer.explainCycle(f.Class, f.Cycle)
 		found := explainer.buildAnomaly(f.Class.String())
-		found.Count = f.Count
-		switch {
-		case f.Class.Scope != adya.Data:
-			x.result.add(found, StrictSerializable)
-		case f.Class.Shape == adya.G2:
-			x.result.add(found, Serializable)
-		default:
-			x.result.add(found, SnapshotIsolation)
-		}
+		found.Count, found.weakest = f.Count, weakestLevelForbidding(f.Class)
+		x.found = append(x.found, found)
 	}
-	if slices.Contains(x.result.weakest, SnapshotIsolation) {
-		return
+}
+
+func weakestLevelForbidding(c adya.CycleClass) Level {
+	switch c.Shape {
+	case adya.G0:
+		return [...]Level{ReadUncommitted, StrongSessionSnapshotIsolation, StrictSerializable}[c.Scope]
+	case adya.G2:
+		return [...]Level{RepeatableRead, StrongSessionSerializable, StrictSerializable}[c.Scope]
+	default:
+		return [...]Level{SnapshotIsolation, StrongSessionSnapshotIsolation, StrictSerializable}[c.Scope]
 	}
-	steps := limits.Steps
-	if steps <= 0 {
-		steps = defaultAnomalySteps
-	}
-	cases, decided := cyclic.FindWriteOrder(steps)
-	if !decided {
-		x.result.snapshotReason = "the search for an order of the unobserved writes ran out of steps; " +
-			"raise the limit of " + formatInt(steps) + ", or read every key at the end"
-	}
-	if cases == nil {
-		return
-	}
-	class := adya.CycleClass{Shape: adya.GSingle}
-	for _, cycle := range cases {
-		class.Shape = max(class.Shape, adya.Classify(cycle).Shape)
-	}
-	explainer := x.newExplainer()
-	explainer.explainAlternativeCycles(cases)
-	found := explainer.buildAnomaly(class.String())
-	found.Count = 1
-	x.result.add(found, SnapshotIsolation)
 }

@@ -76,7 +76,7 @@ func TestJudgeNamesAnomalies(t *testing.T) {
 		{skew, nil, Violated, "G2-item 1,"},
 		{skew, []Level{CausalConvergence}, Holds, ""},
 		{skew, []Level{Serializable}, Violated, "G2-item 1,"},
-		{skew, []Level{SnapshotIsolation}, Undecided, "G2-item 1,"},
+		{skew, []Level{SnapshotIsolation}, Holds, "G2-item 1,"},
 	} {
 		h := anomalyParse(c.history)
 		report, err := Judge(h, Options{Levels: c.levels})

@@ -1,7 +1,7 @@
 package checker
 
 import (
-	"fmt"
+	"encoding/binary"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +12,8 @@ import (
 type anomalyBrute struct {
 	h       History
 	all     [][]int
+	keys    []string
+	tokens  map[string]int32
 	level   Level
 	refuted map[string]bool
 }
@@ -23,13 +25,18 @@ type anomalyMoment struct {
 }
 
 func anomalyExplains(h History, level Level) bool {
-	b := anomalyBrute{h, h.Transactions(), level, make(map[string]bool)}
+	b := anomalyBrute{h, h.Transactions(), nil, h.tokenOrigins(), level, make(map[string]bool)}
+	for _, op := range h.Operations {
+		if !slices.Contains(b.keys, op.Key) {
+			b.keys = append(b.keys, op.Key)
+		}
+	}
 	return b.from(anomalyMoment{}, make([]map[string][]string, len(b.all)))
 }
 
 // from continues the search from state m. pending holds the writes of the running transactions.
 func (b anomalyBrute) from(m anomalyMoment, pending []map[string][]string) bool {
-	name := fmt.Sprint(m, pending)
+	name := b.stateName(m, pending)
 	if b.refuted[name] {
 		return false
 	}
@@ -57,13 +64,23 @@ func (b anomalyBrute) from(m anomalyMoment, pending []map[string][]string) bool 
 	return done
 }
 
+func (b anomalyBrute) stateName(m anomalyMoment, pending []map[string][]string) string {
+	name := binary.AppendUvarint(binary.AppendUvarint(nil, uint64(m.started)), uint64(m.committed))
+	for _, values := range append(slices.Clip(pending), m.values) {
+		for _, key := range b.keys {
+			name = append(append(name, strings.Join(values[key], " ")...), ';')
+		}
+	}
+	return string(name)
+}
+
 func (b anomalyBrute) merge(values, writes map[string][]string) map[string][]string {
 	merged := make(map[string][]string)
-	for _, op := range b.h.Operations {
-		if value, written := writes[op.Key]; written {
-			merged[op.Key] = value
-		} else if value := values[op.Key]; value != nil {
-			merged[op.Key] = value
+	for _, key := range b.keys {
+		if value, written := writes[key]; written {
+			merged[key] = value
+		} else if value := values[key]; value != nil {
+			merged[key] = value
 		}
 	}
 	return merged
@@ -99,9 +116,10 @@ func (b anomalyBrute) mayStart(t int, m anomalyMoment) bool {
 		}
 		for _, i := range others {
 			for _, j := range b.all[t] {
-				x, y := b.h.Operations[i], b.h.Operations[j]
-				clash := b.level != SnapshotIsolation || x.Key == y.Key && x.Kind.Writes() && y.Kind.Writes()
-				if m.started>>u&1 == 1 && clash || b.level == StrictSerializable && b.precedes(i, j) {
+				x, y := &b.h.Operations[i], &b.h.Operations[j]
+				clash := b.level != SnapshotIsolation && b.level != StrongSessionSnapshotIsolation ||
+					x.Key == y.Key && x.Kind.Writes() && y.Kind.Writes()
+				if m.started>>u&1 == 1 && clash || b.level != SnapshotIsolation && b.level != Serializable && b.precedes(i, j) {
 					return false
 				}
 			}
@@ -111,17 +129,17 @@ func (b anomalyBrute) mayStart(t int, m anomalyMoment) bool {
 }
 
 func (b anomalyBrute) precedes(i, j int) bool {
-	x, y := b.h.Operations[i], b.h.Operations[j]
-	origin, known := b.h.tokenOrigins()[y.After]
+	x, y := &b.h.Operations[i], &b.h.Operations[j]
+	origin, known := b.tokens[y.After]
 	return x.Outcome == Acknowledged && (x.Session == y.Session && i < j ||
-		x.Returned != 0 && x.Returned < y.Invoked ||
+		b.level == StrictSerializable && x.Returned != 0 && x.Returned < y.Invoked ||
 		known && int(origin) == i)
 }
 
 // anomalyConfirm fails if the exhaustive search contradicts a verdict, or the history an edge.
-func anomalyConfirm(t *testing.T, h History, a anomalyResults) {
+func anomalyConfirm(t *testing.T, h History, a *anomalyFinder) {
 	t.Helper()
-	for _, level := range anomalyLevels() {
+	for _, level := range append(anomalyLevels(), StrongSessionSnapshotIsolation, StrongSessionSerializable) {
 		if v := a.verdictFor(level); v.Status != Undecided && v.OK() != anomalyExplains(h, level) {
 			t.Fatalf("%v: %v, but the search says otherwise\n%s%s", level, v.Status, v.Story, anomalyNotation(h))
 		}
@@ -151,7 +169,7 @@ func anomalyEdgeHolds(h History, e Edge, witness []int) bool {
 			return read.Key == from.Key && first >= 0 && (second < 0 || first < second)
 		})
 	case ReadsFrom:
-		return from.Key == to.Key && (place(to, from) >= 0 || from.Kind != Append && observedVersion(&to) == from.Version)
+		return from.Key == to.Key && (place(to, from) >= 0 || from.Kind != Append && to.readVersion() == from.Version)
 	case Missed:
 		return from.Key == to.Key && to.Kind.Writes() && from.Kind != Append && place(from, to) < 0
 	case SessionOrder:

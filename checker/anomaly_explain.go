@@ -13,7 +13,7 @@ func (s *anomalyExplainer) explainReadOfUnwrittenValue(read int, text string) {
 }
 
 func (s *anomalyExplainer) explainAbortedRead(read, write int) {
-	s.setSummary("a transaction read a write of a failed transaction", write, read)
+	s.setSummary("a transaction read a write of a failed transaction (aborted read)", write, read)
 	s.addLine(s.describeRead(read), ", but only ", s.transactionLabel(write), " ", s.describeWrite(write),
 		", and that transaction failed")
 }
@@ -62,7 +62,7 @@ func (s *anomalyExplainer) explainMissedOwnWrites(read int, own []int) {
 }
 
 func (s *anomalyExplainer) explainNonRepeatableRead(first, second int) {
-	s.setSummary("a key changed between two reads of one transaction", first, second)
+	s.setSummary("a key changed between two reads of one transaction (non-repeatable read)", first, second)
 	s.markFirstListDifference(first, second)
 	s.addLine(s.describeRead(first), " and then ", s.formatReadResult(second), ", which its own writes do not explain")
 }
@@ -95,9 +95,9 @@ func (s *anomalyExplainer) explainReorderedAppends(read, first, second int) {
 }
 
 func (s *anomalyExplainer) explainLostUpdate(read, write, otherRead, otherWrite int) {
-	s.setSummary("two transactions read the same list and both appended to it", read, write, otherRead, otherWrite)
+	s.setSummary("two transactions read the same version of a key and both changed it", read, write, otherRead, otherWrite)
 	s.addLine(s.transactionLabel(read), " and ", s.transactionLabel(otherRead), " both read ", s.formatReadResult(read),
-		", so the one that appended later had not seen the append of the other")
+		", so the one that wrote later had not seen the write of the other")
 }
 
 // explainCycle explains a dependency cycle between transactions.
@@ -113,6 +113,7 @@ func (s *anomalyExplainer) explainCycle(class adya.CycleClass, cycle []adya.Depe
 		adya.Time:    ", given real-time order",
 	}[class.Scope]
 	cycle = s.mergeWriteWriteEdges(cycle)
+	sentence += s.commonName(cycle)
 	for _, step := range cycle {
 		s.setSummary(sentence, step.From, step.To)
 		kind := [...]EdgeKind{
@@ -145,27 +146,49 @@ func (s *anomalyExplainer) mergeWriteWriteEdges(cycle []adya.Dependency) []adya.
 	return short
 }
 
-// explainAlternativeCycles explains writes whose order is unknown, where every order closes one of the given cycles.
-// The anomaly has no Edges, because no single cycle is certain.
-func (s *anomalyExplainer) explainAlternativeCycles(cases [][]adya.Dependency) {
-	const sentence = "in every order of some writes to a key, a transaction missed a write that precedes it"
-	shown := cases[:min(len(cases), maxShownItems)]
+// explainRefutation explains a violation in which every order of the writes closes one of several cycles. The anomaly
+// has no Edges, because no single cycle is certain.
+func (s *anomalyExplainer) explainRefutation(r *adya.Refutation) {
+	const sentence = "no order of the writes explains the reads"
+	shown := r.Cycles[:min(len(r.Cycles), maxShownItems)]
 	for _, step := range slices.Concat(shown...) {
 		s.setSummary(sentence, step.From, step.To)
 	}
-	for i, cycle := range shown {
-		if i == 0 {
-			s.addLine("no read reveals that order, and every order closes a cycle; either")
-		} else {
-			s.addLine("or")
-		}
+	reads := r.Reads[:min(len(r.Reads), maxShownItems)]
+	s.setSummary(sentence, reads...)
+	for _, read := range reads {
+		s.addLine(s.describeRead(read), ", and each write that it may have read from leads to a contradiction")
+	}
+	heading := "each possible order closes a cycle; either"
+	for _, cycle := range shown {
+		s.addLine(heading)
 		s.writeCycleEdges(cycle)
+		heading = "or"
 	}
-	if rest := cases[len(shown):]; len(rest) > 0 {
-		s.addLine("or one of ", formatCount(len(rest), "more cycle"))
-		for _, step := range slices.Concat(rest...) {
-			s.addToWitness(step.From)
-			s.addToWitness(step.To)
-		}
+	if rest := len(r.Cycles) - len(shown); rest > 0 {
+		s.addLine("or one of ", formatCount(rest, "more cycle"))
 	}
+	for _, i := range s.operationsOfRefutation(r) {
+		s.addToWitness(i)
+	}
+}
+
+// commonName returns the usual term for a cycle in parentheses, or "" if it has none.
+func (s *anomalyExplainer) commonName(cycle []adya.Dependency) string {
+	is := func(kinds ...adya.DependencyKind) bool {
+		return slices.EqualFunc(cycle, kinds, func(d adya.Dependency, k adya.DependencyKind) bool { return d.Kind == k })
+	}
+	switch {
+	case is(adya.WW, adya.WW):
+		return " (dirty write)"
+	case is(adya.RW, adya.WR) && s.key[cycle[0].To] != s.key[cycle[1].To]:
+		return " (read skew)"
+	case is(adya.RW, adya.RW) && s.key[cycle[0].To] != s.key[cycle[1].To]:
+		return " (write skew)"
+	case is(adya.RW, adya.WR, adya.RW, adya.WR):
+		return " (long fork)"
+	case is(adya.RW, adya.Session), is(adya.RW, adya.Token), is(adya.RW, adya.RealTime):
+		return " (stale read)"
+	}
+	return ""
 }

@@ -38,9 +38,9 @@ func (s *anomalyExplainer) setSummary(sentence string, ops ...int) {
 	s.sentence = sentence
 	for _, i := range ops {
 		s.addToWitness(i)
-		if s.numbers[s.owner[i]] == 0 {
-			s.involved = append(s.involved, s.owner[i])
-			s.numbers[s.owner[i]] = len(s.involved)
+		if s.numbers[s.transaction[i]] == 0 {
+			s.involved = append(s.involved, s.transaction[i])
+			s.numbers[s.transaction[i]] = len(s.involved)
 		}
 	}
 }
@@ -51,7 +51,7 @@ func (s *anomalyExplainer) timeScale() timetext.Scale {
 	if s.scale == nil {
 		var times []int64
 		for _, t := range s.involved {
-			sent, returnedAt := s.transactionTimes(s.transactions[t])
+			sent, returnedAt := s.transactionTimes(t)
 			times = append(times, sent, returnedAt)
 		}
 		s.scale = new(timetext.NewScale(len(s.ops), times...))
@@ -77,20 +77,25 @@ func (s *anomalyExplainer) addLine(parts ...string) {
 // buildAnomaly returns the finished Anomaly, without its Count.
 func (s *anomalyExplainer) buildAnomaly(name string) Anomaly {
 	var b strings.Builder
+	var labeled [][]int
 	b.WriteString(name + ": " + s.sentence + "\n")
 	for _, t := range s.involved {
-		ops := s.transactions[t]
+		var ops []int
+		for i := range s.operationsOf(t) {
+			ops = append(ops, int(i))
+		}
+		labeled = append(labeled, ops)
 		b.WriteString("  " + s.transactionLabel(ops[0]) + "  " + s.transactionHeading(ops) + ": " +
 			s.describeOperations(ops) +
 			"\n")
-		if read := s.seenBy[t]; s.ops[ops[0]].Outcome == Indeterminate && read != None {
+		if read, seen := s.seenBy[t]; seen {
 			s.addToWitness(read)
 			b.WriteString("      it happened: " + s.transactionLabel(read) + " saw its write of " + s.formatKey(read) +
 				"\n")
 		}
 	}
 	slices.Sort(s.witness)
-	return Anomaly{Name: name, Story: b.String() + s.proof.String(), Edges: s.edges, Witness: s.witness}
+	return Anomaly{Name: name, Story: b.String() + s.proof.String(), Edges: s.edges, Witness: s.witness, labeled: labeled}
 }
 
 // quoteIfNeeded formats user data as a single word, quoting it if it is empty or contains a space.
@@ -104,7 +109,7 @@ func quoteIfNeeded(text string) string {
 // transactionLabel returns the name of operation i's transaction, such as T1, or its session if the transaction has no
 // label.
 func (s *anomalyExplainer) transactionLabel(i int) string {
-	if number := s.numbers[s.owner[i]]; number != 0 {
+	if number := s.numbers[s.transaction[i]]; number != 0 {
 		return "T" + formatInt(int64(number))
 	}
 	if details := s.locationDetails([]int{i}); len(details) > 0 {
@@ -127,9 +132,9 @@ func (s *anomalyExplainer) locationDetails(ops []int) []string {
 	if first.Node != "" {
 		known = append(known, quoteIfNeeded(first.Node))
 	}
-	sent, returnedAt := s.transactionTimes(ops)
+	sent, returnedAt := s.transactionTimes(s.transaction[ops[0]])
 	scale := timetext.NewScale(len(s.ops), sent, returnedAt)
-	if s.numbers[s.owner[ops[0]]] != 0 {
+	if s.numbers[s.transaction[ops[0]]] != 0 {
 		scale = s.timeScale()
 	}
 	switch {
@@ -219,10 +224,10 @@ func (s *anomalyExplainer) describeWrite(i int) string {
 func (s *anomalyExplainer) formatReadResult(i int) string {
 	op := &s.ops[i]
 	if op.Kind != ReadList {
-		if observedVersion(op) == "" {
+		if op.readVersion() == "" {
 			return s.formatKey(i) + " = nothing"
 		}
-		return s.formatKey(i) + " = " + quoteIfNeeded(observedVersion(op))
+		return s.formatKey(i) + " = " + quoteIfNeeded(op.readVersion())
 	}
 	list := slices.Collect(op.List.All())
 	isImportant := func(at int) bool { return at == 0 || at >= len(list)-2 || s.marked[list[at]] }
@@ -254,7 +259,7 @@ func (s *anomalyExplainer) edgeReason(step adya.Dependency) string {
 	from, to := step.From, step.To
 	switch step.Kind {
 	case adya.WW:
-		read := s.longest[s.ops[from].Key]
+		read := s.longestRead[s.ops[from].Key]
 		s.addToWitness(read)
 		why := s.transactionLabel(from) + " " + s.describeWrite(from) + " before " + s.transactionLabel(to) +
 			" appended " + s.formatWrittenValue(to) + ": " + s.describeRead(read)
@@ -273,7 +278,7 @@ func (s *anomalyExplainer) edgeReason(step adya.Dependency) string {
 		case s.ops[to].Kind == Append:
 			return s.describeRead(from) + ", without the " + s.formatWrittenValue(to) + " that " +
 				s.transactionLabel(to) + " appended"
-		case observedVersion(&s.ops[from]) == "":
+		case s.ops[from].readVersion() == "":
 			return s.describeRead(from) + ", as it was before " + s.transactionLabel(to) + " " + s.describeWrite(to)
 		}
 		return s.describeRead(from) + ", which " + s.transactionLabel(to) + " read too before it " + s.describeWrite(to)
@@ -283,14 +288,18 @@ func (s *anomalyExplainer) edgeReason(step adya.Dependency) string {
 		return s.transactionLabel(to) + " was sent with the token " + quoteIfNeeded(s.ops[to].After) +
 			", which " + s.transactionLabel(from) + " got"
 	case adya.RealTime:
-		_, returnedAt := s.transactionTimes(s.transactions[s.owner[from]])
-		sent, _ := s.transactionTimes(s.transactions[s.owner[to]])
+		_, returnedAt := s.transactionTimes(s.transaction[from])
+		sent, _ := s.transactionTimes(s.transaction[to])
 		scale := s.timeScale()
 		if scale.Counts {
 			return s.transactionLabel(from) + " returned before " + s.transactionLabel(to) + " was sent"
 		}
 		return s.transactionLabel(from) + " returned at " + scale.Format(returnedAt) + ", before " +
 			s.transactionLabel(to) + " was sent at " + scale.Format(sent)
+	case adya.AssumedWR:
+		return "suppose that " + s.describeRead(to) + " from " + s.transactionLabel(from)
+	case adya.AssumedRW:
+		return "suppose that " + s.describeRead(from) + " before " + s.transactionLabel(to) + " " + s.describeWrite(to)
 	case adya.AssumedWW:
 	}
 	return "suppose that " + s.transactionLabel(from) + " " + s.describeWrite(from) + " before " +

@@ -46,7 +46,7 @@ type listAnomalyFinder struct {
 func (x *anomalyFinder) findListAnomalies(ops []int) {
 	l := listAnomalyFinder{
 		anomalyFinder: x, elements: make(map[string]*listElement), longest: None,
-		unobserved: unorderedWrites{last: None, searchOrder: true}, updates: make(map[List][]int),
+		unobserved: unorderedWrites{last: None}, updates: make(map[List][]int),
 	}
 	x.eachTransaction(ops, l.collectAppends)
 	most := -1
@@ -56,7 +56,7 @@ func (x *anomalyFinder) findListAnomalies(ops []int) {
 		}
 	}
 	if l.longest != None {
-		x.longest[x.ops[l.longest].Key] = l.longest
+		x.longestRead = setInMap(x.longestRead, x.ops[l.longest].Key, l.longest)
 		l.order = l.matchElementsToAppends(l.longest)
 		l.addAppendOrderEdges()
 		x.eachTransaction(ops, l.checkTransactionReads)

@@ -8,19 +8,11 @@ import (
 
 // addSessionEdges orders each transaction after the earlier acknowledged transactions of its session.
 func (x *anomalyFinder) addSessionEdges() {
-	var sessions [][]adya.TransactionInterval
-	numbers := make(map[int]int)
-	for t, ops := range x.transactions {
-		if !x.tookEffect(ops[0]) {
-			continue
+	sessions := make([][]adya.TransactionInterval, x.sessions)
+	for t, session := range x.session {
+		if x.mayBeVisible(int(x.head[t])) {
+			sessions[session] = append(sessions[session], x.transactionSpan(int32(t), int64(t), int64(t)))
 		}
-		session := x.ops[ops[0]].Session
-		number, known := numbers[session]
-		if !known {
-			number, sessions = len(sessions), append(sessions, nil)
-			numbers[session] = number
-		}
-		sessions[number] = append(sessions[number], x.transactionSpan(ops, int64(t), int64(t)))
 	}
 	for _, spans := range sessions {
 		x.graph.AddIntervalOrder(adya.Session, spans)
@@ -30,9 +22,8 @@ func (x *anomalyFinder) addSessionEdges() {
 // addTokenEdges orders each operation that was sent with a causal token after the operation that first received that
 // token.
 func (x *anomalyFinder) addTokenEdges() {
-	got := x.history.tokenOrigins()
 	for i := range x.ops {
-		if from, known := got[x.ops[i].After]; known && x.tookEffect(i) {
+		if from, known := x.tokens[x.ops[i].After]; known && x.mayBeVisible(i) {
 			x.graph.Add(adya.Token, int(from), i)
 		}
 	}
@@ -40,31 +31,31 @@ func (x *anomalyFinder) addTokenEdges() {
 
 // addRealTimeEdges orders each transaction after those that were acknowledged before it was sent.
 func (x *anomalyFinder) addRealTimeEdges() {
-	spans := make([]adya.TransactionInterval, 0, len(x.transactions))
+	var spans []adya.TransactionInterval
 	untimed := 0
-	for _, ops := range x.transactions {
-		if !x.tookEffect(ops[0]) {
+	for t := range int32(len(x.head)) {
+		if !x.mayBeVisible(int(x.head[t])) {
 			continue
 		}
 		// An unacknowledged transaction needs no return time, and may have been sent at time 0.
-		sent, returnedAt := x.transactionTimes(ops)
-		if x.ops[ops[0]].Outcome == Acknowledged && (returnedAt < sent || sent == 0 && returnedAt == 0) {
+		sent, returnedAt := x.transactionTimes(t)
+		if x.isAcknowledged(t) && (returnedAt < sent || sent == 0 && returnedAt == 0) {
 			untimed++
 			continue
 		}
-		spans = append(spans, x.transactionSpan(ops, sent, returnedAt))
+		spans, x.timed = append(spans, x.transactionSpan(t, sent, returnedAt)), x.timed || x.isAcknowledged(t)
 	}
 	x.graph.AddIntervalOrder(adya.RealTime, spans)
 	if untimed > 0 {
-		x.result.realTimeReason = "no anomaly was found, but times are missing for " +
+		x.realTimeReason = "no anomaly was found, but times are missing for " +
 			formatCount(untimed, "transaction") + "; record the start and end time of each"
 	}
 }
 
 // transactionTimes returns when a transaction was invoked and when it returned, or zeros if unknown.
-func (x *anomalyFinder) transactionTimes(ops []int) (sent, returnedAt int64) {
+func (x *anomalyFinder) transactionTimes(t int32) (sent, returnedAt int64) {
 	known := false
-	for _, i := range ops {
+	for i := range x.operationsOf(t) {
 		switch op := &x.ops[i]; {
 		case op.Invoked == 0 && op.Returned == 0:
 		case known:
@@ -77,9 +68,13 @@ func (x *anomalyFinder) transactionTimes(ops []int) (sent, returnedAt int64) {
 }
 
 // transactionSpan returns the interval of a transaction. The interval of an unacknowledged one never ends.
-func (x *anomalyFinder) transactionSpan(ops []int, begin, end int64) adya.TransactionInterval {
-	if x.ops[ops[0]].Outcome != Acknowledged {
+func (x *anomalyFinder) transactionSpan(t int32, begin, end int64) adya.TransactionInterval {
+	if !x.isAcknowledged(t) {
 		end = math.MaxInt64
 	}
-	return adya.TransactionInterval{First: ops[0], Last: ops[len(ops)-1], Begin: begin, End: end}
+	span := adya.TransactionInterval{First: int(x.head[t]), Begin: begin, End: end}
+	for i := range x.operationsOf(t) {
+		span.Last = int(i)
+	}
+	return span
 }

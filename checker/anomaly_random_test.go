@@ -90,6 +90,9 @@ func TestAnomaliesAgainstAllExecutions(t *testing.T) {
 	for range anomalyRuns(8_000) {
 		h := anomalyRandom(rng)
 		a := findAnomalies(h, Limits{})
+		if !reflect.DeepEqual(a.found, findAnomalies(h, Limits{}).found) {
+			t.Fatalf("two runs differ\n%s", anomalyNotation(h))
+		}
 		anomalyConfirm(t, h, a)
 		for _, level := range anomalyLevels() {
 			hits[level.String()+" "+a.verdictFor(level).Status.String()]++
@@ -101,9 +104,6 @@ func TestAnomaliesAgainstAllExecutions(t *testing.T) {
 			if hits[found.Name]++; strings.Contains(found.Story, "suppose") {
 				hits["either order"]++
 			}
-		}
-		if !reflect.DeepEqual(a, findAnomalies(h, Limits{})) {
-			t.Fatalf("two runs differ\n%s", anomalyNotation(h))
 		}
 	}
 	wanted := []string{
@@ -131,8 +131,8 @@ func TestAnomaliesThatAreSure(t *testing.T) {
 		blurred := anomalyBlur(rng, h)
 		a := findAnomalies(h, Limits{})
 		anomalyConfirm(t, h, a)
-		if blurred && a.verdictFor(SnapshotIsolation).OK() {
-			t.Fatalf("holds\n%s", anomalyNotation(h))
+		if v := a.verdictFor(SnapshotIsolation); v.Status == Undecided && !strings.Contains(v.Reason, "appended more than once") {
+			t.Fatalf("undecided: %s\n%s", v.Reason, anomalyNotation(h))
 		}
 		if blurred && a.verdictFor(Serializable).Status == Violated {
 			violated++

@@ -1,149 +1,147 @@
 package checker
 
-import "github.com/sequitur-kv/sequitur/checker/internal/adya"
+import (
+	"cmp"
+	"slices"
 
-// registerVersion records which operations wrote, read and overwrote one version of a register.
-type registerVersion struct {
-	writes   int   // number of its writes that did not fail
-	op       int   // a write that did not fail, else one that failed
-	followed int   // the next write of the key in the transaction of op, or None
-	reads    []int // the reads that returned it
-	updates  []int // the writes of the transactions that had read it
-}
+	"github.com/sequitur-kv/sequitur/checker/internal/adya"
+)
 
-// registerAnomalyFinder finds the anomalies and dependency edges of one key that holds a register. Little is known
-// about the order of its writes: all of them follow the initial state, and each follows the version that its
-// transaction read.
+// registerAnomalyFinder finds the anomalies and dependency edges of the keys that are registers. Little is known about
+// the order of their writes: all follow the initial state, and each follows the version that its transaction read.
 type registerAnomalyFinder struct {
 	*anomalyFinder
-	versions       map[string]*registerVersion
-	written        []*registerVersion
-	initial        registerVersion
-	all            []int // the writes that did not fail
-	emptied        bool  // an empty read may have seen a deletion, not the initial state
-	hasUnversioned bool  // a read may have returned a write without a version
+	updates  map[[2]int32]registerUpdate
+	lastRead []*dependencyLink // by key: the latest read with a known source
+	initial  []unorderedWrites // by key: the reads of the initial state, and the writes that they missed
+	failed   map[[2]string]int // by key and version: a failed write; nil until it is needed
 }
 
-func (x *anomalyFinder) findRegisterAnomalies(ops []int) {
-	r := registerAnomalyFinder{anomalyFinder: x, versions: make(map[string]*registerVersion)}
-	x.eachTransaction(ops, r.collectWrites)
-	x.eachTransaction(ops, r.checkTransactionReads)
-	for _, v := range r.written {
-		if len(v.updates) > 0 {
-			x.unordered = append(x.unordered, unorderedWrites{last: None, reads: v.reads, writes: v.updates,
-				searchOrder: true})
-		}
+func (x *anomalyFinder) findRegisterAnomalies(isList []bool) {
+	x.applyGuess(nil)
+	if len(x.unattributed) > 0 {
+		x.undecidedReason = cmp.Or(x.undecidedReason, x.unknownSourceWriteReason())
 	}
-	x.unordered = append(x.unordered,
-		unorderedWrites{last: None, reads: r.initial.reads, writes: r.all},
-		unorderedWrites{last: None, writes: r.initial.updates, searchOrder: true})
-}
-
-// collectWrites records the writes of one transaction.
-func (r *registerAnomalyFinder) collectWrites(txOps []int) {
-	var previous *registerVersion
-	for _, i := range txOps {
-		op := &r.ops[i]
-		if !op.Kind.Writes() {
+	x.findVisibleTransactions(isList)
+	r := registerAnomalyFinder{
+		anomalyFinder: x, updates: x.findUpdates(isList), lastRead: make([]*dependencyLink, len(x.keys)),
+		initial: slices.Repeat([]unorderedWrites{{last: None}}, len(x.keys)),
+	}
+	for t := range int32(len(x.head)) {
+		if !x.mayBeVisible(int(x.head[t])) {
 			continue
 		}
-		v := r.versions[op.Version]
-		if v == nil {
-			v = &registerVersion{op: i, followed: None}
-			r.versions[op.Version], r.written = v, append(r.written, v)
-		}
-		if r.hasFailed(i) {
-			continue
-		}
-		if previous != nil {
-			previous.followed = i
-		}
-		v.writes++
-		v.op, previous, r.all = i, v, append(r.all, i)
-		r.hasUnversioned = r.hasUnversioned || op.Version == "" && op.Kind != Delete
-		r.emptied = r.emptied || op.Kind == Delete && !r.history.Exact
-	}
-}
-
-// checkTransactionReads finds the anomalies and dependency edges of one transaction's reads of the register. A Swap
-// counts as a read followed by a write.
-func (r *registerAnomalyFinder) checkTransactionReads(txOps []int) {
-	var source *registerVersion // the version that it read from another transaction
-	earlier, own := None, None  // that read, and its last write
-	for _, i := range txOps {
-		op := &r.ops[i]
-		if op.Outcome != Acknowledged {
-			return
-		}
-		reads := op.Kind == Read || op.Kind == Swap
-		if reads && own != None {
-			r.checkReadOfOwnWrite(i, own)
-		} else if reads {
-			if v := r.checkRead(i); v != nil {
-				if source != nil && v != source {
-					r.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) {
-						explainer.explainNonRepeatableRead(earlier, i)
-					})
-				}
-				source, earlier = v, i
+		for link := x.firstLink[t]; link < x.firstLink[t+1]; link++ {
+			switch l, sources := &x.links[link], x.possibleSources(link); {
+			case l.kind == linkToken || isList[l.key] || l.kind == linkUnresolved && sources == nil:
+			case l.kind == linkUnresolved || !x.tookEffect(t):
+				x.graph.AddAmbiguousRead(l.key, l.operation, sources, !x.tookEffect(t))
+			default:
+				r.checkRead(l)
 			}
 		}
-		if op.Kind.Writes() {
-			if source != nil && own == None {
-				source.updates = append(source.updates, i)
+		for i := range x.operationsOf(t) {
+			if key := x.key[i]; x.isLastWrite(i) && !isList[key] {
+				x.graph.AddWrite(key, i)
+				r.initial[key].writes = append(r.initial[key].writes, int(i))
 			}
-			own = i
 		}
 	}
+	x.registers, x.unordered = slices.Contains(isList, false), append(x.unordered, r.initial...)
 }
 
-// observedVersion returns the version that a Read returned or a Swap expected.
-func observedVersion(op *Operation) string {
-	if op.Kind == Swap {
-		return op.Expected
+// possibleSources returns the writes that the read of a link may legally have returned.
+func (x *historyIndex) possibleSources(link int32) []int32 {
+	if l := &x.links[link]; l.kind == linkReadsFrom {
+		return []int32{l.origin}
 	}
-	return op.Version
-}
-
-// checkReadOfOwnWrite counts an anomaly if a read did not return the given write, which is an earlier write of the same
-// key in the same transaction.
-func (r *registerAnomalyFinder) checkReadOfOwnWrite(read, write int) {
-	found, own := observedVersion(&r.ops[read]), &r.ops[write]
-	if found != own.Version && own.Version != "" && (found != "" || own.Kind != Delete) {
-		r.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) {
-			explainer.explainMissedOwnWrites(read, []int{write})
-		})
-	}
-}
-
-// checkRead returns the version that a read observed from another transaction, or nil if that is ambiguous or
-// anomalous.
-func (r *registerAnomalyFinder) checkRead(read int) *registerVersion {
-	found := observedVersion(&r.ops[read])
-	v := r.versions[found]
-	switch {
-	case found == "" && !r.emptied:
-		r.initial.reads = append(r.initial.reads, read)
-		return &r.initial
-	case found == "", v != nil && v.writes > 1, (v == nil || v.writes == 0) && r.hasUnversioned:
-	case v == nil:
-		r.countAnomaly(anomalyGarbage, func(explainer *anomalyExplainer) {
-			explainer.explainReadOfUnwrittenValue(read, found)
-		})
-	case v.writes == 0:
-		r.countAnomaly(anomalyAborted, func(explainer *anomalyExplainer) { explainer.explainAbortedRead(read, v.op) })
-	case r.sameTransaction(v.op, read):
-		r.countAnomaly(anomalyFuture, func(explainer *anomalyExplainer) { explainer.explainFutureRead(read, v.op) })
-	case v.followed != None:
-		r.markWriteObserved(v.op, read)
-		r.countAnomaly(anomalyIntermediate, func(explainer *anomalyExplainer) {
-			explainer.explainIntermediateRead(read, v.op, v.followed)
-		})
-	default:
-		r.markWriteObserved(v.op, read)
-		r.graph.Add(adya.WR, v.op, read)
-		v.reads = append(v.reads, read)
-		return v
+	if i, ok := slices.BinarySearchFunc(x.choices, link, func(c ambiguousRead, l int32) int { return int(c.link - l) }); ok {
+		return x.choices[i].writes
 	}
 	return nil
+}
+
+// findVisibleTransactions finds the indeterminate transactions that a read has seen, or may have seen.
+func (x *anomalyFinder) findVisibleTransactions(isList []bool) {
+	if !x.uncertain {
+		return
+	}
+	expanded := make(map[*int32]bool) // the reads of one version share their list of sources
+	for queue := identityPermutation(len(x.head)); len(queue) > 0; queue = queue[1:] {
+		reader := queue[0]
+		for link := x.firstLink[reader]; link < x.firstLink[reader+1]; link++ {
+			l, sources := x.links[link], x.possibleSources(link)
+			if isList[l.key] || len(sources) == 0 || expanded[&sources[0]] {
+				continue
+			}
+			if len(sources) > 1 {
+				expanded[&sources[0]] = true
+			}
+			for _, write := range sources {
+				switch {
+				case write == None || x.tookEffect(x.transaction[write]):
+				case len(sources) == 1 && x.tookEffect(reader):
+					x.markWriteObserved(int(write), int(l.operation))
+					queue = append(queue, x.transaction[write])
+				default:
+					x.optional = setInMap(x.optional, x.transaction[write], true)
+				}
+			}
+		}
+	}
+}
+
+func (x *historyIndex) isFutureRead(l dependencyLink) bool {
+	return l.kind == linkReadsFrom && l.origin != None && x.transaction[l.origin] == x.transaction[l.operation]
+}
+
+// checkRead finds the anomalies and dependency edges of a read that took effect and matches at most one write.
+func (r *registerAnomalyFinder) checkRead(l *dependencyLink) {
+	read, write := int(l.operation), int(l.origin)
+	switch {
+	case l.kind == linkUnwritten:
+		r.countUnwrittenRead(read)
+	case l.kind == linkMissedOwnWrite:
+		r.countAnomaly(anomalyInternal, func(e *anomalyExplainer) { e.explainMissedOwnWrites(read, []int{write}) })
+		if _, _, found := r.versions.matchingWrites(r.historyIndex, l.operation); !found && !r.readsUnknownVersion(l.operation) {
+			r.countUnwrittenRead(read)
+		}
+	case l.kind == linkIntermediate:
+		r.countAnomaly(anomalyIntermediate, func(e *anomalyExplainer) {
+			e.explainIntermediateRead(read, write, int(r.lastWriteIn(r.transaction[write], l.key)))
+		})
+	case r.isFutureRead(*l):
+		r.countAnomaly(anomalyFuture, func(e *anomalyExplainer) { e.explainFutureRead(read, write) })
+	default:
+		if last := r.lastRead[l.key]; last != nil && r.sameTransaction(int(last.operation), read) && last.origin != l.origin {
+			r.countAnomaly(anomalyInternal, func(e *anomalyExplainer) { e.explainNonRepeatableRead(int(last.operation), read) })
+		}
+		if r.lastRead[l.key] = l; write == None {
+			r.initial[l.key].reads = append(r.initial[l.key].reads, read)
+			return
+		}
+		r.graph.Add(adya.WR, write, read)
+		r.graph.AddRead(l.key, l.operation, l.origin)
+		if next, known := r.updates[[2]int32{l.key, l.origin}]; known {
+			r.graph.Add(adya.RW, read, int(next.write))
+		}
+	}
+}
+
+// countUnwrittenRead counts a read of a version that only a failed write has, or none.
+func (r *registerAnomalyFinder) countUnwrittenRead(read int) {
+	if r.failed == nil {
+		r.failed = make(map[[2]string]int)
+		for i := range r.ops {
+			if op := &r.ops[i]; op.Kind.Writes() && r.hasFailed(i) {
+				r.failed[[2]string{op.Key, op.Version}] = i
+			}
+		}
+	}
+	version := r.ops[read].readVersion()
+	if write, known := r.failed[[2]string{r.ops[read].Key, version}]; known {
+		r.countAnomaly(anomalyAborted, func(e *anomalyExplainer) { e.explainAbortedRead(read, write) })
+	} else {
+		r.countAnomaly(anomalyGarbage, func(e *anomalyExplainer) { e.explainReadOfUnwrittenValue(read, version) })
+	}
 }

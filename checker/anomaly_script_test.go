@@ -88,3 +88,15 @@ func runAnomalies(t *testing.T, d *datadriven.TestData) string {
 	}
 	return b.String()
 }
+
+// findAnomalies searches a well-formed history for anomalies, including those that take a search for an order.
+func findAnomalies(h History, limits Limits) *anomalyFinder {
+	index, err := newHistoryIndex(h)
+	if err != nil {
+		panic(err)
+	}
+	index.buildDependencies(limits)
+	x := newAnomalyFinder(index, limits)
+	x.verdictFor(SnapshotIsolation)
+	return x
+}

@@ -60,13 +60,13 @@ func (x *historyIndex) buildDependencies(limits Limits) {
 	}
 	most := int64(x.reads)
 	if x.lists {
-		if l.orders = newListOrders(x); x.unsupported != "" {
-			return
-		}
-		x.longest, most = l.orders.longest, x.maxDependencyCount()
-		if most > afterAllNodes || linkBytes*(most-int64(x.reads)) > newBudget(x, limits).bytes {
+		l.orders = newListOrders(x)
+		switch needed := x.maxDependencyCount(); {
+		case x.unsupported != "":
+		case needed > afterAllNodes || linkBytes*(needed-most) > newBudget(x, limits).bytes:
 			x.unsupported = limits.outOfMemoryVerdict().Reason
-			return
+		default:
+			x.longest, most = l.orders.longest, needed
 		}
 	}
 	x.links = make([]dependencyLink, 0, most)
@@ -135,6 +135,7 @@ func (l *dependencyBuilder) addOperationDependencies(t, i int32) {
 		}
 	}
 	switch {
+	case l.hasFlag(i, flagList) && l.unsupported != "": // the search for anomalies still uses the other links
 	case l.hasFlag(i, flagList):
 		l.addListDependencies(t, i)
 	case l.hasFlag(i, flagRead):

@@ -3,7 +3,7 @@
 //
 //	checker.Check(t, history)                        // in a test: causal convergence
 //	checker.Check(t, history, checker.ReadAtomic)    // or other levels
-//	report, err := checker.Judge(history, checker.Options{}) // all levels that apply
+//	report, err := checker.Judge(history, checker.Options{}) // all levels
 //
 // Package record records a history from any client's calls, and package format reads one from a file.
 // Package linear checks linearizability.
@@ -19,7 +19,7 @@
 //	tk   token: b was sent with a token that a was the first to receive without having sent it
 //	co   causal order: (so ∪ wr ∪ tk)⁺, the causal past of each node
 //
-// Every level requires that co has no cycle, and that each read returns the last write of its own node
+// The ten weak levels below require that co has no cycle, and that each read returns the last write of its own node
 // so far, or else the last write of another node that did not fail. The reads of a list are prefixes of
 // one order of its appends, which co does not contradict. If several writes fit a read, a level holds
 // if it holds for some choice.
@@ -50,6 +50,15 @@
 // Causal memory and causal convergence are incomparable: a last-writer-wins store legally produces
 // histories that causal memory forbids. PRAM ignores the reads of other sessions, so it does
 // not imply the session guarantees, which define "newer" by co.
+//
+// The isolation levels require an execution in which each transaction reads from one snapshot:
+//
+//	SnapshotIsolation  of two transactions that write a key, one commits before the other takes its snapshot
+//	Serializable       of any two transactions, one does
+//
+// Their strong session variants also require that a snapshot contains the transactions that precede it
+// by so and tk. StrictSerializable adds real time. ReadUncommitted forbids only G0 cycles, duplicate
+// elements, and values that no transaction wrote.
 //
 // # Outcomes
 //
@@ -95,10 +104,11 @@
 //	witness_path.go               finding its shortest path; witness_shrink.go minimizes cycles
 //	invalid_reads.go              reads that no level allows
 //	lost_updates.go               lost updates, which most levels allow
-//	anomalies.go                  Elle's anomalies and the three levels they decide; cycles: internal/adya
+//	anomalies.go                  Elle's anomalies; cycles: internal/adya
 //	anomaly_lists.go              dependencies from lists; anomaly_registers.go for registers
 //	anomaly_order_edges.go        dependencies from sessions, tokens and real time
 //	anomaly_explain.go            the explanation of each anomaly; anomaly_format.go has the helpers
+//	isolation.go                  deciding the isolation levels; isolation_witness.go minimizes their witnesses
 //	explain.go                    explaining a verdict; explain_report.go for a report
 //	explain_operations.go         formatting operations; explain_transactions.go for transactions
 //	stream.go                     Stream, the incremental check
@@ -117,5 +127,6 @@
 // causal levels, and the names of patterns). R. Biswas, C. Enea: On the Complexity of Checking
 // Transactional Consistency, OOPSLA 2019 (the levels of transactions). AWDIT: An Optimal Weak Database
 // Isolation Tester, PLDI 2025 (the last visible write of each session suffices). D. Terry et al.:
-// Session Guarantees for Weakly Consistent Replicated Data, PDIS 1994.
+// Session Guarantees for Weakly Consistent Replicated Data, PDIS 1994. Polygraphs and their pruning:
+// Cobra (OSDI 2020), PolySI (VLDB 2023), and VeriStrong for repeated values.
 package checker

@@ -28,11 +28,7 @@ func (r Report) Explain(w io.Writer, h History) error {
 		}
 		told = append(told, v)
 	}
-	for _, a := range r.Anomalies {
-		if !slices.ContainsFunc(told, func(v Verdict) bool { return v.Story == a.Story }) {
-			r.explainAnomaly(&b, a)
-		}
-	}
+	r.explainAnomalies(&b, told)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -44,15 +40,22 @@ func (v Verdict) isExplainedBy(other Verdict) bool {
 }
 
 func (r Report) writeLevelTable(b *strings.Builder, h History) {
+	width := len(LevelWritesFollowReads.String())
+	for _, v := range r.Verdicts {
+		width = max(width, len(v.Level.String()))
+	}
 	for _, v := range r.Verdicts {
 		status := v.Status.String()
 		switch {
 		case v.Status == Undecided:
 			status += ": " + v.Reason
+		case v.Rule == Anomalous:
+			name, _, _ := strings.Cut(v.Story, ":")
+			status += ": " + name
 		case v.Status == Violated && v.Guarantee != 0 && v.Guarantee.String() != v.Level.String():
 			status += ": " + v.Guarantee.String()
 		}
-		fmt.Fprintf(b, "%-21s%s\n", v.Level, status)
+		fmt.Fprintf(b, "%-*s  %s\n", width, v.Level, status)
 	}
 	var names []string
 	for _, level := range r.Strongest() {
@@ -68,18 +71,28 @@ func (r Report) writeLevelTable(b *strings.Builder, h History) {
 	}
 }
 
-func (r Report) explainAnomaly(b *strings.Builder, a Anomaly) {
-	b.WriteString("\n" + strings.TrimRight(a.Story, "\n") + "\n")
-	if a.Count > 1 {
-		b.WriteString("  The history has " + formatInt(int64(a.Count-1)) + " more of this kind.\n")
+// explainAnomalies explains the further anomalies that violate the levels in told, which have been explained. It only
+// names the others.
+func (r Report) explainAnomalies(b *strings.Builder, told []Verdict) {
+	var others []string
+	for _, a := range r.Anomalies {
+		switch {
+		case slices.ContainsFunc(told, func(v Verdict) bool { return v.Story == a.Story }):
+		case slices.ContainsFunc(told, func(v Verdict) bool { return v.Rule == Anomalous && v.Level.Implies(a.weakest) }):
+			b.WriteString("\n" + strings.TrimRight(a.Story, "\n") + "\n")
+			if a.Count > 1 {
+				b.WriteString("  The history has " + formatInt(int64(a.Count-1)) + " more of this kind.\n")
+			}
+		default:
+			others = append(others, a.Name+" ("+formatInt(int64(a.Count))+")")
+		}
 	}
-	switch {
-	case r.Status() != Holds:
-	case a.Name == "lost-update":
-		b.WriteString("  This is legal: neither session had seen the other's write, and no checked level makes one write\n" +
-			"  wait for another. A compare-and-set prevents it, if the store evaluates it in one place.\n")
-	default:
-		b.WriteString("  This is legal: only a stronger level forbids it.\n")
+	heading := "other anomalies"
+	if r.Status() == Holds {
+		heading = "anomalies that only other levels forbid"
+	}
+	if others != nil {
+		b.WriteString("\n" + heading + ": " + strings.Join(others, ", ") + "\n")
 	}
 }
 

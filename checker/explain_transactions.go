@@ -9,9 +9,8 @@ import (
 // transactions as T1, T2, … and then the edges between them.
 type transactionExplainer struct {
 	operationFormatter
-	level  Level
-	groups [][]int        // the operations of the witness, grouped by transaction
-	names  map[int]string // by operation: the name of its transaction
+	level Level
+	names map[int]string // by operation: the name of its transaction
 }
 
 // hasOnlyStandaloneOperations reports whether the witness has only standalone reads, writes and deletions.
@@ -42,25 +41,44 @@ func (h History) transactionOf(operation int) []int {
 	return sortedUniqueOperations(all)
 }
 
+func (v Verdict) shownOperations() []int {
+	if v.Guessed {
+		v.Witness = nil // the witness also covers the other possible writes, which are not shown
+	}
+	return v.mentionedOperations()
+}
+
+// LabeledTransactions returns the operations of the transactions that Explain calls T1, T2, and so on. h must be the
+// history that was checked.
+func (v Verdict) LabeledTransactions(h History) (groups [][]int) {
+	if v.Status != Violated || v.Story != "" || v.Rule == ThinAirRead || v.isForOtherHistory(h) ||
+		v.hasOnlyStandaloneOperations(h) {
+		return v.labeled
+	}
+	grouped := make(map[int]bool)
+	for _, i := range v.shownOperations() {
+		if !grouped[i] {
+			groups = append(groups, h.transactionOf(i))
+			for _, member := range groups[len(groups)-1] {
+				grouped[member] = true
+			}
+		}
+	}
+	return groups
+}
+
 func (v Verdict) explainTransactions(b *strings.Builder, h History) {
 	t := transactionExplainer{
 		operationFormatter: newOperationFormatter(h, nil), level: v.Level, names: make(map[int]string),
 	}
-	told := v
-	if v.Guessed {
-		told.Witness = nil // the witness also covers the other possible writes, which are not shown
-	}
-	mentioned := told.mentionedOperations()
-	for _, i := range mentioned {
-		if t.names[i] == "" {
-			t.groups = append(t.groups, h.transactionOf(i))
-			for _, member := range t.groups[len(t.groups)-1] {
-				t.names[member] = "T" + formatInt(int64(len(t.groups)))
-			}
+	mentioned, groups := v.shownOperations(), v.LabeledTransactions(h)
+	for n, group := range groups {
+		for _, member := range group {
+			t.names[member] = "T" + formatInt(int64(n+1))
 		}
 	}
 	b.WriteString("  " + t.violationSummary(v) + ":\n")
-	for _, group := range t.groups {
+	for _, group := range groups {
 		b.WriteString("    " + t.names[group[0]] + "  " + t.describeTransaction(group, mentioned) + "\n")
 	}
 	b.WriteString("\n")

@@ -18,141 +18,120 @@ func Judge(history History, options Options) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	j := levelChecker{historyCheck: c, history: history, options: options}
-	wanted := options.Levels
-	if len(wanted) == 0 {
-		wanted = append(j.applicableLevels(), j.violatedIsolationLevels()...)
+	j := levelChecker{historyCheck: c, history: history, options: options, verdicts: make(map[Level]Verdict)}
+	wanted := slices.DeleteFunc(Levels(), func(level Level) bool {
+		return len(options.Levels) > 0 && !slices.Contains(options.Levels, level)
+	})
+	// For transactions and lists, the dependency graph is faster than a linearizer, and it names the anomaly.
+	if x := c.index; x != nil && (x.next != nil || x.lists) && slices.Contains(wanted, StrictSerializable) {
+		j.decide(StrictSerializable)
 	}
-	for _, level := range slices.Backward(Levels()) {
-		if slices.Contains(wanted, level) {
-			j.verdicts = append(j.verdicts, j.decide(level))
+	for _, level := range slices.Backward(wanted) {
+		j.decide(level)
+	}
+	var report Report
+	for _, level := range wanted {
+		if v := j.conclude(level); v.Status != Undecided || len(options.Levels) > 0 || j.canProve(level) {
+			report.Verdicts = append(report.Verdicts, v)
 		}
 	}
-	slices.Reverse(j.verdicts)
-	for i, v := range j.verdicts {
-		if v.Status == Undecided {
-			j.verdicts[i] = j.inferFromOtherLevels(v)
-		}
-	}
-	return Report{Verdicts: j.verdicts, Anomalies: j.collectAnomalies()}, nil
+	report.Anomalies = j.collectAnomalies()
+	return report, nil
 }
 
-// levelChecker checks several levels, skipping those that a stronger level already implies.
+// levelChecker checks several levels. A proof carries over to the weaker levels, and a violation to the stronger ones.
 type levelChecker struct {
 	*historyCheck
 	history  History
 	options  Options
-	verdicts []Verdict
-
-	linearized *Verdict        // nil unless inferFromOtherLevels has needed it
-	searched   *anomalyResults // nil until searchAnomalies is called
+	verdicts map[Level]Verdict
+	finder   *anomalyFinder // nil until searchAnomalies is called
 }
 
-// applicableLevels returns the levels that apply to this kind of history.
-func (j *levelChecker) applicableLevels() []Level {
-	levels := []Level{
-		LevelReadYourWrites, LevelMonotonicReads, LevelMonotonicWrites, LevelWritesFollowReads, CausalConvergence,
-	}
-	if j.index != nil && j.index.lists {
-		levels = append(levels, SnapshotIsolation, Serializable, StrictSerializable)
-	}
-	if j.index != nil && j.index.next != nil {
-		return append(levels, ReadCommitted, ReadAtomic)
-	}
-	if j.options.Linearizer != nil {
-		levels = append(levels, Linearizable)
-	}
-	return append(levels, PRAM, Causal, CausalMemory)
+// canProve reports whether the input has what a proof of the level needs: times and a linearizer.
+func (j *levelChecker) canProve(level Level) bool {
+	timed := func(op Operation) bool { return op.Invoked != 0 || op.Returned != 0 }
+	return !level.Implies(StrictSerializable) ||
+		slices.ContainsFunc(j.history.Operations, timed) && (level != Linearizable || j.options.Linearizer != nil)
 }
 
-// violatedIsolationLevels returns those of snapshot isolation, serializability and strict serializability that a
-// history of transactions without lists violates. The ones that are not violated are left out of the report, because
-// only a history of list operations can prove that they hold.
-func (j *levelChecker) violatedIsolationLevels() []Level {
-	if j.index == nil || j.index.next == nil || j.index.lists {
-		return nil
-	}
-	return slices.DeleteFunc([]Level{SnapshotIsolation, Serializable, StrictSerializable}, func(level Level) bool {
-		return j.searchAnomalies().verdictFor(level).Status != Violated
-	})
+// implies is Level.Implies for this history. Linearizability adds only the unmet swaps to strict serializability.
+func (j *levelChecker) implies(level, other Level) bool {
+	return level.Implies(other) || level == StrictSerializable &&
+		!slices.ContainsFunc(j.history.Operations, func(op Operation) bool { return op.Outcome == Unmet })
 }
 
-func (j *levelChecker) decide(level Level) Verdict {
-	v := newHoldsVerdict()
+// infer returns the verdict that follows from the verdicts so far, and whether one does.
+func (j *levelChecker) infer(level Level) (Verdict, bool) {
+	for _, other := range append([]Level{level}, Levels()...) {
+		if v := j.verdicts[other]; v.OK() && j.implies(other, level) || v.Status == Violated && j.implies(level, other) {
+			v.Level = level
+			return v, true
+		}
+	}
+	return j.verdicts[level], false
+}
+
+// decide records the verdict on a level, unless there is one.
+func (j *levelChecker) decide(level Level) {
+	if _, done := j.verdicts[level]; done {
+		return
+	}
+	v, inferred := j.infer(level)
 	switch {
-	case slices.ContainsFunc(j.verdicts, func(other Verdict) bool { return other.OK() && other.Level.Implies(level) }):
+	case inferred:
 	case j.index == nil:
 		v = j.refusal
 	case level == Linearizable && j.options.Linearizer == nil:
 		v = undecidedVerdict("Options.Linearizer is nil; set it to Judge of package checker/linear")
 	case level == Linearizable:
 		v = j.options.Linearizer(j.history, j.limits)
-	case level >= SnapshotIsolation:
+	case level == ReadUncommitted || level.Implies(SnapshotIsolation):
 		v = j.searchAnomalies().verdictFor(level)
 	default:
 		v = j.historyCheck.decide(level)
 	}
 	v.Level = level
-	return v
+	j.verdicts[level] = v
 }
 
-// inferFromOtherLevels tries to settle an undecided level: it is violated if a weaker level is, and it holds if the
-// history is linearizable. A linearization is often easy to find even when matching reads to writes is hard.
-func (j *levelChecker) inferFromOtherLevels(v Verdict) Verdict {
-	for _, other := range j.verdicts {
-		if other.Status == Violated && v.Level.Implies(other.Level) {
-			other.Level = v.Level
-			return other
-		}
+// conclude returns the final verdict on a level. If it is undecided, it tries the levels that have other algorithms.
+// For example, a linearization is often easy to find even when matching reads to writes is hard.
+func (j *levelChecker) conclude(level Level) Verdict {
+	others := []Level{Linearizable}
+	if level.Implies(StrongSessionSnapshotIsolation) {
+		others = append(others, CausalConvergence)
+	} else if j.chooser != nil && CausalConvergence.Implies(level) {
+		others = append(others, StrongSessionSnapshotIsolation)
 	}
-	tried := slices.ContainsFunc(j.verdicts, func(other Verdict) bool { return other.Level == Linearizable })
-	if !tried && j.options.Linearizer != nil {
-		if j.linearized == nil {
-			linearized := j.decide(Linearizable)
-			j.linearized = &linearized
-		}
-		if j.linearized.OK() {
-			inferred := newHoldsVerdict()
-			inferred.Level = v.Level
-			return inferred
-		}
+	if level == Linearizable && j.canProve(level) {
+		others = append(others, StrictSerializable)
+	}
+	v, decided := j.infer(level)
+	for ; !decided && len(others) > 0; others = others[1:] {
+		j.decide(others[0])
+		v, decided = j.infer(level)
 	}
 	return v
 }
 
-func (j *levelChecker) searchAnomalies() *anomalyResults {
-	if j.searched == nil {
-		limits := j.limits
-		if j.index != nil && j.index.lists { // the links of the list elements stay in memory
-			limits.Bytes = max(1, limits.byteLimit()-linkBytes*int64(j.index.allocatedDependencyCount()))
-		}
-		j.searched = new(findAnomalies(j.history, limits))
+func (j *levelChecker) searchAnomalies() *anomalyFinder {
+	if j.finder == nil {
+		j.finder = newAnomalyFinder(j.index, j.limits)
 	}
-	return j.searched
+	return j.finder
 }
 
-// collectAnomalies returns one example of each kind of anomaly in the history. For keys that are not lists, anomalies
-// other than lost updates are included only if checking an isolation level has already required the search for them.
+// collectAnomalies returns one example of each kind of anomaly in the history. Without lists, anomalies other than
+// lost updates are included only if checking an isolation level has already required the search for them.
 func (j *levelChecker) collectAnomalies() []Anomaly {
-	var found []Anomaly
-	if j.searched != nil || j.index != nil && j.index.lists {
-		found = j.searchAnomalies().found
+	switch {
+	case j.finder != nil || j.index != nil && j.index.lists:
+		return j.searchAnomalies().found
+	case j.index == nil:
+		return nil
 	}
-	g := j.graph
-	if j.chooser != nil {
-		g = j.chooser.graphWithoutAmbiguousReads()
-	}
-	if g == nil {
-		return found
-	}
-	for _, lost := range g.findLostUpdates() {
-		if i := slices.IndexFunc(found, func(a Anomaly) bool { return a.Name == lost.Name }); i >= 0 {
-			found[i].Count += lost.Count
-		} else {
-			found = append(found, lost)
-		}
-	}
-	return found
+	return findLostUpdates(j.index)
 }
 
 // T is the subset of *testing.T that Check uses.

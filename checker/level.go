@@ -23,17 +23,22 @@ const (
 	Linearizable // needs Options.Linearizer
 	ReadCommitted
 	ReadAtomic
-	SnapshotIsolation  // decided for lists
-	Serializable       // decided for lists
-	StrictSerializable // decided for lists
+	SnapshotIsolation  // ignores session order
+	Serializable       // ignores session order
+	StrictSerializable // needs times
+	ReadUncommitted    // ignores session order
+	RepeatableRead     // Adya's PL-2.99, which equals Serializable because histories have no predicate reads
+	StrongSessionSnapshotIsolation
+	StrongSessionSerializable
 )
 
 // Levels returns all levels. A level comes before those that imply it.
 func Levels() []Level {
 	return []Level{
 		LevelReadYourWrites, LevelMonotonicReads, LevelMonotonicWrites, LevelWritesFollowReads,
-		ReadCommitted, ReadAtomic, PRAM, Causal, CausalConvergence, CausalMemory,
-		SnapshotIsolation, Serializable, StrictSerializable, Linearizable,
+		ReadUncommitted, ReadCommitted, ReadAtomic, PRAM, Causal, CausalConvergence, CausalMemory,
+		SnapshotIsolation, StrongSessionSnapshotIsolation, RepeatableRead, Serializable, StrongSessionSerializable,
+		StrictSerializable, Linearizable,
 	}
 }
 
@@ -48,8 +53,10 @@ func (l Level) definition() (name string, implied []Level) {
 		return "monotonic writes", nil
 	case LevelWritesFollowReads:
 		return "writes follow reads", nil
+	case ReadUncommitted:
+		return "read uncommitted", nil
 	case ReadCommitted:
-		return "read committed", nil
+		return "read committed", []Level{ReadUncommitted}
 	case ReadAtomic:
 		return "read atomic", []Level{ReadCommitted}
 	case PRAM:
@@ -61,11 +68,17 @@ func (l Level) definition() (name string, implied []Level) {
 	case CausalMemory:
 		return "causal memory", []Level{Causal, LevelMonotonicReads, PRAM}
 	case SnapshotIsolation:
-		return "snapshot isolation", nil
+		return "snapshot isolation", []Level{ReadUncommitted}
+	case StrongSessionSnapshotIsolation:
+		return "strong session snapshot isolation", []Level{SnapshotIsolation, CausalConvergence}
+	case RepeatableRead:
+		return "repeatable read", []Level{SnapshotIsolation}
 	case Serializable:
-		return "serializable", []Level{SnapshotIsolation}
+		return "serializable", []Level{RepeatableRead}
+	case StrongSessionSerializable:
+		return "strong session serializable", []Level{Serializable, StrongSessionSnapshotIsolation, CausalMemory}
 	case StrictSerializable:
-		return "strict serializable", []Level{Serializable, CausalConvergence, CausalMemory}
+		return "strict serializable", []Level{StrongSessionSerializable}
 	case Linearizable:
 		return "linearizable", []Level{StrictSerializable}
 	}

@@ -1,48 +1,44 @@
 package checker
 
-// findLostUpdates finds two clients that read the same version of a key and then both wrote the key: in
-// one transaction, or with their next operation.
-func (g *causalGraph) findLostUpdates() []Anomaly {
-	if g.invalidRead != nil || len(g.cycles) > 0 {
-		return nil
-	}
-	type update struct{ read, write int32 }
-	first := make(map[[2]int32]update) // by key and source
-	lost := Anomaly{Name: "lost-update"}
-	for n := range g.nodeCount() {
-		reader := n
-		if g.next == nil && len(g.incomingDependencies(n)) == 0 && g.before[n] != None && g.wrote[g.before[n]] == 0 {
-			reader = g.before[n]
+// findLostUpdates returns the lost updates of registers, without the cost of a search for other anomalies.
+func findLostUpdates(index *historyIndex) []Anomaly {
+	x := anomalyFinder{historyIndex: index, ops: index.history.Operations}
+	x.applyGuess(nil)
+	x.findUpdates(make([]bool, len(x.keys)))
+	x.addNonCycleAnomalies()
+	return x.found
+}
+
+// registerUpdate is a read of a register, and the write with which the same transaction replaced the version that it read.
+type registerUpdate struct{ read, write int32 }
+
+// findUpdates returns the first update of each version, by key and write. Each further one is a lost update.
+func (x *anomalyFinder) findUpdates(isList []bool) map[[2]int32]registerUpdate {
+	updates := make(map[[2]int32]registerUpdate)
+	written := filledWithNone(len(x.keys)) // by key: the latest write that is not yet part of an update
+	for t := range int32(len(x.head)) {
+		if !x.tookEffect(t) {
+			continue
 		}
-		for _, l := range g.incomingDependencies(reader) {
-			if g.wrote[n] == 0 || l.kind != linkReadsFrom || g.hasFlag(l.operation, flagList) ||
-				!g.writesKey(n, l.key) {
+		for i := range x.operationsOf(t) {
+			if x.isLastWrite(i) && !isList[x.key[i]] {
+				written[x.key[i]] = i
+			}
+		}
+		for _, l := range x.dependenciesOf(t) {
+			write, version := written[l.key], [2]int32{l.key, l.origin}
+			if l.kind != linkReadsFrom || write == None || x.transaction[write] != t || x.isFutureRead(l) {
 				continue
 			}
-			this, version := update{l.operation, g.lastWriteOfKey(n, l.key)}, [2]int32{l.key, l.from}
-			other, known := first[version]
-			if !known {
-				first[version] = this
-			} else if g.session[g.transaction[other.read]] != g.sessionOf(n) {
-				if lost.Count++; lost.Count == 1 {
-					lost.Witness = []int{int(other.read), int(other.write), int(this.read), int(this.write)}
-				}
+			written[l.key] = None
+			if first, known := updates[version]; known {
+				x.countAnomaly(anomalyLost, func(explainer *anomalyExplainer) {
+					explainer.explainLostUpdate(int(first.read), int(first.write), int(l.operation), int(write))
+				})
+			} else {
+				updates[version] = registerUpdate{l.operation, write}
 			}
 		}
 	}
-	if lost.Count == 0 {
-		return nil
-	}
-	s := newOperationFormatter(g.history, nil)
-	lost.Story = lost.Name + ": two sessions changed " + truncateText(g.history.Operations[lost.Witness[0]].Key) +
-		" on the basis of the same version, so one change is lost:"
-	for i := 0; i < len(lost.Witness); i += 2 {
-		read, write := lost.Witness[i], lost.Witness[i+1]
-		lost.Story += "\n  session " + s.sessionName(read) + " " + s.describeOperation(read) + s.locationSuffix(read)
-		if write != read {
-			lost.Story += " and " + s.describeOperation(write) + s.locationSuffix(write)
-		}
-	}
-	lost.Witness = sortedUniqueOperations(lost.Witness)
-	return []Anomaly{lost}
+	return updates
 }

@@ -2,7 +2,8 @@ package checker
 
 import "slices"
 
-// Options configures Judge. The zero value checks all levels that apply to the history.
+// Options configures Judge. The zero value checks all levels. The report then omits a real-time level that is undecided
+// because the history has no times or Linearizer is nil.
 type Options struct {
 	Levels []Level
 	Limits Limits
@@ -30,8 +31,14 @@ type Anomaly struct {
 	Edges   []Edge // its cycle, if it is one
 	Witness []int  // the operations that show it, in ascending order
 
+	weakest Level   // the weakest isolation level that forbids it
+	labeled [][]int // the operations of T1, T2, … in Story
+
 	_ struct{}
 }
+
+// LabeledTransactions returns the operations of the transactions that Story calls T1, T2, and so on.
+func (a Anomaly) LabeledTransactions() [][]int { return a.labeled }
 
 // Verdict returns the verdict on a level. It is undecided if the level was not checked.
 func (r Report) Verdict(level Level) Verdict {

@@ -343,6 +343,8 @@ func (s *Stream) levelsToReport() []Level {
 		switch {
 		case len(s.options.Levels) > 0:
 			return !slices.Contains(s.options.Levels, level)
+		case level == ReadUncommitted:
+			return true
 		case level == ReadCommitted || level == ReadAtomic:
 			return s.transactions == 0
 		case level == Causal:

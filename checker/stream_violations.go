@@ -51,7 +51,8 @@ func (s *Stream) findViolation(q violationSearchMode) (*streamViolation, error) 
 	wanted := s.levelsToReport()
 	for _, level := range Levels() {
 		implied := func(by Level) bool { return by == level || !CausalConvergence.Implies(by) && by.Implies(level) }
-		if CausalConvergence.Implies(level) && slices.ContainsFunc(wanted, implied) {
+		// Read uncommitted allows reads of failed writes, which may have been evicted.
+		if level != ReadUncommitted && CausalConvergence.Implies(level) && slices.ContainsFunc(wanted, implied) {
 			levels = append(levels, level)
 		}
 	}

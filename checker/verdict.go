@@ -119,7 +119,7 @@ func (g Guarantee) String() string {
 	case FracturedRead:
 		return "a fractured read"
 	case NonRepeatableRead:
-		return "a read that does not repeat"
+		return "a non-repeatable read"
 	case DirtyRead:
 		return "a dirty read"
 	case NoView:
@@ -216,6 +216,8 @@ type Verdict struct {
 	// likeliest one, and each of the others also leads to a violation.
 	Guessed bool
 
+	labeled [][]int // the operations of T1, T2, … in Story
+
 	_ struct{}
 }
 
@@ -229,7 +231,8 @@ type Limits struct {
 	Bytes      int64 // approximate maximum memory for the check's tables; 0 = 1 GiB
 
 	// Steps limits the work of each search that may take very long: matching reads to writes, ordering the transactions
-	// for PRAM and causal memory, and finding a linearization. The default, 0, allows a few seconds of work.
+	// for PRAM, causal memory or an isolation level, and finding a linearization. The default, 0, allows a few seconds
+	// of work, and more for a long history.
 	Steps int64
 
 	_ struct{}

@@ -89,15 +89,19 @@ func (g *causalGraph) minimizeWitnessWithin(level Level, v Verdict, operations i
 	} else if len(kept) > maxSmallGraphNodes {
 		return v
 	}
+	shrinkTransactions(kept, func() bool { return s.left > 0 }, s.violatesLevel)
+	return s.best
+}
+
+// shrinkTransactions tries to remove ever shorter ranges of kept, and continues with each rest that violates a level.
+func shrinkTransactions(kept []int32, hasEffort func() bool, violates func(rest []int32) bool) {
 	for size := len(kept) / 2; size > 0; size /= 2 {
-		for end := len(kept); end > 0 && s.left > 0; end -= size {
-			rest := slices.Concat(kept[:max(0, end-size)], kept[end:])
-			if s.violatesLevel(rest) {
+		for end := len(kept); end > 0 && hasEffort(); end -= size {
+			if rest := slices.Concat(kept[:max(0, end-size)], kept[end:]); violates(rest) {
 				kept = rest
 			}
 		}
 	}
-	return s.best
 }
 
 // findViolatingRange returns the transactions of a small range around node n that violates the level, or nil. It

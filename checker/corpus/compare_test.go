@@ -46,7 +46,6 @@ type rejection struct {
 type result struct {
 	path     string
 	err      error // of reading
-	lists    bool
 	verdicts map[checker.Level]checker.Status
 }
 
@@ -62,11 +61,10 @@ type expectations struct {
 type tally struct {
 	found, read int
 
-	// The histories that were read, by the kind of published result: a verdict on a level that the checker decides, a
-	// verdict on a stronger level, only a total, or nothing.
-	decided, stronger, inTotal, nothing int
+	// The histories that were read, by the kind of published result: a verdict, only a total, or nothing.
+	decided, inTotal, nothing int
 
-	agree, differ int // of the first two kinds
+	agree, differ int // of the first kind
 }
 
 // comparison compares the results of one collection with the expectations.
@@ -168,16 +166,14 @@ func (c *comparison) rejected(r result) bool {
 
 func (c *comparison) compareOne(r result) {
 	for level, status := range r.verdicts {
-		if status == checker.Undecided && r.decides(level) {
+		if status == checker.Undecided {
 			c.undecided[level]++
 		}
 	}
 	facts := c.factsOf(r.path)
 	switch {
-	case slices.ContainsFunc(facts, func(f fact) bool { return r.decides(f.level) }):
-		c.decided++
 	case len(facts) > 0:
-		c.stronger++
+		c.decided++
 	case slices.ContainsFunc(c.totals, func(sum total) bool { return c.fits(sum.paths, r.path) }):
 		c.inTotal++
 		return
@@ -188,7 +184,7 @@ func (c *comparison) compareOne(r result) {
 	agrees := true
 	for _, f := range facts {
 		c.used[f] = true
-		if got := r.status(f.level); got != f.status {
+		if got := r.verdicts[f.level]; got != f.status {
 			agrees = false
 			c.explain(r.path, f, got)
 		}
@@ -215,26 +211,11 @@ func (c *comparison) compareTotal(sum total, results []result) {
 	counts := map[checker.Status]int{}
 	for _, r := range results {
 		if r.err == nil && c.fits(sum.paths, r.path) {
-			counts[r.status(sum.level)]++
+			counts[r.verdicts[sum.level]]++
 		}
 	}
 	if len(counts) == 0 || counts[violated] != sum.violated || counts[checker.Undecided] > 0 {
 		c.fault("%s: %v: %d violated, %d hold, %d undecided, want %d violated (%s)", sum.paths, sum.level,
 			counts[violated], counts[holds], counts[checker.Undecided], sum.violated, sum.source)
 	}
-}
-
-// decides reports whether the checker can prove that the level holds. For registers it can only refute the isolation
-// levels.
-func (r result) decides(level checker.Level) bool {
-	return r.lists || level != snapshot && level != serializable && level != strict
-}
-
-// status returns the verdict on a level. The tools that check registers include session order in snapshot isolation
-// and serializability, so that both imply causal consistency.
-func (r result) status(level checker.Level) checker.Status {
-	if !r.decides(level) && r.verdicts[level] == checker.Undecided && r.verdicts[causal] == violated {
-		return violated
-	}
-	return r.verdicts[level]
 }

@@ -57,8 +57,6 @@ func checkHistory(directory, path string, levels []checker.Level) result {
 		r.err = err
 		return r
 	}
-	appends := func(op checker.Operation) bool { return op.Kind == checker.Append }
-	r.lists = slices.ContainsFunc(history.Operations, appends)
 	r.err = r.add(history, nil)
 	levels = slices.DeleteFunc(levels, func(level checker.Level) bool {
 		_, judged := r.verdicts[level]

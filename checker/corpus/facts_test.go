@@ -3,13 +3,15 @@ package corpus
 import "github.com/sequitur-kv/sequitur/checker"
 
 const (
-	rc           = checker.ReadCommitted
-	ra           = checker.ReadAtomic
-	causal       = checker.CausalConvergence
-	snapshot     = checker.SnapshotIsolation
-	serializable = checker.Serializable
-	strict       = checker.StrictSerializable
-	linearizable = checker.Linearizable
+	rc                  = checker.ReadCommitted
+	ra                  = checker.ReadAtomic
+	causal              = checker.CausalConvergence
+	snapshot            = checker.SnapshotIsolation
+	serializable        = checker.Serializable
+	sessionSI           = checker.StrongSessionSnapshotIsolation
+	sessionSerializable = checker.StrongSessionSerializable
+	strict              = checker.StrictSerializable
+	linearizable        = checker.Linearizable
 
 	holds    = checker.Holds
 	violated = checker.Violated
@@ -26,6 +28,7 @@ const (
 	elleCLI     = "test.sh; the level is strict serializability unless it names another"
 	elleTests   = "test/elle/list_append_test.clj"
 	porcupine   = "porcupine_test.go"
+	benchmarks  = "the benchmarks of the paper, recorded from a correct database"
 	awditItself = "AWDIT at the commit in collections.txt, run on these histories"
 )
 
@@ -42,10 +45,10 @@ var published = []fact{
 	{`C4/History/figure/`, causal, holds, c4Valid},
 	{`C4/History/(bugs|reproduce/(new_bugs|dgraph|viper))/`, causal, violated, c4Bugs},
 
-	{`VeriStrong/history/table2/ser/cobra/`, serializable, violated, veriStrong},
-	{`VeriStrong/history/table2/si/polysi/`, snapshot, violated, veriStrong},
+	{`VeriStrong/history/table2/ser/cobra/`, sessionSerializable, violated, veriStrong},
+	{`VeriStrong/history/table2/si/polysi/`, sessionSI, violated, veriStrong},
 
-	{`PolySIHistories/violations/`, snapshot, violated, polySI},
+	{`PolySIHistories/violations/`, sessionSI, violated, polySI},
 
 	{`AWDIT/histories/tests/causal/`, causal, holds, awditTests},
 	{`AWDIT/histories/tests/(causal|read-atomic)/`, ra, holds, awditTests},
@@ -88,7 +91,12 @@ var secondOpinions = []total{
 	{`VeriStrong/history/table2/si/dbcop/`, rc, 154, awditItself},
 	{`VeriStrong/history/table2/si/dbcop/`, ra, 373, awditItself},
 	{`VeriStrong/history/table2/si/dbcop/`, causal, 430, awditItself},
+	{`VeriStrong/history/table2/si/dbcop/`, sessionSI, 431, "tech-rpt.pdf, table 2, less PolySI's three"},
+	{`VeriStrong/history/table2/ser/dbcop/roachdb_general`, sessionSerializable, 2066, "the same, less Cobra's seven"},
 	{`VeriStrong/history/fig10/`, causal, 0, "tech-rpt.pdf, 7.1: recorded from PostgreSQL"},
 	{`VeriStrong/history/fig11/`, causal, 0, awditItself},
 	{`PolySIHistories/fig`, causal, 0, awditItself},
+	{`PolySIHistories/fig`, sessionSI, 0, benchmarks},
+	{`VeriStrong/history/fig`, sessionSI, 0, benchmarks},
+	{`VeriStrong/history/fig(5|10|11/ser|13)`, sessionSerializable, 0, benchmarks},
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/checker"
@@ -33,7 +34,7 @@ func Verdict(w io.Writer, title string, h checker.History, v checker.Verdict) er
 	if v.Rule == checker.NotLinearizable && len(edges) == 0 {
 		edges = realTimeEdges(h, v.Witness)
 	}
-	return writePage(w, title, h, violationWitness{headline, story, edges, v.Witness})
+	return writePage(w, title, h, violationWitness{headline, story, edges, v.Witness, v.LabeledTransactions(h)})
 }
 
 // realTimeEdges returns an edge to each operation from the last one that returned before it was sent.
@@ -60,13 +61,14 @@ func realTimeEdges(h checker.History, operations []int) []checker.Edge {
 
 // Anomaly is like Verdict, for an anomaly.
 func Anomaly(w io.Writer, title string, h checker.History, a checker.Anomaly) error {
-	return writePage(w, title, h, violationWitness{"anomaly " + a.Name, a.Story, a.Edges, a.Witness})
+	return writePage(w, title, h, violationWitness{"anomaly " + a.Name, a.Story, a.Edges, a.Witness, a.LabeledTransactions()})
 }
 
 type violationWitness struct {
 	headline, story string
 	edges           []checker.Edge
 	operations      []int
+	transactions    [][]int // the operations of T1, T2, … in story
 }
 
 // arrows returns one arrow for each distinct edge of the witness, including the nested edges in Edge.Past. The ends of
@@ -145,6 +147,9 @@ func buildDiagram(h checker.History, wit violationWitness) (*picture.Diagram, er
 		}
 		p, _ := slices.BinarySearch(s.shown, i)
 		d.Points[p] = labeledPoint(h, i)
+		if t := slices.IndexFunc(wit.transactions, func(ops []int) bool { return slices.Contains(ops, i) }); t >= 0 {
+			d.Points[p].Verb = "T" + strconv.Itoa(t+1) + " " + d.Points[p].Verb
+		}
 		d.Points[p].Line, d.Points[p].Step = lines[session], slices.Index(s.steps, i)+1
 		d.Points[p].Group, d.Points[p].Skipped = s.group[i], s.skipped[i]
 	}

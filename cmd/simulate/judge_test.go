@@ -174,8 +174,10 @@ func TestJudgeWrongly(t *testing.T) {
 // TestJudgeFlags uses the flags and the command that internal/judgecmd tests, through this program.
 func TestJudgeFlags(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "album.txt"), []byte(album), 0o600); err != nil {
-		t.Fatal(err)
+	for name, history := range map[string]string{"album.txt": album, "untimed.txt": "alice write photo p1\n"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(history), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, test := range []struct {
 		args string
@@ -185,7 +187,8 @@ func TestJudgeFlags(t *testing.T) {
 		{"convert album.txt album.edn.gz", command.ExitHolds, ""},
 		{"judge --level monotonic-reads album.edn.gz", command.ExitHolds, "monotonic reads holds"},
 		{"--json judge album.edn.gz", command.ExitViolated, `"format": "edn"`},
-		{"judge album.txt --level linearizable,mr", command.ExitUndecided, "has no times"},
+		{"judge album.txt --level linearizable,mr", command.ExitViolated, "linearizability is violated"},
+		{"judge untimed.txt --level linearizable,mr", command.ExitUndecided, "has no times"},
 		{"judge album.txt missing.txt", command.ExitUsage, "unreadable: 1"},
 	} {
 		stdout, stderr, code := startIn(t, dir, binary, strings.Fields(test.args)...)

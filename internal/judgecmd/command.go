@@ -72,9 +72,10 @@ func NewJudgeCommand(exit ExitFunc) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.SortFlags = false
-	flags.Var(&j.levels, "level", "comma-separated `NAMES` of the levels to check, or all for every applicable level")
+	flags.Var(&j.levels, "level", "comma-separated `NAMES` of the levels to check, or all")
 	j.source.addFlags(c, "format")
 	flags.BoolVar(&j.exact, "exact", false, "assume that versions are unique, and that a read of a deleted key returns the deletion's version")
+	flags.Var(&j.initial, "initial", "initial `VALUE` of all keys, or KEY=VALUE for one; may be repeated (default: absent)")
 	flags.Var(&j.attempts, "attempts", "assume that the client library sent each write, except appends, up to `N` times")
 	flags.Var(&j.steps, "steps", "give up a search as undecided after `N` steps, such as 5e9 (default: a few seconds of work)")
 	flags.BoolVar(&j.stream, "stream", false, "check a history of any length as it arrives; with --exact, stop at the first violation")

@@ -21,6 +21,7 @@ type judgeCommand struct {
 	console
 	source          inputOptions
 	levels          levelsFlag
+	initial         initialFlag
 	attempts, steps countFlag
 	exact, json     bool
 	stream          bool
@@ -71,7 +72,7 @@ func (j *judgeCommand) checkSingleHistory(path string) (int, error) {
 		return 0, fmt.Errorf("%s: %w", quoteIfUnprintable(path), err)
 	}
 	if !j.levels.isSet() && !r.partial && len(r.report.Verdicts) == 1 && r.report.Status() == checker.Violated {
-		options := j.checkerOptions(r.history, levelsWeakerThanCausalConvergence(r.history))
+		options := j.checkerOptions(levelsWeakerThanCausalConvergence(r.history))
 		if weaker, err := checker.Judge(r.history, options); err == nil {
 			r.weaker = &weaker
 		}
@@ -104,7 +105,15 @@ func (j *judgeCommand) checkHistory(path string) (*checkResult, error) {
 		r.dropUndecidedRealTimeLevels()
 	}
 	r.markUndecidedIfNothingAcknowledged()
-	r.remarks = append(r.remarks, r.initialStateHint()...)
+	if n := len(r.report.Verdicts); j.levels.named == nil && n > 0 &&
+		r.report.Verdicts[n-1].Level == checker.StrongSessionSerializable {
+		r.remarks = append(r.remarks, "strict-serializable and linearizable are skipped: they need the times of all operations")
+	}
+	if j.initial.byKey == nil {
+		r.remarks = append(r.remarks, r.initialStateHint()...)
+	} else if r.report.Status() == checker.Violated {
+		r.remarks = append(r.remarks, initialValuesRemark)
+	}
 	return r, nil
 }
 
@@ -114,12 +123,7 @@ func (r *checkResult) dropUndecidedRealTimeLevels() {
 	untimed := func(op *checker.Operation) bool { return op.Outcome == checker.Acknowledged && op.Returned == 0 }
 	r.report.Verdicts = slices.DeleteFunc(r.report.Verdicts, func(v checker.Verdict) bool {
 		realTime := v.Level == checker.StrictSerializable || v.Level == checker.Linearizable
-		if !realTime || v.Status != checker.Undecided || !anyOperation(r.history, untimed) {
-			return false
-		}
-		r.remarks = append(r.remarks,
-			"the level "+levelFlagName(v.Level)+" is skipped: it needs the times of all operations")
-		return true
+		return realTime && v.Status == checker.Undecided && anyOperation(r.history, untimed)
 	})
 }
 
@@ -162,7 +166,10 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 		return nil, err
 	}
 	r.history.Exact = r.history.Exact || j.exact
-	if r.report, err = checker.Judge(r.history, j.checkerOptions(r.history, j.levelsForFeatures(traits))); err != nil {
+	if err := j.initial.apply(r.history); err != nil {
+		return nil, err
+	}
+	if r.report, err = checker.Judge(r.history, j.checkerOptions(j.levelsForFeatures(traits))); err != nil {
 		return nil, errors.New(replaceAPINamesWithFlags(err.Error()))
 	}
 	for i := range r.report.Verdicts {
@@ -208,7 +215,7 @@ func (j *judgeCommand) levelsForFeatures(t historyFeatures) []checker.Level {
 func levelsWeakerThanCausalConvergence(h checker.History) []checker.Level {
 	transactions := anyOperation(h, func(op *checker.Operation) bool { return op.Transaction != 0 })
 	return slices.DeleteFunc(checker.Levels(), func(l checker.Level) bool {
-		return l == checker.CausalConvergence || !checker.CausalConvergence.Implies(l) ||
+		return l == checker.CausalConvergence || l == checker.ReadUncommitted || !checker.CausalConvergence.Implies(l) ||
 			!transactions && checker.ReadAtomic.Implies(l)
 	})
 }
@@ -222,14 +229,9 @@ func anyOperation(h checker.History, matches func(*checker.Operation) bool) bool
 	return false
 }
 
-func (j *judgeCommand) checkerOptions(h checker.History, levels []checker.Level) checker.Options {
+func (j *judgeCommand) checkerOptions(levels []checker.Level) checker.Options {
 	limits := checker.Limits{Bytes: j.source.memory.checkerByteLimit(), Steps: j.steps.value}
-	options := checker.Options{Levels: levels, Limits: limits, Linearizer: linear.Judge}
-	hasTimes := func(op *checker.Operation) bool { return op.Invoked != 0 || op.Returned != 0 }
-	if levels == nil && !anyOperation(h, hasTimes) {
-		options.Linearizer = nil // linearizability does not apply without times
-	}
-	return options
+	return checker.Options{Levels: levels, Limits: limits, Linearizer: linear.Judge}
 }
 
 func (j *judgeCommand) printResult(r *checkResult) error {

@@ -179,8 +179,13 @@ func TestUnwritten(t *testing.T) {
 func TestPicture(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "album.txt", album)
-	write(t, "lost.txt", "a write n 0\na read n 0\nb read n 0\na write n 1\nb write n 2\n")
-	for name, want := range map[string]string{"album.txt": "read photo = nothing", "lost.txt": "anomaly lost-update"} {
+	write(t, "lost.txt", "a write n 0\na swap n 0 1\nb swap n 0 2\n")
+	write(t, "half.txt", "a begin\na write x 1\na write y 1\na commit\nb read x 1\nb read y -\n")
+	for _, c := range [][2]string{
+		{"album.txt", "read photo = nothing"}, {"lost.txt", "anomaly lost-update"},
+		{"lost.txt", "T2 swap"}, {"half.txt", "T1 write"}, // the labels of the explanation
+	} {
+		name, want := c[0], c[1]
 		if _, stderr, _ := run(t.Context(), t, "", name, "--picture", "p.html"); !strings.Contains(read(t, "p.html"), want) {
 			t.Errorf("the picture of %s lacks %q; %s", name, want, stderr)
 		}

@@ -1,6 +1,7 @@
 package judgecmd
 
 import (
+	"fmt"
 	"math"
 	"os"
 	"runtime"
@@ -26,22 +27,33 @@ const (
 // memoryLimit is the --memory limit for the whole program. The zero value means no limit.
 type memoryLimit struct{ sizeFlag }
 
-// configureGC tunes the garbage collector for the --memory limit, or for no limit. It returns a function that restores
-// the runtime's previous memory limit if --memory is set.
+// configureGC tunes the garbage collector for the limit, which defaults to the available memory. It returns a function
+// that restores the runtime's previous memory limit.
 func (m *memoryLimit) configureGC() (lift func()) {
-	if m.bytes > 0 {
-		before := debug.SetMemoryLimit(m.bytes - nonHeapBytes/2)
-		return func() { debug.SetMemoryLimit(before) }
+	given, before := m.bytes > 0, debug.SetMemoryLimit(-1)
+	if !given {
+		m.bytes = min(availableMemory(os.DirFS("/")), math.MaxInt)
+		m.text = fmt.Sprintf("%dMiB (the available memory)", m.bytes>>20)
 	}
-	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
+	limit := int64(math.MaxInt64)
+	if m.bytes > 0 {
+		limit = m.bytes - nonHeapBytes/2
+	}
+	switch {
+	case given:
+		debug.SetMemoryLimit(limit)
+	case os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "":
+		debug.SetMemoryLimit(min(limit, before))
+	default:
 		debug.SetGCPercent(-1)
-		debug.SetMemoryLimit(firstGCHeapBytes)
+		debug.SetMemoryLimit(min(limit, firstGCHeapBytes))
 		runtime.AddCleanup(new(*int), func(struct{}) { // after the first collection
 			debug.SetGCPercent(100)
-			debug.SetMemoryLimit(math.MaxInt64)
+			debug.SetMemoryLimit(limit)
 		}, struct{}{})
+		return func() {}
 	}
-	return func() {}
+	return func() { debug.SetMemoryLimit(before) }
 }
 
 // heapBytes returns the size of all heap objects, including garbage.
@@ -60,7 +72,9 @@ func (m *memoryLimit) availableBytes() int64 {
 	if m.bytes == 0 {
 		return math.MaxInt64
 	}
-	runtime.GC()
+	if heapBytes() > m.heapLimit()/8 { // otherwise the garbage is not worth the time
+		runtime.GC()
+	}
 	return m.heapLimit() - heapBytes()
 }
 

@@ -27,7 +27,7 @@ func (s *inputOptions) addFlags(c *cobra.Command, formatFlag string) {
 	s.format.value = format.Auto
 	c.Flags().Var(&s.format, formatFlag, "`NAME` of the input format")
 	c.Flags().BoolVar(&s.cut, "cut", false, "accept a truncated log: ignore an incomplete last record")
-	c.Flags().Var(&s.memory, "memory", "memory limit `SIZE`, such as 300MiB; beyond it the result is undecided")
+	c.Flags().Var(&s.memory, "memory", "memory limit `SIZE`, such as 300MiB; beyond it the result is undecided (default: the available memory)")
 }
 
 // historyReader is a reader of a history, together with the underlying file or stream.

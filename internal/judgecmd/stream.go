@@ -31,6 +31,8 @@ func (j *judgeCommand) validateStreamFlags() error {
 		return errors.New("--cut needs the whole history to find the reads whose writes were truncated; remove --stream")
 	case j.attempts.value > 1:
 		return errors.New("--attempts needs the whole history; remove --stream")
+	case j.initial.byKey != nil:
+		return errors.New("--initial cannot be combined with --stream; record the initial writes in the history")
 	case j.source.memory.bytes == 0:
 		return j.source.memory.Set("400MiB")
 	}
@@ -254,7 +256,7 @@ func (f *streamChecker) readOperations(j *judgeCommand, in *historyReader) error
 func (f *streamChecker) addOperation(j *judgeCommand, in *historyReader, op checker.Operation) error {
 	if f.stream == nil { // the first operation determines the options
 		first := checker.History{Operations: []checker.Operation{op}}
-		options := j.checkerOptions(first, j.levelsFor(first))
+		options := j.checkerOptions(j.levelsFor(first))
 		options.Limits.Bytes = j.source.memory.heapLimit() / 4 * 3 // the reader needs some, too
 		f.stream = checker.NewStream(options)
 		f.stream.Exact = j.exact || in.Exact()

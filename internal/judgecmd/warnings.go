@@ -110,15 +110,20 @@ func warnAboutFirstMatch(
 	return remarks
 }
 
-// initialStateHint detects a violation caused by a read of a version such as "null" or "0" that no operation wrote. The
-// user probably meant the key's initial state, so it returns a warning that shows the syntax for that.
+// initialStateHint detects a violation caused by a read of a version that no operation wrote. That may be the key's
+// initial state, so it returns a warning that shows how to declare it.
 func (r *checkResult) initialStateHint() []string {
 	nothing, known := map[format.Format]string{
 		format.Text: "-", format.JSONLines: "null without quotes", format.JepsenJSON: "null without quotes",
 		format.EDN: "nil", format.JepsenLog: "nil",
 	}[r.format]
 	for _, v := range r.report.Verdicts {
-		if !known || v.Status != checker.Violated || v.Rule != checker.ThinAirRead || v.Read == checker.None {
+		unwritten := v.Rule == checker.ThinAirRead || strings.HasPrefix(v.Story, "garbage-read") ||
+			v.Rule == checker.NotLinearizable
+		if v.Read == checker.None && len(v.Witness) == 1 {
+			v.Read = v.Witness[0]
+		}
+		if !unwritten || v.Read == checker.None {
 			continue
 		}
 		op := &r.history.Operations[v.Read]
@@ -127,8 +132,12 @@ func (r *checkResult) initialStateHint() []string {
 			found = op.Expected
 		}
 		writes := func(w *checker.Operation) bool { return w.Kind.Writes() && w.Key == op.Key && w.Version == found }
-		if slices.Contains([]string{"null", "nil", "none", "0"}, strings.ToLower(found)) &&
-			!anyOperation(r.history, writes) {
+		switch {
+		case found == "" || anyOperation(r.history, writes):
+		case !known || !slices.Contains([]string{"null", "nil", "none"}, strings.ToLower(found)):
+			return []string{fmt.Sprintf("no operation writes %.40q to %.40q; if that is the key's initial value, "+
+				"declare it with --initial", found, op.Key)}
+		default:
 			return []string{fmt.Sprintf("line %d reads %q, which is an ordinary version; "+
 				"if it means the initial state, write %s instead", op.Line, found, nothing)}
 		}

@@ -11,6 +11,21 @@ type adjacencyList struct {
 	links []adjacencyEntry
 }
 
+// newAdjacencyList returns the list of the edges that each adds. It calls each twice.
+func newAdjacencyList(vertices int32, each func(add func(tail, head, arc int32))) adjacencyList {
+	first := make([]int32, vertices+2)
+	each(func(tail, _, _ int32) { first[tail+2]++ })
+	for vertex := range vertices {
+		first[vertex+2] += first[vertex+1]
+	}
+	links := make([]adjacencyEntry, first[vertices+1])
+	each(func(tail, head, arc int32) {
+		links[first[tail+1]] = adjacencyEntry{head, arc}
+		first[tail+1]++
+	})
+	return adjacencyList{first[:vertices+1], links}
+}
+
 func (n adjacencyList) vertexCount() int32 { return int32(len(n.first) - 1) }
 
 func (n adjacencyList) edgesFrom(vertex int32) []adjacencyEntry {
@@ -21,6 +36,15 @@ func (n adjacencyList) edgesFrom(vertex int32) []adjacencyEntry {
 // algorithm without recursion. No edge leads to a component with a higher number. The search starts at vertex top-1 and
 // goes down, so that later transactions get lower numbers where the edges allow it.
 func (n adjacencyList) stronglyConnectedComponents(top int32) []int32 {
+	roots := make([]int32, top)
+	for i := range top {
+		roots[i] = top - 1 - i
+	}
+	return n.componentsFrom(roots)
+}
+
+// componentsFrom is like stronglyConnectedComponents, but starts at the given vertices.
+func (n adjacencyList) componentsFrom(roots []int32) []int32 {
 	type frame struct{ vertex, next, entered int32 }
 	var (
 		component      = make([]int32, n.vertexCount())
@@ -35,10 +59,10 @@ func (n adjacencyList) stronglyConnectedComponents(top int32) []int32 {
 		calls = append(calls, frame{vertex, n.first[vertex], entered})
 		open = append(open, vertex)
 	}
-	for i := range n.vertexCount() {
-		root := i
-		if i < top {
-			root = top - 1 - i
+	for i := range len(roots) + len(low) {
+		root := int32(i - len(roots))
+		if i < len(roots) {
+			root = roots[i]
 		}
 		if low[root] == 0 {
 			enter(root)

@@ -43,10 +43,10 @@ func Classify(cycle []Dependency) CycleClass {
 	for i, step := range cycle {
 		c.Scope = max(c.Scope, step.Kind.requiredEdgeScope())
 		switch {
-		case step.Kind == WR:
+		case step.Kind.Base() == WR:
 			c.Shape = max(c.Shape, G1c)
-		case step.Kind != RW:
-		case cycle[(i+1)%len(cycle)].Kind == RW:
+		case step.Kind.Base() != RW:
+		case cycle[(i+1)%len(cycle)].Kind.Base() == RW:
 			c.Shape = G2
 		case missed > 0:
 			c.Shape = max(c.Shape, GNonadjacent)
@@ -63,7 +63,7 @@ func (k DependencyKind) requiredEdgeScope() EdgeScope {
 		return Process
 	case RealTime:
 		return Time
-	case relayArc, WW, WR, RW, AssumedWW:
+	case relayArc, WW, WR, RW, AssumedWW, AssumedWR, AssumedRW:
 	}
 	return Data
 }
@@ -83,15 +83,13 @@ func (c CycleClass) subsumes(other CycleClass) bool {
 // which has no outgoing RW edge.
 func (t CyclicSubgraph) adjacencyForClass(c CycleClass) adjacencyList {
 	apart := c.Shape == GSingle || c.Shape == GNonadjacent
-	return t.adjacencyWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
+	n := adjacencyList{make([]int32, 2*t.graph.nodes+1), make([]adjacencyEntry, 0, len(t.network.links))}
+	for vertex := range n.vertexCount() {
 		odd := vertex % 2
-		if odd == 1 && !apart {
-			return links
-		}
 		for _, l := range t.network.edgesFrom(vertex / 2) {
 			head := 2 * l.head
 			switch kind := t.graph.arcs[l.arc].kind; {
-			case kind.requiredEdgeScope() > c.Scope, kind == WR && c.Shape == G0,
+			case odd == 1 && !apart, kind.requiredEdgeScope() > c.Scope, kind == WR && c.Shape == G0,
 				kind == RW && (!c.hasAntiDependency() || odd == 1):
 				continue
 			case kind == RW && apart:
@@ -99,20 +97,8 @@ func (t CyclicSubgraph) adjacencyForClass(c CycleClass) adjacencyList {
 			case kind == relayArc:
 				head += odd
 			}
-			links = append(links, adjacencyEntry{head, l.arc})
+			n.links = append(n.links, adjacencyEntry{head, l.arc})
 		}
-		return links
-	})
-}
-
-// adjacencyWithTwoVerticesPerNode builds an adjacency list with two vertices for each node. add appends the outgoing
-// edges of one vertex.
-func (t CyclicSubgraph) adjacencyWithTwoVerticesPerNode(
-	add func(links []adjacencyEntry, vertex int32) []adjacencyEntry,
-) adjacencyList {
-	n := adjacencyList{make([]int32, 2*t.graph.nodes+1), make([]adjacencyEntry, 0, len(t.network.links))}
-	for vertex := range n.vertexCount() {
-		n.links = add(n.links, vertex)
 		n.first[vertex+1] = int32(len(n.links))
 	}
 	return n

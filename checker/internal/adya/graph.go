@@ -10,15 +10,27 @@ type DependencyKind uint8
 
 // The kinds of dependencies from a first transaction to a second one.
 const (
-	relayArc  DependencyKind = iota // leaves a relay, and continues the step that entered it
-	WW                              // the second wrote a later version
-	WR                              // the second read a write of the first
-	RW                              // an anti-dependency: the first read a version that the second replaced
-	Session                         // one session ran both
-	Token                           // the second was sent with a token of the first
-	RealTime                        // the first returned before the second was sent
-	AssumedWW                       // a WW that FindWriteOrder has assumed
+	relayArc DependencyKind = iota // leaves a relay, and continues the step that entered it
+	WW                             // the second wrote a later version
+	WR                             // the second read a write of the first
+	RW                             // an anti-dependency: the first read a version that the second replaced
+	Session                        // one session ran both
+	Token                          // the second was sent with a token of the first
+	RealTime                       // the first returned before the second was sent
+
+	// FindOrder assumes these where the history leaves a choice.
+	AssumedWW
+	AssumedWR
+	AssumedRW
 )
+
+// Base returns WW, WR or RW for an assumed dependency, and otherwise k.
+func (k DependencyKind) Base() DependencyKind {
+	if k >= AssumedWW {
+		return k - AssumedWW + WW
+	}
+	return k
+}
 
 // Dependency is a dependency from an operation of one transaction to an operation of another.
 type Dependency struct {
@@ -39,11 +51,42 @@ type arc struct {
 
 // Graph holds the known dependencies between transactions.
 type Graph struct {
-	owner           []int32 // by operation: its transaction
-	transactions    int32   // the nodes below this number; the others are relays
-	nodes           int32
-	arcs            []arc
-	unorderedWrites [][]int
+	owner        []int32 // by operation: its transaction
+	transactions int32   // the nodes below this number; the others are relays
+	nodes        int32
+	arcs         []arc
+	relays       []DependencyKind // by relay: the kind of the dependencies that pass through it
+
+	keys     int32
+	accesses []access
+	choices  []readChoice
+}
+
+// access is a read or a write that FindOrder has to place.
+type access struct {
+	op, key int32
+	source  int32 // the write that it read, none for the initial state, isWrite, or firstChoice-i for choices[i]
+}
+
+const (
+	isWrite     = none - 1
+	firstChoice = none - 2
+)
+
+// readChoice holds the arguments of AddAmbiguousRead.
+type readChoice struct {
+	sources  []int32
+	optional bool
+}
+
+func (g *Graph) choiceOf(a access) *readChoice { return &g.choices[firstChoice-a.source] }
+
+// kindOf returns the kind of the dependency that an arc is a part of.
+func (g *Graph) kindOf(a arc) DependencyKind {
+	if a.kind == relayArc {
+		return g.relays[a.tail-g.transactions]
+	}
+	return a.kind
 }
 
 // New returns a dependency graph without edges. owner maps each operation to its transaction. The searches are fastest
@@ -62,14 +105,19 @@ func (g *Graph) Add(kind DependencyKind, from, to int) {
 // AddAntiDependencies adds a read-write (RW) dependency from each read to each write of another transaction. The writes
 // must belong to different transactions.
 func (g *Graph) AddAntiDependencies(reads, writes []int) {
-	if len(reads) == 0 || len(writes) == 0 {
+	if min(len(reads), len(writes)) <= 2 { // relays would not save any arcs
+		for _, read := range reads {
+			for _, write := range writes {
+				g.Add(RW, read, write)
+			}
+		}
 		return
 	}
 	place := make(map[int32]int, len(writes))
 	for i, write := range writes {
 		place[g.owner[write]] = i
 	}
-	up, down := g.addAuxiliaryNodeChain(writes), int32(none)
+	up, down := g.addAuxiliaryNodeChain(RW, writes), int32(none)
 	for _, read := range reads {
 		own, writesToo := place[g.owner[read]]
 		if !writesToo {
@@ -85,7 +133,7 @@ func (g *Graph) AddAntiDependencies(reads, writes []int) {
 			if down == none {
 				reversed := slices.Clone(writes)
 				slices.Reverse(reversed)
-				down = g.addAuxiliaryNodeChain(reversed)
+				down = g.addAuxiliaryNodeChain(RW, reversed)
 			}
 			g.addArcToAuxiliaryNode(RW, read, down+int32(len(writes)-own))
 		}
@@ -106,7 +154,7 @@ func (g *Graph) AddIntervalOrder(kind DependencyKind, spans []TransactionInterva
 	for i, span := range spans {
 		firsts[i] = span.First
 	}
-	bottom := g.addAuxiliaryNodeChain(firsts)
+	bottom := g.addAuxiliaryNodeChain(kind, firsts)
 	for _, span := range spans {
 		next, _ := slices.BinarySearchFunc(spans, span.End, func(other TransactionInterval, end int64) int {
 			if other.Begin > end {
@@ -120,23 +168,31 @@ func (g *Graph) AddIntervalOrder(kind DependencyKind, spans []TransactionInterva
 	}
 }
 
-// AddUnorderedWrites declares that these operations of different transactions write one key in an unknown order.
-func (g *Graph) AddUnorderedWrites(writes []int) {
-	if len(writes) > 1 {
-		g.unorderedWrites = append(g.unorderedWrites, writes)
-	}
+// AddWrite declares a write whose place among the writes of its key is unknown. A transaction may have one per key.
+func (g *Graph) AddWrite(key, write int32) { g.AddRead(key, write, isWrite) }
+
+// AddRead declares that no write of the key comes between a read and its source. The caller adds their WR dependency.
+func (g *Graph) AddRead(key, read, source int32) {
+	g.keys, g.accesses = max(g.keys, key+1), append(g.accesses, access{read, key, source})
+}
+
+// AddAmbiguousRead declares that a read returned one of sources, which are ascending; -1 is the initial state. If its
+// transaction is optional, the read counts only when a read that counts returns a write of that transaction.
+func (g *Graph) AddAmbiguousRead(key, read int32, sources []int32, optional bool) {
+	g.AddRead(key, read, firstChoice-int32(len(g.choices)))
+	g.choices = append(g.choices, readChoice{sources, optional})
 }
 
 // addAuxiliaryNodeChain adds a chain of auxiliary relay nodes, one for each operation, and returns the first. Each
 // relay leads to its operation and to all later ones, so one arc into the chain stands for many edges.
-func (g *Graph) addAuxiliaryNodeChain(operations []int) int32 {
+func (g *Graph) addAuxiliaryNodeChain(kind DependencyKind, operations []int) int32 {
 	bottom := g.nodes
 	for i, op := range operations {
 		g.arcs = append(g.arcs, arc{g.nodes, g.owner[op], none, int32(op), relayArc})
 		if i+1 < len(operations) {
 			g.arcs = append(g.arcs, arc{g.nodes, g.nodes + 1, none, none, relayArc})
 		}
-		g.nodes++
+		g.nodes, g.relays = g.nodes+1, append(g.relays, kind)
 	}
 	return bottom
 }
@@ -161,23 +217,13 @@ func (g *Graph) CyclicSubgraph() CyclicSubgraph {
 
 // buildAdjacencyList returns the adjacency list of the arcs for which wanted returns true.
 func (g *Graph) buildAdjacencyList(wanted func(arc) bool) adjacencyList {
-	first := make([]int32, g.nodes+1)
-	for _, a := range g.arcs {
-		if wanted(a) {
-			first[a.tail+1]++
+	return newAdjacencyList(g.nodes, func(add func(tail, head, arc int32)) {
+		for i, a := range g.arcs {
+			if wanted(a) {
+				add(a.tail, a.head, int32(i))
+			}
 		}
-	}
-	for node := range g.nodes {
-		first[node+1] += first[node]
-	}
-	links, free := make([]adjacencyEntry, first[g.nodes]), slices.Clone(first)
-	for i, a := range g.arcs {
-		if wanted(a) {
-			links[free[a.tail]] = adjacencyEntry{a.head, int32(i)}
-			free[a.tail]++
-		}
-	}
-	return adjacencyList{first, links}
+	})
 }
 
 // appendArc appends arc a to walk. An arc that leaves an auxiliary node, which is not a transaction, extends the last

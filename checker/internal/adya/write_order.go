@@ -5,225 +5,167 @@ import (
 	"slices"
 )
 
-// FindWriteOrder decides whether the writes passed to Graph.AddUnorderedWrites can be ordered so that only G2 cycles
-// remain. It requires that Cycles found no cycle other than G2 within the scope Data. If there is no such order, it
-// returns cycles with AssumedWW steps, such that every order closes at least one of them. It gives up after about the
-// given number of steps.
+// Model is an isolation level for FindOrder.
+type Model struct {
+	Snapshot bool      // snapshot isolation instead of serializability
+	Scope    EdgeScope // the dependencies that the order must respect
+}
+
+// Budget limits a search.
+type Budget struct{ Steps, Bytes int64 }
+
+func (b *Budget) exhausted() bool { return b.Steps < 0 || b.Bytes < 0 }
+
+// Refutation proves that a graph has no valid order.
+type Refutation struct {
+	Cycles [][]Dependency // every order of the writes closes at least one of them
+	Reads  []int          // the reads for which the proof considers each possible source
+}
+
+// FindOrder searches for an order of the transactions that respects the known dependencies and explains every read.
+// It returns nil if there is one. If it exhausts the budget, decided is false. It starts from hint, which must list all
+// transactions, and requires that Cycles found no cycle that the model forbids.
 //
-// Under snapshot isolation a transaction has a start and a commit. WW and WR lead from a commit to a start, RW from a
-// start to a commit, and of two writers of a key one commits before the other starts. The search keeps all starts and
-// commits in one topological order. While two unordered writers overlap in it, the search assumes that one of them
-// comes first. On a cycle it backtracks to the latest assumption involved.
-func (t CyclicSubgraph) FindWriteOrder(steps int64) (cases [][]Dependency, decided bool) {
-	if len(t.network.links) == 0 || len(t.graph.unorderedWrites) == 0 {
-		return nil, true
+// The search replays the current order until a read returns the wrong write, or two writers of a key overlap. Only
+// then does it create the constraint of the polygraph that was broken, so its work depends on how wrong the hint is,
+// and not on the number of pairs of writes. Satisfying the constraint adds an edge, which changes a part of the order,
+// and the replay resumes at the beginning of that part.
+func (g *Graph) FindOrder(m Model, hint []int32, budget *Budget) (refutation *Refutation, decided bool) {
+	slices.SortStableFunc(g.accesses, func(a, b access) int { return cmp.Compare(g.owner[a.op], g.owner[b.op]) })
+	r := replay{
+		solver: newSolver(newEventOrder(g, m, hint, budget)), firstAccess: make([]int32, g.transactions+1),
+		latest: slices.Repeat([]int32{none}, int(g.keys)), unmet: make(map[int32]wrongRead),
 	}
-	// The strongly connected components can be ordered one after the other, so only the order of writes within one
-	// component matters.
-	component := t.adjacencyForClass(CycleClass{G2, Data}).stronglyConnectedComponents(2 * t.graph.transactions)
-	a := writeOrderSearch{graph: t.graph, steps: steps}
-	for _, writes := range t.graph.unorderedWrites {
-		a.groupByComponent(writes, component)
+	for _, a := range g.accesses {
+		r.firstAccess[g.owner[a.op]+1]++
 	}
-	if len(a.groups) == 0 {
-		return nil, true
+	for t := range g.transactions {
+		r.firstAccess[t+1] += r.firstAccess[t]
 	}
-	a.buildInitialOrder(t, component)
-	for i, calm := 0, 0; calm < len(a.groups); {
-		if a.steps < 0 {
-			return nil, false
+	for !budget.exhausted() {
+		broken := r.nextBrokenConstraint()
+		if broken == nil {
+			return nil, true
 		}
-		first, second, overlap := a.findOverlappingWrites(a.groups[i])
-		if !overlap {
-			i, calm = (i+1)%len(a.groups), calm+1
+		if conflict := r.satisfy(broken); conflict != nil {
+			return r.refutation(conflict), true
+		}
+	}
+	return nil, false
+}
+
+// replay executes the transactions in the solver's current order.
+type replay struct {
+	*solver
+	firstAccess []int32 // by transaction: its start in Graph.accesses; one more for the end
+	latest      []int32 // by key: the last committed write, or none
+	undo        []overwrite
+	unmet       map[int32]wrongRead // by optional transaction: why it cannot take effect at its position
+}
+
+// overwrite records the write that a commit at some position replaced.
+type overwrite struct{ position, key, previous int32 }
+
+// wrongRead is a read, and the write that it would return in the current order.
+type wrongRead struct {
+	access
+	found int32
+}
+
+// nextBrokenConstraint returns the first constraint that the current order breaks, or nil.
+func (r *replay) nextBrokenConstraint() *clause {
+	for n := len(r.undo) - 1; n >= 0 && r.undo[n].position >= r.verified; n-- {
+		r.latest[r.undo[n].key], r.undo = r.undo[n].previous, r.undo[:n]
+	}
+	for ; int(r.verified) < len(r.order); r.verified++ {
+		event := r.order[r.verified]
+		t := r.transactionOf(event)
+		if t == none {
 			continue
 		}
-		calm = 0
-		for failure := a.assumeOrder(assumedWriteOrder{first: first, second: second}); failure.cases != nil; {
-			if len(failure.blamed) == 0 {
-				return failure.cases, true
-			}
-			failure = a.backtrack(failure)
+		accesses := r.graph.accesses[r.firstAccess[t]:r.firstAccess[t+1]]
+		r.budget.Steps -= int64(len(accesses))
+		var broken *clause
+		if event == t {
+			broken = r.checkReads(t, accesses)
+		}
+		if broken == nil && event == t+r.commitOffset {
+			broken = r.applyWrites(t, accesses)
+		}
+		if broken != nil {
+			return broken
 		}
 	}
-	return nil, true
+	return nil
 }
 
-// writeOrderSearch holds the state of FindWriteOrder.
-type writeOrderSearch struct {
-	graph   *Graph
-	groups  [][]int       // unordered writes of one key within one component
-	network adjacencyList // node n starts at the vertex 2n and commits at 2n+1; a relay is 2n+1
-	steps   int64         // remaining budget
-
-	order    []int32 // all vertices, so that every link and every guess leads forward
-	position []int32 // by vertex: its index in order
-
-	guesses []assumedWriteOrder
-	guessed map[int32][]adjacencyEntry // by commit; their arcs are the numbers of guesses, after those of the graph
-	trail   bfsTree
-	queue   []int32
-}
-
-// assumedWriteOrder is an assumed order of two writes.
-type assumedWriteOrder struct {
-	first, second int
-	opposite      orderContradiction // of the other order, if that was tried
-}
-
-// orderContradiction proves that some assumed orders of writes cannot all hold, by listing the cycles that they would
-// close. If cases is nil, there is no contradiction.
-type orderContradiction struct {
-	blamed []int // the guesses, in ascending order
-	cases  [][]Dependency
-}
-
-func (a *writeOrderSearch) startVertex(op int) int32  { return 2 * a.graph.owner[op] }
-func (a *writeOrderSearch) commitVertex(op int) int32 { return 2*a.graph.owner[op] + 1 }
-
-// groupByComponent splits the unordered writes of one key into groups by strongly connected component.
-func (a *writeOrderSearch) groupByComponent(writes []int, component []int32) {
-	of := func(op int) int32 { return component[a.startVertex(op)] }
-	writes = slices.Clone(writes)
-	slices.SortStableFunc(writes, func(x, y int) int { return cmp.Compare(of(x), of(y)) })
-	begin := 0
-	for i, write := range writes {
-		if i+1 == len(writes) || of(writes[i+1]) != of(write) {
-			if i > begin {
-				a.groups = append(a.groups, writes[begin:i+1])
-			}
-			begin = i + 1
+func (r *replay) checkReads(t int32, accesses []access) *clause {
+	delete(r.unmet, t)
+	for _, a := range accesses {
+		found := r.latest[a.key]
+		if a.source == isWrite || a.source == found {
+			continue
+		}
+		if a.source >= none {
+			return r.noWriteBetween(a.source, found, a.op)
+		}
+		choice := r.graph.choiceOf(a)
+		_, matches := slices.BinarySearch(choice.sources, found)
+		if matches && found != none {
+			_, unmet := r.unmet[r.graph.owner[found]]
+			matches = !unmet
+		}
+		switch {
+		case matches:
+		case choice.optional:
+			r.unmet[t] = wrongRead{a, found}
+		default:
+			return r.constrainChoice(wrongRead{a, found})
 		}
 	}
+	return nil
 }
 
-// buildInitialOrder builds the graph of starts and commits, and a topological order of it in which each component is
-// contiguous.
-func (a *writeOrderSearch) buildInitialOrder(t CyclicSubgraph, component []int32) {
-	a.network = t.adjacencyWithTwoVerticesPerNode(func(links []adjacencyEntry, vertex int32) []adjacencyEntry {
-		starts := vertex%2 == 0
-		if starts {
-			links = append(links, adjacencyEntry{vertex + 1, none})
+func (r *replay) applyWrites(t int32, accesses []access) *clause {
+	for _, a := range accesses {
+		if a.source != isWrite {
+			continue
 		}
-		for _, l := range t.network.edgesFrom(vertex / 2) {
-			switch kind := t.graph.arcs[l.arc].kind; {
-			case component[2*l.head] != component[vertex&^1]:
-			case starts && kind == RW, !starts && kind == relayArc:
-				links = append(links, adjacencyEntry{2*l.head + 1, l.arc})
-			case !starts && (kind == WW || kind == WR):
-				links = append(links, adjacencyEntry{2 * l.head, l.arc})
-			}
+		previous := r.latest[a.key]
+		if r.commitOffset > 0 && previous != none && r.position[r.graph.owner[previous]+r.commitOffset] > r.position[t] {
+			return r.constraint(none, r.literal(AssumedWW, previous, a.op), r.literal(AssumedWW, a.op, previous))
 		}
-		return links
-	})
-	rank := a.network.stronglyConnectedComponents(2 * t.graph.transactions)
-	a.order, a.position = make([]int32, len(rank)), make([]int32, len(rank))
-	for vertex := range a.network.vertexCount() {
-		a.order[vertex] = vertex
+		r.latest[a.key], r.undo = a.op, append(r.undo, overwrite{r.verified, a.key, previous})
 	}
-	slices.SortFunc(a.order, func(x, y int32) int {
-		return cmp.Or(cmp.Compare(component[y&^1], component[x&^1]), cmp.Compare(rank[y], rank[x]))
-	})
-	for i, vertex := range a.order {
-		a.position[vertex] = int32(i)
-	}
-	a.guessed, a.trail = make(map[int32][]adjacencyEntry), newBFSTree(a.network.vertexCount())
+	return nil
 }
 
-// findOverlappingWrites returns two of the given writes whose transactions overlap in the current order: the second
-// starts before the first commits.
-func (a *writeOrderSearch) findOverlappingWrites(rivals []int) (first, second int, found bool) {
-	slices.SortFunc(rivals, func(x, y int) int {
-		a.steps--
-		return cmp.Compare(a.position[a.startVertex(x)], a.position[a.startVertex(y)])
-	})
-	for i := 1; i < len(rivals); i++ {
-		if a.position[a.startVertex(rivals[i])] < a.position[a.commitVertex(rivals[i-1])] {
-			return rivals[i-1], rivals[i], true
-		}
+// noWriteBetween returns the constraint that the write other follows a read or precedes its source, unless one of
+// the given literals is true.
+func (r *replay) noWriteBetween(source, other, read int32, unless ...literal) *clause {
+	options := append(unless, r.literal(AssumedRW, read, other))
+	if source != none {
+		options = append(options, r.literal(AssumedWW, other, source))
 	}
-	return none, none, false
+	return r.constraint(none, options...)
 }
 
-// assumeOrder adds the assumption that g.first commits before g.second starts. It moves everything reachable from the
-// start of the second write to after the commit of the first (Marchetti-Spaccamela, Nanni and Rohnert 1996). If that
-// commit is itself reachable, it returns a contradiction.
-func (a *writeOrderSearch) assumeOrder(g assumedWriteOrder) orderContradiction {
-	commit, start := a.commitVertex(g.first), a.startVertex(g.second)
-	closing := adjacencyEntry{start, int32(len(a.graph.arcs) + len(a.guesses))}
-	a.guesses, a.guessed[commit] = append(a.guesses, g), append(a.guessed[commit], closing)
-	begin, end := a.position[start], a.position[commit]
-	if end < begin {
-		return orderContradiction{}
-	}
-	a.trail.round++
-	a.trail.visit(commit, closing)
-	a.queue = append(a.queue[:0], start)
-	for i := 0; i < len(a.queue); i++ {
-		vertex := a.queue[i]
-		if vertex == commit {
-			return a.contradictionFromCycle(a.trail.pathArcs(commit, commit))
+// constrainChoice returns the broken constraint of a read with several possible sources. The read needs no source if
+// one of the given literals is true.
+func (r *replay) constrainChoice(read wrongRead, unless ...literal) *clause {
+	options := unless
+	for _, source := range r.graph.choiceOf(read.access).sources {
+		if source != none && r.graph.owner[source] == r.graph.owner[read.op] {
+			continue
 		}
-		for _, links := range [...][]adjacencyEntry{a.network.edgesFrom(vertex), a.guessed[vertex]} {
-			a.steps -= int64(1 + len(links))
-			for _, l := range links {
-				if a.position[l.head] <= end && a.trail.visit(vertex, l) {
-					a.queue = append(a.queue, l.head)
-				}
-			}
+		switch chosen := r.literal(AssumedWR, source, read.op); {
+		case !r.isTrue[chosen]:
+			options = append(options, chosen)
+		case source == read.found: // the source is optional, and now has to take effect
+			return r.constrainChoice(r.unmet[r.graph.owner[source]], chosen.not())
+		default:
+			return r.noWriteBetween(source, read.found, read.op, chosen.not())
 		}
 	}
-	stay, moved := a.order[begin:begin], a.queue[:0]
-	for _, vertex := range a.order[begin : end+1] {
-		if a.trail.reached[vertex] == a.trail.round {
-			moved = append(moved, vertex)
-		} else {
-			stay = append(stay, vertex)
-		}
-	}
-	copy(a.order[int(begin)+len(stay):], moved)
-	for i := begin; i <= end; i++ {
-		a.position[a.order[i]] = i
-	}
-	a.steps -= int64(end - begin)
-	return orderContradiction{}
-}
-
-// contradictionFromCycle returns a contradiction that blames the assumed orders among the arcs of a cycle.
-func (a *writeOrderSearch) contradictionFromCycle(arcs []int32) orderContradiction {
-	const costOfKeeping = 64 // steps per arc, so that the step limit also bounds memory
-	a.steps -= costOfKeeping * int64(len(arcs))
-	var cycle []Dependency
-	var blamed []int
-	for _, number := range arcs {
-		if i := int(number) - len(a.graph.arcs); i >= 0 {
-			cycle, blamed = append(cycle, Dependency{a.guesses[i].first, a.guesses[i].second, AssumedWW}),
-				append(blamed, i)
-		} else if number != none {
-			cycle = appendArc(cycle, a.graph.arcs[number])
-		}
-	}
-	slices.Sort(blamed)
-	return orderContradiction{blamed, [][]Dependency{cycle}}
-}
-
-// backtrack undoes the latest assumed write order that r blames, and all later ones. It then assumes the opposite
-// order. If that has already failed too, it returns a contradiction that blames the earlier assumptions behind both
-// failures.
-func (a *writeOrderSearch) backtrack(r orderContradiction) orderContradiction {
-	latest := r.blamed[len(r.blamed)-1]
-	r.blamed = r.blamed[:len(r.blamed)-1]
-	wrong := a.guesses[latest]
-	for _, g := range a.guesses[latest:] {
-		links := a.guessed[a.commitVertex(g.first)]
-		a.guessed[a.commitVertex(g.first)] = links[:len(links)-1]
-	}
-	a.guesses = a.guesses[:latest]
-	if wrong.opposite.cases == nil {
-		return a.assumeOrder(assumedWriteOrder{first: wrong.second, second: wrong.first, opposite: r})
-	}
-	blamed := slices.Concat(wrong.opposite.blamed, r.blamed)
-	slices.Sort(blamed)
-	a.steps -= int64(len(blamed) + len(r.cases))
-	return orderContradiction{slices.Compact(blamed), append(wrong.opposite.cases, r.cases...)}
+	return r.constraint(read.op, options...)
 }

@@ -68,10 +68,16 @@ func TestArrangeAgainstAllOrders(t *testing.T) {
 		var rivals [][]int
 		for range 2 + rng.IntN(4) {
 			rivals = append(rivals, rng.Perm(s.n)[:2+rng.IntN(4)/3])
-			s.graph.AddUnorderedWrites(rivals[len(rivals)-1])
+			for _, write := range rivals[len(rivals)-1] {
+				s.graph.AddWrite(int32(len(rivals)), int32(write))
+			}
 		}
 		want := eachOrder(rivals, nil, func(order []Dependency) bool { return isolated(s.n, slices.Concat(s.steps, order)) })
-		cases, decided := s.graph.CyclicSubgraph().FindWriteOrder(1 << 30)
+		refutation, decided := s.graph.FindOrder(Model{Snapshot: true}, s.graph.owner, &Budget{1 << 30, 1 << 30})
+		var cases [][]Dependency
+		if refutation != nil {
+			cases = refutation.Cycles
+		}
 		if !decided || (cases == nil) != want {
 			t.Fatalf("decided %v, cases %v, want an order: %v; %v %v", decided, cases, want, s.steps, rivals)
 		}
