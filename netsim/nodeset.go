@@ -166,7 +166,7 @@ func indexOf(names []string, name string) int {
 // validateNodeNames rejects node names that would be ambiguous in a schedule.
 func validateNodeNames(names []string) error {
 	if len(names) == 0 {
-		return errors.New("netsim: at least one node name is required")
+		return errors.New("netsim: the number of node names must be at least 1, got 0")
 	}
 	for i, name := range names {
 		if !isValidNodeName(name) {
