@@ -121,7 +121,9 @@ func (s *packageSearch) build(ctx context.Context) ([]string, error) {
 func (s *packageSearch) listTests(declared, simulated []string, buildErr error) (runnable []*testReport) {
 	for _, name := range s.filter(withoutDuplicates(slices.Concat(declared, simulated, slices.Sorted(maps.Keys(s.only)))), s.only) {
 		t := &testReport{Result: gotest.Result{Test: name, Verdict: gotest.Unable}, Native: s.nativeLog.result(name)}
-		s.Secrets.MarkPublic(name)
+		if s.Secrets.MarkPublic(name); t.Native == actionFail {
+			t.NativeMessage = s.nativeLog.message(name)
+		}
 		switch {
 		case t.Native == actionSkip:
 			t.Verdict, t.Reason = gotest.Skipped, s.nativeLog.message(name)
@@ -231,7 +233,7 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 	}
 	dependent, err := s.suite.FindTestsThatNeedOthers(ctx, passingNames, failingNames)
 	for _, t := range tests {
-		t.Needs = slices.Contains(dependent, t.Test)
+		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.passesNativelyAlone(ctx, t.Test))
 		if f := found[t.Test]; f != nil && !s.isRefutedNatively(context.WithoutCancel(ctx), f) {
 			t.Verdict, t.Finding = f.Outcome.Verdict, f
 		}

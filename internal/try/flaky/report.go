@@ -203,7 +203,7 @@ func (t *testReport) details() string {
 		text = append(describeDelays(t.Leak), describeOutcome(o, t.Test)...)
 	case t.failsInSimulator():
 		text = append(describeDelays(t.Finding), describeOutcome(o, t.Test)...)
-	default:
+	case t.isFailure():
 		text = append(text, truncated(t.NativeMessage))
 	}
 	if f := t.Finding; f != nil && f.Failures > 0 {

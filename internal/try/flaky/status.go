@@ -27,7 +27,7 @@ type testReport struct {
 	gotest.Result
 	Status        status   `json:"status"`
 	Native        string   `json:"native,omitempty"`         // the result of go test: pass, fail or skip
-	NativeMessage string   `json:"native_message,omitempty"` // of a failure that the simulator did not reproduce
+	NativeMessage string   `json:"native_message,omitempty"` // the output of a failure with go test
 	Notes         []string `json:"notes,omitempty"`
 	SameAs        string   `json:"same_as,omitempty"` // an earlier test with the same cause
 	Accepted      bool     `json:"accepted,omitempty"`
@@ -68,7 +68,14 @@ func escapesGoTest(o *gotest.Outcome) bool {
 
 // isFinding reports whether a simulated failure is known to be a defect of the test, rather than of the simulator.
 func (t *testReport) isFinding() bool {
-	return t.failsInSimulator() && (t.Finding != nil || escapesGoTest(&t.First) || t.Native == actionFail)
+	confirmed := t.Native == actionFail && (t.First.Verdict == gotest.Hangs || mentionsFailure(t.NativeMessage, &t.First))
+	return t.failsInSimulator() && (t.Finding != nil || escapesGoTest(&t.First) || confirmed)
+}
+
+// mentionsFailure reports whether the output of a native failure contains the position of a simulated one.
+func mentionsFailure(message string, o *gotest.Outcome) bool {
+	at, _, _ := strings.Cut(o.Position(), " ")
+	return at == "" || strings.Contains(message, path.Base(at))
 }
 
 // setStatus decides the status of a test whose search is over.
@@ -80,10 +87,13 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 		t.Status = statusFail
 	case t.failsInSimulator():
 		t.Status, t.Verdict = statusNotTested, gotest.Unable
-		t.Reason = "passes with go test, but not in the simulator: " + strings.Join(append([]string{t.First.Message}, t.First.Waiting...), "\n")
+		if t.Reason = "passes with go test, but not in the simulator: "; t.Native == actionFail {
+			t.Reason = "fails in a different way than with go test: "
+		}
+		t.Reason += strings.Join(append([]string{t.First.Message}, t.First.Waiting...), "\n")
 	case t.Verdict == gotest.Passes:
 		t.Status = statusOK
-		s.noteMissingSubtests(t)
+		s.noteGaps(t)
 	case t.Verdict == gotest.Skipped:
 		t.Status, t.Reason = statusNotTested, strings.TrimSuffix("skipped: "+t.Reason, ": ")
 	case t.Verdict == gotest.Untried && s.stopped:
@@ -111,7 +121,7 @@ func (t *testReport) setUnexplained(result status, reason, message string) {
 
 // applyNativeFailure sets the status of a test that has failed only with go test.
 func (s *packageSearch) applyNativeFailure(ctx context.Context, t *testReport) {
-	switch message := s.nativeLog.message(t.Test); {
+	switch message := t.NativeMessage; {
 	case !s.passesNativelyAlone(ctx, t.Test):
 		t.setUnexplained(statusFail, "fails with go test", message)
 	case !s.isCausedByOtherTest(message):
@@ -134,7 +144,7 @@ func applyLoggedFailure(t *testReport, log *packageLog) {
 	switch o := t.outcome(); {
 	case log.result(t.Test) != actionFail:
 	case t.failsInSimulator():
-		if at, _, _ := strings.Cut(o.Position(), " "); !strings.Contains(message, path.Base(at)) {
+		if !mentionsFailure(message, o) {
 			t.Notes = append(t.Notes, "the failure in the log may be a different one: "+message)
 		}
 	case t.Status == statusOK, t.Native == actionPass:
@@ -142,8 +152,11 @@ func applyLoggedFailure(t *testReport, log *packageLog) {
 	}
 }
 
-// noteMissingSubtests notes the subtests that go test ran and the simulator skipped.
-func (s *packageSearch) noteMissingSubtests(t *testReport) {
+// noteGaps notes what the search of a passing test did not cover.
+func (s *packageSearch) noteGaps(t *testReport) {
+	if t.DelayLimit > 0 {
+		t.Notes = append(t.Notes, "a fast ticker limited the delays to "+formatDelay(t.DelayLimit))
+	}
 	for _, sub := range t.First.Tests {
 		if sub.Result == "SKIP" && s.nativeLog.result(sub.Name) == actionPass {
 			t.Notes = append(t.Notes, sub.Name+" is not tested: it skips itself in the simulator")
@@ -153,14 +166,17 @@ func (s *packageSearch) noteMissingSubtests(t *testReport) {
 
 // reportFailureOutsideTests adds a failure named TestMain if go test failed and no test accounts for that.
 func (s *packageSearch) reportFailureOutsideTests() {
-	if slices.ContainsFunc(s.result.Tests, (*testReport).isFailure) {
+	accountsForIt := func(t *testReport) bool {
+		return t.isFailure() && (t.Native == actionFail || t.outcome().Over || t.outcome().Race)
+	}
+	if slices.ContainsFunc(s.result.Tests, accountsForIt) {
 		return
 	}
 	t := &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Fails}}
 	switch {
 	case s.nativeLog.failed():
 		t.Status, t.Reason, t.NativeMessage = statusFail, "go test fails outside of any test", s.nativeLog.message("")
-	case s.redJob != nil && s.only == nil:
+	case s.redJob != nil && s.only == nil && !s.redJob.of(s.pkg.ImportPath).buildFailed:
 		t.Status, t.Reason = statusFlaky, "the package failed outside of any test in the log, but not here"
 		t.NativeMessage = s.redJob.of(s.pkg.ImportPath).message("")
 	default:

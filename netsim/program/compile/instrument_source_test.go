@@ -117,3 +117,14 @@ func TestPointsOfOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestPointsOfTestBinaries(t *testing.T) {
+	const source = "package x\nfunc f() { defer g() }\n"
+	got := string(insertInterruptionPoints([]byte(source), true))
+	if !strings.Contains(got, "WorldStop(12) }; defer g() ;;") || !strings.HasSuffix(got, "WorldStop(22) }; }\n") {
+		t.Errorf("want points before the statement and before the deferred call, got\n%s", got)
+	}
+	if restored := insertedText.ReplaceAllString(got, ""); restored != source {
+		t.Errorf("without the inserted text:\n%s", restored)
+	}
+}

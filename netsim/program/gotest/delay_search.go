@@ -51,6 +51,8 @@ type Result struct {
 	Concurrent bool     `json:"concurrent,omitempty"` // the test runs more than one goroutine at a time
 	Unfinished bool     `json:"unfinished,omitempty"` // the search was canceled before it had used its budget
 	Reason     string   `json:"reason,omitempty"`     // explains the verdicts Unable, Untried and Skipped
+	// DelayLimit is set if a fast ticker made the search use shorter delays than SearchOptions.Latest.
+	DelayLimit netsim.Time `json:"delay_limit_ns,omitempty"`
 }
 
 const (
@@ -163,6 +165,9 @@ func (x *DelaySearch) Result() Result {
 	default:
 		r.Verdict = Passes
 	}
+	if x.delayLimit < x.options.Latest {
+		r.DelayLimit = x.delayLimit
+	}
 	if x.leak != nil {
 		x.explainFailure(x.leak)
 	}
@@ -236,6 +241,10 @@ func (x *DelaySearch) replay(run Run) {
 	}
 	if o := x.try(run, false); o.failed() {
 		x.found, x.finished = &Finding{Run: run, Outcome: o, Least: run.maxDelay(), Cause: CauseReplay}, true
+		if len(run.Tests) > 1 {
+			all, _ := x.suite.shuffledTests() // without them, the value of -shuffle is unknown
+			x.found.setOrder(x.test, all)
+		}
 	} else {
 		x.program.Args = args
 	}

@@ -37,7 +37,7 @@ type groupSearch struct {
 // SearchTogether runs tests that pass alone in one process: in several orders, with many seeds, and with delays in the
 // parallel ones. It returns a finding for each test that then fails, and the number of runs.
 func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern string, options SearchOptions) (map[string]*Finding, int, error) {
-	all, err := s.TestNames("")
+	all, err := s.shuffledTests()
 	if err != nil {
 		return nil, 0, err
 	}
@@ -47,8 +47,7 @@ func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern st
 	}
 	options.Again = nil
 	g := groupSearch{DelaySearch: newDelaySearch(r, options), passing: map[string]*Result{}, findings: map[string]*Finding{}}
-	g.ctx = ctx
-	g.all = slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "Test") }) // go test shuffles only these
+	g.ctx, g.all = ctx, all
 	total := netsim.Time(0)
 	for i := range passing {
 		if took := passing[i].First.Took; total+took < s.Limit/2 { // exceeding the limit would look like a hang
@@ -200,10 +199,8 @@ func (g *groupSearch) minimizeTests(test string, f *Finding, attempt func(tests 
 
 // record completes the finding for a test.
 func (g *groupSearch) record(test string, f *Finding) {
-	tests := f.Run.Tests
-	if at := slices.Index(tests, test); len(tests) > 1 {
-		f.Order = &OrderDependency{After: slices.Delete(slices.Clone(tests), at, at+1), Beside: at < len(tests)-1, Shuffle: findShuffleSeed(g.all, tests)}
-		f.Order.Beside = f.Order.Beside || len(f.Outcome.Tests) > 0 && f.Outcome.Tests[0].Parallel
+	if len(f.Run.Tests) > 1 {
+		f.setOrder(test, g.all)
 	} else if f.Cause == CauseOrder {
 		f.Cause = CauseSchedule
 	}
@@ -211,20 +208,42 @@ func (g *groupSearch) record(test string, f *Finding) {
 	g.findings[test] = f
 }
 
+// setOrder describes the other tests in the run of f. all is the result of shuffledTests.
+func (f *Finding) setOrder(test string, all []string) {
+	tests := f.Run.Tests
+	f.Order = &OrderDependency{
+		After:   slices.DeleteFunc(slices.Clone(tests), func(name string) bool { return name == test }),
+		Beside:  tests[len(tests)-1] != test || len(f.Outcome.Tests) > 0 && f.Outcome.Tests[0].Parallel,
+		Shuffle: findShuffleSeed(all, tests),
+	}
+}
+
+// shuffledTests returns the tests that go test -shuffle reorders, in source order. That excludes examples and fuzz tests.
+func (s *Suite) shuffledTests() ([]string, error) {
+	all, err := s.TestNames("")
+	return slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "Test") }), err
+}
+
 // FindTestsThatNeedOthers finds tests that pass only after other tests have run. failing lists tests that fail on their
 // own. The result lists those of them that pass when they run in source order together with the tests listed in
 // passing.
 func (s *Suite) FindTestsThatNeedOthers(ctx context.Context, passing, failing []string) (pass []string, err error) {
-	all, err := s.TestNames("")
-	for _, name := range failing {
-		if err != nil || ctx.Err() != nil {
-			break
-		}
-		tests := slices.DeleteFunc(slices.Clone(all), func(other string) bool { return other != name && !slices.Contains(passing, other) })
+	all, err := s.shuffledTests()
+	left := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !slices.Contains(failing, name) })
+	for len(left) > 0 && err == nil && ctx.Err() == nil { // a crash ends a run before the remaining tests
+		tests := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !slices.Contains(left, name) && !slices.Contains(passing, name) })
 		var o Outcome
 		o, err = s.Run("", Run{Seed: 1, Tests: tests})
-		if slices.ContainsFunc(o.Tests, func(t TestResult) bool { return t.Name == name && t.Result == "PASS" }) {
-			pass = append(pass, name)
+		before := len(left)
+		for _, t := range o.Tests {
+			if i := slices.Index(left, t.Name); i >= 0 && !t.paused {
+				if left = slices.Delete(left, i, i+1); t.Result == "PASS" {
+					pass = append(pass, t.Name)
+				}
+			}
+		}
+		if len(left) == before {
+			break
 		}
 	}
 	return pass, err
