@@ -154,7 +154,7 @@ func (c *command) exitCode() int {
 	case len(c.report.Packages) == 0 && c.since != "":
 		return exitOK
 	case !slices.ContainsFunc(tests, (*testReport).wasTested),
-		slices.ContainsFunc(tests, func(t *testReport) bool { return t.Verdict == gotest.Untried }):
+		slices.ContainsFunc(tests, (*testReport).ranOutOfTime):
 		return exitUndecided
 	}
 	return exitOK

@@ -167,40 +167,32 @@ func (s *packageSearch) search(ctx context.Context, tests []*testReport, simulat
 	return err
 }
 
-// searchAlone advances the searches in rotation, so that a slow test cannot use up the time limit before the others
-// have run. It publishes each finding as soon as its search ends.
+// searchAlone searches each test on its own, and publishes each finding as soon as its search ends.
 func (s *packageSearch) searchAlone(ctx context.Context, tests []*testReport, options gotest.SearchOptions) error {
-	type job struct {
-		test   *testReport
-		search *gotest.DelaySearch
-	}
-	queue := make(chan job, len(tests)) // sends never block
+	var queue searchQueue
 	for _, t := range tests {
 		options.Again = cmp.Or(s.only[t.Test], s.again.run)
 		search, err := s.suite.NewDelaySearch(t.Test, s.run, options)
 		if err != nil {
 			return err
 		}
-		queue <- job{t, search}
+		queue.push(&searchJob{test: t, search: search})
 	}
 	s.progress("%s: searching %s", s.pkg.ImportPath, words.Counted(len(tests), "test"))
 	var done atomic.Int64
 	var workers sync.WaitGroup
 	for range min(s.workers, len(tests)) {
 		workers.Go(func() {
-			for j := range queue {
-				if j.search.Step(ctx) {
-					queue <- j
+			for j := queue.pop(); j != nil; j = queue.pop() {
+				if j.steps++; j.search.Step(ctx) {
+					queue.push(j)
 					continue
 				}
 				if j.test.Result = j.search.Result(); j.test.isFinding() {
 					s.setStatus(ctx, j.test)
 					s.publish(j.test)
 				}
-				n := int(done.Add(1))
-				if s.progress("%s: %d of %d tests are done", s.pkg.ImportPath, n, len(tests)); n == len(tests) {
-					close(queue)
-				}
+				s.progress("%s: %d of %d tests are done", s.pkg.ImportPath, done.Add(1), len(tests))
 			}
 		})
 	}

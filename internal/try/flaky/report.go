@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	indent = "    "
+	indent       = "    "
+	namesPerLine = 4
 	// maxMessageLines and maxBlockedGoroutines limit the details of a failure in the text report.
 	maxMessageLines, maxBlockedGoroutines = 16, 8
 )
@@ -56,7 +57,10 @@ func (c *command) printPackage(p *packageReport) {
 		}
 	}
 	for _, reason := range withoutDuplicates(reasons) {
-		c.printf("--- %s: %s\n%s", output.Unsure.Paint("NOT TESTED"), strings.Join(names[reason], ", "), indented(truncated(reason)))
+		for some := range slices.Chunk(names[reason], namesPerLine) {
+			c.printf("--- %s: %s\n", output.Unsure.Paint("NOT TESTED"), strings.Join(some, ", "))
+		}
+		c.printf("%s", indented(truncated(reason)))
 	}
 	label, style := p.label()
 	c.printf("%s  %s", style.Paint(label), p.summary())
@@ -68,7 +72,7 @@ func (p *packageReport) label() (string, output.Style) {
 		return string(statusFail), output.Bad
 	case slices.ContainsFunc(p.Tests, (*testReport).failsJob):
 		return string(statusFlaky), output.Bad
-	case slices.ContainsFunc(p.Tests, (*testReport).wasTested):
+	case slices.ContainsFunc(p.Tests, (*testReport).wasTested) && !slices.ContainsFunc(p.Tests, (*testReport).ranOutOfTime):
 		return string(statusOK), output.Good
 	}
 	return "?", output.Unsure
@@ -207,7 +211,7 @@ func (t *testReport) details() string {
 		text = append(text, truncated(t.NativeMessage))
 	}
 	if f := t.Finding; f != nil && f.Failures > 0 {
-		text = append(text, fmt.Sprintf("%d of %d runs without delays fail this way", f.Failures, f.Seeds))
+		text = append(text, fmt.Sprintf("the scheduler and random numbers alone cause this failure in %d of %d runs", f.Failures, f.Seeds))
 	}
 	if f := t.Finding; f != nil && !f.Repeats {
 		text = append(text, "a replay did not repeat this failure")
@@ -237,7 +241,9 @@ func describeDelays(f *gotest.Finding) (text []string) {
 		} else if late.Started != "" {
 			line += ", in the goroutine started at " + late.Started
 		}
-		text = append(text, atPlace(late.Place, line))
+		if text = append(text, atPlace(late.Place, line)); late.Caller != "" {
+			text = append(text, atPlace(late.Caller, "called from here"))
+		}
 	}
 	if w := f.Waits; w != nil && w.For == "sleep" {
 		text = append(text, atPlace(w.Place, "the test sleeps here instead of waiting for it"))

@@ -37,10 +37,11 @@ type testReport struct {
 	published bool
 }
 
-func (t *testReport) wasTested() bool { return t.Status != statusNotTested }
-func (t *testReport) isFailure() bool { return t.Status == statusFail || t.Status == statusFlaky }
-func (t *testReport) failsJob() bool  { return t.isFailure() && !t.Accepted }
-func (t *testReport) leaks() bool     { return t.Status == statusOK && t.Leak != nil }
+func (t *testReport) wasTested() bool    { return t.Status != statusNotTested }
+func (t *testReport) ranOutOfTime() bool { return t.Verdict == gotest.Untried }
+func (t *testReport) isFailure() bool    { return t.Status == statusFail || t.Status == statusFlaky }
+func (t *testReport) failsJob() bool     { return t.isFailure() && !t.Accepted }
+func (t *testReport) leaks() bool        { return t.Status == statusOK && t.Leak != nil }
 
 func (t *testReport) failsInSimulator() bool {
 	return t.Reason == "" && (t.Verdict == gotest.Fails || t.Verdict == gotest.Hangs)
@@ -96,7 +97,7 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 		s.noteGaps(t)
 	case t.Verdict == gotest.Skipped:
 		t.Status, t.Reason = statusNotTested, strings.TrimSuffix("skipped: "+t.Reason, ": ")
-	case t.Verdict == gotest.Untried && s.stopped:
+	case t.ranOutOfTime() && s.stopped:
 		t.Status, t.Reason = statusNotTested, "stopped by -failfast"
 	default:
 		t.Status = statusNotTested
@@ -193,7 +194,7 @@ func (t *testReport) causeID() string {
 	case o.Race, len(o.Blocked) > 0:
 		return fmt.Sprint(o.Verdict, " ", o.Position())
 	case f != nil && f.Cause == gotest.CauseDelay && len(f.Late) == 1:
-		return "delay " + f.Late[0].Place
+		return "delay " + f.Late[0].Place + " " + f.Late[0].Caller
 	case f != nil && f.Cause == gotest.CauseOrder:
 		return fmt.Sprint("after ", f.Order.After)
 	}

@@ -104,7 +104,7 @@ func insertInterruptionPoints(source []byte, tests bool) []byte {
 		case *ast.FuncDecl:
 			return !isNosplit(n) && enter(n.Type, n.Body)
 		case *ast.FuncLit:
-			return enter(n.Type, n.Body)
+			return enter(n.Type, n.Body) || tests // only its position distinguishes one task of a worker pool from another
 		case *ast.ForStmt:
 			if len(n.Body.List) == 0 {
 				at(n.Body.Rbrace)

@@ -28,21 +28,21 @@ type candidate struct {
 // mainGoroutine runs the initialization of packages and TestMain.
 const mainGoroutine = 1
 
-// isConcurrent reports whether the latest, recorded run had goroutines besides those that run tests one at a time.
-func (r *testRunner) isConcurrent() bool {
+// concurrency reports whether the latest, recorded run had goroutines besides those of its tests, and whether several
+// of the tests were parallel.
+func (r *testRunner) concurrency() (startsGoroutines, parallel bool) {
 	goroutines := map[uint32]bool{mainGoroutine: true}
 	for _, v := range r.path.Visits {
-		if goroutines[v.Goroutine] = true; r.path.Places[v.Place].Column == 0 {
-			return true
-		}
+		goroutines[v.Goroutine] = true
+		startsGoroutines = startsGoroutines || r.path.Places[v.Place].Column == 0
 	}
-	parallel := 0
+	parallelTests := 0
 	for i := range r.output.tests {
 		if r.output.tests[i].Parallel {
-			parallel++
+			parallelTests++
 		}
 	}
-	return parallel > 1 || len(goroutines) > 1+len(r.output.tests)
+	return startsGoroutines || len(goroutines) > 1+len(r.output.tests), parallelTests > 1
 }
 
 // scheduleHash identifies the sequence of statements in the latest, recorded run.

@@ -59,7 +59,8 @@ const (
 	defaultRuns   = 2000
 	defaultSeeds  = 500
 	defaultRounds = 10
-	seedsPerRound = 25
+	// The first round has few seeds, so that each test of a package soon has had one round.
+	firstSeeds, seedsPerRound = 4, 25
 	// maxDelays is the maximum number of delays in one run.
 	maxDelays = 4
 	// shortestDelay lets all other goroutines run until they block.
@@ -78,12 +79,12 @@ type DelaySearch struct {
 	round, foundInRound int
 	finished            bool
 
-	first      *Outcome
-	firstWork  uint64
-	concurrent bool
-	base       Run         // the passing run that this round varies
-	lastSeed   uint64      // the highest seed tried
-	delayLimit netsim.Time // options.Latest, or less if that is too slow to simulate
+	first                        *Outcome
+	firstWork                    uint64
+	concurrent, startsGoroutines bool
+	base                         Run         // the passing run that this round varies
+	lastSeed                     uint64      // the highest seed tried
+	delayLimit                   netsim.Time // options.Latest, or less if that is too slow to simulate
 
 	schedules map[uint64]bool        // hashes of the paths of undisturbed runs
 	attempts  map[attempt]bool       // single delays already tried
@@ -133,7 +134,7 @@ func (x *DelaySearch) Step(ctx context.Context) bool {
 	case x.concurrent:
 		x.runConcurrentRound()
 	default:
-		x.searchSequentialTest()
+		x.runSequentialRound()
 	}
 	if x.path.Visits = nil; ctx.Err() == nil {
 		x.round++
@@ -173,6 +174,9 @@ func (x *DelaySearch) Result() Result {
 	}
 	return r
 }
+
+// StartsGoroutines reports whether the first run started a goroutine. Such a test is the most likely to be flaky.
+func (x *DelaySearch) StartsGoroutines() bool { return x.startsGoroutines }
 
 func (x *DelaySearch) hasBudget() bool {
 	return !x.finished && x.stalled == "" && x.spent < x.budget && x.ctx.Err() == nil
@@ -216,7 +220,12 @@ func (x *DelaySearch) runBaseline() {
 	if x.cancel = nil; errors.Is(x.abandoned, errCanceled) {
 		return
 	}
-	x.first, x.firstWork, x.concurrent = &first, x.path.Test.Work, x.isConcurrent()
+	starts, parallel := x.concurrency()
+	x.first, x.firstWork, x.startsGoroutines = &first, x.path.Test.Work, starts
+	x.concurrent = starts || parallel || len(x.path.Visits) == maxVisits // the rest of the run is unknown
+	if x.options.Runs == 0 && !starts && x.base.Tests == nil {
+		x.budget = max(defaultSeeds, min(x.budget, 4*first.cost))
+	}
 	if x.schedules[x.scheduleHash()] = true; first.Verdict == Passes {
 		x.learnFinishers()
 	}
@@ -267,20 +276,22 @@ func (x *DelaySearch) findPassingSeed() bool {
 	return false
 }
 
-// searchSequentialTest is the whole search for a test with one goroutine, which only time and random numbers can fail.
-func (x *DelaySearch) searchSequentialTest() {
-	seeds := cmp.Or(x.options.Runs, min(cmp.Or(x.options.Seeds, defaultSeeds), defaultSeeds))
-	if x.options.Runs == 0 {
-		x.budget = x.spent + max(seeds+200, 3*x.first.cost)
-	}
-	if x.found == nil {
-		x.trySingleDelays(x.delayLimit)
+// runSequentialRound searches a test with one goroutine, which only time and random numbers can fail, in two rounds.
+func (x *DelaySearch) runSequentialRound() {
+	if x.round == 1 {
+		if x.found == nil {
+			x.trySingleDelays(x.delayLimit)
+		}
+		x.trySeeds()
+		x.finished = x.found != nil
+		return
 	}
 	x.tryClocks()
-	for i := 0; i < seeds && x.found == nil && x.hasBudget(); i++ {
-		if record := i < 5; x.explore(x.nextSeed(), record) && record && !x.schedules[x.scheduleHash()] && x.options.Runs == 0 {
-			seeds, x.budget = defaultSeeds, max(x.budget, defaultSeeds)
-		}
+	if x.options.Runs == 0 && len(x.schedules) == 1 {
+		x.budget = min(x.budget, x.spent+cmp.Or(x.options.Seeds, defaultSeeds))
+	}
+	for x.found == nil && x.hasBudget() {
+		x.explore(x.nextSeed(), false)
 	}
 	x.finished = x.ctx.Err() == nil
 }
@@ -288,7 +299,7 @@ func (x *DelaySearch) searchSequentialTest() {
 // runConcurrentRound delays each goroutine of the base run at each of its positions, and then selects the next base.
 func (x *DelaySearch) runConcurrentRound() {
 	exhausted := x.trySingleDelays(x.roundDelay())
-	if x.round == 1 {
+	if x.round == 2 {
 		x.tryClocks()
 	}
 	if x.round > 1 && x.found == nil && (exhausted || x.round%2 == 1) {
@@ -317,8 +328,11 @@ func (x *DelaySearch) randomDelay(limit netsim.Time) netsim.Time {
 
 // trySeeds runs the test undisturbed. The first seed with a new schedule becomes the base, or else the last one.
 func (x *DelaySearch) trySeeds() {
-	isNew := false
-	for i, until := 0, x.spent+4*seedsPerRound; i < seedsPerRound && x.spent < until && x.hasBudget(); i++ {
+	isNew, seeds := false, seedsPerRound
+	if x.round == 1 {
+		seeds = firstSeeds
+	}
+	for i, until := 0, x.spent+4*seeds; i < seeds && x.spent < until && x.hasBudget(); i++ {
 		if run := x.nextSeed(); x.explore(run, !isNew) && !isNew {
 			hash := x.scheduleHash()
 			x.base, isNew, x.schedules[hash] = run, !x.schedules[hash], true

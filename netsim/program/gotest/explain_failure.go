@@ -3,6 +3,7 @@
 package gotest
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -17,6 +18,7 @@ type DelayedGoroutine struct {
 	Place    string      `json:"place"`
 	Started  string      `json:"started,omitempty"`  // position of its go statement
 	AtStart  bool        `json:"at_start,omitempty"` // it was delayed before it began; Place is the go statement
+	Caller   string      `json:"caller,omitempty"`   // the call in a test file that led to Place
 }
 
 // BlockedTestPosition describes where the test was blocked just before it failed.
@@ -40,8 +42,14 @@ func (r *testRunner) explainFailure(f *Finding) {
 	for _, h := range held {
 		late := DelayedGoroutine{For: h.For, Function: trimPackagePath(h.Function), Place: r.suite.formatPosition(h.Place), AtStart: h.Column == 0}
 		for _, g := range parseGoroutines(r.goroutineStacksAt(f.Run, h.At+h.For/2)) {
-			if g.number == h.Goroutine && !strings.HasPrefix(g.started.File, "testing/") && !strings.HasPrefix(g.started.File, "sync/") {
+			if g.number != h.Goroutine {
+				continue
+			}
+			if !strings.HasPrefix(g.started.File, "testing/") && !strings.HasPrefix(g.started.File, "sync/") {
 				late.Started = r.suite.formatPosition(g.started)
+			}
+			if at := g.innermostTestFrame(); at != nil && !late.AtStart && !strings.HasSuffix(h.File, "_test.go") {
+				late.Caller = r.suite.formatPosition(*at)
 			}
 		}
 		f.Late = append(f.Late, late)
@@ -50,7 +58,7 @@ func (r *testRunner) explainFailure(f *Finding) {
 		return
 	}
 	for _, g := range parseGoroutines(r.goroutineStacksAt(f.Run, failed-1)) {
-		if at := g.innermostFrameIn(r.suite.Package.Module); g.isRunningTest() && at != nil && g.number != held[0].Goroutine {
+		if at := cmp.Or(g.innermostTestFrame(), g.innermostFrameIn(r.suite.Package.Module)); g.isRunningTest() && at != nil && g.number != held[0].Goroutine {
 			f.Waits = &BlockedTestPosition{For: g.state, Place: r.suite.formatPosition(*at)}
 			return
 		}

@@ -56,6 +56,14 @@ func (g *dumpedGoroutine) innermostFrameIn(module string) *program.Place {
 	return nil
 }
 
+// innermostTestFrame returns the goroutine's innermost frame in a test file, or nil.
+func (g *dumpedGoroutine) innermostTestFrame() *program.Place {
+	if i := slices.IndexFunc(g.frames, func(at program.Place) bool { return strings.HasSuffix(at.File, "_test.go") }); i >= 0 {
+		return &g.frames[i]
+	}
+	return nil
+}
+
 // isRunningTest reports whether the goroutine runs a test and is not just waiting for a subtest.
 func (g *dumpedGoroutine) isRunningTest() bool {
 	has := func(name string) bool {
