@@ -98,8 +98,8 @@ func TestVerdicts(t *testing.T) {
 		"--- FLAKY: TestStart  fails if a goroutine is delayed by 5.", "same cause as TestStart\n",
 		"--- FLAKY: TestVictim  fails after TestPolluter, and passes alone",
 		"--- NOT TESTED: TestSkips\n    skipped: ", "--- NOT TESTED: TestNativeOnly\n    missing",
-		"--- NOT TESTED: TestFailsOnlySimulated\n    passes with go test",
-		"12 tests: 3 ok, 1 ok with a leak, 2 FAIL, 3 FLAKY, 3 not tested")
+		"--- NOT TESTED: TestFailsOnlySimulated\n    passes with go test", "--- NOT TESTED: TestMostlyFailsSimulated\n",
+		"13 tests: 3 ok, 1 ok with a leak, 2 FAIL, 3 FLAKY, 4 not tested")
 
 	t.Run("overlay", func(t *testing.T) {
 		_, rest, _ := strings.Cut(out, "natively: ")
@@ -116,8 +116,8 @@ func TestVerdicts(t *testing.T) {
 		if err := cmp.Or(err, xml.Unmarshal(text, &document)); err != nil {
 			t.Fatal(err)
 		}
-		if s := document.Suites[0]; s.Tests != 12 || s.Failures != 5 || s.Skipped != 3 {
-			t.Errorf("got %d tests, %d failures, %d skipped; want 12, 5, 3", s.Tests, s.Failures, s.Skipped)
+		if s := document.Suites[0]; s.Tests != 13 || s.Failures != 5 || s.Skipped != 4 {
+			t.Errorf("got %d tests, %d failures, %d skipped; want 13, 5, 4", s.Tests, s.Failures, s.Skipped)
 		}
 		contains(t, string(text), `&lt;\x1b[2J&gt;`)
 	})

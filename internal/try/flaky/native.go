@@ -86,6 +86,17 @@ func (s *packageSearch) passesNativelyAlone(ctx context.Context, test string) bo
 	return false
 }
 
+// failsOnlyInSimulator reports whether a test fails in most undisturbed runs without a confirmed delay, but
+// passes repeatedly with go test. It then depends on something that is not simulated, such as speed.
+func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport) bool {
+	f := t.Finding
+	if f == nil || t.Native != actionPass || f.Cause != gotest.CauseSeed || f.Order != nil || 2*f.Failures <= f.Seeds || escapesGoTest(&f.Outcome) {
+		return false
+	}
+	log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, t.Test), "-count=10")
+	return err == nil && !log.failed()
+}
+
 // isRefutedNatively reports whether go test passes tests in an order in which they always fail in the simulator. Tests
 // that overlap can pass natively by chance, so that refutes nothing.
 func (s *packageSearch) isRefutedNatively(ctx context.Context, f *gotest.Finding) bool {

@@ -208,7 +208,7 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 		switch {
 		case t.Verdict == gotest.Passes:
 			passing = append(passing, t.Result)
-		case t.failsInSimulator() && !t.published:
+		case t.Verdict == gotest.Fails && !t.published:
 			failingNames = append(failingNames, t.Test)
 		}
 	}

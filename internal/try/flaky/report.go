@@ -260,7 +260,9 @@ func describeOutcome(o *gotest.Outcome, test string) (text []string) {
 	if o.Race {
 		return append(text, o.Message)
 	}
-	text = append(text, truncated(o.Message))
+	if text = append(text, truncated(o.Message)); o.Message == "" && o.Verdict == gotest.Fails {
+		text = append(text, "the test failed without a message")
+	}
 	for i, g := range o.Blocked {
 		if i == maxBlockedGoroutines {
 			return append(text, "…")

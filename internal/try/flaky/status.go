@@ -81,6 +81,9 @@ func mentionsFailure(message string, o *gotest.Outcome) bool {
 
 // setStatus decides the status of a test whose search is over.
 func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
+	if s.failsOnlyInSimulator(context.WithoutCancel(ctx), t) {
+		t.First, t.Finding = t.Finding.Outcome, nil
+	}
 	switch {
 	case t.Finding != nil, t.Needs:
 		t.Status = statusFlaky

@@ -25,17 +25,31 @@ type Frame struct {
 	Place    string `json:"place"`
 }
 
-func (g BlockedGoroutine) waitsForLock() bool { return strings.Contains(g.For, "Mutex") }
+// isDeadlock reports whether one of the goroutines waits for a lock. It ignores one that is merely queued behind another
+// call of the same function, which waits for input: tests abandon such calls, for example in the Sleep of a fake clock.
+func isDeadlock(blocked []BlockedGoroutine) bool {
+	awaitingInput := map[string]bool{}
+	for _, g := range blocked {
+		if g.For == "chan receive" || g.For == "select" {
+			for _, frame := range g.Stack {
+				awaitingInput[frame.Function] = true
+			}
+		}
+	}
+	return slices.ContainsFunc(blocked, func(g BlockedGoroutine) bool {
+		return strings.Contains(g.For, "Mutex") && !awaitingInput[g.Stack[0].Function]
+	})
+}
 
-// classifyLeftovers examines the goroutines that a passing test has left blocked forever. One that waits for a lock is
-// in a deadlock, which is a failure. The others have leaked, unless they are idle workers.
+// classifyLeftovers examines the goroutines that a passing test has left blocked forever. A deadlock is a failure.
+// Otherwise they have leaked, unless they are idle workers.
 func (r *testRunner) classifyLeftovers(o *Outcome) {
 	var left []dumpedGoroutine
 	for _, g := range r.path.Test.Blocked {
 		left = append(left, dumpedGoroutine{number: g.ID, state: g.Reason, frames: g.Stack, started: g.Started})
 	}
 	blocked := r.describeBlocked(left)
-	if slices.ContainsFunc(blocked, BlockedGoroutine.waitsForLock) { // an idle worker may hold the lock
+	if isDeadlock(blocked) { // an idle worker may hold the lock
 		o.Verdict, o.Over, o.Message = Hangs, true, "deadlock: these goroutines can never continue:"
 	} else if blocked = slices.DeleteFunc(blocked, func(g BlockedGoroutine) bool { return g.Idle }); len(blocked) > 0 && r.leaksFail {
 		o.Verdict, o.Over, o.Message = Hangs, true, "leak: these goroutines can never continue:"

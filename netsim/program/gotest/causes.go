@@ -127,8 +127,8 @@ func (x *DelaySearch) offer(f *Finding) {
 	x.finished = x.finished || best.Outcome.Race || best.Cause == CauseDelay && best.Least <= shortestDelay && !x.options.Races
 }
 
-// isBetterThan prefers a race, then a confirmed cause, then a delay that explains the same failure as a seed, and then
-// the shorter delay.
+// isBetterThan prefers a race, then a confirmed cause, then a delay that explains the same failure as a seed, then the
+// shorter delay, and then a failure that undisturbed runs show.
 func (f *Finding) isBetterThan(other *Finding) bool {
 	switch {
 	case f.Outcome.Race != other.Outcome.Race:
@@ -137,6 +137,8 @@ func (f *Finding) isBetterThan(other *Finding) bool {
 		return other.Cause == CauseSchedule
 	case f.explains(other), other.explains(f):
 		return f.Cause == CauseDelay
+	case f.Least == other.Least:
+		return f.Failures > 0 && other.Failures == 0
 	}
 	return f.Least < other.Least
 }

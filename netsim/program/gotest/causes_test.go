@@ -20,6 +20,7 @@ func TestCauses(t *testing.T) {
 		{"Deadlock", Hangs, CauseDelay, 1, 2},
 		{"IdleWorker", Passes, "", 0, 0},
 		{"Leak", Passes, CauseSchedule, 1, 1},
+		{"Abandoned", Passes, CauseSchedule, 0, 2},
 		{"Random", Fails, CauseSeed, 0, 0},
 		{"SeededByTime", Fails, CauseSeed, 0, 0},
 		{"Tick", Fails, CauseTick, 0, 0},

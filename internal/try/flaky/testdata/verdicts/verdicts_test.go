@@ -3,6 +3,7 @@ package verdicts
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"sync/atomic"
@@ -34,6 +35,12 @@ func TestExcluded(t *testing.T) { t.Error("-skip was ignored") }
 func TestFailsOnlySimulated(t *testing.T) {
 	if runtime.GOARCH == "wasm" {
 		t.Error("needs a real processor")
+	}
+}
+
+func TestMostlyFailsSimulated(t *testing.T) {
+	if runtime.GOARCH == "wasm" && rand.IntN(8) > 0 {
+		t.Error("too fast")
 	}
 }
 

@@ -38,6 +38,18 @@ func TestCauseLeak(*testing.T) {
 	}
 }
 
+func TestCauseAbandoned(*testing.T) {
+	var c Counter
+	tick := make(chan bool)
+	for range 2 {
+		go func() {
+			c.mutex.Lock()
+			defer c.mutex.Unlock()
+			<-tick
+		}()
+	}
+}
+
 func TestCauseRandom(t *testing.T) {
 	lucky := make(chan bool)
 	go func() { lucky <- rand.IntN(30) > 0 }()
