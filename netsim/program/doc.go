@@ -65,6 +65,7 @@
 //	network_stack.go, tcp_conn.go     listen, dial, ports; TCP retransmission, timeouts and resets
 //	tcp_segment.go, udp.go            TCP segments; UDP
 //	port_forward_dns.go, gateway.go   Program.Forward and DNS; a proxy node in front of a real server
+//	gateway_observe.go                observing and delaying the responses of a real server
 //	host_calls_file.go, open_file.go  open, stat, rename, fsync; open files, path resolution, writes to a full disk
 //	directory.go, file_attributes.go  directory listing order; chmod and chown
 //	file_lock.go, mmap.go             flock and fcntl; mmap
@@ -80,6 +81,7 @@
 //	test_run.go                       test binaries: delays, busy loops, and goroutines that can never continue
 //	races.go                          -race: passes memory accesses to package races
 //	file_trace.go, process_status.go  for failure traces: file operations; why a program does not respond
+//	crash.go                          the invariant that no process panics or exits unexpectedly
 //	inspect.go, goroutine_stacks.go   a host's files and blocked goroutines, for inspection and failure reports
 //	deprecated.go                     former names, kept for compatibility
 //

@@ -33,10 +33,11 @@ type ServerLink interface {
 
 // ServerOutput is the output of the real server on one connection.
 type ServerOutput struct {
-	Data      []byte
-	Steps     []string // the server's data operations, for failure traces
-	Committed bool     // the server committed a change
-	Ended     bool     // the server closed the connection
+	Data       []byte
+	Steps      []string    // the server's data operations, for failure traces
+	Statements []Statement // all completed statements, if the gateway has an observer
+	Committed  bool        // the server committed a change
+	Ended      bool        // the server closed the connection
 }
 
 // Gateway is a simulated node that forwards the connections on all of its ports to a real server. Faults affect the
@@ -48,12 +49,15 @@ type Gateway struct {
 	session        ServerSession // nil before the first connection
 	conns          []*proxiedConn
 	requestBlocked bool
+	observe        func(ServerResponse)
 }
 
 // proxiedConn pairs a simulated connection with the real one that it is forwarded to.
 type proxiedConn struct {
-	conn *tcpConn
-	link ServerLink
+	conn    *tcpConn
+	link    ServerLink
+	held    bool   // see ServerResponse.Hold
+	delayed []byte // the responses that are held
 }
 
 var (
@@ -124,6 +128,14 @@ func (g *Gateway) Release() {
 // Session returns this run's database session on the real server, or nil before the first connection.
 func (g *Gateway) Session() ServerSession { return g.session }
 
+// Connect opens this run's session, unless it is already open.
+func (g *Gateway) Connect() (err error) {
+	if g.session == nil {
+		g.session, err = g.open(g.random)
+	}
+	return err
+}
+
 // relayTraffic forwards the clients' requests to the real server, and its responses to the clients. If pollServer is
 // set, it waits for the server's output even if there is no new request.
 func (g *Gateway) relayTraffic(pollServer bool) {
@@ -148,15 +160,14 @@ func (g *Gateway) relayTraffic(pollServer bool) {
 func (g *Gateway) acceptConnections() (active bool) {
 	arrived := g.host.stack.anyPort
 	for _, c := range arrived.queue {
-		var err error
-		if g.session == nil {
-			g.session, err = g.open(g.random)
-			g.failRunOnError(err)
+		g.failRunOnError(g.Connect())
+		if recorder, ok := g.session.(interface{ RecordStatements() }); ok && g.observe != nil {
+			recorder.RecordStatements()
 		}
 		link, err := g.session.Dial()
 		g.failRunOnError(err)
 		c.keepAlive = [...]int{keepAliveOn: 1, keepIdle: 2, keepInterval: 1, keepCount: 9} // release a crashed client's locks in seconds, not hours
-		g.conns, active = append(g.conns, &proxiedConn{c, link}), true
+		g.conns, active = append(g.conns, &proxiedConn{conn: c, link: link}), true
 	}
 	arrived.queue = nil
 	if g.session != nil {
@@ -199,7 +210,13 @@ func (g *Gateway) forwardResponses() (ended bool) {
 			return true
 		}
 		g.traceServerOperations(r.Steps)
-		if l.conn.status == ok {
+		if len(r.Statements) > 0 && g.observe != nil {
+			g.observe(ServerResponse{r.Statements, l})
+		}
+		if l.held && !r.Ended {
+			l.delayed = append(l.delayed, r.Data...)
+		} else if l.conn.status == ok {
+			ServerResponse{conn: l}.Release()
 			l.conn.out = append(l.conn.out, r.Data...)
 		}
 		if r.Ended || l.conn.readable() && len(l.conn.in) == 0 {

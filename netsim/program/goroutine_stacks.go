@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// GoroutineStacks returns the stack traces of all goroutines in Go's format. It resumes the process to print them, so
-// call it only after the run has ended.
+// GoroutineStacks returns the stack traces of all goroutines in Go's format. It resumes the process to print them, which
+// changes the digest of a run that has not ended.
 func (n *Node) GoroutineStacks() string {
 	p := n.process
 	if p == nil || p.exited {

@@ -56,6 +56,7 @@ func (n *Node) handleRequest(client netsim.NodeID, m Message) {
 	e.conn.out = fmt.Appendf(nil, "%s /%s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\nContent-Length: %d\r\n%s\r\n%s",
 		m.method(), trimLeadingSlash(m.Path), host, len(m.Body), headerLines(m.Header), m.Body)
 	n.exchanges = append(n.exchanges, e)
+	n.process.served = true
 	n.currentRequest = ""
 	if len(n.exchanges) == 1 || !slices.ContainsFunc(n.exchanges[:len(n.exchanges)-1], func(e *httpExchange) bool { return e.conn != nil }) {
 		n.currentRequest = quoteUnprintable(m.method() + " /" + trimLeadingSlash(m.Path))

@@ -37,6 +37,7 @@ type Node struct {
 	syncing        []unsyncedRecord // the records after durable, up to logged
 	lastEvent      fileEvent        // the process's latest file operation
 	currentRequest string           // the request being served, if there is exactly one
+	crash          []string         // the first panic or unexpected exit, for NoCrashes
 	restartAt      netsim.Time      // when the exited process restarts; zero means never
 
 	// now and out are the clock and the outbox of the simulator event that the node is currently handling.
@@ -179,6 +180,7 @@ func earlierTime(a, b netsim.Time) netsim.Time {
 // as they are.
 func (n *Node) handleExit(p *process) {
 	p.closeDescriptors()
+	n.recordUnexpectedExit(p)
 	n.out.Log(fmt.Sprintf("exit status %d", p.exitCode))
 	if tail := n.output.lastLines(p.exitCode); p.err == nil && p.violation == nil {
 		n.traceText(fmt.Sprintf("exited with status %d; last output: %q", p.exitCode, strings.Join(tail[max(0, len(tail)-3):], "\n")))

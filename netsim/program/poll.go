@@ -30,6 +30,10 @@ func hostPollOneoff(p *process, m api.Memory, a []uint64) errno {
 		if kind, _ := m.ReadByte(s + 8); kind == forClock { // Go passes one timeout, relative to now
 			length, _ := m.ReadUint64Le(s + 24)
 			deadline = p.clock + max(0, netsim.Time(length))
+		} else if number, _ := m.ReadUint32Le(s + 16); kind == forRead {
+			if c, isTCP := p.descriptor(uint64(number)).(*tcpConn); isTCP {
+				c.pollDesc, _ = m.ReadUint64Le(s)
+			}
 		}
 	}
 	if deadline != p.clock { // a blocking poll

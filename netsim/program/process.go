@@ -69,6 +69,7 @@ type process struct {
 	ready  func() bool
 	wakeAt netsim.Time
 
+	served          bool // it has received a request from a client
 	exited          bool
 	exitCode        uint32   // exit status, once exited is set
 	err             error    // why it ended without an exit status

@@ -27,6 +27,7 @@ func (o *processOutput) write(buf []byte) (int, errno) {
 		n, _ := o.capture.Write(buf) // never fails
 		return n, ok
 	}
+	o.node.recordRecoveredPanic(buf)
 	o.line = append(o.line, buf...)
 	for {
 		line, rest, whole := bytes.Cut(o.line, []byte("\n"))

@@ -41,6 +41,7 @@ type tcpConn struct {
 	local, remote socketAddr
 	status        errno    // eInProgress while dialing, ok, or the reason for failure
 	localPeer     *tcpConn // the other end, if it is on the same host
+	pollDesc      uint64   // the address of the runtime's poll descriptor, which appears in stack traces
 
 	in                 []byte // received but not yet read
 	received, consumed uint64 // bytes received in order (a FIN counts as one byte), and bytes read by the process

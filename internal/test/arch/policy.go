@@ -118,7 +118,7 @@ var table = []packagePolicy{
 	{
 		// This package connects the simulation to real database servers, so it may import their drivers.
 		packages: "./netsim/program/outside",
-		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/go-sql-driver/mysql"},
+		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/jackc/pgx/v5/pgtype", "github.com/go-sql-driver/mysql"},
 	},
 	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program"}},
 	{packages: "./netsim/program/programtest", allow: []string{"./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/secret"}},
@@ -286,7 +286,7 @@ var table = []packagePolicy{
 	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/base/words", "go.yaml.in/yaml/v3"}},
 	{
 		packages: "./internal/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/flaky", "./internal/try/output", "./internal/base/lines", "./internal/base/secret", "./internal/version", "./internal/base/words"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/lines", "./internal/base/secret", "./internal/version", "./internal/base/words"}, terminal...),
 
 		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},

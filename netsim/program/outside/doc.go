@@ -25,6 +25,7 @@
 //	session.go                         the connections of a run, and waiting for the server's responses
 //	transaction_trace.go               recording statements and commits for failure traces
 //	postgres.go, postgres_protocol.go  Postgres databases and roles; the wire protocol
+//	postgres_sql.go                    the simulated clock and UUIDs; scanning and splitting SQL
 //	postgres_login.go                  opening, reusing and closing Postgres connections
 //	postgres_privileges.go             verifying that the role cannot act outside its database
 //	mysql.go, mysql_protocol.go        MySQL and MariaDB databases; the wire protocol
@@ -33,7 +34,9 @@
 //	redis_account.go                   the ACL user of a run on a server from Connect
 //	redis_key_prefix.go                adding that user's prefix to keys, and removing it from replies
 //	redis_clock.go, redis_script.go    expiry and absolute times; the script cache of a run
-//	sql_rewrite.go                     rewriting and splitting SQL without touching its literals
+//	statements.go                      reporting each statement with its parameters and its result
+//	postgres_values.go                 decoding those values; mysql_values.go does it for MySQL
+//	inspect.go                         reading the tables of a run, and checking invariants
 //	deprecated.go                      former names, kept for compatibility
 //
 // The package has a build constraint because package program has one.

@@ -123,11 +123,12 @@ func (m *mysqlDriver) loadSchema(ctx context.Context, scripts []string) error {
 	return d.runScripts(ctx, scripts)
 }
 
-func (m *mysqlDriver) openDatabase(ctx context.Context, _ *runSession) (perRunDatabase, error) {
+func (m *mysqlDriver) openDatabase(ctx context.Context, s *runSession) (perRunDatabase, error) {
 	d, err := m.createRunDatabase(ctx)
 	if err != nil {
 		return nil, err
 	}
+	d.session = s
 	m.mutex.Lock()
 	scripts := m.scripts
 	m.mutex.Unlock()
@@ -145,8 +146,9 @@ type mysqlDatabase struct {
 	server   *mysqlDriver
 	name     string
 	alias    string // the name that the program uses for the database
-	rewriter *sqlRewriter
-	undo     []string // statements that remove what was created, oldest first
+	session  *runSession
+	rewriter *regexp.Regexp // its first group is the text to replace
+	undo     []string       // statements that remove what was created, oldest first
 }
 
 // runScripts runs the schema scripts under the restricted account of the run.
@@ -178,30 +180,39 @@ func (d *mysqlDatabase) setDatabaseAlias(alias string) {
 // executes.
 const mysqlTokenSeparator = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*/)*`
 
+// mysqlLiterals matches string literals and comments.
+const mysqlLiterals = `'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|--[^\n]*|/\*.*?\*/`
+
 // rewriteSQL rewrites a statement to use the run's database, whichever database it names. This is only a convenience:
 // the privileges of the account protect the other databases.
 func (d *mysqlDatabase) rewriteSQL(sql string) string {
 	if d.rewriter == nil {
 		alias := regexp.QuoteMeta(cmp.Or(d.alias, visibleDatabaseName))
-		words := newSQLRewriter(mysqlLiterals, `(?:^|;)`+mysqlTokenSeparator+`(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
-			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`"+alias+"`|"+alias+`)\.`)
-		d.rewriter = &words
+		d.rewriter = regexp.MustCompile(`(?is)((?:^|;)` + mysqlTokenSeparator + `(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|` +
+			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`" + alias + "`|" + alias + `)\.)|` + mysqlLiterals)
 	}
-	return d.rewriter.replace(sql, func(word string) string {
-		switch {
-		case word[0] == ';':
-			return "; do 0"
-		case strings.HasSuffix(word, "."):
-			return strings.Fields(word)[0] + " "
+	var b strings.Builder
+	done := 0
+	for _, at := range d.rewriter.FindAllStringSubmatchIndex(sql, -1) {
+		replacement := "do 0"
+		switch match := sql[at[0]:at[1]]; {
+		case at[2] < 0:
+			continue
+		case match[0] == ';':
+			replacement = "; do 0"
+		case strings.HasSuffix(match, "."):
+			replacement = strings.ToLower(strings.Fields(match)[0]) + " "
 		}
-		return "do 0"
-	})
+		b.WriteString(sql[done:at[0]] + replacement)
+		done = at[1]
+	}
+	return b.String() + sql[done:]
 }
 
 func (d *mysqlDatabase) dial(ctx context.Context, l *link) (wireProtocol, error) {
 	var err error
 	l.conn, err = new(net.Dialer).DialContext(ctx, d.server.config.Net, d.server.config.Addr)
-	return &mysqlProxy{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[uint32]string{}, pending: []mysqlCommand{{kind: greeting}}}, err
+	return &mysqlProxy{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[uint32]*mysqlStatement{}, pending: []mysqlCommand{{kind: greeting}}}, err
 }
 
 func (d *mysqlDatabase) countTables(ctx context.Context) (count int, err error) {

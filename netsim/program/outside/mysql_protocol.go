@@ -7,7 +7,8 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"slices"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 // mysqlProxy proxies one connection that uses the MySQL 4.1 protocol. It hides the capability flags of later protocol
@@ -17,17 +18,20 @@ type mysqlProxy struct {
 	database    *mysqlDatabase
 	thread      uint32
 	loggedIn    bool
-	clock       int64             // the timestamp last set on the connection, in seconds
-	prepared    map[uint32]string // prepared statements, by ID
-	pending     []mysqlCommand    // commands without a complete response, oldest first
-	pendingEOFs int               // EOF packets still expected in the current response
-	continues   bool              // the next packet continues the previous one
+	clock       int64                      // the timestamp last set on the connection, in seconds
+	prepared    map[uint32]*mysqlStatement // prepared statements, by ID
+	pending     []mysqlCommand             // commands without a complete response, oldest first
+	pendingEOFs int                        // EOF packets still expected in the current response
+	columns     []mysqlColumn              // of the current result
+	result      resultSummary
+	continues   bool // the next packet continues the previous one
 }
 
 // mysqlCommand is a command that was sent to the MySQL server and awaits its response.
 type mysqlCommand struct {
-	kind byte
-	sql  string
+	kind       byte
+	sql        string
+	parameters []string
 }
 
 // These are the command codes of the MySQL protocol. The last three are not part of the protocol: they stand for the
@@ -125,8 +129,11 @@ func (c *mysqlProxy) rewriteRequest(body []byte) []byte {
 			body = append([]byte{cmd.kind}, c.database.rewriteSQL(cmd.sql)...)
 		}
 	case comExecute:
-		if len(body) >= 5 {
-			cmd.sql = c.prepared[le.Uint32(body[1:])]
+		r := mysqlReader(body[1:])
+		if s := c.prepared[uint32(r.integer(4))]; s != nil {
+			if cmd.sql = s.sql; c.link.session.recording {
+				cmd.parameters = s.decodeParameters(body)
+			}
 		}
 	}
 	if cmd.sql != "" {
@@ -209,45 +216,57 @@ func (c *mysqlProxy) handleResponsePacket(body []byte) {
 	switch {
 	case body[0] == packetError:
 		const head, deadlock = 9, 1213
-		c.recordError(string(body[min(head, len(body)):]))
+		message := string(body[min(head, len(body)):])
+		c.recordError(message)
+		c.result.finish(c.link, program.Statement{Text: cmd.sql, Parameters: cmd.parameters, Result: message, Failed: true})
 		if len(body) > 2 && le.Uint16(body[1:]) == deadlock {
 			c.recordRollback()
 		}
 		c.pendingEOFs, c.pending = 0, c.pending[1:]
 	case c.pendingEOFs > 0:
 		if body[0] != packetEOF || len(body) != 5 {
+			c.observeResultPacket(cmd.kind, body)
 			return
 		}
 		status := le.Uint16(body[3:])
 		if c.pendingEOFs--; cmd.kind == comPrepare && c.pendingEOFs == 0 {
 			c.pending = c.pending[1:]
 		} else if cmd.kind != comPrepare && (c.pendingEOFs == 0 || status&withCursor != 0) {
-			c.finishStatement(status)
+			c.finishStatement(status, "no rows", writeStatement.MatchString(cmd.sql))
 		}
 	case cmd.kind == comPrepare && len(body) >= 9:
-		c.prepared[le.Uint32(body[1:])] = cmd.sql
+		c.prepared[le.Uint32(body[1:])] = &mysqlStatement{sql: cmd.sql, parameters: int(le.Uint16(body[7:]))}
 		if c.pendingEOFs = int(min(1, le.Uint16(body[5:])) + min(1, le.Uint16(body[7:]))); c.pendingEOFs == 0 { // columns, parameters
 			c.pending = c.pending[1:]
 		}
 	case body[0] == packetOK:
-		c.finishStatement(le.Uint16(append(slices.Clone(skipLengthEncoded(skipLengthEncoded(body[1:]))), 0, 0)))
+		r := mysqlReader(body[1:])
+		affected, result := r.length(), ""
+		if r.length(); writeStatement.MatchString(cmd.sql) { // skips the last insert ID
+			result = fmt.Sprint("rows affected: ", affected)
+		}
+		c.finishStatement(uint16(r.integer(2)), result, affected > 0)
 	case cmd.kind == comQuery || cmd.kind == comExecute:
-		c.pendingEOFs = 2 // after the columns, and after the rows
+		c.columns, c.pendingEOFs = nil, 2 // after the columns, and after the rows
 	default:
 		c.pending = c.pending[1:]
 	}
 }
 
-// skipLengthEncoded skips a length-encoded integer.
-func skipLengthEncoded(data []byte) []byte {
-	if len(data) == 0 {
-		return nil
+// observeResultPacket decodes a column definition or a row for ServerOutput.Statements.
+func (c *mysqlProxy) observeResultPacket(command byte, body []byte) {
+	switch {
+	case !c.link.session.recording || command == comPrepare:
+	case c.pendingEOFs == 2:
+		c.columns = append(c.columns, decodeMySQLColumn(body))
+	default:
+		c.result.addRow(c.link, func() []string { return decodeMySQLRow(body, c.columns, command != comQuery) })
 	}
-	return data[min(len(data), 1+map[byte]int{0xfc: 2, 0xfd: 3, 0xfe: 8}[data[0]]):]
 }
 
 // finishStatement records the end of a statement.
-func (c *mysqlProxy) finishStatement(status uint16) {
+func (c *mysqlProxy) finishStatement(status uint16, result string, changed bool) {
+	c.result.finish(c.link, program.Statement{Text: c.pending[0].sql, Parameters: c.pending[0].parameters, Result: result, Changed: changed})
 	c.recordStatement(c.pending[0].sql)
 	if c.pendingEOFs, c.pending[0].sql = 0, ""; status&inTransaction == 0 {
 		c.recordNoOpenTransaction()

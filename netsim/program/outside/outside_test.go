@@ -98,6 +98,7 @@ func TestSQL(t *testing.T) {
 				s.Pass(netsim.DefaultEpoch + int64(36*time.Hour))
 				answers = append(answers, connected(kind, s).replyText(moment))
 				locks(t, kind, s)
+				inspection(t, kind, s.(*runSession))
 				s.Close()
 			}
 			wantIn(t, answers[0], "2026-01-02 12:00:00")
@@ -106,6 +107,23 @@ func TestSQL(t *testing.T) {
 			}
 		})
 	}
+}
+
+// inspection checks recorded statements, snapshots, skipped IDs, and that a query cannot write.
+func inspection(t *testing.T, kind Kind, s *runSession) {
+	s.RecordStatements()
+	c, d := connected(kind, s), s.database.(sqlDatabase)
+	c.query("create table tickets(id serial, holder text)")
+	must(0, d.skipIDs(t.Context(), 100))
+	if r, _ := c.query("insert into tickets(holder) values(null)"); len(r.Statements) != 1 || !r.Statements[0].Changed {
+		t.Errorf("an insert: %+v", r.Statements)
+	}
+	if _, err := d.query(t.Context(), "delete from tickets"); err == nil {
+		t.Error("a check can delete rows")
+	}
+	r, _ := c.query("select * from tickets")
+	wantIn(t, fmt.Sprint(r.Statements), "id=101, holder=NULL false")
+	wantIn(t, fmt.Sprint(must(d.snapshot(t.Context()))["tickets"]), "[map[holder:<nil> id:101]]")
 }
 
 // locks checks lock waits and deadlocks between transactions. It also fails if an earlier run has left data behind.
@@ -196,14 +214,54 @@ func TestRedis(t *testing.T) {
 
 func TestInSimulation(t *testing.T) {
 	for sql, want := range map[string]string{
-		"select NOW(), 'now()', \"now\", know() -- now()":      "select netsim.now(), 'now()', \"now\", know() -- now()",
-		"a default CURRENT_TIMESTAMP(3), b uuid_generate_v4()": "a default netsim.now(), b netsim.uuid()",
-		`select E'it\'s now()', current_date`:                  `select E'it\'s now()', cast(netsim.now() as date)`,
-		"CREATE DATABASE shop; select 1":                       "do 'begin end'; select 1",
+		"select NOW(), 'now()', \"now\", know() -- now()":       "select netsim.now(), 'now()', \"now\", know() -- now()",
+		"a default CURRENT_TIMESTAMP(3), b uuid_generate_v4()":  "a default netsim.current_timestamp(3), b netsim.uuid_generate_v4()",
+		`select E'it\'s now()', current_date`:                   `select E'it\'s now()', netsim.current_date()`,
+		`select $a$ it's $$ now() $a$, /* /* */ now() */ now()`: `select $a$ it's $$ now() $a$, /* /* */ now() */ netsim.now()`,
+		`do $f$ begin perform now(), $$now()$$; end $f$`:        `do $f$ begin perform netsim.now(), $$now()$$; end $f$`,
+		`select "ext"."uuid_generate_v4"(), pg_catalog.now()`:   `select netsim."uuid_generate_v4"(), netsim.now()`,
+		"CREATE DATABASE shop; select 1":                        "do 'begin end'; select 1",
 	} {
 		if got, _ := rewritePostgresSQL(sql); got != want {
 			t.Errorf("%s becomes %s", sql, got)
 		}
+	}
+}
+
+func TestUnchangedSQL(t *testing.T) {
+	for _, sql := range []string{
+		`select app.now(), t.current_date, 1 as current_date, "current_date", "a now()", ünow(), a$now()`,
+		`create function public.uuid_generate_v4() returns uuid as $$ select null $$`,
+		`alter table t drop database`, `select $$ now()`, "select '\xff' /* now()",
+	} {
+		if got, timed := rewritePostgresSQL(sql); got != sql || timed {
+			t.Errorf("%s becomes %s", sql, got)
+		}
+	}
+}
+
+func TestPostgresAsNative(t *testing.T) {
+	server := started(t, Postgres)
+	must(0, server.Load(t.Context(), `create schema ext; create extension "uuid-ossp" schema ext;
+		create table lines(id uuid default ext.uuid_generate_v4(), line text); insert into lines(line) values($$pay now()$$)`))
+	s := must(server.OpenSession(1))
+	defer s.Close()
+	c := connected(Postgres, s)
+	wantIn(t, c.replyText("select line from lines"), "pay now()")
+	wantIn(t, c.replyText("begin; select current_date, localtimestamp(0)"), "current_date")
+	s.Pass(netsim.DefaultEpoch + int64(time.Hour))
+	wantIn(t, c.replyText("select concat(now()::time, ' ', clock_timestamp()::time)"), "00:00:00 01:00:00")
+	c.query("commit")
+	wantIn(t, c.replyText("select current_timestamp"), "01:00:00")
+
+	const rows = 20_000 // neither the requests nor the responses fit in a socket's buffer
+	batch := must((&pgproto3.Parse{Query: "select repeat('x', 100)"}).Encode(nil))
+	for range rows {
+		batch = must((&pgproto3.Execute{}).Encode(must((&pgproto3.Bind{}).Encode(batch))))
+	}
+	r, _ := c.send(must((&pgproto3.Sync{}).Encode(batch)))
+	if got := strings.Count(string(r.Data), "SELECT 1"); got != rows {
+		t.Errorf("a batch returned %d results, want %d", got, rows)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // postgresDriver is the driver for PostgreSQL. It creates one role that all simulated programs log in as, and a
@@ -127,41 +128,6 @@ func (p *postgresDriver) connectAsProgramRole(ctx context.Context, name string, 
 	return pgconn.ConnectConfig(ctx, config)
 }
 
-// simulatedFunctions defines the functions that replace the server's clock and its random UUIDs. The time is kept in
-// a sequence, because changes to a sequence are visible to all transactions at once.
-const simulatedFunctions = `create schema netsim;
-create sequence netsim.clock start 1767225600000000;
-create function netsim.now() returns timestamptz stable language sql
-	as 'select to_timestamp(0) + last_value * interval ''1 microsecond'' from netsim.clock';
-create function netsim.uuid() returns uuid volatile language sql
-	as 'select overlay(overlay(md5(random()::text) placing ''4'' from 13) placing ''8'' from 17)::uuid';
-grant all on schema netsim to public; grant all on sequence netsim.clock to public`
-
-var nondeterministicSQL = newSQLRewriter(postgresLiterals, `\b(?:pg_catalog\.|public\.)?(?:now|(?:transaction|statement|clock)_timestamp|gen_random_uuid|uuid_generate_v4)\s*\(\s*\)|`+
-	`\b(?:current_timestamp|localtimestamp)\b(?:\s*\(\s*\d\s*\))?|\bcurrent_date\b|\b(?:create|drop)\s+database\b[^;]*`)
-
-// rewritePostgresSQL rewrites sql to use the simulated clock and UUIDs, and turns CREATE DATABASE and DROP DATABASE
-// into no-ops. timed reports whether it reads the clock.
-func rewritePostgresSQL(sql string) (changed string, timed bool) {
-	changed = nondeterministicSQL.replace(sql, func(word string) string {
-		switch {
-		case strings.Contains(word, "database"):
-			return "do 'begin end'"
-		case strings.Contains(word, "uuid"):
-			return "netsim.uuid()"
-		}
-		timed = true
-		switch {
-		case word == "current_date":
-			return "cast(netsim.now() as date)"
-		case strings.HasPrefix(word, "local"):
-			return "cast(netsim.now() as timestamp)"
-		}
-		return "netsim.now()"
-	})
-	return changed, timed
-}
-
 func (p *postgresDriver) loadSchema(ctx context.Context, scripts []string) error {
 	name := p.role.User
 	if err := errors.Join(p.dropDatabase(ctx, name), p.execAsAdmin(ctx, "create database "+name+" template template0 owner "+name)); err != nil {
@@ -178,7 +144,7 @@ func (p *postgresDriver) loadSchema(ctx context.Context, scripts []string) error
 		if err != nil {
 			return err
 		}
-		script, timed := rewritePostgresSQL(concurrentlyKeyword.replace(script, func(string) string { return "" }))
+		script, timed := rewritePostgresSQL(replaceInCode(script, concurrentlyKeyword, ""))
 		if i == 0 {
 			script, timed, p.usesClock = simulatedFunctions, false, false
 		}
@@ -215,15 +181,12 @@ func runScript(ctx context.Context, conn *pgconn.PgConn, script string) error {
 	}
 }
 
-// concurrentlyKeyword finds the keyword CONCURRENTLY, which is not allowed in a multi-statement script.
-var concurrentlyKeyword = newSQLRewriter(postgresLiterals, `\bconcurrently\b`)
-
 func (p *postgresDriver) dropDatabase(ctx context.Context, name string) error {
 	return p.execAsAdmin(ctx, "drop database if exists "+name+" with (force)")
 }
 
 func (p *postgresDriver) openDatabase(ctx context.Context, s *runSession) (perRunDatabase, error) {
-	d := &postgresDatabase{server: p, session: s, name: newRandomName(), usesClock: p.usesClock}
+	d := &postgresDatabase{server: p, session: s, name: newRandomName(), usesClock: p.usesClock, types: pgtype.NewMap()}
 	if err := p.execAsAdmin(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
 		return nil, err
 	}
@@ -246,6 +209,7 @@ type postgresDatabase struct {
 	session   *runSession
 	name      string
 	control   *pgconn.PgConn // sets the clock and checks for blocked statements
+	types     *pgtype.Map
 	idle      []*postgresBackend
 	usesClock bool  // some statement reads the clock
 	wall      int64 // the time to which the clock was last set
@@ -269,7 +233,7 @@ func (d *postgresDatabase) setClock(ctx context.Context) (err error) {
 }
 
 func (d *postgresDatabase) dial(_ context.Context, l *link) (wireProtocol, error) {
-	return &postgresProxy{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[string]string{}}, nil
+	return &postgresProxy{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[string]*postgresStatement{}}, nil
 }
 
 func (d *postgresDatabase) countTables(ctx context.Context) (int, error) {

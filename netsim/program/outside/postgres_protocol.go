@@ -19,19 +19,22 @@ type postgresProxy struct {
 	transactionTracer
 	database *postgresDatabase
 	*postgresBackend
-	prepared     map[string]string // prepared statements, by name
-	bound        string            // the statement that is executed next
-	pending      []pendingMessage  // messages without a complete response, oldest first
-	copying      bool              // the server is waiting for COPY data
-	skipping     bool              // after an error, the server ignores messages until the next Sync
+	prepared     map[string]*postgresStatement // prepared statements, by name
+	result       resultSummary
+	bound        pendingMessage   // the statement that is executed next
+	pending      []pendingMessage // messages without a complete response, oldest first
+	copying      bool             // the server is waiting for COPY data
+	skipping     bool             // after an error, the server ignores messages until the next Sync
 	listens      bool
 	blockedSince time.Time // when the statement was first seen blocked; zero if it is not
 }
 
 // pendingMessage is a message to which the server has yet to respond.
 type pendingMessage struct {
-	kind byte // the message type, or internalSync for a Sync from this package
-	sql  string
+	kind      byte               // the message type, or internalSync for a Sync from this package
+	sql       string             // for the trace
+	statement *postgresStatement // the statement that the message refers to, if any
+	bind      []byte             // the Bind message of that statement
 }
 
 const internalSync = 0
@@ -98,17 +101,25 @@ func (c *postgresProxy) rewriteRequest(kind byte, body []byte) []byte {
 		c.database.usesClock, c.listens = c.database.usesClock || timed, c.listens || listenStatement.Match(sql)
 		return append([]byte(changed), 0)
 	}
-	sql := ""
+	var m pendingMessage
 	switch kind {
 	case 'Q':
-		sql, body = string(first), rewritten(first)
+		m, body = pendingMessage{sql: string(first), statement: &postgresStatement{sql: string(first)}}, rewritten(first)
 	case 'P':
-		c.prepared[string(first)] = string(second)
+		m.statement = &postgresStatement{sql: string(second)}
+		c.prepared[string(first)] = m.statement
 		body = slices.Concat(first, []byte{0}, rewritten(second), more)
 	case 'B':
-		c.bound = c.prepared[string(second)]
+		c.bound = pendingMessage{statement: c.prepared[string(second)], bind: body}
+		m = c.bound
+	case 'D':
+		if m = c.bound; bytes.HasPrefix(first, []byte("S")) {
+			m = pendingMessage{statement: c.prepared[string(first[1:])]}
+		}
 	case 'E':
-		sql = c.bound
+		if m = c.bound; m.statement != nil {
+			m.sql = m.statement.sql
+		}
 	case 'c', 'f':
 		c.copying = false
 	}
@@ -116,7 +127,8 @@ func (c *postgresProxy) rewriteRequest(kind byte, body []byte) []byte {
 		c.skipping = false
 	}
 	if strings.IndexByte("QPBDECSFH", kind) >= 0 && !c.skipping && !c.copying {
-		c.pending = append(c.pending, pendingMessage{kind, sql})
+		m.kind = kind
+		c.pending = append(c.pending, m)
 	}
 	return body
 }
@@ -127,7 +139,12 @@ func (c *postgresProxy) hasPending() bool {
 	for len(c.pending) > 0 && c.pending[0].kind == 'H' {
 		c.pending = c.pending[1:]
 	}
-	return !c.copying && slices.ContainsFunc(c.pending, func(o pendingMessage) bool { return o.endsWithReadyForQuery() || o.kind == 'H' })
+	for _, m := range slices.Backward(c.pending) { // the Sync of a large batch is at its end
+		if m.endsWithReadyForQuery() || m.kind == 'H' {
+			return !c.copying
+		}
+	}
+	return false
 }
 
 // endsWithReadyForQuery reports whether the response to the message ends with ReadyForQuery.
@@ -163,6 +180,9 @@ func (c *postgresProxy) handleResponseMessage(kind byte, body []byte) bool {
 		return true
 	}
 	first := c.pending[0]
+	if c.link.session.recording && first.statement != nil {
+		c.observeResponse(first, kind, body)
+	}
 	switch kind {
 	case 'Z':
 		if string(body) == "I" {

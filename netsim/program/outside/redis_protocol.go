@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 // redisProxy proxies RESP 2 and 3.
@@ -48,6 +50,7 @@ var (
 	redisWrites = wordSet(`SET SETNX SETEX PSETEX MSET GETSET GETDEL APPEND DEL UNLINK INCR INCRBY INCRBYFLOAT DECR DECRBY HSET HSETNX HMSET HDEL HINCRBY
 		LPUSH RPUSH LPOP RPOP BLPOP BRPOP LMOVE BLMOVE RPOPLPUSH BRPOPLPUSH LREM LSET LTRIM SADD SREM SPOP ZADD ZREM ZINCRBY ZPOPMIN ZPOPMAX
 		XADD XACK XDEL XREADGROUP PUBLISH RENAME EVAL EVALSHA FCALL`)
+	redisHousekeeping = wordSet(`AUTH CLIENT HELLO PING SELECT`)
 	// The last argument of these commands is a timeout in seconds.
 	redisBlocking = wordSet(`BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX`)
 )
@@ -158,6 +161,12 @@ func (c *redisProxy) isPushMessage(value []byte) bool {
 // traceCommand adds a completed command to the trace if it changed data or failed.
 func (c *redisProxy) traceCommand(words []string, reply []byte) {
 	isNull := bytes.HasSuffix(reply[:min(5, len(reply))], []byte("-1\r\n")) || reply[0] == '_'
+	if l := c.link; l.session.recording && !redisHousekeeping[words[0]] {
+		value, _ := decodeRESP(reply)
+		l.reply.Statements = append(l.reply.Statements, program.Statement{
+			Text: strings.Join(words, " "), Result: value.String(), Failed: reply[0] == '-', Changed: redisWrites[words[0]] && !isNull && reply[0] != '-',
+		})
+	}
 	switch name := words[0]; {
 	case name == "CLIENT" || name == "HELLO": // clients probe for features of newer servers
 	case reply[0] == '-':

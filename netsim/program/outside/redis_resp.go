@@ -137,6 +137,17 @@ func (v respValue) encode(out []byte) []byte {
 	return fmt.Appendf(out, "%c%s\r\n", v.kind, v.text)
 }
 
+// String formats v for a report.
+func (v respValue) String() string {
+	switch {
+	case v.null || v.kind == '_':
+		return "nil"
+	case v.isAggregate():
+		return fmt.Sprint(v.items)
+	}
+	return v.text
+}
+
 func (v respValue) isBulk() bool      { return strings.IndexByte("$=!", v.kind) >= 0 }
 func (v respValue) isAggregate() bool { return strings.IndexByte("*%~>", v.kind) >= 0 }
 

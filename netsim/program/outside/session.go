@@ -17,13 +17,14 @@ import (
 
 // runSession is one run's database on a real server, and the connections to it. It implements program.ServerSession.
 type runSession struct {
-	server   *Server
-	database perRunDatabase
-	links    []*link
-	random   uint64
-	dialed   int
-	wall     int64
-	buffer   [32 << 10]byte
+	server    *Server
+	database  perRunDatabase
+	links     []*link
+	random    uint64
+	dialed    int
+	wall      int64
+	recording bool // see RecordStatements
+	buffer    [32 << 10]byte
 }
 
 // perRunDatabase is the private database of one run. Each kind of server has its own implementation.
@@ -55,10 +56,11 @@ type wireProtocol interface {
 type link struct {
 	wireProtocol
 	session      *runSession
-	number       int      // within the session, starting at 1
-	conn         net.Conn // nil before the client has logged in, and after the link has ended
-	fromClient   []byte   // not yet forwarded
-	fromServer   []byte   // not yet parsed
+	number       int           // within the session, starting at 1
+	conn         net.Conn      // nil before the client has logged in, and after the link has ended
+	fromClient   []byte        // not yet forwarded
+	fromServer   []byte        // not yet parsed
+	written      chan struct{} // closed when the last writeToServer has finished
 	reply        program.ServerOutput
 	blocked      bool // the last result of isBlocked
 	clientClosed bool // the client has called Close
@@ -187,7 +189,8 @@ func (l *link) disconnectIfOpen() {
 // sendAndAwaitClose sends a final message, and waits until the server has closed the connection.
 func (l *link) sendAndAwaitClose(message []byte) {
 	if l.writeToServer(message); l.conn != nil {
-		_, _ = io.Copy(io.Discard, l.conn) // EOF or an error: either means closed
+		_ = l.conn.SetReadDeadline(time.Now().Add(operationTimeout)) // Read reports the same error
+		_, _ = io.Copy(io.Discard, l.conn)                           // EOF or an error: either means closed
 	}
 	l.closeServerConn()
 }
@@ -199,15 +202,22 @@ func (l *link) closeServerConn() {
 	l.conn, l.reply.Ended = nil, true
 }
 
-// writeToServer sends data to the server. If the server has closed the connection, the link is marked as ended.
+// writeToServer sends data to the server in the background, in the order of the calls. It must not block, because a
+// server stops reading a large batch until its responses are read, or while it waits for a lock.
 func (l *link) writeToServer(data []byte) {
 	if l.conn == nil || len(data) == 0 {
 		return
 	}
-	_ = l.conn.SetDeadline(time.Now().Add(operationTimeout)) // Write reports the same error
-	if _, err := l.conn.Write(data); err != nil {
-		l.closeServerConn()
-	}
+	conn, previous, done := l.conn, l.written, make(chan struct{})
+	l.written = done
+	go func() {
+		defer close(done)
+		if previous != nil {
+			<-previous
+		}
+		_ = conn.SetWriteDeadline(time.Time{})
+		_, _ = conn.Write(data) // the next read reports a closed connection
+	}()
 }
 
 // queueForClient queues data for the client.
