@@ -30,18 +30,20 @@ type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-const longHelp = `try runs a Go service in a simulator and sends it requests while it injects faults: power loss,
-killed processes, full disks and network failures. It checks that no acknowledged write is lost or
-duplicated, and that no read returns an overwritten value.
+const longHelp = `try runs a Go service in a simulator. It interleaves the database statements of concurrent requests,
+and reports outcomes that no serial order produces. It then injects faults, such as broken connections
+and power loss, and checks that the service neither crashes nor loses or duplicates a write.
 
-You do not need to change the service or write a test. try finds the routes in the source, unless you
-pass --request or --requests, and reads settings and migrations from the repository. If the service
-needs PostgreSQL, MariaDB or Redis, try starts the installed server and also breaks connections to it.
+You do not need to change the service or write a test. try finds the routes in the source, and reads
+settings and migrations from the repository. If the service needs PostgreSQL, MariaDB or Redis, try
+starts the installed server. "try init" drafts try.hurl, in which you can edit requests and add checks.
 
 To find out why a Go test is flaky, see "try test --help".
 
 Examples:
   try ./cmd/server
+  try init ./cmd/server
+  try --check "select * from accounts where balance < 0" ./cmd/server
   try --request "curl -X PUT -d hello localhost:8080/value" ./cmd/server -listen :8080
   try --real db=localhost:5432 --with kafka ./cmd/server
   try --name front --with "back ./cmd/store" ./cmd/front -store back1:9000
@@ -51,7 +53,7 @@ Exit codes:
   0  no failure was found
   1  a failure was found
   2  invalid usage, an unavailable server, or a build error
-  3  undecided: the service did not start, or too few writes were read back`
+  3  undecided: the service did not start, or too little of it was checked`
 
 // Run executes a command line and returns its exit code. It masks secrets in everything that it writes.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int) {
@@ -78,8 +80,11 @@ func (c console) execute(ctx context.Context, args []string) error {
 		return err
 	}
 	t := serviceCommand{console: c}
+	if len(args) > 0 && args[0] == "init" {
+		t.drafting, args = true, args[1:]
+	}
 	command := &cobra.Command{
-		Use:           "try [flags] PACKAGE [ARGUMENTS]",
+		Use:           "try [init] [flags] PACKAGE [ARGUMENTS]",
 		Short:         "Test a Go service under simulated faults",
 		Long:          longHelp,
 		SilenceErrors: true,
@@ -102,6 +107,8 @@ func (c console) execute(ctx context.Context, args []string) error {
 	flags.SetInterspersed(false) // arguments after the package belong to the program
 	flags.StringArrayVarP(&t.requestFlags, "request", "r", nil, "send this `REQUEST`, written as \"PUT /value hello\" or as a curl command (repeatable)")
 	flags.StringVar(&t.requestsFile, "requests", "", "read requests from `FILE`: one request per line, an HTTP archive (.har), or an OpenAPI description")
+	flags.StringVar(&t.scenarioFile, "scenario", "", "read requests and checks from the Hurl `FILE` (default: try.hurl, if it exists)")
+	flags.StringArrayVar(&t.checkFlags, "check", nil, "fail if this SQL `QUERY` returns a row after any run (repeatable)")
 	flags.StringArrayVar(&t.logins, "login", nil, "log in with this `REQUEST`, and send the resulting token or cookie with all others (repeatable; put a sign-up first)")
 	flags.StringArrayVar(&t.headers, "header", nil, "add the header `\"NAME: VALUE\"` to every request (repeatable)")
 	flags.StringVar(&t.nodeName, "name", "s", "name the service's nodes `NAME`1, NAME2 and so on")
@@ -116,7 +123,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 	flags.StringSliceVar(&t.faultNames, "faults", nil, "inject only these `KINDS` of fault: "+strings.Join(faultGroupNames(), ", "))
 	flags.Uint64Var(&t.seed, "seed", 0, "run only this seed, to reproduce a failure")
 	flags.IntVar(&t.seeds, "seeds", 40, "number of runs for each kind of fault")
-	flags.DurationVar(&t.timeLimit, "for", 10*time.Second, "time limit for each kind of fault")
+	flags.DurationVar(&t.timeLimit, "for", 10*time.Second, "time limit for each kind of fault, and for the races of each write request")
 	flags.StringVar(&t.testFile, "write-test", "", "generate a Go test that repeats these checks, as `FILE` in the service's directory")
 	flags.BoolVar(&t.json, "json", false, "print the result as JSON")
 	flags.BoolVarP(&t.verbose, "verbose", "v", false, "print the service's output and each request while try discovers its API")

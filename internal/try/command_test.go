@@ -91,7 +91,7 @@ func TestTodo(t *testing.T) {
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, `POST /todos {"title":"$value"}   201   adds`, "PUT /notes/1 $value   200   writes", "left out: it changes what POST /todos writes")
+	contains(t, out, `POST /todos {"title":"$value"}   201   adds`, "PUT /notes/1 $value   200   writes", "not read back: it changes what POST /todos writes")
 	for _, wrong := range []string{" /json", "POST /notes/1", "PATCH", "not asked"} {
 		if strings.Contains(out, wrong) {
 			t.Errorf("%q is in:\n%s", wrong, out)
@@ -108,7 +108,7 @@ func TestOrders(t *testing.T) {
 	contains(t, out, `POST /orders {"item":"$value","email":"$value@example.com"}   200   writes`, `PUT /orders/$order_id {"item":`, "GET /orders/$order_id   200   shows what was written")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", `POST /orders {"item":"$value"}`, "-r", `PUT /orders/$id {"item":"$value"}`,
 		"-r", "GET /orders/$id", "-r", "GET /orders", "./testdata/orders", "listed")
-	if code != exitHolds || strings.Contains(out, "left out") {
+	if code != exitHolds || strings.Contains(out, "not read back") {
 		t.Errorf("exit code %d, or the request that creates orders was skipped:\n%s", code, out)
 	}
 	code, out, _ = try(t, "./testdata/orders", "closed")

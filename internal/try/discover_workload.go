@@ -16,7 +16,6 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
-	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
 // analyzeSource finds the program's routes and requirements in its source. Errors in the source are left for the
@@ -79,6 +78,7 @@ func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 			continue
 		}
 		step.end()
+		t.crash = s.crash
 		t.closeServers(func(one *server) bool { return one.real != nil && !s.reached[one] && one.mode != realOnly })
 		t.printSettings()
 		t.printServers()
@@ -108,6 +108,7 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 		t.machines[i].program.Restart = netsim.Second // as a supervisor would
 	}
 	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.apiKeys(), Clients: clientCount, Queued: t.usesMessageQueue(),
+		Discover: t.scenario.Discover, LastChange: func() netsim.Time { return s.lastChange },
 		Progress: func(what string, done, all int) {
 			if step.setText("trying its %s, %d of %d", what, done, all); all == 0 {
 				step.setText("%s", what)
@@ -118,6 +119,12 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 	}
 	if len(t.routes) == 0 { // fall back to catch-all routes
 		options.Routes = []routes.Route{{Path: "/", Body: routes.Unknown}, {Path: "/{rest}", Body: routes.Unknown}}
+	}
+	if t.targetNodes(realServerNodes) != 0 && (len(t.named) == 0 || options.Discover) {
+		if other, tables, err := t.startWithTables(ctx); err == nil { // the rows are only hints
+			other.Close()
+			options.Tables = tables
+		}
 	}
 	if err = s.Wait(warmUpTime); err == nil {
 		found, err = survey.Run(s, options)
@@ -148,7 +155,7 @@ func (t *serviceCommand) apiKeys() (all []string) {
 // adoptDiscoveredWorkload sets the workload of the simulated clients to the requests that were found by probing the
 // service's routes, and prints those requests.
 func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result) error {
-	given := len(t.workload) > 0
+	t.script, t.rejected = found.Script, found.Rejected
 	t.workload, t.slowest, t.rateLimited = found.Requests, found.Slowest, found.Limited
 	t.report.Requests, t.skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
 	for _, route := range found.Skipped {
@@ -163,15 +170,14 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 		t.warn(fmt.Sprintf("what it has is not there until %.1f s after a start, and it answers meanwhile; nothing is lost, and clients wait for that",
 			found.Warms.Duration().Seconds()))
 	}
-	t.dryRun(ctx, given)
+	t.dryRun(ctx)
 	for _, r := range t.report.Requests {
-		if strings.HasPrefix(r.Meaning, survey.LeftOut) {
-			t.printLine("", "%s   %s", truncateRequest(r.Request), r.Meaning)
-		} else {
-			t.printLine("", "%s   %s", truncateRequest(r.Request), strings.TrimSpace(fmt.Sprint(r.Status, "   ", r.Meaning)))
-		}
+		meaning := strings.Replace(r.Meaning, survey.LeftOut, "not read back: ", 1) // it is still part of the script
+		t.printLine("", "%s   %s", truncateRequest(r.Request), strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
 	}
-	if len(t.workload) == 0 || !given && !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
+	t.refusal = found.Refusal
+	canRace := t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.rejected))) > 0
+	if len(t.named) == 0 && len(t.readableWrites()) == 0 && !canRace {
 		return t.noWorkloadError(found.Refusal)
 	}
 	return nil
@@ -215,13 +221,16 @@ func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
 // handleNonHTTPProgram handles a program that does not serve HTTP. The only checks for such a program are that it
 // starts again after a crash, and the durability checks that the program itself makes with package netsim/program/keep.
 func (t *serviceCommand) handleNonHTTPProgram(s *probeSimulation) error {
-	kept := s.world.ProbeHits(keep.Committed)
-	if text := s.first.Output(); kept == 0 && len(s.first.ListeningPorts()) == 0 && len(t.routes) > 0 {
+	kept := s.ProbeHits(keep.Committed)
+	if kept == 0 && t.needs.GRPC && len(s.Service().ListeningPorts()) > 0 {
+		return errors.New("the service uses gRPC, which try does not support")
+	}
+	if text := s.Service().Output(); kept == 0 && len(s.Service().ListeningPorts()) == 0 && len(t.routes) > 0 {
 		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
 	}
 	t.report.StartsWithin = 0
 	text := "at no port"
-	if ports := s.first.ListeningPorts(); len(ports) > 0 {
+	if ports := s.Service().ListeningPorts(); len(ports) > 0 {
 		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but no HTTP there"
 	}
 	t.noHTTP = true

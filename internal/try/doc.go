@@ -5,6 +5,7 @@
 //	command.go            Run, the flags and the exit codes
 //	service.go            the phases of testing a service
 //	request_flags.go      --request, --requests and --login, which package pasted parses
+//	scenario_file.go      --scenario, --check and "try init"; package scenario has the file format
 //	discover_workload.go  source analysis (packages routes, needs) and trial requests (package survey)
 //	main_packages.go      suggesting main packages when none, or a wrong one, is named
 //	build_programs.go     compiling the programs and setting up their simulated machines
@@ -12,8 +13,10 @@
 //	start_program.go      adding servers and settings until the program starts, and finding its port
 //	survey_simulation.go  the simulation without faults in which trial requests are sent
 //	dryrun.go             a run with one client, to detect inapplicable checks and nondeterministic responses
+//	race_search.go        the search for races, which package interleave implements
 //	fault_groups.go       the groups of faults that --faults selects, and the simulation plan for each
 //	fault_runs.go         running the seeds of a fault group, and shrinking a failure
+//	coverage.go           which write routes were checked
 //	verdict.go            holds, fails or undecided, and the gaps in coverage
 //	report.go             --json, and printing a failure with the command that reproduces it
 //	failure_trace.go      removing unrelated events from the trace of a failure

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -32,9 +34,13 @@ const (
 	allNodes
 )
 
+// racesGroup is the name of the search for races. It injects no faults, so "--faults none" includes it.
+const racesGroup = "races"
+
 // faultGroups lists the groups of faults in the order in which they are injected. The order matters because a failure
 // under an earlier group often has the same cause as failures under later groups.
 var faultGroups = []faultGroup{
+	{name: racesGroup, description: "concurrent requests", targets: realServerNodes},
 	{name: "none", description: "no faults", kinds: []netsim.FaultKind{}},
 	{name: "connections", description: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, targets: realServerNodes},
 	{name: "servers", description: "servers that go away", kinds: []netsim.FaultKind{netsim.Stop, netsim.Crash, netsim.Pause}, targets: serverNodes},
@@ -80,6 +86,10 @@ func (t *serviceCommand) selectedFaultGroups() (all []faultGroup) {
 		switch selected := slices.Contains(t.faultNames, g.name); {
 		case selected && t.targetNodes(g.targets) == 0:
 			t.warn("--faults " + g.name + " was left out: the program has no such server")
+		case g.name == racesGroup && !selected:
+			if t.seed == 0 && t.targetNodes(g.targets) != 0 && (len(t.faultNames) == 0 || slices.Contains(t.faultNames, "none")) {
+				all = append(all, g)
+			}
 		case selected, len(t.faultNames) == 0 && !idle && t.targetNodes(g.targets) != 0:
 			all = append(all, g)
 		}
@@ -116,6 +126,9 @@ func (t *serviceCommand) delayBeforeFinalReads() netsim.Time {
 func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.Message] {
 	starts := t.report.StartsWithin + t.machines[0].program.Warms
 	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.simulatedMachines(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.targetNodes(g.targets), Heals: 4*netsim.Second + 2*starts}
+	if len(t.checks()) > 0 {
+		plan.Eventually = outside.NoRows(t.checks()...)
+	}
 	if t.noHTTP { // without clients, a run can fail only through a nonzero exit status
 		plan.Ends = plan.Heals + 2*netsim.Second
 		return plan
@@ -124,7 +137,7 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 		plan.Heals *= 6
 	}
 	workload := t.workloadForFaultGroup(g)
-	plan.Describe = t.describeMessage
+	plan.Describe, plan.Always = t.describeMessage, program.NoCrashes
 	plan.Clients, plan.History, plan.Ends = workload.Clients(numClients), workload.Judge, 2*plan.Heals+4*starts
 	if audit := (web.Audit{Requests: workload, Rest: t.delayBeforeFinalReads()}); audit.Rest > 0 {
 		plan.Clients, plan.History = audit.Clients(numClients), audit.Judge
@@ -143,6 +156,23 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 		plan.Begins = starts + netsim.Second/10
 	}
 	plan.Clients.Ask, plan.Clients.Patience = t.nodeCount, max(netsim.Second/2, 3*t.slowest)
+	return plan
+}
+
+// newScriptPlan is like newPlan, but the clients send all requests of the script. These may overwrite each other's
+// values, so only crashes and checks can fail a run. It adds the number of successful writes to acknowledged.
+func (t *serviceCommand) newScriptPlan(g faultGroup, acknowledged *atomic.Int64) lab.Plan[program.Message] {
+	plan, clients := t.newPlan(g, clientCount), t.script.Clients(clientCount)
+	plan.Clients.Next, plan.Clients.Fill = clients.Next, clients.Fill
+	plan.History = func(h *lab.History) *lab.Failure {
+		for _, c := range h.Calls {
+			response, _ := c.Answer.(program.Message)
+			if r := t.script.Of(c.Request.(program.Message)); r != nil && !r.Opens && !r.Reads() && web.Status(response)/100 == 2 {
+				acknowledged.Add(1)
+			}
+		}
+		return nil
+	}
 	return plan
 }
 

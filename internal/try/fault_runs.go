@@ -46,9 +46,23 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 			return plan.History(h)
 		}
 	}
-	swept, worst := t.runSeedsUntilFailure(ctx, step, mustNewSystem(counting), len(g.kinds) == 0)
+	var swept uint64
+	var worst *lab.Result
+	var scriptWrites atomic.Int64
+	readable, share := t.noHTTP || len(t.readableWrites()) > 0, 1
+	if readable {
+		swept, worst = t.runSeedsUntilFailure(ctx, step, mustNewSystem(counting), 1)
+		share = 4
+	}
+	enough := int(readBack.Load()) >= max(1, minReadBack*int(swept))
+	if worst == nil && t.needsScriptRuns() {
+		var runs uint64
+		plan = t.newScriptPlan(g, &scriptWrites)
+		runs, worst = t.runSeedsUntilFailure(ctx, step, mustNewSystem(plan), share)
+		swept += runs
+	}
 	result := faultResult{Faults: g.name, Runs: swept, ReadBack: int(readBack.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
-	t.report.Acknowledged += int(acknowledged.Load())
+	t.report.Acknowledged += int(acknowledged.Load() + scriptWrites.Load())
 	t.report.ReadBack += result.ReadBack
 	switch {
 	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, unsupportedRule}, worst.Failure.Rule())):
@@ -56,33 +70,49 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 	case worst != nil:
 		result.Verdict, result.Failure = lab.Violated.String(), t.explainFailure(step, mustNewSystem(plan), worst)
 		result.Failure.removeUnrelatedEvents(plan.Begins)
-	case result.ReadBack >= minReadBack*int(swept) || t.report.Reached[keep.Checked] > 0:
+	case enough, t.report.Reached[keep.Checked] > 0, len(g.kinds) == 0 && len(t.raced) > 0,
+		!readable && scriptWrites.Load() > 0 && len(t.raced)+len(t.checks()) > 0: // the summary says that no lost writes were checked
 		result.Verdict = lab.Holds.String()
 	case t.noHTTP:
 		result.Why = "it starts again, and nothing says what it has to keep"
-	case acknowledged.Load() == 0:
+	case acknowledged.Load()+scriptWrites.Load() == 0:
 		result.Why = "no write was carried out"
 	case result.ReadBack == 0:
 		result.Why = "no write was read back"
 	default:
 		result.Why = "only " + words.Counted(result.ReadBack, "write") + " could be read back in " + words.Counted(swept, "run")
 	}
-	if len(g.kinds) == 0 && result.Failure != nil {
+	if len(g.kinds) == 0 && result.Failure != nil && worst.Failure.Kind == lab.KindHistory {
 		t.warn("it fails without any fault: a bug, or a URL that is not meant to keep what is written. --request names those that are")
 	}
 	step.end()
+	t.addResult(result)
+}
+
+// needsScriptRuns reports whether the script has a request that the runs with the workload do not send.
+func (t *serviceCommand) needsScriptRuns() bool {
+	if len(t.readableWrites()) == 0 {
+		return slices.ContainsFunc(t.script, func(r web.Request) bool { return !r.Opens })
+	}
+	missing := func(r web.Request) bool {
+		return !r.Reads() && !slices.ContainsFunc(t.workload, func(w web.Request) bool { return w.String() == r.String() })
+	}
+	return slices.ContainsFunc(t.named, missing) || (len(t.named) == 0 || t.scenario.Discover) && slices.ContainsFunc(t.script, missing)
+}
+
+func (t *serviceCommand) addResult(result faultResult) {
 	t.report.Tried = append(t.report.Tried, result)
 	t.printFaultResult(&result)
 }
 
 // runSeedsUntilFailure runs one simulation for each seed until one fails, and returns the number of runs and the
 // failure, if any. It continues after a web.WrongAnswer failure, because a later seed may reveal data loss, which is
-// more serious.
-func (t *serviceCommand) runSeedsUntilFailure(ctx context.Context, step *progressLine, system lab.System, noFaults bool) (runs uint64, worst *lab.Result) {
-	limit, cancel := context.WithTimeout(ctx, t.timeLimit)
+// more serious. The limits of --seeds and --for are divided by share.
+func (t *serviceCommand) runSeedsUntilFailure(ctx context.Context, step *progressLine, system lab.System, share int) (runs uint64, worst *lab.Result) {
+	limit, cancel := context.WithTimeout(ctx, t.timeLimit/time.Duration(share))
 	defer cancel()
-	options := lab.SweepOptions{First: 1, Last: uint64(t.seeds), Workers: t.workerCount(), FirstFailure: true}
-	if noFaults { // runs without faults differ little
+	options := lab.SweepOptions{First: 1, Last: uint64(max(1, t.seeds/share)), Workers: t.workerCount(), FirstFailure: true}
+	if system.Name() == "none" { // runs without faults differ little
 		options.Last = min(options.Last, 10)
 	}
 	if t.seed != 0 {
@@ -169,7 +199,7 @@ func (t *serviceCommand) isFailureAlreadyReported(faults, rule string) bool {
 // cause as one under a later group. That is the case if the earlier group injects no faults, if both groups kill
 // processes, or if both disrupt the connection between a program and its servers.
 func faultGroupsShareFailureCause(earlier, later faultGroup) bool {
-	return earlier.name == "none" || earlier.killsProcess && later.killsProcess || earlier.targets != programNodes && later.targets != programNodes
+	return len(earlier.kinds) == 0 || earlier.killsProcess && later.killsProcess || earlier.targets != programNodes && later.targets != programNodes
 }
 
 // stripProgramRestartHint removes from a failure message the hint to set Program.Restart, which users of the command

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/interleave"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -15,20 +16,22 @@ import (
 
 // serviceReport is the result of testing a service, as --json prints it.
 type serviceReport struct {
-	Verdict      string         `json:"verdict"` // holds, violated or undecided
-	Why          string         `json:"why,omitempty"`
-	Port         int            `json:"port,omitempty"`
-	StartsWithin netsim.Time    `json:"starts_within_ns"`
-	Settings     string         `json:"settings,omitempty"` // the settings, files and arguments that try added
-	Servers      []string       `json:"servers,omitempty"`
-	Requests     []survey.Trait `json:"requests"`
-	Acknowledged int            `json:"acknowledged"` // number of acknowledged writes in all runs
-	ReadBack     int            `json:"read_back"`    // writes that a later read returned
-	Tried        []faultResult  `json:"tried"`
-	Answers      map[string]int `json:"answers"`           // response counts, by status
-	Reached      map[string]int `json:"reached,omitempty"` // counts of the probes that programs reported through package sim
-	Skipped      []string       `json:"skipped,omitempty"` // routes for which no valid request was found
-	Warnings     []string       `json:"warnings,omitempty"`
+	Verdict       string          `json:"verdict"` // holds, violated or undecided
+	Why           string          `json:"why,omitempty"`
+	Port          int             `json:"port,omitempty"`
+	StartsWithin  netsim.Time     `json:"starts_within_ns"`
+	Settings      string          `json:"settings,omitempty"` // the settings, files and arguments that try added
+	Servers       []string        `json:"servers,omitempty"`
+	Requests      []survey.Trait  `json:"requests"`
+	Acknowledged  int             `json:"acknowledged"` // number of acknowledged writes in all runs
+	ReadBack      int             `json:"read_back"`    // writes that a later read returned
+	Tried         []faultResult   `json:"tried"`
+	Answers       map[string]int  `json:"answers"`           // response counts, by status
+	Reached       map[string]int  `json:"reached,omitempty"` // counts of the probes that programs reported through package sim
+	Skipped       []string        `json:"skipped,omitempty"` // routes for which no valid request was found
+	Routes        []routeCoverage `json:"write_routes,omitempty"`
+	CheckedRoutes int             `json:"checked_routes"`
+	Warnings      []string        `json:"warnings,omitempty"`
 }
 
 // faultResult is the result of the runs for one fault group.
@@ -43,14 +46,15 @@ type faultResult struct {
 }
 
 type failureReport struct {
-	Rule       string       `json:"rule"`
-	Text       string       `json:"text"`
-	Details    string       `json:"details,omitempty"`
-	Seed       uint64       `json:"seed"`
-	Story      []traceEvent `json:"story"`
-	Omitted    int          `json:"omitted,omitempty"` // number of events omitted from Story because they concern other values
-	Conditions []string     `json:"conditions,omitempty"`
-	Reproduce  string       `json:"reproduce"`
+	Rule       string              `json:"rule"`
+	Text       string              `json:"text"`
+	Details    string              `json:"details,omitempty"`
+	Seed       uint64              `json:"seed"`
+	Story      []traceEvent        `json:"story"`
+	Omitted    int                 `json:"omitted,omitempty"` // number of events omitted from Story because they concern other values
+	Conditions []string            `json:"conditions,omitempty"`
+	Reproduce  string              `json:"reproduce"`
+	Race       *interleave.Finding `json:"race,omitempty"`
 	// KeepsNothing is set if no program has written a file, so that a restart loses all data.
 	KeepsNothing bool `json:"keeps_nothing,omitempty"`
 }
@@ -97,7 +101,7 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return
 	}
-	if t.isFailureAlreadyReported(result.Faults, f.Rule) {
+	if f.Race == nil && t.isFailureAlreadyReported(result.Faults, f.Rule) {
 		t.printLine("", "%-24s as above; its story: %s", "", f.Reproduce)
 		return
 	}
@@ -113,6 +117,9 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 			mark = "   " + paintBad("<- this")
 		}
 		fmt.Fprintf(&b, "    %8.3f s  %s%s\n", s.Seconds, oneLine(s.Text), mark)
+	}
+	if f.Race != nil {
+		fmt.Fprintf(&b, "    %s\n", strings.Join(f.Race.Lines(t.secrets.Mask), "\n    "))
 	}
 	if f.Omitted > 0 {
 		fmt.Fprintf(&b, "    (without %s)\n", words.Counted(f.Omitted, "other event"))
@@ -149,6 +156,8 @@ func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
 	}
 	add("--request", "", t.requestFlags...)
 	add("--requests", "", t.requestsFile)
+	add("--scenario", "", t.scenarioFile)
+	add("--check", "", t.checkFlags...)
 	add("--login", "", t.logins...)
 	add("--header", "", t.headers...)
 	add("--name", "s", t.nodeName)

@@ -1,6 +1,7 @@
 package try
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,10 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/internal/try/scenario"
+	"github.com/sequitur-kv/sequitur/internal/try/stepper"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -24,6 +28,9 @@ type serviceCommand struct {
 	arguments          []string
 	requestFlags       []string
 	requestsFile       string
+	scenarioFile       string
+	checkFlags         []string
+	drafting           bool // the command is "try init"
 	logins, headers    []string
 	nodeName           string
 	nodeCount          int
@@ -48,7 +55,14 @@ type serviceCommand struct {
 	firstErrorLine string            // the program's error output at its first 5xx response
 	unavailable    []string          // servers that the program dialed and that try cannot provide
 	login          web.Requests
-	workload       web.Requests
+	scenario       scenario.Scenario
+	named          web.Requests // the requests that the user specified
+	workload       web.Requests // the requests whose responses are checked for lost and duplicate writes
+	script         web.Requests // all requests; see survey.Result
+	rejected       web.Requests // generated writes that the service has not accepted
+	raced          web.Requests // the writes that were checked for races
+	refusal        survey.Refusal
+	crash          *failureReport // a crash during the trial requests
 	missedWrites   []string       // writes that a single client could not read back without faults
 	skipped        []survey.Trait // write routes that are not in the workload
 	slowest        netsim.Time    // the highest latency of a trial request
@@ -57,7 +71,7 @@ type serviceCommand struct {
 	report         serviceReport
 }
 
-var errInterrupted = errors.New("interrupted")
+var errInterrupted = stepper.ErrInterrupted
 
 // run implements the command. It builds the program, discovers how its requests behave without faults, and then runs it
 // with faults.
@@ -86,13 +100,38 @@ func (t *serviceCommand) run(ctx context.Context) error {
 	if built != nil {
 		return built
 	}
-	if err := t.startAndDiscoverWorkload(ctx); err != nil {
-		return t.reportUndecided(err)
+	return t.testService(ctx)
+}
+
+// testService tests the programs once they are built.
+func (t *serviceCommand) testService(ctx context.Context) error {
+	unusable := t.startAndDiscoverWorkload(ctx)
+	if t.drafting && len(t.script)+len(t.rejected) > 0 {
+		return t.writeDraft()
+	}
+	if t.drafting || unusable != nil && t.crash == nil {
+		return t.reportUndecided(cmp.Or(unusable, errors.New("found no request to write to a scenario file")))
+	}
+	if unusable == nil {
+		if err := t.validateScenario(ctx); err != nil {
+			return err
+		}
+	}
+	if t.crash != nil {
+		t.addResult(faultResult{Faults: "none", Runs: 1, Verdict: lab.Violated.String(), Failure: t.crash})
 	}
 	for _, g := range t.selectedFaultGroups() {
-		if ctx.Err() == nil && (!t.noHTTP || g.killsProcess) && !(t.programLostAllDataOnRestart() && g.killsProcess) {
+		switch {
+		case unusable != nil, ctx.Err() != nil, t.noHTTP && !g.killsProcess, t.programLostAllDataOnRestart() && g.killsProcess:
+		case g.name == racesGroup:
+			t.searchRaces(ctx)
+		case !t.noHTTP && len(t.named)+len(t.raced)+len(t.readableWrites())+len(t.checks()) == 0: // nothing could be checked
+		case g.name != "none" || t.crash == nil:
 			t.runFaultGroup(ctx, g)
 		}
+	}
+	if len(t.report.Tried) == 0 && len(t.readableWrites()) == 0 && !t.noHTTP && ctx.Err() == nil {
+		return t.reportUndecided(t.noWorkloadError(t.refusal))
 	}
 	if t.testFile != "" {
 		if err := t.writeTest(); err != nil {
@@ -111,9 +150,10 @@ func (t *serviceCommand) parseFlags() (err error) {
 	if t.login, err = t.parseLoginRequests(); err != nil {
 		return err
 	}
-	if err := errors.Join(t.validateTestFileName(), t.validateFaultFlags()); err != nil {
+	if err := errors.Join(t.validateTestFileName(), t.validateFaultFlags(), t.readScenario()); err != nil {
 		return err
 	}
+	t.named = t.workload
 	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
 		return fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
 	}

@@ -40,14 +40,14 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, 
 			return nil, 0, err
 		}
 		port, err = t.findHTTPPort(s)
-		if port == 0 && err == nil && s.first.HasExited() {
-			err = errors.New("the program " + s.first.Condition() + "\ntry tests only programs that keep running, such as servers")
+		if port == 0 && err == nil && s.Service().HasExited() {
+			err = errors.New("the program " + s.Service().Condition() + "\ntry tests only programs that keep running, such as servers")
 		}
 		if len(t.machines[0].program.Args) == len(t.arguments) {
 			first = err
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
-		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
+		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
 			again = st.addMissingDir(s) || st.prepareNextAttempt(s)
 		}
 		if !again && failed == nil && err == nil {
@@ -117,7 +117,7 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *pro
 // whether it started one. If the port belongs to no known server, it is assigned to a real server that has a similar
 // default port and has not been connected to yet.
 func (t *serviceCommand) startServerForFailedDial(ctx context.Context, s *probeSimulation) (bool, error) {
-	for _, port := range s.first.DialedPortsWithoutListener() {
+	for _, port := range s.Service().DialedPortsWithoutListener() {
 		var found *server
 		for _, w := range t.needs.Servers {
 			if found == nil && slices.Contains(w.Ports, port) {
@@ -245,9 +245,9 @@ func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) 
 	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
 	opened, knows := map[int]netsim.Time{}, map[int]int{}
 	timeout := 2 * pause
-	for end := longest; s.Now() < end && !s.first.HasExited() && err == nil; {
-		before := len(s.first.ListeningPorts())
-		err = s.runUntil(pause, func() bool { return len(s.first.ListeningPorts()) > before })
+	for end := longest; s.Now() < end && !s.Service().HasExited() && err == nil; {
+		before := len(s.Service().ListeningPorts())
+		err = s.WaitFor(pause, func() bool { return len(s.Service().ListeningPorts()) > before })
 		for _, port := range s.listeningPorts() {
 			opened[port] = cmp.Or(opened[port], s.Now())
 		}
@@ -262,7 +262,7 @@ func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) 
 			}
 		}
 	}
-	if err != nil || s.first.HasExited() {
+	if err != nil || s.Service().HasExited() {
 		return 0, err
 	}
 	return best, nil
@@ -308,7 +308,7 @@ func (t *serviceCommand) checkStablePort(ctx context.Context, port int) error {
 		return err
 	}
 	defer s.close()
-	err = s.runUntil(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.listeningPorts(), port) })
+	err = s.WaitFor(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.listeningPorts(), port) })
 	if err != nil || slices.Contains(s.listeningPorts(), port) {
 		return err
 	}

@@ -8,26 +8,28 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
-	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
 // reportUndecided prints the verdict "undecided", with err as the reason. It is used when no workload could be found
 // for the service.
 func (t *serviceCommand) reportUndecided(err error) error {
 	why := stripProgramRestartHint(err.Error())
-	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
 	if len(t.unavailable) > 0 {
-		t.warn("the service connects to " + words.List(t.unavailable) + ", which try cannot provide; --with \"NAME PACKAGE\" runs a Go program as a substitute")
+		why = t.unavailableMessage() + "\n" + why
+	}
+	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
+	if t.report.Port != 0 {
+		t.measureCoverage()
+		t.printCoverage()
 	}
 	t.warnOfRedisRestrictions()
 	if t.json {
 		return t.printJSON(exitUndecided)
 	}
 	t.printLine("undecided", "%s", firstLines(why, strings.Repeat(" ", 13)))
-	if t.report.Port == 0 {
+	if t.report.Port == 0 && len(t.unavailable) == 0 {
 		t.printLine("", "the program may need arguments (after %s), settings (--env NAME=VALUE), a file (--file PATH) or a server (--real, --with)", t.pkg)
 	}
 	t.printWarnings()
@@ -41,15 +43,18 @@ func (t *serviceCommand) printWarnings() {
 }
 
 // printVerdict prints the overall verdict, and returns an error that carries the corresponding exit code. The service
-// passes (the verdict "holds") only if, under every group of faults, some writes were verified by a later read.
+// passes (the verdict "holds") only if it passes under every group of faults and enough routes were checked.
 func (t *serviceCommand) printVerdict(interrupted bool) error {
 	total := t.warnOfCoverageGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
-	if untested := t.countUntestedWrites(); untested > 0 {
-		text += fmt.Sprintf("; not tested: %s", words.Counted(untested, "other write"))
+	if t.report.ReadBack == 0 {
+		text = "no failure was found; lost writes were not checked, because no write was read back"
 	}
+	uncovered := ""
 	if t.noHTTP {
 		text = "each start found what was committed"
+	} else {
+		uncovered = t.measureCoverage()
 	}
 	t.report.Verdict = lab.Holds.String()
 	var failed []string
@@ -63,13 +68,15 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	}
 	switch {
 	case len(failed) > 0:
-		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(failed, "; with ")
+		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(slices.Compact(failed), "; with ")
 	case interrupted:
 		t.report.Why = "it was interrupted"
 	case len(t.missedWrites) > 0:
 		t.report.Why = t.unreadableWriteMessage()
 	case len(t.report.Tried) == 0:
 		t.report.Why = "none of these faults can hit this program"
+	default:
+		t.report.Why = cmp.Or(t.report.Why, uncovered)
 	}
 	if t.report.Why != "" {
 		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.suggestFlags()
@@ -80,6 +87,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	if t.json {
 		return t.printJSON(code)
 	}
+	t.printCoverage()
 	if total > 0 {
 		t.printLine("asked", "%s: %s", words.Counted(total, "request"), formatCounts(t.report.Answers))
 	}
@@ -100,23 +108,16 @@ func (t *serviceCommand) unreadableWriteMessage() string {
 	return oneLine(t.missedWrites[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
 }
 
-// countUntestedWrites counts the write routes and requests that were skipped or excluded.
-func (t *serviceCommand) countUntestedWrites() int {
-	count := len(t.skipped)
-	for _, r := range t.report.Requests {
-		if strings.HasPrefix(r.Meaning, survey.LeftOut) {
-			count++
-		}
-	}
-	return count
+func (t *serviceCommand) unavailableMessage() string {
+	return "the service connects to " + words.List(t.unavailable) + ", which try does not support"
 }
 
 // suggestFlags returns a hint on which flags to pass when a run verified no writes, or "" if no hint applies.
 func (t *serviceCommand) suggestFlags() string {
 	switch {
-	case t.noHTTP || len(t.missedWrites) > 0 || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
+	case t.noHTTP || len(t.missedWrites) > 0 || t.report.ReadBack+len(t.raced) > 0 || len(t.report.Tried) == 0:
 		return ""
-	case !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }):
+	case len(t.writeRouteNames(t.script)) == 0:
 		return "; no request writes anything, so nothing could be lost; --request 'PUT /path $value' names one that does"
 	case t.report.Acknowledged == 0:
 		return "; --request says what clients may ask, --login how they get in, and --verbose shows the answers"
@@ -124,10 +125,9 @@ func (t *serviceCommand) suggestFlags() string {
 	return "; --request 'GET /path' names a read that shows what is written"
 }
 
-// warnOfCoverageGaps adds a warning for each reason why parts of the service went untested, such as rejected requests
-// or skipped routes. It returns the total number of requests sent.
+// warnOfCoverageGaps adds a warning for each reason why parts of the service went untested, such as rejected requests.
+// It returns the total number of requests sent.
 func (t *serviceCommand) warnOfCoverageGaps() (total int) {
-	const limit = 8 // routes
 	answered := 0
 	for outcome, n := range t.report.Answers {
 		total += n
@@ -144,15 +144,11 @@ func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 	if few := t.describeGroupsWithFewRuns(); few != "" {
 		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
 	}
-	var routes []string
-	for _, route := range t.skipped[:min(limit, len(t.skipped))] {
-		routes = append(routes, strings.TrimSuffix(fmt.Sprintf("%s (%d)", route.Request, route.Status), " (0)"))
+	if len(t.unavailable) > 0 {
+		t.warn(t.unavailableMessage())
 	}
-	if len(t.skipped) > limit {
-		routes = append(routes, fmt.Sprint(len(t.skipped)-limit, " more"))
-	}
-	if len(routes) > 0 {
-		t.warn("not asked: " + words.List(routes) + "; --request says how, --login who may")
+	if t.needs != nil && t.needs.GRPC && !t.noHTTP {
+		t.warn("the service uses gRPC, which try does not support, so only its HTTP routes were tested")
 	}
 	return total
 }
@@ -177,7 +173,7 @@ func (t *serviceCommand) describeGroupsWithFewRuns() string {
 	const few = 10
 	var names []string
 	for i := range t.report.Tried {
-		if tried := &t.report.Tried[i]; tried.Failure == nil && tried.Runs < uint64(min(few, t.seeds)) && t.seed == 0 {
+		if tried := &t.report.Tried[i]; tried.Failure == nil && tried.Faults != racesGroup && tried.Runs < uint64(min(few, t.seeds)) && t.seed == 0 {
 			names = append(names, faultGroupNamed(tried.Faults).description)
 		}
 	}

@@ -22,6 +22,10 @@ import (
 // writeTest implements --write-test. It generates a Go test that repeats this command's checks, as a starting point for
 // the user.
 func (t *serviceCommand) writeTest() error {
+	if !t.noHTTP && len(t.readableWrites()) == 0 {
+		t.warn("--write-test wrote nothing: the test would check for lost writes, and no write can be read back")
+		return nil
+	}
 	dir, name := filepath.Split(t.testFile)
 	dir = filepath.Clean(dir)
 	var b bytes.Buffer
@@ -65,6 +69,9 @@ func (t *serviceCommand) emitSimulationPlan(b *bytes.Buffer, secrets *generatedT
 	if plan := t.newPlan(faultGroupNamed("none"), clientCount); t.delayBeforeFinalReads() > 0 {
 		check, more = "audit", fmt.Sprintf("Begins: %s,\nHeals: %s,\nEnds: %s,\n", timeLiteral(plan.Begins), timeLiteral(plan.Heals), timeLiteral(plan.Ends))
 		fmt.Fprintf(b, "audit := web.Audit{Requests: requests, Rest: %s}\n", timeLiteral(t.delayBeforeFinalReads()))
+	}
+	if more += "Always: program.NoCrashes,\n"; len(t.checks()) > 0 {
+		more += "Eventually: outside.NoRows(" + stringLiterals(t.checks()) + "),\n"
 	}
 	if t.targetNodes(realServerNodes) != 0 {
 		more += "Faults: netsim.Swarm{Kinds: []netsim.FaultKind{netsim.Break, netsim.Partition, netsim.Pause, netsim.Crash, netsim.Stop}},\n"
@@ -188,7 +195,7 @@ func (t *serviceCommand) emitRequests(b *bytes.Buffer, secrets *generatedTestSec
 			*text = secrets.replaceSecretsWithEnvRefs(*text) // Secrets.Protect expands it
 		}
 		b.WriteString("{")
-		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}, {"As", r.As}, {"Lists", r.Lists}, {"Says", r.Says}} {
+		for _, f := range [][2]string{{"Method", r.Method}, {"Path", r.Path}, {"Header", r.Header}, {"Body", r.Body}, {"Key", r.Key}, {"As", r.As}, {"Lists", r.Lists}, {"Says", r.Says}, {"Captures", r.Captures}} {
 			if f[1] != "" {
 				fmt.Fprintf(b, "%s: %s, ", f[0], stringLiteral(f[1]))
 			}

@@ -16,8 +16,9 @@ import (
 // generatedTestSecrets replaces the secrets in a generated test with references to environment variables. The test
 // expands the references at run time with programtest.Secrets.
 type generatedTestSecrets struct {
-	set  *secret.Set
-	used []secret.Secret // the variables that the test reads
+	set       *secret.Set
+	used      []secret.Secret // the variables that the test reads
+	noFilters bool            // an encoded secret gets its own variable, instead of a reference such as {{base64 NAME}}
 }
 
 // replaceSecretsWithEnvRefs returns text with each secret replaced by a {{NAME}} reference to an environment variable.
@@ -29,9 +30,9 @@ func (s *generatedTestSecrets) replaceSecretsWithEnvRefs(text string) string {
 			b.WriteString(part.Text)
 		case part.Text == of.Value:
 			fmt.Fprintf(&b, "{{%s}}", s.envVarForSecret(*of))
-		case part.Text == base64.StdEncoding.EncodeToString([]byte(of.Value)):
+		case !s.noFilters && part.Text == base64.StdEncoding.EncodeToString([]byte(of.Value)):
 			fmt.Fprintf(&b, "{{base64 %s}}", s.envVarForSecret(*of))
-		case part.Text == url.QueryEscape(of.Value):
+		case !s.noFilters && part.Text == url.QueryEscape(of.Value):
 			fmt.Fprintf(&b, "{{query %s}}", s.envVarForSecret(*of))
 		default:
 			name := fmt.Sprintf("%s_ENCODED_%d", of.Variable, len(s.used)+1)

@@ -76,6 +76,9 @@ type Requirements struct {
 
 	// Migrates is true if the program appears to create its tables at startup.
 	Migrates bool
+
+	// GRPC is true if the program imports gRPC.
+	GRPC bool
 }
 
 // requirementsFinder holds the state of Find while it works out which servers, variables and files a program needs to
@@ -113,6 +116,7 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements,
 	f.Files = map[string]string{}
 	f.vars = findEnvVars(src, f.uses)
 	f.findServers()
+	f.GRPC = src.findImport("google.golang.org/grpc") != ""
 	f.findConfigFiles()
 	written, err := f.settingsFromFiles()
 	if err != nil {

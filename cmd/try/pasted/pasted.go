@@ -32,7 +32,7 @@ func ParseRequest(line string) (web.Request, error) {
 func ParseFile(data []byte) (web.Requests, error) { return parseFile(data, readFile) }
 
 func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
-	text, err := decodeText(data)
+	text, err := DecodeText(data)
 	if err != nil {
 		return nil, err
 	}
@@ -52,8 +52,8 @@ func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 	return all, nil
 }
 
-// decodeText returns the text of a file in UTF-8, with LF line endings and without a byte order mark.
-func decodeText(data []byte) (string, error) {
+// DecodeText returns the text of a file in UTF-8, with LF line endings and without a byte order mark.
+func DecodeText(data []byte) (string, error) {
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\x1f\x8b")):

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Route describes one endpoint of a service.
@@ -96,6 +97,20 @@ func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), slices.Index(reportedMethods, a.Method)-slices.Index(reportedMethods, b.Method))
 	})
 	return found, nil
+}
+
+// Match returns the most specific route for a request, or nil.
+func Match(all []Route, method, path string) (best *Route) {
+	path, _, _ = strings.Cut(path, "?")
+	segments := func(path string) []string { return strings.Split(strings.Trim(path, "/"), "/") }
+	for i := range all {
+		r := &all[i]
+		matches := slices.EqualFunc(segments(r.Path), segments(path), func(want, got string) bool { return want == got || strings.Contains(want, "{") })
+		if matches && (r.Method == method || r.Method == "") && (best == nil || r.Path == path || strings.Count(r.Path, "{") < strings.Count(best.Path, "{")) {
+			best = r
+		}
+	}
+	return best
 }
 
 // reportedMethods lists the HTTP methods for which routes are reported.

@@ -14,5 +14,6 @@
 //	field_values.go      candidate values for a field
 //	write_read_pairs.go  classifying a write and its read: appending or replacing, asynchronous, idempotent
 //	false_positives.go   ruling out false positives: interfering writes, accounts, expiry, warm-up, pagination
+//	script.go            the list of all requests, and values that refer to existing rows
 //	result.go            assembling the result, with a description of each request
 package survey

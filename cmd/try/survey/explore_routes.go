@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// maxPairs limits the number of distinct writes, because each has to occur several times in a run.
+// maxPairs limits the number of writes that are read back, because each has to occur several times in a run.
 const maxPairs = 12
 
 // exploreRoutes tries the write routes, starting with those that create resources. It retries rejected routes as long
@@ -29,7 +29,7 @@ func (s *surveyor) exploreRoutes() {
 				return true
 			}
 			before := len(s.pairs)
-			ok := before < maxPairs && s.exploreWrite(&r)
+			ok := s.exploreWrite(&r)
 			found[r.Path] = found[r.Path] || len(s.pairs) > before
 			return ok
 		})
@@ -37,10 +37,12 @@ func (s *surveyor) exploreRoutes() {
 	for _, r := range left {
 		if !s.acceptsAnyMethod(r.Path) {
 			s.result.Skipped = append(s.result.Skipped, Trait{Request: r.Method + " " + r.Path, Status: s.status[r.Method+" "+r.Path]})
+			s.result.Rejected = append(s.result.Rejected, s.draftsForRoute(&r, s.fillPathParameters(r.Path, ""))[0].toRequest())
 		}
 	}
+	s.completeScript()
 	for i := range s.Routes {
-		if r := &s.Routes[i]; r.Method == http.MethodDelete {
+		if r := &s.Routes[i]; r.Method == http.MethodDelete && !s.isNamed(r) {
 			s.attachDelete(web.Request{Method: r.Method, Path: s.fillPathParameters(r.Path, ""), Header: s.headersForRoute(r)})
 		}
 	}
@@ -63,15 +65,20 @@ func (s *surveyor) writeRoutes() (all []routes.Route) {
 			continue // the route reads no input, so it cannot write a value
 		}
 		for _, r.Method = range methods {
-			if known == "" || known == r.Method {
+			if (known == "" || known == r.Method) && !s.isNamed(&r) {
 				all = append(all, r)
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b routes.Route) int {
-		return cmp.Or(slices.Index(methods, a.Method)-slices.Index(methods, b.Method), strings.Count(a.Path, "{")-strings.Count(b.Path, "{"))
+		return cmp.Or(slices.Index(methods, a.Method)-slices.Index(methods, b.Method), countReferences(&a)-countReferences(&b))
 	})
 	return all
+}
+
+// countReferences counts the path parameters and fields with which a route refers to other resources.
+func countReferences(r *routes.Route) int {
+	return strings.Count(r.Path, "{") + len(slices.DeleteFunc(flattenFields(r.Fields), func(f routes.Field) bool { return !isReference(f.Name) && f.Name != "from" && f.Name != "to" }))
 }
 
 // exploreWrite looks for a request that the route accepts, and for reads that return its value. It reports whether
@@ -82,7 +89,9 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 	as := s.newResponseName(r.Path)
 	for _, path := range s.writePaths(r) {
 		for _, d := range s.draftsForRoute(r, path) {
-			d.base.As = as
+			if d.base.As = as; ok && d.style == existingValues {
+				continue
+			}
 			request, value, resp := s.sendDraft(d, 0)
 			if route := r.Method + " " + r.Path; s.status[route] == 0 {
 				s.status[route] = resp.Status
@@ -94,8 +103,12 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 				continue
 			}
 			ids := s.candidateIDPlaceholders(&request, resp)
-			if request.Writes() && s.findReadForWrite(request, value, resp, s.candidateReads(r, &request, ids)) {
+			if request.Writes() && len(s.pairs) < maxPairs && s.findReadForWrite(request, value, resp, s.candidateReads(r, &request, ids)) {
 				s.recordCreated(r, request, ids)
+				if ok && r.Method == http.MethodPost && !strings.Contains(request.String(), "$value") {
+					request = unseen // ordinary amounts fit the other requests better than unique numbers do
+				}
+				s.result.Script = append(s.result.Script, request)
 				return true
 			}
 			if !ok {
@@ -103,11 +116,14 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 			}
 		}
 	}
+	if ok && (r.Method == http.MethodPost || !s.acceptsAnyMethod(r.Path)) {
+		s.result.Script = append(s.result.Script, unseen)
+	}
 	if ok && r.Method == http.MethodPost {
 		s.recordCreated(r, unseen, made)
 	}
 	if ok && (r.Method == http.MethodPost || !s.acceptsAnyMethod(r.Path)) && !slices.ContainsFunc(s.pairs, func(p *writeReadPair) bool { return p.write.Path == unseen.Path }) {
-		s.recordExcluded(&unseen, "nothing that can be read shows it")
+		s.recordExcluded(&unseen, map[bool]string{true: "nothing that can be read shows it", false: "a run has room for no more writes"}[len(s.pairs) < maxPairs])
 	}
 	return ok
 }
@@ -125,10 +141,14 @@ func (s *surveyor) writePaths(r *routes.Route) []string {
 // recordCreated records a successful write, and the resource that it creates.
 func (s *surveyor) recordCreated(r *routes.Route, request web.Request, ids []string) {
 	s.successfulWrites = append(s.successfulWrites, request)
-	if r.Method != http.MethodPost || len(ids) == 0 {
+	s.recordResource(r, request, ids)
+}
+
+func (s *surveyor) recordResource(r *routes.Route, request web.Request, ids []string) {
+	if request.Method != http.MethodPost || len(ids) == 0 {
 		return
 	}
-	t := resourceType{name: request.As, pathPrefix: withoutParameterNames(r.Path), id: ids[0]}
+	t := resourceType{name: resourceName(r.Path), creator: request, pathPrefix: withoutParameterNames(r.Path), id: ids[0]}
 	for _, id := range ids {
 		if last := len(s.pairs) - 1; last >= 0 && strings.HasSuffix(s.pairs[last].read.Path, id) {
 			t.id = id

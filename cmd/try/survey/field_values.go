@@ -22,7 +22,7 @@ var (
 	referenceName  = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
 	keyName        = regexp.MustCompile(`^(key|name|id|slug|path)$`)
 	timeName       = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
-	permissiveName = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible`) // true allows more actions or shows more data
+	permissiveName = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible|available|oncall`) // true allows more actions or shows more data
 	loginName      = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
 )
 
@@ -36,8 +36,12 @@ func isReference(name string) bool {
 // candidateValues returns the candidate JSON values for a field, most likely first.
 func (s *surveyor) candidateValues(f routes.Field, style bodyStyle) []string {
 	number := f.Kind == routes.Integer || f.Kind == routes.Float
+	existing := s.existingValue("", f.Name)
+	if number {
+		existing = s.existingValue(normalizeName(f.Name), "id")
+	}
 	var all []string
-	switch {
+	switch party := s.partyValue(f); {
 	case f.Kind == routes.Object && len(f.Fields) > 0:
 		return []string{formatJSONObject(s.draftFields(f.Fields, style, false)), formatJSONObject(s.draftFields(f.Fields, minimalFields, false))}
 	case f.Kind == routes.Object:
@@ -57,6 +61,10 @@ func (s *surveyor) candidateValues(f routes.Field, style bodyStyle) []string {
 		all = slices.DeleteFunc(slices.Clone(f.OneOf), func(one string) bool { return one == "" })
 		slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(privilegeRank(b), privilegeRank(a)) })
 		all = append(all[:min(3, len(all))], "$value")
+	case party != "":
+		all = []string{party}
+	case style == existingValues && !isReference(f.Name) && existing != "":
+		all = []string{existing}
 	case isReference(f.Name):
 		all = slices.DeleteFunc([]string{s.idPlaceholderFor(f.Name), constantUUID, defaultParameterValue}, func(id string) bool { return id == "" || number && id == constantUUID })
 	case style == fixedKeyFields && keyName.MatchString(normalizeName(f.Name)):

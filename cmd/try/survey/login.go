@@ -62,17 +62,13 @@ func (s *surveyor) setUpAuthentication() {
 			_, resp = s.sendWithNewValue(r)
 		}
 	}
-	headers := s.candidateAuthHeaders(resp)
-	if len(headers) == 0 {
-		s.loginRequests = nil
-		return
+	if headers := s.candidateAuthHeaders(resp); len(headers) > 0 {
+		if chosen, needed := s.findAcceptedAuthHeader(headers); needed {
+			s.header += chosen
+			return
+		}
 	}
-	chosen, needed := s.findAcceptedAuthHeader(headers)
-	if !needed {
-		s.loginRequests = nil
-		return
-	}
-	s.header += chosen
+	s.loginRequests = s.loginRequests[:len(s.Login)] // only the user's own
 }
 
 // findSignUpAndLogin returns the requests that create an account and log in with it.

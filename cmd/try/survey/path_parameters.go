@@ -24,7 +24,8 @@ var (
 
 // resourceType is a type of resource that a request creates.
 type resourceType struct {
-	name       string // the name under which the creating request's response is saved
+	name       string // such as "note"
+	creator    web.Request
 	pathPrefix string // the path before the ID parameter, without parameter names
 	id         string // the placeholder for the ID, such as $note_id
 }
@@ -61,7 +62,7 @@ func (s *surveyor) newResponseName(path string) string {
 		name = "the" + name
 	}
 	taken := func(name string) bool {
-		return name == loginResponseName || name == signUpResponseName || name == "signup" || slices.ContainsFunc(s.successfulWrites, func(r web.Request) bool { return r.As == name })
+		return name == loginResponseName || name == signUpResponseName || name == "signup" || slices.ContainsFunc(s.result.Script, func(r web.Request) bool { return r.As == name })
 	}
 	free := name
 	for n := 2; taken(free); n++ {
@@ -74,8 +75,8 @@ func withoutParameterNames(path string) string {
 	return strings.TrimSuffix(pathParameter.ReplaceAllString(path, "{}"), "/")
 }
 
-// idPlaceholderFor returns the placeholder for the ID that a name such as category_id refers to, or "" if no request
-// creates such a resource.
+// idPlaceholderFor returns the placeholder for the ID that a name such as category_id refers to, or "" if there is
+// no such resource. For a row from the schema, it returns the ID itself.
 func (s *surveyor) idPlaceholderFor(name string) string {
 	stem := normalizeName(name)
 	for _, ending := range []string{"uuid", "ids", "id"} {
@@ -93,6 +94,9 @@ func (s *surveyor) idPlaceholderFor(name string) string {
 			return t.id
 		}
 	}
+	if isReference(name) {
+		return s.existingValue(stem, "id")
+	}
 	return ""
 }
 
@@ -105,12 +109,17 @@ func (s *surveyor) fillPathParameters(path, lastValue string) string {
 		if i == len(places)-1 {
 			word = lastValue
 		}
+		name, owner := strings.Trim(path[at[0]:at[1]], "{}"), resourceName(path[:at[0]])
+		existing := s.existingValue(owner, name)
+		if strings.HasSuffix(existing, "_"+name) && name != "id" { // such as {sku}
+			word = cmp.Or(word, existing)
+		}
 		for _, t := range s.resources {
 			if t.pathPrefix == withoutParameterNames(path[:at[0]]) {
 				word = cmp.Or(word, t.id)
 			}
 		}
-		path = path[:at[0]] + cmp.Or(word, s.idPlaceholderFor(path[at[0]:at[1]]), s.idPlaceholderFor(resourceName(path[:at[0]])), defaultParameterValue) + path[at[1]:]
+		path = path[:at[0]] + cmp.Or(word, s.idPlaceholderFor(name), s.idPlaceholderFor(owner), existing, s.existingValue("", name), defaultParameterValue) + path[at[1]:]
 	}
 	return path
 }

@@ -21,12 +21,14 @@ const (
 	minimalFields                       // the required fields, and one that holds the unique value
 	fixedKeyFields                      // every field, with a fixed key that a read can use in its path
 	numericValueFields                  // every field, with the unique value in the numeric ones
+	existingValues                      // every field, with the values of existing rows, such as a coupon code
 )
 
 // requestDraft is a generated request whose field values can still be changed if the service rejects it.
 type requestDraft struct {
 	base     web.Request
 	encoding routes.Encoding
+	style    bodyStyle
 	list     bool
 	fields   []draftField
 }
@@ -48,8 +50,8 @@ func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestD
 			all = append(all, d)
 		}
 	}
-	for _, style := range []bodyStyle{allFields, minimalFields, fixedKeyFields, numericValueFields} {
-		d := &requestDraft{base: base, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
+	for _, style := range []bodyStyle{allFields, existingValues, minimalFields, fixedKeyFields, numericValueFields} {
+		d := &requestDraft{base: base, style: style, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
 		for _, query := range s.draftFields(r.Query, style, false) {
 			if query.query = true; len(r.Fields) == 0 || style == fixedKeyFields {
 				d.fields = append(d.fields, query)

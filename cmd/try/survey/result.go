@@ -16,7 +16,7 @@ type Trait struct {
 	Meaning string `json:"meaning,omitempty"`
 }
 
-// LeftOut is the prefix of Trait.Meaning for a request that is excluded from the runs.
+// LeftOut is the prefix of Trait.Meaning for a request that is not in Result.Requests.
 const LeftOut = "left out: "
 
 func (s *surveyor) recordExcluded(r *web.Request, reason string) {
@@ -78,9 +78,10 @@ func (s *surveyor) addPrerequisites() {
 	for _, maker := range slices.Backward(s.successfulWrites) {
 		needs := func(r web.Request) bool {
 			path, _, _ := strings.Cut(maker.Path, "?")
-			return strings.Contains(r.Path+r.Body, "$"+maker.As+"_") || len(path) > 1 && r.Writes() && strings.HasPrefix(r.Path, strings.TrimSuffix(path, "/")+"/")
+			return slices.ContainsFunc(plainPlaceholder.FindAllString(r.Path+" "+r.Header+" "+r.Body, -1), maker.Makes) ||
+				len(path) > 1 && r.Writes() && strings.HasPrefix(r.Path, strings.TrimSuffix(path, "/")+"/")
 		}
-		if len(s.Given) == 0 && slices.ContainsFunc(s.result.Requests, needs) && !slices.ContainsFunc(s.result.Requests, func(r web.Request) bool { return r.As == maker.As }) {
+		if !slices.ContainsFunc(s.others, func(r web.Request) bool { return r.As == maker.As }) && slices.ContainsFunc(s.result.Requests, needs) && !slices.ContainsFunc(s.result.Requests, func(r web.Request) bool { return r.As == maker.As }) {
 			maker.Key = maker.Method + " " + maker.Path
 			s.addToWorkload(maker, "makes what others need")
 		}
@@ -90,7 +91,7 @@ func (s *surveyor) addPrerequisites() {
 // addToWorkload adds r to the requests that clients send, unless it is already there.
 func (s *surveyor) addToWorkload(r web.Request, description string) {
 	for i := range s.result.Requests {
-		if known := &s.result.Requests[i]; requestKey(known) == requestKey(&r) && known.Opens == r.Opens {
+		if known := &s.result.Requests[i]; requestKey(known) == requestKey(&r) && known.Opens == r.Opens && (r.Reads() || known.As == r.As && known.Key == r.Key) {
 			if known.Lists == "" {
 				known.Lists = r.Lists
 			}

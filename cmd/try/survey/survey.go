@@ -35,12 +35,24 @@ type Options struct {
 	Keys    []string       // values from the settings that may authenticate a client
 	Queued  bool           // the service uses a message queue
 	Clients int            // number of clients in a run
+	// Discover adds the routes for which Given has no request.
+	Discover bool
+	// Tables holds the rows with which the database starts.
+	Tables map[string][]map[string]any
+	// LastChange, if not nil, returns the time at which the service last changed its database.
+	LastChange func() netsim.Time
 	// Progress, if not nil, is called with the current activity and its progress.
 	Progress func(what string, done, all int)
 }
 
 // Result holds the workload that Run found for a service, and what it learned about the service's behavior.
 type Result struct {
+	// Script holds the login, all of Options.Given in order, and a request for each discovered route. Unlike Requests, it
+	// includes the writes whose values cannot be read back.
+	Script web.Requests
+	// Rejected holds a request for each route in Skipped. It may succeed when the service is in another state.
+	Rejected web.Requests
+
 	Requests web.Requests
 	Traits   []Trait
 	Skipped  []Trait     // write routes for which no valid request was found
@@ -92,12 +104,14 @@ type clientSession struct {
 // Run sends trial requests to the service in world, to find writes and the reads that return their values.
 func Run(world World, options Options) (*Result, error) {
 	s := &surveyor{Options: options, world: world, client: &clientSession{number: 6}, header: options.Header, status: map[string]int{}}
-	if len(s.Given) > 0 {
-		s.exploreUserRequests()
-	} else {
+	if len(s.Given) == 0 || len(s.Login) > 0 {
 		s.setUpAuthentication()
+	}
+	s.result.Script = slices.Clone(s.loginRequests)
+	if s.exploreUserRequests(); len(s.Given) == 0 || s.Discover {
 		s.exploreRoutes()
 	}
+	s.attachUserDeletes()
 	s.ruleOutFalsePositives()
 	s.buildResult()
 	return &s.result, s.err

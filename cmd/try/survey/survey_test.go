@@ -68,9 +68,13 @@ func (s *notesService) serve(r *http.Request, owner string) (int, any) {
 		return http.StatusUnauthorized, nil
 	case route == "POST /notes" && s.oddity == "picky" && in.Kind != "memo":
 		return http.StatusBadRequest, "kind must be one of: memo, letter"
+	case route == "POST /notes" && s.oddity == "single" && len(s.notes) > 0:
+		return http.StatusConflict, nil
 	case route == "POST /notes":
 		s.notes = append(s.notes, note{len(s.notes) + 1, in.Text, in.Kind, owner, s.now})
 		return http.StatusCreated, map[string]int{"id": len(s.notes)}
+	case route == "GET /archive":
+		return http.StatusOK, visible
 	case route == "GET /notes" && s.oddity == "pages":
 		return http.StatusOK, visible[:min(10, len(visible))]
 	case route == "GET /notes" && s.oddity != "once":
@@ -133,5 +137,25 @@ func TestGivenAsItIs(t *testing.T) {
 	r, err := Run(&notesService{oddity: "picky"}, Options{Given: given})
 	if err != nil || len(r.Requests) != 1 || r.Requests[0].Body != given[0].Body || r.Traits[0].Status != http.StatusCreated {
 		t.Errorf("%v, %+v", err, r)
+	}
+}
+
+// TestGivenIsKept checks that the user's reads are not replaced by guessed ones, and that no write is dropped.
+func TestGivenIsKept(t *testing.T) {
+	given := web.Requests{{Method: "POST", Path: "/notes", Body: `{"text":"a"}`}, {Path: "/archive"}, {Path: "/notes"}}
+	for count, want := range map[int]string{2: "[/archive]", 3: "[/notes /archive]"} {
+		r, err := Run(&notesService{}, Options{Given: given[:count]})
+		var keys []string
+		for _, request := range r.Requests {
+			if request.Writes() {
+				keys = append(keys, request.Key)
+			}
+		}
+		if err != nil || fmt.Sprint(keys) != want {
+			t.Errorf("the write is checked against %v, want %s; error %v", keys, want, err)
+		}
+	}
+	if r, err := Run(&notesService{oddity: "single"}, Options{Given: given}); err != nil || fmt.Sprint(r.Script) != fmt.Sprint(given) {
+		t.Errorf("the script is %v, want %v; error %v", r.Script, given, err)
 	}
 }

@@ -7,41 +7,66 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// exploreUserRequests classifies the requests that the user specified. All of them join the workload, except those that
-// could cause a false positive.
+// exploreUserRequests classifies the requests that the user specified. All of them join the script as they are.
 func (s *surveyor) exploreUserRequests() {
-	if len(s.Login) > 0 {
-		s.setUpAuthentication()
-	}
 	all := slices.Clone(s.Given)
-	for i := range all {
-		all[i].Method, all[i].Header = cmp.Or(all[i].Method, http.MethodGet), mergeHeaders(all[i].Header, s.header)
-	}
-	all = s.extractLoginRequests(all)
 	var reads web.Requests
-	for _, r := range all {
-		if r.Reads() && !slices.Contains(reads, r) {
-			reads = append(reads, r)
+	for i := range all {
+		r := &all[i]
+		r.Method = cmp.Or(r.Method, http.MethodGet)
+		if s.client.vars.Unresolved(identityHeaders(r.Header)) == "" {
+			r.Header = mergeHeaders(r.Header, s.header)
+		} else { // the request has credentials of its own, such as those of a second user
+			r.Header = mergeHeaders(mergeHeaders(s.header, r.Header), s.Header)
+		}
+		if !r.Reads() {
+			r.As = fmt.Sprint("request", i+1)
+		} else if !slices.Contains(reads, *r) {
+			reads = append(reads, *r)
 		}
 	}
+	s.markLoginRequests(all)
 	for i, r := range all {
 		s.reportProgress("requests", i, len(all))
-		if r.Method != http.MethodGet && r.Method != http.MethodDelete || r.Method == http.MethodGet && r.Writes() {
-			r.As = fmt.Sprint("request", i+1)
+		s.result.Script = append(s.result.Script, s.bindPlaceholders(r))
+		switch {
+		case r.Opens:
+			s.loginRequests = append(s.loginRequests, r)
+			_, resp := s.sendWithNewValue(r)
+			s.recordUserResource(r, resp)
+		case r.Reads() && r.Captures != "":
+			s.sendWithValue(r, s.newValue())
+			s.successfulWrites = append(s.successfulWrites, r) // it is repeated after a reset
+		case !r.Reads() && r.Method != http.MethodDelete:
 			s.exploreUserWrite(r, reads)
-		}
-	}
-	for _, r := range all {
-		if r.Method == http.MethodDelete {
-			s.attachDelete(r)
 		}
 	}
 	for _, r := range reads {
 		s.sendWithValue(r, s.newValue())
 		s.others = append(s.others, r)
+	}
+}
+
+// recordUserResource makes the resource that a user's request creates available to discovered routes.
+func (s *surveyor) recordUserResource(r web.Request, resp program.Message) {
+	if route := routes.Match(s.Routes, r.Method, r.Path); route != nil && isSuccess(resp.Status) {
+		r.Opens = false
+		s.recordResource(route, r, s.candidateIDPlaceholders(&r, resp))
+	}
+}
+
+// attachUserDeletes adds the user's DELETE requests to the workload. It comes last, because it removes resources.
+func (s *surveyor) attachUserDeletes() {
+	for _, r := range s.Given {
+		if r.Header = mergeHeaders(r.Header, s.header); r.Method == http.MethodDelete && !r.Opens && !s.attachDelete(r) {
+			s.sendWithValue(r, s.newValue())
+			s.recordExcluded(&r, "it removes more, or less, than one value that is written")
+		}
 	}
 }
 
@@ -56,28 +81,24 @@ func mergeHeaders(header, overrides string) string {
 	return b.String() + overrides
 }
 
-// extractLoginRequests treats the leading requests as a login if their responses define a placeholder that a later
-// header needs. It moves them to s.loginRequests and returns the others.
-func (s *surveyor) extractLoginRequests(all web.Requests) web.Requests {
-	first := slices.IndexFunc(all, func(r web.Request) bool { return s.client.vars.Unresolved(r.Header) != "" })
+// markLoginRequests treats the leading requests as a login if their responses define a placeholder that a later header
+// needs.
+func (s *surveyor) markLoginRequests(all web.Requests) {
+	first := slices.IndexFunc(all, func(r web.Request) bool {
+		name := s.client.vars.Unresolved(r.Header)
+		return name != "" && !slices.ContainsFunc(all, func(other web.Request) bool { return other.Makes(name) })
+	})
 	for i := 0; i < first; i++ {
 		if all[i].Writes() || all[i].Reads() {
 			continue
 		}
-		if s.sendWithNewValue(all[i]); s.client.vars.Unresolved(all[first].Header) != "" {
-			continue
-		}
-		var rest web.Requests
-		for j, r := range all {
-			if r.Opens = j <= i && !r.Writes() && !r.Reads(); r.Opens {
-				s.loginRequests = append(s.loginRequests, r)
-			} else {
-				rest = append(rest, r)
+		if s.sendWithNewValue(all[i]); s.client.vars.Unresolved(all[first].Header) == "" {
+			for j := range i + 1 {
+				all[j].Opens = !all[j].Writes() && !all[j].Reads()
 			}
+			return
 		}
-		return rest
 	}
-	return all
 }
 
 // exploreUserWrite looks for a part of the user's request r that can hold a unique value, and for a read that returns
@@ -89,7 +110,8 @@ func (s *surveyor) exploreUserWrite(r web.Request, reads web.Requests) {
 		if !isSuccess(resp.Status) {
 			continue
 		}
-		if form.Writes() && s.findReadForWrite(form, value, resp, candidateReadsForUserWrite(&form, reads)) {
+		s.recordUserResource(r, resp)
+		if form.Writes() && s.pairUserWrite(form, value, resp, reads) {
 			s.successfulWrites = append(s.successfulWrites, form)
 			return
 		}
@@ -104,20 +126,36 @@ func (s *surveyor) exploreUserWrite(r web.Request, reads web.Requests) {
 	s.others = append(s.others, kept)
 }
 
-// candidateReadsForUserWrite returns the requests that may return the value that r wrote, most likely first.
-func candidateReadsForUserWrite(r *web.Request, reads web.Requests) web.Requests {
-	path, _, _ := strings.Cut(r.Path, "?")
-	all := web.Requests{{Method: http.MethodGet, Path: strings.ReplaceAll(path, "$value", "$"+r.As+"_sent"), Header: identityHeaders(r.Header)}}
-	for _, other := range reads {
-		if other.Path == all[0].Path {
-			all[0] = other
-		} else {
-			all = append(all, other)
+// pairUserWrite pairs a write with the user's reads that return its value, and reports whether there are any. Only if
+// there are none does it try to read the path of the write.
+func (s *surveyor) pairUserWrite(write web.Request, value int, resp program.Message, reads web.Requests) bool {
+	path, _, _ := strings.Cut(write.Path, "?")
+	// Prefer reading a new item directly, because its original value disappears from a list when it is updated.
+	reads = slices.SortedStableFunc(slices.Values(reads), func(a, b web.Request) int {
+		return cmp.Or(strings.Count(b.Path, "$")-strings.Count(a.Path, "$"), pathSimilarity(path, b.Path)-pathSimilarity(path, a.Path))
+	})
+	before := len(s.pairs)
+	if len(reads) == 0 || !s.findReadForWrite(write, value, resp, reads) {
+		if len(reads) > 0 { // the value has had time to appear, which would hide that the write is asynchronous
+			value, resp = s.sendWithNewValue(write)
+		}
+		guess := web.Request{Method: http.MethodGet, Path: strings.ReplaceAll(path, "$value", "$"+write.As+"_sent"), Header: identityHeaders(write.Header)}
+		return s.findReadForWrite(write, value, resp, web.Requests{guess})
+	}
+	for ; len(s.pairs) > before && write.Method == http.MethodPost; before++ { // an order may also appear among the shipments
+		paired := collectionName(s.pairs[before].read.Path)
+		if reads = slices.DeleteFunc(reads, func(r web.Request) bool { return strings.Contains(r.Path, "$") || collectionName(r.Path) == paired }); len(reads) > 0 {
+			value, resp = s.sendWithNewValue(write)
+			s.findReadForWrite(write, value, resp, reads)
 		}
 	}
-	// Prefer reading a new item directly, because its original value disappears from a list when it is updated.
-	slices.SortStableFunc(all, func(a, b web.Request) int { return strings.Count(b.Path, "$") - strings.Count(a.Path, "$") })
-	return all
+	return true
+}
+
+// collectionName is like resourceName for the path of a request.
+func collectionName(path string) string {
+	path, _, _ = strings.Cut(path, "?")
+	return resourceName(plainPlaceholder.ReplaceAllString(path, ""))
 }
 
 // identityHeaders returns the lines of header that identify the client.

@@ -74,15 +74,21 @@ func (s *surveyor) findReadForWrite(write web.Request, value int, resp program.M
 	if resp.Status == http.StatusAccepted || s.Queued {
 		write.Late = Late
 	}
+	acknowledged := s.world.Now()
 	for round := range 2 {
 		if round > 0 {
-			write.Late, readers = Late, readers[:min(len(readers), maxRetried+countItemReads(readers))]
+			if write.Late = Late; len(s.Given) == 0 {
+				readers = readers[:min(len(readers), maxRetried+countItemReads(readers))]
+			}
 			s.wait(5 * netsim.Second)
 		}
 		for i, read := range readers {
 			w := writtenValue{&writeReadPair{write: write, read: read}, value, s.pinToCurrentItem(read)}
 			if s.client.vars.Unresolved(read.Path) != "" || !s.isVisible(w) || s.echoesPathValue(w) {
 				continue
+			}
+			if s.LastChange != nil && s.LastChange() >= acknowledged && collectionName(read.Path) != collectionName(write.Path) {
+				w.write.Late = Late // a background job has copied the value, and happened to be faster than the read
 			}
 			s.status[requestKey(&read)] = s.status[requestKey(&w.at)]
 			if why := s.classifyPair(w, readers[i:]); why != "" {
@@ -195,8 +201,9 @@ func (s *surveyor) checkIdempotency(w writtenValue) {
 }
 
 // attachDelete attaches a DELETE request to the write whose value it removes. It skips a resource that other resources
-// belong to or that another write updates, because deleting it would remove their values too.
-func (s *surveyor) attachDelete(r web.Request) {
+// belong to or that another write updates, because deleting it would remove their values too. It reports whether it
+// attached the request.
+func (s *surveyor) attachDelete(r web.Request) bool {
 	for _, p := range s.pairs {
 		if p.write.Adds || p.removal != nil || p.write.Late > 0 || p.read.Takes || r.Path != p.write.Path && r.Path != p.read.Path {
 			continue
@@ -208,10 +215,8 @@ func (s *surveyor) attachDelete(r web.Request) {
 		}
 		if w, ok := s.writeNewValue(p); ok && isSuccess(s.sendWithValue(r, s.newValue()).Status) && !s.isVisible(w) {
 			r.Key, p.removal = cmp.Or(p.write.Key, r.Key), &r
-			return
+			return true
 		}
 	}
-	if len(s.Given) > 0 {
-		s.recordExcluded(&r, "it removes more, or less, than one value that is written")
-	}
+	return false
 }

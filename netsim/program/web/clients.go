@@ -139,7 +139,7 @@ func (r Requests) chooseSubstitute(drawn *Request, known *Responses, earlier []l
 		return next
 	}
 	for range r { // a prerequisite may have prerequisites of its own
-		unresolved := known.Unresolved(drawn.Path + " " + drawn.Body)
+		unresolved := known.Unresolved(drawn.Path + " " + drawn.Body + " " + drawn.Header)
 		maker := slices.IndexFunc(r, func(other Request) bool { return other.Makes(unresolved) })
 		if maker < 0 || r[maker].Opens || r[maker].Most > 0 && r[maker].Most <= r.countCalls(&r[maker], earlier) {
 			break
@@ -170,7 +170,9 @@ func (r Requests) nextLogin(drawn *Request, known *Responses, earlier []lab.Call
 			}
 		}
 	}
-	if denied || known.Unresolved(drawn.Header) != "" {
+	unresolved := known.Unresolved(drawn.Header + " " + drawn.Path + " " + drawn.Body)
+	maker := slices.IndexFunc(r, func(other Request) bool { return other.Makes(unresolved) })
+	if len(earlier) == 0 || denied || maker >= 0 && r[maker].Opens || maker < 0 && known.Unresolved(drawn.Header) != "" {
 		return first
 	}
 	return -1

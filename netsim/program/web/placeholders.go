@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -88,9 +89,22 @@ func (t *Responses) Unresolved(text string) string {
 	return ""
 }
 
-// Makes reports whether the responses to this request provide the value of the placeholder name, because name starts
-// with Request.As: a request with As "notes" provides $notes_id.
-func (r *Request) Makes(name string) bool { return r.As != "" && strings.HasPrefix(name, "$"+r.As+"_") }
+// Makes reports whether the responses to this request provide the value of the placeholder name, because the request
+// captures it or name starts with Request.As: a request with As "notes" provides $notes_id.
+func (r *Request) Makes(name string) bool { return r.queryFor(name) != "" }
+
+// queryFor returns the part of the response that a placeholder refers to, or "".
+func (r *Request) queryFor(name string) string {
+	for line := range strings.Lines(r.Captures) {
+		if captured, query, _ := strings.Cut(line, "="); "$"+captured == name {
+			return strings.TrimSpace(query)
+		}
+	}
+	if field, found := strings.CutPrefix(name, "$"+r.As+"_"); found && r.As != "" {
+		return field
+	}
+	return ""
+}
 
 // resolvePlaceholder returns the value of a placeholder, or "". Responses to GET requests are tried last, because they
 // may describe other clients' resources.
@@ -109,7 +123,7 @@ func (t *Responses) resolvePlaceholder(name string, back int) string {
 			back = 0
 		}
 		if h := made[len(made)-1-(back+i)%len(made)]; h.succeeded() {
-			return h.field(name[len(h.request.As)+2:])
+			return h.field(h.request.queryFor(name))
 		}
 	}
 	for _, isGet := range []bool{false, true} {
@@ -136,6 +150,10 @@ func (h *recordedResponse) field(name string) string {
 		}
 	}
 	switch {
+	case strings.HasPrefix(name, "$"):
+		return valueAtPath(h.message.Body, name)
+	case strings.HasPrefix(name, "header "):
+		return h.message.Get(strings.TrimPrefix(name, "header "))
 	case name == "cookie":
 		return cookieHeaderValue(h.message.Header)
 	case name == "authorization":
@@ -148,6 +166,25 @@ func (h *recordedResponse) field(name string) string {
 		return uuidForValue(h.value)
 	}
 	return ""
+}
+
+// valueAtPath returns the value at a path such as $.items[0].id in a JSON body, or "".
+func valueAtPath(body, path string) (text string) {
+	value := json.RawMessage(body)
+	for key := range strings.FieldsFuncSeq(path, func(c rune) bool { return strings.ContainsRune("$.[]", c) }) {
+		var list []json.RawMessage
+		var object map[string]json.RawMessage
+		if i, err := strconv.Atoi(key); err == nil && json.Unmarshal(value, &list) == nil && i >= 0 && i < len(list) {
+			value = list[i]
+		} else {
+			_ = json.Unmarshal(value, &object) // any other value has no members
+			value = object[key]
+		}
+	}
+	if json.Unmarshal(value, &text) != nil {
+		return string(value)
+	}
+	return text
 }
 
 // cookieHeaderValue returns the cookies that a response header sets, formatted for a Cookie header.

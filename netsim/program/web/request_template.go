@@ -33,8 +33,11 @@ type Request struct {
 	// As names the request's responses: with "notes", $notes_id is the member "id" of one of them. A client that
 	// needs such a placeholder and has no value for it sends this request first.
 	As string
-	// Opens marks a sign-up or login request, which writes no value. A client sends all such requests in order when it
-	// has no value for a placeholder in a header, and after status 401.
+	// Captures defines placeholders for parts of the response, one "NAME=QUERY" per line. A query is a JSON path such as
+	// $.items[0].id, "header NAME", or a name as described at Responses.
+	Captures string
+	// Opens marks a sign-up or login request, which writes no value. A client sends all such requests in order at its
+	// start, when it has no value for a placeholder that they provide or that is in a header, and after status 401.
 	Opens bool
 	// Private means that each client has its own instance of the key, such as its account.
 	Private bool

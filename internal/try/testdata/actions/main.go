@@ -15,6 +15,9 @@ func main() {
 	}
 	var mutex sync.Mutex
 	kept := map[string]string{}
+	http.HandleFunc("POST /crash/handler", func(http.ResponseWriter, *http.Request) { panic("planted") })
+	http.HandleFunc("POST /crash/goroutine", func(http.ResponseWriter, *http.Request) { go func() { panic("planted") }() })
+	http.HandleFunc("POST /crash/exit", func(http.ResponseWriter, *http.Request) { os.Exit(0) })
 	http.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
 		name := r.Header.Get("X-Action")
 		if name != "a" && name != "b" {

@@ -1,0 +1,103 @@
+package try
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// routeCoverage describes how a write route was checked.
+type routeCoverage struct {
+	Route    string `json:"route"`
+	Races    bool   `json:"races"`             // its statements were interleaved
+	ReadBack bool   `json:"read_back"`         // its writes were read back
+	Skipped  string `json:"skipped,omitempty"` // the reason, if neither applies
+}
+
+// routeName returns the name of the route that serves r, or of r itself if the source has no such route.
+func (t *serviceCommand) routeName(r web.Request) string {
+	if route := routes.Match(t.routes, r.Method, r.Path); route != nil {
+		return strings.TrimSpace(route.Method + " " + route.Path)
+	}
+	path, _, _ := strings.Cut(r.Path, "?")
+	return r.Method + " " + path
+}
+
+func (t *serviceCommand) writeRouteNames(requests web.Requests) (names []string) {
+	for _, r := range requests {
+		if !r.Opens && (r.Method != http.MethodGet || r.Writes()) {
+			names = append(names, t.routeName(r))
+		}
+	}
+	return names
+}
+
+// measureCoverage fills in the coverage of the report. It returns the reason if that is too low for a pass, or "".
+func (t *serviceCommand) measureCoverage() (why string) {
+	names, statuses := t.writeRouteNames(t.script), map[string]int{}
+	for _, r := range t.routes {
+		if r.Method != http.MethodGet && (r.Method != "" || r.Body != routes.None) {
+			names = append(names, strings.TrimSpace(r.Method+" "+r.Path))
+		}
+	}
+	for _, tried := range slices.Concat(t.skipped, t.report.Requests) {
+		words := strings.Fields(tried.Request)
+		if name := t.routeName(web.Request{Method: words[0], Path: words[1]}); statuses[name] == 0 || statuses[name] >= http.StatusBadRequest {
+			statuses[name] = tried.Status
+		}
+	}
+	raced, readable, named := t.writeRouteNames(t.raced), t.writeRouteNames(t.readableWrites()), t.writeRouteNames(t.named)
+	chosen := len(t.named) > 0 && !t.scenario.Discover
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		c := routeCoverage{Route: name, Races: slices.Contains(raced, name), ReadBack: t.report.ReadBack > 0 && slices.Contains(readable, name)}
+		switch {
+		case c.Races || c.ReadBack:
+			t.report.CheckedRoutes++
+		case statuses[name] >= http.StatusBadRequest:
+			if c.Skipped = fmt.Sprint("rejected with status ", statuses[name]); slices.Contains(named, name) && t.requestsFile == "" {
+				why = "the service rejected every request to " + name + "; --verbose prints the responses"
+			}
+		case slices.Contains(t.writeRouteNames(t.script), name):
+			c.Skipped = "sent, but neither interleaved nor read back"
+		case statuses[name] != 0:
+			c.Skipped = "used only for the login or the setup"
+		case chosen:
+			c.Skipped = "not among the given requests"
+		default:
+			c.Skipped = "no safe and valid request was found"
+		}
+		t.report.Routes = append(t.report.Routes, c)
+	}
+	if !chosen && t.seed == 0 && 2*t.report.CheckedRoutes < len(t.report.Routes) {
+		return `fewer than half of the write routes were checked; "try init" drafts a scenario file in which you can correct or select the requests`
+	}
+	return why
+}
+
+// readableWrites returns the writes of the workload whose values one of its reads returns.
+func (t *serviceCommand) readableWrites() web.Requests {
+	return slices.DeleteFunc(slices.Clone(t.workload), func(w web.Request) bool {
+		return !slices.ContainsFunc(t.workload, func(r web.Request) bool { return (w.Writes() || w.Proves) && r.Reads() && r.About() == w.About() })
+	})
+}
+
+// printCoverage prints the first lines of the summary.
+func (t *serviceCommand) printCoverage() {
+	if len(t.report.Routes) == 0 {
+		return
+	}
+	count := func(has func(routeCoverage) bool) int {
+		return len(t.report.Routes) - len(slices.DeleteFunc(slices.Clone(t.report.Routes), has))
+	}
+	t.printLine("summary", "%d of %d write routes checked: %d for races, %d for lost writes", t.report.CheckedRoutes, len(t.report.Routes),
+		count(func(c routeCoverage) bool { return c.Races }), count(func(c routeCoverage) bool { return c.ReadBack }))
+	for _, c := range t.report.Routes {
+		if c.Skipped != "" {
+			t.printLine("skipped", "%s: %s", c.Route, c.Skipped)
+		}
+	}
+}

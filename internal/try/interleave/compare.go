@@ -1,0 +1,221 @@
+package interleave
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// The rules that Search checks in addition to program.CrashRule and outside.CheckRule.
+const (
+	RaceRule     = "race"
+	DeadlockRule = "deadlock"
+)
+
+// A group is a set of calls that race, and what is known about their serial outcomes.
+type group struct {
+	*search
+	setup, racing []call
+	symmetric     bool       // the calls are of one request, so it does not matter which is paused first
+	serial        []*outcome // starts with the orders that explore interleaves
+	pending       []schedule // serial schedules that are run only if an outcome needs an explanation
+	volatile      volatileFields
+}
+
+func (s *search) newGroup(setup, racing []call, symmetric bool) *group {
+	g := &group{search: s, setup: setup, racing: racing, symmetric: symmetric, volatile: volatileFields{}}
+	orders := [][]int{{}} // of every subset of the calls
+	for i := 0; i < len(orders); i++ {
+		for next := range racing {
+			if !slices.Contains(orders[i], next) {
+				orders = append(orders, append(slices.Clone(orders[i]), next))
+			}
+		}
+	}
+	slices.SortStableFunc(orders, func(a, b []int) int { return len(b) - len(a) })
+	for i, order := range orders {
+		if i == 0 || !symmetric && len(order) == len(racing) {
+			g.serial = append(g.serial, g.run(schedule{order: order}))
+		} else {
+			g.pending = append(g.pending, schedule{order: order})
+		}
+		g.pending = append(g.pending, schedule{order: order, noise: 1})
+	}
+	for noise := 2; noise < 8; noise++ { // a random choice among few values often repeats
+		g.pending = append(g.pending, schedule{order: orders[noise%2], noise: noise})
+	}
+	return g
+}
+
+// isViable reports whether the requests succeed in some serial order.
+func (g *group) isViable() bool {
+	succeeds := func(call int) bool {
+		return slices.ContainsFunc(g.serial, func(o *outcome) bool { return o.succeeded(call) })
+	}
+	return succeeds(0) && (g.symmetric || succeeds(1))
+}
+
+// schedules returns the schedules with one or with two pauses.
+func (g *group) schedules(pauses int) (all []schedule) {
+	firsts := g.serial[:1]
+	if !g.symmetric {
+		firsts = g.serial[:2]
+	}
+	for i, first := range firsts {
+		for a := 1; a <= first.points; a++ {
+			if pauses == 1 {
+				all = append(all, schedule{order: first.order, pauses: []int{a}})
+			}
+			for b := 1; pauses == 2 && a < first.points && b < firsts[len(firsts)-1-i].points && len(all) < g.Schedules; b++ {
+				all = append(all, schedule{order: first.order, pauses: []int{a, b}})
+			}
+		}
+	}
+	return all
+}
+
+// explore returns the first failure among the schedules with the given number of pauses, or nil.
+func (g *group) explore(pauses int) *Finding {
+	var plans []schedule
+	for _, o := range g.serial {
+		if o.violation != nil {
+			plans = append(plans, o.schedule)
+		}
+	}
+	if g.isViable() {
+		plans = append(plans, g.schedules(pauses)...)
+	}
+	for _, plan := range plans {
+		if rule, _ := g.check(g.run(plan)); rule == "" || g.fail(nil) {
+			continue
+		}
+		plan.traced = true
+		o := g.run(plan)
+		if rule, text := g.check(o); rule != "" {
+			return g.newFinding(o, rule, text)
+		}
+		g.warn(g.String() + " failed once, but not when the same schedule was repeated")
+	}
+	return nil
+}
+
+// String names the racing requests.
+func (g *group) String() string {
+	a, b := &g.racing[0].request, &g.racing[1].request
+	if g.symmetric {
+		return fmt.Sprintf("concurrent calls of %s %s", a.Method, a.Path)
+	}
+	return fmt.Sprintf("concurrent calls of %s %s and %s %s", a.Method, a.Path, b.Method, b.Path)
+}
+
+// check returns the rule that an outcome violates and a description, or "".
+func (g *group) check(o *outcome) (rule, text string) {
+	if failure, ok := o.violation.(interface{ Rule() string }); ok {
+		return failure.Rule(), o.violation.Error()
+	}
+	for _, response := range o.responses {
+		isNew := !slices.ContainsFunc(g.serial, func(s *outcome) bool {
+			return len(s.order) == len(g.racing) && slices.ContainsFunc(s.responses, func(m program.Message) bool { return m.Status == response.Status })
+		})
+		switch {
+		case isNew && response.Status == 0:
+			return DeadlockRule, fmt.Sprintf("deadlock: one of the %s gets no response", g)
+		case web.Status(response) >= http.StatusInternalServerError && o.hasDeadlock():
+			return DeadlockRule, fmt.Sprintf("deadlock: the database aborts one of the %s, which fails with status %d", g, response.Status)
+		case isNew && response.Status >= http.StatusInternalServerError:
+			g.warn(fmt.Sprintf("one of the %s can fail with status %d", g, response.Status))
+		}
+	}
+	for !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) && g.sameResponses(o, s) }) {
+		if !g.runNextSerial(o) {
+			return g.classify(o)
+		}
+	}
+	return "", ""
+}
+
+func (o *outcome) hasDeadlock() bool {
+	return slices.ContainsFunc(o.events, func(e event) bool {
+		return slices.ContainsFunc(e.statements, func(s program.Statement) bool {
+			return s.Failed && strings.Contains(strings.ToLower(s.Result), "deadlock")
+		})
+	})
+}
+
+// isCoveredBy reports whether order includes all calls that succeeded. A service may reject a call because of a
+// conflict, provided that the call has no effect.
+func (o *outcome) isCoveredBy(order []int) bool {
+	return !slices.ContainsFunc(without(o.order, order...), o.succeeded)
+}
+
+// runNextSerial runs a pending schedule that could explain o, and reports whether there was one.
+func (g *group) runNextSerial(o *outcome) bool {
+	i := slices.IndexFunc(g.pending, func(s schedule) bool { return o.isCoveredBy(s.order) })
+	if i < 0 || g.fail(nil) {
+		return false
+	}
+	next := g.run(g.pending[i])
+	for _, s := range g.serial {
+		if slices.Equal(s.order, next.order) && sameStatuses(s, next) {
+			g.volatile.learn("", s.state, next.state)
+			for call := range s.responses {
+				g.volatile.learn(g.responsePath(call), normalizeResponse(s.responses[call]), normalizeResponse(next.responses[call]))
+			}
+		}
+	}
+	g.serial, g.pending = append(g.serial, next), slices.Delete(g.pending, i, i+1)
+	return true
+}
+
+func (g *group) responsePath(call int) string {
+	if g.symmetric {
+		call = 0
+	}
+	return fmt.Sprint("response ", call)
+}
+
+func sameStatuses(a, b *outcome) bool {
+	return slices.EqualFunc(a.responses, b.responses, func(a, b program.Message) bool { return web.Status(a) == web.Status(b) })
+}
+
+func (g *group) sameState(o, serial *outcome) bool {
+	return o.isCoveredBy(serial.order) && g.volatile.format("", o.state) == g.volatile.format("", serial.state)
+}
+
+func (g *group) sameResponses(o, serial *outcome) bool {
+	return every(o.order, func(call int) bool { return g.sameResponse(o, serial, call) })
+}
+
+func (g *group) sameResponse(a, b *outcome, call int) bool {
+	return !a.succeeded(call) && !b.succeeded(call) || g.formatResponse(a, call) == g.formatResponse(b, call)
+}
+
+func (g *group) formatResponse(o *outcome, call int) string {
+	return g.volatile.format(g.responsePath(call), normalizeResponse(o.responses[call]))
+}
+
+// classify handles an outcome that no serial order explains. If only the responses are unexplained, it is a failure
+// only if several calls won something that just one should get. Other causes are common in correct services: a handler
+// reads its row again after its commit, a list and its count are two queries, or two calls delete the same row.
+func (g *group) classify(o *outcome) (rule, text string) {
+	if !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) }) {
+		return RaceRule, fmt.Sprintf("race: %s leave data that no serial order produces", g)
+	}
+	competes := !slices.ContainsFunc(g.racing, func(c call) bool { return c.request.Reads() || c.request.Method == http.MethodDelete })
+	tooManySucceed := !slices.ContainsFunc(g.serial, func(s *outcome) bool {
+		return every(filter(o.order, o.succeeded), s.succeeded)
+	})
+	allWereFirst := g.symmetric && every(o.order, func(call int) bool {
+		return slices.ContainsFunc(g.serial, func(s *outcome) bool { return slices.Index(s.order, call) == 0 && g.sameResponse(o, s, call) })
+	})
+	text = fmt.Sprintf("%s get responses that no serial order produces", g)
+	if competes && (tooManySucceed || allWereFirst) {
+		return RaceRule, "race: " + text
+	}
+	g.warn(text + ", although the data ends up correct")
+	return "", ""
+}

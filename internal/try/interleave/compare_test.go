@@ -1,0 +1,56 @@
+package interleave
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// parseOutcome parses "STATUS BODY|STATUS BODY|STATE".
+func parseOutcome(text string, order ...int) *outcome {
+	parts := strings.Split(text, "|")
+	o := &outcome{schedule: schedule{order: order}, state: map[string]any{"table": normalize(parts[2])}}
+	for _, part := range parts[:2] {
+		code, body, _ := strings.Cut(part, " ")
+		status, _ := strconv.Atoi(code)
+		o.responses = append(o.responses, program.Message{Status: status, Body: body})
+	}
+	return o
+}
+
+func TestCheck(t *testing.T) {
+	deposits := []*outcome{parseOutcome("200 1|200 2|2", 0, 1), parseOutcome("200 2|200 1|2", 1, 0), parseOutcome("200 1||1", 0)}
+	once := []*outcome{parseOutcome("200|404|gone", 0, 1), parseOutcome("404|200|gone", 1, 0)}
+	for name, test := range map[string]struct {
+		serial                   []*outcome
+		method, concurrent, rule string
+	}{
+		"second order":        {deposits, "POST", "200 2|200 1|2", ""},
+		"lost update":         {deposits, "POST", "200 1|200 2|1", RaceRule},
+		"clean conflict":      {deposits, "POST", "200 1|409|1", ""},
+		"partial rollback":    {deposits, "POST", "200 1|409|1.5", RaceRule},
+		"read after commit":   {deposits, "POST", "200 2|200 2|2", ""},
+		"same number to both": {deposits, "POST", "200 1|200 1|2", RaceRule},
+		"no response":         {deposits, "POST", "200 1||1", DeadlockRule},
+		"redeemed twice":      {once, "POST", "200|200|gone", RaceRule},
+		"deleted twice":       {once, "DELETE", "200|200|gone", ""},
+	} {
+		c := call{request: web.Request{Method: test.method}}
+		g := &group{search: &search{warnings: map[string]bool{}}, racing: []call{c, c}, symmetric: true, serial: test.serial}
+		if rule, text := g.check(parseOutcome(test.concurrent, 0, 1)); rule != test.rule {
+			t.Errorf("%s: got %q (%s), want %q", name, rule, text, test.rule)
+		}
+	}
+}
+
+func TestVolatileFields(t *testing.T) {
+	v := volatileFields{}
+	v.learn("", normalize(`[{"id":1,"sum":5,"tags":["x"]}]`), normalize(`[{"id":38,"sum":5,"tags":["y"]}]`))
+	got := v.format("", normalize(`[{"id":null,"sum":6,"tags":["a","b"]},{"id":2,"at":"2026-01-31T00:00:04.5Z"}]`))
+	if want := "[{at=2026-01-31T00:*Z id=*}, {id=null sum=6 tags=[*, *]}]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

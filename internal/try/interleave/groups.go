@@ -1,0 +1,288 @@
+package interleave
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// A call is one use of a request. Its placeholders refer to the responses of its own actor, or else of actor 0.
+type call struct {
+	request web.Request
+	actor   int
+	value   int // for $value, $number and $newid
+}
+
+// A profile describes what a request does when it runs alone.
+type profile struct {
+	setup []int // the steps after which it succeeds, as indexes in Script
+	exchange
+	caches bool // it is a read that runs other statements the second time
+}
+
+var placeholder = regexp.MustCompile(`\$[A-Za-z]\w*`)
+
+func placeholders(r *web.Request) []string {
+	return placeholder.FindAllString(r.Path+" "+r.Body+" "+r.Header, -1)
+}
+
+// provider returns the last step before step that provides a placeholder, or -1.
+func (s *search) provider(step int, name string) int {
+	for step--; step >= 0 && !s.Script[step].Makes(name); step-- {
+	}
+	return step
+}
+
+// providers returns the steps whose responses step refers to.
+func (s *search) providers(step int) (all []int) {
+	for _, name := range placeholders(&s.Script[step]) {
+		if i := s.provider(step, name); i >= 0 {
+			all = union(all, []int{i})
+		}
+	}
+	return all
+}
+
+// prerequisites returns the steps without which the given ones cannot be sent.
+func (s *search) prerequisites(steps ...int) (all []int) {
+	for i := range s.Script {
+		if s.Script[i].Opens {
+			all = append(all, i)
+		}
+	}
+	for _, step := range steps {
+		for _, i := range s.providers(step) {
+			all = union(all, s.profiles[i].setup, s.prerequisites(i), []int{i})
+		}
+	}
+	return all
+}
+
+func union(sets ...[]int) []int {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(sets...))))
+}
+
+func without(set []int, unwanted ...int) []int {
+	return filter(set, func(i int) bool { return !slices.Contains(unwanted, i) })
+}
+
+func filter[T any](all []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !keep(item) })
+}
+
+func every[T any](all []T, holds func(T) bool) bool { return len(filter(all, holds)) == len(all) }
+
+// setups returns the distinct setups for steps that result from adding the prerequisites to each candidate.
+func (s *search) setups(steps []int, candidates ...[]int) (all [][]int) {
+	for _, c := range candidates {
+		c = union(c, s.prerequisites(slices.Concat(steps, c)...))
+		if !slices.ContainsFunc(all, func(other []int) bool { return slices.Equal(c, other) }) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// The generated values of setup calls and of racing calls start at these numbers.
+const setupValues, racingValues = 10_000, 90_000
+
+func (s *search) calls(steps []int, actor int) (all []call) {
+	for _, i := range steps {
+		all = append(all, call{s.Script[i], actor, setupValues + actor*len(s.Script) + i})
+	}
+	return all
+}
+
+// profileScript profiles each request, and returns the writes.
+func (s *search) profileScript() (writes []int) {
+	s.profiles = make([]profile, len(s.Script))
+	var reads, working []int
+	for i := range s.Script {
+		if s.Script[i].Reads() {
+			reads = append(reads, i)
+		} else if !s.Script[i].Opens {
+			writes = append(writes, i)
+		}
+	}
+	for _, i := range writes {
+		if s.profileWrite(i, working, writes); s.profiles[i].succeeded() && s.Script[i].Method != http.MethodDelete {
+			working = append(working, i)
+		}
+	}
+	for _, i := range reads {
+		setup := s.prerequisites(i)
+		twice := s.rehearse(s.calls(slices.Concat(setup, []int{i, i}), 0))[len(setup):]
+		s.profiles[i] = profile{setup, twice[0], len(twice[0].statements) != len(twice[1].statements)}
+	}
+	return writes
+}
+
+// profileWrite looks for a setup after which a write changes data, or at least succeeds. The script's own order is
+// best, but an earlier write may prevent this one (cancel, then pay), or a later one may enable it.
+func (s *search) profileWrite(step int, earlier, writes []int) {
+	const nearest = 4
+	candidates := [][]int{earlier}
+	for _, i := range slices.Backward(earlier[max(0, len(earlier)-nearest):]) {
+		candidates = append(candidates, without(earlier, i))
+	}
+	candidates = append(candidates, nil)
+	at := slices.Index(writes, step)
+	for _, i := range without(writes[max(0, at-nearest):min(len(writes), at+nearest+1)], step) {
+		if s.Script[i].Method != http.MethodDelete && !slices.Contains(s.prerequisites(i), step) {
+			candidates = append(candidates, []int{i})
+		}
+	}
+	p := &s.profiles[step]
+	for i, setup := range s.setups([]int{step}, candidates...) {
+		e := s.rehearseWrite(step, setup)
+		if i == 0 || e.tookEffect() || e.succeeded() && !p.succeeded() {
+			*p = profile{setup: setup, exchange: e}
+		}
+		if e.tookEffect() || len(e.statements) == 0 { // without a statement, the data cannot matter
+			break
+		}
+	}
+	s.shortenSetup(step)
+}
+
+// shortenSetup removes the setup steps that change no table which the request depends on, if it still behaves the same.
+func (s *search) shortenSetup(step int) {
+	p, needed := &s.profiles[step], []int{step}
+	for _, i := range slices.Backward(p.setup) {
+		if other := &s.profiles[i]; !other.tookEffect() || slices.ContainsFunc(needed, func(j int) bool { return other.affects(&s.profiles[j]) }) {
+			needed = append(needed, i)
+		}
+	}
+	if setup := s.setups([]int{step}, needed[1:])[0]; len(setup) < len(p.setup) && p.tookEffect() {
+		if e := s.rehearseWrite(step, setup); e.tookEffect() && len(e.statements) == len(p.statements) {
+			p.setup = setup
+		}
+	}
+}
+
+func (s *search) rehearseWrite(step int, setup []int) exchange {
+	return s.rehearse(append(s.calls(setup, 0), call{s.Script[step], 0, racingValues}))[len(setup)]
+}
+
+// planTasks returns the tasks with one pause and those with two, each with the most promising ones first.
+func (s *search) planTasks(writes []int) (shallow, deep []task) {
+	var basic, limits, varied, mixed, triples []task
+	add := func(to *[]task, group func() *group, steps ...int) {
+		*to = append(*to, task{steps, 1, sync.OnceValue(group)})
+	}
+	for _, i := range writes {
+		p := &s.profiles[i]
+		if len(p.statements) == 0 {
+			continue
+		}
+		fresh := s.newValues(i)
+		add(&basic, func() *group { return s.repeat(i, fresh, 0, 2) }, i)
+		if p.succeeded() && len(p.statements) == 1 { // only state outside the database can race
+			continue
+		}
+		add(&limits, func() *group { return s.repeatAtLimit(i, fresh) }, i)
+		add(&triples, func() *group { return s.repeat(i, fresh, 0, 3) }, i)
+		for _, v := range s.variations(i) {
+			add(&varied, func() *group { return s.repeat(i, v, 0, 2) }, i)
+			add(&limits, func() *group { return s.repeatAtLimit(i, v) }, i)
+		}
+	}
+	for _, i := range writes {
+		for j := range s.Script {
+			if (j > i || s.Script[j].Reads()) && conflicts(&s.profiles[i], &s.profiles[j]) {
+				add(&mixed, func() *group { return s.pair(i, j) }, i, j)
+			}
+		}
+	}
+	shallow = slices.Concat(basic, varied, limits, mixed)
+	deep = slices.Concat(shallow, triples)
+	for i := range deep {
+		deep[i].pauses = 2
+	}
+	return shallow, deep
+}
+
+var tableName = regexp.MustCompile("(?i)\\b(?:from|join|into|update)\\s+(?:only\\s+)?(?:\\S+\\.)?[\"`]?(\\w+)")
+
+// tables returns the tables that the request uses, or only those that it changes. The name "" stands for Redis, and
+// for anything else that a statement changes without naming a table.
+func (p *profile) tables(onlyChanged bool) (names []string) {
+	for _, s := range p.statements {
+		found := tableName.FindAllStringSubmatch(s.Text, -1)
+		if found == nil {
+			found = [][]string{{"", ""}}
+		}
+		for _, m := range found {
+			if (s.Changed || !onlyChanged) && !strings.EqualFold(s.Text, "commit") {
+				names = append(names, strings.ToLower(m[1]))
+			}
+		}
+	}
+	return names
+}
+
+// affects reports whether the request changes a table that the other one uses.
+func (p *profile) affects(other *profile) bool {
+	return slices.ContainsFunc(p.tables(true), func(name string) bool { return slices.Contains(other.tables(false), name) })
+}
+
+// conflicts reports whether one request affects the other, and they have statements to interleave.
+func conflicts(a, b *profile) bool {
+	isAtomic := len(b.statements) == 1 && !b.caches && (len(a.statements) == 1 || !b.tookEffect())
+	return a.succeeded() && b.succeeded() && !isAtomic && (a.affects(b) || b.affects(a))
+}
+
+// pair returns a group of two different requests. It prefers a setup after which either can go first.
+func (s *search) pair(i, j int) (best *group) {
+	a, b := s.profiles[i].setup, s.profiles[j].setup
+	for _, setup := range s.setups([]int{i, j}, without(union(a, b), i, j), union(a, b), without(a, j), without(b, i)) {
+		g := s.newGroup(s.calls(setup, 0), []call{{s.Script[i], 0, racingValues}, {s.Script[j], 0, racingValues + 1}}, false)
+		if g.serial[0].succeeded(0) && g.serial[1].succeeded(1) {
+			return g
+		}
+		if best == nil && g.isViable() {
+			best = g
+		}
+	}
+	return best
+}
+
+// repeat returns a group of count calls of one request. Its setup includes the calls that precede number first.
+func (s *search) repeat(step int, v variation, first, count int) *group {
+	setup, racing := s.calls(s.profiles[step].setup, 0), []call{}
+	for n := range first + count {
+		prepare, c := v.nth(n)
+		if setup = append(setup, prepare...); n < first {
+			setup = append(setup, c)
+		} else {
+			racing = append(racing, c)
+		}
+	}
+	return s.newGroup(setup, racing, true)
+}
+
+// repeatAtLimit repeats a request until it has no effect, for example because the stock has run out. It returns a
+// group in which two calls compete for the last unit, or nil if it finds no limit beyond the second call.
+func (s *search) repeatAtLimit(step int, v variation) *group {
+	if v.repeats == 0 || s.Script[step].Method == http.MethodPut && v.repeats == manyRepeats {
+		return nil
+	}
+	r := s.start(0)
+	defer r.close()
+	r.sendAll(s.calls(s.profiles[step].setup, 0))
+	for n := range v.repeats {
+		prepare, c := v.nth(n)
+		if e := r.sendAll(append(prepare, c))[len(prepare)]; e.tookEffect() {
+			continue
+		}
+		if n < 2 {
+			break
+		}
+		return s.repeat(step, v, n-1, 2)
+	}
+	return nil
+}

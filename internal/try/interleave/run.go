@@ -1,0 +1,241 @@
+package interleave
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/internal/try/stepper"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+const (
+	responseTimeout = 30 * netsim.Second
+	settleTime      = 3 * netsim.Second // for background work, before the state is read
+)
+
+// An exchange is a call that has been sent.
+type exchange struct {
+	call
+	sent, response program.Message
+	statements     []program.Statement
+}
+
+func isSuccess(response program.Message) bool {
+	return response.Status != 0 && web.Status(response) < http.StatusBadRequest
+}
+
+func (e *exchange) succeeded() bool { return isSuccess(e.response) }
+
+func (e *exchange) tookEffect() bool {
+	return e.succeeded() && slices.ContainsFunc(e.statements, func(s program.Statement) bool { return s.Changed })
+}
+
+// A run is one simulation. Its methods record their errors in the search.
+type run struct {
+	*search
+	sim     *stepper.Simulation
+	history []exchange
+}
+
+// start starts the service. Each value of noise gives other random numbers, times and latencies.
+func (s *search) start(noise int) *run {
+	s.Progress(int(s.runs.Add(1)))
+	sim, err := stepper.New(s.ctx, s.Machines, netsim.Seed(1+noise), netsim.Time(1+noise)*netsim.Millisecond/2)
+	if err != nil {
+		panic(err) // a bug: these machines have run before
+	}
+	r := &run{search: s, sim: sim}
+	r.wait(s.Startup+netsim.Time(noise)*1370*netsim.Millisecond, nil)
+	return r
+}
+
+func (r *run) close() { r.sim.Close() }
+
+// wait advances the simulation by limit, or until done, if it is not nil, returns true.
+func (r *run) wait(limit netsim.Time, done func() bool) {
+	if !r.fail(nil) {
+		r.fail(r.sim.WaitFor(limit, func() bool { return done != nil && done() }))
+	}
+}
+
+// rehearse sends calls one at a time in a new run.
+func (s *search) rehearse(calls []call) []exchange {
+	r := s.start(0)
+	defer r.close()
+	return r.sendAll(calls)
+}
+
+var clientPlaceholder = regexp.MustCompile(`\$client\b`)
+
+// message expands the placeholders of c, and reports whether those in its path have values.
+func (r *run) message(c call) (m program.Message, resolved bool) {
+	var known web.Responses
+	for i := range r.history {
+		if e := &r.history[i]; e.actor == 0 || e.actor == c.actor {
+			known.Record(&e.request, e.value, e.response)
+		}
+	}
+	request := withText(c.request, clientPlaceholder.ReplaceAllString(joined(&c.request), fmt.Sprint(1+c.actor)))
+	return known.Fill(request.With(c.value)), known.Unresolved(request.Path) == ""
+}
+
+// noData matches statements that neither read nor write data, so that a pause after them changes nothing.
+var noData = regexp.MustCompile(`(?i)^\s*((begin|start transaction|set (names|session|local|transaction)|savepoint|deallocate)\b[^;]*;?|multi)\s*$`)
+
+func usesData(s program.Statement) bool { return !noData.MatchString(s.Text) }
+
+// sendAll sends calls one at a time.
+func (r *run) sendAll(calls []call) []exchange {
+	for _, c := range calls {
+		e := exchange{call: c}
+		e.sent, _ = r.message(c)
+		r.sim.OnStatements = func(response program.ServerResponse) { e.statements = append(e.statements, response.Statements...) }
+		id := r.sim.Send(e.sent)
+		r.wait(responseTimeout, func() bool { return r.sim.Response(id).Status != 0 })
+		e.response, r.sim.OnStatements = r.sim.Response(id), nil
+		e.statements = slices.DeleteFunc(e.statements, func(s program.Statement) bool { return !usesData(s) })
+		r.history = append(r.history, e)
+		r.wait(r.Pace, nil)
+	}
+	return r.history[len(r.history)-len(calls):]
+}
+
+// A schedule determines how the racing calls of a group run. Each starts when the one before it has finished, is
+// paused, or is blocked. The paused calls then resume in the same order.
+type schedule struct {
+	order  []int // indexes of the calls
+	pauses []int // for the first calls in order, the number of the database response that is held; nil if serial
+	noise  int   // see search.start; also changes the generated IDs
+	traced bool  // record the stack of each statement
+}
+
+// An outcome is the result of a schedule.
+type outcome struct {
+	schedule
+	setup           []exchange
+	sent, responses []program.Message // by index of the call
+	state           map[string]any    // the tables, and the responses to all reads
+	violation       error             // a crash or a failed check
+	events          []event
+	points          int         // the number of places at which the first call can be paused
+	duration        netsim.Time // of the racing calls
+}
+
+// An event is a response of a database, or the response to the call if it has no statements.
+type event struct {
+	call       int // the call that was started or resumed last
+	statements []program.Statement
+	stack      string
+}
+
+func (o *outcome) succeeded(call int) bool { return isSuccess(o.responses[call]) }
+
+// run runs the setup and then the racing calls.
+func (g *group) run(plan schedule) *outcome {
+	r := g.start(plan.noise)
+	defer r.close()
+	o := &outcome{schedule: plan, setup: r.sendAll(g.setup), responses: make([]program.Message, len(g.racing))}
+	for _, c := range g.racing {
+		m, _ := r.message(c)
+		o.sent = append(o.sent, m)
+	}
+	if r.wait(settleTime/2, nil); plan.noise > 0 {
+		r.fail(outside.SkipIDs(r.sim.World, 37*plan.noise))
+	}
+	begin, blockedAfter := r.sim.Now(), responseTimeout
+	if plan.pauses != nil {
+		blockedAfter = g.serial[0].duration + 20*netsim.Millisecond
+	}
+	r.race(o, blockedAfter)
+	o.duration = r.sim.Now() - begin
+	r.wait(settleTime+netsim.Second-o.duration%netsim.Second, nil) // periodic jobs run equally often in most schedules
+	if !r.fail(nil) {
+		r.observe(o, g.racing)
+	}
+	return o
+}
+
+// race sends the racing calls. A call that has not finished after blockedAfter is waiting for a paused one.
+func (r *run) race(o *outcome, blockedAfter netsim.Time) {
+	ids, held := map[int]int{}, map[int]*program.ServerResponse{}
+	var current, seen, pauseAt int
+	r.sim.OnStatements = func(response program.ServerResponse) {
+		e := event{call: current, statements: response.Statements}
+		if o.traced {
+			e.stack = response.Stack(r.sim.World)
+		}
+		if o.events = append(o.events, e); slices.ContainsFunc(response.Statements, usesData) {
+			if seen++; seen == pauseAt {
+				response.Hold()
+				held[current] = &response
+			}
+		}
+	}
+	stopped := func() bool {
+		for _, i := range o.order {
+			if response := r.sim.Response(ids[i]); response.Status != o.responses[i].Status {
+				o.responses[i], o.events = response, append(o.events, event{call: i})
+			}
+		}
+		return o.responses[current].Status != 0 || held[current] != nil
+	}
+	for position, i := range o.order {
+		if current, seen, pauseAt = i, 0, 0; position < len(o.pauses) {
+			pauseAt = o.pauses[position]
+		}
+		ids[i] = r.sim.Send(o.sent[i])
+		if r.wait(blockedAfter, stopped); position == 0 {
+			o.points = seen
+		}
+	}
+	pauseAt = 0
+	for _, timeout := range []netsim.Time{blockedAfter, responseTimeout} {
+		for _, current = range o.order {
+			if held[current] != nil {
+				r.sim.Release(*held[current])
+				held[current] = nil
+			}
+			r.wait(timeout, stopped)
+		}
+	}
+	r.sim.OnStatements = nil
+}
+
+// observe records the final state. It includes the responses to the script's reads, which reveal caches and Redis.
+func (r *run) observe(o *outcome, racing []call) {
+	tables, err := outside.Snapshot(r.sim.World)
+	r.fail(err)
+	o.state = map[string]any{}
+	for name, rows := range tables {
+		list := make([]any, len(rows))
+		for i, row := range rows {
+			list[i] = row
+		}
+		o.state["table "+name] = normalize(list)
+	}
+	o.violation = outside.NoRows(r.Checks...)(r.sim.World)
+	if check, ok := errors.AsType[*outside.CheckError](o.violation); ok && check.Err != nil {
+		r.fail(check)
+	}
+	sent := map[program.Message]bool{}
+	for _, c := range racing {
+		for i, read := range r.Script {
+			c.request = read
+			if m, resolved := r.message(c); read.Reads() && resolved && !sent[m] && r.profiles[i].response.Status != 0 {
+				name := read.String()
+				for o.state[name] != nil {
+					name += "'"
+				}
+				sent[m], o.state[name] = true, normalizeResponse(r.sendAll([]call{c})[0].response)
+			}
+		}
+	}
+	o.violation = cmp.Or(program.NoCrashes(r.sim.World), o.violation)
+}

@@ -1,0 +1,160 @@
+// Package interleave finds races between the requests of a service that uses a real database.
+//
+// It runs a group of two or three requests in every serial order, and then concurrently: a request is paused after one
+// of its SQL statements or Redis commands while the others run. A concurrent outcome that no serial order produces is
+// a race. Every run starts a new process with a new database, so runs do not affect each other.
+//
+// # Reading order
+//
+//	search.go     Search: the order of the work, and its time limits
+//	groups.go     choosing the requests of a group, and the setup that they need
+//	variation.go  the ways in which two calls of one request can differ
+//	run.go        running a group under one schedule
+//	compare.go    deciding whether a serial order explains an outcome
+//	normalize.go  ignoring generated IDs, timestamps and the order of rows
+//	finding.go    the report, with the requests side by side
+package interleave
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// Options describes a service and limits the search.
+type Options struct {
+	Machines []lab.Machines[program.Message]
+	Startup  netsim.Time  // when the service is ready
+	Pace     netsim.Time  // the delay between setup requests, for a service with a rate limit
+	Script   web.Requests // each request follows those whose responses it refers to
+	Checks   []string     // queries that must return no rows
+	Module   string       // the import path of the service's module
+
+	Workers   int
+	TimeLimit time.Duration // for each write in Script but at least six times, and once for all schedules with two pauses
+	Schedules int           // the maximum number of schedules with two pauses for one group
+	Only      int           // if not 0, the Finding.Number to reproduce
+	Progress  func(runs int)
+}
+
+// Result is the result of Search.
+type Result struct {
+	Runs       int
+	Groups     int          // groups that were explored
+	Checked    web.Requests // writes that succeeded, and were paused after each of their statements
+	Findings   []*Finding   // at most one for each request
+	Warnings   []string
+	Unexplored int // groups for whose schedules with one pause there was no time
+}
+
+type search struct {
+	Options
+	ctx      context.Context
+	profiles []profile // by index in Script
+	runs     atomic.Int64
+
+	mutex    sync.Mutex
+	err      error // the first error of the simulation or a server
+	result   Result
+	warnings map[string]bool
+}
+
+// A task explores the schedules of one group.
+type task struct {
+	steps  []int         // the group's requests, as indexes in Script
+	pauses int           // in each schedule
+	group  func() *group // returns nil if there is nothing to explore
+}
+
+// Search looks for races. After an error, the result holds the findings so far.
+func Search(ctx context.Context, options Options) (Result, error) {
+	s := &search{Options: options, ctx: ctx, warnings: map[string]bool{}}
+	writes := s.profileScript()
+	shallow, deep := s.planTasks(writes)
+	s.result.Unexplored = s.runTasks(shallow, 1, time.Duration(max(6, len(writes)))*s.TimeLimit)
+	if len(s.result.Findings) == 0 {
+		s.runTasks(deep, 1+len(shallow), s.TimeLimit)
+	}
+	found := slices.SortedFunc(slices.Values(s.result.Findings), func(a, b *Finding) int { return a.Number - b.Number })
+	s.result.Findings = nil
+	for _, f := range found { // workers can find the same race at once
+		if !s.isReported(f.steps) {
+			s.result.Findings = append(s.result.Findings, f)
+		}
+	}
+	s.result.Runs, s.result.Warnings = int(s.runs.Load()), slices.Sorted(maps.Keys(s.warnings))
+	return s.result, s.err
+}
+
+// runTasks runs tasks, which are numbered from first, and returns how many did not start within the time limit.
+func (s *search) runTasks(tasks []task, first int, limit time.Duration) (late int) {
+	var workers sync.WaitGroup
+	slots, deadline := make(chan struct{}, s.Workers), time.Now().Add(limit)
+	for i, t := range tasks {
+		slots <- struct{}{}
+		s.mutex.Lock()
+		skip := s.err != nil || s.isReported(t.steps) || s.Only != 0 && s.Only != first+i
+		s.mutex.Unlock()
+		if !skip && s.Only == 0 && time.Now().After(deadline) {
+			skip, late = true, late+1
+		}
+		workers.Go(func() {
+			if !skip {
+				s.runTask(t, first+i)
+			}
+			<-slots
+		})
+	}
+	workers.Wait()
+	return late
+}
+
+func (s *search) runTask(t task, number int) {
+	g := t.group()
+	if g == nil {
+		return
+	}
+	f := g.explore(t.pauses)
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.err != nil { // the outcomes may be incomplete
+		return
+	}
+	if s.result.Groups++; f != nil {
+		f.Number, f.steps = number, t.steps
+		s.result.Findings = append(s.result.Findings, f)
+	}
+	if f != nil || g.symmetric && g.isViable() && g.serial[0].points > 0 {
+		s.result.Checked = append(s.result.Checked, s.Script[t.steps[0]])
+	}
+}
+
+// isReported reports whether one of the requests is part of a finding.
+func (s *search) isReported(steps []int) bool {
+	return slices.ContainsFunc(s.result.Findings, func(f *Finding) bool {
+		return slices.ContainsFunc(steps, func(step int) bool { return slices.Contains(f.steps, step) })
+	})
+}
+
+func (s *search) warn(text string) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.warnings[text] = true
+}
+
+// fail records err unless it is nil, and reports whether the search has failed.
+func (s *search) fail(err error) bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.err = cmp.Or(s.err, err)
+	return s.err != nil
+}

@@ -1,0 +1,68 @@
+package try
+
+import (
+	"context"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/interleave"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// requestPace returns the delay between requests that avoids the service's rate limit.
+func (t *serviceCommand) requestPace() netsim.Time {
+	if t.rateLimited {
+		return netsim.Second
+	}
+	return 0
+}
+
+// searchRaces interleaves the statements of concurrent requests. It adds one result to the report, or one for each race.
+func (t *serviceCommand) searchRaces(ctx context.Context) {
+	step := t.startProgress("races")
+	module, _ := exec.CommandContext(ctx, "go", "list", "-f", "{{.Module.Path}}", t.pkg).Output() // without it, only package main has source lines
+	found, err := interleave.Search(ctx, interleave.Options{
+		Machines: t.simulatedMachines(), Startup: t.readyAt(), Pace: t.requestPace(),
+		Script: slices.Concat(t.script, t.rejected), Checks: t.checks(), Module: strings.TrimSpace(string(module)),
+		Workers: t.workerCount(), TimeLimit: t.timeLimit, Schedules: t.seeds, Only: int(t.seed),
+		Progress: func(runs int) { step.setText("races, %s", words.Counted(runs, "run")) },
+	})
+	step.end()
+	t.raced = found.Checked
+	for _, text := range found.Warnings {
+		t.warn(text)
+	}
+	result := faultResult{Faults: racesGroup, Runs: uint64(found.Runs), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
+	for _, f := range found.Findings {
+		for _, m := range f.Messages {
+			t.collectMessageSecrets(m)
+		}
+		t.secrets.AddFromHTTPTraffic("", "", strings.Join(f.Outcomes, "\n"))
+		for _, s := range f.Steps {
+			t.secrets.AddFromHTTPTraffic("", "", s.Result)
+		}
+		text, details, _ := strings.Cut(f.Text, "\n")
+		result.Verdict = lab.Violated.String()
+		result.Failure = &failureReport{Rule: f.Rule, Text: text, Details: details, Seed: uint64(f.Number), Story: []traceEvent{}, Race: f, Reproduce: t.reproCommand(racesGroup, uint64(f.Number))}
+		t.addResult(result)
+	}
+	switch {
+	case len(found.Findings) > 0:
+		return
+	case err != nil:
+		result.Why = oneLine(err.Error())
+	case found.Unexplored > 0:
+		result.Why = "there was no time for " + words.Counted(found.Unexplored, "group") + " of concurrent requests; raise --for"
+	case len(found.Checked) > 0 || t.seed != 0 && found.Groups > 0:
+		result.Verdict = lab.Holds.String()
+	case slices.Contains(t.faultNames, racesGroup):
+		result.Why = "no write request succeeded and used a real server"
+	default:
+		return
+	}
+	t.addResult(result)
+}

@@ -1,0 +1,120 @@
+package try
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// tryExpecting runs the command without time limits, checks its exit code, and returns its output.
+func tryExpecting(t *testing.T, want int, args ...string) string {
+	t.Helper()
+	code, out, stderr := try(t, append([]string{"--for", "1h", "--seeds", "1"}, args...)...)
+	if code != want {
+		t.Errorf("%q: exit code %d, want %d:\n%s%s", args, code, want, out, stderr)
+	}
+	return out + stderr
+}
+
+func writeScenario(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "try.hurl")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+const topUps = `# try: setup
+POST {{host}}/wallets
+{"label": "{{value}}"}
+HTTP 200
+[Captures]
+wallet: jsonpath "$.id"
+
+# try: test
+POST {{host}}/wallets/{{wallet}}/topups
+{"amount": 7}
+`
+
+// TestVariantsOfTopUp checks a lost update and its fix, and a check that only faults can violate.
+func TestVariantsOfTopUp(t *testing.T) {
+	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	t.Chdir("testdata/shop")
+	defer func(runs uint64) { shrinkRuns = runs }(shrinkRuns)
+	shrinkRuns = 1
+	path := writeScenario(t, topUps)
+	out := tryExpecting(t, exitViolated, "--scenario", path, "--faults", "races", ".")
+	contains(t, out, "table wallets: {balance=7 ", "table wallets: {balance=14 ", "[1, 7, 0]", "1 of 10 write routes checked", "POST /transfers: not among the given requests")
+	if !regexp.MustCompile(`\| main.go:1\d\d: select balance`).MatchString(out) {
+		t.Errorf("the second column does not show the line of the handler:\n%s", out)
+	}
+	const balanced = "select id from wallets w where balance <> (select sum(amount) from ledger where wallet = w.id)"
+	out = tryExpecting(t, exitViolated, "--scenario", path, "--check", balanced, "--faults", "races,connections", "--seeds", "3", ".", "fixed")
+	contains(t, out, "concurrent requests      holds", "broken connections       check failed")
+}
+
+// TestAllRaces checks that try finds each race of the shop without help, and none once they are fixed.
+func TestAllRaces(t *testing.T) {
+	skipUnless(t, "NETSIM_RACES", "NETSIM_RACES=1 make test-with WHAT=servers")
+	t.Chdir("testdata/shop")
+	var report serviceReport
+	_, out, _ := try(t, "--json", "--for", "1h", "--faults", "races", ".")
+	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Tried) != 6 {
+		t.Fatalf("want 6 races; error %v in:\n%s", err, out)
+	}
+	contains(t, out, "/redeem get responses", "/topups leave data", "/tickets leave data", "/rest leave data", "GET /events/$event_id leave data", "deadlock: ")
+
+	draft := filepath.Join(t.TempDir(), "try.hurl")
+	if code, out, stderr := try(t, "init", "--scenario", draft, "."); code != exitHolds {
+		t.Fatalf("try init: exit code %d:\n%s%s", code, out, stderr)
+	}
+	contains(t, tryExpecting(t, exitHolds, "--scenario", draft, "--faults", "none", ".", "fixed"), "10 of 10 write routes checked")
+	contains(t, tryExpecting(t, exitUsage, "--scenario", writeScenario(t, topUps), "--check", "select * from missing", "."), "cannot run the check")
+}
+
+// TestCrashes checks that a panic or an exit fails the run, although the process is restarted.
+func TestCrashes(t *testing.T) {
+	for path, want := range map[string][]string{
+		"/handler":   {"an HTTP handler of s1 panicked", "actions/main.go:"},
+		"/goroutine": {"s1 crashed with panic: planted", "actions/main.go:"},
+		"/exit":      {"s1 exited unexpectedly with status 0"},
+	} {
+		contains(t, tryExpecting(t, exitViolated, "--faults", "none", "-r", "POST /crash"+path, "./testdata/actions"), want...)
+	}
+}
+
+func TestScenarioExpectations(t *testing.T) {
+	for rest, want := range map[string]string{"HTTP 201": ":1: want status 201, got 200", "[Captures]\na: jsonpath \"$.missing\"": ":1: cannot capture a"} {
+		contains(t, tryExpecting(t, exitUsage, "--scenario", writeScenario(t, "POST /orders\n{\"item\":\"x\"}\n"+rest), "./testdata/orders"), want)
+	}
+}
+
+func TestCoverage(t *testing.T) {
+	pay, ship := web.Request{Method: "POST", Path: "/orders/$id/pay"}, web.Request{Method: "POST", Path: "/orders/1/ship"}
+	for _, test := range []struct {
+		named web.Requests
+		want  string
+	}{
+		{nil, "undecided  fewer than half"},
+		{web.Requests{pay}, "holds"},
+		{web.Requests{pay, ship}, "undecided  the service rejected every request to POST /orders/{id}/ship"},
+	} {
+		var out strings.Builder
+		c := serviceCommand{
+			console: newConsole(&out, &out), named: test.named, script: web.Requests{pay}, raced: web.Requests{pay},
+			skipped: []survey.Trait{{Request: ship.String(), Status: 403}},
+			routes:  []routes.Route{{Method: "DELETE", Path: "/orders/{id}"}, {Method: "POST", Path: "/orders/{id}/pay"}, {Method: "POST", Path: "/orders/{id}/ship"}},
+		}
+		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
+		_ = c.printVerdict(false)
+		contains(t, out.String(), "1 of 3 write routes checked", "DELETE /orders/{id}: ", "/ship: rejected with status 403", test.want)
+	}
+}

@@ -1,0 +1,112 @@
+package try
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/internal/try/scenario"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+func (t *serviceCommand) scenarioPath() string { return cmp.Or(t.scenarioFile, "try.hurl") }
+
+// readScenario reads the scenario file, if there is one and no flag specifies requests.
+func (t *serviceCommand) readScenario() error {
+	data, err := os.ReadFile(t.scenarioPath())
+	switch hasRequests := len(t.workload)+len(t.login) > 0; {
+	case t.drafting && err == nil:
+		return fmt.Errorf("%s already exists; remove it, or choose another name with --scenario", t.scenarioPath())
+	case t.drafting, t.scenarioFile == "" && errors.Is(err, fs.ErrNotExist):
+		return nil
+	case t.scenarioFile == "" && hasRequests:
+		t.warn(t.scenarioPath() + " was ignored, because the command line specifies requests")
+		return nil
+	case hasRequests:
+		return errors.New("--scenario cannot be combined with --request, --requests or --login")
+	case err != nil:
+		return fmt.Errorf("reading the scenario: %w", err)
+	}
+	t.scenario, err = scenario.Parse(data, func(name string) (string, bool) {
+		value, found := os.LookupEnv("HURL_" + name)
+		t.secrets.AddSetting("the environment", "HURL_"+name, value)
+		return value, found
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", t.scenarioPath(), err)
+	}
+	for _, e := range t.scenario.Entries {
+		if t.collectRequestSecrets(t.scenarioPath(), web.Requests{e.Request}); e.Login {
+			t.login = append(t.login, e.Request)
+		} else {
+			t.workload = append(t.workload, e.Request)
+		}
+	}
+	t.printLine("reads", "%s: %s, %s", t.scenarioPath(), words.Counted(len(t.scenario.Entries), "request"), words.Counted(len(t.scenario.Checks), "check"))
+	return nil
+}
+
+// checks returns the queries that must return no rows.
+func (t *serviceCommand) checks() []string { return slices.Concat(t.scenario.Checks, t.checkFlags) }
+
+// validateScenario runs the scenario once from top to bottom. It returns an error if a status is unexpected, a capture
+// finds nothing, or a check cannot be run.
+func (t *serviceCommand) validateScenario(ctx context.Context) error {
+	if len(t.scenario.Entries)+len(t.checks()) == 0 {
+		return nil
+	}
+	s, tables, err := t.startWithTables(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if tables == nil && len(t.checks()) > 0 {
+		return errors.New("checks need a real PostgreSQL or MySQL server, and the service uses none")
+	}
+	for _, query := range t.checks() {
+		if check, ok := errors.AsType[*outside.CheckError](outside.NoRows(query)(s.World)); ok && check.Err != nil {
+			return check
+		}
+	}
+	var known web.Responses
+	for i, e := range t.scenario.Entries[:min(len(t.script), len(t.scenario.Entries))] {
+		r, value := &t.script[i], 10_000+i // the script starts with the entries, and adds their credentials
+		response, err := s.Ask(known.Fill(r.With(value)))
+		if err := cmp.Or(err, s.Wait(t.requestPace())); err != nil || s.crash != nil {
+			t.crash = cmp.Or(t.crash, s.crash)
+			return err
+		}
+		if e.Status != 0 && response.Status != e.Status {
+			return fmt.Errorf("%s:%d: want status %d, got %s", t.scenarioPath(), e.Line, e.Status, formatResponse(response))
+		}
+		known.Record(r, value, response)
+		for line := range strings.Lines(r.Captures) {
+			if name, _, _ := strings.Cut(line, "="); known.Unresolved("$"+name) != "" {
+				return fmt.Errorf("%s:%d: cannot capture %s from the response: %s", t.scenarioPath(), e.Line, name, formatResponse(response))
+			}
+		}
+	}
+	return nil
+}
+
+// writeDraft implements "try init".
+func (t *serviceCommand) writeDraft() error {
+	secrets := &generatedTestSecrets{set: t.secrets, noFilters: true}
+	text := scenario.Draft(t.script, t.rejected, t.checkFlags, secrets.replaceSecretsWithEnvRefs)
+	if err := output.CreateFile(t.scenarioPath(), text, t.secrets); err != nil {
+		return err
+	}
+	t.printLine("wrote", "%s, with %s; %d rejected by the service are commented out", t.scenarioPath(), words.Counted(len(t.script), "request"), len(t.rejected))
+	for _, v := range secrets.used {
+		t.printLine("", "set HURL_%s to the secret from %s", v.Variable, v.Origin)
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+// Package stepper runs a service in a simulation without faults, in which the caller sends each request and advances
+// the time.
+package stepper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// ErrInterrupted is returned once the context of a Simulation is canceled.
+var ErrInterrupted = errors.New("interrupted")
+
+// A Simulation contains the programs, their servers and one client. The first node receives the requests.
+type Simulation struct {
+	*netsim.World[program.Message]
+	// OnStatements, if not nil, is called before a program receives the response of a real server.
+	OnStatements func(program.ServerResponse)
+
+	ctx      context.Context
+	client   client
+	gateways []netsim.NodeID
+	lastID   int
+}
+
+// New starts a simulation in which each message takes the given latency. The caller must close it.
+func New(ctx context.Context, machines []lab.Machines[program.Message], seed netsim.Seed, latency netsim.Time) (s *Simulation, err error) {
+	const long = 1000 * 3600 * netsim.Second
+	var names []string
+	var boots []func(netsim.Boot[program.Message]) netsim.Node[program.Message]
+	for _, m := range machines {
+		for i := range m.Count {
+			names, boots = append(names, fmt.Sprint(m.Prefix, i+1)), append(boots, m.Boot)
+		}
+	}
+	s = &Simulation{ctx: ctx, client: client{responses: map[int]program.Message{}}}
+	s.World, err = netsim.New(netsim.Config[program.Message]{
+		Seed: seed, Names: append(names, "scout"), ChaosEnd: long, End: 2 * long,
+		Network: netsim.Network{Latency: netsim.Range{Min: latency, Max: latency}},
+		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}},
+		Boot: func(b netsim.Boot[program.Message]) netsim.Node[program.Message] {
+			if int(b.ID) == len(names) {
+				return &s.client
+			}
+			n := boots[b.ID](b)
+			if g, ok := n.(*program.Gateway); ok {
+				s.gateways = append(s.gateways, b.ID)
+				g.Observe(func(r program.ServerResponse) {
+					if s.OnStatements != nil {
+						s.OnStatements(r)
+					}
+				})
+			}
+			return n
+		},
+	})
+	return s, err
+}
+
+// Service returns the node that receives the requests.
+func (s *Simulation) Service() *program.Node { return s.Node(0).(*program.Node) }
+
+// Send queues a request, and returns its ID.
+func (s *Simulation) Send(m program.Message) int {
+	s.lastID++
+	m.ID = s.lastID
+	s.client.requests = append(s.client.requests, m)
+	return m.ID
+}
+
+// Response returns the response to a request. Its status is 0 if it has not arrived.
+func (s *Simulation) Response(id int) program.Message { return s.client.responses[id] }
+
+// RoundTrip sends a request and waits for the response. Its status is 0 after the timeout.
+func (s *Simulation) RoundTrip(m program.Message, timeout netsim.Time) (program.Message, error) {
+	id := s.Send(m)
+	defer delete(s.client.responses, id)
+	err := s.WaitFor(timeout, func() bool { return s.Response(id).Status != 0 })
+	return s.Response(id), err
+}
+
+// Release delivers a response that OnStatements has held.
+func (s *Simulation) Release(r program.ServerResponse) {
+	r.Release()
+	s.client.wake = s.gateways
+}
+
+// Wait advances the simulation by d.
+func (s *Simulation) Wait(d netsim.Time) error { return s.WaitFor(d, func() bool { return false }) }
+
+// WaitFor advances the simulation until done returns true, but for no longer than limit.
+func (s *Simulation) WaitFor(limit netsim.Time, done func() bool) error {
+	for end := s.Now() + limit; !done() && s.Now() < end && s.Step(); {
+		if s.ctx.Err() != nil {
+			return ErrInterrupted
+		}
+	}
+	if stopped, ok := errors.AsType[*netsim.Violation](s.Violation()); ok {
+		return stopped.Err
+	}
+	return nil
+}
+
+// client is a netsim.Node that sends its queued messages every millisecond.
+type client struct {
+	requests  []program.Message
+	wake      []netsim.NodeID // gateways that have a released response to send
+	responses map[int]program.Message
+}
+
+func (c *client) Start(now netsim.Clock, out *netsim.Outbox[program.Message]) { c.Wake(now, out) }
+
+func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
+	for _, m := range c.requests {
+		out.Send(0, m, 0)
+	}
+	for _, id := range c.wake {
+		out.Send(id, program.Message{}, 0)
+	}
+	c.requests, c.wake = nil, nil
+	out.WakeAt(now.Mono + netsim.Millisecond)
+}
+
+func (c *client) Receive(now netsim.Clock, _ netsim.NodeID, m program.Message, out *netsim.Outbox[program.Message]) {
+	c.responses[m.ID] = m
+	out.WakeAt(now.Mono + netsim.Millisecond)
+}
