@@ -51,9 +51,12 @@ func (t *serviceCommand) measureCoverage() (why string) {
 		}
 	}
 	raced, readable, named := t.writeRouteNames(t.raced), t.writeRouteNames(t.readableWrites()), t.writeRouteNames(t.named)
+	wasRead := slices.ContainsFunc(t.report.Tried, func(r faultResult) bool { // a crash ends a run before its reads are counted
+		return r.ReadBack > 0 || r.Failure != nil && r.Failure != t.crash && r.Faults != racesGroup
+	})
 	chosen := len(t.named) > 0 && !t.scenario.Discover
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		c := routeCoverage{Route: name, Races: slices.Contains(raced, name), ReadBack: t.report.ReadBack > 0 && slices.Contains(readable, name)}
+		c := routeCoverage{Route: name, Races: slices.Contains(raced, name), ReadBack: wasRead && slices.Contains(readable, name)}
 		switch {
 		case c.Races || c.ReadBack:
 			t.report.CheckedRoutes++

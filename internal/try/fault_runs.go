@@ -168,6 +168,9 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	for _, s := range result.Story {
 		f.Story = append(f.Story, traceEvent{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
 	}
+	if f.Rule == program.CrashRule { // the details already have the last output
+		f.Conditions = nil
+	}
 	f.Details = cmp.Or(f.Details, f.knownDataLossCause())
 	f.Reproduce = t.reproCommand(system.Name(), r.Seed)
 	if keepsNothing {

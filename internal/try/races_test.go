@@ -61,9 +61,9 @@ func TestVariantsOfTopUp(t *testing.T) {
 	contains(t, out, "concurrent requests      holds", "broken connections       check failed")
 }
 
-// TestAllRaces checks that try finds each race of the shop without help, and none once they are fixed.
-func TestAllRaces(t *testing.T) {
-	skipUnless(t, "NETSIM_RACES", "NETSIM_RACES=1 make test-with WHAT=servers")
+// TestVariantsOfShop checks that try finds each race of the shop without help, and none once they are fixed.
+func TestVariantsOfShop(t *testing.T) {
+	skipUnless(t, "NETSIM_RACES", "make test-with WHAT=servers NETSIM_RACES=1")
 	t.Chdir("testdata/shop")
 	var report serviceReport
 	_, out, _ := try(t, "--json", "--for", "1h", "--faults", "races", ".")
@@ -85,6 +85,7 @@ func TestCrashes(t *testing.T) {
 	for path, want := range map[string][]string{
 		"/handler":   {"an HTTP handler of s1 panicked", "actions/main.go:"},
 		"/goroutine": {"s1 crashed with panic: planted", "actions/main.go:"},
+		"/later":     {"s1 exited unexpectedly with status 1", " sends to s1"},
 		"/exit":      {"s1 exited unexpectedly with status 0"},
 	} {
 		contains(t, tryExpecting(t, exitViolated, "--faults", "none", "-r", "POST /crash"+path, "./testdata/actions"), want...)

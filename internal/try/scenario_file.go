@@ -104,7 +104,7 @@ func (t *serviceCommand) writeDraft() error {
 	if err := output.CreateFile(t.scenarioPath(), text, t.secrets); err != nil {
 		return err
 	}
-	t.printLine("wrote", "%s, with %s; %d rejected by the service are commented out", t.scenarioPath(), words.Counted(len(t.script), "request"), len(t.rejected))
+	t.printLine("wrote", "%s, with %s; the %d that the service rejected are comments", t.scenarioPath(), words.Counted(len(t.script), "request"), len(t.rejected))
 	for _, v := range secrets.used {
 		t.printLine("", "set HURL_%s to the secret from %s", v.Variable, v.Origin)
 	}

@@ -89,7 +89,7 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 	as := s.newResponseName(r.Path)
 	for _, path := range s.writePaths(r) {
 		for _, d := range s.draftsForRoute(r, path) {
-			if d.base.As = as; ok && d.style == existingValues {
+			if d.base.As = as; ok && d.style >= existingValues {
 				continue
 			}
 			request, value, resp := s.sendDraft(d, 0)

@@ -18,12 +18,13 @@ const (
 )
 
 var (
-	passwordName   = regexp.MustCompile(`pass(word|wd|phrase)|^pass$|^pwd$`)
-	referenceName  = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
-	keyName        = regexp.MustCompile(`^(key|name|id|slug|path)$`)
-	timeName       = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
-	permissiveName = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible|available|oncall`) // true allows more actions or shows more data
-	loginName      = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
+	passwordName    = regexp.MustCompile(`pass(word|wd|phrase)|^pass$|^pwd$`)
+	referenceName   = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
+	keyName         = regexp.MustCompile(`^(key|name|id|slug|path)$`)
+	timeName        = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
+	permissiveName  = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible|available|oncall`) // true allows more actions or shows more data
+	smallNumberName = regexp.MustCompile(`rating|priority|status|quantity|qty`)
+	loginName       = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
 )
 
 func isPassword(name string) bool { return passwordName.MatchString(normalizeName(name)) }
@@ -63,7 +64,7 @@ func (s *surveyor) candidateValues(f routes.Field, style bodyStyle) []string {
 		all = append(all[:min(3, len(all))], "$value")
 	case party != "":
 		all = []string{party}
-	case style == existingValues && !isReference(f.Name) && existing != "":
+	case style >= existingValues && !isReference(f.Name) && existing != "":
 		all = []string{existing}
 	case isReference(f.Name):
 		all = slices.DeleteFunc([]string{s.idPlaceholderFor(f.Name), constantUUID, defaultParameterValue}, func(id string) bool { return id == "" || number && id == constantUUID })
@@ -90,6 +91,8 @@ func candidateNumbers(f routes.Field, style bodyStyle) []string {
 	switch {
 	case style == numericValueFields && f.Max == 0:
 		return []string{"$number", "10"}
+	case style == smallestAmounts:
+		usual = 1
 	case strings.Contains(name, "year"):
 		usual = 2020
 	case strings.Contains(name, "phone") || strings.Contains(name, "contact") || strings.Contains(name, "mobile"):
@@ -98,7 +101,7 @@ func candidateNumbers(f routes.Field, style bodyStyle) []string {
 		usual = 30
 	case strings.Contains(name, "expir") || strings.Contains(name, "ttl"):
 		usual = 3600
-	case strings.Contains(name, "rating") || strings.Contains(name, "priority") || strings.Contains(name, "status") || strings.Contains(name, "quantity"):
+	case smallNumberName.MatchString(name):
 		usual = 1
 	}
 	if usual = max(usual, f.Min); f.Max > 0 {

@@ -22,6 +22,7 @@ const (
 	fixedKeyFields                      // every field, with a fixed key that a read can use in its path
 	numericValueFields                  // every field, with the unique value in the numeric ones
 	existingValues                      // every field, with the values of existing rows, such as a coupon code
+	smallestAmounts                     // like existingValues, with numbers that fit any stock or balance
 )
 
 // requestDraft is a generated request whose field values can still be changed if the service rejects it.
@@ -50,7 +51,7 @@ func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestD
 			all = append(all, d)
 		}
 	}
-	for _, style := range []bodyStyle{allFields, existingValues, minimalFields, fixedKeyFields, numericValueFields} {
+	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields, numericValueFields} {
 		d := &requestDraft{base: base, style: style, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
 		for _, query := range s.draftFields(r.Query, style, false) {
 			if query.query = true; len(r.Fields) == 0 || style == fixedKeyFields {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -24,6 +25,7 @@ type group struct {
 	serial        []*outcome // starts with the orders that explore interleaves
 	pending       []schedule // serial schedules that are run only if an outcome needs an explanation
 	volatile      volatileFields
+	longest       netsim.Time // the duration of the slowest of the initial serial orders
 }
 
 func (s *search) newGroup(setup, racing []call, symmetric bool) *group {
@@ -40,6 +42,7 @@ func (s *search) newGroup(setup, racing []call, symmetric bool) *group {
 	for i, order := range orders {
 		if i == 0 || !symmetric && len(order) == len(racing) {
 			g.serial = append(g.serial, g.run(schedule{order: order}))
+			g.longest = max(g.longest, g.serial[i].duration)
 		} else {
 			g.pending = append(g.pending, schedule{order: order})
 		}

@@ -151,7 +151,7 @@ func (g *group) run(plan schedule) *outcome {
 	}
 	begin, blockedAfter := r.sim.Now(), responseTimeout
 	if plan.pauses != nil {
-		blockedAfter = g.serial[0].duration + 20*netsim.Millisecond
+		blockedAfter = g.longest + 20*netsim.Millisecond
 	}
 	r.race(o, blockedAfter)
 	o.duration = r.sim.Now() - begin

@@ -176,12 +176,15 @@ func TestOwnName(t *testing.T) {
 	must(0, server.Load(t.Context(), accounts))
 	s := must(server.OpenSession(1))
 	defer s.Close()
+	s.(*runSession).RecordStatements()
 	c := connected(MySQL, s)
 	wantIn(t, c.replyText("select database()"), visibleDatabaseName)
 	prepared, _ := c.send(encodeMySQLPacket(0, append([]byte{comPrepare}, "select table_name from information_schema.tables where table_schema = ?"...)))
 	const text = 0xfe // the type of the parameter
 	r, _ := c.send(encodeMySQLPacket(0, slices.Concat([]byte{comExecute}, prepared.Data[5:9], []byte{0, 1, 0, 0, 0, 0, 1, text, 0, byte(len(visibleDatabaseName))}, []byte(visibleDatabaseName))))
 	wantIn(t, string(r.Data), "accounts")
+	wantIn(t, fmt.Sprint(r.Statements), "? [sequitur_")
+	wantIn(t, fmt.Sprint(r.Statements), "] table_name=accounts")
 }
 
 func TestRedis(t *testing.T) {

@@ -15,6 +15,12 @@ func main() {
 	}
 	var mutex sync.Mutex
 	kept := map[string]string{}
+	calls := 0
+	http.HandleFunc("POST /crash/later", func(http.ResponseWriter, *http.Request) {
+		if calls++; calls == 20 {
+			os.Exit(1)
+		}
+	})
 	http.HandleFunc("POST /crash/handler", func(http.ResponseWriter, *http.Request) { panic("planted") })
 	http.HandleFunc("POST /crash/goroutine", func(http.ResponseWriter, *http.Request) { go func() { panic("planted") }() })
 	http.HandleFunc("POST /crash/exit", func(http.ResponseWriter, *http.Request) { os.Exit(0) })
