@@ -199,7 +199,7 @@ func TestUsageErrors(t *testing.T) {
 	for _, test := range []struct{ args, want string }{
 		{"", "no package specified; did you mean: try ."},
 		{"../../docs", "../../docs is not a main package; did you mean: try ."},
-		{"--faults rain .", `--faults: unknown kind "rain"; the kinds are none, connections`},
+		{"--faults rain .", `--faults: unknown kind "rain"; the kinds are races, none, connections`},
 		{"--machines 0 .", "1 to 9"},
 		{"--with back .", `want a name, a package`},
 		{"--with=s_. .", `want a name, a package`},

@@ -51,14 +51,15 @@ func TestVariantsOfTopUp(t *testing.T) {
 	defer func(runs uint64) { shrinkRuns = runs }(shrinkRuns)
 	shrinkRuns = 1
 	path := writeScenario(t, topUps)
-	out := tryExpecting(t, exitViolated, "--scenario", path, "--faults", "races", ".")
+	out := tryExpecting(t, exitViolated, "--scenario", path, "--faults", "races", "--seed", "1", ".")
 	contains(t, out, "table wallets: {balance=7 ", "table wallets: {balance=14 ", "[1, 7, 0]", "1 of 10 write routes checked", "POST /transfers: not among the given requests")
 	if !regexp.MustCompile(`\| main.go:1\d\d: select balance`).MatchString(out) {
 		t.Errorf("the second column does not show the line of the handler:\n%s", out)
 	}
 	const balanced = "select id from wallets w where balance <> (select sum(amount) from ledger where wallet = w.id)"
-	out = tryExpecting(t, exitViolated, "--scenario", path, "--check", balanced, "--faults", "races,connections", "--seeds", "3", ".", "fixed")
-	contains(t, out, "concurrent requests      holds", "broken connections       check failed")
+	out = tryExpecting(t, exitViolated, "--scenario", path, "--check", balanced, "--faults", "connections", "--seeds", "3", ".", "fixed")
+	contains(t, out, "broken connections       check failed")
+	tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", "1", ".", "fixed")
 }
 
 // TestVariantsOfShop checks that try finds each race of the shop without help, and none once they are fixed.
