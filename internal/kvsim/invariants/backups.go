@@ -131,7 +131,16 @@ func (r *run) restoredRecords(server int) (steps [][]core.Record) {
 		}
 		steps = append(steps, []core.Record{core.ImportRecord(uint64(i)+1, &saved)})
 	}
+	if r.restoresSnapshot() {
+		end = core.EndOfSnapshotImportRecords
+	}
 	return append(steps, end(uint64(to-from)))
+}
+
+// restoresSnapshot reports whether the backups are parts of a snapshot. Runs that lose a disk use backups of single
+// nodes instead, because the cluster would wait for an operator to restore the lost part again.
+func (r *run) restoresSnapshot() bool {
+	return r.scenario.RestoresSnapshot && !hasFault(r.impact.schedule, destructiveFaults...)
 }
 
 // initialDisks returns the initial contents of the nodes' disks.

@@ -146,6 +146,9 @@ var modifiers = []Modifier{
 		s.ExtraFaults = append(s.ExtraFaults, targetedFaults)
 	}},
 	{"few-faults", "half of the seeds have no faults and the others at most two, so few exemptions apply", false, 3, func(s *Scenario) { s.FewFaults = true }},
+	{"snapshot", "if no disks are lost, the cluster starts from a snapshot, and serves no keys until it has imported it", false, 1, func(s *Scenario) {
+		s.Restores, s.RestoresSnapshot = ratio(1, 3), true
+	}},
 }
 
 // Shorthands for the scenario tables.

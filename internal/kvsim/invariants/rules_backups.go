@@ -73,6 +73,25 @@ var _ = backupsRules.define(rule{
 	},
 })
 
+var _ = backupsRules.define(rule{
+	name: "restore.precedes_service", spec: 27, scenario: "standard+snapshot", at: atReply,
+	description: "A cluster that starts from a snapshot serves no key while an initial member has keys left to import.",
+	check: func(r *run, o *observation) error {
+		if !r.restoresSnapshot() || !r.plan[o.response.ID-1].Op.AppliesToKey() || !o.status().Succeeded() {
+			return nil
+		}
+		for i, s := range r.servers[:r.scenario.numInitialMembers()] {
+			if !r.world.Up(s.id()) || r.impact.removed.Has(s.id()) {
+				continue
+			}
+			if f := s.machine.Stats(); f.Restored < f.ToRestore {
+				return fmt.Errorf("%s serves keys, although %s has imported only %d of %d", r.names[o.server.index], r.names[i], f.Restored, f.ToRestore)
+			}
+		}
+		return nil
+	},
+})
+
 // interruptedRestores holds the servers that lost their disks before they had finished importing.
 type interruptedRestores struct{ servers netsim.NodeSet }
 

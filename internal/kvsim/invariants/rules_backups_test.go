@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 var _ = injectDuringRun("restore.starts_whole", func(r *run, o *observation) func() {
@@ -24,6 +25,13 @@ var _ = injectDuringRun("import.beats_nothing_newer", func(r *run, o *observatio
 		return nil
 	}
 	return replace(&plan.Time, 1)
+})
+
+var _ = injectDuringRun("restore.precedes_service", func(r *run, o *observation) func() {
+	if f := o.server.machine.Stats(); f.Restored == f.ToRestore || !r.plan[o.response.ID-1].Op.AppliesToKey() {
+		return nil
+	}
+	return replace(&o.response.Status, wire.StatusNotFound)
 })
 
 var _ = injectAfterRun("restore.ends", leaveImportPending)

@@ -45,6 +45,8 @@ type Scenario struct {
 	// Restores is the fraction of nodes that start with a backup to import. Unless it is zero, at least one node
 	// does.
 	Restores netsim.Ratio
+	// RestoresSnapshot makes these backups the parts of a snapshot of a whole cluster.
+	RestoresSnapshot bool
 	// VariesSettings gives each node different settings, some too low for production, and makes its IO layer reuse
 	// memory and batch messages.
 	VariesSettings bool
