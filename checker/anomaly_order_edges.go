@@ -47,7 +47,7 @@ func (x *anomalyFinder) addRealTimeEdges() {
 	}
 	x.graph.AddIntervalOrder(adya.RealTime, spans)
 	if untimed > 0 {
-		x.realTimeReason = "no anomaly was found, but times are missing for " +
+		x.realTimeReason = "no violation was found, but times are missing for " +
 			formatCount(untimed, "transaction") + "; record the start and end time of each"
 	}
 }

@@ -41,7 +41,7 @@ func (v Verdict) isExplainedBy(other Verdict) bool {
 
 func (r Report) writeLevelTable(b *strings.Builder, h History) {
 	width := len(LevelWritesFollowReads.String())
-	for _, v := range r.Verdicts {
+	for _, v := range slices.Concat(r.Verdicts, r.Skipped) {
 		width = max(width, len(v.Level.String()))
 	}
 	for _, v := range r.Verdicts {
@@ -56,6 +56,9 @@ func (r Report) writeLevelTable(b *strings.Builder, h History) {
 			status += ": " + v.Guarantee.String()
 		}
 		fmt.Fprintf(b, "%-*s  %s\n", width, v.Level, status)
+	}
+	for _, v := range r.Skipped {
+		fmt.Fprintf(b, "%-*s  skipped: %s\n", width, v.Level, v.Reason)
 	}
 	var names []string
 	for _, level := range r.Strongest() {

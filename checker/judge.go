@@ -19,9 +19,7 @@ func Judge(history History, options Options) (Report, error) {
 		return Report{}, err
 	}
 	j := levelChecker{historyCheck: c, history: history, options: options, verdicts: make(map[Level]Verdict)}
-	wanted := slices.DeleteFunc(Levels(), func(level Level) bool {
-		return len(options.Levels) > 0 && !slices.Contains(options.Levels, level)
-	})
+	wanted := options.wantedLevels()
 	// For transactions and lists, the dependency graph is faster than a linearizer, and it names the anomaly.
 	if x := c.index; x != nil && (x.next != nil || x.lists) && slices.Contains(wanted, StrictSerializable) {
 		j.decide(StrictSerializable)
@@ -33,6 +31,8 @@ func Judge(history History, options Options) (Report, error) {
 	for _, level := range wanted {
 		if v := j.conclude(level); v.Status != Undecided || len(options.Levels) > 0 || j.canProve(level) {
 			report.Verdicts = append(report.Verdicts, v)
+		} else {
+			report.Skipped = append(report.Skipped, v)
 		}
 	}
 	report.Anomalies = j.collectAnomalies()

@@ -2,8 +2,8 @@ package checker
 
 import "slices"
 
-// Options configures Judge. The zero value checks all levels. The report then omits a real-time level that is undecided
-// because the history has no times or Linearizer is nil.
+// Options configures Judge. The zero value checks all levels. Those that the input does not allow to decide are then
+// in Report.Skipped.
 type Options struct {
 	Levels []Level
 	Limits Limits
@@ -15,10 +15,19 @@ type Options struct {
 	_ struct{}
 }
 
+// wantedLevels returns the levels to check, in the order of Levels.
+func (o Options) wantedLevels() []Level {
+	return slices.DeleteFunc(Levels(), func(l Level) bool { return len(o.Levels) > 0 && !slices.Contains(o.Levels, l) })
+}
+
 // Report is the result of Judge.
 type Report struct {
 	Verdicts  []Verdict // one for each level, in the order of Levels
 	Anomalies []Anomaly // the clearest of each kind, also those that the levels allow
+
+	// Skipped has the undecided verdicts on levels that Options.Levels did not name, and that need missing times, a
+	// Linearizer, or operations that a Stream has evicted. Status ignores them.
+	Skipped []Verdict
 
 	_ struct{}
 }

@@ -320,7 +320,7 @@ func (s *Stream) outOfMemoryReason(op *Operation) string {
 // buildReport assembles the verdicts of a stream that has evicted operations.
 func (s *Stream) buildReport(found *streamViolation) Report {
 	var report Report
-	for _, level := range s.levelsToReport() {
+	for _, level := range s.options.wantedLevels() {
 		v := newHoldsVerdict()
 		switch {
 		case found != nil:
@@ -331,27 +331,13 @@ func (s *Stream) buildReport(found *streamViolation) Report {
 		case s.proofFailure != "":
 			v = undecidedVerdict(s.proofFailure)
 		}
-		v.Level = level
-		report.Verdicts = append(report.Verdicts, v)
+		if v.Level = level; v.Status != Undecided || len(s.options.Levels) > 0 || CausalConvergence.Implies(level) {
+			report.Verdicts = append(report.Verdicts, v)
+		} else {
+			report.Skipped = append(report.Skipped, v)
+		}
 	}
 	return report
-}
-
-// levelsToReport returns the levels to report for a stream that has evicted operations.
-func (s *Stream) levelsToReport() []Level {
-	return slices.DeleteFunc(Levels(), func(level Level) bool {
-		switch {
-		case len(s.options.Levels) > 0:
-			return !slices.Contains(s.options.Levels, level)
-		case level == ReadUncommitted:
-			return true
-		case level == ReadCommitted || level == ReadAtomic:
-			return s.transactions == 0
-		case level == Causal:
-			return s.transactions != 0
-		}
-		return !CausalConvergence.Implies(level)
-	})
 }
 
 // streamOperationLocation identifies an operation of a stream for a message: by its line in the input file if that is

@@ -15,6 +15,7 @@
 //	detect.go           format detection
 //	directory.go        histories that are directories
 //	parser_output.go    the parsers' output: operations, names and warnings
+//	times.go            times and their units
 //	alloc_linux.go      allocating a long history; alloc_other.go
 //	truncated.go        reading a truncated history
 //	write.go            Write, and its validation

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/checker"
 )
@@ -99,13 +100,24 @@ func (j *jepsenConverter) eventTime(e *jepsenEvent, session int) (now int64, tim
 	case j.byOrder:
 		now, timed = j.events, true
 	case !e.time.isNil():
+		text := string(canonicalNumber(e.time.canonicalText())) // Clojure prints large fractions with an exponent
+		if err := j.out.detectSeconds(text, j.convertPendingFromSeconds); err != nil {
+			return 0, false, err
+		}
 		timed = true
-		if now, err = j.out.parseTime(e.time.timeText()); err != nil {
+		if now, err = j.out.parseTime(text); err != nil {
 			return 0, false, err
 		}
 	}
 	j.latest = max(j.latest, now)
 	return now, timed, nil
+}
+
+func (j *jepsenConverter) convertPendingFromSeconds() {
+	j.latest *= int64(time.Second)
+	for _, r := range j.pending {
+		r.time *= int64(time.Second)
+	}
 }
 
 // completeInvocation matches the completion e with the pending invocation of its session, and emits their operations.

@@ -65,8 +65,8 @@ func (p *jepsenEventParser) readEvent() error {
 type jepsenLogParser struct {
 	in *inputBuffer
 	*jepsenConverter
-	logged bool // the first event had a logger prefix, so events without one are quotations in a report
-	table  bool // it had none
+	logged bool // all events so far had a logger prefix, so those in a report are quotations
+	table  bool // some event had none
 	prose  bool // an error or a report has begun, and may continue on the next line
 
 	rest    inputBuffer // of the line
@@ -93,12 +93,16 @@ func parseJepsenLogLine(line []byte) (l jepsenLogLine, ok bool) {
 		l.process, l.logged = field, start > 0 && !isDigits(bytes.TrimSpace(line[:start]))
 		l.kind, l.rest = cutField(rest)
 		l.f, l.rest = cutField(l.rest)
-		if kind := (parsedValue{shape: keyword, text: l.kind}); len(l.f) > 1 && l.f[0] == ':' &&
-			(kind.isWord(":invoke") || kind.isWord(":ok") || kind.isWord(":fail") || kind.isWord(":info")) {
+		if len(l.f) > 1 && l.f[0] == ':' && isEventType(l.kind) {
 			return l, !l.logged || bytes.Contains(line[:start], []byte("jepsen"))
 		}
 	}
 	return l, false
+}
+
+func isEventType(field []byte) bool {
+	kind := parsedValue{shape: keyword, text: field}
+	return kind.isWord(":invoke") || kind.isWord(":ok") || kind.isWord(":fail") || kind.isWord(":info")
 }
 
 // cutField splits text at the first run of spaces and tabs.
@@ -133,7 +137,11 @@ func (p *jepsenLogParser) expectsEvent(line []byte) bool {
 		}
 	}
 	process, rest := cutField(line)
-	return !p.prose || isDigits(process) && (len(rest) == 0 || rest[0] == ':')
+	if isDigits(process) {
+		return !p.prose || len(rest) == 0 || rest[0] == ':'
+	}
+	kind, _ := cutField(rest)
+	return !p.prose || isEventType(kind) && !bytes.Contains(process, []byte(":"))
 }
 
 func (p *jepsenLogParser) parseNext() error {
@@ -154,7 +162,7 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 		return nil
 	case p.in.unterminated && p.out.allowTruncated:
 		return errUnterminated
-	case ok && p.logged && !l.logged:
+	case ok && p.logged && p.prose && !l.logged:
 		p.out.addCountedWarning("event", "without a logger's name ignored, as part of a report")
 		return nil
 	case !ok && !p.expectsEvent(line):
@@ -185,5 +193,8 @@ func (p *jepsenLogParser) parseLine(line []byte) error {
 	}
 	problem := bytes.TrimSpace(p.rest.rest)
 	e.unmet, p.prose = bytes.EqualFold(problem, []byte(":unmet")), len(problem) > 0
+	if e.kind.isWord("fail") && e.f.isWord("cas") && e.value.isSequence() && len(problem) == 0 {
+		p.out.addCountedWarning("failed cas operation", "without an error ignored; add :unmet if it found another value")
+	}
 	return p.addEvent(&e)
 }

@@ -72,6 +72,9 @@ func (p *jsonLinesParser) parseRecord(record *parsedValue) error {
 	if !name.isScalar() {
 		return errors.New(`the field "session" is missing; it is a string or a number`)
 	}
+	if err := p.detectSeconds(record, ops); err != nil {
+		return err
+	}
 	shared := checker.Operation{Session: p.out.sessionNumber(name.text), Outcome: checker.Acknowledged, Line: record.line}
 	if outcome := record.field("outcome"); !outcome.isNil() && !outcome.isWord("ok") {
 		if shared.Outcome = outcomeNamed(string(outcome.text)); shared.Outcome == 0 {
@@ -163,9 +166,10 @@ func (p *jsonLinesParser) parseVersions(op *checker.Operation, record *parsedVal
 		op.Kind == checker.ReadList && acknowledged && (list == nil || !list.isNil() && !list.isSequence()):
 		return errors.New(`an array in "list" is required for the "op" list and not allowed otherwise`)
 	}
-	p.numbers = p.numbers || version.isScalar() && version.shape == atom && !version.isBool()
-	if p.quotedNumbers = p.quotedNumbers || version.isQuotedInteger(); p.numbers && p.quotedNumbers {
-		p.out.warn(`some versions are numbers and some are strings of digits; in this format, 4 and "4" are the same version`)
+	p.warnAboutMixedTypes(version)
+	p.warnAboutMixedTypes(expected)
+	for i := 0; list.item(i) != nil; i++ {
+		p.warnAboutMixedTypes(list.item(i))
 	}
 	op.Version, op.Expected = p.out.versionFromValue(version), p.out.versionFromValue(expected)
 	if !content.isNil() {
@@ -173,6 +177,25 @@ func (p *jsonLinesParser) parseVersions(op *checker.Operation, record *parsedVal
 	}
 	op.List = listFromSequence(list)
 	return nil
+}
+
+func (p *jsonLinesParser) warnAboutMixedTypes(version *parsedValue) {
+	p.numbers = p.numbers || version.isScalar() && version.shape == atom && !version.isBool()
+	if p.quotedNumbers = p.quotedNumbers || version.isQuotedInteger(); p.numbers && p.quotedNumbers {
+		p.out.warn(`some versions are numbers and some are strings of digits; in this format, 4 and "4" are the same version`)
+	}
+}
+
+// detectSeconds calls parserOutput.detectSeconds for the times of a record and of its operations.
+func (p *jsonLinesParser) detectSeconds(record, ops *parsedValue) (err error) {
+	for i := 0; record != nil; i, record = i+1, ops.item(i) {
+		for _, v := range []*parsedValue{record.field("start"), record.field("end")} {
+			if v.isScalar() && slices.Contains(v.text, '.') {
+				err = cmp.Or(err, p.out.detectSeconds(string(v.text), func() {}))
+			}
+		}
+	}
+	return err
 }
 
 // parseOptionalFields fills in the optional fields, and warns about fields that are neither optional nor listed in the
@@ -192,11 +215,7 @@ func (p *jsonLinesParser) parseOptionalFields(op *checker.Operation, record *par
 			return errors.New(`"stamp" must be a string, such as "7.1"`)
 		}
 		if at := slices.IndexFunc(attributeNames, name.isWord); at >= 0 {
-			text := string(v.canonicalText())
-			if name.isWord("start") || name.isWord("end") {
-				text = v.timeText()
-			}
-			err = p.out.setOutcomeOrAttribute(op, attributeNames[at]+"="+text)
+			err = p.out.setOutcomeOrAttribute(op, attributeNames[at]+"="+string(v.canonicalText()))
 		} else if field := name.String(); len(p.unknownFields) < maxUnknownFields && !slices.Contains(p.unknownFields, field) {
 			p.unknownFields = append(p.unknownFields, field)
 			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " is not recognized here and is ignored")

@@ -3,7 +3,6 @@ package format
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -25,7 +24,7 @@ type parserOutput struct {
 	keys         map[string]string
 	transactions int
 	exact        bool
-	timeUnit     time.Duration // of times that are plain numbers; 0 until it is known
+	unit         timeUnit
 
 	allowTruncated bool
 	cut            bool // something was left out because of allowTruncated

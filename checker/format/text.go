@@ -1,12 +1,12 @@
 package format
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -163,6 +163,20 @@ func (p *textParser) parseTransactionBoundary(session int, line string) error {
 	return nil
 }
 
+// detectSeconds calls parserOutput.detectSeconds for the times among the attributes of a line.
+func (p *textParser) detectSeconds(attributes []string) (err error) {
+	for _, word := range attributes {
+		if name, text, _ := strings.Cut(word, "="); strings.EqualFold(name, "start") || strings.EqualFold(name, "end") {
+			err = cmp.Or(err, p.out.detectSeconds(text, func() {
+				for _, t := range p.open {
+					convertFromSeconds(t.ops)
+				}
+			}))
+		}
+	}
+	return err
+}
+
 // parseOperation fills in an operation from the words of its line.
 func (p *textParser) parseOperation(op *checker.Operation, row []string, line string) error {
 	needed := 4
@@ -181,6 +195,9 @@ func (p *textParser) parseOperation(op *checker.Operation, row []string, line st
 	case len(row) < needed:
 		return fmt.Errorf("the operation %.100q is missing the key or the version; "+
 			"use '-' as the version if a read found nothing", line)
+	}
+	if err := p.detectSeconds(row[needed:]); err != nil {
+		return err
 	}
 	for _, detail := range row[needed:] {
 		switch {
@@ -293,34 +310,6 @@ func (o *parserOutput) setOutcomeOrAttribute(op *checker.Operation, word string)
 		op.Outcome = outcomeNamed(word)
 	}
 	return err
-}
-
-// parseTime parses a number, a duration or an RFC 3339 time, and returns it in nanoseconds. Numbers are seconds if the
-// first one other than 0 has a decimal point, and otherwise nanoseconds.
-func (o *parserOutput) parseTime(text string) (int64, error) {
-	whole, fraction, point := strings.Cut(text, ".")
-	if n, err := strconv.ParseInt(whole, 10, 64); err == nil && (!point || isDigits(fraction)) {
-		switch {
-		case o.timeUnit == 0 && point, o.timeUnit == time.Second:
-			o.timeUnit, text = time.Second, text+"s"
-		case strings.Trim(fraction, "0") != "":
-			return 0, fmt.Errorf("the time %.100q is in seconds, but earlier times were read as nanoseconds; "+
-				"if all are seconds, write the first one with a decimal point", text)
-		default:
-			if n != 0 {
-				o.timeUnit = time.Nanosecond
-			}
-			return n, nil
-		}
-	}
-	if d, err := time.ParseDuration(text); err == nil {
-		return int64(d), nil
-	}
-	if t, err := time.Parse(time.RFC3339Nano, text); err == nil && t.Equal(time.Unix(0, t.UnixNano())) {
-		return t.UnixNano(), nil
-	}
-	return 0, fmt.Errorf("%.100q is not a valid time; write whole nanoseconds, seconds with a decimal point, "+
-		"or a time such as 1.5ms or 2026-01-31T12:00:00.5Z", text)
 }
 
 // parseStamp parses a last-writer-wins timestamp, which is written as CLOCK or as CLOCK.TIE with a tie-breaker.

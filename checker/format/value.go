@@ -24,7 +24,6 @@ const (
 // which stands for a missing value.
 type parsedValue struct {
 	shape valueKind
-	point bool // a JSON number was written with a decimal point and no exponent
 	line  int
 	text  []byte
 	items []parsedValue
@@ -71,14 +70,6 @@ func (v *parsedValue) integer() (n int64, ok bool) {
 	}
 	n, err := strconv.ParseInt(string(v.text), 10, 64)
 	return n, err == nil
-}
-
-// timeText returns the text of a time. Unlike canonicalText, it keeps 2.0 apart from 2.
-func (v *parsedValue) timeText() string {
-	if v.point && !bytes.ContainsAny(v.text, ".e") {
-		return string(v.text) + ".0"
-	}
-	return string(v.canonicalText())
 }
 
 // isQuotedInteger reports whether v is a string such as "4".

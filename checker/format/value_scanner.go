@@ -242,7 +242,6 @@ func (s *valueScanner) readUnquotedToken() error {
 	case s.json && string(text) != "true" && string(text) != "false" && !isJSONNumber(text):
 		return s.syntaxError("a JSON value")
 	case s.json:
-		v.point = bytes.IndexByte(text, '.') >= 0 && !bytes.ContainsAny(text, "eE")
 		text = canonicalNumber(text)
 	case text[0] == ':':
 		v.shape, text = keyword, text[1:]

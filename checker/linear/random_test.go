@@ -161,3 +161,32 @@ func TestImpliesAllLevels(t *testing.T) {
 		t.Errorf("only %d histories were judged", judged)
 	}
 }
+
+// TestAgreesWithStrictSerializability compares porcupine's verdicts with those of the checker's own solver, and checks
+// that the verdicts on single levels respect Level.Implies.
+func TestAgreesWithStrictSerializability(t *testing.T) {
+	agreed := make(map[checker.Status]int)
+	for seed := range histories(1000) {
+		h := smallHistory(rand.New(rand.NewPCG(uint64(seed), 7)))
+		h.Operations = slices.DeleteFunc(h.Operations, func(op checker.Operation) bool { return op.Outcome == checker.Unmet })
+		status := make(map[checker.Level]checker.Status)
+		for _, level := range checker.Levels() {
+			report, _ := checker.Judge(h, checker.Options{Levels: []checker.Level{level}}) // undecided if malformed
+			status[level] = report.Status()
+			for weaker, s := range status {
+				if status[level] == checker.Holds && s == checker.Violated && level.Implies(weaker) {
+					t.Fatalf("seed %d: %v holds, but %v is violated\n%s", seed, level, weaker, show(h))
+				}
+			}
+		}
+		got, want := status[checker.StrictSerializable], Judge(h, checker.Limits{}).Status
+		if got == want {
+			agreed[got]++
+		} else if got != checker.Undecided && want != checker.Undecided {
+			t.Fatalf("seed %d: strict serializability %v, linearizability %v\n%s", seed, got, want, show(h))
+		}
+	}
+	if t.Log(agreed); min(agreed[checker.Holds], agreed[checker.Violated]) < histories(1000)/10 {
+		t.Error("one of the verdicts is rare")
+	}
+}

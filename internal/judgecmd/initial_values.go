@@ -42,8 +42,16 @@ func (f *initialFlag) Set(text string) error {
 
 // apply rewrites a history for the checker, in which every key starts absent. It exchanges the names of two states of
 // each register, its initial value and its absence, which does not affect any verdict.
-func (f *initialFlag) apply(h checker.History) error {
-	for i := 0; f.byKey != nil && i < len(h.Operations); i++ {
+func (f *initialFlag) apply(l *loadedHistory) error {
+	if f.byKey == nil {
+		return nil
+	}
+	if spellingOfAbsence(l.format) == "" {
+		return fmt.Errorf("the format %s defines its own initial values; remove --initial", l.format)
+	}
+	h := &l.history
+	var resets []int // the swaps back to the initial value
+	for i := range h.Operations {
 		op := &h.Operations[i]
 		initial := cmp.Or(f.byKey[op.Key], f.all)
 		exchange := func(version string) string {
@@ -59,10 +67,12 @@ func (f *initialFlag) apply(h checker.History) error {
 			problem = "lists"
 		case op.Kind == checker.Read:
 			op.Version = exchange(op.Version)
-		case op.Kind == checker.Swap && op.Version == initial && op.Outcome < checker.Failed:
-			problem = "a swap back to the initial value"
+		case h.Exact && op.Version == initial && op.Outcome < checker.Failed:
+			problem = "a write of the initial version with --exact"
 		case op.Kind == checker.Swap:
-			op.Expected = exchange(op.Expected)
+			if op.Expected = exchange(op.Expected); op.Version == initial && op.Outcome < checker.Failed {
+				resets = append(resets, i)
+			}
 		case op.Kind == checker.Write && op.Version == initial:
 			op.Kind, op.Version = checker.Delete, ""
 		case op.Kind == checker.Delete && op.Version == "":
@@ -75,5 +85,31 @@ func (f *initialFlag) apply(h checker.History) error {
 				op.Line, problem, op.Key)
 		}
 	}
+	if resets != nil {
+		h.Operations = withDeletionsAfter(h.Operations, resets)
+		l.remarks = append(l.remarks, "each swap to the initial value is checked as two operations: the swap and a deletion")
+	}
 	return nil
+}
+
+// withDeletionsAfter returns ops with a deletion after each of the given swaps, in the same transaction. A swap alone
+// cannot make its key absent.
+func withDeletionsAfter(ops []checker.Operation, swaps []int) []checker.Operation {
+	used := map[int]bool{0: true}
+	for i := range ops {
+		used[ops[i].Transaction] = true
+	}
+	all, number := make([]checker.Operation, 0, len(ops)+len(swaps)), 0
+	for i, op := range ops {
+		if len(swaps) > 0 && swaps[0] == i {
+			for used[number] {
+				number++
+			}
+			op.Transaction, used[number] = cmp.Or(op.Transaction, number), true
+			all, swaps = append(all, op), swaps[1:]
+			op.Kind, op.Expected, op.Version, op.Value = checker.Delete, "", "", ""
+		}
+		all = append(all, op)
+	}
+	return all
 }

@@ -101,13 +101,24 @@ func (j *judgeCommand) checkHistory(path string) (*checkResult, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i := range r.report.Skipped {
+		v := &r.report.Skipped[i]
+		v.Reason = replaceAPINamesWithFlags(v.Reason)
+	}
 	if !j.levels.isSet() {
-		r.dropUndecidedRealTimeLevels()
+		r.skipUndecidedRealTimeLevels()
+	} else if r.partial { // --level all must not pass if a stream could check only some levels
+		r.report.Verdicts, r.report.Skipped = append(r.report.Verdicts, r.report.Skipped...), nil
+		slices.SortFunc(r.report.Verdicts, func(a, b checker.Verdict) int {
+			return slices.Index(checker.Levels(), a.Level) - slices.Index(checker.Levels(), b.Level)
+		})
 	}
 	r.markUndecidedIfNothingAcknowledged()
-	if n := len(r.report.Verdicts); j.levels.named == nil && n > 0 &&
-		r.report.Verdicts[n-1].Level == checker.StrongSessionSerializable {
-		r.remarks = append(r.remarks, "strict-serializable and linearizable are skipped: they need the times of all operations")
+	for i := range r.report.Skipped {
+		if v := &r.report.Skipped[i]; !r.partial {
+			v.Reason = "it needs the times of all operations"
+			r.remarks = append(r.remarks, "the level "+levelFlagName(v.Level)+" is skipped: "+v.Reason)
+		}
 	}
 	if j.initial.byKey == nil {
 		r.remarks = append(r.remarks, r.initialStateHint()...)
@@ -117,13 +128,17 @@ func (j *judgeCommand) checkHistory(path string) (*checkResult, error) {
 	return r, nil
 }
 
-// dropUndecidedRealTimeLevels removes the verdicts on linearizability and strict serializability if they are undecided
+// skipUndecidedRealTimeLevels sets aside the verdicts on linearizability and strict serializability if they are undecided
 // because some operations have no timestamps.
-func (r *checkResult) dropUndecidedRealTimeLevels() {
+func (r *checkResult) skipUndecidedRealTimeLevels() {
 	untimed := func(op *checker.Operation) bool { return op.Outcome == checker.Acknowledged && op.Returned == 0 }
 	r.report.Verdicts = slices.DeleteFunc(r.report.Verdicts, func(v checker.Verdict) bool {
 		realTime := v.Level == checker.StrictSerializable || v.Level == checker.Linearizable
-		return realTime && v.Status == checker.Undecided && anyOperation(r.history, untimed)
+		skip := realTime && v.Status == checker.Undecided && anyOperation(r.history, untimed)
+		if skip {
+			r.report.Skipped = append(r.report.Skipped, v)
+		}
+		return skip
 	})
 }
 
@@ -166,7 +181,7 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 		return nil, err
 	}
 	r.history.Exact = r.history.Exact || j.exact
-	if err := j.initial.apply(r.history); err != nil {
+	if err := j.initial.apply(&r.loadedHistory); err != nil {
 		return nil, err
 	}
 	if r.report, err = checker.Judge(r.history, j.checkerOptions(j.levelsForFeatures(traits))); err != nil {

@@ -110,13 +110,18 @@ func warnAboutFirstMatch(
 	return remarks
 }
 
+// spellingOfAbsence returns how a format records a read of an absent key, or "" if it has initial values instead.
+func spellingOfAbsence(f format.Format) string {
+	return map[format.Format]string{
+		format.Text: "-", format.JSONLines: "null without quotes", format.JepsenJSON: "null without quotes",
+		format.EDN: "nil", format.JepsenLog: "nil",
+	}[f]
+}
+
 // initialStateHint detects a violation caused by a read of a version that no operation wrote. That may be the key's
 // initial state, so it returns a warning that shows how to declare it.
 func (r *checkResult) initialStateHint() []string {
-	nothing, known := map[format.Format]string{
-		format.Text: "-", format.JSONLines: "null without quotes", format.JepsenJSON: "null without quotes",
-		format.EDN: "nil", format.JepsenLog: "nil",
-	}[r.format]
+	nothing := spellingOfAbsence(r.format)
 	for _, v := range r.report.Verdicts {
 		unwritten := v.Rule == checker.ThinAirRead || strings.HasPrefix(v.Story, "garbage-read") ||
 			v.Rule == checker.NotLinearizable
@@ -133,8 +138,8 @@ func (r *checkResult) initialStateHint() []string {
 		}
 		writes := func(w *checker.Operation) bool { return w.Kind.Writes() && w.Key == op.Key && w.Version == found }
 		switch {
-		case found == "" || anyOperation(r.history, writes):
-		case !known || !slices.Contains([]string{"null", "nil", "none"}, strings.ToLower(found)):
+		case nothing == "" || found == "" || anyOperation(r.history, writes):
+		case !slices.Contains([]string{"null", "nil", "none"}, strings.ToLower(found)):
 			return []string{fmt.Sprintf("no operation writes %.40q to %.40q; if that is the key's initial value, "+
 				"declare it with --initial", found, op.Key)}
 		default:
