@@ -58,12 +58,5 @@ func (l Limits) outOfMemoryVerdict() Verdict {
 
 func (l Limits) outOfStepsVerdict(search string) Verdict {
 	return undecidedVerdict(fmt.Sprintf("the search for %s takes more than %s; raise Limits.Steps or record a shorter history",
-		search, l.formatStepLimit()))
-}
-
-func (l Limits) formatStepLimit() string {
-	if l.stepLimit() == 1 {
-		return "1 step"
-	}
-	return formatInt(l.stepLimit()) + " steps"
+		search, formatCount(l.stepLimit(), "step")))
 }

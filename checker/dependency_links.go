@@ -181,11 +181,7 @@ func (l *dependencyBuilder) addReadDependency(t, i int32) {
 
 // isSourceWriteUnknown reports whether it is impossible to determine if any write created the version of a read.
 func (l *dependencyBuilder) isSourceWriteUnknown(read int32) bool {
-	if !l.readsUnknownVersion(read) {
-		return false
-	}
-	_, suspect := l.unversioned.matchingWrites(l.historyIndex, read)
-	return suspect != None
+	return l.matchUnversioned(read).Suspects != nil
 }
 
 // withoutOverwrittenWrites returns writes without those that were overwritten within their own transactions.

@@ -3,6 +3,7 @@ package checker
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -112,7 +113,7 @@ func (v Verdict) explainStandaloneOperations(b *strings.Builder, s operationForm
 // staleReadSummary returns a one-sentence description of a stale read.
 func (v Verdict) staleReadSummary(s operationFormatter) string {
 	op := s.history.Operations[v.Read]
-	read := s.formatKeyValue(op.Key, v.Stale) + s.fromNodeSuffix(v.Read)
+	read := s.formatKeyValue(op.Key, v.Stale) + s.nodeSuffix(v.Read, "from")
 	replaced := s.formatWriteAsNoun(v.Newer) + " replaced " + s.formatWriteAsNoun(v.Stale)
 	if v.Stale == None {
 		replaced = s.formatWriteAsNoun(v.Newer) + " had been written before"
@@ -127,10 +128,10 @@ func (v Verdict) staleReadSummary(s operationFormatter) string {
 		if s.history.Operations[v.Newer].Kind == Delete {
 			did = "deleted " + truncateText(op.Key)
 		}
-		return session + " " + did + s.atNodeSuffix(v.Newer) + " and later read " + read + ", although " + replaced
+		return session + " " + did + s.nodeSuffix(v.Newer, "at") + " and later read " + read + ", although " + replaced
 	case MonotonicReads:
 		first := v.Edges[len(v.Edges)-1].From
-		return session + " read " + s.formatKeyValue(op.Key, v.Newer) + s.fromNodeSuffix(first) + " and later " + read +
+		return session + " read " + s.formatKeyValue(op.Key, v.Newer) + s.nodeSuffix(first, "from") + " and later " + read +
 			", although " + replaced
 	case MonotonicWrites:
 		later := v.Edges[len(v.Edges)-2].From
@@ -250,14 +251,6 @@ func (s operationFormatter) describeWriteWithPronoun(i int) string {
 	return "wrote it"
 }
 
-// atNodeSuffix returns " at " followed by the name of the server that handled write i, or "" if that is unknown.
-func (s operationFormatter) atNodeSuffix(i int) string {
-	if node := s.history.Operations[i].Node; node != "" {
-		return " at " + escapeUnprintable(node)
-	}
-	return ""
-}
-
 // writeExplanationArrows writes one line for each edge, in aligned columns.
 func writeExplanationArrows(b *strings.Builder, arrows []explanationArrow) {
 	left, right := 0, 0
@@ -266,16 +259,6 @@ func writeExplanationArrows(b *strings.Builder, arrows []explanationArrow) {
 		right = max(right, utf8.RuneCountInString(a.to))
 	}
 	for _, a := range arrows {
-		b.WriteString("    " + strings.Repeat(" ", a.indent) + a.from)
-		writeSpaces(b, left-a.indent-utf8.RuneCountInString(a.from))
-		b.WriteString(" → " + a.to)
-		writeSpaces(b, right-utf8.RuneCountInString(a.to))
-		b.WriteString("   " + a.why + "\n")
-	}
-}
-
-func writeSpaces(b *strings.Builder, n int) {
-	for range n {
-		b.WriteByte(' ')
+		fmt.Fprintf(b, "    %-*s → %-*s   %s\n", left, strings.Repeat(" ", a.indent)+a.from, right, a.to, a.why)
 	}
 }

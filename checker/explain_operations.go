@@ -17,7 +17,7 @@ const maxShown = 32
 func formatInt(n int64) string { return strconv.FormatInt(n, 10) }
 
 // formatCount formats a count and a noun in the singular or plural, as in "1 key" or "3 keys".
-func formatCount(n int, thing string) string {
+func formatCount[N int | int64](n N, thing string) string {
 	if n == 1 {
 		return "1 " + thing
 	}
@@ -172,10 +172,7 @@ func (s operationFormatter) locationSuffix(i int) string {
 
 // locationPhrase returns the node, time and line of an operation as a phrase: " from n2 at 4.001 s".
 func (s operationFormatter) locationPhrase(i int, preposition string) string {
-	phrase := ""
-	if node := s.history.Operations[i].Node; node != "" {
-		phrase = " " + preposition + " " + escapeUnprintable(node)
-	}
+	phrase := s.nodeSuffix(i, preposition)
 	if instant := s.formatOperationTime(i); instant != "" {
 		phrase += " at " + instant
 	}
@@ -216,10 +213,10 @@ func (s operationFormatter) describeOperation(i int) string {
 	return "read " + key + "=" + content
 }
 
-// fromNodeSuffix returns " from " and the node that served a read, or "" if the node is unknown.
-func (s operationFormatter) fromNodeSuffix(i int) string {
+// nodeSuffix returns the node that served an operation, as in " from n2", or "" if the node is unknown.
+func (s operationFormatter) nodeSuffix(i int, preposition string) string {
 	if node := s.history.Operations[i].Node; node != "" {
-		return " from " + escapeUnprintable(node)
+		return " " + preposition + " " + escapeUnprintable(node)
 	}
 	return ""
 }

@@ -9,7 +9,6 @@ import (
 // transactions as T1, T2, … and then the edges between them.
 type transactionExplainer struct {
 	operationFormatter
-	level Level
 	names map[int]string // by operation: the name of its transaction
 }
 
@@ -68,9 +67,7 @@ func (v Verdict) LabeledTransactions(h History) (groups [][]int) {
 }
 
 func (v Verdict) explainTransactions(b *strings.Builder, h History) {
-	t := transactionExplainer{
-		operationFormatter: newOperationFormatter(h, nil), level: v.Level, names: make(map[int]string),
-	}
+	t := transactionExplainer{operationFormatter: newOperationFormatter(h, nil), names: make(map[int]string)}
 	mentioned, groups := v.shownOperations(), v.LabeledTransactions(h)
 	for n, group := range groups {
 		for _, member := range group {

@@ -1,5 +1,7 @@
 package checker
 
+import "cmp"
+
 // Kind is the type of an operation. The zero value is invalid.
 type Kind uint8
 
@@ -77,13 +79,7 @@ func (s Stamp) IsZero() bool { return s == Stamp{} }
 
 // Compare returns -1, 0 or 1 as s is before, equal to or after t.
 func (s Stamp) Compare(t Stamp) int {
-	switch {
-	case s.Clock < t.Clock, s.Clock == t.Clock && s.Tie < t.Tie:
-		return -1
-	case s == t:
-		return 0
-	}
-	return 1
+	return cmp.Or(cmp.Compare(s.Clock, t.Clock), cmp.Compare(s.Tie, t.Tie))
 }
 
 // Operation is one request of a session, together with its result. The zero value is invalid.
@@ -154,10 +150,7 @@ type History struct {
 
 // formatOperationCount formats the number of operations.
 func (h History) formatOperationCount() string {
-	if h.Omitted > 0 {
-		return formatInt(int64(len(h.Operations))+h.Omitted) + " operations"
-	}
-	return formatCount(len(h.Operations), "operation")
+	return formatCount(int64(len(h.Operations))+h.Omitted, "operation")
 }
 
 // SessionName returns the display name of a session: its entry in Sessions if it has one, or else a generated name,

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/checker/internal/unversioned"
 )
 
 // ErrMalformed is wrapped by every error about a history or final state that cannot be checked because it was
@@ -48,8 +51,8 @@ type historyIndex struct {
 	keys        map[string]int32
 	sessions    int // one more than the greatest number
 	versions    versionTable
-	unversioned unversionedWrites
-	tokens      map[string]int32 // the origin of each
+	unversioned map[int32]*unversioned.Table // by key; empty if the history is Exact
+	tokens      map[string]int32             // the origin of each
 	reads       int
 	lists       bool // some key is a list
 	uncertain   bool // some write has an unknown outcome
@@ -87,7 +90,7 @@ func newHistoryIndex(history History) (*historyIndex, error) {
 		}
 	}
 	x.sessions, x.tokens = len(ends), history.tokenOrigins()
-	x.unversioned.collectReads(x)
+	x.collectReadsOfUnknownVersions()
 	return x, nil
 }
 
@@ -117,10 +120,7 @@ func (x *historyIndex) malformedError(operation int, format string, arguments ..
 // operationLocation identifies an operation for a message: by its line in the input file if that is known, or else by
 // its index.
 func (x *historyIndex) operationLocation(operation int) string {
-	if line := x.history.Operations[operation].Line; line > 0 {
-		return "line " + formatInt(int64(line))
-	}
-	return "operation " + formatInt(int64(operation))
+	return locationOf(&x.history.Operations[operation], int64(operation))
 }
 
 // sessionLatestOperations holds the latest operation and the latest acknowledged transaction of a session while the
@@ -258,13 +258,7 @@ func (x *historyIndex) isAcknowledged(transaction int32) bool {
 }
 
 // filledWithNone returns a slice of n elements, all None.
-func filledWithNone(n int) []int32 {
-	numbers := make([]int32, n)
-	for i := range numbers {
-		numbers[i] = None
-	}
-	return numbers
-}
+func filledWithNone(n int) []int32 { return slices.Repeat([]int32{None}, n) }
 
 // identityPermutation returns 0, 1, … up to n-1.
 func identityPermutation(n int) []int32 {

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"io"
 	"strconv"
 	"strings"
@@ -14,11 +15,7 @@ func (l LostWritesResult) Explain(w io.Writer, h History) error {
 	case Holds:
 		b.WriteString("no write was lost\n")
 	case Undecided:
-		reason := l.Reason
-		if reason == "" {
-			reason = "nothing was checked"
-		}
-		b.WriteString("whether a write was lost is undecided: " + reason + "\n")
+		b.WriteString("whether a write was lost is undecided: " + cmp.Or(l.Reason, "nothing was checked") + "\n")
 	case Violated:
 		b.WriteString("the final state contradicts the writes: " + formatCount(len(l.Losses), "key") + "\n\n")
 		for i, loss := range l.Losses {
@@ -34,13 +31,7 @@ func (l LostWritesResult) Explain(w io.Writer, h History) error {
 }
 
 func (l Loss) explain(b *strings.Builder, h History) {
-	var mentioned []int
-	for _, i := range []int{l.Kept, l.Lost} {
-		if i != None {
-			mentioned = append(mentioned, i)
-		}
-	}
-	s := newOperationFormatter(h, mentioned)
+	s := newOperationFormatter(h, sortedUniqueOperations([]int{l.Kept, l.Lost}))
 	left := "nothing"
 	if l.Final.Version != "" {
 		left = "version " + truncateText(l.Final.Version)

@@ -97,7 +97,7 @@ func (s *Stream) add(op *Operation) error {
 	if c := s.sessions[op.Session]; c.isInLatestTransaction(op) && c.sealed {
 		s.seen, s.found, s.orphan, s.proofFailure = nil, nil, nil, ""
 		s.stopChecking(s.evictedTooLongAgoReason("the transaction of " +
-			streamOperationLocation(op, s.total) + " began"))
+			locationOf(op, s.total) + " began"))
 	}
 	if !s.stopped {
 		s.appendOperation(op, s.total)
@@ -123,7 +123,7 @@ func (s *Stream) validate(op *Operation) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w: %s: %s", ErrMalformed, streamOperationLocation(op, s.total), problem)
+	return fmt.Errorf("%w: %s: %s", ErrMalformed, locationOf(op, s.total), problem)
 }
 
 // SetSessionName sets the name that explanations use for a session.
@@ -239,7 +239,7 @@ func (s *Stream) evictToMakeRoom(op *Operation) (err error) {
 	if reason == "" {
 		reason = s.outOfMemoryReason(op)
 	}
-	switch here := streamOperationLocation(op, s.total); {
+	switch here := locationOf(op, s.total); {
 	case s.found != nil && s.Exact:
 		s.stopChecking("the check stopped at a violation before " + here + ", which a later write retracted; " +
 			s.raiseLimitHint())
@@ -290,7 +290,7 @@ func (s *Stream) retractResultsInvalidatedBy(op *Operation) {
 		}
 		if s.assumedAbsent[name] && s.proofFailure == "" {
 			s.proofFailure = s.evictedTooLongAgoReason("an operation that depends on " +
-				streamOperationLocation(op, s.total) +
+				locationOf(op, s.total) +
 				" arrived")
 		}
 	}
@@ -313,7 +313,7 @@ func (s *Stream) outOfMemoryReason(op *Operation) string {
 	if s.isHalfFilledByStrings() || int64(op.totalStringBytes()) > s.room/8 {
 		what = "the large values"
 	}
-	return "at " + streamOperationLocation(op, s.total) + " " + what + " exceed the stream's memory; " +
+	return "at " + locationOf(op, s.total) + " " + what + " exceed the stream's memory; " +
 		s.raiseLimitHint()
 }
 
@@ -340,9 +340,9 @@ func (s *Stream) buildReport(found *streamViolation) Report {
 	return report
 }
 
-// streamOperationLocation identifies an operation of a stream for a message: by its line in the input file if that is
-// known, or else by its position in the stream.
-func streamOperationLocation(op *Operation, ordinal int64) string {
+// locationOf identifies an operation for a message: by its line in the input file if that is
+// known, or else by its position in the history or stream.
+func locationOf(op *Operation, ordinal int64) string {
 	if op.Line > 0 {
 		return "line " + formatInt(int64(op.Line))
 	}

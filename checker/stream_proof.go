@@ -379,6 +379,6 @@ func (p *consistencyProofRound) bindUnknownVersionToWrite(read int32, version ui
 		return true
 	}
 	write := s.metadata[read].source // negative if the write is in the read's own transaction
-	return agrees(version, dependencyHash(hashOfValue, "", p.unversioned.valueOfRead(p.historyIndex, read).text)) &&
+	return agrees(version, dependencyHash(hashOfValue, "", p.matchUnversioned(read).Value)) &&
 		(write < 0 || agrees(dependencyHash(hashOfOrdinal, "", formatInt(s.metadata[write].ordinal)), version))
 }

@@ -171,7 +171,7 @@ func (w *operationWindow) clearEchoedTokens() {
 
 // operationLocation returns the line number or arrival number of retained operation i, for messages.
 func (w *operationWindow) operationLocation(i int32) string {
-	return streamOperationLocation(&w.operations[i], w.metadata[i].ordinal)
+	return locationOf(&w.operations[i], w.metadata[i].ordinal)
 }
 
 // historyOf returns a History of the given window operations, with the names of their sessions.

@@ -10,12 +10,6 @@ type versionTable struct {
 	deletions  map[int32][]int32 // by key: None for the initial state, and then all deletions
 }
 
-// keyVersionOrValue is a version or a value of a key.
-type keyVersionOrValue struct {
-	key  int32
-	text string
-}
-
 func newVersionTable(operations int) versionTable {
 	return versionTable{table: make([]uint64, operations+operations/4+1)}
 }
@@ -85,7 +79,7 @@ func (v *versionTable) addWrite(x *historyIndex, write int32) error {
 	}
 	if op.Version == "" {
 		if op.Kind != Delete && !exact {
-			x.unversioned.add(write, key, op.Value)
+			x.unversioned = setInMap(x.unversioned, key, x.unversioned[key].WithWrite(write, op.Value))
 		}
 		return nil
 	}
@@ -118,7 +112,7 @@ func (v *versionTable) matchingWrites(x *historyIndex, read int32) (first int32,
 	if first = v.firstWriteOf(x, key, op.readVersion()); first != None {
 		return first, v.duplicates[first], true
 	}
-	if all, _ = x.unversioned.matchingWrites(x, read); all != nil {
+	if all = x.matchUnversioned(read).Writes; all != nil {
 		return all[0], all, true
 	}
 	return None, nil, false
@@ -131,11 +125,8 @@ func (v *versionTable) writeMatchesRead(x *historyIndex, write, read int32) bool
 	case r.readVersion() == "":
 		return w.Kind == Delete && !x.history.Exact
 	case w.Version == "":
-		if w.Kind == Delete || !x.readsUnknownVersion(read) {
-			return false
-		}
-		all, _ := x.unversioned.matchingWrites(x, read)
-		return all != nil && x.history.Operations[all[0]].Value == w.Value
+		m := x.matchUnversioned(read)
+		return w.Kind != Delete && m.Writes != nil && m.Value == w.Value
 	}
 	return w.Version == r.readVersion()
 }

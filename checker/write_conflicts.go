@@ -1,5 +1,7 @@
 package checker
 
+import "github.com/sequitur-kv/sequitur/checker/internal/adya"
+
 // writeConflictEdge orders two transactions that write the same key. The transaction from must precede the transaction
 // to, because a read returned the later one's write although it also saw the earlier one's.
 type writeConflictEdge struct {
@@ -67,98 +69,38 @@ func (r possibleCycleRanges) mergeOverlaps() {
 // write-order constraints that lie on a cycle and point backwards in topological order. Every cycle contains such a
 // constraint.
 func (o *conflictGraph) findCyclicConflicts(spans possibleCycleRanges) (component []int32, cyclic []writeConflictEdge) {
-	n := len(o.transactionAt)
-	t := tarjanSearch{conflictGraph: o, spans: spans, component: make([]int32, n), low: make([]int32, n)}
+	component = adya.Components(o.nodeCount(), nil, func(n, cursor int32) (from, next int32) {
+		if spans[n] == None {
+			return None, None
+		}
+		if from, next = o.predecessorAt(n, cursor); from < spans[n] {
+			return None, next
+		}
+		return from, next
+	})
 	for _, c := range o.conflicts {
-		if c.from < c.to {
-			continue
-		}
-		if t.low[c.to] == 0 {
-			t.searchFrom(c.to)
-		}
-		if t.component[c.from] == t.component[c.to] {
+		if c.from >= c.to && component[c.from] == component[c.to] {
 			cyclic = append(cyclic, c)
 		}
 	}
-	return t.component, cyclic
+	return component, cyclic
 }
 
-// tarjanSearch finds the strongly connected components of the reversed graph with Tarjan's algorithm. It uses an
-// explicit stack instead of recursion.
-type tarjanSearch struct {
-	*conflictGraph
-	spans     possibleCycleRanges
-	component []int32 // by node: its component, from 1; 0 = none yet
-	low       []int32 // by node: the earliest visit that it reaches, from 1; 0 = not visited
-	visits    int32
-	open      []int32
-	frames    []tarjanFrame
-}
-
-// tarjanFrame is a stack frame of tarjanSearch: a node whose predecessors are being visited.
-type tarjanFrame struct {
-	node, visit int32
-	link        int32 // the next to follow; -1 stands for session order
-	conflict    int32 // the next to follow after the links, or None
-}
-
-func (t *tarjanSearch) pushNode(n int32) {
-	t.visits++
-	t.low[n] = t.visits
-	t.open = append(t.open, n)
-	t.frames = append(t.frames, tarjanFrame{node: n, visit: t.visits, link: -1, conflict: t.latest[n]})
-}
-
-// nextPredecessor returns the next unvisited predecessor of the transaction f.node that lies in the same range of
-// t.spans, or None after the last.
-func (t *tarjanSearch) nextPredecessor(f *tarjanFrame) int32 {
-	links, start := t.incomingDependencies(f.node), t.spans[f.node]
-	for {
-		var next int32
-		switch {
-		case f.link < 0:
-			next, f.link = t.before[f.node], 0
-		case int(f.link) < len(links):
-			next = links[f.link].from
-			f.link++
-		case f.conflict != None:
-			next, f.conflict = t.conflicts[f.conflict].from, t.conflicts[f.conflict].next
-		default:
-			return None
-		}
-		if next >= start {
-			return next
-		}
+// predecessorAt enumerates the edges into node n for adya.Components. The cursor counts its links, then stands for
+// session order, and beyond that encodes the index of a conflict.
+func (o *conflictGraph) predecessorAt(n, cursor int32) (from, next int32) {
+	links := o.incomingDependencies(n)
+	offset := int32(len(links)) + 1
+	switch {
+	case int(cursor) < len(links):
+		return links[cursor].from, cursor + 1
+	case cursor < offset:
+		from, next = o.before[n], o.latest[n]
+	default:
+		from, next = o.conflicts[cursor-offset].from, o.conflicts[cursor-offset].next
 	}
-}
-
-func (t *tarjanSearch) searchFrom(root int32) {
-	t.pushNode(root)
-	for len(t.frames) > 0 {
-		f := &t.frames[len(t.frames)-1]
-		switch next := t.nextPredecessor(f); {
-		case next == None:
-			t.popNode()
-		case t.low[next] == 0:
-			t.pushNode(next)
-		case t.component[next] == 0:
-			t.low[f.node] = min(t.low[f.node], t.low[next])
-		}
+	if next != None {
+		next += offset
 	}
-}
-
-// popNode pops the top node. If it is the root of its component, the component is complete; otherwise its low-link
-// value propagates to its parent.
-func (t *tarjanSearch) popNode() {
-	f := t.frames[len(t.frames)-1]
-	t.frames = t.frames[:len(t.frames)-1]
-	if t.low[f.node] < f.visit {
-		below := t.frames[len(t.frames)-1].node
-		t.low[below] = min(t.low[below], t.low[f.node])
-		return
-	}
-	for last := int32(None); last != f.node; t.open = t.open[:len(t.open)-1] {
-		last = t.open[len(t.open)-1]
-		t.component[last] = f.visit
-	}
+	return from, next
 }

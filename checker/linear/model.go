@@ -262,10 +262,10 @@ func (m *partitionModel) appendEffects(effects []keyEffect, op *checker.Operatio
 	match := m.unversioned.matchRead(op)
 	switch op.Kind {
 	case checker.Read:
-		if match.unattributed {
+		if match.Suspects != nil {
 			return effects
 		}
-		e, _ = m.readEffect(e, op.Version, match.value)
+		e, _ = m.readEffect(e, op.Version, match.Value)
 	case checker.ReadList:
 		e.kind, e.content = findNothing, initialKeyState(e.key)
 		for text := range op.List.All() {
@@ -273,11 +273,11 @@ func (m *partitionModel) appendEffects(effects []keyEffect, op *checker.Operatio
 				m.internElement(writtenElementID{key: e.key, text: text}))
 		}
 	case checker.Swap:
-		found, ambiguous := m.readEffect(e, op.Expected, match.value)
+		found, ambiguous := m.readEffect(e, op.Expected, match.Value)
 		if ambiguous && op.Outcome == checker.Unmet {
 			found.kind = findNever
 		}
-		if !match.unattributed || op.Outcome == checker.Unmet {
+		if match.Suspects == nil || op.Outcome == checker.Unmet {
 			effects = append(effects, found)
 		}
 		e.kind, e.content = put, m.writtenElement(e.key, op)

@@ -32,9 +32,8 @@ func (n adjacencyList) edgesFrom(vertex int32) []adjacencyEntry {
 	return n.links[n.first[vertex]:n.first[vertex+1]]
 }
 
-// stronglyConnectedComponents returns the number of each vertex's strongly connected component, using Tarjan's
-// algorithm without recursion. No edge leads to a component with a higher number. The search starts at vertex top-1 and
-// goes down, so that later transactions get lower numbers where the edges allow it.
+// stronglyConnectedComponents returns the number of each vertex's strongly connected component. The search starts at
+// vertex top-1 and goes down, so that later transactions get lower numbers where the edges allow it.
 func (n adjacencyList) stronglyConnectedComponents(top int32) []int32 {
 	roots := make([]int32, top)
 	for i := range top {
@@ -45,10 +44,22 @@ func (n adjacencyList) stronglyConnectedComponents(top int32) []int32 {
 
 // componentsFrom is like stronglyConnectedComponents, but starts at the given vertices.
 func (n adjacencyList) componentsFrom(roots []int32) []int32 {
+	return Components(n.vertexCount(), roots, func(vertex, cursor int32) (head, next int32) {
+		if at := n.first[vertex] + cursor; at < n.first[vertex+1] {
+			return n.links[at].head, cursor + 1
+		}
+		return none, none
+	})
+}
+
+// Components returns the number of each vertex's strongly connected component, using Tarjan's algorithm without
+// recursion. It visits roots first. No edge leads to a component with a higher number. The function edge enumerates the
+// edges of a vertex, from cursor 0 until next is -1. A head of -1 is ignored.
+func Components(vertices int32, roots []int32, edge func(vertex, cursor int32) (head, next int32)) []int32 {
 	type frame struct{ vertex, next, entered int32 }
 	var (
-		component      = make([]int32, n.vertexCount())
-		low            = make([]int32, n.vertexCount()) // 0 until a vertex is entered
+		component      = make([]int32, vertices)
+		low            = make([]int32, vertices) // 0 until a vertex is entered
 		calls          []frame
 		open           []int32
 		entered, found int32
@@ -56,7 +67,7 @@ func (n adjacencyList) componentsFrom(roots []int32) []int32 {
 	enter := func(vertex int32) {
 		entered++
 		low[vertex], component[vertex] = entered, none
-		calls = append(calls, frame{vertex, n.first[vertex], entered})
+		calls = append(calls, frame{vertex, 0, entered})
 		open = append(open, vertex)
 	}
 	for i := range len(roots) + len(low) {
@@ -70,16 +81,16 @@ func (n adjacencyList) componentsFrom(roots []int32) []int32 {
 		for len(calls) > 0 {
 			call := &calls[len(calls)-1]
 			vertex := call.vertex
-			if call.next < n.first[vertex+1] {
-				head := n.links[call.next].head
-				if low[head] == 0 {
+			if call.next != none {
+				head, next := edge(vertex, call.next)
+				if head != none && low[head] == 0 {
 					enter(head) // the link is looked at again on return
 					continue
 				}
-				if component[head] == none {
+				if head != none && component[head] == none {
 					low[vertex] = min(low[vertex], low[head])
 				}
-				call.next++
+				call.next = next
 				continue
 			}
 			if low[vertex] == call.entered {

@@ -234,7 +234,7 @@ var table = []packagePolicy{
 		// Linearizability checking uses porcupine. It is a separate package so that package checker depends only on the
 		// standard library.
 		packages: "./checker/linear",
-		allow:    []string{"./checker", "./checker/internal/timetext", "./internal/base/bounded", porcupine},
+		allow:    []string{"./checker", "./checker/internal/timetext", "./checker/internal/unversioned", "./internal/base/bounded", porcupine},
 		never:    portable,
 	},
 	{packages: "./checker/corpus", testAllow: []string{"./checker", "./checker/format", "./checker/linear"}},
@@ -251,7 +251,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages: "./checker/...", pure: true,
-		allow:     []string{"./checker/internal/adya", "./checker/internal/timetext"},
+		allow:     []string{"./checker/internal/adya", "./checker/internal/timetext", "./checker/internal/unversioned"},
 		testAllow: []string{"./checker/format", "./checker/internal/oracle", "./checker/internal/sample"},
 		never:     portable,
 	},
