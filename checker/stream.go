@@ -268,7 +268,7 @@ func (s *Stream) stopChecking(reason string) {
 		s.proofFailure = reason
 	}
 	s.hasEvicted, s.stopped = true, true
-	s.operationWindow, s.evictions = operationWindow{transactions: s.transactions}, evictionLog{}
+	s.operationWindow, s.evictions = operationWindow{}, evictionLog{}
 	s.verified, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 }
 

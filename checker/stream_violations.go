@@ -48,7 +48,7 @@ type violationFinder struct {
 // findViolation looks for a violation that is independent of the evicted operations. It returns nil if it finds none.
 func (s *Stream) findViolation(q violationSearchMode) (*streamViolation, error) {
 	var levels []Level
-	wanted := s.levelsToReport()
+	wanted := s.options.wantedLevels()
 	for _, level := range Levels() {
 		implied := func(by Level) bool { return by == level || !CausalConvergence.Implies(by) && by.Implies(level) }
 		// Read uncommitted allows reads of failed writes, which may have been evicted.

@@ -32,6 +32,7 @@ func TestStreamOfFiles(t *testing.T) {
 		"good":                   {"causal consistency holds: 60000 operations", "exit code 0"},
 		"good --json":            {`"operations": 60000`, `"sessions": 3`, "exit code 0"},
 		"good --level pram":      {"undecided", "raise --memory", "exit code 3"},
+		"good --level all":       {"strict serializable", "raise --memory", "exit code 3"},
 		"stale --exact":          {"is violated", "line 20001", "line 5601", "stopped", "exit code 1"},
 		"stays --picture p.html": {"so far", "session s1", "line 20001", "line 5601", "exit code 1"},
 		"repeated":               {"so far", "line 60002 retracts", "undecided", "exit code 3"},
