@@ -107,7 +107,7 @@ func (s *anomalyExplainer) explainCycle(class adya.CycleClass, cycle []adya.Depe
 		adya.G1c:          "a transaction read from one that comes after it",
 		adya.GSingle:      "a transaction missed a write of one that comes before it",
 		adya.GNonadjacent: "transactions saw other transactions' writes in contradictory orders",
-		adya.G2:           "transactions missed each other's writes, so none of them can be first",
+		adya.G2:           "transactions missed writes of others, so none of them can be first",
 	}[class.Shape] + [...]string{
 		adya.Process: ", given session order and tokens",
 		adya.Time:    ", given real-time order",
@@ -185,10 +185,17 @@ func (s *anomalyExplainer) commonName(cycle []adya.Dependency) string {
 		return " (read skew)"
 	case is(adya.RW, adya.RW) && s.key[cycle[0].To] != s.key[cycle[1].To]:
 		return " (write skew)"
+	case is(adya.RW, adya.WR, adya.RW) && s.isReadOnly(cycle[1].To), is(adya.RW, adya.RW, adya.WR) && s.isReadOnly(cycle[2].To):
+		return " (read-only anomaly)"
 	case is(adya.RW, adya.WR, adya.RW, adya.WR):
 		return " (long fork)"
 	case is(adya.RW, adya.Session), is(adya.RW, adya.Token), is(adya.RW, adya.RealTime):
 		return " (stale read)"
 	}
 	return ""
+}
+
+// isReadOnly reports whether the transaction of an operation writes nothing.
+func (s *anomalyExplainer) isReadOnly(operation int) bool {
+	return !slices.ContainsFunc(s.history.transactionOf(operation), func(i int) bool { return s.ops[i].Kind.Writes() })
 }

@@ -161,7 +161,7 @@ func explainThinAirRead(b *strings.Builder, s operationFormatter, r int) {
 		switch {
 		case other.Outcome == Failed && other.Version == op.Version:
 			b.WriteString("    session " + s.sessionName(i) + " sent it" + s.locationPhrase(i, "to") +
-				", but that write failed\n")
+				", but that write failed (G1a, aborted read)\n")
 		case other.Outcome == Indeterminate && other.Version == "":
 			b.WriteString("    session " + s.sessionName(i) + " sent a " + other.Kind.String() + " of " +
 				truncateText(op.Key) + s.locationPhrase(i, "to") +

@@ -20,6 +20,9 @@ func (r Report) Explain(w io.Writer, h History) error {
 		if len(r.Verdicts) > 1 && (v.Status != Violated || slices.ContainsFunc(told, v.isExplainedBy)) {
 			continue
 		}
+		if v.Level == RepeatableRead && r.Verdict(Serializable).Status == Violated {
+			continue // they are equal, and many databases mean a weaker level by this name
+		}
 		if b.Len() > 0 {
 			b.WriteString("\n")
 		}
@@ -34,9 +37,17 @@ func (r Report) Explain(w io.Writer, h History) error {
 }
 
 // isExplainedBy reports whether the violation v needs no explanation of its own, because other violates a weaker level
-// or has the same witness.
+// or its witness contains that of v.
 func (v Verdict) isExplainedBy(other Verdict) bool {
-	return v.Level.Implies(other.Level) || slices.Equal(v.Witness, other.Witness)
+	return v.Level.Implies(other.Level) || other.showsAll(v.Witness)
+}
+
+// showsAll reports whether the witness contains all of the operations.
+func (v Verdict) showsAll(operations []int) bool {
+	return !slices.ContainsFunc(operations, func(i int) bool {
+		_, found := slices.BinarySearch(v.Witness, i)
+		return !found
+	})
 }
 
 func (r Report) writeLevelTable(b *strings.Builder, h History) {
@@ -49,6 +60,8 @@ func (r Report) writeLevelTable(b *strings.Builder, h History) {
 		switch {
 		case v.Status == Undecided:
 			status += ": " + v.Reason
+		case v.Rule == NotLinearizable:
+			status += ": no real-time order"
 		case v.Rule == Anomalous:
 			name, _, _ := strings.Cut(v.Story, ":")
 			status += ": " + name

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/checker"
@@ -13,7 +15,8 @@ const (
 	// absentVersion stands for the absence of a key that has an initial value.
 	absentVersion = "(absent)"
 
-	initialValuesRemark = `with --initial, explanations call the initial value "nothing", and a write of it a deletion`
+	initialValuesRemark = `with --initial, explanations call the initial value "nothing", a write of it a deletion, ` +
+		`and a missing key "` + absentVersion + `"`
 )
 
 // initialFlag is the value of --initial, which may be repeated.
@@ -32,12 +35,39 @@ func (f *initialFlag) Set(text string) error {
 	switch key, value, named := strings.Cut(text, "="); {
 	case text == "" || named && value == "":
 		return errors.New("the value must not be empty; use a value such as 0 for all keys, or x=10 for one")
+	case strings.Contains(value, ",") && strings.Contains(value, "="):
+		return errors.New("it takes one key; repeat the flag, as in --initial x=0 --initial y=0")
 	case named:
 		f.byKey[key] = value
 	default:
 		f.all = text
 	}
 	return nil
+}
+
+// resolve returns the initial values as a history spells them: the readers drop the colon of a keyword, and trailing
+// zeros of a JSON number. It adds a warning for each key and value that the history lacks.
+func (f *initialFlag) resolve(l *loadedHistory) initialFlag {
+	var unused []string
+	spell := func(what, text string, has func(*checker.Operation, string) bool) string {
+		number := regexp.MustCompile(`^(-?\d+)(?:\.0+|(\.\d*[1-9])0+)$`).ReplaceAllString(text, "$1$2")
+		for _, s := range []string{text, strings.TrimPrefix(text, ":"), number} {
+			if text == "" || s != "" && anyOperation(l.history, func(op *checker.Operation) bool { return has(op, s) }) {
+				return s
+			}
+		}
+		unused = append(unused, fmt.Sprintf("no operation has the %s %.40q of --initial", what, text))
+		return text
+	}
+	hasKey := func(op *checker.Operation, s string) bool { return op.Key == s }
+	hasValue := func(op *checker.Operation, s string) bool { return op.Version == s || op.Expected == s }
+	resolved := initialFlag{all: spell("value", f.all, hasValue), byKey: make(map[string]string)}
+	for key, value := range f.byKey {
+		resolved.byKey[spell("key", key, hasKey)] = spell("value", value, hasValue)
+	}
+	slices.Sort(unused)
+	l.remarks = append(l.remarks, slices.Compact(unused)...)
+	return resolved
 }
 
 // apply rewrites a history for the checker, in which every key starts absent. It exchanges the names of two states of
@@ -49,11 +79,11 @@ func (f *initialFlag) apply(l *loadedHistory) error {
 	if spellingOfAbsence(l.format) == "" {
 		return fmt.Errorf("the format %s defines its own initial values; remove --initial", l.format)
 	}
-	h := &l.history
+	h, values := &l.history, f.resolve(l)
 	var resets []int // the swaps back to the initial value
 	for i := range h.Operations {
 		op := &h.Operations[i]
-		initial := cmp.Or(f.byKey[op.Key], f.all)
+		initial := cmp.Or(values.byKey[op.Key], values.all)
 		exchange := func(version string) string {
 			if version == initial {
 				return ""

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/checker/draw"
+	"github.com/sequitur-kv/sequitur/checker/format"
 	"github.com/sequitur-kv/sequitur/checker/linear"
 	"github.com/sequitur-kv/sequitur/checker/record"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -166,6 +167,9 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 	}
 	traits := featuresOf(r.history)
 	r.remarks = append(r.remarks, traits.warnings(r.history)...)
+	if traits.unknownReads && (l.format == format.Text || l.format == format.JSONLines) { // others record no results
+		r.remarks = append(r.remarks, "the reads of transactions with an unknown outcome are ignored")
+	}
 	if err == nil && j.attempts.value > 1 {
 		r.history, err = j.addPossibleWriteRetries(r.history)
 		added := words.Counted(len(r.history.Operations)-r.operations, "earlier attempt")

@@ -16,6 +16,7 @@ const appendsNotRepeatedWarning = "--attempts does not repeat appends: a list th
 type historyFeatures struct {
 	acknowledged, appends, lists bool
 	values, tokens               bool // a read has both a value and a version; a request has a token
+	unknownReads                 bool // a transaction of unknown outcome has a read
 }
 
 func featuresOf(h checker.History) (t historyFeatures) {
@@ -26,6 +27,7 @@ func featuresOf(h checker.History) (t historyFeatures) {
 		t.lists = t.lists || t.appends || op.Kind == checker.ReadList
 		t.values = t.values || op.Value != "" && op.Kind == checker.Read
 		t.tokens = t.tokens || op.After != ""
+		t.unknownReads = t.unknownReads || op.Outcome == checker.Indeterminate && op.Transaction != 0 && !op.Kind.Writes()
 	}
 	return t
 }
@@ -136,9 +138,15 @@ func (r *checkResult) initialStateHint() []string {
 		if op.Kind == checker.Swap {
 			found = op.Expected
 		}
-		writes := func(w *checker.Operation) bool { return w.Kind.Writes() && w.Key == op.Key && w.Version == found }
+		written := func(version string) bool {
+			return version != "" && anyOperation(r.history, func(w *checker.Operation) bool {
+				return w.Kind.Writes() && w.Key == op.Key && w.Version == version
+			})
+		}
 		switch {
-		case nothing == "" || found == "" || anyOperation(r.history, writes):
+		case nothing == "" || found == "" || written(found):
+		case written(`"`+found+`"`) || written(strings.Trim(found, `"`)):
+			return []string{fmt.Sprintf(`line %d reads a value of another type than was written; 4 and "4" differ`, op.Line)}
 		case !slices.Contains([]string{"null", "nil", "none"}, strings.ToLower(found)):
 			return []string{fmt.Sprintf("no operation writes %.40q to %.40q; if that is the key's initial value, "+
 				"declare it with --initial", found, op.Key)}
