@@ -143,7 +143,7 @@ func (t *testReport) headline() string {
 		return symptom(&t.First) + " in every run"
 	}
 	text := symptom(&t.Finding.Outcome)
-	if order := t.Finding.Order; order != nil && order.Beside {
+	if order := t.Finding.Order; order != nil && (order.Beside || t.Finding.Cause == gotest.CauseSchedule) {
 		text += " together with " + formatTestNames(order.After)
 	} else if order != nil {
 		text += " after " + formatTestNames(order.After)
@@ -238,6 +238,8 @@ func describeDelays(f *gotest.Finding) (text []string) {
 		line := fmt.Sprintf("%s is delayed here by %s", late.Function, formatDelay(late.For))
 		if late.AtStart {
 			line = fmt.Sprintf("the goroutine that %s starts here begins %s late", late.Function, formatDelay(late.For))
+		} else if late.Deferred {
+			line += ", after this deferred call and before the next"
 		} else if late.Started != "" {
 			line += ", in the goroutine started at " + late.Started
 		}

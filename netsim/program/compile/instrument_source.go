@@ -27,11 +27,13 @@ const (
 	pointCall   = "netsimWorld.WorldPoint(); "
 	// testPointCall is the interruption point of test binaries. It identifies its statement by the column.
 	testPointCall = "if netsimWorld.WorldDue() { netsimWorld.WorldStop(%d) }; "
+	// deferredPointCall precedes a defer statement, and so runs right after its call.
+	deferredPointCall = "defer netsimWorld.WorldStep(%d); "
 )
 
 // insertedText matches the text that insertInterruptionPoints adds.
-var insertedText = regexp.MustCompile(regexp.QuoteMeta(pointImport) + "|" + regexp.QuoteMeta(pointCall) + "|(;;)?" +
-	strings.Replace(regexp.QuoteMeta(testPointCall), "%d", `\d+`, 1))
+var insertedText = regexp.MustCompile(strings.NewReplacer("%d", `\d+`, "\n", "|").Replace(
+	regexp.QuoteMeta(strings.Join([]string{pointImport, pointCall, testPointCall, ";;" + testPointCall, deferredPointCall}, "\n"))))
 
 // writeInterruptionOverlay writes an overlay to dir that adds an interruption point before each statement of the main
 // module, and of the modules in others. It skips files that the user's -overlay flags in arguments replace.
@@ -83,7 +85,8 @@ func (g *buildEnv) writeInterruptionOverlay(dir string, packages []listedPackage
 }
 
 // insertInterruptionPoints returns source with interruption points. It returns nil if the file needs none, already has
-// them, or does not parse. In a test binary, a function without results also gets a point before its deferred calls.
+// them, or does not parse. A test binary also gets points between deferred calls, and before those of a function
+// without results.
 func insertInterruptionPoints(source []byte, tests bool) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
@@ -92,6 +95,7 @@ func insertInterruptionPoints(source []byte, tests bool) []byte {
 	}
 	var places []int
 	at := func(p token.Pos) { places = append(places, set.Position(p).Offset) }
+	deferred := map[int]bool{} // the offsets of the defer statements that follow another one
 	enter := func(signature *ast.FuncType, body *ast.BlockStmt) bool {
 		if tests && body != nil && signature.Results == nil && slices.ContainsFunc(body.List, isDefer) {
 			at(body.Rbrace)
@@ -116,7 +120,10 @@ func insertInterruptionPoints(source []byte, tests bool) []byte {
 		case *ast.CommClause:
 			list = n.Body
 		}
-		for _, s := range list {
+		for i, s := range list {
+			if tests && isDefer(s) && slices.ContainsFunc(list[:i], isDefer) {
+				deferred[set.Position(s.Pos()).Offset] = true
+			}
 			switch s.(type) {
 			case *ast.CaseClause, *ast.CommClause: // a point may go inside a clause, not before it
 			default:
@@ -132,18 +139,22 @@ func insertInterruptionPoints(source []byte, tests bool) []byte {
 	begin := set.Position(file.Name.End()).Offset
 	changed := append(append(make([]byte, 0, len(source)+len(pointCall)*(len(places)+2)), source[:begin]...), pointImport...)
 	for _, place := range places {
-		changed = append(append(changed, source[begin:place]...), pointAt(source, place, tests)...)
+		changed = append(append(changed, source[begin:place]...), pointAt(source, place, tests, deferred[place])...)
 		begin = place
 	}
 	return append(changed, source[begin:]...)
 }
 
 // pointAt returns the text of the interruption point at an offset of source.
-func pointAt(source []byte, offset int, tests bool) string {
+func pointAt(source []byte, offset int, tests, deferred bool) string {
 	if !tests {
 		return pointCall
 	}
-	call := fmt.Sprintf(testPointCall, offset-bytes.LastIndexByte(source[:offset], '\n'))
+	column := offset - bytes.LastIndexByte(source[:offset], '\n')
+	call := fmt.Sprintf(testPointCall, column)
+	if deferred {
+		return call + fmt.Sprintf(deferredPointCall, column)
+	}
 	if source[offset] == '}' { // the preceding statement may be on the same line
 		return ";;" + call
 	}

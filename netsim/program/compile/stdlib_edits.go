@@ -47,6 +47,8 @@ var testingEdits = slices.Concat(
 		locateFunc("M.Run").callOf("m.stopAlarm").insertAfter("worldAfter()")),
 	fileEditsWithReason("a delay does not count as an allocation", "testing/allocs.go",
 		locateFunc("AllocsPerRun").insertAtStart("runtime.WorldSetUndisturbed(true); defer runtime.WorldSetUndisturbed(false)")),
+	fileEditsWithReason("a leftover goroutine can write to t.TempDir while it is removed", "os/removeall_at.go",
+		locateFunc("removeAllFrom").callOf("removedirat").insertBefore("runtime.WorldStep(1)")),
 	fileEditsWithReason("a goroutine of a test can start late", "runtime/proc.go",
 		locateFunc("newproc").insertAtStart("if worldTesting && worldStartLate(fn, sys.GetCallerPC()) { return }")),
 )

@@ -28,6 +28,8 @@ func TestCauses(t *testing.T) {
 		{"Expiry", Passes, "", 0, 0},
 		{"TwoDelays", Fails, CauseDelay, 2, 0},
 		{"BusyLoops", Passes, "", 0, 0},
+		{"DeferOrder", Fails, CauseDelay, 1, 0},
+		{"TempDir", Fails, CauseDelay, 1, 0},
 		{"Cleanup", Fails, CauseDelay, 1, 0},
 	} {
 		r := searched(t, suite, "TestCause"+test.name, test.verdict)

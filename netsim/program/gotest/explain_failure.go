@@ -19,6 +19,7 @@ type DelayedGoroutine struct {
 	Started  string      `json:"started,omitempty"`  // position of its go statement
 	AtStart  bool        `json:"at_start,omitempty"` // it was delayed before it began; Place is the go statement
 	Caller   string      `json:"caller,omitempty"`   // the call in a test file that led to Place
+	Deferred bool        `json:"deferred,omitempty"` // it was delayed after the call that Place defers
 }
 
 // BlockedTestPosition describes where the test was blocked just before it failed.
@@ -26,6 +27,9 @@ type BlockedTestPosition struct {
 	For   string `json:"for"` // Go's wait reason: "sleep", "chan receive"
 	Place string `json:"place"`
 }
+
+// deferWrapper is part of the name of the function that the compiler generates for a defer statement.
+const deferWrapper = ".deferwrap"
 
 // explainFailure replays the failing run, and records in the finding which goroutines were delayed and where the test
 // was blocked just before it failed. The failure stands even if the replay passes.
@@ -41,6 +45,7 @@ func (r *testRunner) explainFailure(f *Finding) {
 	f.sites = r.delaySites(&f.Run)
 	for _, h := range held {
 		late := DelayedGoroutine{For: h.For, Function: trimPackagePath(h.Function), Place: r.suite.formatPosition(h.Place), AtStart: h.Column == 0}
+		late.Function, _, late.Deferred = strings.Cut(late.Function, deferWrapper)
 		for _, g := range parseGoroutines(r.goroutineStacksAt(f.Run, h.At+h.For/2)) {
 			if g.number != h.Goroutine {
 				continue

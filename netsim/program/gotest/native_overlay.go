@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -32,6 +33,7 @@ func tryDelay%[1]d() tryTime.Duration {
 }
 `
 	nativeSleep    = ";tryTime.Sleep(tryDelay%d()); "
+	nativeDeferred = "defer func() { tryTime.Sleep(tryDelay%d()) }(); "
 	nativeGoPrefix = "{ tryReady, tryFor := make(chan bool), tryDelay%d(); go func() { defer"
 	nativeGoSuffix = "; tryReady <- true; tryTime.Sleep(tryFor) }(); <-tryReady }"
 )
@@ -111,7 +113,11 @@ func (f *sourceFile) sleepEdits(at program.Place, n int) []textEdit {
 		return nil
 	}
 	if offset := f.positions.Offset(f.positions.LineStart(at.Line)) + at.Column - 1; at.Column > 0 {
-		return []textEdit{{min(offset, len(f.text)), 0, fmt.Sprintf(nativeSleep, n)}}
+		sleep := nativeSleep
+		if strings.Contains(at.Function, deferWrapper) {
+			sleep = nativeDeferred
+		}
+		return []textEdit{{min(offset, len(f.text)), 0, fmt.Sprintf(sleep, n)}}
 	}
 	for node := range ast.Preorder(f.syntax) {
 		if s, ok := node.(*ast.GoStmt); ok && f.positions.Line(s.Pos()) == at.Line {

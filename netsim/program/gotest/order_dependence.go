@@ -22,7 +22,7 @@ type OrderDependency struct {
 
 const (
 	ordersPerPackage = 6    // runs of all tests together: source order, -shuffle=1 and so on
-	seedsPerPackage  = 400  // runs together, including those of only the quick tests
+	seedsPerPackage  = 1000 // runs together, including those of only the quick tests
 	maxShuffleSeeds  = 1000 // -shuffle values tried to reproduce a minimal order
 )
 
@@ -80,14 +80,14 @@ func (g *groupSearch) remaining(seed int64, wanted func(*Result) bool) []string 
 }
 
 // tryOrders runs the tests without delays. Starting a process takes longer than most tests, so this is also the
-// cheapest way to give them hundreds of seeds.
+// cheapest way to give them hundreds of further seeds.
 func (g *groupSearch) tryOrders() {
 	for i := int64(0); g.ctx.Err() == nil && (i < ordersPerPackage || i < seedsPerPackage && g.hasBudget()); i++ {
 		shuffle := g.options.Shuffle
 		if !g.options.FixedOrder {
 			shuffle += i
 		}
-		run := Run{Seed: uint64(i + 1), Tests: g.remaining(shuffle, func(r *Result) bool { return i < ordersPerPackage || r.First.cost <= 2 })}
+		run := Run{Seed: uint64(i + defaultRuns), Tests: g.remaining(shuffle, func(r *Result) bool { return i < ordersPerPackage || r.First.cost <= 2 })}
 		if len(run.Tests) < 2 {
 			return
 		}

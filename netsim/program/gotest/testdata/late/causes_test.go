@@ -2,6 +2,8 @@ package late
 
 import (
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -119,6 +121,22 @@ func TestCauseCleanup(t *testing.T) {
 		}
 	}()
 	<-ready
+}
+
+func TestCauseDeferOrder(t *testing.T) {
+	var stopped atomic.Bool
+	done := make(chan bool)
+	go func() {
+		defer stopped.Store(true)
+		defer close(done)
+	}()
+	if <-done; !stopped.Load() {
+		t.Error("still running")
+	}
+}
+
+func TestCauseTempDir(t *testing.T) {
+	go os.WriteFile(filepath.Join(t.TempDir(), "late"), nil, 0o600)
 }
 
 var owner atomic.Pointer[testing.T]
