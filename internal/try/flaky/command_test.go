@@ -181,6 +181,15 @@ go: downloading something
 	}
 }
 
+func TestCrashSparesParallelTests(t *testing.T) {
+	log, err := readTestLog(strings.NewReader(`{"Action":"run","Package":"p","Test":"TestB"}
+{"Action":"output","Package":"p","Test":"TestA","Output":"panic: boom\n"}
+{"Action":"fail","Package":"p","Test":"TestA"}`))
+	if got := log.of("p").failedTests(); err != nil || !slices.Equal(got, []string{"TestA"}) {
+		t.Errorf("failed tests: %q, %v", got, err)
+	}
+}
+
 // TestSince makes one change at a time in a repository that is reached through a symbolic link.
 func TestSince(t *testing.T) {
 	if testing.Short() {

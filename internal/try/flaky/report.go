@@ -133,6 +133,8 @@ func (t *testReport) headline() string {
 		return t.Reason
 	case t.leaks():
 		return "passes, but can leave a goroutine blocked forever"
+	case t.Status == statusOK && t.Unfinished:
+		return words.Counted(t.Runs, "run") + "; the search ended early"
 	case t.Status == statusOK && !t.Concurrent:
 		return words.Counted(t.Runs, "run") + "; starts no goroutine"
 	case t.Status == statusOK:

@@ -82,11 +82,23 @@ func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error 
 	if err != nil {
 		return err
 	}
-	err = output.CreateFile(filepath.Join(dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, moduleVersion()), c.Secrets)
+	err = output.CreateFile(filepath.Join(dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, moduleVersion(), c.replayArgs()), c.Secrets)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
 	return err
+}
+
+// replayArgs returns the remaining arguments of the generated test's command, as Go source.
+func (c *command) replayArgs() (source string) {
+	flags := c.testFlags(c.race)
+	if c.leaks {
+		flags = append(flags, "-leaks")
+	}
+	for _, arg := range append(flags, c.packageAndArgs(".")...) {
+		source += fmt.Sprintf(", %q", arg)
+	}
+	return source
 }
 
 const replayTestTemplate = `//go:build !netsim
@@ -103,7 +115,7 @@ func TestLateRuns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped in short mode: compiles the tests for the simulator")
 	}
-	output, err := exec.Command("go", "run", "github.com/sequitur-kv/sequitur/cmd/try@%s", "test", "-kept", ".").CombinedOutput()
+	output, err := exec.Command("go", "run", "github.com/sequitur-kv/sequitur/cmd/try@%s", "test", "-kept"%s).CombinedOutput()
 	if err != nil {
 		t.Errorf("%%v\n%%s", err, output)
 	}

@@ -87,12 +87,14 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 	switch {
 	case t.Finding != nil, t.Needs:
 		t.Status = statusFlaky
-	case t.isFinding(), t.failsInSimulator() && t.Native == "":
+	case t.isFinding(), t.failsInSimulator() && !s.native:
 		t.Status = statusFail
 	case t.failsInSimulator():
 		t.Status, t.Verdict = statusNotTested, gotest.Unable
 		if t.Reason = "passes with go test, but not in the simulator: "; t.Native == actionFail {
 			t.Reason = "fails in a different way than with go test: "
+		} else if t.Native == "" {
+			t.Reason = "fails in the simulator, and go test did not run it: "
 		}
 		t.Reason += strings.Join(append([]string{t.First.Message}, t.First.Waiting...), "\n")
 	case t.Verdict == gotest.Passes:
@@ -171,7 +173,7 @@ func (s *packageSearch) noteGaps(t *testReport) {
 // reportFailureOutsideTests adds a failure named TestMain if go test failed and no test accounts for that.
 func (s *packageSearch) reportFailureOutsideTests() {
 	accountsForIt := func(t *testReport) bool {
-		return t.isFailure() && (t.Native == actionFail || t.outcome().Over || t.outcome().Race)
+		return t.isFailure() && (t.Native == actionFail || !t.Accepted && (t.outcome().Over || t.outcome().Race))
 	}
 	if slices.ContainsFunc(s.result.Tests, accountsForIt) {
 		return

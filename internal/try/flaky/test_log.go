@@ -144,7 +144,8 @@ func isCrash(line string) bool {
 }
 
 // result returns actionPass, actionFail or actionSkip for a test, or "" if it did not run. A test that was running when
-// the process ended has failed. In a package that passed, a failure belongs to a test that was run by another one.
+// the process ended has failed, unless another one crashed. In a package that passed, a failure belongs to a test that
+// was run by another one.
 func (p *packageLog) result(test string) string {
 	switch t := p.tests[test]; {
 	case t == nil, t.action == actionPause:
@@ -153,8 +154,21 @@ func (p *packageLog) result(test string) string {
 		return t.action
 	case test != "" && p.result("") == actionPass:
 		return actionPass
+	case t.action == actionRun && p.crashedElsewhere(test):
+		return ""
 	}
 	return actionFail
+}
+
+// crashedElsewhere reports whether a failed test that is unrelated to the given one has crashed the process.
+func (p *packageLog) crashedElsewhere(test string) bool {
+	top, _, _ := strings.Cut(test, "/")
+	for name, t := range p.tests {
+		if other, _, _ := strings.Cut(name, "/"); other != "" && other != top && t.action == actionFail && len(t.output) > 0 && isCrash(t.output[0]) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *packageLog) failed() bool { return p.result("") == actionFail || len(p.failedTests()) > 0 }

@@ -63,6 +63,8 @@ const (
 	firstSeeds, seedsPerRound = 4, 25
 	// maxDelays is the maximum number of delays in one run.
 	maxDelays = 4
+	// commonDelay occurs on any busy computer, so it is simulated even if a fast ticker makes that expensive.
+	commonDelay = 5 * netsim.Millisecond
 	// shortestDelay lets all other goroutines run until they block.
 	shortestDelay = 50 * netsim.Microsecond
 )
@@ -201,11 +203,13 @@ func (x *DelaySearch) try(run Run, record bool) Outcome {
 
 // explore tries a new run, investigates it if it fails, and reports whether it passed.
 func (x *DelaySearch) explore(run Run, record bool) bool {
-	x.cancel, x.workLimit = x.ctx.Done(), 4*x.firstWork+20*workPerRun
+	if x.cancel = x.ctx.Done(); run.maxDelay() > commonDelay {
+		x.workLimit = 4*x.firstWork + 20*workPerRun
+	}
 	o := x.try(run, record)
 	x.cancel, x.workLimit = nil, 0
 	if errors.Is(x.abandoned, errSlowDelay) {
-		x.delayLimit = min(x.delayLimit, max(run.maxDelay()/4, shortestDelay))
+		x.delayLimit = min(x.delayLimit, max(run.maxDelay()/4, commonDelay))
 	}
 	if o.failed() {
 		x.investigate(run, o)

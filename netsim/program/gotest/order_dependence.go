@@ -158,7 +158,9 @@ func (g *groupSearch) searchSubset(tests []string, runs int) *Finding {
 	x := newDelaySearch(g.testRunner, options)
 	for x.base.Tests = tests; x.Step(g.ctx); {
 	}
-	g.runs += x.runs
+	if g.runs += x.runs; x.found == nil && x.first != nil && x.first.failed() { // no seed passes
+		return &Finding{Run: x.base, Outcome: *x.first, Cause: CauseOrder}
+	}
 	return x.found
 }
 
