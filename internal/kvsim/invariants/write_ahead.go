@@ -43,7 +43,9 @@ func (s *server) checkMessageWaitsForSync(r *run, after core.Position, m *wire.M
 	}
 	switch b := m.Body.(type) {
 	case *wire.BootstrapVote:
-		return l.checkWaitsForRecords(after, "its bootstrap vote", func(p *unsyncedRecord) bool { return p.key[0] == recordBootstrapVote })
+		return l.checkWaitsForRecords(after, "its bootstrap vote", func(p *unsyncedRecord) bool { // one step may repeat a vote, and then replace it
+			return p.key[0] == recordBootstrapVote && bytes.Equal(p.value, view.AppendBootstrapProposal(nil, b.Founding))
+		})
 	case *wire.Heartbeat:
 		return s.checkWaitsForAppliedVector(after, b.Have)
 	case *wire.DurabilityReport:
