@@ -133,6 +133,17 @@ func TestVerdicts(t *testing.T) {
 	})
 }
 
+func TestPackageThatBuildsOnlyNatively(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: compiles tests")
+	}
+	t.Chdir(t.TempDir())
+	write(t, "go.mod", "module native\n\ngo 1.26\n")
+	write(t, "a.go", "package native\n\nimport \"runtime\"\n\nvar _ = map[string]int{runtime.GOARCH: 0, \"wasm\": 1}\n")
+	write(t, "a_test.go", "package native\n\nimport \"testing\"\n\nfunc TestA(*testing.T) {}\n")
+	contains(t, try(t, exitError), "NOT TESTED: TestA", "duplicate key")
+}
+
 func TestExitCode(t *testing.T) {
 	ok, skipped := &testReport{Status: statusOK}, &testReport{Status: statusNotTested}
 	untried := &testReport{Status: statusNotTested, Result: gotest.Result{Verdict: gotest.Untried}}

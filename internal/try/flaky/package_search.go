@@ -99,7 +99,7 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 	}
 	s.reportFailureOutsideTests()
 	s.result.Seconds = time.Since(begin).Seconds()
-	return nil
+	return buildErr
 }
 
 // build compiles the package for the simulator, and returns the tests in the binary.
@@ -128,7 +128,7 @@ func (s *packageSearch) listTests(declared, simulated []string, buildErr error) 
 		case t.Native == actionSkip:
 			t.Verdict, t.Reason = gotest.Skipped, s.nativeLog.message(name)
 		case buildErr != nil:
-			t.Reason = "the package does not run in the simulator: " + errorText(buildErr)
+			t.Reason = "the package does not run in the simulator"
 		case slices.Contains(simulated, name):
 			runnable = append(runnable, t)
 		case slices.Contains(declared, name):
