@@ -38,7 +38,7 @@ func (t *serviceCommand) writeRouteNames(requests web.Requests) (names []string)
 
 // measureCoverage fills in the coverage of the report. It returns the reason if that is too low for a pass, or "".
 func (t *serviceCommand) measureCoverage() (why string) {
-	names, statuses := t.writeRouteNames(t.script), map[string]int{}
+	names, statuses := t.writeRouteNames(slices.Concat(t.script, t.named)), map[string]int{}
 	for _, r := range t.routes {
 		if r.Method != http.MethodGet && (r.Method != "" || r.Body != routes.None) {
 			names = append(names, strings.TrimSpace(r.Method+" "+r.Path))
@@ -55,8 +55,10 @@ func (t *serviceCommand) measureCoverage() (why string) {
 		return r.ReadBack > 0 || r.Failure != nil && r.Failure != t.crash && r.Faults != racesGroup
 	})
 	chosen := len(t.named) > 0 && !t.scenario.Discover
+	var namedRoutes, namedChecked int
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		c := routeCoverage{Route: name, Races: slices.Contains(raced, name), ReadBack: wasRead && slices.Contains(readable, name)}
+		hasInvariants := false
 		switch {
 		case c.Races || c.ReadBack:
 			t.report.CheckedRoutes++
@@ -64,8 +66,10 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			if c.Skipped = fmt.Sprint("rejected with status ", statuses[name]); slices.Contains(named, name) && t.requestsFile == "" {
 				why = "the service rejected every request to " + name + "; --verbose prints the responses"
 			}
+		case slices.Contains(t.writeRouteNames(t.unchanged), name):
+			c.Skipped = "succeeded, but changed no data"
 		case slices.Contains(t.writeRouteNames(t.script), name):
-			c.Skipped = "sent, but neither interleaved nor read back"
+			c.Skipped, hasInvariants = "sent, but neither interleaved nor read back", len(t.checks()) > 0
 		case statuses[name] != 0:
 			c.Skipped = "used only for the login or the setup"
 		case chosen:
@@ -74,6 +78,14 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			c.Skipped = "no safe and valid request was found"
 		}
 		t.report.Routes = append(t.report.Routes, c)
+		if slices.Contains(named, name) {
+			if namedRoutes++; c.Skipped == "" || hasInvariants {
+				namedChecked++
+			}
+		}
+	}
+	if why == "" && t.seed == 0 && 2*namedChecked < namedRoutes {
+		why = "fewer than half of the write routes that you named were checked"
 	}
 	if !chosen && t.seed == 0 && 2*t.report.CheckedRoutes < len(t.report.Routes) {
 		return `fewer than half of the write routes were checked; "try init" drafts a scenario file in which you can correct or select the requests`

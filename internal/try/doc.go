@@ -24,5 +24,6 @@
 //	writetest.go          --write-test
 //	writetest_secrets.go  keeping secrets out of the generated test
 //	collect_secrets.go    collecting secrets; package output masks them in the output
+//	statement_secrets.go  secrets in SQL statements, Redis commands and rows
 //	flaky.go              connects "try test", which package flaky implements, to the console and the servers
 package try

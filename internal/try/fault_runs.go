@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -101,6 +102,9 @@ func (t *serviceCommand) needsScriptRuns() bool {
 }
 
 func (t *serviceCommand) addResult(result faultResult) {
+	if f := result.Failure; f != nil && f.Rule == outside.CheckRule {
+		t.collectDataSecrets(f.Text, f.Details)
+	}
 	t.report.Tried = append(t.report.Tried, result)
 	t.printFaultResult(&result)
 }

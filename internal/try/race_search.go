@@ -32,7 +32,7 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 		Progress: func(runs int) { step.setText("races, %s", words.Counted(runs, "run")) },
 	})
 	step.end()
-	t.raced = found.Checked
+	t.raced, t.unchanged = found.Checked, found.Unchanged
 	for _, text := range found.Warnings {
 		t.warn(text)
 	}
@@ -41,9 +41,9 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 		for _, m := range f.Messages {
 			t.collectMessageSecrets(m)
 		}
-		t.secrets.AddFromHTTPTraffic("", "", strings.Join(f.Outcomes, "\n"))
-		for _, s := range f.Steps {
-			t.secrets.AddFromHTTPTraffic("", "", s.Result)
+		t.collectDataSecrets(f.Outcomes...)
+		for i := range f.Steps {
+			t.maskStatement(&f.Steps[i].Statement)
 		}
 		text, details, _ := strings.Cut(f.Text, "\n")
 		result.Verdict = lab.Violated.String()
@@ -55,12 +55,14 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 		return
 	case err != nil:
 		result.Why = oneLine(err.Error())
+	case len(found.Unrepeated) > 0:
+		result.Why = slices.Min(found.Unrepeated) + " failed once, but not when the same schedule was repeated"
 	case found.Unexplored > 0:
 		result.Why = "there was no time for " + words.Counted(found.Unexplored, "group") + " of concurrent requests; raise --for"
 	case len(found.Checked) > 0 || t.seed != 0 && found.Groups > 0:
 		result.Verdict = lab.Holds.String()
 	case slices.Contains(t.faultNames, racesGroup):
-		result.Why = "no write request succeeded and used a real server"
+		result.Why = "no write request succeeded and changed data on a real server"
 	default:
 		return
 	}

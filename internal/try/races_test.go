@@ -2,6 +2,7 @@ package try
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -60,6 +63,12 @@ func TestVariantsOfTopUp(t *testing.T) {
 	out = tryExpecting(t, exitViolated, "--scenario", path, "--check", balanced, "--faults", "connections", "--seeds", "3", ".", "fixed")
 	contains(t, out, "broken connections       check failed")
 	tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", "1", ".", "fixed")
+	out = tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", "1", ".", "reconciled")
+	contains(t, out, "only after a delay")
+
+	const user = `{"email": "u{{client}}@example.com", "password": "sesame"}`
+	path = writeScenario(t, "# try: setup\nPOST /register\n"+user+"\n# try: test\nPOST /login\n"+user)
+	contains(t, tryExpecting(t, exitUndecided, "--scenario", path, "--faults", "races", "."), "POST /login: succeeded, but changed no data")
 }
 
 // TestVariantsOfShop checks that try finds each race of the shop without help, and none once they are fixed.
@@ -77,7 +86,7 @@ func TestVariantsOfShop(t *testing.T) {
 	if code, out, stderr := try(t, "init", "--scenario", draft, "."); code != exitHolds {
 		t.Fatalf("try init: exit code %d:\n%s%s", code, out, stderr)
 	}
-	contains(t, tryExpecting(t, exitHolds, "--scenario", draft, "--faults", "none", ".", "fixed"), "10 of 10 write routes checked")
+	contains(t, tryExpecting(t, exitHolds, "--scenario", draft, "--faults", "none", ".", "fixed"), "9 of 10 write routes checked", "POST /login: succeeded, but changed no data")
 	contains(t, tryExpecting(t, exitUsage, "--scenario", writeScenario(t, topUps), "--check", "select * from missing", "."), "cannot run the check")
 }
 
@@ -119,4 +128,33 @@ func TestCoverage(t *testing.T) {
 		_ = c.printVerdict(false)
 		contains(t, out.String(), "1 of 3 write routes checked", "DELETE /orders/{id}: ", "/ship: rejected with status 403", test.want)
 	}
+}
+
+func TestCoverageOfNamedRoutes(t *testing.T) {
+	named := web.Requests{{Method: "POST", Path: "/a"}, {Method: "POST", Path: "/b"}, {Method: "POST", Path: "/c"}}
+	for _, sent := range []int{1, 3} {
+		c := serviceCommand{named: named, script: named[:sent], raced: named[:1]}
+		contains(t, c.measureCoverage(), "fewer than half of the write routes that you named")
+	}
+}
+
+func TestSecretsInStatements(t *testing.T) {
+	const random = "q7Zk2Xw9Lp4Vb8Nc3Rt6Ym1D"
+	for want, s := range map[string]program.Statement{
+		"[ann SECRET bob SECRET]": {Text: "insert into u(name, at, `pin`) values (?, f(1, 2), ?), (?, '?', ?)", Parameters: []string{"ann", "4711", "bob", "0815"}},
+		"[7 SECRET]":              {Text: `update u set "reset_token" = $2 where id = $1`, Parameters: []string{"7", "letmein"}},
+		"[SECRET SECRET]":         {Text: "select f($1, $2)", Parameters: []string{random, "$2a$04$ab.cd/" + random[:9]}},
+		"('ann', 'SECRET')":       {Text: "insert into u(name, password) values ('ann', 'sesame')"},
+		"SET login:SECRET 7":      {Text: "SET login:" + random + " 7"},
+		"GET session:SECRET ":     {Text: "GET session:3f2a9c1e-7b4d-4e8a-9c3b-1d5e7f9a2b4c"},
+	} {
+		var out strings.Builder
+		c := newConsole(&out, &out)
+		c.maskStatement(&s)
+		contains(t, c.secrets.Mask(fmt.Sprintln(s.Text, s.Parameters)), want)
+	}
+	var out strings.Builder
+	c := serviceCommand{console: newConsole(&out, &out)}
+	c.addResult(faultResult{Faults: "none", Verdict: "violated", Failure: &failureReport{Rule: outside.CheckRule, Details: `[{"invite":"` + random + `"}]`}})
+	contains(t, out.String(), `"invite":"SECRET"`)
 }

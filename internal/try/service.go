@@ -61,6 +61,7 @@ type serviceCommand struct {
 	script         web.Requests // all requests; see survey.Result
 	rejected       web.Requests // generated writes that the service has not accepted
 	raced          web.Requests // the writes that were checked for races
+	unchanged      web.Requests // writes that succeeded in the search for races, but changed no data
 	refusal        survey.Refusal
 	crash          *failureReport // a crash during the trial requests
 	missedWrites   []string       // writes that a single client could not read back without faults

@@ -26,10 +26,17 @@ type group struct {
 	pending       []schedule // serial schedules that are run only if an outcome needs an explanation
 	volatile      volatileFields
 	longest       netsim.Time // the duration of the slowest of the initial serial orders
+	settle        netsim.Time // the delay before the state is read
+	delayed       *group      // the same calls with a longer delay; created on demand
+	unrepeated    bool        // a race or deadlock did not recur
 }
 
 func (s *search) newGroup(setup, racing []call, symmetric bool) *group {
-	g := &group{search: s, setup: setup, racing: racing, symmetric: symmetric, volatile: volatileFields{}}
+	return s.newGroupWithDelay(setup, racing, symmetric, settleTime)
+}
+
+func (s *search) newGroupWithDelay(setup, racing []call, symmetric bool, settle netsim.Time) *group {
+	g := &group{search: s, setup: setup, racing: racing, symmetric: symmetric, settle: settle, volatile: volatileFields{}}
 	orders := [][]int{{}} // of every subset of the calls
 	for i := 0; i < len(orders); i++ {
 		for next := range racing {
@@ -83,27 +90,71 @@ func (g *group) schedules(pauses int) (all []schedule) {
 
 // explore returns the first failure among the schedules with the given number of pauses, or nil.
 func (g *group) explore(pauses int) *Finding {
-	var plans []schedule
-	for _, o := range g.serial {
-		if o.violation != nil {
-			plans = append(plans, o.schedule)
-		}
+	if f := g.serialFailure(); f != nil || !g.isViable() {
+		return f
 	}
-	if g.isViable() {
-		plans = append(plans, g.schedules(pauses)...)
-	}
-	for _, plan := range plans {
-		if rule, _ := g.check(g.run(plan)); rule == "" || g.fail(nil) {
+	for _, plan := range g.schedules(pauses) {
+		o := g.run(plan)
+		if rule, _ := g.check(o); rule == "" || g.fail(nil) {
 			continue
 		}
-		plan.traced = true
-		o := g.run(plan)
-		if rule, text := g.check(o); rule != "" {
-			return g.newFinding(o, rule, text)
+		if f := g.confirm(o, g.rerun(o)); f != nil && (f.Rule != RaceRule || !g.catchesUp(o)) {
+			return f
 		}
-		g.warn(g.String() + " failed once, but not when the same schedule was repeated")
+	}
+	return g.serialFailure() // check may have run more serial orders
+}
+
+// serialFailure returns the first crash or failed check among the serial outcomes, or nil.
+func (g *group) serialFailure() *Finding {
+	for _, o := range g.serial {
+		if o.violation != nil {
+			return g.confirm(o, g.rerun(o))
+		}
+	}
+	if g.delayed != nil {
+		return g.delayed.serialFailure()
 	}
 	return nil
+}
+
+// rerun repeats the schedule of o, and records the stack of each statement.
+func (g *group) rerun(o *outcome) *outcome {
+	plan := o.schedule
+	plan.traced = true
+	return g.run(plan)
+}
+
+// confirm returns the finding for a failed outcome, given its rerun. A crash or a failed check needs no confirmation.
+// If any other failure does not recur, confirm marks the group and returns nil.
+func (g *group) confirm(first, rerun *outcome) *Finding {
+	o := rerun
+	if first.violation != nil && rerun.violation == nil {
+		o = first
+	}
+	if rule, text := g.check(o); rule != "" {
+		return g.newFinding(o, rule, text)
+	}
+	g.unrepeated = true
+	return nil
+}
+
+// catchesUp reports whether the tables of o are wrong only until background work, such as an outbox, has finished.
+// It does not wait if the tables are correct, because a stale cache is a race even if it expires.
+func (g *group) catchesUp(o *outcome) bool {
+	if slices.ContainsFunc(g.serial, func(s *outcome) bool {
+		return o.isCoveredBy(s.order) && g.volatile.format("", o.tables) == g.volatile.format("", s.tables)
+	}) {
+		return false
+	}
+	if g.delayed == nil {
+		g.delayed = g.newGroupWithDelay(g.setup, g.racing, g.symmetric, settleTime+catchUpTime)
+	}
+	if rule, _ := g.delayed.check(g.delayed.run(o.schedule)); rule != "" {
+		return false
+	}
+	g.warn(g.String() + " leave data that matches a serial order only after a delay of up to a minute")
+	return true
 }
 
 // String names the racing requests.
@@ -133,12 +184,29 @@ func (g *group) check(o *outcome) (rule, text string) {
 			g.warn(fmt.Sprintf("one of the %s can fail with status %d", g, response.Status))
 		}
 	}
+	defer g.warnOfIgnoredAmounts(o)
 	for !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) && g.sameResponses(o, s) }) {
 		if !g.runNextSerial(o) {
 			return g.classify(o)
 		}
 	}
 	return "", ""
+}
+
+// warnOfIgnoredAmounts warns if the state of o matches a serial order only because amounts or whole lists are volatile.
+func (g *group) warnOfIgnoredAmounts(o *outcome) {
+	var ignored [][]string
+	for _, s := range g.serial {
+		if g.sameState(o, s) {
+			ignored = append(ignored, g.volatile.differingAmounts(o.state, s.state))
+		}
+	}
+	if len(ignored) == 0 {
+		return
+	}
+	for _, name := range slices.MinFunc(ignored, func(a, b []string) int { return len(a) - len(b) }) {
+		g.warn(name + " was not checked for races, because it also varies between serial runs; use --check")
+	}
 }
 
 func (o *outcome) hasDeadlock() bool {

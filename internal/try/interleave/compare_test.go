@@ -1,11 +1,13 @@
 package interleave
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -52,5 +54,30 @@ func TestVolatileFields(t *testing.T) {
 	got := v.format("", normalize(`[{"id":null,"sum":6,"tags":["a","b"]},{"id":2,"at":"2026-01-31T00:00:04.5Z"}]`))
 	if want := "[{at=2026-01-31T00:*Z id=*}, {id=null sum=6 tags=[*, *]}]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func groupWithSerial(o *outcome) *group {
+	return &group{search: &search{warnings: map[string]bool{}}, racing: make([]call, 2), symmetric: true, serial: []*outcome{o}}
+}
+
+func TestFailureThatDoesNotRecur(t *testing.T) {
+	good, bad := parseOutcome("200|200|2", 0, 1), parseOutcome("200|200|1", 0, 1)
+	g := groupWithSerial(good)
+	if f := g.confirm(bad, good); f != nil || !g.unrepeated {
+		t.Errorf("race: got finding %v, unrepeated %t", f, g.unrepeated)
+	}
+	bad.violation = &outside.CheckError{Query: "select 1"}
+	if f := g.confirm(bad, good); f == nil || f.Rule != outside.CheckRule {
+		t.Errorf("failed check: got finding %v", f)
+	}
+}
+
+func TestIgnoredAmounts(t *testing.T) {
+	g := groupWithSerial(parseOutcome(`200|200|[{"id":1,"code":"a","paid":14}]`, 0, 1))
+	o := parseOutcome(`200|200|[{"id":2,"code":"b","paid":7}]`, 0, 1)
+	g.volatile = volatileFields{".table[].id": true, ".table[].code": true, ".table[].paid": true}
+	if rule, _ := g.check(o); rule != "" || len(g.warnings) != 1 || !strings.Contains(fmt.Sprint(g.warnings), "table.paid was not checked") {
+		t.Errorf("got rule %q and warnings %v", rule, g.warnings)
 	}
 }

@@ -115,7 +115,7 @@ func (s *search) profileScript() (writes []int) {
 	}
 	for _, i := range reads {
 		setup := s.prerequisites(i)
-		twice := s.rehearse(s.calls(slices.Concat(setup, []int{i, i}), 0))[len(setup):]
+		twice := s.rehearse(i, s.calls(slices.Concat(setup, []int{i, i}), 0))[len(setup):]
 		s.profiles[i] = profile{setup, twice[0], len(twice[0].statements) != len(twice[1].statements)}
 	}
 	return writes
@@ -165,7 +165,7 @@ func (s *search) shortenSetup(step int) {
 }
 
 func (s *search) rehearseWrite(step int, setup []int) exchange {
-	return s.rehearse(append(s.calls(setup, 0), call{s.Script[step], 0, racingValues}))[len(setup)]
+	return s.rehearse(step, append(s.calls(setup, 0), call{s.Script[step], 0, racingValues}))[len(setup)]
 }
 
 // planTasks returns the tasks with one pause and those with two, each with the most promising ones first.
@@ -203,7 +203,7 @@ func (s *search) planTasks(writes []int) (shallow, deep []task) {
 	for i := range deep {
 		deep[i].pauses = 2
 	}
-	return shallow, deep
+	return append(shallow, s.crashes...), deep
 }
 
 var tableName = regexp.MustCompile("(?i)\\b(?:from|join|into|update)\\s+(?:only\\s+)?(?:\\S+\\.)?[\"`]?(\\w+)")
@@ -276,7 +276,7 @@ func (s *search) repeatAtLimit(step int, v variation) *group {
 	r.sendAll(s.calls(s.profiles[step].setup, 0))
 	for n := range v.repeats {
 		prepare, c := v.nth(n)
-		if e := r.sendAll(append(prepare, c))[len(prepare)]; e.tookEffect() {
+		if e := r.sendAll(append(prepare, c))[len(prepare)]; e.tookEffect() && !r.hasCrashed() {
 			continue
 		}
 		if n < 2 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -55,14 +56,33 @@ type volatileFields map[string]bool
 
 // learn adds the fields that differ between a and b, which result from the same serial order with different noise.
 func (v volatileFields) learn(path string, a, b any) {
-	counts := map[[2]string]int{}
-	countValues(counts, path, a, 1)
-	countValues(counts, path, b, -1)
-	for pathAndValue, count := range counts {
+	for pathAndValue, count := range countDifferences(path, a, b) {
 		if count != 0 {
 			v[pathAndValue[0]] = true
 		}
 	}
+}
+
+// idOrTime matches the path of a field whose name suggests an ID or a time.
+var idOrTime = regexp.MustCompile(`((?i:[._](ids?|key|at|time|timestamp|nanos))|[a-z](I[dD]s?|At|Time))(\[\])?$`)
+
+// differingAmounts returns the names of the volatile lists and numbers, except IDs and times, in which a and b differ.
+func (v volatileFields) differingAmounts(a, b any) (names []string) {
+	for field, count := range countDifferences("", a, b) {
+		if _, err := strconv.ParseFloat(field[1], 64); err == nil && count != 0 && v[field[0]] && !idOrTime.MatchString(field[0]) {
+			names = append(names, strings.ReplaceAll(strings.TrimPrefix(field[0], "."), "[]", ""))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// countDifferences returns how much more often each pair of a path and a value occurs in a than in b.
+func countDifferences(path string, a, b any) map[[2]string]int {
+	counts := map[[2]string]int{}
+	countValues(counts, path, a, 1)
+	countValues(counts, path, b, -1)
+	return counts
 }
 
 // countValues adds delta to the count of each scalar and each list length in value.

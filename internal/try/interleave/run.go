@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"reflect"
 	"regexp"
 	"slices"
 
@@ -17,7 +19,8 @@ import (
 
 const (
 	responseTimeout = 30 * netsim.Second
-	settleTime      = 3 * netsim.Second // for background work, before the state is read
+	settleTime      = 3 * netsim.Second  // for background work, before the state is read
+	catchUpTime     = 60 * netsim.Second // for slow background work, before wrong data is reported
 )
 
 // An exchange is a call that has been sent.
@@ -33,8 +36,10 @@ func isSuccess(response program.Message) bool {
 
 func (e *exchange) succeeded() bool { return isSuccess(e.response) }
 
-func (e *exchange) tookEffect() bool {
-	return e.succeeded() && slices.ContainsFunc(e.statements, func(s program.Statement) bool { return s.Changed })
+func (e *exchange) tookEffect() bool { return e.succeeded() && changesData(e.statements) }
+
+func changesData(statements []program.Statement) bool {
+	return slices.ContainsFunc(statements, func(s program.Statement) bool { return s.Changed })
 }
 
 // A run is one simulation. Its methods record their errors in the search.
@@ -65,11 +70,19 @@ func (r *run) wait(limit netsim.Time, done func() bool) {
 	}
 }
 
-// rehearse sends calls one at a time in a new run.
-func (s *search) rehearse(calls []call) []exchange {
+func (r *run) hasCrashed() bool { return program.NoCrashes(r.sim.World) != nil }
+
+// rehearse sends calls, the last of which is of step, one at a time in a new run. After a crash, it adds a task that
+// reproduces and reports it.
+func (s *search) rehearse(step int, calls []call) []exchange {
 	r := s.start(0)
 	defer r.close()
-	return r.sendAll(calls)
+	exchanges := r.sendAll(calls)
+	if last := len(calls) - 1; r.hasCrashed() {
+		repeat := func() *group { return s.newGroup(calls[:last], []call{calls[last], calls[last]}, true) }
+		s.crashes = append(s.crashes, task{[]int{step}, 1, repeat})
+	}
+	return exchanges
 }
 
 var clientPlaceholder = regexp.MustCompile(`\$client\b`)
@@ -121,8 +134,10 @@ type outcome struct {
 	schedule
 	setup           []exchange
 	sent, responses []program.Message // by index of the call
-	state           map[string]any    // the tables, and the responses to all reads
-	violation       error             // a crash or a failed check
+	changed         bool              // the racing calls changed data
+	tables          map[string]any
+	state           map[string]any // the tables, and the responses to all reads
+	violation       error          // a crash or a failed check
 	events          []event
 	points          int         // the number of places at which the first call can be paused
 	duration        netsim.Time // of the racing calls
@@ -149,16 +164,21 @@ func (g *group) run(plan schedule) *outcome {
 	if r.wait(settleTime/2, nil); plan.noise > 0 {
 		r.fail(outside.SkipIDs(r.sim.World, 37*plan.noise))
 	}
+	var before map[string]any // reveals the writes of stored functions, which look like reads
+	if len(g.serial) == 0 && !r.fail(nil) {
+		before = r.readTables()
+	}
 	begin, blockedAfter := r.sim.Now(), responseTimeout
 	if plan.pauses != nil {
 		blockedAfter = g.longest + 20*netsim.Millisecond
 	}
 	r.race(o, blockedAfter)
 	o.duration = r.sim.Now() - begin
-	r.wait(settleTime+netsim.Second-o.duration%netsim.Second, nil) // periodic jobs run equally often in most schedules
+	r.wait(g.settle+netsim.Second-o.duration%netsim.Second, nil) // periodic jobs run equally often in most schedules
 	if !r.fail(nil) {
 		r.observe(o, g.racing)
 	}
+	o.changed = o.changed || before != nil && !reflect.DeepEqual(before, o.tables)
 	return o
 }
 
@@ -168,6 +188,7 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 	var current, seen, pauseAt int
 	r.sim.OnStatements = func(response program.ServerResponse) {
 		e := event{call: current, statements: response.Statements}
+		o.changed = o.changed || changesData(response.Statements)
 		if o.traced {
 			e.stack = response.Stack(r.sim.World)
 		}
@@ -208,22 +229,34 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 	r.sim.OnStatements = nil
 }
 
-// observe records the final state. It includes the responses to the script's reads, which reveal caches and Redis.
-func (r *run) observe(o *outcome, racing []call) {
+// readTables returns the normalized rows of each table.
+func (r *run) readTables() map[string]any {
 	tables, err := outside.Snapshot(r.sim.World)
 	r.fail(err)
-	o.state = map[string]any{}
+	state := map[string]any{}
 	for name, rows := range tables {
 		list := make([]any, len(rows))
 		for i, row := range rows {
 			list[i] = row
 		}
-		o.state["table "+name] = normalize(list)
+		state["table "+name] = normalize(list)
 	}
-	o.violation = outside.NoRows(r.Checks...)(r.sim.World)
-	if check, ok := errors.AsType[*outside.CheckError](o.violation); ok && check.Err != nil {
+	return state
+}
+
+// runChecks returns the first check that returns rows, or nil.
+func (r *run) runChecks() error {
+	err := outside.NoRows(r.Checks...)(r.sim.World)
+	if check, ok := errors.AsType[*outside.CheckError](err); ok && check.Err != nil {
 		r.fail(check)
 	}
+	return err
+}
+
+// observe records the final state. It includes the responses to the script's reads, which reveal caches and Redis.
+func (r *run) observe(o *outcome, racing []call) {
+	o.tables = r.readTables()
+	o.state, o.violation = maps.Clone(o.tables), r.runChecks()
 	sent := map[program.Message]bool{}
 	for _, c := range racing {
 		for i, read := range r.Script {
@@ -236,6 +269,10 @@ func (r *run) observe(o *outcome, racing []call) {
 				sent[m], o.state[name] = true, normalizeResponse(r.sendAll([]call{c})[0].response)
 			}
 		}
+	}
+	if o.violation != nil {
+		r.wait(catchUpTime, nil)
+		o.violation = r.runChecks()
 	}
 	o.violation = cmp.Or(program.NoCrashes(r.sim.World), o.violation)
 }

@@ -50,7 +50,9 @@ type Options struct {
 type Result struct {
 	Runs       int
 	Groups     int          // groups that were explored
-	Checked    web.Requests // writes that succeeded, and were paused after each of their statements
+	Checked    web.Requests // writes that changed data, and were paused after each of their statements
+	Unchanged  web.Requests // writes that succeeded in some group without changing data
+	Unrepeated []string     // groups with a race or deadlock that did not recur
 	Findings   []*Finding   // at most one for each request
 	Warnings   []string
 	Unexplored int // groups for whose schedules with one pause there was no time
@@ -60,6 +62,7 @@ type search struct {
 	Options
 	ctx      context.Context
 	profiles []profile // by index in Script
+	crashes  []task    // repeat the rehearsals in which the service crashed
 	runs     atomic.Int64
 
 	mutex    sync.Mutex
@@ -133,8 +136,14 @@ func (s *search) runTask(t task, number int) {
 		f.Number, f.steps = number, t.steps
 		s.result.Findings = append(s.result.Findings, f)
 	}
-	if f != nil || g.symmetric && g.isViable() && g.serial[0].points > 0 {
+	if g.unrepeated {
+		s.result.Unrepeated = append(s.result.Unrepeated, g.String())
+	}
+	switch interleaved := g.symmetric && g.isViable() && g.serial[0].points > 0; {
+	case f != nil, interleaved && g.serial[0].changed:
 		s.result.Checked = append(s.result.Checked, s.Script[t.steps[0]])
+	case interleaved:
+		s.result.Unchanged = append(s.result.Unchanged, s.Script[t.steps[0]])
 	}
 }
 

@@ -47,6 +47,9 @@ func Draft(script, rejected web.Requests, checks []string, redact func(string) s
 		})
 	}
 	text := introduction
+	if len(rejected) > 0 {
+		text += "# Remove the next line to test only the requests in this file.\n# try: discover\n"
+	}
 	for _, query := range checks {
 		text += "# try: check " + strings.Join(strings.Fields(query), " ") + "\n"
 	}

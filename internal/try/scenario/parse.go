@@ -37,6 +37,7 @@ var (
 	directive    = regexp.MustCompile(`(?i)^#\s*try:\s*(\S*)\s*(.*)`)
 	requestLine  = regexp.MustCompile(`^([A-Z]+)\s+(?:https?://[^/]*|\{\{\w+\}\})?(/\S*)(?:\s+#.*)?$`)
 	statusLine   = regexp.MustCompile(`^HTTP(?:/[\d.]+)?\s+(\d{3}|\*)(?:\s+#.*)?$`)
+	missingColon = regexp.MustCompile(`(?i)^#\s*try\s+(check\s+(select|with)\b|(login|setup|test|discover)$)`)
 	headerLine   = regexp.MustCompile(`^[\w-]+\s*:`)
 	sectionLine  = regexp.MustCompile(`^\[[A-Z]\w+\]$`)
 	captureLine  = regexp.MustCompile(`^([A-Za-z]\w*)\s*:\s*(.*)`)
@@ -93,6 +94,8 @@ func (p *parser) parseLine(raw string, number int) (err error) {
 	case directive.MatchString(line):
 		m = directive.FindStringSubmatch(line)
 		return p.parseDirective(strings.ToLower(m[1]), m[2])
+	case missingColon.MatchString(line):
+		return errors.New(`want a colon after "# try"`)
 	case line == "" || line[0] == '#':
 		return nil
 	case m != nil:

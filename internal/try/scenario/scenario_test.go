@@ -57,6 +57,7 @@ func TestParseErrors(t *testing.T) {
 		"GET /a\n[Captures]\na: xpath \"/\"":      "want a capture",
 		"GET /a\n[Captures]\nvalue: header \"A\"": "reserved",
 		"GET /a\n# try: login":                    "must precede",
+		"# try check select 1":                    "want a colon",
 		"# try: chek select 1":                    "want login, setup",
 		"POST /a\n```\nb":                         "no closing",
 	} {
@@ -74,7 +75,7 @@ func TestDraftRoundTrip(t *testing.T) {
 	}
 	text := Draft(script, web.Requests{{Method: "PUT", Path: "/rejected", Body: "{}"}}, nil, strings.Clone)
 	s, err := parse(text)
-	if err != nil || len(s.Entries) != len(script) || s.Entries[1].Captures != "note_id=id\nnote_location=location\n" {
+	if err != nil || !s.Discover || len(s.Entries) != len(script) || s.Entries[1].Captures != "note_id=id\nnote_location=location\n" {
 		t.Fatalf("%+v, %v from:\n%s", s, err, text)
 	}
 	for i, want := range script {

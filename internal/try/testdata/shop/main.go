@@ -1,4 +1,5 @@
-// Command shop has six classic races, unless its argument is "fixed".
+// Command shop has six classic races, unless its argument is "fixed". With "reconciled", a background job
+// corrects the balance after a top-up.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,7 +21,7 @@ import (
 var (
 	db     *pgxpool.Pool
 	ctx    = context.Background()
-	fixed  = len(os.Args) > 1
+	fixed  = slices.Contains(os.Args, "fixed")
 	titles sync.Map
 )
 
@@ -123,6 +125,13 @@ func topUp(w http.ResponseWriter, r *http.Request) {
 		s.get("update wallets set balance = balance + $2 where id = $1 returning id", id, in.Amount)
 	} else {
 		s.get("update wallets set balance = $3::int + $2 where id = $1 returning id", id, in.Amount, s.get("select balance from wallets where id = $1", id))
+	}
+	if slices.Contains(os.Args, "reconciled") {
+		time.AfterFunc(20*time.Second, func() {
+			db.Exec(ctx, "update wallets w set balance = (select sum(amount) from ledger where wallet = w.id) where id = $1", id)
+		})
+		s.respond(w, "accepted", true)
+		return
 	}
 	s.respond(w, "balance", s.get("select balance from wallets where id = $1", id))
 }
