@@ -268,6 +268,20 @@ func TestPostgresAsNative(t *testing.T) {
 	}
 }
 
+// TestRowSecurity checks that a policy cannot hide rows from a check or a snapshot.
+func TestRowSecurity(t *testing.T) {
+	server := started(t, Postgres)
+	must(0, server.Load(t.Context(), accounts+"alter table accounts enable row level security"))
+	s := must(server.OpenSession(1))
+	defer s.Close()
+	d := s.(*runSession).database.(*postgresDatabase)
+	must(0, d.control.Exec(t.Context(), "set role pg_read_all_data").Close()) // policies do not apply to a superuser
+	_, err := d.query(t.Context(), "select * from accounts")
+	wantIn(t, fmt.Sprint(err), "row-level security")
+	_, err = d.snapshot(t.Context())
+	wantIn(t, fmt.Sprint(err), "row-level security")
+}
+
 func TestStatements(t *testing.T) {
 	got := splitStatements("begin; a ';'; do $x$ b; $$ c; $x$; -- d;\ne; commit;")
 	if want := []string{" a ';';", " do $x$ b; $$ c; $x$;", " -- d;\ne;", ""}; !slices.Equal(got, want) {

@@ -191,7 +191,8 @@ func (p *postgresDriver) openDatabase(ctx context.Context, s *runSession) (perRu
 		return nil, err
 	}
 	var err error
-	if d.control, err = p.connectAsProgramRole(ctx, d.name, nil); err != nil {
+	// Without row_security, a query fails where a policy would silently hide rows from it.
+	if d.control, err = p.connectAsProgramRole(ctx, d.name, map[string]string{"row_security": "off"}); err != nil {
 		return nil, errors.Join(err, p.dropDatabase(ctx, d.name))
 	}
 	return d, nil
