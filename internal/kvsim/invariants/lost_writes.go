@@ -207,8 +207,8 @@ func (s *server) recordTombstoneOfReply(m *wire.Message, b *wire.Reply) {
 	}
 	at := forwardID{m.To, b.Counter}
 	f := r.forwards[at]
-	if f.request == 0 {
-		return // an internal request
+	if f.request == 0 || f.request > uint64(len(r.plan)) {
+		return // an internal request, or a part of a page whose counter was reused after a disk lost data
 	}
 	if gone := r.droppedTombstone(s, r.plan[f.request-1].Key); gone != nil {
 		f.gone = gone.order.dot
