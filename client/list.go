@@ -26,7 +26,7 @@ func (e *Entry) Decode(into any) error { return json.Unmarshal(e.Value, into) }
 // Tag returns the ETag of the value, including its quotes, for use with [IfMatch].
 func (e *Entry) Tag() string { return etagOf(e.Value) }
 
-// etagOf computes an ETag as specified in SPEC §34. The client does not rely on the ETag header, because proxies may
+// etagOf computes an ETag as specified in SPEC §22. The client does not rely on the ETag header, because proxies may
 // change or drop it.
 func etagOf(value json.RawMessage) string {
 	sum := sha256.Sum256(value)

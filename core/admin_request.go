@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// adminHandler handles the administrative requests (§23) that this node has received: membership changes and
+// adminHandler handles the administrative requests (§16) that this node has received: membership changes and
 // reshards.
 type adminHandler struct {
 	*nodeEnv

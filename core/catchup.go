@@ -11,7 +11,7 @@ import (
 // clock was ahead. Its disk may also have lost durable data: its last write may survive on only one other node, and its
 // next write would reuse that sequence number. So the node requests a durability report from every other replica, and
 // delays its first writes until it has caught up. The delay is bounded, because all other replicas may be down. The
-// node is not ready until it has caught up (§8, §32).
+// node is not ready until it has caught up (§8, §26).
 
 // beginCatchUp starts fetching the writes that this node missed while it was not running. Client writes wait for the
 // catch-up, but not past deadline.

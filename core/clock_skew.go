@@ -13,7 +13,7 @@ import (
 
 // The timestamp of a write and the expiry of a key cannot be undone, so a node does not trust its own wall clock
 // alone. If its clock disagrees with the majority of the members, it uses their time. It follows a jump of its clock
-// only after they confirm it (§31).
+// only after they confirm it (§17).
 
 const (
 	// maxClockSkew is the difference between two clocks at which one of them counts as wrong.

@@ -17,7 +17,7 @@ import (
 )
 
 // configLog is this node's replica of the configuration log, the Raft log that decides membership and slot ownership
-// (§18).
+// (§11).
 type configLog struct {
 	*replicaState
 	imports *backupImporter

@@ -35,7 +35,7 @@ const (
 	ProbeInstallOvertaken   Probe = "install.version_beyond_vector"  // extends a transfer because the source received newer versions
 	ProbeClockFloor         Probe = "hlc.floor_above_wall"           // gives a write a timestamp ahead of its wall clock
 	ProbeConcurrentResolved Probe = "lww.concurrent_loser_dropped"   // applies a write that loses to a concurrent one
-	ProbeForeignMessage     Probe = "message.foreign_or_stale"       // drops a message for another cluster or incarnation (§11)
+	ProbeForeignMessage     Probe = "message.foreign_or_stale"       // drops a message for another cluster or incarnation (§30)
 	ProbePeerDown           Probe = "view.peer_down"                 // suspects that a member is down (§4)
 	ProbePeerReturned       Probe = "view.peer_returned"             // hears from that member again
 	ProbeRollback           Probe = "rid.rollback_detected"          // learns that its disk lost durable data (§8)
@@ -43,13 +43,13 @@ const (
 	ProbeImportFailed       Probe = "restore.tried_again"            // retries an import with an unknown outcome or without an owner
 	ProbeConfirming         Probe = "write.waits_for_copies"         // holds a response until the write concern is met (§7)
 	ProbeUnconfirmed        Probe = "write.unconfirmed"              // gives up on a write concern
-	ProbeCollected          Probe = "tombstone.dropped"              // drops tombstones (§29)
+	ProbeCollected          Probe = "tombstone.dropped"              // drops tombstones (§18)
 	ProbeCopyWithheld       Probe = "copy.withheld"                  // withholds a transfer until the requester has the watermark
 	ProbeCopySplit          Probe = "copy.split"                     // leaves some slots of a large transfer to the next one (§8)
-	ProbeExpired            Probe = "key.expired"                    // removes expired values (§30)
+	ProbeExpired            Probe = "key.expired"                    // removes expired values (§19)
 	ProbeForwardLate        Probe = "forward.late"                   // returns a late forwarded write to its sender (§9)
-	ProbeClockOff           Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§31)
-	ProbeConditionUnmet     Probe = "condition.unmet"                // rejects a write because its condition fails (§34)
+	ProbeClockOff           Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§17)
+	ProbeConditionUnmet     Probe = "condition.unmet"                // rejects a write because its condition fails (§22)
 	ProbeConditionAnew      Probe = "condition.written_anew"         // no longer reached
 	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has logged a command, and does not know whether it was committed
 	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a command to the leader of the shard's log
@@ -63,36 +63,36 @@ const (
 
 // The coverage probes for changes of membership and slot ownership.
 const (
-	ProbeTokenNewer            Probe = "token.newer_epoch"                   // holds a request until it has a newer configuration (§22)
-	ProbeForwardMoved          Probe = "forward.moved"                       // rejects a forwarded request for a slot that it does not own (§22)
-	ProbeSlotsDropped          Probe = "slot.dropped"                        // drops slots (§21)
-	ProbeStreamEnded           Probe = "stream.ended"                        // stops following a replication stream (§20)
-	ProbeStartedEmpty          Probe = "slot.started_from_what_is_left"      // serves slots of which no node has a complete copy (§20)
-	ProbeConfigurationHanded   Probe = "configuration.handed"                // sends its configuration to a member with an older one (§18)
-	ProbeJoined                Probe = "view.joined"                         // joins an existing cluster (§19)
+	ProbeTokenNewer            Probe = "token.newer_epoch"                   // holds a request until it has a newer configuration (§15)
+	ProbeForwardMoved          Probe = "forward.moved"                       // rejects a forwarded request for a slot that it does not own (§15)
+	ProbeSlotsDropped          Probe = "slot.dropped"                        // drops slots (§14)
+	ProbeStreamEnded           Probe = "stream.ended"                        // stops following a replication stream (§13)
+	ProbeStartedEmpty          Probe = "slot.started_from_what_is_left"      // serves slots of which no node has a complete copy (§13)
+	ProbeConfigurationHanded   Probe = "configuration.handed"                // sends its configuration to a member with an older one (§11)
+	ProbeJoined                Probe = "view.joined"                         // joins an existing cluster (§12)
 	ProbeExcluded              Probe = "view.deleted_node_knows"             // learns that it was deleted
 	ProbeStartedOver           Probe = "view.started_over"                   // starts over as a new incarnation
 	ProbeElsewhere             Probe = "view.belongs_to_another_store"       // has the records of a different cluster than its peers
-	ProbeNoMajority            Probe = "administration.no_majority"          // responds "no majority" (§23)
-	ProbeAdministrationUnknown Probe = "administration.outcome_unknown"      // responds "outcome unknown" (§23)
-	ProbeProposedByPeer        Probe = "log.proposed_by_peer"                // knows no leader, and has a member propose its report (§18)
-	ProbeReshardGivenUp        Probe = "reshard.given_up"                    // as leader, proposes to roll back a reshard (§21)
-	ProbeLeaverSilent          Probe = "view.leaver_silent"                  // proposes to remove a silent leaving member without handover (§19)
+	ProbeNoMajority            Probe = "administration.no_majority"          // responds "no majority" (§16)
+	ProbeAdministrationUnknown Probe = "administration.outcome_unknown"      // responds "outcome unknown" (§16)
+	ProbeProposedByPeer        Probe = "log.proposed_by_peer"                // knows no leader, and has a member propose its report (§11)
+	ProbeReshardGivenUp        Probe = "reshard.given_up"                    // as leader, proposes to roll back a reshard (§14)
+	ProbeLeaverSilent          Probe = "view.leaver_silent"                  // proposes to remove a silent leaving member without handover (§12)
 	ProbeLeaverRedundant       Probe = "view.leaver_redundant"               // proposes to remove a leaving member although a down owner lags
-	ProbeTokenNewerAtOwner     Probe = "token.newer_epoch_at_old_owner"      // holds a request for a newer epoch although it owns the slot (§22)
-	ProbeUnawareOwner          Probe = "write.after_switch_by_unaware_owner" // receives a write from an owner that missed the switch (§21)
-	ProbeEndedLife             Probe = "message.of_ended_life"               // drops a message from an ended incarnation (§20)
-	ProbeHeldDropped           Probe = "stream.held_writes_dropped"          // drops the buffered writes of a stream (§20)
+	ProbeTokenNewerAtOwner     Probe = "token.newer_epoch_at_old_owner"      // holds a request for a newer epoch although it owns the slot (§15)
+	ProbeUnawareOwner          Probe = "write.after_switch_by_unaware_owner" // receives a write from an owner that missed the switch (§14)
+	ProbeEndedLife             Probe = "message.of_ended_life"               // drops a message from an ended incarnation (§13)
+	ProbeHeldDropped           Probe = "stream.held_writes_dropped"          // drops the buffered writes of a stream (§13)
 	ProbeCopyVoided            Probe = "copy.voided_by_epoch"                // restarts a transfer because the epoch changed
-	ProbeFinalRaised           Probe = "rid.final_raised_by_late_sibling"    // is missing a reported write of a dead replica id (§20)
-	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // receives a join request that replaces a Raft voter (§18)
+	ProbeFinalRaised           Probe = "rid.final_raised_by_late_sibling"    // is missing a reported write of a dead replica id (§13)
+	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // receives a join request that replaces a Raft voter (§11)
 )
 
 // The coverage probes for idempotent writes and transactions.
 const (
-	ProbeWriteRepeated  Probe = "write.repeated"       // retries an idempotent write or a decision whose outcome is unknown (§36)
-	ProbeWriteReplayed  Probe = "write.replayed"       // replays the first response to an idempotent write (§36)
-	ProbeKeyLocked      Probe = "joint.key_locked"     // blocks a decided write on an intent on its key (§37)
+	ProbeWriteRepeated  Probe = "write.repeated"       // retries an idempotent write or a decision whose outcome is unknown (§23)
+	ProbeWriteReplayed  Probe = "write.replayed"       // replays the first response to an idempotent write (§23)
+	ProbeKeyLocked      Probe = "joint.key_locked"     // blocks a decided write on an intent on its key (§24)
 	ProbeJointAgain     Probe = "joint.attempt_again"  // begins a second attempt at a transaction
 	ProbeJointAlone     Probe = "joint.without_quorum" // continues a transaction without quorums
 	ProbeJointFenced    Probe = "joint.fenced"         // learns that the owners have aborted its attempt

@@ -26,7 +26,7 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// TestProbesAreExplained checks that every probe has a comment, since SPEC §25 uses coverage_probes.go as its reference.
+// TestProbesAreExplained checks that every probe has a comment, since SPEC §32 uses coverage_probes.go as its reference.
 func TestProbesAreExplained(t *testing.T) {
 	text, err := os.ReadFile("coverage_probes.go")
 	if err != nil {

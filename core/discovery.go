@@ -34,7 +34,7 @@ type peerDiscovery struct {
 
 // A node may return after all the members it knew have been replaced. It drops messages from the new members and does
 // not know their addresses. So the members look for it, at the addresses of silent and former members, and send it
-// the configuration (§18).
+// the configuration (§11).
 
 const (
 	// heartbeatsPerSearch is the number of heartbeat intervals between Hello messages to former members. Most are gone

@@ -13,7 +13,7 @@ import (
 )
 
 // A receipt, or idempotency record, keeps the first response to a write of one key that has an idempotency key. It is
-// stored atomically with the write, under a system key that expires (§36).
+// stored atomically with the write, under a system key that expires (§23).
 
 // aloneWindow bounds how long the receipt of a write without a quorum is kept, because such writes are frequent.
 const aloneWindow = time.Minute

@@ -11,7 +11,7 @@ import (
 )
 
 // The leader of a shard's log queues the clients that wait for a lease, and notifies the first one when the key is
-// absent (§38). That client then sends an ordinary acquisition, so safety never depends on the queue. The queue is not
+// absent (§25). That client then sends an ordinary acquisition, so safety never depends on the queue. The queue is not
 // replicated: each client keeps a ticket with its arrival time, from which the next leader rebuilds the order.
 
 // leaseQueues holds the queues of a leader.

@@ -14,7 +14,7 @@ import (
 
 // A key listing is fetched in parts: each part is a page of the keys of one shard, which an owner produces in one short
 // step. The owner keeps no state about the client, since each part includes the cursor for the next. The caller of the
-// Machine merges the parts of all shards, which must come from the same configuration epoch (§28).
+// Machine merges the parts of all shards, which must come from the same configuration epoch (§20).
 
 // keyLister serves key listings and watch queries for this node's shard, one part (a page of one shard) at a time.
 type keyLister struct {

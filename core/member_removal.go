@@ -9,7 +9,7 @@ import (
 )
 
 // A leaving member is removed once all owners of its slots have its writes. An owner that is down does not delay the
-// removal if the other owners have them, since it can catch up from those when it returns (§19).
+// removal if the other owners have them, since it can catch up from those when it returns (§12).
 
 // reasonLeaving is the message with which a member that is being removed rejects writes. It does not forward them,
 // because the reply might arrive after it has been removed.

@@ -7,7 +7,7 @@ import (
 )
 
 // A node is ready when a rolling restart may stop the next node: it has its data, and it takes part in all quorums
-// (§32).
+// (§26).
 
 // NotReadyReason returns the reason why this node is not ready, or "" if it is ready.
 func (m *Machine) NotReadyReason() string {

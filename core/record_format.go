@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// The first byte of a disk record's key identifies the kind of record (SPEC §10).
+// The first byte of a disk record's key identifies the kind of record (SPEC §29).
 const (
 	recordFormat          = 'a' // the format number
 	recordIncarnation     = 'l' // this node's incarnation id and share of the cluster secret

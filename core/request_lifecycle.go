@@ -168,7 +168,7 @@ func resultForVersion(status Status, v *store.Version, after Position) callResul
 // nor a tombstone. Its tombstone may then have been garbage collected, while a removed node that is unaware of its
 // removal still serves an older version. So the result's causal context gets the configuration epoch in which
 // tombstones were last collected. The removed node does not have that epoch, so it makes the client's next request wait
-// instead of serving the old version (§29).
+// instead of serving the old version (§18).
 func (m *Machine) resultForLookup(status Status, v *store.Version, after Position) callResult {
 	if v == nil {
 		return callResult{status: status, context: m.collector.absence, after: after}

@@ -14,7 +14,7 @@ import (
 )
 
 // Each shard has a Raft log with fixed voters, which orders its commands: conditional writes, idempotent writes and
-// transactions (§34). An entry holds the versions that some commands write, and is applied to the store only once it is
+// transactions (§22). An entry holds the versions that some commands write, and is applied to the store only once it is
 // committed. The log writes under a replica id of its own, so the applied vector records how far it is applied. The
 // store is therefore the log's snapshot: an applied entry is dropped, and a voter that has fallen behind catches up
 // with an ordinary state transfer. An idle log sends no messages.

@@ -13,7 +13,7 @@ import (
 )
 
 // A rolling restart stops each node once the previous one is ready. It loses no data, even if disks are lost, because
-// a node is ready only when it has its data, and exits only when other nodes have its writes (§32).
+// a node is ready only when it has its data, and exits only when other nodes have its writes (§26).
 
 // beginShutdownIfRequested begins a graceful shutdown once it has been requested. Peers stop forwarding to this node,
 // and waiting calls that have not run are rejected so that they can be retried elsewhere. A peer would take over the

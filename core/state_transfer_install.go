@@ -211,7 +211,7 @@ func (tm *transferManager) fetchMissingData() {
 // startFullTransfer starts a full state transfer of slots that are new to this node. The source is an owner. If a slot
 // has no owner, the node fetches it in turn from each member that holds some of it, until one has the complete slot. If
 // none has, the node starts with the union of their data. It waits for such a member if it is down, since it may have
-// the only copy of a write of a retired replica id (§20).
+// the only copy of a write of a retired replica id (§13).
 func (tm *transferManager) startFullTransfer() {
 	fresh := tm.active.Minus(&tm.complete)
 	if fresh.IsEmpty() { // the common case

@@ -15,7 +15,7 @@ import (
 
 // A tombstone must stay while older versions of its key may still be in flight. Once all such versions have reached
 // every replica and no more can be created, the tombstone can be dropped. The watermark is the time up to which that
-// holds (§29).
+// holds (§18).
 
 // tombstoneCollector garbage collects tombstones. It agrees with the other members on the watermark, the time up to
 // which they may be dropped.

@@ -15,7 +15,7 @@ import (
 
 // A transaction that spans shards first puts an intent on each key. Then one more write commits it, and names all
 // intents in its context. Last, each key gets its value, with the time and the context of the commit. A client that
-// has seen one key therefore depends on all intents (§37).
+// has seen one key therefore depends on all intents (§24).
 
 // joint is a transaction at the node that its client has contacted.
 type joint struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The phases of a transaction that go through shard logs (§37). A transaction within one shard takes one command.
+// The phases of a transaction that go through shard logs (§24). A transaction within one shard takes one command.
 // Otherwise each shard locks its keys with intents, the log of the smallest key records the decision, and each shard
 // resolves its intents. Intents and open decisions are kept in the table of their slot.
 

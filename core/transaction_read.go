@@ -14,7 +14,7 @@ import (
 
 // A reader whose context covers an intent may have seen another key of the same transaction, and then has seen the
 // commit too. So a plain read of the decision, with the reader's context, shows whether the intent counts. That needs
-// no quorum, and waits for no writer. The owner of a key makes this read for one key, and package page for many (§37).
+// no quorum, and waits for no writer. The owner of a key makes this read for one key, and package page for many (§24).
 
 // hold is a call's record of the intents on its keys.
 type hold struct {

@@ -9,7 +9,7 @@ import (
 
 // A key with a time to live expires at each replica when the time there reaches the write's timestamp plus the TTL.
 // Expiry needs no messages. A session that observes an expiry also gets the expiry time in its token, so the key
-// never reappears for it or for any session that depends on it (§30).
+// never reappears for it or for any session that depends on it (§19).
 
 // keyExpirer turns expired keys into tombstones.
 type keyExpirer struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A watcher repeatedly queries an owner of each shard for the changes since a version vector (§35). The owner keeps
+// A watcher repeatedly queries an owner of each shard for the changes since a version vector (§21). The owner keeps
 // no state about the watcher, except for a query that is waiting for the next change.
 
 // respondWithChanges responds to a watch query with the next part of the changes in this node's shard.

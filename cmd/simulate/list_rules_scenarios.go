@@ -33,7 +33,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 
 --exemptions lists the exemptions from rules instead, with the faults that justify each.
 --cost runs some seeds on one core and lists the share of the time spent in each rule.`,
-		Example: "  simulate rules have.is_applied\n  simulate rules tombstone\n  simulate rules §34\n  simulate rules --exemptions wipe\n" +
+		Example: "  simulate rules have.is_applied\n  simulate rules tombstone\n  simulate rules §22\n  simulate rules --exemptions wipe\n" +
 			"  simulate rules --cost --scenario membership",
 		RunE: func(c *cobra.Command, wanted []string) error {
 			switch {

@@ -1,6 +1,6 @@
 // Package hidden defines the system keys, which clients cannot see, and the internal operations (steps) on them. They
 // implement idempotent writes and transactions. System keys are replicated, transferred and resharded like all other
-// keys. SPEC §36 and §37 have the rules.
+// keys. SPEC §23 and §24 have the rules.
 //
 //	receipt.go      idempotency records: the first response to a write with an idempotency key
 //	fingerprint.go  the hashes that identify such a write and its changes

@@ -1,5 +1,5 @@
 // Package merge implements counters and sets as CRDTs: concurrent updates are merged instead of overwriting each
-// other (SPEC §38).
+// other (SPEC §25).
 //
 // A state is based on a plain write of its key, or on no write. Each replica updates only its own share, so a later
 // version of a share includes the earlier one. Updates that a quorum decides form one additional share, ordered by

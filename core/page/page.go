@@ -1,5 +1,5 @@
-// Package page merges the responses of all shards into a page of keys, or into the changes for a watcher (SPEC §28,
-// §35). Each shard responds in several parts (wire.ListingPart). The caller requests the parts, and decides how long to
+// Package page merges the responses of all shards into a page of keys, or into the changes for a watcher (SPEC §20,
+// §21). Each shard responds in several parts (wire.ListingPart). The caller requests the parts, and decides how long to
 // wait for them.
 //
 // The result is causally complete: if it contains a value, it also contains the writes that the value depends on, or

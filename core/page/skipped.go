@@ -12,7 +12,7 @@ import (
 // A watcher can continue without a shard, as long as no change depends on a write of that shard beyond its position. A
 // transaction needs more care: the position may already cover its intent in the skipped shard, so that its other keys
 // seem to have all their dependencies. The position therefore lists the keys with intents, and the watcher waits for
-// the shard if it has one of them (SPEC §37).
+// the shard if it has one of them (SPEC §24).
 
 // Undecided describes the keys of a Query.Shared page that a transaction may have written without the page showing it.
 type Undecided struct {

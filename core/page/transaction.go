@@ -15,7 +15,7 @@ import (
 // each key, then records its decision, and then writes the keys one by one. If a shard's response lacks one of these
 // writes, it contains the intent instead, because the other writes depend on all intents. The page shows the
 // transaction if the page's causal context includes that of the commit. Reading a decision does not extend the page's
-// context, so one round of queries is enough, however often the keys change (SPEC §37).
+// context, so one round of queries is enough, however often the keys change (SPEC §24).
 
 // addIntents records the provisional writes of open transactions (intents) that the shard's response p lists. They
 // replace the intents that earlier responses had on the same keys.

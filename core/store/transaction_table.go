@@ -10,7 +10,7 @@ import (
 )
 
 // TransactionTable holds the open transactions of one slot. It is the value of a system key that only the shard's log
-// writes, always as a whole, so removing an intent or a decision leaves no tombstone (SPEC §37).
+// writes, always as a whole, so removing an intent or a decision leaves no tombstone (SPEC §24).
 type TransactionTable struct {
 	Open []Version // the intents and decisions, as if they were system keys of their own
 	// Floor aborts the attempts with a time up to this one, if their decision would be in this slot and they have none.

@@ -9,7 +9,7 @@
 //
 // # Reading order
 //
-// The labels C1 to C5 refer to the rules in SPEC §17.
+// The labels C1 to C5 refer to the rules in SPEC §10.
 //
 //	configuration.go           members and shards
 //	assignment.go              which incarnation holds which slots, under which replica id

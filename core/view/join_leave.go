@@ -48,7 +48,7 @@ func (c *pendingConfig) replaceIncarnation(m *Member, incarnation IncarnationID)
 // also have been the only holder of writes of incarnations that ended earlier, so their last surviving writes become
 // unknown again, unless they had none.
 //
-// This starts a round of reports (SPEC §20): when a holder of the affected slots applies this entry, it stops accepting
+// This starts a round of reports (SPEC §13): when a holder of the affected slots applies this entry, it stops accepting
 // messages from the ended incarnation, and then reports which of its writes it has.
 func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 	c.startEpoch()

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// applyConsequences applies the rules that follow every log entry (SPEC §17), such as promoting learners and retiring
+// applyConsequences applies the rules that follow every log entry (SPEC §10), such as promoting learners and retiring
 // replica ids, until none has any effect. It terminates because each rule advances state that never moves back.
 func (c *pendingConfig) applyConsequences() {
 	for changed := true; changed; {

@@ -13,7 +13,7 @@ import (
 )
 
 // ShardLog describes the Raft log that orders the conditional writes, idempotent writes and transactions of a shard
-// (SPEC §34). Its voters and slots never change. When the shard's owners or slots do, the log is closed and a successor
+// (SPEC §22). Its voters and slots never change. When the shard's owners or slots do, the log is closed and a successor
 // is created.
 //
 // The log makes its writes under a replica id of its own, so it has an Assignment, without an incarnation. The stage is

@@ -1,4 +1,4 @@
-// Package wire defines the messages between nodes and their canonical encoding (SPEC §11).
+// Package wire defines the messages between nodes and their canonical encoding (SPEC §30).
 //
 // To add a message, define a type that implements Body and a new kind in wire.go. The body of a released kind never
 // changes. A node skips kinds that it does not know (ErrUnknownKind).

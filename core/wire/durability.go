@@ -7,7 +7,7 @@ import (
 )
 
 // DurabilityReport lists the writes that are durable at the sender. Its receivers use it to drop tombstones and to
-// confirm that writes are replicated (SPEC §29).
+// confirm that writes are replicated (SPEC §18).
 type DurabilityReport struct {
 	Have      causal.Coverage // the sender's durable applied vector
 	Promise   hlc.Time        // the sender's writes that are not in Have will have later timestamps; or zero

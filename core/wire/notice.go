@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// Notice is the message in which a node reports its clocks, or announces that it is shutting down (SPEC §31, §32).
+// Notice is the message in which a node reports its clocks, or announces that it is shutting down (SPEC §17, §26).
 type Notice struct {
 	Wall     uint64 // the wall clock of the sender, in milliseconds since the Unix epoch
 	Stamp    Stamp  // the sender's monotonic clock

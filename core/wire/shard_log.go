@@ -11,7 +11,7 @@ import (
 )
 
 // LogEntry is an entry of a shard's log: the effects of some commands, which every replica applies atomically
-// (SPEC §34).
+// (SPEC §22).
 //
 // The log numbers its writes like a replica. The numbers of a term begin at the term times IDsPerTerm, so the id of an
 // entry identifies it in all copies of the log, and comparing the ids of two last entries shows which log is more

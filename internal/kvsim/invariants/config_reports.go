@@ -11,7 +11,7 @@ import (
 )
 
 // Members report their applied writes in the configuration log. This file checks that the reports up to a log entry
-// justify that entry's effects, such as retiring a replica id (SPEC §17).
+// justify that entry's effects, such as retiring a replica id (SPEC §10).
 
 // lastReportOf returns the last report of an incarnation, or nil.
 func lastReportOf(c *view.Configuration, incarnation view.IncarnationID) *view.ReportedProgress {

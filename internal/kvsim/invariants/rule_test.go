@@ -77,9 +77,9 @@ func TestRulesAreComplete(t *testing.T) {
 			t.Errorf("%s has an injector, but is not a rule", name)
 		}
 	}
-	// §1 only defines terms, each scenario requires the coverage probes of §25, the tests of httpnode cover §33 (TLS and
-	// authentication), and the oracle checks §36 to §38.
-	withoutRules := []string{"1", "25", "33", "36", "37", "38"}
+	// §1 only defines terms, each scenario requires the coverage probes of §32, the tests of httpnode cover §31 (TLS and
+	// authentication), and the oracle checks §23 to §25.
+	withoutRules := []string{"1", "23", "24", "25", "31", "32"}
 	for _, section := range regexp.MustCompile(`(?m)^## (\d+)\. `).FindAllStringSubmatch(spec, -1) {
 		if !covered[section[1]] && !slices.Contains(withoutRules, section[1]) {
 			t.Errorf("no rule checks §%s of SPEC.md", section[1])

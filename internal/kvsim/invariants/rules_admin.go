@@ -15,7 +15,7 @@ import (
 const adminRules ruleGroup = "configuration/admin"
 
 var _ = adminRules.define(rule{
-	name: "admin.decision_is_valid", spec: 23, scenario: "membership", at: atEntry,
+	name: "admin.decision_is_valid", spec: 16, scenario: "membership", at: atEntry,
 	description: "An admin request is declined only for a valid reason, and then has no effect. Otherwise it takes " +
 		"effect. No member leaves without a request.",
 	check: func(_ *run, o *observation) error {
@@ -56,7 +56,7 @@ func decisionOf(o *observation) (d adminDecision, ok bool) {
 	return d, true
 }
 
-// isValidDecision reports whether a decision follows the table in SPEC §23.
+// isValidDecision reports whether a decision follows the table in SPEC §16.
 func isValidDecision(d adminDecision, before, after *view.Configuration) bool {
 	copying := before.Reshard.Phase == view.Copying
 	var allowed map[view.Result]bool
@@ -114,7 +114,7 @@ func (l adminLog) decisionAt(index uint64) *adminDecision {
 }
 
 var _ = adminRules.define(rule{
-	name: "administration", spec: 23, scenario: "membership", at: atEnd,
+	name: "administration", spec: 16, scenario: "membership", at: atEnd,
 	description: "Admin requests are linearizable: each response reports the log entry that decided its request, and " +
 		"each such entry belongs to one request that was not rejected.",
 	updates: stateUpdates{

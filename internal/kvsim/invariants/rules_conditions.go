@@ -14,7 +14,7 @@ import (
 const conditionsRules ruleGroup = "conditions"
 
 var _ = conditionsRules.define(rule{
-	name: "linearizability", spec: 34, scenario: "contended", at: atEnd,
+	name: "linearizability", spec: 22, scenario: "contended", at: atEnd,
 	description: "A key that receives only conditional writes is a linearizable register, as checked by Porcupine. " +
 		"So is every key in the scenario single, and with --linearizability.",
 	check: func(r *run, _ *observation) error {
@@ -35,7 +35,7 @@ var _ = conditionsRules.define(rule{
 })
 
 var _ = conditionsRules.define(rule{
-	name: "condition.agrees_with_its_answer", spec: 34, scenario: "contended+variety", at: atClientResponse | atLateResponse,
+	name: "condition.agrees_with_its_answer", spec: 22, scenario: "contended+variety", at: atClientResponse | atLateResponse,
 	description: "A response that reports a failed condition carries a value that fails it. If a write finds no " +
 		"value, its condition allows a missing key; if it finds one, its condition does not require a " +
 		"missing key.",

@@ -53,7 +53,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "settled.configurations_agree", spec: 17, at: atSettled, severity: severityGuard,
+	name: "settled.configurations_agree", spec: 10, at: atSettled, severity: severityGuard,
 	description: "All members of a settled cluster are in the same epoch. No state transfer, removal or retirement " +
 		"is pending.",
 	check: func(r *run, _ *observation) error {
@@ -95,7 +95,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "replica.has_one_life", spec: 17, at: atAdopt,
+	name: "replica.has_one_life", spec: 10, at: atAdopt,
 	description: "A replica id is never assigned to a second incarnation.",
 	check: func(r *run, o *observation) error {
 		c := o.server.adopted
@@ -112,7 +112,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "entry.counts_once", spec: 17, scenario: "membership", at: atEntry,
+	name: "entry.counts_once", spec: 10, scenario: "membership", at: atEntry,
 	description: "A log entry that is a duplicate, is outdated, or is meant for another incarnation has no effect.",
 	check: func(_ *run, o *observation) error {
 		if o.before == o.after {
@@ -132,7 +132,7 @@ type previousLogStatus struct {
 }
 
 var _ = configurationRules.define(rule{
-	name: "log.is_shortened", spec: 18, at: atStep,
+	name: "log.is_shortened", spec: 11, at: atStep,
 	description: "A configuration log that has grown too long is compacted in the next step.",
 	check: func(r *run, o *observation) error {
 		s, now, kept := o.server, &o.server.log, &o.server.hot.previousLogStatus
@@ -152,7 +152,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "change.is_known_to_all", spec: 23, scenario: "membership", at: atReply,
+	name: "change.is_known_to_all", spec: 16, scenario: "membership", at: atReply,
 	description: "When a node reports that a member was added or a reshard is complete, every member that it " +
 		"considers up knows of the change.",
 	check: func(r *run, o *observation) error {
@@ -183,7 +183,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "audit.views_are_complete", spec: 19, at: atAudit,
+	name: "audit.views_are_complete", spec: 12, at: atAudit,
 	description: "After the faults have ended, each node's view lists exactly the members.",
 	check: func(r *run, o *observation) error {
 		if r.plan[o.number].Op == wire.OpView && o.status().Succeeded() && !slices.Equal(o.response.Members, r.expectedView()) {

@@ -21,7 +21,7 @@ import (
 const durabilityRules ruleGroup = "durability"
 
 var _ = durabilityRules.define(rule{
-	name: "settled.nothing_lost", spec: 24, at: atSettled, needsHonestDisk: true,
+	name: "settled.nothing_lost", spec: 28, at: atSettled, needsHonestDisk: true,
 	description: "The final state has every acknowledged write, or a later write of the same key.",
 	check: func(r *run, _ *observation) error {
 		final := slices.DeleteFunc(r.finalContents(), func(f checker.Final) bool { return r.isKeyUnchecked(f.Key) })
@@ -257,7 +257,7 @@ func (r *run) needsRecoveryCheck(s *server) bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "machine.agrees_with_its_records", spec: 10, at: atSample | atReplies, severity: severityMinor,
+	name: "machine.agrees_with_its_records", spec: 29, at: atSample | atReplies, severity: severityMinor,
 	description: "A process that starts from a node's records recovers its durable state, field by field. One step " +
 		"in 1,024 is checked.",
 	check: func(r *run, o *observation) error {
@@ -282,7 +282,7 @@ var _ = durabilityRules.define(rule{
 })
 
 var _ = durabilityRules.define(rule{
-	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, severity: severityGuard, needsHonestDisk: true,
+	name: "loss.has_a_cause", spec: 13, scenario: "membership", at: atSettled, severity: severityGuard, needsHonestDisk: true,
 	description: "The cluster gives up a write that a client has seen only if faults or removals have destroyed every durable copy of it.",
 	check: func(r *run, _ *observation) error {
 		for dot, w := range r.oracle.allWrites {

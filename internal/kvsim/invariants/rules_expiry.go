@@ -18,7 +18,7 @@ import (
 const expiryRules ruleGroup = "expiry"
 
 var _ = expiryRules.define(rule{
-	name: "key.expires_on_time", spec: 30, scenario: "expiring", at: atReply,
+	name: "key.expires_on_time", spec: 19, scenario: "expiring", at: atReply,
 	description: "A key exists until at least one clock has reached its expiry time.",
 	only:        func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
 	check: func(r *run, o *observation) error {
@@ -68,7 +68,7 @@ func (r *run) plainRequestSawExpiry(at hlc.Time) bool {
 }
 
 var _ = expiryRules.define(rule{
-	name: "key.stays_expired", spec: 30, scenario: "expiring", at: atClientResponse, severity: severityNonFatal,
+	name: "key.stays_expired", spec: 19, scenario: "expiring", at: atClientResponse, severity: severityNonFatal,
 	description: "A client whose token has passed a key's expiry time never reads that value again.",
 	check: func(r *run, o *observation) error {
 		w := r.oracle.lookupWrite(o.response.Dot)
@@ -83,7 +83,7 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "key.says_when_it_expires", spec: 30, scenario: "expiring", at: atClientResponse,
+	name: "key.says_when_it_expires", spec: 19, scenario: "expiring", at: atClientResponse,
 	description: "A response about a value reports that value's expiry time, regardless of the key's earlier values.",
 	check: func(r *run, o *observation) error {
 		w, status := r.oracle.lookupWrite(o.response.Dot), o.response.Status
@@ -112,7 +112,7 @@ type unreliableTimestamps struct {
 }
 
 var _ = expiryRules.define(rule{
-	name: "key.lives_its_time", spec: 31, scenario: "clocks", at: atReply,
+	name: "key.lives_its_time", spec: 17, scenario: "clocks", at: atReply,
 	description: "With one wrong clock, a key still expires within 10 s of the end of its time to live. Writes of a " +
 		"node that could not detect its wrong clock are not checked.",
 	only: func(s *Scenario) bool { return s.ExpiryTolerance > 0 },
@@ -156,7 +156,7 @@ func (s *server) hearsFromNoPeer() bool {
 }
 
 var _ = expiryRules.define(rule{
-	name: "write.waits_for_the_time", spec: 31, at: atNewWrite,
+	name: "write.waits_for_the_time", spec: 17, at: atNewWrite,
 	description: "A node that has just started or joined makes no write until another member has confirmed its " +
 		"clock, or half a heartbeat interval has passed.",
 	updates: stateUpdates{atReceiveWork: func(r *run, o *observation) {
@@ -179,7 +179,7 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "tombstone.did_its_work", spec: 29, scenario: "confirming", at: atCollect, needsHonestDisk: true,
+	name: "tombstone.did_its_work", spec: 18, scenario: "confirming", at: atCollect, needsHonestDisk: true,
 	description: "A tombstone is collected only when all owners of its slot have it, and all writes that it " +
 		"supersedes.",
 	check: func(r *run, o *observation) error {
@@ -208,7 +208,7 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "copy.begins_at_the_watermark", spec: 29, scenario: "collecting", at: atSendTransfer,
+	name: "copy.begins_at_the_watermark", spec: 18, scenario: "collecting", at: atSendTransfer,
 	description: "Before a state transfer begins, the receiver knows the watermark up to which the source has " +
 		"collected tombstones.",
 	only: func(s *Scenario) bool { return !s.Core.KeepTombstones },

@@ -16,7 +16,7 @@ import (
 const listingsRules ruleGroup = "listings"
 
 var _ = listingsRules.define(rule{
-	name: "listing.has_what_was_asked_for", spec: 28, scenario: "listing", at: atPage,
+	name: "listing.has_what_was_asked_for", spec: 20, scenario: "listing", at: atPage,
 	description: "A page lists keys with the requested prefix, in byte order and without duplicates. It starts after " +
 		"the previous page, and does not exceed the requested limit.",
 	check: func(r *run, o *observation) error {
@@ -42,7 +42,7 @@ var _ = listingsRules.define(rule{
 })
 
 var _ = listingsRules.define(rule{
-	name: "listing.tells_the_truth", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
+	name: "listing.tells_the_truth", spec: 20, scenario: "listing", at: atPage, needsHonestDisk: true,
 	description: "Every value on a page was written, with the same time to live, and has not expired according to " +
 		"the request's token. A page of only keys has no values.",
 	check: func(r *run, o *observation) error {
@@ -59,7 +59,7 @@ var _ = listingsRules.define(rule{
 })
 
 var _ = listingsRules.define(rule{
-	name: "listing.follows_its_token", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
+	name: "listing.follows_its_token", spec: 20, scenario: "listing", at: atPage, needsHonestDisk: true,
 	description: "A page reflects every write that the request's token covers.",
 	check: func(r *run, o *observation) error {
 		need := r.opStates[o.number].need.Vector
@@ -76,7 +76,7 @@ var _ = listingsRules.define(rule{
 type pageLowerBounds map[int32][]writeOrder
 
 var _ = listingsRules.define(rule{
-	name: "listing.leaves_nothing_out", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
+	name: "listing.leaves_nothing_out", spec: 20, scenario: "listing", at: atPage, needsHonestDisk: true,
 	description: "A page reflects every write that all owners had when it was requested, so a key that exists " +
 		"throughout is listed.",
 	updates: stateUpdates{atClientSend: func(r *run, o *observation) {
@@ -139,7 +139,7 @@ func (r *run) durableVersionOf(s *server, key string) writeOrder {
 }
 
 var _ = listingsRules.define(rule{
-	name: "token.covers_its_page", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
+	name: "token.covers_its_page", spec: 20, scenario: "listing", at: atPage, needsHonestDisk: true,
 	description: "The token of a page covers every write on the page, and the deletions of the keys that it omits.",
 	check: func(r *run, o *observation) error {
 		covers := func(w *writeRecord) bool {
@@ -174,7 +174,7 @@ var _ = listingsRules.define(rule{
 })
 
 var _ = listingsRules.define(rule{
-	name: "listing.is_closed", spec: 35, scenario: "listing", at: atPage, needsHonestDisk: true,
+	name: "listing.is_closed", spec: 21, scenario: "listing", at: atPage, needsHonestDisk: true,
 	description: "A page reflects the writes in all shards on which its values causally depend, or is marked as " +
 		"torn.",
 	check: func(r *run, o *observation) error {
@@ -190,7 +190,7 @@ var _ = listingsRules.define(rule{
 })
 
 var _ = listingsRules.define(rule{
-	name: "watch.tells_what_expired", spec: 35, scenario: "listing", at: atPage,
+	name: "watch.tells_what_expired", spec: 21, scenario: "listing", at: atPage,
 	description: "A watcher is notified of every key that expires, unless the key was overwritten or lost.",
 	check: func(r *run, o *observation) error {
 		if r.plan[o.number].Kind != listChanges {

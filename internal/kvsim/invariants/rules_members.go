@@ -25,7 +25,7 @@ type memberSearch struct {
 }
 
 var _ = membersRules.define(rule{
-	name: "search.asks_all_members", spec: 19, at: atUnready,
+	name: "search.asks_all_members", spec: 12, at: atUnready,
 	description: "A node that learns that it is not a member contacts all members, regardless of its VIEW setting.",
 	updates:     stateUpdates{atAdopt: func(_ *run, o *observation) { *processState[memberSearch](o.server) = memberSearch{} }},
 	check: func(r *run, o *observation) error {
@@ -84,7 +84,7 @@ func (r *run) excludingConfig() *view.Configuration {
 }
 
 var _ = membersRules.define(rule{
-	name: "place.is_taken_once", spec: 19, scenario: "membership", at: atProbe,
+	name: "place.is_taken_once", spec: 12, scenario: "membership", at: atProbe,
 	description: "An incarnation whose disk has lost the cluster's state does not rejoin as the same member.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -96,7 +96,7 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "leaver.is_waited_for", spec: 19, scenario: "membership", at: atProbe,
+	name: "leaver.is_waited_for", spec: 12, scenario: "membership", at: atProbe,
 	description: "A leaving member that stops responding is expelled only after a timeout.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -131,7 +131,7 @@ func (s *server) longestLeaverSilence(elapsed time.Duration) time.Duration {
 }
 
 var _ = membersRules.define(rule{
-	name: "owner.is_not_the_last", spec: 19, scenario: "membership", at: atEntry,
+	name: "owner.is_not_the_last", spec: 12, scenario: "membership", at: atEntry,
 	description: "A removal never takes a shard's last member, its last owner, or its last owner that is up.",
 	check: func(_ *run, o *observation) error {
 		request, _ := o.entry.(view.Request)
@@ -172,7 +172,7 @@ const maxRemovalTime = 15 * netsim.Second
 type removalStartTimes map[string]netsim.Time
 
 var _ = membersRules.define(rule{
-	name: "deletion.waits_for_nobody_absent", spec: 19, scenario: "replaced", at: atHeal,
+	name: "deletion.waits_for_nobody_absent", spec: 12, scenario: "replaced", at: atHeal,
 	description: "A removal completes within 15 s even if a member is absent, provided that the others have all " +
 		"writes.",
 	only: func(s *Scenario) bool { return s.ReplacesMembers },
@@ -203,7 +203,7 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "final.is_told_by_who_knows", spec: 20, scenario: "membership", at: atEntry,
+	name: "final.is_told_by_who_knows", spec: 13, scenario: "membership", at: atEntry,
 	description: "The last sequence number of a dead replica id is decided only after all members that may have its writes have reported.",
 	check: func(_ *run, o *observation) error {
 		for a := range o.after.Writers {
@@ -223,7 +223,7 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "final.opens_at_a_death", spec: 20, scenario: "membership", at: atEntry,
+	name: "final.opens_at_a_death", spec: 13, scenario: "membership", at: atEntry,
 	description: "When an incarnation dies, the last sequence numbers of earlier dead replica ids in its slots are " +
 		"determined again, because it may have had the only copy of a write.",
 	check: func(_ *run, o *observation) error {

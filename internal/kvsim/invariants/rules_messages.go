@@ -14,7 +14,7 @@ import (
 const messagesRules ruleGroup = "messages"
 
 var _ = messagesRules.define(rule{
-	name: "message.is_for_one_life", spec: 11, at: atReceiveWork,
+	name: "message.is_for_one_life", spec: 30, at: atReceiveWork,
 	description: "A node neither responds to nor applies a message addressed to one of its earlier incarnations.",
 	check: func(r *run, o *observation) error {
 		if r.received.To == o.server.formerLife {

@@ -16,7 +16,7 @@ import (
 const ownersRules ruleGroup = "owners"
 
 var _ = ownersRules.define(rule{
-	name: "reshard.has_enough_nodes", spec: 21, scenario: "membership", at: atNewestConfig,
+	name: "reshard.has_enough_nodes", spec: 14, scenario: "membership", at: atNewestConfig,
 	description: "A reshard begins only if each shard gets two nodes that are up, or the cluster has a single node.",
 	check: func(r *run, o *observation) error {
 		c := r.oracle.newest
@@ -31,7 +31,7 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "reshard.moves_the_fewest", spec: 21, scenario: "membership", at: atNewestConfig,
+	name: "reshard.moves_the_fewest", spec: 14, scenario: "membership", at: atNewestConfig,
 	description: "A reshard moves no more slots and members than necessary. The sizes of the new shards differ by at " +
 		"most one member.",
 	check: func(r *run, o *observation) error {
@@ -105,7 +105,7 @@ type reshardProgress struct {
 }
 
 var _ = ownersRules.define(rule{
-	name: "reshard.is_given_up", spec: 21, scenario: "membership", at: atStep,
+	name: "reshard.is_given_up", spec: 14, scenario: "membership", at: atStep,
 	description: "The leader rolls back a reshard that makes no progress.",
 	only:        func(s *Scenario) bool { return s.Administration.Clients > 0 },
 	check: func(r *run, o *observation) error {
@@ -131,7 +131,7 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "owner.has_copied_all", spec: 21, scenario: "membership", at: atEntry,
+	name: "owner.has_copied_all", spec: 14, scenario: "membership", at: atEntry,
 	description: "A replica id serves only after a valid full state transfer. The first owner of an unserved slot " +
 		"has all surviving writes, and the other owners transfer them from it.",
 	check: func(_ *run, o *observation) error {
@@ -179,7 +179,7 @@ type fullTransfer struct {
 type fullTransfers map[view.IncarnationID][]fullTransfer
 
 var _ = ownersRules.define(rule{
-	name: "learner.copies_anew", spec: 21, scenario: "membership", at: atEntry,
+	name: "learner.copies_anew", spec: 14, scenario: "membership", at: atEntry,
 	description: "A learner reports only a full state transfer that began after the log invalidated its previous " +
 		"one.",
 	updates: stateUpdates{atSendTransfer: func(r *run, _ *observation) {
@@ -226,7 +226,7 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "report.counts_where_slots_stay", spec: 21, scenario: "membership", at: atEntry,
+	name: "report.counts_where_slots_stay", spec: 14, scenario: "membership", at: atEntry,
 	description: "A member's report counts only for slots that its incarnation has held ever since, and for replica " +
 		"ids that have not retired.",
 	check: func(_ *run, o *observation) error {
@@ -248,7 +248,7 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "retired.is_inherited", spec: 21, scenario: "membership", at: atEntry,
+	name: "retired.is_inherited", spec: 14, scenario: "membership", at: atEntry,
 	description: "A replica id retires only when all ready owners of its slots have its writes, and all other writes " +
 		"that its incarnation holds.",
 	check: func(_ *run, o *observation) error {

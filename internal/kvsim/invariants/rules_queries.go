@@ -43,7 +43,7 @@ var _ = queriesRules.define(rule{
 })
 
 var _ = queriesRules.define(rule{
-	name: "question.is_answered_by_the_configuration", spec: 17, scenario: "membership+variety", at: atReply, only: hasVariety,
+	name: "question.is_answered_by_the_configuration", spec: 10, scenario: "membership+variety", at: atReply, only: hasVariety,
 	description: "A node reports the shards, their members, its own shard and the phase of a reshard according to " +
 		"its configuration. It knows which shards do not exist.",
 	check: func(r *run, o *observation) error {

@@ -43,7 +43,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "write.is_sent_to_every_holder", spec: 22, at: atNewWrite | atImport,
+	name: "write.is_sent_to_every_holder", spec: 15, at: atNewWrite | atImport,
 	description: "The step that makes a write also sends it to all replicas of its slot that the writer considers " +
 		"up. The leader of a shard's log sends it to the voters.",
 	check: func(r *run, o *observation) error {

@@ -18,7 +18,7 @@ import (
 const requestsRules ruleGroup = "requests"
 
 var _ = requestsRules.define(rule{
-	name: "reply.answers_an_open_request", spec: 11, at: atReply, severity: severityGuard,
+	name: "reply.answers_an_open_request", spec: 30, at: atReply, severity: severityGuard,
 	description: "Each request gets at most one response, from the process that received it.",
 	check: func(r *run, o *observation) error {
 		number := int(o.response.ID) - 1

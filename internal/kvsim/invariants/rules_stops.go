@@ -18,7 +18,7 @@ import (
 const stopsRules ruleGroup = "stops"
 
 var _ = stopsRules.define(rule{
-	name: "stop.loses_nothing", spec: 32, scenario: "rolling-three", at: atSettled,
+	name: "stop.loses_nothing", spec: 26, scenario: "rolling-three", at: atSettled,
 	description: "A rolling restart loses no write that a client has seen.",
 	check: func(r *run, _ *observation) error {
 		if !r.rolling.orderly {
@@ -39,7 +39,7 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.is_heard", spec: 32, scenario: "rolling-three", at: atExit, severity: severityMinor,
+	name: "stop.is_heard", spec: 26, scenario: "rolling-three", at: atExit, severity: severityMinor,
 	description: "A process that exits promptly has notified all members that are up of its shutdown.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -62,7 +62,7 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, severity: severityMinor,
+	name: "stop.leaves_nothing_behind", spec: 26, scenario: "rolling-three", at: atExit, severity: severityMinor,
 	description: "When a process exits during a rolling restart, another node serves every write that clients " +
 		"have seen. That node is ready, or was when the shutdown was requested.",
 	check: func(r *run, o *observation) error {
@@ -102,7 +102,7 @@ func recordShardlessRemovals(r *run, o *observation) {
 }
 
 var _ = stopsRules.define(rule{
-	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atOperationEnd, severity: severityMinor,
+	name: "stop.disturbs_nobody", spec: 26, scenario: "rolling-three", at: atOperationEnd, severity: severityMinor,
 	description: "During a rolling restart, a ready node serves all plain reads and writes, and no node leaves a write with an unknown outcome.",
 	updates: stateUpdates{
 		atNewestConfig: recordShardlessRemovals,
@@ -129,7 +129,7 @@ var _ = stopsRules.define(rule{
 })
 
 // mayFailDuringRestart reports whether a ready node may fail an operation during a rolling restart. Requests that need
-// several nodes may be rejected (SPEC §32); sweeps compare the rate of such failures with the last release.
+// several nodes may be rejected (SPEC §26); sweeps compare the rate of such failures with the last release.
 func (r *run) mayFailDuringRestart(o *observation) bool {
 	s, f, plan, c := o.server, &r.opStates[o.number], &r.plan[o.number], r.oracle.newest
 	decided := plan.If != unconditional
@@ -163,7 +163,7 @@ type peerSnapshot struct {
 }
 
 var _ = stopsRules.define(rule{
-	name: "ready.has_what_it_missed", spec: 32, at: atStep,
+	name: "ready.has_what_it_missed", spec: 26, at: atStep,
 	description: "A node that reports ready has the writes that the reachable members had when it returned. This is " +
 		"checked in rolling restarts, and in runs whose only faults are pauses.",
 	updates: stateUpdates{
@@ -228,7 +228,7 @@ type verifiedVoters struct {
 }
 
 var _ = stopsRules.define(rule{
-	name: "ready.counts_on_votes", spec: 32, at: atStep,
+	name: "ready.counts_on_votes", spec: 26, at: atStep,
 	description: "No node reports ready while a former member is still a voter in the configuration log.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -250,7 +250,7 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "settled.nodes_say_what_is_so", spec: 32, at: atSettled,
+	name: "settled.nodes_say_what_is_so", spec: 26, at: atSettled,
 	description: "All members of a settled cluster report that they are ready.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
@@ -266,7 +266,7 @@ var _ = stopsRules.define(rule{
 const maxShutdownTime = 10 * second
 
 var _ = stopsRules.define(rule{
-	name: "stop.ends_in_time", spec: 32, scenario: "rolling-three", at: atKill,
+	name: "stop.ends_in_time", spec: 26, scenario: "rolling-three", at: atKill,
 	description: "A process exits within 10 s of the request to stop, unless a fault disturbs it.",
 	check: func(r *run, o *observation) error {
 		stop := &o.server.stopping

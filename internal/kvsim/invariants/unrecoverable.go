@@ -163,7 +163,7 @@ func (r *run) isShardAbandoned(id shard.ID) bool {
 }
 
 // isHeldByUndeletableNode reports whether a dead node may hold writes in some of the slots, and cannot be deleted
-// because it is the last owner of its own shard. If the slots have no owner, their learners wait for it (SPEC §20).
+// because it is the last owner of its own shard. If the slots have no owner, their learners wait for it (SPEC §13).
 func (r *run) isHeldByUndeletableNode(slots *shard.Set) bool {
 	c := r.oracle.newest
 	return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
