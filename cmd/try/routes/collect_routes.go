@@ -47,8 +47,8 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 	}
 	seen := map[string]bool{}
 	for _, f := range found {
-		searchesTable := f.indirect && rows[f.handlerAnalysis.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
-		if f.listens && (searchesTable || f.trace == "" && !f.slicedPath && len(found) > 1) {
+		searchesTable := f.indirect && rows[f.handlerAnalysis.where] || len(rows) > 0 && f.method == "" && strings.HasSuffix(f.handler, "ServeHTTP")
+		if f.listens && (searchesTable || !f.readsPath && len(found) > 1) {
 			continue
 		}
 		for _, m := range f.router.rootRouter().mountPoints(0) {
@@ -63,7 +63,7 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 }
 
 // deduplicatedRegistrations returns the route registrations without duplicates. It omits an entry of a route table (a
-// slice or map of routes) if an explicit call registers the same handler or path pattern.
+// slice of routes) if an explicit call registers the same handler or path pattern.
 func (w *interpreter) deduplicatedRegistrations() []*routeRegistration {
 	called := map[*ast.BlockStmt]bool{}
 	var patterns []string
@@ -86,11 +86,9 @@ func (w *interpreter) deduplicatedRegistrations() []*routeRegistration {
 // recordMount records that the router f is mounted at the path base by the route registration r. v is the analysis of
 // the handler that forwarded the request to f.
 func (f *externalValue) recordMount(r *routeRegistration, v *handlerAnalysis, base string) {
-	m := routerMount{on: r.router.rootRouter(), headers: v.headers}
+	m := routerMount{on: r.router.rootRouter(), prefix: v.stripped, headers: v.headers}
 	if r.mount || f.pkg == "chi" && r.router.rootRouter().pkg == "chi" {
 		m.prefix = strings.TrimSuffix(base, "*")
-	} else if asked := strings.TrimSuffix(v.requestPath, wildcard); v.path != v.requestPath {
-		m.prefix = strings.TrimSuffix(asked, strings.TrimSuffix(v.path, wildcard))
 	}
 	m.prefix = strings.TrimSuffix(m.prefix, "/")
 	if m.on != f && !slices.ContainsFunc(f.mounts, func(o routerMount) bool { return o.on == m.on && o.prefix == m.prefix }) {
@@ -121,6 +119,9 @@ func (w *interpreter) buildRoute(f analyzedHandler, m routerMount) Route {
 	}
 	if v.requestPath == "/" && m.prefix != "" && isOneOf(f.router.rootRouter().pkg, "chi", "fiber") {
 		r.Path = canonicalPattern(m.prefix)
+	}
+	if f.subtree && v.readsPath {
+		r.Path = joinPath(r.Path, "{rest}")
 	}
 	for _, name := range f.queries {
 		r.Query = slices.DeleteFunc(r.Query, func(q Field) bool { return q.Name == name })

@@ -1,16 +1,17 @@
 // Package routes finds the HTTP routes of a service by analyzing its source.
 //
 // Nothing is compiled or run. An abstract interpreter walks main, follows both sides of every branch that it cannot
-// decide, and records the calls that register a handler. It then walks each handler with a request whose method and
-// path are known, and records which parts of the request the handler reads. Only packages of the program's own
+// decide, and records the calls that register a handler. It then walks each handler with a request whose method
+// is known, and records which parts of the request the handler reads. Only packages of the program's own
 // modules are loaded. A call into any other package is interpreted from its name and the shape of its arguments, so
 // unknown routers work too.
+//
+// A handler that parses the path itself has one route for each method, which ends in {rest}.
 //
 // # Reading order
 //
 //	route.go             Find and its result types
-//	module.go            locating the program's own modules and packages
-//	load.go              parsing and type-checking them
+//	load.go              listing, parsing and type-checking the program's own packages
 //	abstract_value.go    the abstract values of the interpreter
 //	eval_statement.go    branches and loops
 //	eval_assignment.go   variables and fields
@@ -18,17 +19,16 @@
 //	eval_call.go         calls of the program's own functions
 //	eval_operator.go     comparisons and other operators
 //	eval_library.go      calls into external packages
-//	eval_strings.go      string and regexp functions
+//	eval_strings.go      functions that build paths
 //	walk_setup.go        the interpreter's state, and the walk from main
 //	registration.go      routers, route groups and the calls that register handlers
 //	path_pattern.go      the path pattern syntaxes of the routers
 //	walk_handler.go      the walk of one request through a handler and its middleware
-//	manual_routing.go    finding the routes of a handler that inspects the method or the path itself
+//	method_routing.go    the methods of a handler that checks the request's method itself
 //	collect_routes.go    turning registrations into routes, across mounted routers
 //	request_reads.go     the parts of a request that a handler reads
 //	request_decoding.go  the variables that a handler decodes a request into
 //	request_fields.go    the request fields that a Go type describes
 //	validation_tags.go   validation rules in struct tags
-//	unmarshaler.go       types with their own UnmarshalJSON or UnmarshalText
 //	validation_code.go   constraints on fields, inferred from validation code
 package routes

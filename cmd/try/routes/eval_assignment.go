@@ -5,7 +5,6 @@ import (
 	"go/token"
 	"go/types"
 	"reflect"
-	"slices"
 )
 
 func (w *interpreter) walkAssignment(s *ast.AssignStmt) {
@@ -138,39 +137,18 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 			w.assign(e.Sel, v)
 			return
 		}
-		owner := w.eval(e.X)
-		if _, isInput := v.(*requestField); isInput && owner == nil && isStruct(w.info.TypeOf(e.X)) { // the handler is updating a record
-			owner = &structValue{typ: w.info.TypeOf(e.X), typeOnly: true}
-			w.assign(e.X, owner)
-		}
-		w.setField(owner, e.Sel, v)
+		w.setField(w.eval(e.X), e.Sel, v)
 	case *ast.IndexExpr:
 		key := w.eval(e.Index)
-		w.request.recordPathSegmentAsKey(key)
 		if l, ok := w.eval(e.X).(*listValue); ok && !w.isInHandler() && v != nil && len(l.keys) == len(l.items) {
 			l.open = true
-			if i := slices.IndexFunc(l.keys, func(k abstractValue) bool { return isSameScalar(k, key) }); i >= 0 {
-				l.items[i] = v
-			} else {
-				l.keys, l.items = append(l.keys, key), append(l.items, v)
-			}
+			l.keys, l.items = append(l.keys, key), append(l.items, v) // evalIndex returns the last match
 		}
 	}
 }
 
-func isSameScalar(a, b abstractValue) bool {
-	x, ok := a.(scalarValue)
-	y, _ := b.(scalarValue)
-	return ok && x.is == y.is
-}
-
 func (w *interpreter) setField(owner abstractValue, name *ast.Ident, v abstractValue) {
 	switch o := owner.(type) {
-	case requestPart:
-		if s, ok := stringOf(v); ok && name.Name == "Path" {
-			w.request.path = s
-		}
-		return
 	case *externalValue:
 		w.assignExternalField(name.Name, v)
 		return

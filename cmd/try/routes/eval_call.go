@@ -13,7 +13,7 @@ type callFrame struct {
 	body    *ast.BlockStmt
 	caller  *callFrame
 	depth   int
-	named   []*ast.Ident // named results
+	results *types.Tuple
 	returns int
 	result  abstractValue
 }
@@ -51,7 +51,10 @@ func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
 			w.recordAsHandlerIfDelegated(f, args, indirect)
 			return w.invoke(f, args)
 		}
-		return w.invokeInStartupCode(f, args, e)
+		if v := w.invoke(f, args); v != nil || !slices.ContainsFunc(args, w.isHandler) {
+			return v
+		}
+		return w.unknownLibraryCallResult("", f.name, args) // a wrapper that was not understood
 	case *externalValue:
 		return w.evalLibraryCall(f, args, e)
 	case scalarValue, requestPart, *requestField: // c.Request, for example, is a field in one framework and a method in another
@@ -124,26 +127,14 @@ func (w *interpreter) evalBuiltin(name string, e *ast.CallExpr) abstractValue {
 		return w.zeroValue(w.info.TypeOf(e.Args[0]))
 	}
 	args := w.evalArguments(e)
-	switch x := valueAt(args, 0).(type) {
-	case *listValue:
-		if name == "append" && len(x.items) < 2000 {
-			return &listValue{typ: x.typ, items: slices.Concat(x.items, args[1:]), open: x.open, from: x.from}
-		}
-		if name == "len" && x.from != 0 {
-			return scalarValue{is: len(x.items), from: x.from, counts: true}
-		}
-	case scalarValue:
-		if s, ok := x.is.(string); ok && name == "len" {
-			return scalarDerivedFrom(len(s), x)
-		}
-	case *requestField:
-		if name == "len" {
-			return requestFieldLength{x}
-		}
-	case nil:
-		if name == "append" && len(args) > 0 {
-			return &listValue{items: args[1:], open: true}
-		}
+	if name != "append" || len(args) == 0 {
+		return nil
+	}
+	if x, ok := args[0].(*listValue); ok && len(x.items) < 2000 {
+		return &listValue{typ: x.typ, items: slices.Concat(x.items, args[1:]), open: x.open}
+	}
+	if args[0] == nil {
+		return &listValue{items: args[1:], open: true}
 	}
 	return nil
 }
@@ -155,31 +146,20 @@ func (w *interpreter) closureForFunc(f *types.Func, recv abstractValue) *closure
 		return nil
 	}
 	c := &closure{name: f.Name(), syntax: d.Type, body: d.Body, sig: f.Origin().Signature(), recv: recv, scope: w.packages}
-	if r := f.Signature().Recv(); r != nil && d.Recv != nil && len(d.Recv.List) > 0 {
+	if r := f.Signature().Recv(); r != nil {
 		if n, ok := baseType(r.Type()).(*types.Named); ok {
 			c.name = n.Obj().Name() + "." + c.name
-			w.bindTypeArguments(c, c.sig.RecvTypeParams(), n.TypeArgs().Len(), n.TypeArgs().At)
-		}
-		if names := d.Recv.List[0].Names; len(names) > 0 {
-			c.recvName = names[0]
+			w.bindTypeArguments(c, c.sig.RecvTypeParams(), n.TypeArgs())
 		}
 	}
 	return c
 }
 
-func (w *interpreter) bindTypeArguments(c *closure, parameters *types.TypeParamList, n int, argument func(int) types.Type) {
-	for i := range min(n, parameters.Len()) {
+func (w *interpreter) bindTypeArguments(c *closure, parameters *types.TypeParamList, arguments *types.TypeList) {
+	for i := range min(arguments.Len(), parameters.Len()) {
 		c.scope = c.scope.child()
-		c.scope.cells[parameters.At(i).Obj()] = &variableCell{value: w.resolveTypeParam(argument(i))}
+		c.scope.cells[parameters.At(i).Obj()] = &variableCell{value: w.resolveTypeParam(arguments.At(i))}
 	}
-}
-
-func (w *interpreter) instantiateGenericFunc(v abstractValue, arguments []ast.Expr) abstractValue {
-	c, ok := v.(*closure)
-	if ok && c.sig != nil {
-		w.bindTypeArguments(c, c.sig.TypeParams(), len(arguments), func(i int) types.Type { return w.info.TypeOf(arguments[i]) })
-	}
-	return v
 }
 
 // methodOf returns the method of the concrete type t with the given name, bound to the receiver recv, or nil if there
@@ -202,35 +182,25 @@ func (w *interpreter) resolveMethod(f *types.Func, owner abstractValue, t types.
 	if !ok {
 		return w.closureForFunc(f, owner)
 	}
-	if all := w.typesImplementing(face); len(all) > 0 {
-		return w.methodOf(all[0], f.Name(), nil)
+	if _, ok := w.implementing[face]; !ok {
+		w.implementing[face] = slices.IndexFunc(w.named, func(n *types.Named) bool { return isImplementation(n, face) })
+	}
+	if i := w.implementing[face]; i >= 0 {
+		return w.methodOf(w.named[i], f.Name(), nil)
 	}
 	return nil
 }
 
-func (w *interpreter) typesImplementing(face *types.Interface) []*types.Named {
-	all, ok := w.implementing[face]
-	if ok {
-		return all
-	}
-	for _, n := range w.named {
-		name := strings.ToLower(nameOfType(n))
-		fits := n.NumMethods() > 0
-		for _, word := range []string{"mock", "fake", "stub", "unimplemented", "noop"} {
-			fits = fits && !strings.Contains(name, word)
-		}
-		for i := 0; fits && i < face.NumMethods(); i++ {
-			wanted := face.Method(i)
-			found, _, _ := types.LookupFieldOrMethod(n, true, wanted.Pkg(), wanted.Name())
-			f, ok := found.(*types.Func)
-			fits = ok && types.Identical(f.Type(), wanted.Type())
-		}
-		if fits {
-			all = append(all, n)
+// isImplementation reports whether n has the methods of face and is not a test double. Unlike types.Implements, it
+// does not assume that an embedded stub has every method.
+func isImplementation(n *types.Named, face *types.Interface) bool {
+	for wanted := range face.Methods() {
+		found, _, _ := types.LookupFieldOrMethod(n, true, wanted.Pkg(), wanted.Name())
+		if f, ok := found.(*types.Func); !ok || !types.Identical(f.Type(), wanted.Type()) {
+			return false
 		}
 	}
-	w.implementing[face] = all
-	return all
+	return n.NumMethods() > 0 && !containsAny(strings.ToLower(nameOfType(n)), "mock", "fake", "stub", "unimplemented", "noop")
 }
 
 // shouldInterpretCall reports whether the interpreter should interpret the body of the function c. To limit the work,
@@ -248,7 +218,7 @@ func (w *interpreter) shouldInterpretCall(c *closure, args []abstractValue) bool
 	}
 	e := w.stats[c.body]
 	if w.isInHandler() {
-		return carries || c.scope.parent != nil && c.recvName == nil || len(c.body.List) <= 3 && w.frame.depth < 8
+		return carries || c.scope.parent != nil && c.sig.Recv() == nil || len(c.body.List) <= 3 && w.frame.depth < 8
 	}
 	return e == nil || e.registers || e.calls < 3 || e.steps/e.calls < 150
 }
@@ -269,31 +239,17 @@ func (w *interpreter) invoke(c *closure, args []abstractValue) abstractValue {
 	}
 	outer, steps, registered := w.scope, w.steps, len(w.registrations)
 	w.scope = c.scope.child()
-	w.frame = &callFrame{name: c.name, body: c.body, caller: w.frame, depth: w.frame.depth + 1}
-	if c.recvName != nil {
-		w.declareVariable(w.info.Defs[c.recvName], c.recv)
+	w.frame = &callFrame{name: c.name, body: c.body, results: c.sig.Results(), caller: w.frame, depth: w.frame.depth + 1}
+	w.declareVariable(c.sig.Recv(), c.recv)
+	for i := range c.sig.Params().Len() {
+		v := valueAt(args, i)
+		if c.sig.Variadic() && i == c.sig.Params().Len()-1 {
+			v = &listValue{items: args[min(i, len(args)):]}
+		}
+		w.declareVariable(c.sig.Params().At(i), v)
 	}
-	i := 0
-	for _, p := range c.syntax.Params.List {
-		for _, name := range p.Names {
-			v := valueAt(args, i)
-			if _, ok := p.Type.(*ast.Ellipsis); ok {
-				v = &listValue{items: args[min(i, len(args)):]}
-			}
-			w.declareVariable(w.info.Defs[name], v)
-			i++
-		}
-		if len(p.Names) == 0 {
-			i++
-		}
-	}
-	if c.syntax.Results != nil {
-		for _, r := range c.syntax.Results.List {
-			for _, name := range r.Names {
-				w.frame.named = append(w.frame.named, name)
-				w.declareVariable(w.info.Defs[name], w.zeroValue(w.info.TypeOf(r.Type)))
-			}
-		}
+	for r := range c.sig.Results().Variables() {
+		w.declareVariable(r, w.zeroValue(r.Type()))
 	}
 	if w.stats[c.body] == nil {
 		w.stats[c.body] = &callStats{}
@@ -308,10 +264,8 @@ func (w *interpreter) invoke(c *closure, args []abstractValue) abstractValue {
 
 // parameterTypes returns the parameter types of c.
 func (c *closure) parameterTypes() (all []types.Type) {
-	if c.sig != nil {
-		for p := range c.sig.Params().Variables() {
-			all = append(all, p.Type())
-		}
+	for p := range c.sig.Params().Variables() {
+		all = append(all, p.Type())
 	}
 	return all
 }

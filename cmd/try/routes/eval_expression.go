@@ -61,19 +61,20 @@ func (w *interpreter) evalByNodeType(e ast.Expr) abstractValue {
 	case *ast.CompositeLit:
 		return w.evalCompositeLiteral(e, w.info.TypeOf(e))
 	case *ast.FuncLit:
-		sig, _ := w.info.TypeOf(e).(*types.Signature)
+		sig, ok := w.info.TypeOf(e).(*types.Signature)
+		if !ok {
+			sig = anyFunction
+		}
 		return &closure{name: w.frame.name, syntax: e.Type, body: e.Body, sig: sig, scope: w.scope}
 	case *ast.IndexListExpr:
-		return w.instantiateGenericFunc(w.eval(e.X), e.Indices)
+		return w.eval(e.X)
 	case *ast.IndexExpr:
-		x := w.eval(e.X)
-		if _, ok := x.(*closure); ok {
-			return w.instantiateGenericFunc(x, []ast.Expr{e.Index})
-		}
-		v, _ := w.evalIndex(x, w.eval(e.Index))
+		v, _ := w.evalIndex(w.eval(e.X), w.eval(e.Index))
 		return v
 	case *ast.SliceExpr:
-		return w.evalSliceExpr(e)
+		if x := w.eval(e.X); !isScalar(x) { // the whole list approximates a part of it
+			return x
+		}
 	}
 	return nil
 }
@@ -81,11 +82,8 @@ func (w *interpreter) evalByNodeType(e ast.Expr) abstractValue {
 func (w *interpreter) evalIdentifier(e *ast.Ident) abstractValue {
 	switch o := w.info.ObjectOf(e).(type) {
 	case *types.Func:
-		c := w.closureForFunc(o, nil)
-		if instance, ok := w.info.Instances[e]; ok && c != nil {
-			w.bindTypeArguments(c, c.sig.TypeParams(), instance.TypeArgs.Len(), instance.TypeArgs.At)
-		}
-		if c != nil {
+		if c := w.closureForFunc(o, nil); c != nil {
+			w.bindTypeArguments(c, c.sig.TypeParams(), w.info.Instances[e].TypeArgs)
 			return c
 		}
 	case *types.Const:
@@ -252,18 +250,16 @@ func (w *interpreter) evalListLiteral(e *ast.CompositeLit, t types.Type) abstrac
 		}
 		l.items = append(l.items, firstResult(w.eval(element)))
 	}
-	if !w.isInHandler() {
-		w.findRoutesInMap(l, e.Pos())
-	}
 	return l
 }
 
 // evalIndex evaluates the index expression x[key]. For a map, found is the value of ok in v, ok := x[key].
 func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue) {
-	w.request.recordPathSegmentAsKey(key)
 	switch x := x.(type) {
+	case *closure: // evalIdentifier has bound the type arguments
+		return x, nil
 	case requestPart:
-		return w.evalRequestPartIndex(x, key), nil
+		return w.evalRequestPartCall(x, "Get", []abstractValue{key}), nil
 	case *requestField:
 		if x.Kind == List {
 			return requestListElement(x), nil
@@ -285,43 +281,14 @@ func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue
 		}
 		for i, candidate := range x.keys {
 			if equal, _ := scalarOf[bool](w.evalComparison(token.EQL, key, candidate)); equal {
-				item, found = valueAt(x.items, i), scalarValue{is: true, from: k.from}
+				item, found = valueAt(x.items, i), scalarValue{is: true, fromMethod: k.fromMethod}
 			}
 		}
-		if found == nil && k.from != 0 {
-			found = scalarValue{is: false, from: k.from}
+		if found == nil && k.fromMethod {
+			found = scalarValue{is: false, fromMethod: k.fromMethod}
 		}
 	}
 	return item, found
-}
-
-func (w *interpreter) evalSliceExpr(e *ast.SliceExpr) abstractValue {
-	x := w.eval(e.X)
-	limits := func(n int) (low, high int, ok bool) {
-		low, high, ok = 0, n, true
-		if e.Low != nil {
-			low, ok = scalarOf[int](w.eval(e.Low))
-		}
-		if e.High != nil && ok {
-			high, ok = scalarOf[int](w.eval(e.High))
-		}
-		return low, high, ok && 0 <= low && low <= high && high <= n
-	}
-	switch x := x.(type) {
-	case scalarValue:
-		s, _ := x.is.(string)
-		w.request.slicedPath = w.request.slicedPath || x.from&fromPath != 0
-		if low, high, ok := limits(len(s)); ok {
-			x.is = s[low:high]
-			return x
-		}
-		return nil
-	case *listValue:
-		if low, high, ok := limits(len(x.items)); ok && x.keys == nil && x.element == nil {
-			return &listValue{typ: x.typ, items: x.items[low:high], open: x.open, from: x.from}
-		}
-	}
-	return x
 }
 
 // formatValue formats an int or a string as fmt does, and returns unknownText for any other value.

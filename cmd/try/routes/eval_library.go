@@ -2,6 +2,7 @@ package routes
 
 import (
 	"go/ast"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -28,7 +29,7 @@ func (w *interpreter) evalLibraryIdentifier(pkg, name string) abstractValue {
 		return scalarValue{is: layout}
 	}
 	if header, ok := strings.CutPrefix(name, "Header"); ok && header != "" && isOneOf(pkg, "echo", "fiber", "fasthttp") {
-		return scalarValue{is: headerNameFromConstantName(header)}
+		return scalarValue{is: wordStart.ReplaceAllString(header, "$1-$2")}
 	}
 	if name == "DefaultServeMux" {
 		return w.defaultMux
@@ -36,19 +37,8 @@ func (w *interpreter) evalLibraryIdentifier(pkg, name string) abstractValue {
 	return &externalValue{pkg: pkg, name: name}
 }
 
-// headerNameFromConstantName converts the Go name of a header constant to the header's name, such as XRequestID to
-// X-Request-ID.
-func headerNameFromConstantName(name string) string {
-	var b strings.Builder
-	lower := func(i int) bool { return i < len(name) && name[i] >= 'a' }
-	for i := range len(name) {
-		if i > 0 && !lower(i) && (lower(i-1) || lower(i+1)) {
-			b.WriteByte('-')
-		}
-		b.WriteByte(name[i])
-	}
-	return b.String()
-}
+// wordStart matches where a header constant such as XRequestID lacks a hyphen.
+var wordStart = regexp.MustCompile(`([a-z]|^X)([A-Z])`)
 
 // evalLibraryCall interprets a call of a function outside the program's own packages.
 func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e *ast.CallExpr) abstractValue {
@@ -58,7 +48,7 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	} else if f.pkg == "" || f.args != nil { // a function that another call returned
 		recv, f = f, &externalValue{}
 	}
-	if v, ok := w.evalStringFunc(f, recv, args); ok {
+	if v, ok := w.evalStringFunc(f, args); ok {
 		return v
 	}
 	if w.isInHandler() {

@@ -1,25 +1,19 @@
 package routes
 
 import (
-	"cmp"
 	"go/ast"
 	"go/token"
+	"slices"
 	"strings"
 )
 
 func evalUnary(op token.Token, v abstractValue) abstractValue {
-	switch op {
-	case token.AND:
+	if s, ok := v.(scalarValue); ok && op == token.NOT {
+		s.is = s.is == false
+		return s
+	}
+	if op == token.AND {
 		return v
-	case token.NOT:
-		if s, ok := v.(scalarValue); ok {
-			s.is = s.is == false
-			return s
-		}
-		if t, ok := v.(fieldCondition); ok {
-			return t.negated()
-		}
-	default:
 	}
 	return nil
 }
@@ -41,12 +35,7 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 	switch e.Op {
 	case token.ADD:
 		return evalAdd(x, y)
-	case token.SUB:
-		a, ok := scalarOf[int](x)
-		if b, also := scalarOf[int](y); ok && also {
-			return scalarValue{is: a - b, from: x.(scalarValue).from}
-		}
-	case token.EQL, token.NEQ, token.LSS, token.LEQ, token.GTR, token.GEQ:
+	case token.EQL, token.NEQ:
 		return w.evalComparison(e.Op, x, y)
 	default:
 	}
@@ -62,27 +51,23 @@ func evalLogical(op token.Token, x, y abstractValue) abstractValue {
 	case a.is == decisive:
 		return a
 	case b.is == decisive, a.is != nil && b.is != nil:
-		b.from |= a.from
+		b.fromMethod = b.fromMethod || a.fromMethod
 		return b
 	case a.is != nil:
 		return y
 	case b.is != nil:
 		return x
+	case op == token.LOR:
+		left, _ := x.(emptyFields)
+		right, _ := y.(emptyFields)
+		return slices.Concat(left, right)
 	}
-	return combineConditions(op, x, y)
+	return nil
 }
 
 func evalAdd(x, y abstractValue) abstractValue {
-	a, _ := x.(scalarValue)
-	b, _ := y.(scalarValue)
-	if m, ok := a.is.(int); ok {
-		if n, ok := b.is.(int); ok {
-			return scalarValue{is: m + n, from: a.from | b.from}
-		}
-		return nil
-	}
-	_, left := a.is.(string)
-	_, right := b.is.(string)
+	_, left := stringOf(x)
+	_, right := stringOf(y)
 	if !left && !right {
 		return nil
 	}
@@ -90,12 +75,12 @@ func evalAdd(x, y abstractValue) abstractValue {
 }
 
 // scalarDerivedFrom returns the abstract value for result, which was computed from the operands in from. The result
-// depends on the request's method or path if any operand does, and is uncertain if any operand is.
+// depends on the request's method if any operand does, and is uncertain if any operand is.
 func scalarDerivedFrom(result any, from ...abstractValue) abstractValue {
 	d := scalarValue{is: result}
 	for _, v := range from {
 		s, _ := v.(scalarValue)
-		d.guess, d.from = d.guess || s.guess, d.from|s.from
+		d.guess, d.fromMethod = d.guess || s.guess, d.fromMethod || s.fromMethod
 	}
 	s, isText := result.(string)
 	if len(s) > 1000 {
@@ -107,58 +92,24 @@ func scalarDerivedFrom(result any, from ...abstractValue) abstractValue {
 	return d
 }
 
-var mirroredOperator = map[token.Token]token.Token{
-	token.EQL: token.EQL, token.NEQ: token.NEQ, token.LSS: token.GTR, token.GTR: token.LSS, token.LEQ: token.GEQ, token.GEQ: token.LEQ,
-}
-
+// evalComparison evaluates x == y or x != y, depending on op.
 func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstractValue {
+	if a, ok := x.(scalarValue); ok && !a.fromMethod { // put the literal on the right
+		x, y = y, x
+	}
 	a, left := x.(scalarValue)
 	b, right := y.(scalarValue)
-	if left && (!right || b.from != 0 && a.from == 0) {
-		x, y, a, b, left, right, op = y, x, b, a, right, left, mirroredOperator[op]
+	if in, ok := x.(*requestField); ok {
+		in.addAllowedValues(y)
+		if op == token.EQL && (b.is == "" || b.is == 0) {
+			return emptyFields{in}
+		}
 	}
 	if !left || !right {
-		return fieldComparisonCondition(op, x, y)
-	}
-	if a.guess || b.guess {
 		return nil
 	}
-	order := 1
-	switch p := a.is.(type) {
-	case string:
-		q, _ := b.is.(string)
-		w.request.recordMethodOrPathComparison(a, q)
-		order = cmp.Compare(p, q)
-	case int:
-		q, _ := b.is.(int)
-		if a.counts {
-			w.request.addLongerCandidatePath(q - p)
-			w.request.addLongerCandidatePath(q - p + 1)
-		}
-		order = cmp.Compare(p, q)
-	default:
-		if a.is == b.is {
-			order = 0
-		}
+	if a.fromMethod {
+		w.request.recordMethodComparison(formatValue(b))
 	}
-	return scalarDerivedFrom(comparisonHolds(op, order), a, b)
-}
-
-// comparisonHolds reports whether the comparison op is true for two operands x and y, where order is the result of
-// cmp.Compare(x, y).
-func comparisonHolds(op token.Token, order int) bool {
-	switch op {
-	case token.EQL:
-		return order == 0
-	case token.NEQ:
-		return order != 0
-	case token.LSS:
-		return order < 0
-	case token.LEQ:
-		return order <= 0
-	case token.GTR:
-		return order > 0
-	default:
-		return order >= 0
-	}
+	return scalarDerivedFrom((a.is == b.is) == (op == token.EQL), a, b)
 }

@@ -90,11 +90,11 @@ func (w *interpreter) walkUncertainBranch(walk func() controlFlow) controlFlow {
 }
 
 // conditionValueIfKnown returns the value of a condition, and whether it is known.
-func (w *interpreter) conditionValueIfKnown(v abstractValue, where token.Pos) (truth, known bool) {
+func (w *interpreter) conditionValueIfKnown(v abstractValue) (truth, known bool) {
 	s, _ := v.(scalarValue)
 	truth, known = s.is.(bool)
-	if known && s.from != 0 {
-		w.request.recordRoutingBranch(where, truth, s.from)
+	if known && s.fromMethod {
+		w.request.routed, w.request.dispatched = true, true
 	}
 	return truth, known
 }
@@ -102,13 +102,13 @@ func (w *interpreter) conditionValueIfKnown(v abstractValue, where token.Pos) (t
 func (w *interpreter) walkIf(s *ast.IfStmt) controlFlow {
 	w.walkStatement(s.Init)
 	condition := w.eval(s.Cond)
-	if truth, known := w.conditionValueIfKnown(condition, s.Pos()); known {
+	if truth, known := w.conditionValueIfKnown(condition); known {
 		if truth {
 			return w.walkBlock(s.Body.List)
 		}
 		return w.walkStatement(s.Else)
 	}
-	w.inferConstraints(condition, s.Body.List)
+	markRequired(condition, s.Body.List)
 	then := w.walkUncertainBranch(func() controlFlow { return w.walkBlock(s.Body.List) })
 	if s.Else == nil {
 		return fallsThrough
@@ -139,13 +139,13 @@ func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 			}
 			condition = evalLogical(token.LOR, condition, v)
 		}
-		truth, known := w.conditionValueIfKnown(condition, c.Pos())
+		truth, known := w.conditionValueIfKnown(condition)
 		if truth {
 			chosen = i
 			break
 		}
 		if !known {
-			w.inferConstraints(condition, c.Body)
+			markRequired(condition, c.Body)
 			doubtful = append(doubtful, i)
 		}
 	}
@@ -224,29 +224,9 @@ func (w *interpreter) walkRange(s *ast.RangeStmt) controlFlow {
 	return fallsThrough
 }
 
-// affectsRouting reports whether the list may determine how a request is routed, as a list of handlers or HTTP methods
-// does. It returns false for a list of ordinary application data.
-func (l *listValue) affectsRouting() bool {
-	if l.from != 0 || len(l.items) == 0 {
-		return l.from != 0
-	}
-	switch item := l.items[0].(type) {
-	case *closure, *externalValue, *requestField:
-		return true
-	case *listValue:
-		return len(item.items) > 0 && !isScalar(item.items[0])
-	case scalarValue:
-		key, _ := stringOf(valueAt(l.keys, 0))
-		return l.keys == nil && len(l.items) < 20 || isHTTPMethod(key)
-	case *structValue:
-		for _, name := range item.names {
-			if _, ok := item.fields[name].(*closure); ok {
-				return true
-			}
-		}
-	}
-	return false
-}
+// affectsRouting reports whether the list may determine how a request is routed, as a short list of handlers or HTTP
+// methods does. Longer lists would use up a handler's steps.
+func (l *listValue) affectsRouting() bool { return len(l.items) > 0 && len(l.items) < 20 }
 
 func (w *interpreter) walkReturn(s *ast.ReturnStmt) {
 	var all tuple
@@ -254,8 +234,8 @@ func (w *interpreter) walkReturn(s *ast.ReturnStmt) {
 		all = append(all, w.eval(e))
 	}
 	if len(s.Results) == 0 {
-		for _, name := range w.frame.named {
-			all = append(all, w.eval(name))
+		for r := range w.frame.results.Variables() {
+			all = append(all, w.variableCell(r).value)
 		}
 	}
 	var v abstractValue = all

@@ -9,12 +9,8 @@ import (
 
 var formatVerb = regexp.MustCompile(`%[-+# 0-9.]*[a-zA-Z]`)
 
-// evalStringFunc evaluates the standard library functions that build and split paths. It reports whether f is one of
-// them.
-func (w *interpreter) evalStringFunc(f *externalValue, recv abstractValue, args []abstractValue) (abstractValue, bool) {
-	if re, ok := recv.(regexpValue); ok {
-		return w.evalRegexpCall(re, f.name, valueAt(args, 0)), true
-	}
+// evalStringFunc evaluates the standard library functions that build paths. It reports whether f is one of them.
+func (w *interpreter) evalStringFunc(f *externalValue, args []abstractValue) (abstractValue, bool) {
 	s, known := stringOf(valueAt(args, 0))
 	switch name := f.pkg + "." + f.name; {
 	case name == "fmt.Sprintf" && known:
@@ -26,8 +22,6 @@ func (w *interpreter) evalStringFunc(f *externalValue, recv abstractValue, args 
 			pieces = append(pieces, formatValue(a))
 		}
 		return scalarDerivedFrom(path.Join(pieces...), args...), true
-	case isOneOf(name, "regexp.MustCompile", "regexp.Compile") && known:
-		return regexpValue(s), true
 	case name == "slices.Contains" && len(args) == 2:
 		return w.evalSlicesContains(args[0], args[1]), true
 	case name == "strings.Join":
@@ -39,9 +33,16 @@ func (w *interpreter) evalStringFunc(f *externalValue, recv abstractValue, args 
 		for _, item := range l.items {
 			pieces = append(pieces, formatValue(item))
 		}
-		return scalarDerivedFrom(strings.Join(pieces, formatValue(valueAt(args, 1))), append(args, scalarValue{from: l.from})...), true
-	case known && (isOneOf(f.pkg, "strings", "path", "filepath") || isOneOf(name, "url.PathUnescape", "url.QueryUnescape")):
-		return w.evalStringsCall(f.name, s, args), true
+		return scalarDerivedFrom(strings.Join(pieces, formatValue(valueAt(args, 1))), args...), true
+	case name == "strings.EqualFold":
+		return w.evalComparison(token.EQL, valueAt(args, 0), valueAt(args, 1)), true
+	case name == "strings.Cut" && known: // as in "GET /users"
+		before, after, _ := strings.Cut(s, formatValue(valueAt(args, 1)))
+		return tuple{scalarDerivedFrom(before, args...), scalarDerivedFrom(after, args...), nil}, true
+	case known && stringMappers[name] != nil:
+		return scalarDerivedFrom(stringMappers[name](s), args...), true
+	case known && stringTrimmers[name] != nil:
+		return scalarDerivedFrom(stringTrimmers[name](s, formatValue(valueAt(args, 1))), args...), true
 	}
 	return nil, false
 }
@@ -54,7 +55,7 @@ func (w *interpreter) evalSlicesContains(in, v abstractValue) abstractValue {
 	if in, ok := v.(*requestField); ok {
 		in.addAllowedValues(l.items...)
 	}
-	if s, _ := v.(scalarValue); s.from == 0 || len(l.items) == 0 {
+	if s, _ := v.(scalarValue); !s.fromMethod || len(l.items) == 0 {
 		return nil
 	}
 	var found abstractValue = scalarValue{is: false}
@@ -64,99 +65,12 @@ func (w *interpreter) evalSlicesContains(in, v abstractValue) abstractValue {
 	return found
 }
 
-func (w *interpreter) evalStringsCall(name, s string, args []abstractValue) abstractValue {
-	of := func(is any) abstractValue { return scalarDerivedFrom(is, args...) }
-	subject := args[0].(scalarValue)
-	switch name {
-	case "ToUpper":
-		return of(strings.ToUpper(s))
-	case "ToLower":
-		return of(strings.ToLower(s))
-	case "TrimSpace", "PathUnescape", "QueryUnescape":
-		return of(strings.TrimSpace(s))
-	case "Clean":
-		return of(path.Clean(s))
-	case "Base":
-		w.request.slicedPath = w.request.slicedPath || subject.from&fromPath != 0
-		return of(path.Base(s))
-	case "Fields":
-		return listOfSubstrings(strings.Fields(s), subject)
-	}
-	t, known := stringOf(valueAt(args, 1))
-	if !known {
-		if strings.HasPrefix(name, "Trim") {
-			w.request.slicedPath = w.request.slicedPath || subject.from&fromPath != 0
-			return asUncertain(subject)
-		}
-		return nil
-	}
-	if subject.from&fromPath != 0 {
-		w.request.recordPathSubstringSearch(name, s, t)
-	}
-	switch name {
-	case "EqualFold":
-		return w.evalComparison(token.EQL, subject, args[1])
-	case "Split", "SplitN":
-		n, ok := scalarOf[int](valueAt(args, 2))
-		if !ok {
-			n = -1
-		}
-		return listOfSubstrings(strings.SplitN(s, t, n), subject)
-	case "Replace", "ReplaceAll":
-		return of(strings.ReplaceAll(s, t, formatValue(valueAt(args, 2))))
-	case "Cut":
-		before, after, found := strings.Cut(s, t)
-		return tuple{of(before), of(after), of(found)}
-	case "CutPrefix":
-		return tuple{of(strings.TrimPrefix(s, t)), of(strings.HasPrefix(s, t))}
-	case "CutSuffix":
-		return tuple{of(strings.TrimSuffix(s, t)), of(strings.HasSuffix(s, t))}
-	}
-	if f, ok := trimFuncs[name]; ok {
-		return of(f(s, t))
-	}
-	if f, ok := searchFuncs[name]; ok {
-		return of(f(s, t))
-	}
-	if f, ok := indexFuncs[name]; ok {
-		return of(f(s, t))
-	}
-	return nil
-}
-
 var (
-	trimFuncs = map[string]func(string, string) string{
-		"TrimPrefix": strings.TrimPrefix, "TrimSuffix": strings.TrimSuffix,
-		"Trim": strings.Trim, "TrimLeft": strings.TrimLeft, "TrimRight": strings.TrimRight,
+	stringMappers = map[string]func(string) string{
+		"strings.ToUpper": strings.ToUpper, "strings.ToLower": strings.ToLower, "strings.TrimSpace": strings.TrimSpace, "path.Clean": path.Clean,
 	}
-	searchFuncs = map[string]func(string, string) bool{"HasPrefix": strings.HasPrefix, "HasSuffix": strings.HasSuffix, "Contains": strings.Contains}
-	indexFuncs  = map[string]func(string, string) int{"Index": strings.Index, "LastIndex": strings.LastIndex, "Count": strings.Count}
+	stringTrimmers = map[string]func(string, string) string{
+		"strings.TrimPrefix": strings.TrimPrefix, "strings.TrimSuffix": strings.TrimSuffix,
+		"strings.Trim": strings.Trim, "strings.TrimLeft": strings.TrimLeft, "strings.TrimRight": strings.TrimRight,
+	}
 )
-
-func listOfSubstrings(substrings []string, whole scalarValue) abstractValue {
-	l := &listValue{from: whole.from}
-	for _, s := range substrings {
-		l.items = append(l.items, scalarDerivedFrom(s, whole))
-	}
-	return l
-}
-
-// evalRegexpCall interprets a method call on a regular expression.
-func (w *interpreter) evalRegexpCall(re regexpValue, name string, subject abstractValue) abstractValue {
-	if in, ok := subject.(*requestField); ok && strings.Contains(string(re), "@") {
-		in.Format = "email"
-	}
-	s, _ := subject.(scalarValue)
-	text, _ := s.is.(string)
-	if s.from&fromPath == 0 || name != "MatchString" || !strings.HasPrefix(strings.TrimPrefix(string(re), "^"), "/") {
-		if s.from&fromPath != 0 && strings.HasPrefix(string(re), "^/") {
-			w.request.addCandidatePath(parametersToWildcards(patternFromRegexp(string(re))))
-			w.request.slicedPath = true
-		}
-		return nil
-	}
-	wanted := parametersToWildcards(patternFromRegexp(string(re)))
-	w.request.addCandidatePath(wanted)
-	w.request.slicedPath = true
-	return scalarValue{is: text == wanted, from: fromPath}
-}

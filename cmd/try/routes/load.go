@@ -1,14 +1,17 @@
 package routes
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"go/ast"
-	"go/build"
 	"go/parser"
 	"go/token"
 	"go/types"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -30,27 +33,69 @@ type program struct {
 	own       map[*types.Package]bool
 }
 
+// packageLoader type-checks the program's own packages, and creates stubs for all others.
 type packageLoader struct {
 	*program
-	ctx      context.Context
-	build    build.Context
-	modules  moduleDirs
 	packages map[string]*types.Package
 }
 
-var tagsFlag = regexp.MustCompile(`-tags=(\S+)`)
+// listedPackage is an entry in the output of go list.
+type listedPackage struct {
+	ImportPath, Dir   string
+	GoFiles, CgoFiles []string
+	DepOnly           bool
+	Error             struct{ Err string }
+	Module            struct {
+		Main    bool
+		Path    string
+		Replace *struct{ Version string }
+	}
+}
+
+// listOwnPackages returns pkg, preceded by its dependencies from its own module, the workspace and local replacements.
+// Each package follows its imports.
+func listOwnPackages(ctx context.Context, pkg, tags string) (all []listedPackage, err error) {
+	cmd := exec.CommandContext(ctx, "go", "list", "-e", "-deps", "-json=ImportPath,Dir,GoFiles,CgoFiles,DepOnly,Error,Module")
+	if tags != "" {
+		cmd.Args = append(cmd.Args, "-tags="+strings.ReplaceAll(tags, " ", ","))
+	}
+	if strings.Contains(os.Getenv("GOFLAGS"), "-mod=mod") {
+		cmd.Args = append(cmd.Args, "-mod=readonly") // do not modify go.mod
+	}
+	if info, err := os.Stat(pkg); err == nil && info.IsDir() {
+		cmd.Dir, pkg = pkg, "."
+	} else if err == nil {
+		cmd.Dir, pkg = filepath.Dir(pkg), "."
+	}
+	var stdout, stderr bytes.Buffer
+	cmd.Args, cmd.Env = append(cmd.Args, "--", pkg), append(cmd.Environ(), "GOOS=linux", "CGO_ENABLED=1")
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		return nil, fmt.Errorf("go list: %w: %s", cmp.Or(ctx.Err(), err), &stderr)
+	}
+	var last listedPackage
+	for d := json.NewDecoder(&stdout); d.More(); all = append(all, last) {
+		last = listedPackage{}
+		if err := d.Decode(&last); err != nil {
+			return nil, err
+		}
+	}
+	if len(last.GoFiles)+len(last.CgoFiles) == 0 {
+		return nil, fmt.Errorf("package %s not found: %s", cmp.Or(cmd.Dir, pkg), last.Error.Err)
+	}
+	return slices.DeleteFunc(all, func(p listedPackage) bool {
+		m := p.Module
+		isLocal := m.Main || m.Replace != nil && m.Replace.Version == ""
+		return p.DepOnly && !isLocal && (m.Path == "" || m.Path != last.Module.Path)
+	}), nil
+}
 
 func loadProgram(ctx context.Context, pkg, tags string) (*program, error) {
-	if m := tagsFlag.FindStringSubmatch(os.Getenv("GOFLAGS")); m != nil && tags == "" {
-		tags = m[1]
-	}
-	dir, err := packageDirectory(ctx, pkg, tags)
+	listed, err := listOwnPackages(ctx, pkg, tags)
 	if err != nil {
 		return nil, err
 	}
-	l := packageLoader{ctx: ctx, build: build.Default, modules: findLocalModules(dir), packages: map[string]*types.Package{}}
-	l.build.GOOS, l.build.CgoEnabled = "linux", true
-	l.build.BuildTags = strings.Fields(strings.ReplaceAll(tags, ",", " "))
+	l := packageLoader{packages: map[string]*types.Package{}}
 	l.program = &program{
 		fset: token.NewFileSet(), bodies: map[*types.Func]*ast.FuncDecl{}, globals: map[types.Object]ast.Expr{},
 		enums: map[types.Type][]*types.Const{}, own: map[*types.Package]bool{},
@@ -59,45 +104,19 @@ func loadProgram(ctx context.Context, pkg, tags string) (*program, error) {
 			Implicits: map[ast.Node]types.Object{}, Instances: map[*ast.Ident]types.Instance{},
 		},
 	}
-	files, err := l.parseDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	l.main = l.typeCheck("main", files)
-	return l.program, ctx.Err()
-}
-
-// parseDir parses the files in dir that belong to the build. A file with a syntax error is used as far as it parses.
-func (l *packageLoader) parseDir(dir string) (files []*ast.File, err error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	err = fmt.Errorf("no Go files in %s", dir)
-	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), ".go") || strings.HasSuffix(e.Name(), "_test.go") || l.ctx.Err() != nil {
-			continue
-		}
-		if ok, why := l.build.MatchFile(dir, e.Name()); !ok {
-			if why != nil {
-				err = why
+	for _, p := range listed {
+		var files []*ast.File
+		for _, name := range slices.Concat(p.GoFiles, p.CgoFiles) {
+			f, err := parser.ParseFile(l.fset, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+			if f == nil || f.Name.Name == "" || ctx.Err() != nil { // after other syntax errors, the file is used as far as it parses
+				return nil, cmp.Or(ctx.Err(), err)
 			}
-			continue
+			files = append(files, dropFuncBodiesOfLargeFile(f))
 		}
-		f, why := parser.ParseFile(l.fset, filepath.Join(dir, e.Name()), nil, parser.SkipObjectResolution)
-		if f == nil || f.Name.Name == "" {
-			err = why
-			continue
-		}
-		files = append(files, dropFuncBodiesOfLargeFile(f))
+		l.main = l.typeCheck(p.ImportPath, files) // the main package comes last
+		l.packages[p.ImportPath] = l.main
 	}
-	if len(files) > 0 {
-		return files, nil
-	}
-	if l.ctx.Err() != nil {
-		return nil, l.ctx.Err()
-	}
-	return nil, err
+	return l.program, nil
 }
 
 var httpImportPath = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
@@ -118,15 +137,9 @@ func dropFuncBodiesOfLargeFile(f *ast.File) *ast.File {
 
 // Import returns one of the program's own packages, or an empty stub for any other package.
 func (l *packageLoader) Import(path string) (*types.Package, error) {
-	if p := l.packages[path]; p != nil {
-		return p, nil
-	}
-	l.packages[path] = types.NewPackage(path, nameOfImport(path)) // also breaks import cycles
-	l.packages[path].MarkComplete()
-	if dir := l.modules.packageDir(path); dir != "" {
-		if files, err := l.parseDir(dir); err == nil {
-			l.packages[path] = l.typeCheck(path, files)
-		}
+	if l.packages[path] == nil {
+		l.packages[path] = types.NewPackage(path, nameOfImport(path))
+		l.packages[path].MarkComplete()
 	}
 	return l.packages[path], nil
 }

@@ -30,7 +30,7 @@ func (f *externalValue) fullPrefix() string {
 var (
 	bracedParameter = regexp.MustCompile(`\{(\w[\w-]*)(?:[^{}]|\{[^{}]*\})*\}`)
 	colonParameter  = regexp.MustCompile(`(^|[/.@~-]):(\w+)(?:<[^>]*>|\([^)]*\))?\??`)
-	starParameter   = regexp.MustCompile(`(?:\*|/\+$)(\w*)`)
+	starParameter   = regexp.MustCompile(`\*(\w+)`)
 	angledParameter = regexp.MustCompile(`<(?:\w+:)?(\w+)>`)
 )
 
@@ -41,44 +41,13 @@ func canonicalPattern(pattern string) string {
 	p = bracedParameter.ReplaceAllString(p, "{$1}")
 	p = colonParameter.ReplaceAllString(p, "$1{$2}")
 	p = angledParameter.ReplaceAllString(p, "{$1}")
-	p = starParameter.ReplaceAllStringFunc(p, func(s string) string {
-		if s == "/+" {
-			return "/" + wildcard
-		}
-		if s == "*" {
-			return wildcard
-		}
-		return "{" + s[1:] + "}"
-	})
-	var b strings.Builder
-	n := 0
-	for _, c := range []byte(p) {
-		switch {
-		case c >= ' ':
-			b.WriteByte(c)
-			continue
-		case n == 0:
-			b.WriteString("{rest}")
-		default:
-			fmt.Fprintf(&b, "{rest%d}", n+1)
-		}
-		n++
+	p = starParameter.ReplaceAllString(p, "{$1}")
+	p = strings.NewReplacer("*", unknownText, "/+", "/"+unknownText).Replace(p)
+	p = strings.Replace(p, unknownText, "{rest}", 1)
+	for n := 2; strings.Contains(p, unknownText); n++ {
+		p = strings.Replace(p, unknownText, fmt.Sprintf("{rest%d}", n), 1)
 	}
-	return joinPath("/", b.String())
+	return joinPath("/", p)
 }
 
-var (
-	namedCapture       = regexp.MustCompile(`\(\?P?<(\w+)>[^)]*\)`)
-	unnamedWildcard    = regexp.MustCompile(`\([^)]*\)[+*]?|(?:\[[^\]]*\]|\\[dw]|\.)[+*]`)
-	canonicalParameter = regexp.MustCompile(`\{[^}]*\}`)
-)
-
-// patternFromRegexp converts a regular expression for paths, such as ^/users/(\d+)$, to a path pattern.
-func patternFromRegexp(re string) string {
-	re = unnamedWildcard.ReplaceAllString(namedCapture.ReplaceAllString(re, "{$1}"), wildcard)
-	return strings.NewReplacer("^", "", "$", "", `\`, "", "/?", "", "/*", "").Replace(re)
-}
-
-func parametersToWildcards(pattern string) string {
-	return makeWildcardsDistinct(canonicalParameter.ReplaceAllString(pattern, wildcard))
-}
+var canonicalParameter = regexp.MustCompile(`\{[^}]*\}`)

@@ -115,10 +115,6 @@ func (w *interpreter) recordHumaInput(t types.Type) abstractValue {
 func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractValue, args []abstractValue, e *ast.CallExpr) abstractValue {
 	v := w.request
 	has := func(p requestPart) bool { return slices.ContainsFunc(args, p.matches) }
-	w.trackBodyCopy(f, recv, args, e)
-	if f.pkg == "os" || isOneOf(f.name, "Get", "Put", "Set", "Load", "Store", "Delete") {
-		v.recordPathSegmentAsKey(valueAt(args, 0))
-	}
 	if p, ok := recv.(requestPart); ok {
 		return w.evalRequestPartCall(p, f.name, args)
 	}
@@ -164,7 +160,7 @@ func (w *interpreter) evalUnrecognizedCall(f *externalValue, recv abstractValue,
 	if v, ok := inferFieldFromLibraryCall(f, recv, args); ok {
 		return v
 	}
-	if slices.ContainsFunc(args, w.isHandler) || isOneOf(f.name, "StripPrefix", "FileServer", "FileServerFS") || isOneOf(f.pkg, "validation", "is") {
+	if slices.ContainsFunc(args, w.isHandler) || isOneOf(f.name, "StripPrefix", "FileServer", "FileServerFS") {
 		return w.unknownLibraryCallResult(f.pkg, f.name, args)
 	}
 	for _, a := range args {
@@ -197,18 +193,4 @@ func (w *interpreter) evalBodyRead(f *externalValue, args []abstractValue) abstr
 func isIODiscard(v abstractValue) bool {
 	f, ok := v.(*externalValue)
 	return ok && f.name == "Discard"
-}
-
-// trackBodyCopy tracks the buffer into which a call copies the request body.
-func (w *interpreter) trackBodyCopy(f *externalValue, recv abstractValue, args []abstractValue, e *ast.CallExpr) {
-	method, ok := e.Fun.(*ast.SelectorExpr)
-	switch {
-	case len(e.Args) != len(args):
-	case f.name == "ReadFrom" && ok && partBody.matches(valueAt(args, 0)):
-		w.assign(method.X, partBody)
-	case f.name == "Read" && partBody.matches(recv) && len(args) == 1, f.name == "Copy" && partBody.matches(valueAt(args, 1)) && args[0] == nil:
-		w.assign(e.Args[0], partBody)
-	case f.name == "ReadFull" && partBody.matches(valueAt(args, 0)) && len(args) == 2:
-		w.assign(e.Args[1], partBody)
-	}
 }

@@ -17,14 +17,13 @@ type requestField struct {
 	tagged     bool // the name comes from a struct tag
 	optional   bool // the tag has omitempty
 	pointer    bool // may be absent, regardless of constraints on its value
-	enforced   bool // the code rejects values outside OneOf
 	exhaustive bool // OneOf lists every valid value
 }
 
 func toExportedFields(inputs []*requestField) (fields []Field) {
 	for _, in := range inputs {
 		f := in.Field
-		if !in.exhaustive && !in.enforced && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
+		if !in.exhaustive && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
 			f.OneOf = nil // a comparison with one special value does not tell which values are valid
 		}
 		f.Fields = toExportedFields(in.members)
@@ -85,9 +84,6 @@ func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type)
 	}
 	if name == "pq.StringArray" {
 		t = types.NewSlice(types.Typ[types.String])
-	}
-	if w.inferFieldFromUnmarshaler(in, t) {
-		return in
 	}
 	switch u := underlyingType(t).(type) {
 	case *types.Basic:

@@ -56,9 +56,10 @@ func (w *interpreter) evalRequestPartField(p requestPart, name string) abstractV
 	switch {
 	case p == partResponse:
 	case p == partRequest && name == "Method":
-		return scalarValue{is: v.method, from: fromMethod}
+		return scalarValue{is: v.method, fromMethod: true}
 	case (p == partRequest || p == partURL) && isOneOf(name, "Path", "RequestURI", "EscapedPath", "RawPath"):
-		return scalarValue{is: v.path, from: fromPath}
+		v.readsPath = true
+		return nil
 	case p == partForm && name == "File":
 		return partFiles
 	case p == partForm && name == "Value":
@@ -67,10 +68,6 @@ func (w *interpreter) evalRequestPartField(p requestPart, name string) abstractV
 		return partsByFieldName[name]
 	}
 	return &externalValue{name: name, recv: boundReceiver{p}}
-}
-
-func (w *interpreter) evalRequestPartIndex(p requestPart, key abstractValue) abstractValue {
-	return w.evalRequestPartCall(p, "Get", []abstractValue{key})
 }
 
 // evalRequestPartCall interprets a method call on the request part p. name is "" if the part itself is called, as in

@@ -13,7 +13,7 @@ type Route struct {
 	Method string // POST, PUT, PATCH, GET or DELETE; "" if the code does not specify one
 
 	// Path is the full path, including group prefixes. Each parameter is written {name}, as in /api/v1/users/{id}.
-	// Segments that the handler extracts from the path itself are written {rest}, {rest2} and so on.
+	// Unnamed wildcards, and a remainder that the handler parses itself, are written {rest}, {rest2} and so on.
 	Path string
 
 	Body    Encoding

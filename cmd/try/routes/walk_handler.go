@@ -12,17 +12,14 @@ import (
 type handlerAnalysis struct {
 	method      string
 	requestPath string // the path of the request
-	path        string // the path that the handler sees, after StripPrefix
+	stripped    string // the prefix that StripPrefix removed from it
 
 	// The following fields record how the handler used the request's method and path.
 	mentioned  []string // the HTTP methods that the handler compared the request's method with
-	proposals  []string // paths to walk next
-	trace      string   // identifies the branches that depended on the path, and their outcomes
-	slicedPath bool     // the handler extracted a part of the path
-	routed     bool     // the last branch depended on the method or the path
-	dispatched bool     // the next function that receives the request is the handler
+	readsPath  bool
+	routed     bool // the last branch depended on the method
+	dispatched bool // the next function that receives the request is the handler
 	rejected   bool
-	matched    bool           // the last branch that depended on the method or the path was taken
 	responded  bool           // the handler wrote a response
 	delegate   *externalValue // the router to which the handler passed the request
 	static     bool           // the handler serves static files, metrics or documentation
@@ -46,7 +43,7 @@ func (w *interpreter) isInHandler() bool { return w.request.method != "" }
 
 // analyzeRequest interprets the middleware and the handler of the route r for a request with the given method and path.
 func (w *interpreter) analyzeRequest(r *routeRegistration, method, path string) *handlerAnalysis {
-	v := &handlerAnalysis{method: method, requestPath: path, path: path}
+	v := &handlerAnalysis{method: method, requestPath: path}
 	w.request, w.branchDepth = v, 0
 	all := slices.Concat(r.middleware, r.handlers)
 	for f := r.router; f != nil; f = f.parent {
@@ -58,7 +55,7 @@ func (w *interpreter) analyzeRequest(r *routeRegistration, method, path string) 
 		w.limit = w.steps + handlerSteps
 		w.walkHandler(middleware, 0)
 	}
-	*v = handlerAnalysis{method: method, requestPath: path, path: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
+	*v = handlerAnalysis{method: method, requestPath: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
 	if v.body != JSON {
 		v.body, v.fields = None, nil
 	}
@@ -109,20 +106,18 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 	}
 }
 
-// handlerCall identifies one call of an HTTP handler. It consists of the handler function and the request path that the
-// handler receives.
+// handlerCall identifies one call of an HTTP handler.
 type handlerCall struct {
 	body  *ast.BlockStmt
 	scope *scope
 	recv  *structValue
-	path  string
 }
 
 // checkAndMarkVisited reports whether the handler c has already been analyzed for the current request, and marks it as
 // analyzed. This avoids repeated work when middleware calls the next handler in several branches.
 func (v *handlerAnalysis) checkAndMarkVisited(c *closure) bool {
 	recv, _ := c.recv.(*structValue)
-	e := handlerCall{c.body, c.scope, recv, v.path}
+	e := handlerCall{c.body, c.scope, recv}
 	if _, isFunc := c.recv.(*closure); isFunc || v.entered[e] {
 		return !isFunc
 	}
@@ -161,7 +156,7 @@ func (w *interpreter) walkExternalHandler(h *externalValue, depth int) {
 		return
 	case h.name == "StripPrefix":
 		prefix, _ := stringOf(valueAt(h.args, 0))
-		v.path = strings.TrimPrefix(v.path, strings.TrimLeft(prefix, unknownText))
+		v.stripped += strings.TrimLeft(prefix, unknownText)
 	case containsAny(name, "fileserver", "pprof", "swagger", "promhttp", "expvar", "profiler", "static", "filesystem", "http.notfound"):
 		v.static = true
 		return
@@ -184,7 +179,7 @@ func containsAny(s string, words ...string) bool {
 }
 
 // recordAsHandlerIfDelegated records the function c as the route's handler if the call appears to delegate the request
-// to it. That is assumed for a call through a variable, a call that depends on the request's method or path, and a call
+// to it. That is assumed for a call through a variable, a call that depends on the request's method, and a call
 // of a method with the same name as the current handler, as in generated wrappers.
 func (w *interpreter) recordAsHandlerIfDelegated(c *closure, args []abstractValue, indirect bool) {
 	v := w.request
@@ -200,8 +195,8 @@ func (w *interpreter) recordAsHandlerIfDelegated(c *closure, args []abstractValu
 	if !chosen && !indirect && last(c.name) != last(v.handler) {
 		return
 	}
-	if indirect && v.trace == "" && !v.routed { // the caller was middleware
-		v.mentioned = nil
+	if indirect && !v.routed { // the caller was middleware
+		v.mentioned, v.readsPath = nil, false
 	}
 	if v.body == Raw {
 		v.body = None
@@ -221,9 +216,9 @@ func containsRequestData(v abstractValue) bool {
 	case requestPart, *requestField:
 		return true
 	case scalarValue:
-		return v.from != 0
+		return v.fromMethod
 	case *listValue:
-		return v.element != nil || v.from != 0
+		return v.element != nil
 	case *structValue:
 		return v.inputs != nil || v.typeOnly && isOrContainsRequestType(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
 			switch v.fields[name].(type) {

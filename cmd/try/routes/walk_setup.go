@@ -26,8 +26,8 @@ type interpreter struct {
 	settings     map[string]abstractValue       // the defaults of flags and configuration keys
 	provided     map[string]abstractValue       // results of constructors that a library calls, by type
 	stats        map[*ast.BlockStmt]*callStats
-	implementing map[*types.Interface][]*types.Named
-	deferred     []*closure // callbacks in library structs, such as a command's Run
+	implementing map[*types.Interface]int // an index in named, or -1
+	deferred     []*closure               // callbacks in library structs, such as a command's Run
 
 	defaultMux    *externalValue
 	registrations []*routeRegistration
@@ -44,7 +44,7 @@ func newInterpreter(ctx context.Context, p *program) *interpreter {
 	w := &interpreter{
 		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &callFrame{}, request: &handlerAnalysis{},
 		fields: map[types.Object]abstractValue{}, settings: map[string]abstractValue{}, provided: map[string]abstractValue{},
-		stats: map[*ast.BlockStmt]*callStats{}, implementing: map[*types.Interface][]*types.Named{},
+		stats: map[*ast.BlockStmt]*callStats{}, implementing: map[*types.Interface]int{},
 		defaultMux: &externalValue{pkg: "http", name: "NewServeMux", args: []abstractValue{}},
 	}
 	w.scope = w.packages.child()
@@ -98,7 +98,7 @@ func (w *interpreter) invokeAsCallback(c *closure) {
 	for _, t := range c.parameterTypes() {
 		args = append(args, w.provided[t.String()])
 	}
-	if v := firstResult(w.invoke(c, args)); v != nil && c.sig != nil && c.sig.Results().Len() > 0 {
+	if v := firstResult(w.invoke(c, args)); v != nil && c.sig.Results().Len() > 0 {
 		w.provided[c.sig.Results().At(0).Type().String()] = v
 	}
 }
@@ -165,33 +165,6 @@ func (w *interpreter) mayBePath(e ast.Expr) bool {
 	return false
 }
 
-// invokeInStartupCode calls one of the program's functions while interpreting its startup code. If the call looks like
-// a route registration but registers nothing with a known router, the program is assumed to implement its own router,
-// and the call itself is recorded as the registration.
-func (w *interpreter) invokeInStartupCode(c *closure, args []abstractValue, e *ast.CallExpr) abstractValue {
-	before := len(w.registrations)
-	v := w.invoke(c, args)
-	name := c.name[strings.LastIndex(c.name, ".")+1:]
-	if v == nil && slices.ContainsFunc(args, w.isHandler) { // a wrapper that was not understood
-		v = w.unknownLibraryCallResult("", name, args)
-	}
-	if len(w.registrations) > before || !isRouteRegistrationFuncName(name) && !strings.Contains(strings.ToLower(name), "route") {
-		return v
-	}
-	if r := w.parseRegistration(name, args, e.Pos()); r != nil && slices.ContainsFunc(r.handlers, w.isHandler) {
-		if o, ok := c.recv.(*structValue); ok {
-			for _, field := range o.names {
-				if s, _ := stringOf(o.fields[field]); strings.HasPrefix(s, "/") {
-					r.router.prefix = s
-				}
-			}
-		}
-		r.fromTable = true
-		w.addRegistration(r)
-	}
-	return v
-}
-
 // findRoutesInStruct examines a newly created struct for route registrations. The struct may be an HTTP server with a
 // handler, a CLI command with a callback, or an entry of a route table.
 func (w *interpreter) findRoutesInStruct(o *structValue, where token.Pos) {
@@ -201,7 +174,6 @@ func (w *interpreter) findRoutesInStruct(o *structValue, where token.Pos) {
 		v := o.fields[name]
 		s, isText := stringOf(v)
 		c, isClosure := v.(*closure)
-		re, isExpression := v.(regexpValue)
 		switch {
 		case name == "Handler" && strings.HasSuffix(nameOfType(o.typ), ".Server") && isTypeFromUnloadedPackage(o.typ):
 			w.registerRootHandler(v, where)
@@ -209,8 +181,6 @@ func (w *interpreter) findRoutesInStruct(o *structValue, where token.Pos) {
 			row = slices.Insert(row, 0, v)
 		case isText && isPath(s):
 			row = append(row, v)
-		case isExpression:
-			row = append(row, scalarValue{is: patternFromRegexp(string(re))})
 		case w.isHandler(v):
 			handlers = append(handlers, v)
 		case isClosure && (o.typ == nil || isTypeFromUnloadedPackage(o.typ)):
@@ -221,17 +191,6 @@ func (w *interpreter) findRoutesInStruct(o *structValue, where token.Pos) {
 	}
 	if len(handlers) == 1 && len(o.names) <= 8 {
 		if r := w.parseRegistration("Handle", append(row, handlers...), where); r != nil {
-			r.fromTable = true
-			w.addRegistration(r)
-		}
-	}
-}
-
-// findRoutesInMap examines a newly created map, and registers a route for each entry that maps a path to a handler.
-func (w *interpreter) findRoutesInMap(l *listValue, where token.Pos) {
-	for i, key := range l.keys {
-		if s, _ := stringOf(key); isPath(s) && w.isHandler(valueAt(l.items, i)) {
-			r := w.parseRegistration("Handle", []abstractValue{key, l.items[i]}, where)
 			r.fromTable = true
 			w.addRegistration(r)
 		}

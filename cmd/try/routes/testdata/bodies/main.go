@@ -9,12 +9,9 @@ import (
 	"io"
 	"net/http"
 	"net/mail"
-	"strconv"
 	"strings"
 	"time"
 
-	validation "github.com/go-ozzo/ozzo-validation/v4"
-	"github.com/go-ozzo/ozzo-validation/v4/is"
 	"github.com/google/uuid"
 )
 
@@ -29,16 +26,6 @@ type stamped struct {
 	At time.Time `json:"at"`
 }
 
-type minutes int
-
-func (m *minutes) UnmarshalJSON(data []byte) error {
-	text, _ := strconv.Unquote(string(data))
-	if parts := strings.Split(text, " "); parts[1] != "mins" {
-		return errors.New("no unit")
-	}
-	return nil
-}
-
 type tagged struct {
 	stamped
 	ID       uuid.UUID `json:"id"`
@@ -48,7 +35,6 @@ type tagged struct {
 	Size     string    `json:"size" validate:"oneof=s 'x l'"`
 	Tags     []string  `json:"tags" validate:"max=3,dive,alpha"`
 	Role     role      `json:"role"`
-	Length   minutes   `json:"length"`
 	Parent   *tagged   `json:"parent"`
 	Hidden   string    `json:"-"`
 	Plain    float64
@@ -103,9 +89,7 @@ func adapt[In any](f func(context.Context, In) error) http.HandlerFunc {
 	}
 }
 
-func shorten(_ context.Context, s small) error {
-	return validation.ValidateStruct(&s, validation.Field(&s.Link, validation.Required, validation.Length(5, 99), is.URL))
-}
+func shorten(context.Context, small) error { return nil }
 
 type failing func(http.ResponseWriter, *http.Request) error
 

@@ -61,18 +61,11 @@ func (t *table) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-type tree struct {
-	handlers map[string]map[string]http.HandlerFunc
-}
-
-func (t *tree) Delete(path string, h http.HandlerFunc) { t.handlers["DELETE"][path] = h }
-
 func main() {
 	s := &server{}
 	t := &table{}
 	t.add("POST", "/things", s.create)
 	t.add("GET", "/things/:id", s.show)
-	new(tree).Delete("/tree/:id", s.show)
 	go http.ListenAndServe(":8081", t)
 	(&http.Server{Handler: s}).ListenAndServe()
 }
