@@ -36,8 +36,11 @@ var (
 )
 
 // rewritePostgresSQL redirects calls of the clock and UUID functions to simulatedFunctions, and turns CREATE DATABASE
-// and DROP DATABASE into no-ops. timed reports whether sql reads the clock. Shadowing the functions through search_path
-// would not be enough: CURRENT_TIMESTAMP is a keyword, and programs and dumps set their own search_path.
+// and DROP DATABASE into no-ops. timed reports whether sql reads the clock.
+//
+// Shadowing the functions in the database cannot replace this. CURRENT_TIMESTAMP and its variants are keywords, which
+// Postgres evaluates without looking up a function. A search_path that puts netsim before pg_catalog is lost when a
+// program or a dump sets its own, and changing pg_catalog itself needs a superuser, which Connect does not require.
 func rewritePostgresSQL(sql string) (changed string, timed bool) {
 	sql = replaceInCode(sql, databaseStatement, "do 'begin end'")
 	var b strings.Builder
