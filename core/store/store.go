@@ -151,11 +151,14 @@ func (s *Store) Restore(r *codec.Reader, position uint64) {
 }
 
 // FinishRestore finishes loading the store from disk: call it after the last Restore, with the persisted applied
-// vector. It rebuilds the index for state transfers from the versions themselves, because disk records are not in order
+// vector. It rebuilds the index for state transfers from the versions too, because disk records are not in order
 // of arrival, and the vector need not name every replica id.
 func (s *Store) FinishRestore(have causal.Coverage) {
 	s.applied, s.expected = have, 0
 	var newest causal.Vector
+	for i := range have { // a full transfer can bring back a tombstone that was dropped here, without raising the vector
+		newest = newest.RaiseAll(have[i].Vector)
+	}
 	for _, st := range s.tables.all {
 		for e := range st.all {
 			if v := e.version(); e.hasMetadata {
