@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -34,7 +35,7 @@ func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
 func Exemptions() []oracle.Rule {
 	return append(oracle.Exemptions(), oracle.Rule{
 		Name:        "needs-a-broken-node",
-		Description: "while a node is down, a request with a token or with w=all need not succeed, nor a transaction between shards that reads a dependency on a write which only that node has",
+		Description: "while a node is down, a request with a token or with a write concern that requires it need not succeed, nor a transaction between shards that reads a dependency on a write which only that node has",
 	})
 }
 
@@ -46,21 +47,10 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 	if !up || l.Configuration == nil || broken.Has(r.hostOf(node)) || r.adopters(l, from)&^broken == 0 {
 		return broken, false
 	}
-	isDestroyed := func(m *view.Member) bool {
-		return slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= to && x.incarnation == m.Life })
-	}
-	if at := l.MemberAt(r.cast.Names[node]); at < 0 || l.Members[at].Life == 0 || isDestroyed(&l.Members[at]) {
+	if at := l.MemberAt(r.cast.Names[node]); at < 0 || l.Members[at].Life == 0 || r.isDestroyed(&l.Members[at], to) {
 		return broken, false // the node has yet to rejoin
 	}
-	connected := func(members []int) bool {
-		count := 0
-		for _, m := range members {
-			if member := &l.Members[m]; !isDestroyed(member) && !broken.Has(r.hostOf(slices.Index(r.cast.Names, member.Address))) {
-				count++
-			}
-		}
-		return 2*count > len(members)
-	}
+	connected := func(members []int) bool { return r.isMajorityUp(members, broken, to) }
 	for i := range l.Shards {
 		up = up && connected(l.Shards[i].Serving)
 	}
@@ -75,6 +65,42 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 		}
 	}
 	return broken, up
+}
+
+// isDestroyed reports whether the disk of m had been destroyed by the given time.
+func (r *run) isDestroyed(m *view.Member, at netsim.Time) bool {
+	return slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= at && x.incarnation == m.Life })
+}
+
+// isMajorityUp reports whether more than half of members were neither broken nor destroyed at the given time.
+func (r *run) isMajorityUp(members []int, broken netsim.NodeSet, at netsim.Time) bool {
+	l, count := r.layoutAt(at), 0
+	for _, m := range members {
+		if member := &l.Members[m]; !r.isDestroyed(member, at) && !broken.Has(r.hostOf(slices.Index(r.cast.Names, member.Address))) {
+			count++
+		}
+	}
+	return 2*count > len(members)
+}
+
+// concernNeedsBrokenNodes reports whether the write concern of attempt i required a node that was not up. Unlike a
+// quorum, a write concern also counts the replicas that are still copying their shard.
+func (r *run) concernNeedsBrokenNodes(i int, broken netsim.NodeSet) bool {
+	a, call := &r.log.Attempts[i], &r.log.Calls[i]
+	if a.Request.Copies == core.CopiesOne || a.Request.Copies == core.CopiesAll {
+		return a.Request.Copies == core.CopiesAll
+	}
+	l := r.layoutAt(netsim.Time(call.Returned))
+	isRemote := func(m int) bool {
+		return r.Regions > 0 && r.regionOf(slices.Index(r.cast.Names, l.Members[m].Address)) != r.regionOf(a.Node)
+	}
+	return call.Status == oracle.Unconfirmed && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool {
+		replicas := l.Shard(l.Layout.Owner(shard.SlotOf(c.Key))).Members
+		if local := slices.DeleteFunc(slices.Clone(replicas), isRemote); a.Request.Copies == core.CopiesLocal && len(local) > 0 {
+			replicas = local
+		}
+		return !r.isMajorityUp(replicas, broken, netsim.Time(call.Returned))
+	})
 }
 
 // checkLiveness returns a violation if an operation failed although it needed only nodes that were up.
@@ -100,7 +126,7 @@ func (r *run) checkLiveness() *oracle.Violation {
 				"%s did not succeed at %s after the faults had ended (disks destroyed: %d, nodes killed: %d)", call.Name, r.cast.Names[a.Node], len(r.losses), r.world.Killed().Len())}
 		}
 		// The request may fail if its causal token refers to a write that only an unavailable node has.
-		if !up || broken != 0 && (a.Request.Tokens != "" || a.Request.Copies == core.CopiesAll || r.readsDependencyOnBrokenNodes(last[operation], broken)) {
+		if !up || broken != 0 && (a.Request.Tokens != "" || r.concernNeedsBrokenNodes(last[operation], broken) || r.readsDependencyOnBrokenNodes(last[operation], broken)) {
 			continue
 		}
 		return &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(
