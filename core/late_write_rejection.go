@@ -29,7 +29,16 @@ func (m *Machine) sendTimeForForwardedWrite(c *call, member int) wire.Stamp {
 	if !c.op.Writes() || c.isImport() || c.tries > maxStampedForwards {
 		return 0
 	}
-	return m.peers[member].estimatePeerClockAt(m.mono)
+	p := &m.peers[member]
+	if !p.clockKnown && !c.condition.Asked && (c.tries <= 1 || p.latest == 0) {
+		// This node's own stamp looks old to the member, which returns the write after it has reported its clock. If
+		// that report was too slow to be used, further attempts would not do better.
+		if p.allowTimeRequest(m.mono, m.config.HeartbeatInterval) {
+			m.sendNotice(member, 0, true)
+		}
+		return m.currentClockStamp()
+	}
+	return p.estimatePeerClockAt(m.mono)
 }
 
 // wasInFlightTooLong reports whether a message was in flight for too long. sent is its send time by this node's clock.
