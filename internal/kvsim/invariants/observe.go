@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -285,7 +286,7 @@ func (r *run) recordEffect(s *server, w *writeRecord) {
 }
 
 // contextAndOrderOfNewWrite returns the context and order of a write made in this step. The version is in the local
-// store or in a log entry. If it was overwritten in the same step, it may be in the outgoing messages.
+// store or in a log entry. If it was overwritten in the same step, it may be in the messages or disk records.
 func (r *run) contextAndOrderOfNewWrite(m *core.Machine, dot causal.Dot, key string) (causal.Context, writeOrder) {
 	if v := m.Lookup(key); v != nil && v.Dot == dot {
 		return v.Context.Unpack(), orderOf(v)
@@ -293,6 +294,12 @@ func (r *run) contextAndOrderOfNewWrite(m *core.Machine, dot causal.Dot, key str
 	var made []store.Version
 	for _, batch := range sentBodies[*wire.Batch](r) {
 		made = append(made, batch.Writes...)
+	}
+	for _, record := range r.output.Records {
+		if record.Key[0] == recordVersion && len(record.Value) > 0 {
+			reader := codec.NewReader(record.Value)
+			made = append(made, store.ReadVersion(&reader))
+		}
 	}
 	for _, record := range r.buffers.logRecords {
 		if record.entry != nil {
