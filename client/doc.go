@@ -34,7 +34,8 @@
 //
 // Each write carries a random idempotency key. If the response is lost, the client retries at any node, and the
 // cluster replays the original response. A write is therefore applied exactly once, and the caller learns its
-// outcome, even during node failures and resharding.
+// outcome, even during node failures and resharding. The exception is an unconditional Put or Delete, which by default
+// does not wait for a quorum: it can be applied twice if its retry overtakes the replication of the first attempt.
 //
 // A write still fails with [Unknown] if the context or Config.Patience expires first, if there has been no quorum for
 // 10 s, or if it had no idempotency key. A write has no idempotency key with [WithoutIdempotencyKey], in

@@ -22,7 +22,7 @@ import (
 // The options apply to the new value. Without [TTL] the new value does not expire, except that an unchanged value
 // keeps its expiry time.
 //
-// After an [Unknown] error, Get may return the new value even though it is later rolled back. To learn the committed
+// After an [Unknown] error, Get may return the old value even though the write was committed. To learn the committed
 // value, call Update again with a function that returns its input.
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
 	template := newSingleKeyWrite(newPutChange(key, nil), options)

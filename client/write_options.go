@@ -122,8 +122,7 @@ func IdempotencyKey(id string) Option {
 
 // WithoutIdempotencyKey sends a write without an idempotency key, so the client does not retry it if its outcome is
 // [Unknown]. In return, the nodes keep no idempotency record in memory, and an addition without bounds does not wait
-// for a quorum. A Put or Delete without an idempotency key also keeps the nodes' data readable by releases before
-// 0.4.0.
+// for a quorum.
 func WithoutIdempotencyKey() Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.id, w.idSource = "", noIdempotencyKey }}
 }

@@ -816,7 +816,7 @@ components:
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}
     Results:
-      description: The transaction committed.
+      description: The transaction took effect.
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}

@@ -47,7 +47,8 @@ several lines have the same key, the last one wins.
 With "ttl":60 a key expires after that many seconds, and with "expires" at the given time. If that time has passed, the
 key is deleted. Invalid lines are reported with their line numbers and skipped; the exit code is then 1.
 
-An interrupted import prints the --from-line with which to resume. Importing a line twice is harmless.`,
+An interrupted import prints the --from-line with which to resume.
+A line that is imported again overwrites any write of its key in between.`,
 		Args: exactArgs(2, "import requires a node URL (http://host:port) and a file name, or - for standard input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from == 0 {
