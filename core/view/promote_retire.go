@@ -198,7 +198,9 @@ func (c *Configuration) hasReceivedHandedOverWrites(heir *Assignment, have causa
 		if a.Fixed && !a.allWritesIncludedIn(have, &heir.Slots) {
 			return false
 		}
-		if a.hasLiveNode() && !c.isHandoverComplete(a, heir, have) {
+	}
+	for a := range c.Writers { // the more expensive check
+		if a.Stage == Closed && a.hasLiveNode() && a.Slots.Intersects(&heir.Slots) && !c.isHandoverComplete(a, heir, have) {
 			return false
 		}
 	}
@@ -217,7 +219,11 @@ func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal
 	kept := c.retainedSlotsAsOf(closed.Life, r.Epoch)
 	left := closed.Slots.Minus(&kept)
 	left = left.Intersect(&heir.Slots)
-	for _, p := range r.Have {
+	for i := range r.Have {
+		p := &r.Have[i]
+		if !p.Slots.Intersects(&left) {
+			continue
+		}
 		part := p.Slots.Intersect(&left)
 		for _, dot := range p.Vector {
 			// Skip the writes of former replicas (closed replica ids), which allWritesIncludedIn checks separately.

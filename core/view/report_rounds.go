@@ -102,7 +102,7 @@ func (c *pendingConfig) finalizeDeadReplicas() (changed bool) {
 // false until all nodes that may hold such writes have reported. Assignments created later need not report, since they
 // got their data from these nodes.
 func (c *Configuration) lastSurvivingWritesOf(dead *Assignment) (finals []FinalSeqInSlots, complete bool) {
-	var most [shard.Slots]uint64
+	reports := make([]*ReportedProgress, 0, 16)
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		if !a.mayHoldWritesOf(dead) {
@@ -112,9 +112,16 @@ func (c *Configuration) lastSurvivingWritesOf(dead *Assignment) (finals []FinalS
 		if r == nil || r.Epoch < dead.Round {
 			return nil, false
 		}
+		reports = append(reports, r)
+	}
+	var most [shard.Slots]uint64
+	for _, r := range reports {
 		for k := range r.Have {
-			part := r.Have[k].Slots.Intersect(&dead.Slots)
 			seq := r.Have[k].Vector.Get(dead.Replica)
+			if seq == 0 {
+				continue
+			}
+			part := r.Have[k].Slots.Intersect(&dead.Slots)
 			for slot := range most {
 				if part.Has(shard.Slot(slot)) {
 					most[slot] = max(most[slot], seq)

@@ -26,7 +26,10 @@ func (r *run) replayConfigLog(s *server, before, now *view.Configuration) {
 		if entry == nil {
 			continue
 		}
-		next, _ := c.Apply(index, entry)
+		next := now
+		if index < now.Index {
+			next, _ = c.Apply(index, entry)
+		}
 		if !r.checkRules(atEntry, observation{server: s, before: c, after: next, entry: entry}) {
 			return
 		}
