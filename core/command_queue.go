@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/merge"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -83,49 +81,6 @@ func (c *call) needsBarrier() bool {
 	return c.step == nil || c.step.Kind == hidden.Apply && !c.step.Change.IsQueueing() || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
 		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
 }
-
-// promoteCounterReset turns c into a command if it is a plain PUT or DELETE of a counter with decided additions, or of
-// a counter or set that expires, and reports whether it did. Such a value cannot be cut at a timestamp, so only the log
-// can order a reset with its updates. Without a quorum the call stays a plain write; see demoteCounterReset.
-func (m *Machine) promoteCounterReset(c *call, current *store.Version) bool {
-	if current == nil || len(current.Notes) == 0 || c.reset != resetPlain || c.isImport() || m.stopRequested {
-		return false
-	}
-	decided := current.Metadata().Expires != 0 && !current.Deleted
-	if !decided && current.IsCounterOrSet() {
-		state := current.State()
-		decided = state.Kind() == merge.Counter && state.DecidedAt() != 0
-	}
-	if !decided || m.logs.obstacle() != "" {
-		return false
-	}
-	c.reset, c.condition = resetPromoted, Condition{Asked: true, Not: true, Tags: []wire.Tag{{}}} // no value has the zero tag
-	m.routeCall(c)
-	return true
-}
-
-// demoteCounterReset runs a promoted reset as a plain write if the log has rejected it, and reports whether it did.
-func (m *Machine) demoteCounterReset(c *call, status Status) bool {
-	if c.reset != resetPromoted || status != wire.StatusNoMajority && status != wire.StatusBusy {
-		return false
-	}
-	c.reset, c.condition, c.sent = resetDemoted, Condition{}, 0
-	c.discardResult()
-	if c != &m.current {
-		m.waiting.dropForwards(c)
-	}
-	m.routeCall(c)
-	return true
-}
-
-// resetMode specifies how a plain PUT or DELETE of a counter is executed.
-type resetMode uint8
-
-const (
-	resetPlain resetMode = iota
-	resetPromoted
-	resetDemoted
-)
 
 // finish responds to a command whose result is committed. The response waits until after is durable.
 func (s *shardLogs) finish(c *call, after Position) {

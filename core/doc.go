@@ -72,6 +72,7 @@
 //	shard_log_follower.go       accepting entries
 //	shard_log_apply.go          applying and persisting entries
 //	command_queue.go            routing commands to the leader, and their wait there
+//	counter_reset.go            plain resets that run as commands while there is a quorum
 //	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
 //	contention_queue.go         fairness for the clients of a contended key
 //	lease_queue.go              the clients that wait for a lease, in order of arrival

@@ -100,7 +100,7 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 		Sent: m.sendTimeForForwardedWrite(c, target), If: c.condition, Client: client,
 	}
 	if c.step != nil {
-		c.forward.Value = c.step.Encode()
+		c.forward.Value, c.lateAt = c.step.Encode(), m.whenLate(c.forward)
 	}
 	m.peers[target].awaited = true
 	m.sendToMember(target, after, c.forward)

@@ -96,6 +96,7 @@ func (tr *taskRunner) nextRunTime(latest time.Duration) time.Duration {
 func (tr *taskRunner) deliverResult(c *call, r callResult) {
 	if then := tr.callbacks[c.request]; then != nil {
 		delete(tr.callbacks, c.request)
+		r.lateAt = c.lateAt
 		tr.enqueue(func() { then(r) })
 	}
 }
@@ -149,14 +150,17 @@ func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) Req
 
 // scheduleRetry arranges for the function again to run after a short delay. It returns false if it is too late to
 // retry.
-func (e *internalTask) scheduleRetry(again func()) bool {
+func (e *internalTask) scheduleRetry(again func()) bool { return e.scheduleRetryAfter(0, again) }
+
+// scheduleRetryAfter is like scheduleRetry, but the delay begins no sooner than earliest.
+func (e *internalTask) scheduleRetryAfter(earliest time.Duration, again func()) bool {
 	if e.stopping { // the node does not exit until its clients' writes have ended
 		e.until = min(e.until, e.mono+e.config.RetryInterval)
 	}
-	if e.mono >= e.until || e.abandoned {
+	if earliest = max(earliest, e.mono); earliest >= e.until || e.abandoned {
 		return false
 	}
-	e.schedule(e.config.HeartbeatInterval/8, again)
+	e.schedule(earliest-e.mono+e.config.HeartbeatInterval/8, again)
 	return true
 }
 

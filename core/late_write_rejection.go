@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -39,6 +40,17 @@ func (m *Machine) sendTimeForForwardedWrite(c *call, member int) wire.Stamp {
 		return m.currentClockStamp()
 	}
 	return p.estimatePeerClockAt(m.mono)
+}
+
+// whenLate returns the time after which a write that is now forwarded in f can no longer run as a plain write.
+func (e *nodeEnv) whenLate(f *wire.Forward) time.Duration {
+	switch {
+	case f.If.Asked:
+		return 0
+	case f.Sent == 0:
+		return math.MaxInt64
+	}
+	return e.mono + e.config.RetryInterval
 }
 
 // wasInFlightTooLong reports whether a message was in flight for too long. sent is its send time by this node's clock.

@@ -82,6 +82,7 @@ type Machine struct {
 	catchUpBy       time.Duration // writes wait for the catch-up until then
 	resumedAt       uint64        // serial.Counter at the end of the last long pause
 	postponed       bool          // some calls are waiting until this node accepts writes
+	returnedResets  []returnedReset
 	votingReady     bool          // this node has been able to vote on conditional writes during this boot
 	stoppedAt       time.Duration // when this node announced its shutdown
 

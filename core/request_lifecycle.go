@@ -51,6 +51,7 @@ type call struct {
 	forward       *wire.Forward      // the last message that forwarded the call
 	after         Position           // position that must be durable before that message is sent
 	tries         int                // number of times that the call has been forwarded
+	lateAt        time.Duration      // when the target of the last forward of a plain write begins to reject it as late
 	waitsAtOwner  bool               // an owner has replied that the call is waiting there
 	result        callResult         // result of a write that waits for its write concern
 	since         time.Duration      // when that wait began
@@ -140,6 +141,7 @@ type callResult struct {
 	have    []byte   // for a listing: the encoded version vector of the shard
 	after   Position // position of all state that the result reveals
 	reason  string
+	lateAt  time.Duration // for an internal task: call.lateAt
 }
 
 func (r *callResult) isWrite() bool { return isWriteStatus(r.status) }

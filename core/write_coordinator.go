@@ -169,7 +169,7 @@ func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
 		w.respondWithOutcome(r)
 	case r.status == wire.StatusReused || !w.doubt:
 		w.respondToClient(r)
-	case w.ID != "" && w.scheduleRetry(w.sendSingleKeyWrite):
+	case w.ID != "" && w.scheduleRetryAfter(r.lateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes
 		w.probe(ProbeWriteRepeated)
 	default:
 		w.respondToClient(callResult{status: wire.StatusUnknown})
