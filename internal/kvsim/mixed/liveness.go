@@ -117,7 +117,8 @@ func (r *run) checkLiveness() *oracle.Violation {
 			continue
 		}
 		call := &r.log.Calls[last[operation]]
-		if call.Status == oracle.OK || call.Status == oracle.Failed || call.Status == oracle.Reused {
+		isDegraded := call.Final && r.plan[operation].Request.(workload.Request).Kind == workload.Snapshot && (call.Torn || !call.Barrier)
+		if call.Status == oracle.OK && !isDegraded || call.Status == oracle.Failed || call.Status == oracle.Reused {
 			continue
 		}
 		broken, up := r.hasSteadyQuorum(a.Node, a.At-recoveryTime, netsim.Time(call.Returned))

@@ -97,8 +97,8 @@ func validate(c *lab.Case) error {
 }
 
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
-// session, one in a fresh session at each node, and one of each key by a command. Last, a client waits for the lease,
-// which has expired by then, so earlier waiters must not block it.
+// session, one in a fresh session at each node, one of each key by a command, and a snapshot. Last, a client waits for
+// the lease, which has expired by then, so earlier waiters must not block it.
 func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 	plan := slices.Clone(c.Operations)
 	for i := range workload.Clients + s.Nodes {
@@ -113,6 +113,9 @@ func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 			Request: workload.Request{Kind: workload.Write, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}},
 		})
 	}
+	plan = append(plan, lab.Operation{
+		Client: workload.Clients, Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Snapshot},
+	})
 	return append(plan, lab.Operation{Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Wait}})
 }
 

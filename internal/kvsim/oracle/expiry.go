@@ -50,10 +50,11 @@ func (a *historyChecker) latestExpiry(w *write) Time {
 }
 
 // mayBeGone reports whether the value that w leaves may have expired by the given time. A change of a set also expires
-// with an earlier write that it did not see.
+// with an earlier write that it did not see, unless it inserts after that expiry.
 func (a *historyChecker) mayBeGone(w *write, by Time) bool {
 	return slices.ContainsFunc(a.writes[w.Key], func(base *write) bool {
 		joins := (w.Action == Insert || w.Action == Remove) && !(w.command && base.command) && !w.mustObserve(base.event) && !a.isOlder(w, base)
+		joins = joins && (w.Action == Remove || w.invoked-a.maxClockError(w.invoked) <= a.latestExpiry(base))
 		return (base == w || joins) && a.mayExpire(base) && a.earliestExpiry(base) <= by
 	})
 }

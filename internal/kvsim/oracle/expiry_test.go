@@ -36,6 +36,8 @@ func expiryCases() []testCase {
 			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).creates(), read(0, "s", `["b"]`))},
 		{name: "a plain insertion expires with a set that it did not see", history: history(
 			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).creates(), read(1, "s", "").at(5, 6))},
+		{name: "a plain insertion after the expiry is lost", rule: ruleUpdate, history: history(
+			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).creates().at(50, 51), read(1, "s", "").at(52, 53))},
 		{name: "a plain insertion expires before that set", rule: ruleUpdate, history: history(
 			send(0, windowed(insert("s", "a"))).creates().until(4), send(1, insert("s", "b")).creates(), read(1, "s", ""))},
 		{name: "a command replaces an expiring set", rule: ruleUpdate, history: history(
