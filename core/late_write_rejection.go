@@ -22,7 +22,7 @@ func (e *nodeEnv) currentClockStamp() wire.Stamp {
 }
 
 // sendTimeForForwardedWrite returns the send time to put in the message that forwards c: the current time by the
-// receiving member's clock. It returns zero if the message should carry no time.
+// receiving member's clock. It returns zero if the message should carry no time. It requests a clock that is unknown.
 func (m *Machine) sendTimeForForwardedWrite(c *call, member int) wire.Stamp {
 	if c.isForwardedByMember() && c.sent == 0 {
 		return 0 // the original sender, which counts the attempts, has omitted the time

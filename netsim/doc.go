@@ -22,7 +22,7 @@
 // Outbox.Exit, or is killed when the fault ends.
 //
 // Random timing rarely hits a critical moment, so a fault can be triggered by a probe instead of a time. "when
-// reshard.switch then pause all but met for 3s" begins as soon as a node reports that probe, and spares that node.
+// reshard.switch then pause n1..n3 but met for 3s" begins as soon as a node reports that probe, and spares that node.
 // The fault begins immediately after the event that reported the probe, before other events due at the same time.
 // Config.StartAt lets nodes join late. In a world of more than MaxNodes nodes, some share their faults (Config.Hosts).
 //

@@ -81,7 +81,7 @@ func (v *Version) SetState(s *merge.State, receipts []byte) {
 	v.Deleted, v.Notes = v.Value == nil, Metadata{Receipts: receipts, State: merge.Append(nil, s)}.Encode()
 }
 
-// Rank returns the sort key of v for last-writer-wins ordering. v must not be a counter or set.
+// Rank returns the sort key of v for last-writer-wins ordering. v must not be a live counter or set.
 func (v *Version) Rank() merge.Rank {
 	if joint := v.Metadata().Joint; joint != 0 {
 		return merge.Rank{Clock: v.Clock(), Joint: joint}

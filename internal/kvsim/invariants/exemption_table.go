@@ -95,6 +95,6 @@ var (
 var (
 	removedWithoutShard = defineExemption(exemption{
 		name: "deleted-without-shard", condition: "the removal of a member that has no shard", holds: always,
-		description: "Such a member stops at once, so the writes that it has forwarded have an unknown outcome.",
+		description: "A removed member without a shard stops at once, so the writes that it has forwarded have an unknown outcome.",
 	})
 )

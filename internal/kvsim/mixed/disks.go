@@ -3,6 +3,7 @@ package mixed
 import (
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -133,13 +134,18 @@ func (r *run) wasOwner(replicas []causal.ReplicaID, call *oracle.Call) bool {
 
 // promisedDisks returns the minimum number of disks that must hold the plain write of call once it is acknowledged.
 func (r *run) promisedDisks(call *oracle.Call) int {
+	a := &r.log.Attempts[slices.IndexFunc(r.log.Calls, func(c oracle.Call) bool { return c.Name == call.Name && c.Invoked == call.Invoked })]
 	c := r.layoutAt(netsim.Time(call.Returned)).Configuration
-	if c == nil || !call.Majority || call.Status != oracle.OK {
+	if c == nil || a.Request.Copies == core.CopiesOne || call.Status != oracle.OK {
 		return 1
 	}
 	owners := r.Nodes
 	for _, change := range call.Changes {
-		owners = min(owners, len(c.Shard(c.Layout.Owner(shard.SlotOf(change.Key))).Serving))
+		counted := c.Shard(c.Layout.Owner(shard.SlotOf(change.Key))).Serving
+		if a.Request.Copies == core.CopiesLocal {
+			counted = r.inRegionOf(a.Node, c, counted)
+		}
+		owners = min(owners, len(counted))
 	}
 	return owners/2 + 1
 }

@@ -83,6 +83,13 @@ func (r *run) isMajorityUp(members []int, broken netsim.NodeSet, at netsim.Time)
 	return 2*count > len(members)
 }
 
+// inRegionOf returns those of members that are in the same region as node.
+func (r *run) inRegionOf(node int, c *view.Configuration, members []int) []int {
+	return slices.DeleteFunc(slices.Clone(members), func(m int) bool {
+		return r.Regions > 0 && r.regionOf(slices.Index(r.cast.Names, c.Members[m].Address)) != r.regionOf(node)
+	})
+}
+
 // concernNeedsBrokenNodes reports whether the write concern of attempt i required a node that was not up. Unlike a
 // quorum, a write concern also counts the replicas that are still copying their shard.
 func (r *run) concernNeedsBrokenNodes(i int, broken netsim.NodeSet) bool {
@@ -91,12 +98,9 @@ func (r *run) concernNeedsBrokenNodes(i int, broken netsim.NodeSet) bool {
 		return a.Request.Copies == core.CopiesAll
 	}
 	l := r.layoutAt(netsim.Time(call.Returned))
-	isRemote := func(m int) bool {
-		return r.Regions > 0 && r.regionOf(slices.Index(r.cast.Names, l.Members[m].Address)) != r.regionOf(a.Node)
-	}
 	return call.Status == oracle.Unconfirmed && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool {
 		replicas := l.Shard(l.Layout.Owner(shard.SlotOf(c.Key))).Members
-		if local := slices.DeleteFunc(slices.Clone(replicas), isRemote); a.Request.Copies == core.CopiesLocal && len(local) > 0 {
+		if local := r.inRegionOf(a.Node, l.Configuration, replicas); a.Request.Copies == core.CopiesLocal && len(local) > 0 {
 			replicas = local
 		}
 		return !r.isMajorityUp(replicas, broken, netsim.Time(call.Returned))
@@ -113,6 +117,9 @@ func (r *run) checkLiveness() *oracle.Violation {
 		}
 	}
 	for operation, a := range first {
+		if a == nil && operation >= r.planned {
+			return &oracle.Violation{Rule: liveness.Name, Call: len(r.log.Calls) - 1, Undecided: true, Explanation: "the run ended before all final reads were sent"}
+		}
 		if a == nil || r.plan[operation].Timeout < workload.LongTimeout || r.plan[operation].Request.(workload.Request).Once {
 			continue
 		}

@@ -226,7 +226,7 @@ func (c *Client) fillFromLastSeen(planned []oracle.Change) []oracle.Change {
 				return nil
 			}
 			change.Value = elements[len(elements)-1]
-		case seen == "" && change.Key[0] == 'l' && change.If != oracle.Always:
+		case seen == "" && change.Key[0] == 'l' && change.If != oracle.Always && change.If != oracle.IfAbsent:
 			return nil
 		case change.Action == oracle.Put && change.Value == "":
 			change.Value = seen
