@@ -212,6 +212,12 @@ func commandCases() []testCase {
 			send(0, put("k", put1)), send(0, add("k", add1)).id("x").ends(Unknown), send(1, add("k", add1)).id("x").gives(add1))},
 		{name: "write skew", rule: ruleSerializable,
 			history: history(setup, send(1, put("a", put2), expect("b", put1)).at(2, 3), send(2, put("b", put2), expect("a", put1)).at(2, 3))},
+		{name: "write skew on plain writes", rule: ruleSerializable, history: history(
+			send(0, put("a", put1)).creates().with(majority), send(0, put("b", put1)).creates().with(majority),
+			send(1, expect("a", put1), put("b", put2)).at(100, 101), send(2, expect("b", put1), put("a", put2)).at(100, 101))},
+		{name: "two windows start after a plain write has expired", rule: ruleSerializable, history: history(
+			send(0, windowed(put("k", put1))).creates().with(majority),
+			send(1, windowed(add("k", add1))).gives(add1).at(100, 101).until(103), send(2, windowed(add("k", add2))).gives(add2).at(100, 101).until(103))},
 		{name: "a command misses an earlier one", rule: ruleUpdate,
 			history: history(send(0, add("k", add1)).id("x").gives(add1), send(1, add("k", add2)).id("y").gives(add2))},
 		{name: "an unknown command explains an absent key",

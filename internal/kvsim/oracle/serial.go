@@ -249,8 +249,11 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 	if !v.updates.isSubsetOf(k.updates) {
 		return false
 	}
+	// A plain reset cannot undo a command that had to see it.
 	isPlainReset := func(w *write) bool {
-		return w.replacesWholeValue() && !w.command && !s.used.has(w.id)
+		return w.replacesWholeValue() && !w.command && !s.used.has(w.id) && !slices.ContainsFunc(m.writes[v.key], func(u *write) bool {
+			return u.command && (u == k.base || k.updates.has(u.id) && !v.updates.has(u.id)) && u.mustObserve(w.event)
+		})
 	}
 	hasExpired := func(w *write) bool { return v.base == "" && m.mayBeGone(w, o.knownAt) }
 	// survives reports whether v misses a write of the state, although no value that includes it can have expired.
