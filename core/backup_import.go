@@ -158,15 +158,11 @@ func (l *configLog) reportRestored() {
 	}
 }
 
-// updateRestoreWait derives restoreWait from a new configuration. When the wait ends, some imports may not have
-// reached this node yet.
+// updateRestoreWait derives restoreWait from a new configuration.
 func (m *Machine) updateRestoreWait() {
-	m.imports.awaited = m.configuration.Members[m.self].Restoring
+	m.imports.awaited, m.restoreWait = m.configuration.Members[m.self].Restoring, ""
 	if address := m.configuration.RestoringMember(); address != "" {
 		m.restoreWait = "The cluster serves no keys until " + address + " has restored its backup"
-	} else if m.restoreWait != "" {
-		m.restoreWait = ""
-		m.beginCatchUp(m.mono + m.config.SuspectAfter)
 	}
 }
 

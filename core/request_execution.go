@@ -64,7 +64,7 @@ func (m *Machine) handleClientRequest(r *Request) {
 func (m *Machine) importKey(id RequestID, s BackupEntry) {
 	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, importTime: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timerIndex: -1, waitIndex: -1}
 	if m.restoreWait != "" {
-		m.current.copies = CopiesMajority // the first commands must see the key
+		m.current.copies = CopiesAll // imports have no dependencies, so no request would wait for a missing one
 	}
 	if s.Deleted {
 		m.current.op = wire.OpDelete

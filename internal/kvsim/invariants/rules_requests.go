@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -36,20 +35,14 @@ var _ = requestsRules.define(rule{
 var _ = requestsRules.define(rule{
 	name: "answer.needs_nobody_else", spec: 2, at: atWait,
 	description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
-		"after a restart, a pause or a restore, while the disk is full, or until all members are known to support its " +
+		"after a restart or a pause, while the disk is full, or until all members are known to support its " +
 		"time to live.",
-	updates: stateUpdates{atAdopt: func(_ *run, o *observation) {
-		if s := o.server; s.former != nil && s.former.RestoringMember() != "" && s.adopted.RestoringMember() == "" {
-			processState[restoreCatchUp](s).until = s.waits.now + s.settings.SuspectAfter
-		}
-	}},
 	check: func(r *run, o *observation) error {
 		s, plan, need := o.server, &r.plan[o.number], &r.opStates[o.number].need
 		c, slot := s.machine.Configuration(), shard.SlotOf(plan.Key)
 		justResumed := s.waits.awake != 0 && s.waits.now < s.waits.awake+s.settings.HeartbeatInterval/4
 		full := c != nil && s.machine.IsMemberDiskFull(c.MemberOf(s.life)) // also true if the disk hangs
-		justRestored := s.waits.now < processState[restoreCatchUp](s).until && s.machine.NotReadyReason() != ""
-		writes := plan.Op.Writes() && (full || justResumed || justRestored || s.waits.now < s.waits.first+s.settings.HeartbeatInterval)
+		writes := plan.Op.Writes() && (full || justResumed || s.waits.now < s.waits.first+s.settings.HeartbeatInterval)
 		awaitsTTLSupport := plan.TTL != 0 && s.waits.now < s.waits.waitingSince(o.number)+s.settings.RetryInterval
 		if c == nil || s.stopping.asked || !plan.Op.AppliesToKey() || plan.If != unconditional || plan.Copies != core.CopiesOne || awaitsTTLSupport || writes || need.Epoch > c.Epoch {
 			return nil
@@ -60,9 +53,6 @@ var _ = requestsRules.define(rule{
 		return nil
 	},
 })
-
-// restoreCatchUp holds the time until which a process may delay writes while it fetches the last imports of a snapshot.
-type restoreCatchUp struct{ until time.Duration }
 
 // pageWaitsForDisk reports whether a request is for a page of which a slow disk has delayed a part.
 func (r *run) pageWaitsForDisk(s *server, number int32) bool {
