@@ -119,6 +119,9 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	// keys.
 	part := make([]byte, 0, min(l.config.ChunkBytes, 32*q.Limit)+64)
 	count, after := 0, Position(0)
+	if len(l.servedShard.Serving) == 1 { // otherwise another replica has confirmed the watermark's writes, so they are durable
+		after = l.collector.watermarkSavedAt
+	}
 	now, expired := max(l.clocks.timeForExpiry(), c.context.Clock), hlc.Time(0)
 	up, last := l.forEachSelectedKey(q, func(v *store.Version, position uint64) bool {
 		switch {
