@@ -50,7 +50,7 @@ var fixedNumbers = []struct {
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"shard_log_election.go longestBackOff *"}},
 	{"the most voters of which two are a majority", []string{"shard_log_leader.go lead 3"}},
-	{"not a limit", []string{"view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never"}},
+	{"not a limit", []string{"view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 
 // TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
