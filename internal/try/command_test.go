@@ -63,7 +63,7 @@ func TestLossy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contains(t, string(test), "func TestLossy(t *testing.T)", `Build(t, "github.com/sequitur-kv/sequitur/internal/try/testdata/lossy")`, `{Method: "PUT", Path: "/value", Body: "$value", Key: "/value"`)
+	contains(t, string(test), "func TestLossy(t *testing.T)", `"--seeds", "10", "--faults", "none,power", "./testdata/lossy"`)
 }
 
 // TestKept checks that a correct service passes, and checks the JSON report.
@@ -191,7 +191,7 @@ func TestForgetful(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contains(t, string(test), "netsim.Crash")
+	contains(t, string(test), `"./testdata/forgetful"`)
 }
 
 func TestUsageErrors(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 // dryRun runs the workload with one client and no faults, to find checks that fail even without faults and so do not
 // apply to this service. The writes to the affected key are then marked as asynchronous or removed from the workload.
-// If any are removed, the final verdict is "undecided". Requests that the user specified are never removed.
+// Reads that the user specified are never removed.
 func (t *serviceCommand) dryRun(ctx context.Context) {
 	if !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
 		return
@@ -31,7 +31,7 @@ func (t *serviceCommand) dryRun(ctx context.Context) {
 			return
 		}
 		read := t.workload.Of(history.Calls[i].Request.(program.Message))
-		if read == nil || !t.adjustWorkloadAfterFailedRead(*read, result.Failure, len(t.named) > 0 && (!t.scenario.Discover || slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Path == read.Path }))) {
+		if read == nil || !t.adjustWorkloadAfterFailedRead(*read, result.Failure, slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Reads() && r.Path == read.Path })) {
 			return
 		}
 	}

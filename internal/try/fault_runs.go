@@ -74,6 +74,10 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 	case enough, t.report.Reached[keep.Checked] > 0, len(g.kinds) == 0 && len(t.raced) > 0,
 		!readable && scriptWrites.Load() > 0 && len(t.raced)+len(t.checks()) > 0: // the summary says that no lost writes were checked
 		result.Verdict = lab.Holds.String()
+	case !t.needsReadBack() && acknowledged.Load()+scriptWrites.Load() > 0:
+		t.report.ReadBack -= result.ReadBack
+		result.Verdict, result.ReadBack = lab.Holds.String(), 0
+		t.warn("too few writes were read back to check for lost writes with " + g.description + "; name a read in try.hurl")
 	case t.noHTTP:
 		result.Why = "it starts again, and nothing says what it has to keep"
 	case acknowledged.Load()+scriptWrites.Load() == 0:

@@ -28,7 +28,7 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 	found, err := interleave.Search(ctx, interleave.Options{
 		Machines: t.simulatedMachines(), Startup: t.readyAt(), Pace: t.requestPace(),
 		Script: slices.Concat(t.script, t.rejected), Checks: t.checks(), Module: strings.TrimSpace(string(module)),
-		Workers: t.workerCount(), TimeLimit: t.timeLimit, Schedules: t.seeds, Only: int(t.seed),
+		Workers: t.workerCount(), TimeLimit: t.timeLimit, Schedules: t.seeds, Only: t.seed,
 		Progress: func(runs int) { step.setText("races, %s", words.Counted(runs, "run")) },
 	})
 	step.end()
@@ -47,7 +47,7 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 		}
 		text, details, _ := strings.Cut(f.Text, "\n")
 		result.Verdict = lab.Violated.String()
-		result.Failure = &failureReport{Rule: f.Rule, Text: text, Details: details, Seed: uint64(f.Number), Story: []traceEvent{}, Race: f, Reproduce: t.reproCommand(racesGroup, uint64(f.Number))}
+		result.Failure = &failureReport{Rule: f.Rule, Text: text, Details: details, Seed: f.Seed, Story: []traceEvent{}, Race: f, Reproduce: t.reproCommand(racesGroup, f.Seed)}
 		t.addResult(result)
 	}
 	switch {
@@ -55,11 +55,13 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 		return
 	case err != nil:
 		result.Why = oneLine(err.Error())
-	case len(found.Unrepeated) > 0:
-		result.Why = slices.Min(found.Unrepeated) + " failed once, but not when the same schedule was repeated"
+	case len(found.Undecided) > 0:
+		result.Why = slices.Min(found.Undecided)
+	case t.seed != 0 && found.Groups == 0:
+		result.Why = "no requests that can race have this --seed; omit it to search all requests"
 	case found.Unexplored > 0:
 		result.Why = "there was no time for " + words.Counted(found.Unexplored, "group") + " of concurrent requests; raise --for"
-	case len(found.Checked) > 0 || t.seed != 0 && found.Groups > 0:
+	case len(found.Checked) > 0 || t.seed != 0:
 		result.Verdict = lab.Holds.String()
 	case slices.Contains(t.faultNames, racesGroup):
 		result.Why = "no write request succeeded and changed data on a real server"

@@ -47,14 +47,43 @@ POST {{host}}/wallets/{{wallet}}/topups
 {"amount": 7}
 `
 
-// TestVariantsOfTopUp checks a lost update and its fix, and a check that only faults can violate.
+// sixRaces has one request for each race of the shop, which spares the search most of its pairs.
+const sixRaces = `# try: login
+POST /register
+{"email": "u{{client}}", "password": "sesame"}
+POST /login
+{"email": "u{{client}}", "password": "sesame"}
+# try: setup
+POST /events
+{"title": "first"}
+[Captures]
+event: jsonpath "$.id"
+POST /wallets
+{}
+[Captures]
+other: jsonpath "$.id"
+` + topUps + `POST /transfers
+{"from": {{wallet}}, "to": {{other}}, "amount": 0}
+POST /events/{{event}}/tickets
+POST /vouchers/SPRING/redeem
+POST /guards/1/rest
+PUT /events/{{event}}
+{"title": "{{value}}"}
+GET /events/{{event}}
+`
+
+// TestVariantsOfTopUp checks the six races of the shop, the fix of its lost update, and a check that only faults can
+// violate.
 func TestVariantsOfTopUp(t *testing.T) {
 	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
 	t.Chdir("testdata/shop")
 	defer func(runs uint64) { shrinkRuns = runs }(shrinkRuns)
 	shrinkRuns = 1
 	path := writeScenario(t, topUps)
-	out := tryExpecting(t, exitViolated, "--scenario", path, "--faults", "races", "--seed", "1", ".")
+	out := tryExpecting(t, exitViolated, "--scenario", writeScenario(t, sixRaces), "--faults", "races", ".")
+	contains(t, out, "/redeem get responses", "/topups leave data", "/tickets leave data", "/rest leave data", "GET /events/$event leave data", "deadlock: ")
+	_, seed, _ := strings.Cut(regexp.MustCompile(`--seed \d+`).FindString(out), " ") // of the top-up, in any scenario
+	out = tryExpecting(t, exitViolated, "--scenario", path, "--faults", "races", "--seed", seed, ".")
 	contains(t, out, "table wallets: {balance=7 ", "table wallets: {balance=14 ", "[1, 7, 0]", "1 of 10 write routes checked", "POST /transfers: not among the given requests")
 	if !regexp.MustCompile(`\| main.go:1\d\d: select balance`).MatchString(out) {
 		t.Errorf("the second column does not show the line of the handler:\n%s", out)
@@ -62,8 +91,9 @@ func TestVariantsOfTopUp(t *testing.T) {
 	const balanced = "select id from wallets w where balance <> (select sum(amount) from ledger where wallet = w.id)"
 	out = tryExpecting(t, exitViolated, "--scenario", path, "--check", balanced, "--faults", "connections", "--seeds", "3", ".", "fixed")
 	contains(t, out, "broken connections       check failed")
-	tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", "1", ".", "fixed")
-	out = tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", "1", ".", "reconciled")
+	contains(t, tryExpecting(t, exitUndecided, "--scenario", path, "--faults", "races", "--seed", "1", "."), "have this --seed")
+	tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", seed, ".", "fixed")
+	out = tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", seed, ".", "reconciled")
 	contains(t, out, "only after a delay")
 
 	const user = `{"email": "u{{client}}@example.com", "password": "sesame"}`
@@ -88,6 +118,30 @@ func TestVariantsOfShop(t *testing.T) {
 	}
 	contains(t, tryExpecting(t, exitHolds, "--scenario", draft, "--faults", "none", ".", "fixed"), "9 of 10 write routes checked", "POST /login: succeeded, but changed no data")
 	contains(t, tryExpecting(t, exitUsage, "--scenario", writeScenario(t, topUps), "--check", "select * from missing", "."), "cannot run the check")
+}
+
+// TestVariantsOfGames checks that generated values neither hide a race nor cause a false alarm.
+func TestVariantsOfGames(t *testing.T) {
+	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	t.Chdir("testdata/shop")
+	races := func(want int, first, second string, args ...string) string {
+		return tryExpecting(t, want, append([]string{"--faults", "races", "-r", first, "-r", second, "./games"}, args...)...)
+	}
+	contains(t, races(exitViolated, "POST /badges", `PUT /guards/1 {"active":true}`), "/badges leave data", "/guards/1 leave data")
+	contains(t, races(exitUndecided, "POST /spin", "GET /users"), "may lose an update of table wallets.balance")
+	races(exitHolds, "POST /spin", "POST /badges", "fixed")
+	races(exitHolds, "PUT /user", "GET /users")
+}
+
+func TestUnreliableRead(t *testing.T) {
+	write := web.Request{Method: "POST", Path: "/scores"}
+	for want, named := range map[string]web.Requests{"holds": {write}, "undecided": {write, {Path: "/scores"}}} {
+		var out strings.Builder
+		c := serviceCommand{console: newConsole(&out, &out), named: named, raced: named[:1], missedWrites: []string{"GET /scores lacks a value"}}
+		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
+		_ = c.printVerdict(false)
+		contains(t, out.String(), want, c.missedWrites[0])
+	}
 }
 
 // TestCrashes checks that a panic or an exit fails the run, although the process is restarted.

@@ -144,13 +144,23 @@ func firstLines(text, indent string) string {
 	return strings.Join(lines, "\n"+indent)
 }
 
+const commandPackage = "github.com/sequitur-kv/sequitur/cmd/try"
+
 // reproCommand returns the command that reproduces a failure.
 func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
-	line := []string{"go run github.com/sequitur-kv/sequitur/cmd/try@latest"}
+	line := "go run " + commandPackage + "@latest"
+	for _, arg := range t.commandLine(faults, seed) {
+		line += " " + words.QuoteForShell(arg)
+	}
+	return line
+}
+
+// commandLine returns the arguments that repeat this command with the given values of --faults and --seed.
+func (t *serviceCommand) commandLine(faults string, seed uint64) (line []string) {
 	add := func(name, usual string, values ...string) {
 		for _, value := range values {
 			if value != usual {
-				line = append(line, name, words.QuoteForShell(value))
+				line = append(line, name, value)
 			}
 		}
 	}
@@ -169,12 +179,13 @@ func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
 	add("--file", "", t.files...)
 	add("--tags", "", t.tags)
 	add("--port", "0", fmt.Sprint(t.port))
-	add("--faults", "", faults)
-	add("--seed", "", fmt.Sprint(seed))
-	for _, a := range append([]string{t.pkg}, t.arguments...) {
-		line = append(line, words.QuoteForShell(a))
+	if seed == 0 || faults == racesGroup {
+		add("--seeds", "40", fmt.Sprint(t.seeds))
+		add("--for", "10s", t.timeLimit.String())
 	}
-	return strings.Join(line, " ")
+	add("--faults", "", faults)
+	add("--seed", "0", fmt.Sprint(seed))
+	return slices.Concat(line, []string{t.pkg}, t.arguments)
 }
 
 // formatCounts formats counters, sorted by name.
@@ -189,11 +200,9 @@ func formatCounts(counters map[string]int) string {
 	return b.String()
 }
 
-func (t *serviceCommand) printJSON(code int) error { return t.printJSONResult(&t.report, code) }
-
-// printJSONResult prints a report as JSON, and returns the error for an exit code.
-func (t *serviceCommand) printJSONResult(report any, code int) error {
-	if err := t.out.WriteJSON(report); err != nil {
+// printJSON prints the report as JSON, and returns the error for an exit code.
+func (t *serviceCommand) printJSON(code int) error {
+	if err := t.out.WriteJSON(&t.report); err != nil {
 		return err
 	}
 	if code == exitHolds {

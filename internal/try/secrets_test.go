@@ -90,11 +90,6 @@ func TestSecrets(t *testing.T) {
 	text := runTest(append(env, "X_TENANT=CANARYheader")...)
 	contains(t, text, "answered and then lost") // so the login has worked
 	noCanary(t, "the output of the written test", text)
-	capsules, _ := filepath.Glob("testdata/netsim/*") // the pattern is valid
-	if len(capsules) != 1 {
-		t.Fatalf("capsules: %q", capsules)
-	}
-	noCanary(t, "the capsule", readFile(t, capsules[0]))
 }
 
 // TestSecretsInErrors passes secrets in flags that are rejected.
@@ -141,10 +136,10 @@ func TestSecretsOfFiles(t *testing.T) {
 func TestSecretsInGoSource(t *testing.T) {
 	s := generatedTestSecrets{set: &secret.Set{}}
 	s.set.AddSetting("--env", "DB_PASS", `p@ss"word`)
-	got := s.rewriteStringLiterals(`f("a", "DB_PASS=p@ss\"word", "?p=p%40ss%22word", ` + "`" + `{"p":"p@ss\"word"}` + "`)")
-	want := `f("a", secrets.Expand("DB_PASS={{DB_PASS}}"), secrets.Expand("?p={{query DB_PASS}}"), secrets.Expand(` + "`" + `{"p":"{{DB_PASS_ENCODED_2}}"}` + "`))"
-	if got != want || strings.Join(s.variableNames(), " ") != "DB_PASS DB_PASS_ENCODED_2" {
-		t.Errorf("got %s with %q, want %s", got, s.variableNames(), want)
+	got := s.goExpressions([]string{"a", `DB_PASS=p@ss"word`, "?p=p%40ss%22word", `{"p":"p@ss\"word"}`})
+	want := `"a", secrets.Expand("DB_PASS={{DB_PASS}}"), secrets.Expand("?p={{query DB_PASS}}"), secrets.Expand("{\"p\":\"{{DB_PASS_ENCODED_2}}\"}")`
+	if got != want || len(s.used) != 2 {
+		t.Errorf("got %s with %v, want %s", got, s.used, want)
 	}
 }
 

@@ -71,24 +71,22 @@ func TestVariants(t *testing.T) {
 	}
 }
 
-// TestWrittenTest runs the test that try writes for a service with a database.
+// TestWrittenTest runs the test that try writes for a service with a race.
 func TestWrittenTest(t *testing.T) {
 	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
 	root, err := filepath.Abs("../..")
 	dir := t.TempDir()
-	if err := cmp.Or(err, os.CopyFS(dir, os.DirFS("testdata/notes"))); err != nil {
+	if err := cmp.Or(err, os.CopyFS(dir, os.DirFS("testdata/shop"))); err != nil {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	try(t, "--faults", "none", "--seeds", "1", "--write-test", "notes_test.go", ".", "once")
-	t.Setenv("NETSIM_SEEDS", "3")
+	tryExpecting(t, exitViolated, "--faults", "races", "-r", "POST /vouchers/SPRING/redeem", "--write-test", "shop_test.go", ".")
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=mod")
 	var out []byte
-	for _, line := range []string{"mod edit -require=github.com/sequitur-kv/sequitur@v0.0.0 -replace=github.com/sequitur-kv/sequitur=" + root, "test -mod=mod -vet=off ."} {
+	for _, line := range []string{"mod edit -require=github.com/sequitur-kv/sequitur@v0.0.0 -replace=github.com/sequitur-kv/sequitur=" + root, "test -vet=off ."} {
 		out, _ = exec.Command("go", strings.SplitN(line, " ", 4)...).CombinedOutput()
 	}
-	contains(t, string(out), "ok  \texample.com/notes")
-	written, _ := os.ReadFile("notes_test.go") // on error, the check below fails
-	contains(t, string(written), `outside.Start(t.Context(), "postgres")`, "create table notes", `Lists: "note"`, "netsim.Break", "audit.Judge")
+	contains(t, string(out), "FAIL", "race: concurrent calls of POST /vouchers/SPRING/redeem")
 }
 
 // startRedis starts a server that stands in for the user's, and returns its address.
@@ -199,5 +197,30 @@ func TestParseReal(t *testing.T) {
 	for text, scheme := range map[string]string{"redis://:a#b/1@h:1": "redis", "db=mariadb://me:12#b@h": "mariadb", "other://me:a#b@h": "postgres"} {
 		_, err := parseRealFlag(text)
 		contains(t, fmt.Sprint(err), " "+scheme+"://USER:PASSWORD@", "percent-encode")
+	}
+}
+
+// TestUnsupported checks the sentence about each server or protocol that try does not support.
+func TestUnsupported(t *testing.T) {
+	files := map[string]string{"go.mod": "module unsupported\ngo 1.26\n", "main.go": "package main\n"}
+	for _, client := range []string{"google.golang.org/grpc", "go.mongodb.org/mongo-driver/mongo", "github.com/rabbitmq/amqp091-go"} {
+		files["go.mod"] += fmt.Sprintf("require %s v0.0.0\nreplace %[1]s => ./%[1]s\n", client)
+		files["main.go"] += fmt.Sprintf("import _ %q\n", client)
+		files[client+"/go.mod"], files[client+"/empty.go"] = "module "+client, "package empty"
+	}
+	files["main.go"] += `import ("net"; "os")
+func main() {
+	if len(os.Args) > 1 {
+		_, err := net.Dial("tcp", os.Args[1])
+		panic(err)
+	}
+	for listener, _ := net.Listen("tcp", ":50051"); ; {
+		listener.Accept()
+	}
+}`
+	t.Chdir(t.TempDir())
+	writeFiles(t, files)
+	for args, want := range map[string]string{".": "uses gRPC", ". localhost:27017": "connects to mongodb", ". localhost:5672": "connects to rabbitmq"} {
+		contains(t, tryExpecting(t, exitUndecided, strings.Fields(args)...), "the service "+want+", which try does not support")
 	}
 }

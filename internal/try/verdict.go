@@ -10,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
 // reportUndecided prints the verdict "undecided", with err as the reason. It is used when no workload could be found
@@ -71,7 +72,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(slices.Compact(failed), "; with ")
 	case interrupted:
 		t.report.Why = "it was interrupted"
-	case len(t.missedWrites) > 0:
+	case len(t.missedWrites) > 0 && t.needsReadBack():
 		t.report.Why = t.unreadableWriteMessage()
 	case len(t.report.Tried) == 0:
 		t.report.Why = "none of these faults can hit this program"
@@ -100,6 +101,12 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 		return nil
 	}
 	return exitError(code)
+}
+
+// needsReadBack reports whether a write that cannot be read back reliably leaves the verdict undecided. A guessed read
+// may be a ranking or a sample, so it does not outweigh a search for races.
+func (t *serviceCommand) needsReadBack() bool {
+	return len(t.raced) == 0 || slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Reads() })
 }
 
 // unreadableWriteMessage describes the first write whose value a later read did not return, even in a run without
@@ -143,6 +150,9 @@ func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 	}
 	if few := t.describeGroupsWithFewRuns(); few != "" {
 		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
+	}
+	if len(t.missedWrites) > 0 && !t.needsReadBack() {
+		t.warn(t.unreadableWriteMessage())
 	}
 	if len(t.unavailable) > 0 {
 		t.warn(t.unavailableMessage())

@@ -3,8 +3,6 @@ package try
 import (
 	"encoding/base64"
 	"fmt"
-	"go/scanner"
-	"go/token"
 	"net/url"
 	"slices"
 	"strconv"
@@ -52,25 +50,16 @@ func (s *generatedTestSecrets) envVarForSecret(v secret.Secret) string {
 	return v.Variable
 }
 
-// rewriteStringLiterals returns Go source in which each string literal that contains a secret is replaced by a call of
-// secrets.Expand, which fills in the secret from the environment.
-func (s *generatedTestSecrets) rewriteStringLiterals(source string) string {
-	var tokens scanner.Scanner
-	file := token.NewFileSet().AddFile("", -1, len(source))
-	tokens.Init(file, []byte(source), nil, 0)
-	var b strings.Builder
-	copied := 0
-	for position, kind, quoted := tokens.Scan(); kind != token.EOF; position, kind, quoted = tokens.Scan() {
-		text, err := strconv.Unquote(quoted)
-		if kind != token.STRING || err != nil {
-			continue
-		}
-		if template := s.replaceSecretsWithEnvRefs(text); template != text {
-			fmt.Fprintf(&b, "%ssecrets.Expand(%s)", source[copied:file.Offset(position)], stringLiteral(template))
-			copied = file.Offset(position) + len(quoted)
+// goExpressions returns a list of Go expressions for the arguments of a command, which expand the secrets at run time.
+func (s *generatedTestSecrets) goExpressions(args []string) string {
+	list := make([]string, len(args))
+	for i := range args {
+		template := s.replaceSecretsWithEnvRefs(args[i])
+		if list[i] = strconv.Quote(template); template != args[i] {
+			list[i] = "secrets.Expand(" + list[i] + ")"
 		}
 	}
-	return b.String() + source[copied:]
+	return strings.Join(list, ", ")
 }
 
 // statementThatReadsSecrets returns the Go statement with which the generated test reads its secrets from the
@@ -81,11 +70,4 @@ func (s *generatedTestSecrets) statementThatReadsSecrets() string {
 		text += fmt.Sprintf("%q, // from %s\n", v.Variable, strings.Trim(strconv.Quote(v.Origin), `"`))
 	}
 	return text + ")\n"
-}
-
-func (s *generatedTestSecrets) variableNames() (names []string) {
-	for _, v := range s.used {
-		names = append(names, v.Variable)
-	}
-	return names
 }

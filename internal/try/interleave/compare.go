@@ -1,8 +1,10 @@
 package interleave
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -28,7 +30,7 @@ type group struct {
 	longest       netsim.Time // the duration of the slowest of the initial serial orders
 	settle        netsim.Time // the delay before the state is read
 	delayed       *group      // the same calls with a longer delay; created on demand
-	unrepeated    bool        // a race or deadlock did not recur
+	undecided     []string    // the reasons why the group has no verdict
 }
 
 func (s *search) newGroup(setup, racing []call, symmetric bool) *group {
@@ -53,7 +55,7 @@ func (s *search) newGroupWithDelay(setup, racing []call, symmetric bool, settle 
 		} else {
 			g.pending = append(g.pending, schedule{order: order})
 		}
-		g.pending = append(g.pending, schedule{order: order, noise: 1})
+		g.pending = append(g.pending, schedule{order: order, noise: 1}, schedule{order: order, spaced: true})
 	}
 	for noise := 2; noise < 8; noise++ { // a random choice among few values often repeats
 		g.pending = append(g.pending, schedule{order: orders[noise%2], noise: noise})
@@ -135,7 +137,7 @@ func (g *group) confirm(first, rerun *outcome) *Finding {
 	if rule, text := g.check(o); rule != "" {
 		return g.newFinding(o, rule, text)
 	}
-	g.unrepeated = true
+	g.undecided = append(g.undecided, g.String()+" failed once, but not when the same schedule was repeated")
 	return nil
 }
 
@@ -184,7 +186,7 @@ func (g *group) check(o *outcome) (rule, text string) {
 			g.warn(fmt.Sprintf("one of the %s can fail with status %d", g, response.Status))
 		}
 	}
-	defer g.warnOfIgnoredAmounts(o)
+	defer g.reviewIgnoredAmounts(o)
 	for !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) && g.sameResponses(o, s) }) {
 		if !g.runNextSerial(o) {
 			return g.classify(o)
@@ -193,8 +195,9 @@ func (g *group) check(o *outcome) (rule, text string) {
 	return "", ""
 }
 
-// warnOfIgnoredAmounts warns if the state of o matches a serial order only because amounts or whole lists are volatile.
-func (g *group) warnOfIgnoredAmounts(o *outcome) {
+// reviewIgnoredAmounts handles a state that matches a serial order only because amounts or whole lists are volatile.
+// If such an amount may hide a lost update, the group is undecided, unless a check covers the amount.
+func (g *group) reviewIgnoredAmounts(o *outcome) {
 	var ignored [][]string
 	for _, s := range g.serial {
 		if g.sameState(o, s) {
@@ -205,8 +208,43 @@ func (g *group) warnOfIgnoredAmounts(o *outcome) {
 		return
 	}
 	for _, name := range slices.MinFunc(ignored, func(a, b []string) int { return len(a) - len(b) }) {
-		g.warn(name + " was not checked for races, because it also varies between serial runs; use --check")
+		parts := strings.Split(strings.TrimPrefix(name, "table "), ".")
+		switch {
+		case slices.ContainsFunc(g.Checks, func(query string) bool { return mentions(query, parts...) }):
+		case o.mayLoseUpdate(parts[0], parts[min(1, len(parts)-1)]):
+			g.undecided = append(g.undecided, fmt.Sprintf("%s may lose an update of %s, which also varies between serial runs; state its rule with --check", g, name))
+		default:
+			g.warn(name + " was not checked for races, because it also varies between serial runs; use --check")
+		}
 	}
+}
+
+// mentions reports whether a statement contains all the names.
+func mentions(statement string, names ...string) bool {
+	return every(names, func(name string) bool { return strings.Contains(strings.ToLower(statement), strings.ToLower(name)) })
+}
+
+// mayLoseUpdate reports whether two calls read a column and got the same value, and it was then written twice. For the
+// length of a table, column equals table.
+func (o *outcome) mayLoseUpdate(table, column string) bool {
+	value := regexp.MustCompile(`\b` + regexp.QuoteMeta(column) + `=[^\s,;]*`)
+	readers, shared, writes := map[string]int{}, false, 0
+	for _, e := range o.events {
+		for _, s := range filter(e.statements, func(s program.Statement) bool { return mentions(s.Text, table) }) {
+			switch isRead := !s.Changed && !mentions(s.Text, "update", "set "); {
+			case isRead && (mentions(s.Text, column) || mentions(s.Text, "* from")):
+				result := cmp.Or(value.FindString(s.Result), s.Result)
+				reader, seen := readers[result]
+				readers[result], shared = e.call, shared || seen && reader != e.call
+			case isRead || !mentions(s.Text, column):
+			case !s.Changed: // the service has detected the conflict
+				return false
+			case shared && (column == table || mentions(s.Text, "update")):
+				writes++
+			}
+		}
+	}
+	return writes > 1
 }
 
 func (o *outcome) hasDeadlock() bool {
@@ -231,7 +269,7 @@ func (g *group) runNextSerial(o *outcome) bool {
 	}
 	next := g.run(g.pending[i])
 	for _, s := range g.serial {
-		if slices.Equal(s.order, next.order) && sameStatuses(s, next) {
+		if slices.Equal(s.order, next.order) && s.spaced == next.spaced && sameStatuses(s, next) {
 			g.volatile.learn("", s.state, next.state)
 			for call := range s.responses {
 				g.volatile.learn(g.responsePath(call), normalizeResponse(s.responses[call]), normalizeResponse(next.responses[call]))
@@ -271,7 +309,8 @@ func (g *group) formatResponse(o *outcome, call int) string {
 
 // classify handles an outcome that no serial order explains. If only the responses are unexplained, it is a failure
 // only if several calls won something that just one should get. Other causes are common in correct services: a handler
-// reads its row again after its commit, a list and its count are two queries, or two calls delete the same row.
+// reads its row again after its commit, a list and its count are two queries, two calls delete the same row, or
+// two upserts both report that they created it.
 func (g *group) classify(o *outcome) (rule, text string) {
 	if !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) }) {
 		return RaceRule, fmt.Sprintf("race: %s leave data that no serial order produces", g)
@@ -280,7 +319,8 @@ func (g *group) classify(o *outcome) (rule, text string) {
 	tooManySucceed := !slices.ContainsFunc(g.serial, func(s *outcome) bool {
 		return every(filter(o.order, o.succeeded), s.succeeded)
 	})
-	allWereFirst := g.symmetric && every(o.order, func(call int) bool {
+	isUpsert := g.serial[0].responses[0].Status == http.StatusCreated && g.serial[0].responses[1].Status != http.StatusCreated
+	allWereFirst := g.symmetric && !isUpsert && every(o.order, func(call int) bool {
 		return slices.ContainsFunc(g.serial, func(s *outcome) bool { return slices.Index(s.order, call) == 0 && g.sameResponse(o, s, call) })
 	})
 	text = fmt.Sprintf("%s get responses that no serial order produces", g)

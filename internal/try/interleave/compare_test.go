@@ -1,7 +1,6 @@
 package interleave
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -38,6 +37,8 @@ func TestCheck(t *testing.T) {
 		"same number to both": {deposits, "POST", "200 1|200 1|2", RaceRule},
 		"no response":         {deposits, "POST", "200 1||1", DeadlockRule},
 		"redeemed twice":      {once, "POST", "200|200|gone", RaceRule},
+		"upsert":              {[]*outcome{parseOutcome("201|200|1", 0, 1), parseOutcome("200|201|1", 1, 0)}, "PUT", "201|201|1", ""},
+		"created twice":       {[]*outcome{parseOutcome("201|409|1", 0, 1)}, "PUT", "201|201|1", RaceRule},
 		"deleted twice":       {once, "DELETE", "200|200|gone", ""},
 	} {
 		c := call{request: web.Request{Method: test.method}}
@@ -64,8 +65,8 @@ func groupWithSerial(o *outcome) *group {
 func TestFailureThatDoesNotRecur(t *testing.T) {
 	good, bad := parseOutcome("200|200|2", 0, 1), parseOutcome("200|200|1", 0, 1)
 	g := groupWithSerial(good)
-	if f := g.confirm(bad, good); f != nil || !g.unrepeated {
-		t.Errorf("race: got finding %v, unrepeated %t", f, g.unrepeated)
+	if f := g.confirm(bad, good); f != nil || g.undecided == nil {
+		t.Errorf("race: got finding %v, undecided %q", f, g.undecided)
 	}
 	bad.violation = &outside.CheckError{Query: "select 1"}
 	if f := g.confirm(bad, good); f == nil || f.Rule != outside.CheckRule {
@@ -73,11 +74,45 @@ func TestFailureThatDoesNotRecur(t *testing.T) {
 	}
 }
 
+func TestGeneratedValues(t *testing.T) {
+	for name, c := range map[string]struct{ serial, noisy, same, different string }{
+		"keys":         {`{"k_a":{"n":1,"x":"a"}}`, `{"k_b":{"n":1,"x":"b"}}`, `{"k_c":{"n":1,"x":"c"}}`, `{"k_c":{"n":2,"x":"c"}}`},
+		"appended IDs": {"a,b", "c,d", "e,f", "e"},
+		"Unix time":    {"1772409604", "1772409607", "1772409605", "1769817605"},
+	} {
+		v := volatileFields{}
+		v.learn("", normalize(c.serial), normalize(c.noisy))
+		want, same, different := v.format("", normalize(c.serial)), v.format("", normalize(c.same)), v.format("", normalize(c.different))
+		if same != want || different == want {
+			t.Errorf("%s: want %s to equal %s, but not %s", name, want, same, different)
+		}
+	}
+}
+
 func TestIgnoredAmounts(t *testing.T) {
-	g := groupWithSerial(parseOutcome(`200|200|[{"id":1,"code":"a","paid":14}]`, 0, 1))
-	o := parseOutcome(`200|200|[{"id":2,"code":"b","paid":7}]`, 0, 1)
-	g.volatile = volatileFields{".table[].id": true, ".table[].code": true, ".table[].paid": true}
-	if rule, _ := g.check(o); rule != "" || len(g.warnings) != 1 || !strings.Contains(fmt.Sprint(g.warnings), "table.paid was not checked") {
-		t.Errorf("got rule %q and warnings %v", rule, g.warnings)
+	read := func(call int, paid string) event {
+		return event{call: call, statements: []program.Statement{{Text: "select * from table", Result: "id=1 paid=" + paid}}}
+	}
+	write := func(changed bool) event {
+		return event{statements: []program.Statement{{Text: "update table set paid = $1", Changed: changed}}}
+	}
+	stale := []event{read(0, "0"), read(1, "0"), write(true), write(true)}
+	for name, c := range map[string]struct {
+		events              []event
+		check               string
+		undecided, warnings int
+	}{
+		"stale read": {stale, "select code from table", 1, 0},
+		"checked":    {stale, "select paid from table", 0, 0},
+		"locked":     {[]event{read(0, "0"), write(true), read(1, "3"), write(true)}, "", 0, 1},
+		"retried":    {[]event{read(0, "0"), read(1, "0"), write(true), write(false), read(0, "3"), write(true)}, "", 0, 1},
+	} {
+		g := groupWithSerial(parseOutcome(`200|200|[{"id":1,"code":"a","paid":14}]`, 0, 1))
+		o := parseOutcome(`200|200|[{"id":2,"code":"b","paid":7}]`, 0, 1)
+		g.volatile, g.Checks, o.events = volatileFields{}, []string{c.check}, c.events
+		g.volatile.learn("", g.serial[0].state, o.state)
+		if rule, _ := g.check(o); rule != "" || len(g.undecided) != c.undecided || len(g.warnings) != c.warnings {
+			t.Errorf("%s: got rule %q, undecided %q and warnings %v", name, rule, g.undecided, g.warnings)
+		}
 	}
 }

@@ -13,9 +13,9 @@ import (
 
 // A Finding is a schedule that violates a rule.
 type Finding struct {
-	Rule   string `json:"-"`
-	Text   string `json:"-"` // a headline, possibly followed by details
-	Number int    `json:"-"` // for Options.Only
+	Rule string `json:"-"`
+	Text string `json:"-"` // a headline, possibly followed by details
+	Seed uint64 `json:"-"` // for Options.Only
 	// Messages holds all requests and responses, in which the caller can look for secrets.
 	Messages []program.Message `json:"-"`
 
@@ -24,6 +24,7 @@ type Finding struct {
 	Steps    []Step   `json:"steps"`
 	Outcomes []string `json:"outcomes,omitempty"` // what differs between this schedule and the serial orders
 
+	task  int // its position in the search
 	steps []int
 }
 
@@ -116,7 +117,7 @@ func (o *outcome) sourceLine(e event, module string) string {
 
 // describeOutcomes describes o and the outcome of each serial order, without the rows that they all share.
 func (g *group) describeOutcomes(o *outcome) (lines []string) {
-	serial := filter(g.serial, func(s *outcome) bool { return s.noise == 0 && len(s.order) == len(g.racing) })
+	serial := filter(g.serial, func(s *outcome) bool { return s.noise == 0 && !s.spaced && len(s.order) == len(g.racing) })
 	all := append([]*outcome{o}, serial...)
 	names := slices.Sorted(maps.Keys(o.state))
 	differs := func(name string, s *outcome) bool {

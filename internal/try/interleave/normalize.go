@@ -3,11 +3,15 @@ package interleave
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -54,23 +58,62 @@ func normalizeResponse(m program.Message) any {
 // All elements of a list have the same path.
 type volatileFields map[string]bool
 
+// Suffixes of the path of a volatile field.
+const (
+	keysSuffix    = "{}" // the field is an object whose keys are generated
+	outlineSuffix = "~"  // even the outline of the field varies
+)
+
 // learn adds the fields that differ between a and b, which result from the same serial order with different noise.
 func (v volatileFields) learn(path string, a, b any) {
-	for pathAndValue, count := range countDifferences(path, a, b) {
-		if count != 0 {
-			v[pathAndValue[0]] = true
+	for known := -1; known < len(v); { // ignoring the keys of an object changes the paths within it
+		known = len(v)
+		inA, inB := map[string]bool{}, map[string]bool{}
+		for pathAndValue, count := range v.countDifferences(path, a, b) {
+			field := pathAndValue[0]
+			inA[field], inB[field] = inA[field] || count > 0, inB[field] || count < 0
+			if inA[field] && inB[field] || count != 0 && !strings.HasSuffix(field, keysSuffix) { // an optional member is not a generated key
+				v[field] = true
+			}
 		}
 	}
 }
 
-// idOrTime matches the path of a field whose name suggests an ID or a time.
-var idOrTime = regexp.MustCompile(`((?i:[._](ids?|key|at|time|timestamp|nanos))|[a-z](I[dD]s?|At|Time))(\[\])?$`)
+var separator = regexp.MustCompile(`[,;|\s]+`)
 
-// differingAmounts returns the names of the volatile lists and numbers, except IDs and times, in which a and b differ.
+// outline returns what may be predictable about a generated scalar: the hour of a Unix time, or the number of items in
+// a text. A lost "add 30 days" or "append an ID" changes it.
+func outline(value any) string {
+	const year = 365 * 24 * 3600
+	n, err := strconv.ParseFloat(fmt.Sprint(value), 64)
+	if err != nil {
+		return strings.Repeat(",*", len(separator.FindAllString(fmt.Sprint(value), -1)))
+	}
+	for _, perSecond := range []float64{1, 1e3, 1e6, 1e9} {
+		if seconds := n / perSecond; math.Abs(seconds-float64(netsim.DefaultEpoch/1e9)) < 5*year {
+			return time.Unix(int64(seconds), 0).UTC().Format("(2006-01-02T15)")
+		}
+	}
+	return fmt.Sprint(value)
+}
+
+// withoutGeneratedKeys returns the members of an object as a list if its keys are generated, and otherwise value.
+func (v volatileFields) withoutGeneratedKeys(path string, value any) any {
+	if object, ok := value.(map[string]any); ok && v[path+keysSuffix] {
+		return slices.Collect(maps.Values(object))
+	}
+	return value
+}
+
+// identifierName matches the path of a field whose name suggests that its number is not an amount.
+var identifierName = regexp.MustCompile(`((?i:[._](ids?|key|code|token|pin|otp|nonce))|[a-z]I[dD]s?)(\[\])?$`)
+
+// differingAmounts returns the names of the lists and numbers, except IDs and times, in which a and b differ.
 func (v volatileFields) differingAmounts(a, b any) (names []string) {
-	for field, count := range countDifferences("", a, b) {
-		if _, err := strconv.ParseFloat(field[1], 64); err == nil && count != 0 && v[field[0]] && !idOrTime.MatchString(field[0]) {
-			names = append(names, strings.ReplaceAll(strings.TrimPrefix(field[0], "."), "[]", ""))
+	for field, count := range v.countDifferences("", a, b) {
+		path, isOutline := strings.CutSuffix(field[0], outlineSuffix)
+		if _, err := strconv.ParseFloat(field[1], 64); err == nil && count != 0 && isOutline && !identifierName.MatchString(path) {
+			names = append(names, strings.ReplaceAll(strings.TrimPrefix(path, "."), "[]", ""))
 		}
 	}
 	slices.Sort(names)
@@ -78,39 +121,41 @@ func (v volatileFields) differingAmounts(a, b any) (names []string) {
 }
 
 // countDifferences returns how much more often each pair of a path and a value occurs in a than in b.
-func countDifferences(path string, a, b any) map[[2]string]int {
+func (v volatileFields) countDifferences(path string, a, b any) map[[2]string]int {
 	counts := map[[2]string]int{}
-	countValues(counts, path, a, 1)
-	countValues(counts, path, b, -1)
+	v.countValues(counts, path, a, 1)
+	v.countValues(counts, path, b, -1)
 	return counts
 }
 
-// countValues adds delta to the count of each scalar and each list length in value.
-func countValues(counts map[[2]string]int, path string, value any, delta int) {
-	switch value := value.(type) {
+// countValues adds delta to the count of each scalar, outline, key and list length in value.
+func (v volatileFields) countValues(counts map[[2]string]int, path string, value any, delta int) {
+	switch value := v.withoutGeneratedKeys(path, value).(type) {
 	case []any:
-		countValues(counts, path, len(value), delta)
+		v.countValues(counts, path, len(value), delta)
 		for _, item := range value {
-			countValues(counts, path+"[]", item, delta)
+			v.countValues(counts, path+"[]", item, delta)
 		}
 	case map[string]any:
 		for key, item := range value {
-			countValues(counts, path+"."+key, item, delta)
+			counts[[2]string{path + keysSuffix, key}] += delta
+			v.countValues(counts, path+"."+key, item, delta)
 		}
 	default:
 		counts[[2]string{path, fmt.Sprint(value)}] += delta
+		counts[[2]string{path + outlineSuffix, outline(value)}] += delta
 	}
 }
 
-// format returns the canonical text of a normalized value: lists are sorted, and volatile fields are "*".
+// format returns the canonical text of a normalized value: lists are sorted, and volatile fields are "*" and their outline.
 func (v volatileFields) format(path string, value any) string {
 	if value == nil {
 		return "null"
 	}
-	if v[path] {
+	if v[path+outlineSuffix] {
 		return "*"
 	}
-	switch value := value.(type) {
+	switch value := v.withoutGeneratedKeys(path, value).(type) {
 	case []any:
 		return "[" + strings.Join(v.formatItems(path, value), ", ") + "]"
 	case map[string]any:
@@ -120,6 +165,9 @@ func (v volatileFields) format(path string, value any) string {
 		}
 		slices.Sort(fields)
 		return "{" + strings.Join(fields, " ") + "}"
+	}
+	if v[path] {
+		return "*" + outline(value)
 	}
 	return fmt.Sprint(value)
 }

@@ -126,6 +126,7 @@ type schedule struct {
 	order  []int // indexes of the calls
 	pauses []int // for the first calls in order, the number of the database response that is held; nil if serial
 	noise  int   // see search.start; also changes the generated IDs
+	spaced bool  // background work gets time to run between the calls
 	traced bool  // record the stack of each statement
 }
 
@@ -214,6 +215,9 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		ids[i] = r.sim.Send(o.sent[i])
 		if r.wait(blockedAfter, stopped); position == 0 {
 			o.points = seen
+		}
+		if o.spaced {
+			r.wait(settleTime, nil)
 		}
 	}
 	pauseAt = 0

@@ -18,8 +18,10 @@ package interleave
 import (
 	"cmp"
 	"context"
+	"hash/crc32"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,18 +44,18 @@ type Options struct {
 	Workers   int
 	TimeLimit time.Duration // for each write in Script but at least six times, and once for all schedules with two pauses
 	Schedules int           // the maximum number of schedules with two pauses for one group
-	Only      int           // if not 0, the Finding.Number to reproduce
+	Only      uint64        // if not 0, the Finding.Seed of the requests to explore
 	Progress  func(runs int)
 }
 
 // Result is the result of Search.
 type Result struct {
 	Runs       int
-	Groups     int          // groups that were explored
+	Groups     int          // groups that were explored, and whose requests succeeded
 	Checked    web.Requests // writes that changed data, and were paused after each of their statements
 	Unchanged  web.Requests // writes that succeeded in some group without changing data
-	Unrepeated []string     // groups with a race or deadlock that did not recur
-	Findings   []*Finding   // at most one for each request
+	Undecided  []string     // the reasons why some groups have no verdict
+	Findings   []*Finding   // at most one for each method and path
 	Warnings   []string
 	Unexplored int // groups for whose schedules with one pause there was no time
 }
@@ -81,13 +83,14 @@ type task struct {
 // Search looks for races. After an error, the result holds the findings so far.
 func Search(ctx context.Context, options Options) (Result, error) {
 	s := &search{Options: options, ctx: ctx, warnings: map[string]bool{}}
+	s.Script = withNegations(s.Script)
 	writes := s.profileScript()
 	shallow, deep := s.planTasks(writes)
-	s.result.Unexplored = s.runTasks(shallow, 1, time.Duration(max(6, len(writes)))*s.TimeLimit)
+	s.result.Unexplored = s.runTasks(shallow, time.Duration(max(6, len(writes)))*s.TimeLimit)
 	if len(s.result.Findings) == 0 {
-		s.runTasks(deep, 1+len(shallow), s.TimeLimit)
+		s.runTasks(deep, s.TimeLimit)
 	}
-	found := slices.SortedFunc(slices.Values(s.result.Findings), func(a, b *Finding) int { return a.Number - b.Number })
+	found := slices.SortedFunc(slices.Values(s.result.Findings), func(a, b *Finding) int { return a.task - b.task })
 	s.result.Findings = nil
 	for _, f := range found { // workers can find the same race at once
 		if !s.isReported(f.steps) {
@@ -98,21 +101,21 @@ func Search(ctx context.Context, options Options) (Result, error) {
 	return s.result, s.err
 }
 
-// runTasks runs tasks, which are numbered from first, and returns how many did not start within the time limit.
-func (s *search) runTasks(tasks []task, first int, limit time.Duration) (late int) {
+// runTasks runs tasks, and returns how many did not start within the time limit.
+func (s *search) runTasks(tasks []task, limit time.Duration) (late int) {
 	var workers sync.WaitGroup
 	slots, deadline := make(chan struct{}, s.Workers), time.Now().Add(limit)
 	for i, t := range tasks {
 		slots <- struct{}{}
 		s.mutex.Lock()
-		skip := s.err != nil || s.isReported(t.steps) || s.Only != 0 && s.Only != first+i
+		skip := s.err != nil || s.isReported(t.steps) || s.Only != 0 && s.Only != s.seed(t.steps...)
 		s.mutex.Unlock()
 		if !skip && s.Only == 0 && time.Now().After(deadline) {
 			skip, late = true, late+1
 		}
 		workers.Go(func() {
 			if !skip {
-				s.runTask(t, first+i)
+				s.runTask(t, i)
 			}
 			<-slots
 		})
@@ -132,13 +135,14 @@ func (s *search) runTask(t task, number int) {
 	if s.err != nil { // the outcomes may be incomplete
 		return
 	}
-	if s.result.Groups++; f != nil {
-		f.Number, f.steps = number, t.steps
+	if g.isViable() {
+		s.result.Groups++
+	}
+	if f != nil {
+		f.Seed, f.task, f.steps = s.seed(t.steps...), number, t.steps
 		s.result.Findings = append(s.result.Findings, f)
 	}
-	if g.unrepeated {
-		s.result.Unrepeated = append(s.result.Unrepeated, g.String())
-	}
+	s.result.Undecided = append(s.result.Undecided, g.undecided...)
 	switch interleaved := g.symmetric && g.isViable() && g.serial[0].points > 0; {
 	case f != nil, interleaved && g.serial[0].changed:
 		s.result.Checked = append(s.result.Checked, s.Script[t.steps[0]])
@@ -147,11 +151,26 @@ func (s *search) runTask(t task, number int) {
 	}
 }
 
+// seed identifies requests by their methods and paths, so that it selects the same ones after the service is changed.
+func (s *search) seed(steps ...int) uint64 {
+	var sum uint32
+	for _, i := range steps {
+		path, _, _ := strings.Cut(placeholder.ReplaceAllString(s.Script[i].Path, ""), "?")
+		sum += crc32.ChecksumIEEE([]byte(s.Script[i].Method + path))
+	}
+	return uint64(sum) + 1
+}
+
 // isReported reports whether one of the requests is part of a finding.
 func (s *search) isReported(steps []int) bool {
-	return slices.ContainsFunc(s.result.Findings, func(f *Finding) bool {
-		return slices.ContainsFunc(steps, func(step int) bool { return slices.Contains(f.steps, step) })
-	})
+	for _, f := range s.result.Findings {
+		for _, reported := range f.steps {
+			if slices.ContainsFunc(steps, func(step int) bool { return s.seed(step) == s.seed(reported) }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (s *search) warn(text string) {

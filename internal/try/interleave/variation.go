@@ -124,3 +124,23 @@ func (s *search) reversed(step int) []variation {
 	}
 	return nil
 }
+
+var boolean = regexp.MustCompile(`(?:":\s*|=)(true|false)\b`)
+
+// withNegations returns the script, followed by copies of its writes in which one boolean is negated. Often only one of
+// the two values is guarded, like going off call.
+func withNegations(script web.Requests) web.Requests {
+	const maxBooleans = 3
+	all := slices.Clone(script)
+	for _, r := range filter(script, func(r web.Request) bool { return !r.Opens && !r.Reads() }) {
+		text := joined(&r)
+		r.As, r.Captures = "", ""
+		for _, at := range boolean.FindAllStringSubmatchIndex(text, maxBooleans) {
+			negated := withText(r, text[:at[2]]+strconv.FormatBool(text[at[2]:at[3]] == "false")+text[at[3]:])
+			if !slices.ContainsFunc(all, func(other web.Request) bool { return other.String() == negated.String() }) {
+				all = append(all, negated)
+			}
+		}
+	}
+	return all
+}
