@@ -1,9 +1,7 @@
 package needs
 
 import (
-	"cmp"
-	"go/ast"
-	"os"
+	"encoding/json"
 	"path"
 	"regexp"
 	"slices"
@@ -11,268 +9,81 @@ import (
 	"strings"
 )
 
-// configFile is a configuration file. It is edited line by line, which works for all formats and preserves the other
-// lines.
-type configFile struct {
-	path    string // where the program looks for it
-	lines   []string
-	entries []configEntry
-}
-
-// configEntry is a line of a configuration file that has a key and a scalar value.
-type configEntry struct {
-	name, value      string // name includes the enclosing keys: DATABASE_HOST
-	line, start, end int    // position of the value, including its quotes
-	quoted           bool
-}
-
 var (
 	configPath    = regexp.MustCompile(`^[\w./-]*\w\.(ya?ml|json|toml|ini|conf|cfg)$`)
 	configWords   = "CONFIG CONFIGS CONF CFG SETTINGS SETTING APP APPLICATION LOCAL DEV DEVELOPMENT ETC ENV SERVER"
 	exampleAffix  = regexp.MustCompile(`[._-](example|sample|template|tmpl|tpl|dist|default)\b|^(example|sample|template|default)[._-]`)
-	variantAffix  = regexp.MustCompile(`[._-](local|dev|development|docker)\b`)
 	sectionHeader = regexp.MustCompile(`^\s*\[+([\w. -]+)\]+\s*$`)
 	keyLine       = regexp.MustCompile(`^(\s*(?:- )?)"?([\w.-]+)"?\s*[:=][ \t]*("(?:[^"\\]|\\.)*"|'[^']*'|(?:[^\s#](?:.*?\S)??)?)\s*,?\s*(?:\s#.*)?$`)
 )
 
-// viperConfigPaths returns the paths at which viper looks for its file, most likely first.
-func (f *requirementsFinder) viperConfigPaths() []string {
-	var names, dirs, types, paths []string
-	f.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
-		text, known := f.src.constantValue(call.Args[0])
-		switch method := lastIdentifier(call.Fun); {
-		case !known:
-		case method == "SetConfigName":
-			names = append(names, text)
-		case method == "SetConfigType":
-			types = append(types, text)
-		case method == "AddConfigPath" && !containsAny(text, "$", "~"):
-			dirs = append(dirs, text)
-		}
-	})
-	if len(dirs) == 0 {
-		dirs = []string{"."}
-	}
-	if len(types) == 0 {
-		types = []string{"yaml", "json", "toml"}
-	}
-	if slices.Contains(types, "yaml") || slices.Contains(types, "yml") {
-		types = append(types, "yaml", "yml")
-	}
-	for _, name := range names {
-		for _, dir := range dirs {
-			for _, ext := range types {
-				paths = append(paths, path.Join(dir, strings.TrimSuffix(name, "."+ext)+"."+ext))
-			}
-		}
-	}
-	return paths
-}
-
-// findConfigFiles finds the configuration files whose paths appear in the program's source. For a file that is missing,
-// it looks for an example file to use instead.
-func (f *requirementsFinder) findConfigFiles() {
-	wanted := f.viperConfigPaths()
-	f.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
-		if text, ok := f.src.constantValue(call); ok {
-			wanted = append(wanted, text)
-		}
-	})
-	wanted = append(wanted, f.src.stringLiterals...)
-	for _, p := range wanted { // the working directory is the root, so ".." leads back to it
-		if path.IsAbs(p) && imagePath.MatchString(p) || strings.HasPrefix(p, "../") {
-			wanted = append(wanted, path.Join("/", p)[1:])
-		}
-	}
-	wanted = slices.DeleteFunc(wanted, func(p string) bool {
-		return !configPath.MatchString(p) || path.IsAbs(p) || strings.HasPrefix(p, "../") || exampleAffix.MatchString(path.Base(p)) ||
-			!splitSettingName(p).hasAnyOf(configWords) && !isFile(p) && f.findExampleConfig(p) == "" || splitSettingName(p).hasAnyOf("SWAGGER OPENAPI PACKAGE LOCALES I18N")
-	})
-	for _, p := range wanted {
-		if isFile(p) && (splitSettingName(p).hasAnyOf(configWords) || path.Ext(p) != ".json") {
-			f.addConfigFile(p, p)
-		}
-	}
-	for _, p := range wanted {
-		if from := f.findExampleConfig(p); from != "" && !slices.ContainsFunc(f.configs, func(c *configFile) bool { return baseWithoutExt(c.path) == baseWithoutExt(p) }) {
-			f.addConfigFile(p, from)
-		}
-	}
-	if len(f.configs) == 0 && f.src.findImport("yaml", "toml", "viper", "koanf", "cleanenv", "go-zero", "kratos", "ini.v1") != "" {
-		f.guessConfigFiles()
-	}
-	if i := slices.IndexFunc(wanted, func(p string) bool { return splitSettingName(baseWithoutExt(p)).hasAnyOf(configWords) }); len(f.configs) == 0 && i >= 0 {
-		f.missingConfig = path.Clean(wanted[i])
-	}
-}
-
 func baseWithoutExt(p string) string { return strings.TrimSuffix(path.Base(p), path.Ext(p)) }
 
-// findExampleConfig returns the path of a file that can stand in for the missing configuration file p. That is an
-// example of it, its development variant, or a file with the same name in another directory. It returns "" if there is
-// none.
-func (f *requirementsFinder) findExampleConfig(p string) string {
-	want := strings.Replace(strings.ToLower(path.Base(p)), ".yml", ".yaml", 1)
-	for _, mark := range []*regexp.Regexp{exampleAffix, variantAffix, nil} {
-		found := f.tree.filterByBaseName(func(base string) bool {
-			base = strings.Replace(base, ".yml", ".yaml", 1)
-			if mark == nil {
-				return base == want && splitSettingName(want).hasAnyOf(configWords)
-			}
-			return path.Ext(want) != "" && strings.Contains(base, path.Ext(want)) && base != want && mark.ReplaceAllString(base, "") == want
-		})
-		if i := slices.IndexFunc(found, func(e string) bool { return path.Dir(e) == path.Dir(p) }); i >= 0 {
-			return found[i]
-		}
-		if len(found) > 0 && distanceFromWorkingDir(found[0]) <= 2 {
-			return found[0]
-		}
-	}
-	return ""
-}
-
-// guessConfigFiles picks the repository's most likely configuration files, for a program that computes the path or
-// takes it as an argument.
-func (f *requirementsFinder) guessConfigFiles() {
+// findConfigFiles finds the configuration files near the working directory. An example stands in for a missing file.
+func (f *requirementsFinder) findConfigFiles() {
 	for _, p := range f.tree.paths {
-		plain := path.Join(path.Dir(p), exampleAffix.ReplaceAllString(path.Base(p), ""))
-		inFolder := splitSettingName(path.Base(path.Dir(p))).hasAnyOf("CONFIG CONFIGS CONF ETC")
-		named := splitSettingName(baseWithoutExt(plain)).hasAnyOf("CONFIG CONF SETTINGS APPLICATION") || inFolder && (splitSettingName(baseWithoutExt(plain)).hasAnyOf(configWords) || strings.Contains(plain, path.Base(f.src.main)))
-		if named && distanceFromWorkingDir(p) <= 1 && configPath.MatchString(plain) && !splitSettingName(p).hasAnyOf("TEST PROD PRODUCTION SCHEMA") && !strings.HasPrefix(p, ".") && (plain == p || !pathExists(plain)) {
-			f.addConfigFile(plain, p)
+		plain, w := path.Join(path.Dir(p), exampleAffix.ReplaceAllString(path.Base(p), "")), splitSettingName(p)
+		if !configPath.MatchString(plain) || !w.hasAnyOf(configWords) || w.hasAnyOf("TEST PROD PRODUCTION COMPOSE SWAGGER OPENAPI") || distanceFromWorkingDir(p) > 2 || p[0] == '.' {
+			continue
+		}
+		if text, err := readText(p); err == nil && len(text) <= 1<<18 && (plain == p || !pathExists(plain)) {
+			f.Configs, f.configPaths = append(f.Configs, p), append(f.configPaths, plain)
+			f.configEntries = append(f.configEntries, parseSettingsFile(p, text).Settings...)
 		}
 	}
 }
 
-func (f *requirementsFinder) addConfigFile(p, from string) {
-	p = path.Clean(p)
-	text, err := readText(from)
-	if err != nil || len(text) > 1<<18 || slices.ContainsFunc(f.configs, func(c *configFile) bool { return c.path == p }) {
-		return
+// adaptConfigFiles adds to f.Files the configuration files that are missing, or whose values must be changed.
+func (f *requirementsFinder) adaptConfigFiles() {
+	for i, p := range f.configPaths {
+		text, _ := readText(f.Configs[i]) // findConfigFiles has read it
+		edited := editConfig(text, func(name, value string) string {
+			if i := slices.IndexFunc(f.Env, func(s Setting) bool {
+				return s.From == Given && (s.Name == name || strings.Contains(name, "_") && strings.HasSuffix(s.Name, "_"+name))
+			}); i >= 0 {
+				return f.Env[i].Value
+			}
+			if generated, needed := f.generateValue(envVar{name: name}); needed && (value == "" || isPlaceholder(name, value)) {
+				return generated
+			}
+			if strings.Contains(value, "${") {
+				return f.resolve(Setting{Name: name, Value: value}, f.Env, 1).Value
+			}
+			return f.withoutTLS(name, value)
+		})
+		if edited != text || p != f.Configs[i] {
+			f.Files[p] = edited
+		}
 	}
-	f.configs, f.Configs = append(f.configs, parseConfigFile(p, text)), append(f.Configs, from)
 }
 
-func parseConfigFile(p, text string) *configFile {
-	c := &configFile{path: p, lines: strings.Split(text, "\n")}
-	type level struct {
-		indent int
-		key    string
-	}
-	var around []level
-	for i, line := range c.lines {
+// editConfig replaces each scalar in a YAML, JSON, TOML or INI file with the result of edit. The name includes the
+// enclosing keys, as in DATABASE_HOST. Working line by line suits all the formats, and preserves the rest of the file.
+func editConfig(text string, edit func(name, value string) string) string {
+	var keys []string
+	var indents []int
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
 		if m := sectionHeader.FindStringSubmatch(line); m != nil {
-			around = []level{{-1, m[1]}}
+			keys, indents = []string{m[1]}, []int{-1}
 		}
 		m := keyLine.FindStringSubmatchIndex(line)
 		if m == nil {
 			continue
 		}
-		around = append(slices.DeleteFunc(around, func(l level) bool { return l.indent >= m[3] }), level{m[3], line[m[4]:m[5]]})
-		e := configEntry{value: line[m[6]:m[7]], line: i, start: m[6], end: m[7]}
-		for _, l := range around {
-			e.name += "_" + strings.Join(splitSettingName(l.key), "_")
+		depth, _ := slices.BinarySearch(indents, m[3])
+		keys, indents = append(keys[:depth], line[m[4]:m[5]]), append(indents[:depth], m[3])
+		raw := line[m[6]:m[7]]
+		if raw == "" || strings.ContainsAny(raw[:1], "{[|>&*") { // a map, a list or multi-line text
+			continue
 		}
-		e.name = e.name[1:]
-		if e.quoted = len(e.value) >= 2 && strings.ContainsAny(e.value[:1], `"'`); e.quoted {
-			e.value = e.value[1 : len(e.value)-1]
-		}
-		if e.quoted || !c.isNonScalarEntry(e, m[3]) {
-			c.entries = append(c.entries, e)
-		}
-	}
-	return c
-}
-
-// isNonScalarEntry reports whether the value of a configuration entry is a list, a map or multi-line text.
-func (c *configFile) isNonScalarEntry(e configEntry, indent int) bool {
-	if e.value != "" {
-		return strings.ContainsAny(e.value[:1], "{[|>&*") && !strings.HasPrefix(e.value, "{{")
-	}
-	for _, line := range c.lines[e.line+1:] {
-		if text := strings.TrimSpace(line); text != "" && text[0] != '#' {
-			return strings.Index(line, text) > indent || text[0] == '-'
-		}
-	}
-	return false
-}
-
-// isSameSetting reports whether the name of an environment variable and the name of a configuration file entry refer to
-// the same setting. The variable's name may have an extra prefix.
-func isSameSetting(variable, entry string) bool {
-	prefix, rest, _ := strings.Cut(variable, "_")
-	plain := strings.NewReplacer("_", "").Replace
-	return plain(variable) == plain(entry) || plain(rest) == plain(entry) && (strings.Contains(rest, "_") || prefix == "APP")
-}
-
-// isSetInConfigFile reports whether a configuration file already has a value for the setting that the named variable
-// controls.
-func (f *requirementsFinder) isSetInConfigFile(name string) bool {
-	k, r := f.serverKindForSetting(name), valueKindFromSettingName(name)
-	for _, c := range f.configs {
-		for _, e := range c.entries {
-			alike := k != "" && r != roleOther && f.serverKindForSetting(e.name) == k && valueKindFromSettingName(e.name) == r || isListenSetting(name) && isListenSetting(e.name)
-			if e.value != "" && !f.vars.get(name).required && !strings.Contains(e.value, "${") && (alike || isSameSetting(name, e.name)) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// replaceUnusableConfigValues replaces the values in the configuration files with which the program could not start in
-// the simulation, such as placeholders. Each file that then differs from the one on disk is added to f.Files.
-func (f *requirementsFinder) replaceUnusableConfigValues() {
-	for _, c := range f.configs {
-		for i, e := range c.entries {
-			value := f.usableConfigEntryValue(e)
-			if value == e.value {
-				continue
-			}
-			c.entries[i].value = value
-			ini := path.Ext(c.path) == ".ini" || path.Ext(c.path) == ".conf"
-			_, err := strconv.Atoi(value)
-			scalar := err == nil || value == "true" || value == "false"
-			if e.quoted && (!scalar || e.value == "" || !placeholderValue.MatchString(e.value)) || !scalar && !ini {
+		old := strings.Trim(raw, `"'`)
+		if value := edit(splitSettingName(strings.Join(keys, " ")).String(), old); value != old {
+			if raw != old || !json.Valid([]byte(value)) { // numbers and booleans remain unquoted
 				value = strconv.Quote(value)
 			}
-			line := c.lines[e.line]
-			if strings.HasSuffix(line[:e.start], ":") {
-				value = " " + value
-			}
-			c.lines[e.line] = line[:e.start] + value + line[e.end:]
-		}
-		text := strings.Join(c.lines, "\n")
-		if raw, err := os.ReadFile(c.path); err != nil || strings.ReplaceAll(string(raw), "\r\n", "\n") != text {
-			f.Files[c.path] = text
+			lines[i] = line[:m[6]] + value + line[m[7]:]
 		}
 	}
-}
-
-// usableConfigEntryValue returns the value that a configuration entry should have for the program to start in the
-// simulation.
-func (f *requirementsFinder) usableConfigEntryValue(e configEntry) string {
-	for _, s := range f.Env {
-		if s.From == Given && isSameSetting(s.Name, e.name) {
-			return s.Value
-		}
-	}
-	v, value := envVar{name: e.name}, e.value
-	if strings.Contains(value, "${") {
-		value = f.resolveReferences(value, f.Env, 1)
-	}
-	w, r := splitSettingName(e.name), valueKindFromSettingName(e.name)
-	v.valueUsage = f.vars.get(e.name).valueUsage
-	for field, u := range f.uses.direct {
-		if field.in == nil && u.length > 0 && r == roleSecret && strings.HasSuffix(strings.Join(w, ""), strings.ToUpper(field.name)) && !commonFieldName.MatchString(field.name) {
-			v.length = max(v.length, u.length)
-		}
-	}
-	s := f.serverOfKind(f.serverKindForSetting(e.name))
-	needed := s != nil && !s.Optional && len(w) <= 3 && slices.Contains([]settingValueKind{rolePort, roleHost, roleAddress, roleURL, roleUser, roleDBName}, r) ||
-		isListenSetting(e.name) && r == rolePort || r == roleSecret && w.hasAnyOf("JWT SESSION")
-	if value == "" && (needed || e.value != "") || value != "" && !f.isUsableValue(v, value) && (r != roleOther || v.required) && !strings.Contains(value, "{{") {
-		return cmp.Or(v.fallback, f.generateEnvValue(v))
-	}
-	return f.adaptSettingToSimulation(e.name, value)
+	return strings.Join(lines, "\n")
 }

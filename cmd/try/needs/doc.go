@@ -4,7 +4,7 @@
 // The results are meant for the simulation. There, every host name resolves, and the port alone determines which
 // server a connection reaches. The servers accept any user, password and database, but do not support TLS.
 //
-// The source is not type-checked, so values are tracked by the names of the variables and fields that hold them.
+// The source is not type-checked, and values are generated from the names of the settings.
 // Every result is a guess, which the caller verifies by starting the program.
 //
 // # Reading order
@@ -12,19 +12,14 @@
 //	needs.go               Find and its result
 //	parse_source.go        parsing the program's own packages
 //	repo_files.go          listing and decoding the other files of the repository
-//	env_calls.go           environment variables read by calls: os.Getenv, its wrappers, viper
-//	value_usage.go         how the program uses a value: parsing, defaults, failing if it is empty
-//	env_struct_tags.go     environment variables named in struct tags
+//	env_vars.go            environment variables that calls and struct tags name
 //	servers.go             required servers, their ports, and the database that the settings select
 //	generate_values.go     generating values for settings, detecting placeholders, disabling TLS
 //	dotenv_compose.go      the formats of .env and compose files
 //	build_env.go           choosing the program's environment, and the .env files that it loads
 //	config_files.go        finding and editing configuration files in YAML, JSON, TOML and INI
-//	generate_config.go     generating a configuration file from its struct, if there is no example
 //	secret_files.go        all files that may hold secrets, whether or not the program reads them
-//	container_files.go     the files and directories that a container image would provide
 //	command_line.go        the subcommands and flags with which to start the program
-//	startup_migrations.go  detecting whether the program creates its own tables
 //	schema_files.go        selecting and ordering the SQL files that create the tables
 //	sql_statements.go      extracting the runnable statements from an SQL file
 //	deprecated.go          former names

@@ -1,8 +1,10 @@
 package needs
 
 import (
+	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -70,82 +72,33 @@ func expandVariables(text string, lookup func(name, fallback string, hasFallback
 	return strings.ReplaceAll(text, literalDollar, "$")
 }
 
-// composeService holds the environment and the command of the program's service in a Docker Compose file.
-type composeService struct {
-	env     []Setting
-	command []string
-}
+var composeName = regexp.MustCompile(`^(docker-)?compose([._-][\w.-]+)?\.ya?ml$`)
 
-var (
-	composeName = regexp.MustCompile(`^(docker-)?compose([._-][\w.-]+)?\.ya?ml$`)
-	hiddenPath  = regexp.MustCompile(`(^|/)\.\w`)
-)
-
-// findComposeService returns the service in the nearest compose file that is most likely to be the program.
-func (f *requirementsFinder) findComposeService() composeService {
-	var best composeService
-	bestScore := 0
-	for _, name := range f.tree.filterByBaseName(composeName.MatchString) {
+// composeSettings returns the variables that the nearest compose file sets for the services that it builds. It omits
+// absolute paths and variables with a default, which is better suited to a run outside the container.
+func (f *requirementsFinder) composeSettings() (all []Setting) {
+	for _, file := range f.tree.filterByBaseName(composeName.MatchString) {
 		var doc struct {
-			Services yaml.Node
+			Services map[string]struct{ Build, Environment yaml.Node }
 		}
-		text, err := readText(name)
-		if err != nil || distanceFromWorkingDir(name) > 1 && !strings.HasPrefix(name, "../") || hiddenPath.MatchString(name) || yaml.Unmarshal([]byte(text), &doc) != nil {
+		text, err := readText(file)
+		if err != nil || len(all) > 0 || yaml.Unmarshal([]byte(text), &doc) != nil {
 			continue // not an error: the program itself does not read this file
 		}
-		for i := 0; i+1 < len(doc.Services.Content); i += 2 {
-			s, score := f.parseComposeService(name, doc.Services.Content[i].Value, doc.Services.Content[i+1])
-			if score > bestScore {
-				best, bestScore = s, score
+		for _, key := range slices.Insert(slices.Sorted(maps.Keys(doc.Services)), 0, path.Base(f.src.main)) {
+			service, values := doc.Services[key], map[string]string{}
+			if service.Environment.Decode(values) != nil { // it is a list
+				for _, item := range service.Environment.Content {
+					name, value, _ := strings.Cut(item.Value, "=")
+					values[name] = value
+				}
 			}
-		}
-		if bestScore > 0 {
-			break
-		}
-	}
-	return best
-}
-
-var thirdPartyImage = regexp.MustCompile(`postgres|postgis|pgvector|mysql|maria|redis|valkey|mongo|kafka|minio|rabbit|nats|migrat|goose|admin|nginx|grafana`)
-
-// parseComposeService parses one service of a compose file. The higher the score, the more likely it is that the
-// service runs the program.
-func (f *requirementsFinder) parseComposeService(composePath, name string, node *yaml.Node) (s composeService, score int) {
-	var entry struct {
-		Image                       string
-		Build, Environment, Command yaml.Node
-	}
-	if node.Decode(&entry) != nil || entry.Build.IsZero() && thirdPartyImage.MatchString(entry.Image) {
-		return s, 0
-	}
-	var list []string
-	var byName map[string]yaml.Node
-	if entry.Environment.Decode(&byName) == nil {
-		for key, value := range byName {
-			if value.Tag != "!!null" {
-				list = append(list, key+"="+value.Value)
-			}
-		}
-		sortByMigrationVersion(list)
-	} else if entry.Environment.Decode(&list) != nil {
-		return s, 0
-	}
-	for _, item := range list {
-		if key, value, ok := strings.Cut(item, "="); ok {
-			s.env = append(s.env, Setting{key, strings.ReplaceAll(value, "$$", literalDollar), composePath})
-			if f.vars.byName[key] != nil {
-				score++
+			for _, name := range slices.Sorted(maps.Keys(values)) {
+				if !service.Build.IsZero() && f.vars[name].fallback == "" && !path.IsAbs(values[name]) {
+					all = append(all, Setting{name, strings.ReplaceAll(values[name], "$$", literalDollar), file})
+				}
 			}
 		}
 	}
-	if entry.Command.Decode(&s.command) != nil {
-		s.command = strings.Fields(entry.Command.Value)
-	}
-	if !entry.Build.IsZero() && !splitSettingName(name).hasAnyOf("FRONTEND UI CLIENT MIGRATE DB") {
-		score++
-	}
-	if score > 0 && strings.Contains(name, path.Base(f.src.main)) {
-		score += 100
-	}
-	return s, score
+	return all
 }

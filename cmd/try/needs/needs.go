@@ -28,7 +28,7 @@ type Server struct {
 	Ports  []int  // the default port, followed by any others that the settings or the source mention
 
 	// Optional is true if the program may be able to start without this server. That is the case if its settings select
-	// another database, or if it also has an embedded database and its settings do not select this server.
+	// another database, or if it also has an embedded database.
 	Optional bool
 }
 
@@ -74,7 +74,7 @@ type Requirements struct {
 	// Schema holds the scripts that create the tables for Postgres and MySQL.
 	Schema map[ServerKind][]SQLScript
 
-	// Migrates is true if the program appears to create its tables at startup.
+	// Migrates is true if the program may create its tables at startup.
 	Migrates bool
 
 	// GRPC is true if the program imports gRPC.
@@ -87,12 +87,9 @@ type requirementsFinder struct {
 	Requirements
 	src           *programSource
 	tree          *fileList
-	uses          *usageGraph
-	vars          *envVarSet
-	configs       []*configFile
-	missingConfig string     // a configuration file that the source names and that has no example
-	subcommands   []string   // subcommands that appear to start a server
-	embedded      bool       // the program imports an embedded store
+	vars          map[string]envVar
+	configPaths   []string // where the program looks for each of Configs
+	configEntries []Setting
 	database      ServerKind // the database that the program will use, if any
 }
 
@@ -112,9 +109,9 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements,
 	if err != nil {
 		return nil, err
 	}
-	f := &requirementsFinder{src: src, tree: listFiles(src.root), uses: buildUsageGraph(src)}
+	f := &requirementsFinder{src: src, tree: listFiles(src.root), vars: map[string]envVar{}}
 	f.Files = map[string]string{}
-	f.vars = findEnvVars(src, f.uses)
+	f.findEnvVars()
 	f.findServers()
 	f.GRPC = src.findImport("google.golang.org/grpc") != ""
 	f.findConfigFiles()
@@ -125,14 +122,15 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements,
 	settings = append(settings, written...)
 	f.chooseDatabase(settings)
 	f.buildEnv(settings)
-	f.replaceUnusableConfigValues()
-	f.generateConfigFile()
-	f.replaceDotenvFiles()
-	f.copyFilesToImagePaths()
-	f.addDataDirs()
+	f.adaptConfigFiles()
 	f.findCandidateArgs()
 	f.findServerPorts()
-	f.findSchema()
-	f.Migrates = migratesAtStartup(src, f.migrationsEnabled())
+	f.Schema = map[ServerKind][]SQLScript{}
+	for _, s := range f.Servers {
+		if dialects[s.Kind] != nil {
+			f.Schema[s.Kind] = f.findSchema(s.Kind)
+		}
+	}
+	f.Migrates = src.mayMigrate()
 	return &f.Requirements, nil
 }

@@ -2,6 +2,7 @@ package needs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -23,9 +23,9 @@ type programSource struct {
 	root, main     string // the directories of the module and of the main package
 	files          []*ast.File
 	imports        []string
-	stringLiterals []string            // distinct single-line string literals
-	values         map[string]ast.Expr // constants and package variables, by name
-	structs        map[string][]*ast.StructType
+	stringLiterals []string                 // distinct string literals
+	values         map[string]*ast.BasicLit // constants and package variables, by name
+	structs        map[string]*ast.StructType
 }
 
 // A listedPackage is a package in the output of go list.
@@ -88,7 +88,7 @@ func loadSource(ctx context.Context, pkg, tags string) (*programSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &programSource{root: ".", main: ".", values: map[string]ast.Expr{}, structs: map[string][]*ast.StructType{}}
+	s := &programSource{root: ".", main: ".", values: map[string]*ast.BasicLit{}, structs: map[string]*ast.StructType{}}
 	set := token.NewFileSet()
 	for _, p := range slices.Backward(all) {
 		if !p.isOwnCode() {
@@ -106,7 +106,6 @@ func loadSource(ctx context.Context, pkg, tags string) (*programSource, error) {
 			}
 		}
 	}
-	s.removeUnreachableFuncs()
 	s.buildIndex()
 	return s, nil
 }
@@ -115,50 +114,13 @@ func loadSource(ctx context.Context, pkg, tags string) (*programSource, error) {
 func relativePath(dir string) string {
 	here, _ := os.Getwd()
 	here, _ = filepath.EvalSymlinks(here)
+	dir, _ = filepath.Abs(dir)
 	dir, _ = filepath.EvalSymlinks(dir)
 	rel, err := filepath.Rel(here, dir)
 	if err != nil {
 		return "."
 	}
 	return filepath.ToSlash(rel)
-}
-
-// removeUnreachableFuncs drops unreachable functions, such as those in a shared package that only another program
-// calls.
-func (s *programSource) removeUnreachableFuncs() {
-	funcs := map[string][]ast.Node{}
-	var todo []ast.Node
-	prunable := func(decl ast.Decl) (string, bool) {
-		fn, ok := decl.(*ast.FuncDecl)
-		if !ok || fn.Recv != nil || fn.Name.Name == "main" || fn.Name.Name == "init" {
-			return "", false
-		}
-		return fn.Name.Name, true
-	}
-	for _, file := range s.files {
-		for _, decl := range file.Decls {
-			if name, ok := prunable(decl); ok {
-				funcs[name] = append(funcs[name], decl)
-			} else {
-				todo = append(todo, decl)
-			}
-		}
-	}
-	for i := 0; i < len(todo); i++ {
-		ast.Inspect(todo[i], func(n ast.Node) bool {
-			if id, ok := n.(*ast.Ident); ok {
-				todo = append(todo, funcs[id.Name]...)
-				delete(funcs, id.Name)
-			}
-			return true
-		})
-	}
-	for _, file := range s.files {
-		file.Decls = slices.DeleteFunc(file.Decls, func(decl ast.Decl) bool {
-			name, ok := prunable(decl)
-			return ok && funcs[name] != nil
-		})
-	}
 }
 
 // buildIndex records the imports, string literals, constants and struct types of the source.
@@ -170,19 +132,16 @@ func (s *programSource) buildIndex() {
 			text, err := strconv.Unquote(n.Value)
 			if _, imported := stack[len(stack)-1].(*ast.ImportSpec); imported {
 				s.imports = append(s.imports, text)
-			} else if err == nil && len(text) < 400 && !strings.Contains(text, "\n") && !seen[text] {
+			} else if err == nil && !seen[text] {
 				seen[text], s.stringLiterals = true, append(s.stringLiterals, text)
 			}
 		case *ast.ValueSpec:
-			decl, _ := stack[len(stack)-1].(*ast.GenDecl)
-			if len(n.Names) == len(n.Values) && (len(stack) == 2 || decl != nil && decl.Tok == token.CONST) {
-				for i, name := range n.Names {
-					s.values[name.Name] = n.Values[i]
-				}
+			for i, value := range n.Values[:min(len(n.Names), len(n.Values))] {
+				s.values[n.Names[i].Name], _ = value.(*ast.BasicLit)
 			}
 		case *ast.TypeSpec:
 			if t, ok := n.Type.(*ast.StructType); ok {
-				s.structs[n.Name.Name] = append(s.structs[n.Name.Name], t)
+				s.structs[n.Name.Name] = t
 			}
 		}
 	})
@@ -220,52 +179,31 @@ func (s *programSource) findImport(substrings ...string) string {
 	return ""
 }
 
-// constantValue returns the value of a constant expression, as it would be written in an environment variable.
-func (s *programSource) constantValue(e ast.Expr) (string, bool) {
-	return s.constantValueWithDepthLimit(e, 8)
+// calls reports whether the program calls a function whose name contains one of the substrings.
+func (s *programSource) calls(substrings ...string) (found bool) {
+	s.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) { found = found || containsAny(calleeName(call), substrings...) })
+	return found
 }
 
-func (s *programSource) constantValueWithDepthLimit(e ast.Expr, depth int) (string, bool) {
-	if depth == 0 {
-		return "", false
+// constantValue returns the text of a literal or a named constant, or "".
+func (s *programSource) constantValue(e ast.Expr) string {
+	literal, _ := e.(*ast.BasicLit)
+	if literal = cmp.Or(literal, s.values[lastIdentifier(e)]); literal == nil {
+		return ""
 	}
-	switch e := e.(type) {
-	case *ast.BasicLit:
-		if text, err := strconv.Unquote(e.Value); err == nil {
-			return text, true
-		}
-		return strings.ReplaceAll(e.Value, "_", ""), true
-	case *ast.Ident, *ast.SelectorExpr:
-		name := lastIdentifier(e)
-		if name == "true" || name == "false" {
-			return name, true
-		}
-		return s.constantValueWithDepthLimit(s.values[name], depth-1)
-	case *ast.BinaryExpr:
-		x, okX := s.constantValueWithDepthLimit(e.X, depth-1)
-		y, okY := s.constantValueWithDepthLimit(e.Y, depth-1)
-		if okX && okY && e.Op == token.ADD {
-			return x + y, true
-		}
-	case *ast.CallExpr:
-		if name := calleeName(e); name != "filepath.Join" && name != "path.Join" && name != "string" {
-			return "", false
-		}
-		var parts []string
-		for _, arg := range e.Args {
-			part, ok := s.constantValueWithDepthLimit(arg, depth-1)
-			if !ok {
-				return "", false
-			}
-			parts = append(parts, part)
-		}
-		return path.Join(parts...), true
+	if text, err := strconv.Unquote(literal.Value); err == nil {
+		return text
 	}
-	return "", false
+	return literal.Value
 }
 
-// lastIdentifier returns the last identifier of an expression. For example, it returns "c" for c, a.b.c, *c, &c and
-// c[T].
+// structType returns the struct that a type expression denotes, or nil.
+func (s *programSource) structType(e ast.Expr) *ast.StructType {
+	inline, _ := e.(*ast.StructType)
+	return cmp.Or(inline, s.structs[lastIdentifier(e)])
+}
+
+// lastIdentifier returns the last identifier of an expression. For example, it returns "c" for c, a.b.c and *c.
 func lastIdentifier(e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.Ident:
@@ -273,10 +211,6 @@ func lastIdentifier(e ast.Expr) string {
 	case *ast.SelectorExpr:
 		return e.Sel.Name
 	case *ast.StarExpr:
-		return lastIdentifier(e.X)
-	case *ast.UnaryExpr:
-		return lastIdentifier(e.X)
-	case *ast.IndexExpr:
 		return lastIdentifier(e.X)
 	}
 	return ""
@@ -289,19 +223,6 @@ func calleeName(call *ast.CallExpr) string {
 		return lastIdentifier(sel.X) + "." + sel.Sel.Name
 	}
 	return lastIdentifier(call.Fun)
-}
-
-// compositeLiteralField returns the value of a field in the composite literal lit. It uses the first of the named
-// fields that is set, and returns nil if none is.
-func compositeLiteralField(lit *ast.CompositeLit, names ...string) ast.Expr {
-	for _, name := range names {
-		for _, e := range lit.Elts {
-			if kv, ok := e.(*ast.KeyValueExpr); ok && lastIdentifier(kv.Key) == name {
-				return kv.Value
-			}
-		}
-	}
-	return nil
 }
 
 func containsAny(s string, parts ...string) bool {

@@ -1,8 +1,6 @@
 package needs
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io/fs"
 	"os"
@@ -10,7 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf16"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 )
 
 // fileList lists the non-Go files of a repository. Its paths are slash-separated and relative to the working directory.
@@ -26,45 +25,23 @@ const (
 // ignoredDirs lists the directories that are skipped when searching the repository for configuration and schema files.
 var ignoredDirs = []string{".git", ".github", ".circleci", ".cache", ".venv", ".next", "node_modules", "vendor", "testdata", "third_party"}
 
-// listFiles lists the files of the module at root. If the repository root is at most two levels up, it adds the rest of
-// the repository, except for other modules. Files near the working directory come first.
+// listFiles lists the files of the module at root. Files near the working directory come first.
 func listFiles(root string) *fileList {
 	t, left := &fileList{}, maxEntries
-	add := func(top string) {
-		_ = filepath.WalkDir(top, func(name string, d fs.DirEntry, err error) error { // skip unreadable entries
-			name = filepath.ToSlash(name)
-			if left--; left < 0 {
-				return filepath.SkipAll
-			}
-			switch {
-			case err != nil || name == top:
-			case d.IsDir() && (slices.Contains(ignoredDirs, d.Name()) || pathExists(name+"/go.mod") || pathExists(name+"/package.json") && !pathExists(name+"/prisma")):
-				return filepath.SkipDir
-			case !d.IsDir() && path.Ext(name) != ".go":
-				if strings.HasPrefix(name, "../") {
-					name = path.Join(relativePath(absolutePath(path.Dir(name))), d.Name())
-				}
-				t.paths = append(t.paths, name)
-			}
-			return nil
-		})
-	}
-	add(root)
-	for _, up := range []string{".", "..", "../.."} {
-		if top := path.Join(root, up); pathExists(top + "/.git") {
-			if top != root {
-				add(top)
-			}
-			break
+	_ = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error { // skip unreadable entries
+		switch left--; {
+		case left < 0:
+			return filepath.SkipAll
+		case err != nil || name == root:
+		case d.IsDir() && (slices.Contains(ignoredDirs, d.Name()) || pathExists(name+"/go.mod") || pathExists(name+"/package.json") && !pathExists(name+"/prisma")):
+			return filepath.SkipDir
+		case !d.IsDir() && path.Ext(name) != ".go":
+			t.paths = append(t.paths, path.Join(relativePath(filepath.Dir(name)), d.Name()))
 		}
-	}
+		return nil
+	})
 	slices.SortStableFunc(t.paths, func(a, b string) int { return distanceFromWorkingDir(a) - distanceFromWorkingDir(b) })
 	return t
-}
-
-func absolutePath(name string) string {
-	abs, _ := filepath.Abs(name) // fails only without a working directory, and then go list has already failed
-	return abs
 }
 
 // distanceFromWorkingDir measures how far a relative path is from the working directory. Going up a level counts three
@@ -109,24 +86,9 @@ func readText(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var order binary.ByteOrder
-	switch {
-	case len(b) < 2:
-	case bytes.HasPrefix(b, []byte{0xff, 0xfe}) || b[0] != 0 && b[1] == 0:
-		order = binary.LittleEndian
-	case bytes.HasPrefix(b, []byte{0xfe, 0xff}) || b[0] == 0 && b[1] != 0:
-		order = binary.BigEndian
-	}
-	text := string(b)
-	if order != nil {
-		units := make([]uint16, len(b)/2)
-		for i := range units {
-			units[i] = order.Uint16(b[2*i:])
-		}
-		text = string(utf16.Decode(units))
-	}
-	if strings.Contains(text, "\x00") {
+	text, err := pasted.DecodeText(b)
+	if err != nil || strings.Contains(text, "\x00") {
 		return "", fmt.Errorf("%s is not a text file", name)
 	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff")), nil
+	return text, nil
 }

@@ -15,6 +15,7 @@ import (
 
 var (
 	downFile      = regexp.MustCompile(`(?i)(^|[._-])(down|undo|rollback)\.sql$|^U\d[\d._]*__|(^|/)(down|revert|verify|rollback)/`)
+	createTable   = regexp.MustCompile("(?i)\\bcreate\\s+(?:unlogged\\s+)?table\\s+(?:if\\s+not\\s+exists\\s+)?(?:[\\w\"`]+\\.)?[\"`]?(\\w+)[\"`]?\\s*(?:\\(|as\\b|like\\b|partition\\b)")
 	digits        = regexp.MustCompile(`\d+`)
 	versionPrefix = regexp.MustCompile(`^[Vv]?\d`)
 
@@ -33,18 +34,9 @@ var (
 func ReadSchema(paths ...string) ([]SQLScript, error) {
 	var all []SQLScript
 	for _, p := range paths {
-		info, err := os.Stat(p)
-		if err != nil {
-			return nil, fmt.Errorf("needs: %w", err)
-		}
-		files := []string{filepath.ToSlash(p)}
-		if info.IsDir() {
-			if files, err = findSQLFiles(p); err != nil {
-				return nil, fmt.Errorf("needs: %w", err)
-			}
-		}
-		scripts, err := readSQLScripts(files)
-		if err != nil {
+		files, err := findSQLFiles(p)
+		scripts, unreadable := readSQLScripts(files)
+		if err := cmp.Or(err, unreadable); err != nil {
 			return nil, fmt.Errorf("needs: %w", err)
 		}
 		if len(scripts) == 0 {
@@ -56,6 +48,9 @@ func ReadSchema(paths ...string) ([]SQLScript, error) {
 }
 
 func findSQLFiles(dir string) ([]string, error) {
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return []string{filepath.ToSlash(dir)}, err
+	}
 	var files []string
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && strings.EqualFold(path.Ext(name), ".sql") && !downFile.MatchString(name) && !downFile.MatchString(d.Name()) {
@@ -90,80 +85,15 @@ func readSQLScripts(files []string) ([]SQLScript, error) {
 			continue
 		}
 		s := SQLScript{name, stripCommentsAndAdminStatements(stripDownMigration(text))}
-		versioned := versionPrefix.MatchString(path.Base(name)) || versionPrefix.MatchString(path.Base(path.Dir(name)))
 		switch {
 		case s.SQL == "":
-		case versioned || createTable.MatchString(s.SQL) || splitSettingName(baseWithoutExt(name)).hasAnyOf("EXTENSION EXTENSIONS TYPES ENUMS INIT"):
+		case isVersioned(name) || createTable.MatchString(s.SQL) || splitSettingName(baseWithoutExt(name)).hasAnyOf("EXTENSION EXTENSIONS TYPES ENUMS INIT"):
 			first = append(first, s)
 		default:
 			last = append(last, s)
 		}
 	}
 	return append(first, last...), failures
-}
-
-// An sqlDir is a directory of SQL files that may hold the schema.
-type sqlDir struct {
-	dir     string
-	scripts []SQLScript
-	tables  []string
-	score   int
-}
-
-// findSQLDirs returns the directories whose files create tables in the SQL dialect of database k, most likely first.
-func (f *requirementsFinder) findSQLDirs(k ServerKind) []sqlDir {
-	var dirs []string
-	files := map[string][]string{}
-	for _, p := range f.tree.filterByBaseName(func(base string) bool { return path.Ext(base) == ".sql" && !downFile.MatchString(base) }) {
-		dir := path.Dir(p)
-		if versionPrefix.MatchString(path.Base(dir)) && !versionPrefix.MatchString(path.Base(p)) { // one directory per migration
-			dir = path.Dir(dir)
-		}
-		if downFile.MatchString(p) || splitSettingName(dir).hasAnyOf("TEST TESTS FIXTURES EXAMPLE EXAMPLES") || splitSettingName(baseWithoutExt(p)).hasAnyOf("DROP RESET TEARDOWN CLEANUP TEST") && !versionPrefix.MatchString(path.Base(p)) {
-			continue
-		}
-		if files[dir] == nil {
-			dirs = append(dirs, dir)
-		}
-		files[dir] = append(files[dir], p)
-	}
-	var all []sqlDir
-	for _, dir := range dirs {
-		sortByMigrationVersion(files[dir])
-		scripts, _ := readSQLScripts(files[dir]) // skip unreadable files
-		c := sqlDir{dir: dir}
-		c.addScripts(scripts, k)
-		c.score = min(len(c.tables), 20)
-		for list, points := range map[string]int{"MIGRATIONS MIGRATION MIGRATE": 30, "SCHEMA": 15, k.serverInfo().words: 40, strings.ToUpper(path.Base(f.src.main)): 5, "DOC DOCS BACKUP OLD": -40} {
-			if splitSettingName(dir).hasAnyOf(list) {
-				c.score += points
-			}
-		}
-		if len(c.tables) > 0 {
-			all = append(all, c)
-		}
-	}
-	slices.SortStableFunc(all, func(a, b sqlDir) int { return b.score - a.score })
-	return all
-}
-
-// addScripts adds the scripts that are written in the SQL dialect of database k. It skips an unversioned script if an
-// earlier script creates one of its tables.
-func (c *sqlDir) addScripts(scripts []SQLScript, k ServerKind) {
-	for _, s := range scripts {
-		var tables []string
-		for _, m := range createTable.FindAllStringSubmatch(s.SQL, -1) {
-			tables = append(tables, strings.ToLower(m[1]))
-		}
-		if isForOtherDatabase(s, k) || !versionPrefix.MatchString(path.Base(s.Path)) && path.Dir(s.Path) == c.dir && hasCommonElement(c.tables, tables) {
-			continue
-		}
-		c.scripts, c.tables = append(c.scripts, s), append(c.tables, tables...)
-	}
-}
-
-func hasCommonElement(a, b []string) bool {
-	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
 func isForOtherDatabase(s SQLScript, k ServerKind) bool {
@@ -182,27 +112,50 @@ func isForOtherDatabase(s SQLScript, k ServerKind) bool {
 	return false
 }
 
-// findSchema finds the SQL scripts that create the program's tables, and stores them in f.Schema. For each database it
-// takes the scripts of the most likely directory, and of any other directory that creates only additional tables.
-func (f *requirementsFinder) findSchema() {
-	f.Schema = map[ServerKind][]SQLScript{}
-	for _, k := range []ServerKind{Postgres, MySQL} {
-		if f.serverOfKind(k) == nil {
+// findSchema returns the scripts that create the program's tables in database k. It prefers migrations, and skips the
+// other directories and unversioned files that create one of the same tables.
+func (f *requirementsFinder) findSchema(k ServerKind) (schema []SQLScript) {
+	files := slices.DeleteFunc(f.tree.filterByBaseName(func(base string) bool { return path.Ext(base) == ".sql" && !downFile.MatchString(base) }), func(p string) bool {
+		return downFile.MatchString(p) || splitSettingName(path.Dir(p)).hasAnyOf("TEST TESTS FIXTURES EXAMPLE EXAMPLES BACKUP OLD") ||
+			!isVersioned(p) && splitSettingName(baseWithoutExt(p)).hasAnyOf("DROP RESET TEARDOWN CLEANUP TEST")
+	})
+	sortByMigrationVersion(files)
+	rank := func(p string) int {
+		return 1000*strings.Count(path.Dir(p), "../") - strings.Count(path.Dir(p), "migrat")
+	}
+	slices.SortStableFunc(files, func(a, b string) int { return rank(a) - rank(b) })
+	scripts, _ := readSQLScripts(files) // skip unreadable files
+	creators, used := map[string]string{}, map[string]bool{}
+	for _, s := range scripts {
+		dir, tables := schemaDir(s.Path), createTable.FindAllStringSubmatch(strings.ToLower(s.SQL), -1)
+		repeats := slices.ContainsFunc(tables, func(m []string) bool { return creators[m[1]] != "" && (creators[m[1]] != dir || !isVersioned(s.Path)) })
+		if repeats || isForOtherDatabase(s, k) {
 			continue
 		}
-		var tables []string
-		for _, c := range f.findSQLDirs(k) {
-			if len(tables) == 0 || c.score > 0 && !hasCommonElement(tables, c.tables) {
-				f.Schema[k], tables = append(f.Schema[k], c.scripts...), append(tables, c.tables...)
-			}
+		for _, m := range tables {
+			creators[m[1]], used[dir] = dir, true
 		}
+		schema = append(schema, s)
 	}
+	return slices.DeleteFunc(schema, func(s SQLScript) bool { return !used[schemaDir(s.Path)] })
 }
 
-// migrationsDir returns the value for a setting that names the migrations directory.
-func (f *requirementsFinder) migrationsDir() string {
-	for _, p := range f.tree.filterByBaseName(func(base string) bool { return path.Ext(base) == ".sql" && versionPrefix.MatchString(base) }) {
-		return path.Dir(p)
+// isVersioned reports whether the name of a file or its directory starts with the version of a migration.
+func isVersioned(p string) bool {
+	return versionPrefix.MatchString(path.Base(p)) || versionPrefix.MatchString(path.Base(path.Dir(p)))
+}
+
+// schemaDir returns the directory of an SQL file, or its parent if each migration has a directory.
+func schemaDir(p string) string {
+	if isVersioned(p) && !versionPrefix.MatchString(path.Base(p)) {
+		p = path.Dir(p)
 	}
-	return "migrations"
+	return path.Dir(p)
+}
+
+// mayMigrate reports whether the program has code that creates tables.
+func (s *programSource) mayMigrate() bool {
+	return s.calls("Migrat", "migrat", "goose.", "CreateTable", "Schema.Create", ".Sync2") || slices.ContainsFunc(s.stringLiterals, func(text string) bool {
+		return createTable.MatchString(text) || path.Ext(text) == ".sql" || path.Base(text) == "migrations"
+	})
 }

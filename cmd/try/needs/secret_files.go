@@ -85,8 +85,9 @@ func parseSettingsFile(p, text string) SettingsFile {
 	if words := strings.Fields(text); len(words) == 1 && !strings.ContainsAny(words[0], `{["`) { // the whole file is one key
 		f.Settings = append(f.Settings, Setting{baseWithoutExt(p), words[0], p})
 	}
-	for _, e := range parseConfigFile(p, text).entries {
-		f.Settings = append(f.Settings, Setting{e.name, e.value, p})
-	}
+	editConfig(text, func(name, value string) string {
+		f.Settings = append(f.Settings, Setting{name, value, p})
+		return value
+	})
 	return f
 }

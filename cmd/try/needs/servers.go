@@ -2,7 +2,7 @@ package needs
 
 import (
 	"cmp"
-	"go/ast"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,32 +16,31 @@ type serverInfo struct {
 	imports []string // parts of import paths
 	words   string   // words in the names of its settings
 	schemes string   // its URL schemes
-	nearby  string   // a pattern for common alternatives to the default port
 }
 
 var knownServers = []serverInfo{
 	{Postgres, 5432, []string{
 		"jackc/pgx", "lib/pq", "driver/postgres", "dialects/postgres", "go-pg/pg", "driver/pgdriver", "database/postgres", "database/pgx", "adapter/postgresql",
-	}, "POSTGRES POSTGRESQL PG PSQL PGSQL PGHOST PGPORT PGUSER PGPASSWORD PGDATABASE", "postgres postgresql pgx pgx5", `543[3-9]|[1-5]5432|6432|5432\d`},
+	}, "POSTGRES POSTGRESQL PG PSQL PGSQL PGHOST PGPORT PGUSER PGPASSWORD PGDATABASE", "postgres postgresql pgx pgx5"},
 	{MySQL, 3306, []string{"go-sql-driver/mysql", "driver/mysql", "dialects/mysql", "database/mysql", "adapter/mysql", "drivers/mysql"},
-		"MYSQL MARIADB", "mysql mariadb", `330[7-9]|[1-5]3306|3306\d`},
+		"MYSQL MARIADB", "mysql mariadb"},
 	{Redis, 6379, []string{
 		"go-redis/", "/go-redis", "/redigo", "redis/rueidis", "valkey-io/", "hibiken/asynq", "storage/redis", "sessions/redis", "/redisstore", "/redistore", "stores/redis", "mediocregopher/radix", "gopkg.in/redis",
-	}, "REDIS VALKEY", "redis rediss valkey", `638\d|[1-5]6379|6379\d`},
-	{Kafka, 9092, []string{"segmentio/kafka-go", "/sarama", "twmb/franz-go", "confluent-kafka-go", "watermill-kafka"}, "KAFKA REDPANDA", "kafka", `909[34]|[1-3]9092`},
-	{S3, 9000, []string{"minio/minio-go", "/service/s3", "blob/s3blob"}, "S3 MINIO AWS R2", "s3", `4566`},
-	{NATS, 4222, []string{"nats-io/nats.go", "nats-io/go-nats", "watermill-nats"}, "NATS", "nats", `422[3-5]|14222`},
-	{"mongodb", 27017, []string{"mongo-driver/mongo", "mongo-driver/v2/mongo", "/mgo", "qiniu/qmgo", "kamva/mgm"}, "MONGO MONGODB", "mongodb mongodb+srv", `2701[89]`},
-	{"rabbitmq", 5672, []string{"/amqp", "go-rabbitmq", "watermill-amqp"}, "RABBITMQ RABBIT AMQP RMQ", "amqp amqps", `5673`},
-	{"elasticsearch", 9200, []string{"go-elasticsearch", "olivere/elastic", "opensearch-go"}, "ELASTICSEARCH ELASTIC OPENSEARCH ES", "", `9201`},
-	{"cassandra", 9042, []string{"/gocql", "cassandra-gocql"}, "CASSANDRA SCYLLA", "", `9043`},
-	{"clickhouse", 9000, []string{"clickhouse-go", "driver/clickhouse"}, "CLICKHOUSE", "clickhouse", `8123`},
-	{"sqlserver", 1433, []string{"go-mssqldb", "driver/sqlserver"}, "MSSQL SQLSERVER", "sqlserver", `1434`},
-	{"memcached", 11211, []string{"gomemcache"}, "MEMCACHED MEMCACHE", "", `11212`},
-	{"etcd", 2379, []string{"etcd/client"}, "ETCD", "", `[12]2379`},
-	{"neo4j", 7687, []string{"neo4j-go-driver"}, "NEO4J", "neo4j", `7688`},
-	{"vault", 8200, []string{"hashicorp/vault"}, "VAULT", "", `8201`},
-	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", "", `8001`},
+	}, "REDIS VALKEY", "redis rediss valkey"},
+	{Kafka, 9092, []string{"segmentio/kafka-go", "/sarama", "twmb/franz-go", "confluent-kafka-go", "watermill-kafka"}, "KAFKA REDPANDA", "kafka"},
+	{S3, 9000, []string{"minio/minio-go", "/service/s3", "blob/s3blob"}, "S3 MINIO AWS R2", "s3"},
+	{NATS, 4222, []string{"nats-io/nats.go", "nats-io/go-nats", "watermill-nats"}, "NATS", "nats"},
+	{"mongodb", 27017, []string{"mongo-driver/mongo", "mongo-driver/v2/mongo", "/mgo", "qiniu/qmgo", "kamva/mgm"}, "MONGO MONGODB", "mongodb mongodb+srv"},
+	{"rabbitmq", 5672, []string{"/amqp", "go-rabbitmq", "watermill-amqp"}, "RABBITMQ RABBIT AMQP RMQ", "amqp amqps"},
+	{"elasticsearch", 9200, []string{"go-elasticsearch", "olivere/elastic", "opensearch-go"}, "ELASTICSEARCH ELASTIC OPENSEARCH ES", ""},
+	{"cassandra", 9042, []string{"/gocql", "cassandra-gocql"}, "CASSANDRA SCYLLA", ""},
+	{"clickhouse", 9000, []string{"clickhouse-go", "driver/clickhouse"}, "CLICKHOUSE", "clickhouse"},
+	{"sqlserver", 1433, []string{"go-mssqldb", "driver/sqlserver"}, "MSSQL SQLSERVER", "sqlserver"},
+	{"memcached", 11211, []string{"gomemcache"}, "MEMCACHED MEMCACHE", ""},
+	{"etcd", 2379, []string{"etcd/client"}, "ETCD", ""},
+	{"neo4j", 7687, []string{"neo4j-go-driver"}, "NEO4J", "neo4j"},
+	{"vault", 8200, []string{"hashicorp/vault"}, "VAULT", ""},
+	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", ""},
 }
 
 // sqlite is the ServerKind that represents SQLite or any other embedded database when deciding which database the
@@ -58,7 +57,6 @@ func (k ServerKind) serverInfo() serverInfo {
 }
 
 func (f *requirementsFinder) findServers() {
-	f.embedded = f.src.findImport(embeddedStores...) != ""
 	for _, k := range knownServers {
 		if path := f.src.findImport(k.imports...); path != "" {
 			f.Servers = append(f.Servers, Server{Kind: k.Kind, Import: path, Ports: []int{k.port}})
@@ -122,127 +120,52 @@ func serverKindForAddress(value string) ServerKind {
 	return ""
 }
 
-// databaseSelectedBy returns the database that a setting selects, or "". The result "sure" is true if the value is a
-// driver name, and false if the database was inferred from an address.
-func databaseSelectedBy(name, value string) (k ServerKind, sure bool) {
-	words := splitSettingName(name)
-	if words.hasAnyOf("TEST") {
-		return "", false
-	}
-	if words.hasAnyOf("DRIVER DIALECT TYPE ENGINE BACKEND ADAPTER CONNECTION PROVIDER STORAGE STORE DB DATABASE") && !words.hasAnyOf("HOST USER USERNAME NAME PASSWORD PASS CACHE SESSION POSTGRES MYSQL") {
-		switch value = strings.ToLower(value); value {
-		case "postgres", "postgresql", "pgx", "pg":
-			return Postgres, true
-		case "mysql", "mariadb":
-			return MySQL, true
-		case "sqlite", "sqlite3", "bolt", "boltdb", "badger":
-			return sqlite, true
-		}
-	}
-	if k := serverKindForAddress(value); k == sqlite || slices.Contains(databases, k) {
-		return k, false
-	}
-	return "", false
-}
-
-// chooseDatabase decides which database the program will use, and which servers are optional.
+// chooseDatabase decides which database the program will use, and which servers are optional. A driver's name in a
+// setting takes precedence over an address, and that over an import.
 func (f *requirementsFinder) chooseDatabase(settings []Setting) {
-	settings = slices.Clone(settings)
-	for _, c := range f.configs {
-		for _, e := range c.entries {
-			settings = append(settings, Setting{Name: e.name, Value: e.value})
+	var named, addressed []ServerKind
+	for _, s := range slices.Concat(settings, f.configEntries, f.defaults()) {
+		if addressed = append(addressed, serverKindForAddress(s.Value)); splitSettingName(s.Name).hasAnyOf("DRIVER DIALECT TYPE ENGINE BACKEND STORAGE") {
+			named = append(named, serverKindForAddress(strings.ToLower(s.Value)+"://"))
 		}
 	}
-	for _, v := range f.vars.all {
-		settings = append(settings, Setting{Name: v.name, Value: v.fallback})
-	}
-	var byDriver, byAddress, first ServerKind
-	for _, s := range settings {
-		switch k, sure := databaseSelectedBy(s.Name, s.Value); {
-		case f.serverOfKind(k) == nil && (k != sqlite || !f.embedded):
-		case sure || s.From == Given:
-			byDriver = cmp.Or(byDriver, k)
-		default:
-			byAddress = cmp.Or(byAddress, k)
+	embedded := f.src.findImport(embeddedStores...) != ""
+	for _, k := range slices.Concat(named, addressed, []ServerKind{sqlite}, databases) {
+		if k == sqlite && embedded || slices.Contains(databases, k) && f.serverOfKind(k) != nil {
+			f.database = cmp.Or(f.database, k)
 		}
 	}
-	if f.embedded {
-		first = sqlite
-	}
-	for _, k := range databases {
-		if f.serverOfKind(k) != nil {
-			first = cmp.Or(first, k)
-		}
-	}
-	f.database = cmp.Or(byDriver, byAddress, first)
 	for i, s := range f.Servers {
-		rival := slices.Contains(databases, s.Kind) && (byDriver != "" || byAddress != "" && s.Kind != "mongodb" && byAddress != "mongodb")
-		chosen := slices.ContainsFunc(settings, func(o Setting) bool {
-			return strings.EqualFold(o.Value, string(s.Kind)) && splitSettingName(o.Name).hasAnyOf("DRIVER TYPE BACKEND ADAPTER PROVIDER STORAGE STORE BROKER")
-		})
-		f.Servers[i].Optional = s.Kind != f.database && (rival || f.embedded && !chosen)
+		f.Servers[i].Optional = s.Kind != f.database && (embedded || slices.Contains(databases, s.Kind))
 	}
 }
 
-var portInAddress = regexp.MustCompile(`(?:[\w\]]:|^:|\bport=)(\d{2,5})(?:$|[/,)?; ])`)
+var portInAddress = regexp.MustCompile(`(?:[\w\]]:|^:?|\bport=)(\d{2,5})(?:$|[/,)?; ])`)
 
-// findServerPorts adds to each server the ports that are mentioned for it in the settings, the configuration files, the
-// arguments and the source.
+// defaults returns the default values of the program's variables.
+func (f *requirementsFinder) defaults() (all []Setting) {
+	for _, name := range slices.Sorted(maps.Keys(f.vars)) {
+		all = append(all, Setting{Name: name, Value: f.vars[name].fallback})
+	}
+	return all
+}
+
+// findServerPorts adds to each server the ports that the settings and the source mention for it.
 func (f *requirementsFinder) findServerPorts() {
-	for _, s := range slices.Concat(f.Env, f.Spare) {
-		f.addPortsFromSetting(s.Name, s.Value)
+	all := slices.Concat(f.Env, f.configEntries, f.defaults())
+	for _, text := range f.src.stringLiterals {
+		all = append(all, Setting{Value: text})
 	}
-	for _, c := range f.configs {
-		for _, e := range c.entries {
-			f.addPortsFromSetting(e.name, e.value)
+	for _, s := range all {
+		server := f.serverOfKind(cmp.Or(serverKindForAddress(s.Value), f.serverKindForSetting(s.Name)))
+		if server == nil || !nameMatches(s.Name, portName) && !strings.ContainsAny(s.Value, ":=") {
+			continue
 		}
-	}
-	for _, v := range f.vars.all {
-		f.addPortsFromSetting(v.name, v.fallback)
-	}
-	for _, fl := range findFlags(f.src, f.uses) {
-		f.addPortsFromSetting(fl.name, fl.fallback)
-	}
-	for _, text := range slices.Concat(f.src.stringLiterals, slices.Concat(f.Args...)) {
-		f.addPortsFromSetting("", text)
-	}
-	nearby := map[ServerKind]*regexp.Regexp{}
-	for _, s := range f.Servers {
-		nearby[s.Kind] = regexp.MustCompile(`^"?(?:[\w.-]+:)?(` + s.Kind.serverInfo().nearby + `)"?$`)
-	}
-	f.src.inspect(func(n ast.Node, _ []ast.Node) {
-		if lit, ok := n.(*ast.BasicLit); ok && len(lit.Value) < 60 {
-			for _, s := range f.Servers {
-				if m := nearby[s.Kind].FindStringSubmatch(lit.Value); m != nil {
-					f.addServerPort(s.Kind, m[1])
-				}
+		for _, m := range portInAddress.FindAllStringSubmatch(s.Value, -1) {
+			port, _ := strconv.Atoi(m[1]) // at most five digits
+			if port > 0 && !slices.ContainsFunc(f.Servers, func(other Server) bool { return slices.Contains(other.Ports, port) }) {
+				server.Ports = append(server.Ports, port)
 			}
 		}
-	})
-}
-
-func (f *requirementsFinder) addPortsFromSetting(name, value string) {
-	k, role := serverKindForAddress(value), valueKindFromSettingName(name)
-	if k == "" && (role == rolePort || role == roleAddress || role == roleURL || role == roleHost) {
-		k = f.serverKindForSetting(name)
-	}
-	if role == rolePort {
-		f.addServerPort(k, value)
-	}
-	if at := strings.LastIndex(value, "@"); at >= 0 && !strings.Contains(value, " ") {
-		value = value[at:] // a password may look like a port
-	}
-	for _, m := range portInAddress.FindAllStringSubmatch(value, -1) {
-		f.addServerPort(k, m[1])
-	}
-}
-
-// addServerPort assigns a port to the server of kind k, unless some server already has that port.
-func (f *requirementsFinder) addServerPort(k ServerKind, text string) {
-	s := f.serverOfKind(k)
-	n, err := strconv.Atoi(text)
-	taken := slices.ContainsFunc(f.Servers, func(s Server) bool { return slices.Contains(s.Ports, n) })
-	if s != nil && err == nil && n > 0 && n < 1<<16 && !taken {
-		s.Ports = append(s.Ports, n)
 	}
 }
