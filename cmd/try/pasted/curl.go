@@ -68,9 +68,7 @@ func parseCurl(text string, read fileReader) (r web.Request, rest string, err er
 	if isWindowsCommand(text) {
 		words, rest, err = splitWindowsCommand(text)
 	} else {
-		s := shellLexer{rest: text, command: true}
-		words, err = s.readWords()
-		rest = s.rest
+		words, rest, err = splitPOSIX(text, true)
 	}
 	if err != nil {
 		return r, "", err

@@ -31,7 +31,6 @@ type openAPIOperation struct {
 // values.
 func parseOpenAPI(root jsonObject) (all web.Requests, err error) {
 	d := &document{root: root}
-	var operations []*openAPIOperation
 	paths := d.resolveObject(root["paths"])
 	for _, route := range slices.Sorted(maps.Keys(paths)) {
 		if strings.HasPrefix(route, "x-") {
@@ -44,19 +43,15 @@ func parseOpenAPI(root jsonObject) (all web.Requests, err error) {
 				if err := o.buildRequest(); err != nil {
 					return nil, fmt.Errorf("%s %s: %w", method, route, err)
 				}
-				operations = append(operations, o)
+				all = append(all, WithJSONContentType(o.toRequest()))
 			}
 		}
 	}
 	if d.externalRef != "" {
 		return nil, fmt.Errorf("references to other files are not supported (%s); bundle the OpenAPI description into one file", d.externalRef)
 	}
-	if len(operations) == 0 {
+	if len(all) == 0 {
 		return nil, errors.New("the OpenAPI description contains no operations")
-	}
-	addAuthorization(operations)
-	for _, o := range operations {
-		all = append(all, WithJSONContentType(o.toRequest()))
 	}
 	return all, nil
 }

@@ -2,7 +2,6 @@ package pasted
 
 import (
 	"maps"
-	"path"
 	"slices"
 	"strings"
 )
@@ -33,10 +32,8 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) jsonObject {
 	schema := s.resolveObject(raw)
 	parts := slices.Clone(asList(schema["allOf"]))
 	choices := slices.Concat(asList(schema["oneOf"]), asList(schema["anyOf"]))
-	var choice any
 	if at := slices.IndexFunc(choices, func(c any) bool { return s.resolveObject(c)["type"] != "null" && !s.isRecursive(c) }); at >= 0 {
-		choice = choices[at]
-		parts = append(parts, choice)
+		parts = append(parts, choices[at])
 	}
 	whole, properties := jsonObject{}, jsonObject{}
 	copyMissingMembers(whole, schema)
@@ -48,25 +45,8 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) jsonObject {
 		copyMissingMembers(properties, asObject(flat["properties"]))
 		required = append(required, asList(flat["required"])...)
 	}
-	if reference := asStringOrJSON(asObject(choice)["$ref"]); reference != "" && asObject(schema["discriminator"]) != nil {
-		discriminator := asObject(schema["discriminator"])
-		if name := asStringOrJSON(discriminator["propertyName"]); explicitValueInSchema(s.resolveObject(properties[name])) == nil {
-			properties[name] = jsonObject{"const": discriminatorValue(reference, asObject(discriminator["mapping"]))}
-		}
-	}
 	whole["properties"], whole["required"] = properties, required
 	return whole
-}
-
-// discriminatorValue returns the value of the OpenAPI discriminator property that selects the schema named by
-// reference.
-func discriminatorValue(reference string, mapping jsonObject) string {
-	for _, name := range slices.Sorted(maps.Keys(mapping)) {
-		if path.Base(asStringOrJSON(mapping[name])) == path.Base(reference) {
-			return name
-		}
-	}
-	return path.Base(reference)
 }
 
 // directSchemaRefs returns the $ref targets of a schema itself and of its direct allOf, anyOf and oneOf subschemas.
@@ -111,37 +91,19 @@ func (s *schemaSampler) sampleValue(raw any, name string, depth int) any {
 		s.within = append(s.within, all[0])
 		defer func() { s.within = s.within[:len(s.within)-1] }()
 	}
-	switch schemaType(schema) {
-	case "object":
+	switch types := asStrings(schema["type"]); {
+	case slices.Contains(types, "object"), len(asObject(schema["properties"])) > 0, schema["additionalProperties"] != nil:
 		return s.sampleObject(schema, depth)
-	case "array":
+	case slices.Contains(types, "array"), schema["items"] != nil:
 		return s.sampleArray(schema, name, depth)
-	case "integer":
+	case slices.Contains(types, "integer"):
 		return sampleNumber(schema, 1)
-	case "number":
-		return sampleNumber(schema, 0)
-	case "boolean":
+	case slices.Contains(types, "number"):
+		return sampleNumber(schema, 0.5)
+	case slices.Contains(types, "boolean"):
 		return true
-	case "null":
-		return nil
 	}
 	return sampleString(schema, name)
-}
-
-// schemaType returns the schema's first non-null type, or the type that its other keywords imply.
-func schemaType(schema jsonObject) string {
-	types := slices.DeleteFunc(asStrings(schema["type"]), func(kind string) bool { return kind == "" })
-	switch at := slices.IndexFunc(types, func(kind string) bool { return kind != "null" }); {
-	case at >= 0:
-		return types[at]
-	case len(types) > 0:
-		return "null"
-	case len(asObject(schema["properties"])) > 0 || schema["additionalProperties"] != nil:
-		return "object"
-	case schema["items"] != nil:
-		return "array"
-	}
-	return "string"
 }
 
 func (s *schemaSampler) sampleObject(schema jsonObject, depth int) jsonObject {
@@ -172,7 +134,7 @@ func (s *schemaSampler) sampleArray(schema jsonObject, name string, depth int) [
 	for _, of := range asList(schema["prefixItems"]) {
 		all = append(all, s.sampleValue(of, name, depth+1))
 	}
-	minItems, _ := asNumber(schema["minItems"])
+	minItems := numberOr(schema["minItems"], 1)
 	for float64(len(all)) < min(max(minItems, 1), maxItems) {
 		// Pass depth unchanged, so that an object in a list gets as many optional members as it would outside the list.
 		value := s.sampleValue(schema["items"], name, depth)

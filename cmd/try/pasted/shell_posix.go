@@ -11,15 +11,8 @@ import (
 // SplitShellWords splits a line into words as a POSIX shell does. It handles quotes, $'…' and backslashes, but no other
 // shell syntax.
 func SplitShellWords(line string) ([]string, error) {
-	s := shellLexer{rest: line}
-	return s.readWords()
-}
-
-// shellLexer splits text into words as a POSIX shell does.
-type shellLexer struct {
-	rest    string
-	command bool // stop at the end of a command, and reject syntax that needs a real shell
-	word    strings.Builder
+	words, _, err := splitPOSIX(line, false)
+	return words, err
 }
 
 var (
@@ -32,125 +25,66 @@ var (
 	endOfCommand = regexp.MustCompile(`^(?:\n|;|&&|&(?:\s|$)|#.*|(?:\||[12&]?>)(?:.*\\\r?\n)*.*)`)
 	endOfWord    = regexp.MustCompile(`^(?:[ \t\r\n\x{a0}]|$)`)
 	lastOfLine   = regexp.MustCompile(`^;[ \t\r]*(?:\n|$)`)
+	// wordPart captures the content of $'…', of '…' or of "…", or else one character, possibly after a backslash.
+	wordPart     = regexp.MustCompile(`(?s)^(?:\$'((?:[^'\\]|\\.)*)'|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\\r?\n|\\(.)|(\$\(|[^'"\\]))`)
+	substitution = regexp.MustCompile("(?:^|[^\\\\])(?:\\\\\\\\)*(?:\\$\\(|`)")
 	backtickEnd  = regexp.MustCompile("^`[ \t\r]*\n")
+
+	doubleQuoteEscapes = strings.NewReplacer("\\\n", "", "\\\r\n", "", `\"`, `"`, `\\`, `\`, `\$`, "$", "\\`", "`")
 )
 
-func (s *shellLexer) readWords() (all []string, err error) {
+// splitPOSIX splits text into words. For a command, it stops at the end of the command, and rejects syntax that needs a
+// real shell.
+func splitPOSIX(text string, isCommand bool) (words []string, rest string, err error) {
 	for {
-		s.rest = s.rest[len(wordSeparator.FindString(s.rest)):]
-		switch end := endOfCommand.FindString(s.rest); {
-		case s.rest == "", s.command && end != "":
-			s.rest = s.rest[len(end):]
-			return all, nil
-		case s.rest[0] == '\n':
-			s.rest = s.rest[1:]
+		text = text[len(wordSeparator.FindString(text)):]
+		switch end := endOfCommand.FindString(text); {
+		case text == "", isCommand && end != "":
+			return words, text[len(end):], nil
+		case text[0] == '\n':
+			text = text[1:]
 			continue
-		case s.command && s.rest[0] == '<':
-			return nil, errors.New("input redirection with < is not supported; give the body with -d TEXT or -d @FILE")
+		case isCommand && text[0] == '<':
+			return nil, "", errors.New("input redirection with < is not supported; give the body with -d TEXT or -d @FILE")
 		}
-		for s.word.Reset(); !endOfWord.MatchString(s.rest) && (!s.command || !lastOfLine.MatchString(s.rest)); {
-			if err := s.readWordPart(); err != nil {
-				return nil, err
+		var word strings.Builder
+		for !endOfWord.MatchString(text) && (!isCommand || !lastOfLine.MatchString(text)) {
+			m := wordPart.FindStringSubmatch(text)
+			switch {
+			case text == `\`:
+				return nil, "", errors.New("the command ends with a backslash; its next line is missing")
+			case m == nil:
+				return nil, "", errOpenQuote
+			case isCommand && backtickEnd.MatchString(text):
+				return nil, "", errPowerShell
+			case isCommand && substitution.MatchString(m[3]+m[5]):
+				return nil, "", errors.New("command substitution with $(…) or `…` is not supported; replace it with its output")
 			}
+			word.WriteString(escapeSequence.ReplaceAllStringFunc(m[1], decodeEscape) + m[2] + doubleQuoteEscapes.Replace(m[3]) + m[4] + m[5])
+			text = text[len(m[0]):]
 		}
-		all = append(all, s.word.String())
+		words = append(words, word.String())
 	}
 }
 
-// consumePrefix consumes prefix, and reports whether it was present.
-func (s *shellLexer) consumePrefix(prefix string) (found bool) {
-	s.rest, found = strings.CutPrefix(s.rest, prefix)
-	return found
-}
+var escapeSequence = regexp.MustCompile(`\\(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|u[dD][89abAB][[:xdigit:]]{2}\\u[[:xdigit:]]{4}|u[[:xdigit:]]{1,4}|U[[:xdigit:]]{1,8}|[abeEfnrtv\\'"?])`)
 
-// copyByte moves the next input byte to the current word. It fails at the end of the input, which means that a quote is
-// unterminated.
-func (s *shellLexer) copyByte() error {
-	if s.rest == "" {
-		return errOpenQuote
-	}
-	s.word.WriteByte(s.rest[0])
-	s.rest = s.rest[1:]
-	return nil
-}
-
-// readWordPart adds the next quoted string or single byte to the current word.
-func (s *shellLexer) readWordPart() error {
-	switch {
-	case s.consumePrefix("\\\n"), s.consumePrefix("\\\r\n"):
-		return nil
-	case s.rest == `\`:
-		return errors.New("the command ends with a backslash; its next line is missing")
-	case s.consumePrefix(`\`):
-		return s.copyByte()
-	case s.consumePrefix(`$'`):
-		return s.readUntilQuote(`'`, s.readEscapeSequence)
-	case s.consumePrefix(`'`):
-		return s.readUntilQuote(`'`, s.copyByte)
-	case s.consumePrefix(`"`):
-		return s.readUntilQuote(`"`, s.readDoubleQuotedByte)
-	}
-	return s.readLiteralByte()
-}
-
-func (s *shellLexer) readUntilQuote(quote string, readNext func() error) error {
-	for !s.consumePrefix(quote) {
-		if err := readNext(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *shellLexer) readDoubleQuotedByte() error {
-	switch {
-	case s.consumePrefix("\\\n"), s.consumePrefix("\\\r\n"):
-		return nil
-	case len(s.rest) > 1 && s.rest[0] == '\\' && strings.Contains("\"\\$`", s.rest[1:2]):
-		s.rest = s.rest[1:]
-		return s.copyByte()
-	}
-	return s.readLiteralByte()
-}
-
-// readLiteralByte adds the next byte to the current word. It fails if the byte starts a command substitution, which
-// only a real shell could evaluate.
-func (s *shellLexer) readLiteralByte() error {
-	switch {
-	case !s.command:
-	case backtickEnd.MatchString(s.rest):
-		return errPowerShell
-	case strings.HasPrefix(s.rest, "$("), strings.HasPrefix(s.rest, "`"):
-		return errors.New("command substitution with $(…) or `…` is not supported; replace it with its output")
-	}
-	return s.copyByte()
-}
-
-var escapeSequence = regexp.MustCompile(`^\\(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|u[dD][89abAB][[:xdigit:]]{2}\\u[[:xdigit:]]{4}|u[[:xdigit:]]{1,4}|U[[:xdigit:]]{1,8}|[abeEfnrtv\\'"?])`)
-
-// readEscapeSequence reads a byte or an escape sequence within $'…'. Browsers write some characters as UTF-16 surrogate
-// pairs.
-func (s *shellLexer) readEscapeSequence() error {
-	found := escapeSequence.FindString(s.rest)
-	if found == "" {
-		return s.copyByte()
-	}
-	s.rest = s.rest[len(found):]
+// decodeEscape decodes an escape sequence within $'…'. Browsers write some characters as UTF-16 surrogate pairs.
+func decodeEscape(found string) string {
 	number := func(digits string, base int) rune {
 		n, _ := strconv.ParseInt(digits, base, 32) // an out-of-range value is an invalid rune anyway
 		return rune(n)
 	}
 	switch kind, digits := found[1], found[2:]; {
 	case kind >= '0' && kind <= '7':
-		s.word.WriteByte(byte(number(found[1:], 8)))
+		return string([]byte{byte(number(found[1:], 8))})
 	case kind == 'x':
-		s.word.WriteByte(byte(number(digits, 16)))
+		return string([]byte{byte(number(digits, 16))})
 	case kind == 'u' && len(digits) > 4:
-		s.word.WriteRune(utf16.DecodeRune(number(digits[:4], 16), number(digits[6:], 16)))
+		return string(utf16.DecodeRune(number(digits[:4], 16), number(digits[6:], 16)))
 	case kind == 'u' || kind == 'U':
-		s.word.WriteRune(number(digits, 16))
+		return string(number(digits, 16))
 	default:
-		s.word.WriteByte("\a\b\x1b\x1b\f\n\r\t\v\\'\"?"[strings.IndexByte(`abeEfnrtv\'"?`, kind)])
+		return string("\a\b\x1b\x1b\f\n\r\t\v\\'\"?"[strings.IndexByte(`abeEfnrtv\'"?`, kind)])
 	}
-	return nil
 }
