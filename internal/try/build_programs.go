@@ -1,7 +1,6 @@
 package try
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -9,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -79,15 +77,16 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading the current directory: %w", err)
 	}
-	tree = tree.WithFiles(t.overlayFiles())
+	for _, path := range t.files { // a generated file never replaces one of these
+		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
+	}
+	tree = tree.WithFiles(t.needs.Files)
 	for i := range t.machines {
 		m := &t.machines[i]
 		if built[m.pkg] == nil {
-			p, err := t.compilePackage(ctx, m.pkg)
-			if err != nil {
+			if built[m.pkg], err = t.compilePackage(ctx, m.pkg); err != nil {
 				return err
 			}
-			built[m.pkg] = p
 		}
 		m.program = built[m.pkg].With(m.arguments...)
 		m.program.Env, m.program.Files, m.program.Tree = append(slices.Clone(t.env), cheapHashesEnv), files, tree
@@ -110,15 +109,6 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 // cheapHashesEnv is the environment variable that makes bcrypt use its lowest cost. Otherwise logins would take most of
 // the running time.
 const cheapHashesEnv = compile.CheapHashes + "=1"
-
-// overlayFiles returns the generated files that are added to or replace those in the current directory. A file named
-// by --file is never replaced.
-func (t *serviceCommand) overlayFiles() map[string]string {
-	for _, path := range t.files {
-		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
-	}
-	return t.needs.Files
-}
 
 // dirImportPath returns the import path of the current directory, or "". A program may use it to find files next to
 // its source.
@@ -164,8 +154,8 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 		return nil, errInterrupted
 	}
 	if err != nil {
-		if others := findMainPackages(ctx); len(others) > 0 && !isMainPackage(ctx, pkg) {
-			return nil, fmt.Errorf("%s is not a main package; %s", pkg, others.String())
+		if dirs, failed := mainPackages(ctx, pkg); len(dirs) == 0 && failed == nil {
+			return nil, fmt.Errorf("%s is not a main package; %s", pkg, suggestPackages(ctx))
 		}
 		return nil, err
 	}
@@ -183,19 +173,4 @@ func (t *serviceCommand) simulatedMachines() (all []lab.Machines[program.Message
 		all = append(all, lab.Nodes(s.name, 1, s.boot)...)
 	}
 	return all
-}
-
-// testNameForPackage returns the suffix of the generated test's name for a package, such as KeyValue for cmd/key-value.
-func testNameForPackage(pkg string) string {
-	base := filepath.Base(pkg)
-	if base == "." || base == ".." {
-		if whole, err := filepath.Abs(pkg); err == nil {
-			base = filepath.Base(whole)
-		}
-	}
-	name := ""
-	for _, part := range strings.FieldsFunc(base, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }) {
-		name += strings.ToUpper(part[:1]) + part[1:]
-	}
-	return cmp.Or(name, "Program")
 }

@@ -91,13 +91,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 		SilenceUsage:  true,
 		RunE: func(command *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				if found := findMainPackages(command.Context()); len(found) > 0 {
-					return errors.New("no package specified; " + found.String())
-				}
-				if text := goListError(command.Context()); text != "" {
-					return errors.New("no package specified, and go list failed in the current directory:\n" + text)
-				}
-				return errors.New("no package specified; pass a main package, for example: try ./cmd/server")
+				return errors.New("no package specified; " + suggestPackages(command.Context()))
 			}
 			t.pkg, t.arguments = args[0], args[1:]
 			return t.run(command.Context())

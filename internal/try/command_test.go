@@ -63,7 +63,7 @@ func TestLossy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contains(t, string(test), "func TestLossy(t *testing.T)", `"--seeds", "10", "--faults", "none,power", "./testdata/lossy"`)
+	contains(t, string(test), "func TestTry(t *testing.T)", `"--seeds", "10", "--faults", "none,power", "./testdata/lossy"`)
 }
 
 // TestKept checks that a correct service passes, and checks the JSON report.
@@ -146,7 +146,7 @@ func TestDown(t *testing.T) {
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "100 % of the requests were refused, so much was not tested; --request says what clients may ask")
+	contains(t, out, "100 % of the requests were rejected or failed, so much was not tested; correct them with --request")
 }
 
 // TestMemory checks that a service that writes no file is reported once as persisting nothing, without a trace.
@@ -166,7 +166,7 @@ func TestMemory(t *testing.T) {
 // TestStart checks the advice for a program that exits at once, and for one that listens on a random port.
 func TestStart(t *testing.T) {
 	_, out, _ := try(t, "./testdata/start")
-	contains(t, out, "the arguments -listen=:8080", "at port 8080")
+	contains(t, out, "the arguments --listen=:8080", "at port 8080")
 	code, out, _ := try(t, "./testdata/start", "nowhere")
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
@@ -259,7 +259,7 @@ func TestActions(t *testing.T) {
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "100 % of the requests were refused")
+	contains(t, out, "100 % of the requests were rejected")
 }
 
 func TestTraceWithoutRepeats(t *testing.T) {

@@ -64,7 +64,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			t.report.CheckedRoutes++
 		case statuses[name] >= http.StatusBadRequest:
 			if c.Skipped = fmt.Sprint("rejected with status ", statuses[name]); slices.Contains(named, name) && t.requestsFile == "" {
-				why = "the service rejected every request to " + name + "; --verbose prints the responses"
+				why = "the service rejected every request to " + name + "; --verbose prints the responses, and --login or --header supplies credentials"
 			}
 		case slices.Contains(t.writeRouteNames(t.unchanged), name):
 			c.Skipped = "succeeded, but changed no data"

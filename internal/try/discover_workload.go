@@ -40,7 +40,7 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 	var kinds []string
 	for _, w := range t.needs.Servers {
 		kinds = append(kinds, string(w.Kind))
-		if !w.Optional && isRealServerKind(string(w.Kind)) || slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(w.Kind) }) {
+		if !w.Optional && realKinds[string(w.Kind)] != "" || slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(w.Kind) }) {
 			t.addServer(w) // other servers are added only when the program dials them
 		}
 	}
@@ -52,15 +52,10 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 	return nil
 }
 
-func isRealServerKind(kind string) bool { return realKinds[kind] != "" }
-
 // startAndDiscoverWorkload starts the program and its servers, and sends trial requests to find a workload for the runs
 // with faults.
 func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 	if err := t.startServers(ctx); err != nil {
-		return err
-	}
-	if err := t.loadSchemas(ctx); err != nil {
 		return err
 	}
 	step := t.startProgress("starting " + t.pkg)
@@ -110,9 +105,7 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.apiKeys(), Clients: clientCount, Queued: t.usesMessageQueue(),
 		Discover: t.scenario.Discover, LastChange: func() netsim.Time { return s.lastChange },
 		Progress: func(what string, done, all int) {
-			if step.setText("trying its %s, %d of %d", what, done, all); all == 0 {
-				step.setText("%s", what)
-			}
+			step.setText("trying its %s, %d of %d", what, done, all)
 		}}
 	for _, line := range t.headers {
 		options.Header += line + "\n"
@@ -195,7 +188,7 @@ func truncateRequest(request string) string {
 // noWorkloadError returns the error that explains why a program cannot be tested: no request was found that writes a
 // value which another request can read back.
 func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
-	const how = `Specify the requests with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
+	const how = `Write the requests in try.hurl ("try init" drafts it), or specify them with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
 		"--requests FILE reads one request per line, an OpenAPI description or an HTTP archive; --verbose prints the attempts; --help lists all flags"
 	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
 	switch {

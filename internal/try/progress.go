@@ -13,8 +13,7 @@ import (
 type progressLine struct {
 	out   *output.Writer
 	begin time.Time
-	stop  chan struct{}
-	wg    sync.WaitGroup
+	end   func() // clears the line; it may be called more than once
 
 	mutex sync.Mutex
 	text  string
@@ -26,23 +25,26 @@ const (
 )
 
 func (t *serviceCommand) startProgress(text string) *progressLine {
-	s := &progressLine{out: t.progress, begin: time.Now(), stop: make(chan struct{}), text: text}
+	s := &progressLine{out: t.progress, begin: time.Now(), text: text}
+	stop := make(chan struct{})
+	s.end = sync.OnceFunc(func() {
+		stop <- struct{}{}
+		s.out.ShowStatus("")
+	})
 	every := reminderInterval
 	if s.out.IsTerminal() {
 		every = redrawInterval
 	}
-	s.wg.Go(func() {
-		tick := time.NewTicker(every)
-		defer tick.Stop()
-		for {
+	go func() {
+		for tick := time.Tick(every); ; {
 			select {
-			case <-tick.C:
+			case <-tick:
 				s.show()
-			case <-s.stop:
+			case <-stop:
 				return
 			}
 		}
-	})
+	}()
 	return s
 }
 
@@ -60,15 +62,3 @@ func (s *progressLine) setText(format string, args ...any) {
 }
 
 func (s *progressLine) elapsed() time.Duration { return time.Since(s.begin).Round(time.Second) }
-
-// end clears the progress line. It may be called more than once.
-func (s *progressLine) end() {
-	select {
-	case <-s.stop:
-		return
-	default:
-	}
-	close(s.stop)
-	s.wg.Wait()
-	s.out.ShowStatus("")
-}

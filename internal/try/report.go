@@ -78,25 +78,19 @@ func (r *serviceReport) addSweepCounts(s *lab.SweepResult) {
 	}
 }
 
-var (
-	paintGood   = output.Good.Paint
-	paintUnsure = output.Unsure.Paint
-	paintBad    = output.Bad.Paint
-)
-
 // printFaultResult prints the result for one fault group. It omits the trace if a failure of the same rule has
 // already been explained.
 func (t *serviceCommand) printFaultResult(result *faultResult) {
 	f := result.Failure
 	if result.Verdict == lab.Undecided.String() {
-		t.printLine("", "%-24s %s: %s", faultGroupNamed(result.Faults).description, paintUnsure("undecided"), result.Why)
+		t.printLine("", "%-24s %s: %s", faultGroupNamed(result.Faults).description, output.Unsure.Paint("undecided"), result.Why)
 		return
 	}
 	if f == nil {
-		t.printLine("", "%-24s %s, %s", faultGroupNamed(result.Faults).description, paintGood("holds"), words.Counted(result.Runs, "run"))
+		t.printLine("", "%-24s %s, %s", faultGroupNamed(result.Faults).description, output.Good.Paint("holds"), words.Counted(result.Runs, "run"))
 		return
 	}
-	t.printLine("", "%-24s %s", faultGroupNamed(result.Faults).description, paintBad(oneLine(f.Text)))
+	t.printLine("", "%-24s %s", faultGroupNamed(result.Faults).description, output.Bad.Paint(oneLine(f.Text)))
 	if f.KeepsNothing {
 		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return
@@ -114,7 +108,7 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 	for _, s := range collapseCrashLoop(f.Story[max(0, len(f.Story)-longest):]) {
 		mark := ""
 		if s.Wrong {
-			mark = "   " + paintBad("<- this")
+			mark = "   " + output.Bad.Paint("<- this")
 		}
 		fmt.Fprintf(&b, "    %8.3f s  %s%s\n", s.Seconds, oneLine(s.Text), mark)
 	}
@@ -190,23 +184,9 @@ func (t *serviceCommand) commandLine(faults string, seed uint64) (line []string)
 
 // formatCounts formats counters, sorted by name.
 func formatCounts(counters map[string]int) string {
-	var b strings.Builder
+	var all []string
 	for _, name := range slices.Sorted(maps.Keys(counters)) {
-		if b.Len() > 0 {
-			b.WriteString(", ")
-		}
-		fmt.Fprintf(&b, "%s × %s", name, words.Grouped(uint64(counters[name])))
+		all = append(all, name+" × "+words.Grouped(uint64(counters[name])))
 	}
-	return b.String()
-}
-
-// printJSON prints the report as JSON, and returns the error for an exit code.
-func (t *serviceCommand) printJSON(code int) error {
-	if err := t.out.WriteJSON(&t.report); err != nil {
-		return err
-	}
-	if code == exitHolds {
-		return nil
-	}
-	return exitError(code)
+	return strings.Join(all, ", ")
 }

@@ -28,7 +28,7 @@ type server struct {
 
 	real      *outside.Server
 	simulated *program.Program
-	schema    []needs.SQLScript // scripts that initialize each run's database
+	schema    []needs.SQLScript // initializes each run's database; empty but not nil if the program does that
 }
 
 // serverMode selects whether a server is real or simulated.
@@ -137,13 +137,8 @@ func (t *serviceCommand) addServer(needed needs.Server) *server {
 		}
 		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{defaultPort(kind)}})
 	}
-	s := t.servers[i]
-	for _, port := range needed.Ports {
-		if !slices.Contains(s.ports, port) {
-			s.ports = append(s.ports, port)
-		}
-	}
-	return s
+	t.servers[i].ports = append(t.servers[i].ports, needed.Ports...)
+	return t.servers[i]
 }
 
 // startRealServers concurrently starts or connects to the real servers that are not running yet. If one is not
@@ -178,7 +173,7 @@ func (t *serviceCommand) startRealServers(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// startServers starts all servers and forwards the programs' connections to them.
+// startServers starts all servers, creates their tables, and forwards the programs' connections to them.
 func (t *serviceCommand) startServers(ctx context.Context) error {
 	if err := t.startRealServers(ctx); err != nil {
 		return err
@@ -206,7 +201,7 @@ func (t *serviceCommand) startServers(ctx context.Context) error {
 	for i := range t.machines {
 		t.machines[i].program.Forward = forward
 	}
-	return nil
+	return t.loadSchemas(ctx)
 }
 
 // loadSchema arranges for every simulation run to start with the tables that scripts create on the database server s.

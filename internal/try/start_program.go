@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,16 +22,15 @@ import (
 // database tables or settings that the program seems to lack.
 type startupAttempts struct {
 	*serviceCommand
-	spare        []needs.Setting  // settings not yet supplied
-	arguments    [][]string       // command lines not yet tried
-	selfMigrates map[*server]bool // servers on which the program creates its own tables
+	spare     []needs.Setting // settings not yet supplied
+	arguments [][]string      // command lines not yet tried
 }
 
 // startProgram starts the program, retrying with more servers and settings if necessary. It returns the simulation in
 // which the program is running, and the port on which it serves HTTP, or 0 if there is none.
 func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, port int, err error) {
 	const attempts = 40
-	st := startupAttempts{serviceCommand: t, spare: t.needs.Spare, arguments: t.candidateArguments(), selfMigrates: map[*server]bool{}}
+	st := startupAttempts{serviceCommand: t, spare: t.needs.Spare, arguments: t.needs.Args}
 	var first error // the error without guessed arguments
 	for range attempts {
 		if s, err = t.newProbeSimulation(ctx, 1); err != nil {
@@ -48,7 +45,7 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, 
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
 		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
-			again = st.addMissingDir(s) || st.prepareNextAttempt(s)
+			again = st.prepareNextAttempt(s)
 		}
 		if !again && failed == nil && err == nil {
 			return s, port, nil
@@ -72,15 +69,6 @@ func (t *serviceCommand) needsUnsupportedFeature(err error) bool {
 // call.
 const unsupportedRule = "unsupported"
 
-// candidateArguments returns the command lines with which to try starting the program, or nil if the user specified its
-// arguments.
-func (t *serviceCommand) candidateArguments() [][]string {
-	if len(t.arguments) > 0 {
-		return nil
-	}
-	return t.needs.Args
-}
-
 // Patterns that match the error messages of databases for a missing table, and for a table that already exists.
 var (
 	tableMissing = regexp.MustCompile(`(?i)does not exist|doesn't exist`)
@@ -96,11 +84,10 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *pro
 	for _, server := range st.servers {
 		scripts := st.schemaScripts(server)
 		switch {
-		case len(scripts) == 0 || st.selfMigrates[server]:
+		case len(scripts) == 0 || server.schema != nil && len(server.schema) == 0:
 		case len(server.schema) > 0:
 			if !isServing && tableExists.MatchString(s.programOutput()) {
-				st.selfMigrates[server] = true
-				return true, st.loadSchema(ctx, server, nil)
+				return true, st.loadSchema(ctx, server, []needs.SQLScript{})
 			}
 		case isServing:
 			if count, err := outside.CountTables(ctx, s.serverSession(server)); count == 0 && err == nil && server.real != nil {
@@ -114,30 +101,24 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *pro
 }
 
 // startServerForFailedDial starts a server for a port to which the program tried and failed to connect, and reports
-// whether it started one. If the port belongs to no known server, it is assigned to a real server that has a similar
-// default port and has not been connected to yet.
+// whether it started one. A port that resembles a server's default, such as 5433 or 15432, is assigned to that server.
 func (t *serviceCommand) startServerForFailedDial(ctx context.Context, s *probeSimulation) (bool, error) {
+	known := slices.Clone(t.needs.Servers)
+	for _, server := range t.servers {
+		known = append(known, needs.Server{Kind: needs.ServerKind(server.kind), Ports: server.ports})
+	}
 	for _, port := range s.Service().DialedPortsWithoutListener() {
-		var found *server
-		for _, w := range t.needs.Servers {
-			if found == nil && slices.Contains(w.Ports, port) {
-				if found = t.addServer(w); found == nil && !slices.Contains(t.unavailable, string(w.Kind)) {
-					t.unavailable = append(t.unavailable, string(w.Kind))
-				}
-			}
+		i := slices.IndexFunc(known, func(w needs.Server) bool {
+			near := port - w.Ports[0]
+			return slices.Contains(w.Ports, port) || near > 0 && (near < 10 || near%1000 == 0) || port/10 == w.Ports[0]
+		})
+		switch {
+		case i < 0 || t.machines[0].program.Forward[port] != "":
+		case t.addServer(needs.Server{Kind: known[i].Kind, Ports: []int{port}}) != nil:
+			return true, t.startServers(ctx)
+		case !slices.Contains(t.unavailable, string(known[i].Kind)):
+			t.unavailable = append(t.unavailable, string(known[i].Kind))
 		}
-		for _, other := range t.servers {
-			if near := port - defaultPort(other.kind); found == nil && other.real != nil && s.serverSession(other) == nil && (near%1000 == 0 || near > -10 && near < 10) {
-				found, other.ports = other, append(other.ports, port)
-			}
-		}
-		if found == nil || t.machines[0].program.Forward[port] != "" {
-			continue
-		}
-		if err := t.startServers(ctx); err != nil {
-			return false, err
-		}
-		return true, t.loadSchemas(ctx)
 	}
 	return false, nil
 }
@@ -145,35 +126,13 @@ func (t *serviceCommand) startServerForFailedDial(ctx context.Context, s *probeS
 // loadSchemas loads the tables into each database, unless the program creates them itself.
 func (t *serviceCommand) loadSchemas(ctx context.Context) error {
 	for _, s := range t.servers {
-		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || len(t.schema) > 0) {
+		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || s.real == nil || len(t.schema) > 0) {
 			if err := t.loadSchema(ctx, s, scripts); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-var missingPath = regexp.MustCompile(`\b(?:open|mkdir|stat|lstat|chdir) ([\w./-]+): no such file or directory`)
-
-// addMissingDir creates a directory on the simulated disk if the program's output reports a missing path, as an
-// installer would have done. If the path looks like a file, it creates the parent directory. It reports whether it
-// created a directory.
-func (st *startupAttempts) addMissingDir(s *probeSimulation) bool {
-	for _, m := range missingPath.FindAllStringSubmatch(s.programOutput(), -1) {
-		dir := path.Clean("/" + m[1])
-		if path.Ext(dir) != "" {
-			dir = path.Dir(dir)
-		}
-		file := dir[1:] + "/.keep"
-		if _, err := os.Stat("." + dir); err == nil || strings.Contains(m[1], "..") || st.needs.Files[file] != "" {
-			continue
-		}
-		p := st.machines[0].program
-		st.needs.Files[file], p.Tree = "\n", p.Tree.WithFiles(map[string]string{file: "\n"})
-		return true
-	}
-	return false
 }
 
 // prepareNextAttempt changes the settings for the next attempt to start the program. It tries, in this order: the
@@ -187,11 +146,11 @@ func (st *startupAttempts) prepareNextAttempt(s *probeSimulation) bool {
 	p := st.machines[0].program
 	switch {
 	case slices.ContainsFunc(st.spare, named) && len(text) < 2000: // longer output is a help text that lists every variable
-	case len(st.arguments) > 0:
+	case len(st.arguments) > 0 && len(st.serviceCommand.arguments) == 0:
 		p.Args, st.arguments = st.arguments[0], st.arguments[1:]
 		return true
 	case len(st.spare) > 0:
-		p.Args, st.arguments, named = st.serviceCommand.arguments, st.candidateArguments(), func(needs.Setting) bool { return true }
+		p.Args, st.arguments, named = st.serviceCommand.arguments, st.needs.Args, func(needs.Setting) bool { return true }
 	default:
 		return false
 	}
@@ -225,11 +184,7 @@ func (t *serviceCommand) printSettings() {
 		parts = append(parts, list+" "+from)
 	}
 	if len(t.needs.Files) > 0 {
-		files := slices.Sorted(maps.Keys(t.needs.Files))
-		if len(files) > limit {
-			files = append(files[:limit-1], words.Counted(len(files)-limit+1, "more file"))
-		}
-		parts = append(parts, "its own "+strings.ReplaceAll(words.List(files), "/.keep", "/"))
+		parts = append(parts, "its own "+words.List(slices.Sorted(maps.Keys(t.needs.Files))))
 	}
 	if guessed := t.machines[0].program.Args; len(guessed) > len(t.arguments) {
 		parts = append(parts, "the arguments "+strings.Join(guessed, " "))
@@ -239,61 +194,35 @@ func (t *serviceCommand) printSettings() {
 	}
 }
 
-// findHTTPPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the port
-// that serves the most routes.
+// findHTTPPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the first
+// of them, or 8080 if that is one, or 0.
 func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) {
 	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
-	opened, knows := map[int]netsim.Time{}, map[int]int{}
-	timeout := 2 * pause
-	for end := longest; s.Now() < end && !s.Service().HasExited() && err == nil; {
+	var serving []int
+	for end, timeout := longest, 2*pause; s.Now() < end && !s.Service().HasExited() && err == nil; {
 		before := len(s.Service().ListeningPorts())
 		err = s.WaitFor(pause, func() bool { return len(s.Service().ListeningPorts()) > before })
-		for _, port := range s.listeningPorts() {
-			opened[port] = cmp.Or(opened[port], s.Now())
-		}
-		for _, port := range s.listeningPorts() {
-			if knows[port] > 0 || t.port != 0 && port != t.port || err != nil {
+		opened := s.Now()
+		for _, port := range s.Service().ListeningPorts() {
+			if slices.Contains(serving, port) || t.port != 0 && port != t.port || err != nil {
 				continue
 			}
-			if knows[port], err = t.countRoutesOnPort(s, port, timeout); knows[port] == 0 {
-				opened[port], timeout = 0, min(2*timeout, longest/6)
-			} else if knows[port] > knows[best] {
-				best, t.report.StartsWithin, end = port, opened[port], min(end, s.Now()+more)
+			var response program.Message
+			t.machines[0].program.Port = port
+			if response, err = s.roundTrip(program.Message{Path: "/no/such/route"}, timeout); response.Status == 0 {
+				timeout = min(2*timeout, longest/6)
+			} else if serving = append(serving, port); best == 0 || port == 8080 {
+				best, t.report.StartsWithin, end = port, opened, min(end, s.Now()+more)
 			}
 		}
 	}
 	if err != nil || s.Service().HasExited() {
 		return 0, err
 	}
+	if len(serving) > 1 {
+		t.warn(fmt.Sprintf("the service serves HTTP on the ports %d; try used %d, and --port selects another", serving, best))
+	}
 	return best, nil
-}
-
-// countRoutesOnPort sends requests for the first few routes to a port. It returns 0 if the port does not serve HTTP,
-// and otherwise 1 plus the number of those routes that it serves.
-func (t *serviceCommand) countRoutesOnPort(s *probeSimulation, port int, timeout netsim.Time) (count int, err error) {
-	const enough = 8
-	t.machines[0].program.Port = port
-	answer, err := s.roundTrip(program.Message{Path: "/no/such/route"}, timeout)
-	unknown := answer.Status
-	if unknown == 0 {
-		return 0, err
-	}
-	var paths []string
-	for _, r := range t.workload {
-		paths = append(paths, r.Path)
-	}
-	for i := range t.routes {
-		paths = append(paths, t.routes[i].Path)
-	}
-	for _, path := range paths[:min(enough, len(paths))] {
-		if err == nil {
-			answer, err = s.roundTrip(program.Message{Path: strings.NewReplacer("{", "", "}", "").Replace(path)}, timeout)
-		}
-		if answer.Status != 0 && answer.Status != unknown {
-			count++
-		}
-	}
-	return count + 1, err
 }
 
 // checkStablePort returns an error if the program listens on an ephemeral port, where clients would not find it after
@@ -308,8 +237,8 @@ func (t *serviceCommand) checkStablePort(ctx context.Context, port int) error {
 		return err
 	}
 	defer s.close()
-	err = s.WaitFor(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.listeningPorts(), port) })
-	if err != nil || slices.Contains(s.listeningPorts(), port) {
+	err = s.WaitFor(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.Service().ListeningPorts(), port) })
+	if err != nil || slices.Contains(s.Service().ListeningPorts(), port) {
 		return err
 	}
 	return fmt.Errorf("the service listens on port %d, but on a different port after a restart, so clients cannot reach it\n"+

@@ -116,7 +116,9 @@ func (s *probeSimulation) Restart() error {
 	if err := s.InjectFault(netsim.Fault{Kind: netsim.Stop, For: netsim.Millisecond, Nodes: netsim.Nodes(0)}); err != nil {
 		return err
 	}
-	return s.WaitFor(netsim.Second+2*s.trial.report.StartsWithin, func() bool { return s.Service() != before && slices.Contains(s.listeningPorts(), s.trial.report.Port) })
+	return s.WaitFor(netsim.Second+2*s.trial.report.StartsWithin, func() bool {
+		return s.Service() != before && slices.Contains(s.Service().ListeningPorts(), s.trial.report.Port)
+	})
 }
 
 // warmUpTime is how long a program runs before it gets the first trial request. It leaves time for a leader election,
@@ -135,15 +137,6 @@ func (s *probeSimulation) Reset() error {
 		return err
 	}
 	return s.Wait(s.trial.readyAt())
-}
-
-// listeningPorts returns the ports on which the program listens, with 8080 first.
-func (s *probeSimulation) listeningPorts() []int {
-	ports := s.Service().ListeningPorts()
-	if i := slices.Index(ports, 8080); i > 0 {
-		ports = slices.Concat([]int{8080}, ports[:i], ports[i+1:])
-	}
-	return ports
 }
 
 // formatResponse formats a response on one line.

@@ -3,9 +3,7 @@ package try
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -21,26 +19,13 @@ func (t *serviceCommand) reportUndecided(err error) error {
 		why = t.unavailableMessage() + "\n" + why
 	}
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
-	if t.report.Port != 0 {
+	const indent = "             "
+	if why = firstLines(why, indent); t.report.Port != 0 {
 		t.measureCoverage()
-		t.printCoverage()
+	} else if len(t.unavailable) == 0 {
+		why += "\n" + indent + "the program may need arguments (after " + t.pkg + "), settings (--env NAME=VALUE), a file or directory (--file PATH), tables (--schema PATH) or a server (--real, --with)"
 	}
-	t.warnOfRedisRestrictions()
-	if t.json {
-		return t.printJSON(exitUndecided)
-	}
-	t.printLine("undecided", "%s", firstLines(why, strings.Repeat(" ", 13)))
-	if t.report.Port == 0 && len(t.unavailable) == 0 {
-		t.printLine("", "the program may need arguments (after %s), settings (--env NAME=VALUE), a file (--file PATH) or a server (--real, --with)", t.pkg)
-	}
-	t.printWarnings()
-	return exitError(exitUndecided)
-}
-
-func (t *serviceCommand) printWarnings() {
-	for _, w := range t.report.Warnings {
-		t.printLine("warning", "%s", oneLine(w))
-	}
+	return t.printSummary(exitUndecided, why, 0)
 }
 
 // printVerdict prints the overall verdict, and returns an error that carries the corresponding exit code. The service
@@ -82,11 +67,14 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	if t.report.Why != "" {
 		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.suggestFlags()
 	}
-	if code != exitHolds && !interrupted {
+	return t.printSummary(code, text, total)
+}
+
+// printSummary prints the end of the report, or all of it as JSON, and returns an error that carries the exit code.
+// total is the number of requests sent.
+func (t *serviceCommand) printSummary(code int, text string, total int) error {
+	if code != exitHolds {
 		t.warnOfRedisRestrictions()
-	}
-	if t.json {
-		return t.printJSON(code)
 	}
 	t.printCoverage()
 	if total > 0 {
@@ -95,10 +83,12 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	if len(t.report.Reached) > 0 {
 		t.printLine("reached", "%s", formatCounts(t.report.Reached))
 	}
-	t.printWarnings()
+	for _, w := range t.report.Warnings {
+		t.printLine("warning", "%s", oneLine(w))
+	}
 	t.printLine(map[int]string{exitHolds: "holds", exitViolated: "fails", exitUndecided: "undecided"}[code], "%s", text)
-	if code == exitHolds {
-		return nil
+	if t.json {
+		return cmp.Or[error](t.out.WriteJSON(&t.report), exitError(code))
 	}
 	return exitError(code)
 }
@@ -127,7 +117,7 @@ func (t *serviceCommand) suggestFlags() string {
 	case len(t.writeRouteNames(t.script)) == 0:
 		return "; no request writes anything, so nothing could be lost; --request 'PUT /path $value' names one that does"
 	case t.report.Acknowledged == 0:
-		return "; --request says what clients may ask, --login how they get in, and --verbose shows the answers"
+		return "; specify requests with --request and the login with --login, or both in try.hurl; --verbose prints the responses"
 	}
 	return "; --request 'GET /path' names a read that shows what is written"
 }
@@ -135,21 +125,20 @@ func (t *serviceCommand) suggestFlags() string {
 // warnOfCoverageGaps adds a warning for each reason why parts of the service went untested, such as rejected requests.
 // It returns the total number of requests sent.
 func (t *serviceCommand) warnOfCoverageGaps() (total int) {
-	answered := 0
+	const fewRuns = 10
+	failed := 0
 	for outcome, n := range t.report.Answers {
-		total += n
-		if outcome != lab.Unanswered && (outcome < "500" || outcome == "501") {
-			answered += n
+		if total += n; outcome >= "400" && !slices.Contains([]string{"404", "409", "410", "412"}, outcome) { // these depend on the data
+			failed += n
 		}
 	}
-	if answered*2 < total {
-		t.warn(fmt.Sprintf("only %d %% of the requests were answered, so much was not tested", answered*100/total))
+	if failed*2 > total {
+		t.warn(fmt.Sprintf("%d %% of the requests were rejected or failed, so much was not tested; correct them with --request, --login or try.hurl", failed*100/total))
 	}
-	if refused := t.countRejectedRequests(); refused*2 > total {
-		t.warn(fmt.Sprintf("%d %% of the requests were refused, so much was not tested; --request says what clients may ask", refused*100/total))
-	}
-	if few := t.describeGroupsWithFewRuns(); few != "" {
-		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
+	for _, tried := range t.report.Tried {
+		if tried.Failure == nil && tried.Faults != racesGroup && tried.Runs < uint64(min(fewRuns, t.seeds)) && t.seed == 0 {
+			t.warn("some kinds of fault had time for only a few runs; raise --for")
+		}
 	}
 	if len(t.missedWrites) > 0 && !t.needsReadBack() {
 		t.warn(t.unreadableWriteMessage())
@@ -161,34 +150,4 @@ func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 		t.warn("the service uses gRPC, which try does not support, so only its HTTP routes were tested")
 	}
 	return total
-}
-
-// countRejectedRequests counts the requests that the program rejected as invalid or unauthorized. It ignores statuses
-// such as 404 and 409, which depend on the state of the data.
-func (t *serviceCommand) countRejectedRequests() (sum int) {
-	for answer, n := range t.report.Answers {
-		switch status, _ := strconv.Atoi(answer); status {
-		case http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusPreconditionFailed:
-		default:
-			if status >= 400 && status < 500 || status == http.StatusNotImplemented {
-				sum += n
-			}
-		}
-	}
-	return sum
-}
-
-// describeGroupsWithFewRuns names the fault groups that found no failure but had time for only a few runs.
-func (t *serviceCommand) describeGroupsWithFewRuns() string {
-	const few = 10
-	var names []string
-	for i := range t.report.Tried {
-		if tried := &t.report.Tried[i]; tried.Failure == nil && tried.Faults != racesGroup && tried.Runs < uint64(min(few, t.seeds)) && t.seed == 0 {
-			names = append(names, faultGroupNamed(tried.Faults).description)
-		}
-	}
-	if len(names) > 3 {
-		return words.Counted(len(names), "kind") + " of faults"
-	}
-	return words.List(names)
 }

@@ -21,8 +21,8 @@ import (
 	%s
 )
 
-// Test%s runs try, which checks the service for races, crashes, and lost or duplicated writes.
-func Test%[3]s(t *testing.T) {
+// TestTry runs try, which checks the service for races, crashes, and lost or duplicated writes.
+func TestTry(t *testing.T) {
 	%s try := exec.CommandContext(t.Context(), "go", "run", %q,
 	%s)
 	try.Dir, try.Stdout, try.Stderr = %q, t.Output(), t.Output()
@@ -43,7 +43,7 @@ func (t *serviceCommand) writeTest() error {
 	if len(secrets.used) > 0 {
 		imports, prologue = "\n"+`"github.com/sequitur-kv/sequitur/netsim/program/programtest"`, secrets.statementThatReadsSecrets()
 	}
-	text, err := format.Source(fmt.Appendf(nil, testTemplate, packageNameInDir(dir), imports, testNameForPackage(t.pkg), prologue, commandPackage, args, filepath.ToSlash(workingDir)))
+	text, err := format.Source(fmt.Appendf(nil, testTemplate, packageNameInDir(dir), imports, prologue, commandPackage, args, filepath.ToSlash(workingDir)))
 	if err == nil {
 		err = output.CreateFile(t.testFile, string(text), t.secrets)
 	}
