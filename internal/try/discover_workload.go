@@ -133,7 +133,7 @@ func (t *serviceCommand) usesMessageQueue() bool {
 	return slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(needs.Kafka) || s.kind == string(needs.NATS) })
 }
 
-var apiKeyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?(password|pass|key)$`)
+var apiKeyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?key$`)
 
 // apiKeys returns the values of settings that may authenticate a client.
 func (t *serviceCommand) apiKeys() (all []string) {

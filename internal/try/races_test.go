@@ -129,7 +129,6 @@ func TestVariantsOfGames(t *testing.T) {
 	}
 	contains(t, races(exitViolated, "POST /badges", `PUT /guards/1 {"active":true}`), "/badges leave data", "/guards/1 leave data")
 	contains(t, races(exitUndecided, "POST /spin", "GET /users"), "may lose an update of table wallets.balance")
-	races(exitHolds, "POST /spin", "POST /badges", "fixed")
 	races(exitHolds, "PUT /user", "GET /users")
 }
 

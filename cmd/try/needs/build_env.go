@@ -145,6 +145,9 @@ func (f *requirementsFinder) resolve(s Setting, others []Setting, depth int) Set
 	isShortKey := nameMatches(s.Name, signingKeyName) && len(s.Value) < 32 && dotenvExample.MatchString(path.Base(s.From))
 	if s.Value != "" && (isShortKey || isPlaceholder(s.Name, s.Value)) {
 		value, _ := f.generateValue(envVar{name: s.Name, parsers: f.vars[s.Name].parsers})
+		if !nameMatches(s.Name, signingKeyName) {
+			value = f.withoutTLS(s.Name, cmp.Or(f.vars[s.Name].fallback, value))
+		}
 		return Setting{s.Name, value, MadeUp}
 	}
 	return Setting{s.Name, f.withoutTLS(s.Name, s.Value), s.From}

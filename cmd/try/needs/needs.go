@@ -3,6 +3,7 @@ package needs
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 )
 
@@ -131,6 +132,7 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements,
 			f.Schema[s.Kind] = f.findSchema(s.Kind)
 		}
 	}
+	maps.DeleteFunc(f.Schema, func(_ ServerKind, scripts []SQLScript) bool { return len(scripts) == 0 })
 	f.Migrates = src.mayMigrate()
 	return &f.Requirements, nil
 }

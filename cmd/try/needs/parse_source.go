@@ -1,20 +1,16 @@
 package needs
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"go/ast"
-	"go/parser"
 	"go/token"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/internal/source"
 )
 
 // programSource holds the parsed Go source of the analyzed program, without its dependencies. Its paths are
@@ -28,99 +24,22 @@ type programSource struct {
 	structs        map[string]*ast.StructType
 }
 
-// A listedPackage is a package in the output of go list.
-type listedPackage struct {
-	Dir, Name         string
-	GoFiles           []string
-	Standard, DepOnly bool
-	Error             *struct{ Err string }
-	Module            *struct {
-		Main    bool
-		Dir     string
-		Replace *struct{ Version string }
-	}
-}
-
-func (p *listedPackage) isOwnCode() bool {
-	m := p.Module
-	return !p.DepOnly || m != nil && (m.Main || m.Replace != nil && m.Replace.Version == "")
-}
-
-// listPackages runs go list for pkg and its dependencies. It first tries without downloads, since only the module's own
-// packages matter.
-func listPackages(ctx context.Context, pkg, tags string) ([]listedPackage, error) {
-	var failure error
-	for _, try := range [][]string{{"GOPROXY=off"}, nil, {"GOFLAGS=-mod=readonly"}} {
-		cmd := exec.CommandContext(ctx, "go", "list", "-e", "-deps", "-tags", tags,
-			"-json=Dir,Name,GoFiles,Standard,DepOnly,Error,Module", "--", pkg)
-		cmd.Env = slices.Concat(os.Environ(), []string{"GOOS=linux", "CGO_ENABLED=0"}, try)
-		var stderr bytes.Buffer
-		cmd.Stderr = &stderr
-		out, err := cmd.Output()
-		if err != nil {
-			failure = fmt.Errorf("needs: go list %s: %w: %s", pkg, err, bytes.TrimSpace(stderr.Bytes()))
-			continue
-		}
-		var all []listedPackage
-		for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-			var p listedPackage
-			if err := d.Decode(&p); err != nil {
-				return nil, fmt.Errorf("needs: go list %s: %w", pkg, err)
-			}
-			all = append(all, p)
-		}
-		if len(all) == 0 {
-			return nil, fmt.Errorf("needs: %s matches no package", pkg)
-		}
-		last := all[len(all)-1]
-		if last.Error == nil || len(last.GoFiles) > 0 {
-			return all, nil
-		}
-		failure = fmt.Errorf("needs: %s: %s", pkg, last.Error.Err)
-	}
-	return nil, failure
-}
-
 // loadSource parses the program. A file with a syntax error is used as far as it parses; the compiler will report the
 // error.
 func loadSource(ctx context.Context, pkg, tags string) (*programSource, error) {
-	all, err := listPackages(ctx, pkg, tags)
+	all, err := source.Load(ctx, token.NewFileSet(), pkg, tags)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("needs: %w", err)
 	}
 	s := &programSource{root: ".", main: ".", values: map[string]*ast.BasicLit{}, structs: map[string]*ast.StructType{}}
-	set := token.NewFileSet()
+	if main := all[len(all)-1]; main.Module.Main {
+		s.root, s.main = source.Relative(main.Module.Dir), source.Relative(main.Dir)
+	}
 	for _, p := range slices.Backward(all) {
-		if !p.isOwnCode() {
-			continue
-		}
-		if !p.DepOnly {
-			s.main = relativePath(p.Dir)
-			if p.Module != nil && p.Module.Main {
-				s.root = relativePath(p.Module.Dir)
-			}
-		}
-		for _, name := range p.GoFiles {
-			if file, _ := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution); file != nil {
-				s.files = append(s.files, file)
-			}
-		}
+		s.files = append(s.files, p.Files...)
 	}
 	s.buildIndex()
 	return s, nil
-}
-
-// relativePath returns dir relative to the working directory, or "." if that is impossible.
-func relativePath(dir string) string {
-	here, _ := os.Getwd()
-	here, _ = filepath.EvalSymlinks(here)
-	dir, _ = filepath.Abs(dir)
-	dir, _ = filepath.EvalSymlinks(dir)
-	rel, err := filepath.Rel(here, dir)
-	if err != nil {
-		return "."
-	}
-	return filepath.ToSlash(rel)
 }
 
 // buildIndex records the imports, string literals, constants and struct types of the source.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/internal/source"
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 )
 
@@ -36,7 +37,7 @@ func listFiles(root string) *fileList {
 		case d.IsDir() && (slices.Contains(ignoredDirs, d.Name()) || pathExists(name+"/go.mod") || pathExists(name+"/package.json") && !pathExists(name+"/prisma")):
 			return filepath.SkipDir
 		case !d.IsDir() && path.Ext(name) != ".go":
-			t.paths = append(t.paths, path.Join(relativePath(filepath.Dir(name)), d.Name()))
+			t.paths = append(t.paths, source.Relative(name))
 		}
 		return nil
 	})

@@ -7,8 +7,8 @@ import (
 )
 
 // abstractValue is what the interpreter knows about the value of an expression. It is nil if nothing is known, and
-// otherwise a scalarValue, tuple, *structValue, *listValue, *closure, *externalValue, requestPart,
-// *requestField or emptyFields. A pointer has the same value as its target.
+// otherwise a scalarValue, tuple, *structValue, *listValue, *closure, *externalValue, requestPart
+// or *requestField. A pointer has the same value as its target.
 type abstractValue any
 
 // scalarValue is the abstract value of a string, an int or a bool.

@@ -2,8 +2,6 @@ package routes
 
 import (
 	"cmp"
-	"go/ast"
-	"go/token"
 	"slices"
 	"strings"
 )
@@ -25,8 +23,7 @@ type analyzedHandler struct {
 // collectRoutes analyzes the handler of every route registration, and returns the resulting routes.
 func (w *interpreter) collectRoutes() (routes []Route) {
 	var found []analyzedHandler
-	rows := map[token.Pos]bool{} // handlers listed in route tables
-	for _, r := range w.deduplicatedRegistrations() {
+	for _, r := range w.registrations {
 		if w.ctx.Err() != nil {
 			return nil
 		}
@@ -39,16 +36,12 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 				v.delegate.recordMount(r, v, base)
 			} else if !v.static && (v.handler != "" || !r.listens && !r.mount) {
 				found = append(found, analyzedHandler{r, v})
-				if r.fromTable {
-					rows[v.where] = true
-				}
 			}
 		}
 	}
 	seen := map[string]bool{}
 	for _, f := range found {
-		searchesTable := f.indirect && rows[f.handlerAnalysis.where] || len(rows) > 0 && f.method == "" && strings.HasSuffix(f.handler, "ServeHTTP")
-		if f.listens && (searchesTable || !f.readsPath && len(found) > 1) {
+		if f.listens && !f.readsPath && len(found) > 1 {
 			continue
 		}
 		for _, m := range f.router.rootRouter().mountPoints(0) {
@@ -60,27 +53,6 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 		}
 	}
 	return routes
-}
-
-// deduplicatedRegistrations returns the route registrations without duplicates. It omits an entry of a route table (a
-// slice of routes) if an explicit call registers the same handler or path pattern.
-func (w *interpreter) deduplicatedRegistrations() []*routeRegistration {
-	called := map[*ast.BlockStmt]bool{}
-	var patterns []string
-	for _, r := range w.registrations {
-		if !r.fromTable && !r.listens {
-			patterns = append(patterns, joinPath(r.router.fullPrefix(), r.pattern))
-			if c, ok := r.handlers[len(r.handlers)-1].(*closure); ok {
-				called[c.body] = true
-			}
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(w.registrations), func(r *routeRegistration) bool {
-		c, ok := r.handlers[len(r.handlers)-1].(*closure)
-		return r.fromTable && (ok && called[c.body] || slices.ContainsFunc(patterns, func(p string) bool {
-			return strings.HasSuffix(canonicalPattern(p), canonicalPattern(r.pattern))
-		}))
-	})
 }
 
 // recordMount records that the router f is mounted at the path base by the route registration r. v is the analysis of
@@ -122,10 +94,6 @@ func (w *interpreter) buildRoute(f analyzedHandler, m routerMount) Route {
 	}
 	if f.subtree && v.readsPath {
 		r.Path = joinPath(r.Path, "{rest}")
-	}
-	for _, name := range f.queries {
-		r.Query = slices.DeleteFunc(r.Query, func(q Field) bool { return q.Name == name })
-		r.Query = append(r.Query, Field{Name: name, Required: true})
 	}
 	if r.Method == "GET" {
 		r.Body, r.Fields, r.List = None, nil, false

@@ -11,7 +11,7 @@
 // # Reading order
 //
 //	route.go             Find and its result types
-//	load.go              listing, parsing and type-checking the program's own packages
+//	load.go              type-checking the program's own packages
 //	abstract_value.go    the abstract values of the interpreter
 //	eval_statement.go    branches and loops
 //	eval_assignment.go   variables and fields

@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"reflect"
 )
 
 func (w *interpreter) walkAssignment(s *ast.AssignStmt) {
@@ -169,23 +168,11 @@ func (w *interpreter) saveFallbackFieldValue(field types.Object, v abstractValue
 }
 
 // valueOfUnassignedField returns the value of a field that the interpreter has not seen assigned in this object.
-func (w *interpreter) valueOfUnassignedField(owner abstractValue, t types.Type, field *types.Var) abstractValue {
+func (w *interpreter) valueOfUnassignedField(owner abstractValue, field *types.Var) abstractValue {
 	o, known := owner.(*structValue)
 	known = known && !o.typeOnly
 	if v := w.fields[field]; v != nil && !known {
 		return v
-	}
-	if s, ok := underlyingType(t).(*types.Struct); ok {
-		for i := range s.NumFields() {
-			if s.Field(i) != field {
-				continue
-			}
-			for _, key := range []string{"default", "envDefault", "env-default"} {
-				if d, ok := reflect.StructTag(s.Tag(i)).Lookup(key); ok {
-					return scalarValue{is: d, guess: true}
-				}
-			}
-		}
 	}
 	if _, pointer := field.Type().(*types.Pointer); pointer || !known {
 		return nil

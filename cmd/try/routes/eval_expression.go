@@ -1,11 +1,11 @@
 package routes
 
 import (
+	"fmt"
 	"go/ast"
 	"go/constant"
 	"go/token"
 	"go/types"
-	"strconv"
 	"strings"
 )
 
@@ -155,7 +155,7 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 		return w.evalMember(w.evalMember(owner, t, embedded.Name()), embedded.Type(), name)
 	}
 	if field, ok := found.(*types.Var); ok {
-		return w.valueOfUnassignedField(owner, t, field)
+		return w.valueOfUnassignedField(owner, field)
 	}
 	if c := w.resolveMethod(found.(*types.Func), owner, t); c != nil {
 		return c
@@ -231,7 +231,7 @@ func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit, t types.Type) ab
 		}
 	}
 	if !w.isInHandler() {
-		w.findRoutesInStruct(o, e.Pos())
+		w.findRoutesInStruct(o)
 	}
 	return o
 }
@@ -291,13 +291,10 @@ func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue
 	return item, found
 }
 
-// formatValue formats an int or a string as fmt does, and returns unknownText for any other value.
+// formatValue formats a scalar as fmt does, and returns unknownText for any other value.
 func formatValue(v abstractValue) string {
-	if n, ok := scalarOf[int](v); ok {
-		return strconv.Itoa(n)
-	}
-	if s, ok := stringOf(v); ok {
-		return s
+	if s, ok := v.(scalarValue); ok {
+		return fmt.Sprint(s.is)
 	}
 	return unknownText
 }

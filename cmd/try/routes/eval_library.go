@@ -3,7 +3,6 @@ package routes
 import (
 	"go/ast"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -52,10 +51,10 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 		return v
 	}
 	if w.isInHandler() {
-		return w.evalLibraryCallInHandler(f, recv, args, e)
+		return w.evalLibraryCallInHandler(f, recv, args)
 	}
-	if v, ok := w.evalConfigDefault(f, recv, args, e); ok {
-		return v
+	if isOneOf(f.name, "String", "StringP") && len(args) >= 3 { // the default of a flag
+		return asUncertain(args[len(args)-2])
 	}
 	router, _ := recv.(*externalValue)
 	if router != nil {
@@ -78,8 +77,6 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	made := w.unknownLibraryCallResult(f.pkg, f.name, args)
 	if router != nil {
 		made.pkg, made.parent = router.pkg, router
-	} else if strings.Contains(f.pkg, "huma") {
-		made.parent = firstOfType[*externalValue](args)
 	}
 	return made
 }
@@ -113,28 +110,4 @@ func (o *structValue) markFieldsUncertain(depth int) {
 		}
 		o.fields[name] = asUncertain(o.fields[name])
 	}
-}
-
-// evalConfigDefault interprets calls that set or read the default of a flag or a configuration key. It reports whether
-// f is such a call.
-func (w *interpreter) evalConfigDefault(f *externalValue, recv abstractValue, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
-	key, _ := stringOf(valueAt(args, 0))
-	switch {
-	case isOneOf(f.name, "StringVar", "StringVarP") && len(args) >= 4 && len(e.Args) >= 4:
-		w.assign(e.Args[0], asUncertain(args[len(args)-2]))
-	case isOneOf(f.name, "String", "StringP") && len(args) >= 3:
-		w.settings[key] = asUncertain(args[len(args)-2])
-		return w.settings[key], true
-	case f.name == "SetDefault" && len(args) == 2:
-		w.settings[key] = asUncertain(args[1])
-	case f.name == "GetString", f.name == "String" && recv != nil && len(args) == 1:
-		return w.settings[key], true
-	case f.pkg == "cmp" && f.name == "Or":
-		if i := slices.IndexFunc(args, func(v abstractValue) bool { s, _ := stringOf(v); return s != "" }); i >= 0 {
-			return asUncertain(args[i]), true
-		}
-	default:
-		return nil, false
-	}
-	return nil, true
 }

@@ -3,7 +3,6 @@ package routes
 import (
 	"go/ast"
 	"go/token"
-	"slices"
 	"strings"
 )
 
@@ -53,14 +52,6 @@ func evalLogical(op token.Token, x, y abstractValue) abstractValue {
 	case b.is == decisive, a.is != nil && b.is != nil:
 		b.fromMethod = b.fromMethod || a.fromMethod
 		return b
-	case a.is != nil:
-		return y
-	case b.is != nil:
-		return x
-	case op == token.LOR:
-		left, _ := x.(emptyFields)
-		right, _ := y.(emptyFields)
-		return slices.Concat(left, right)
 	}
 	return nil
 }
@@ -101,9 +92,6 @@ func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstrac
 	b, right := y.(scalarValue)
 	if in, ok := x.(*requestField); ok {
 		in.addAllowedValues(y)
-		if op == token.EQL && (b.is == "" || b.is == 0) {
-			return emptyFields{in}
-		}
 	}
 	if !left || !right {
 		return nil

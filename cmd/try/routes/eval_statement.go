@@ -62,7 +62,9 @@ func (w *interpreter) walkStatement(s ast.Stmt) controlFlow {
 	case *ast.SwitchStmt:
 		return w.walkSwitch(s)
 	case *ast.TypeSwitchStmt:
-		w.walkTypeSwitch(s)
+		for _, c := range s.Body.List {
+			w.walkUncertainBranch(func() controlFlow { return w.walkBlock(c.(*ast.CaseClause).Body) })
+		}
 	case *ast.SelectStmt:
 		for _, c := range s.Body.List {
 			if c, ok := c.(*ast.CommClause); ok {
@@ -108,7 +110,6 @@ func (w *interpreter) walkIf(s *ast.IfStmt) controlFlow {
 		}
 		return w.walkStatement(s.Else)
 	}
-	markRequired(condition, s.Body.List)
 	then := w.walkUncertainBranch(func() controlFlow { return w.walkBlock(s.Body.List) })
 	if s.Else == nil {
 		return fallsThrough
@@ -122,15 +123,10 @@ func (w *interpreter) walkIf(s *ast.IfStmt) controlFlow {
 
 func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 	w.walkStatement(s.Init)
-	tag := w.eval(s.Tag)
-	chosen := -1
-	var doubtful []int
-	for i, c := range s.Body.List {
+	tag, certain := w.eval(s.Tag), true
+	var chosen []ast.Stmt
+	for _, c := range s.Body.List {
 		c := c.(*ast.CaseClause)
-		if c.List == nil {
-			chosen = i
-			continue
-		}
 		var condition abstractValue = scalarValue{is: false}
 		for _, e := range c.List {
 			v := w.eval(e)
@@ -140,55 +136,23 @@ func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 			condition = evalLogical(token.LOR, condition, v)
 		}
 		truth, known := w.conditionValueIfKnown(condition)
+		if truth || c.List == nil {
+			chosen = c.Body
+		}
 		if truth {
-			chosen = i
 			break
 		}
 		if !known {
-			markRequired(condition, c.Body)
-			doubtful = append(doubtful, i)
+			certain = false
+			w.walkUncertainBranch(func() controlFlow { return w.walkBlock(c.Body) })
 		}
 	}
-	routed := w.request.routed && len(doubtful) == 0
-	for _, i := range doubtful {
-		w.walkUncertainBranch(func() controlFlow { return w.walkCaseClause(s.Body.List[i:]) })
+	if !certain {
+		w.walkUncertainBranch(func() controlFlow { return w.walkBlock(chosen) })
+	} else if f := w.walkBlock(chosen); f != broke {
+		return f
 	}
-	if chosen < 0 {
-		return fallsThrough
-	}
-	if len(doubtful) > 0 {
-		w.walkUncertainBranch(func() controlFlow { return w.walkCaseClause(s.Body.List[chosen:]) })
-		return fallsThrough
-	}
-	w.request.routed = routed
-	return w.walkCaseClause(s.Body.List[chosen:])
-}
-
-// walkCaseClause interprets the first of the given switch clauses, and any clauses that it falls through to.
-func (w *interpreter) walkCaseClause(clauses []ast.Stmt) controlFlow {
-	body := clauses[0].(*ast.CaseClause).Body
-	f := w.walkBlock(body)
-	if f == broke {
-		return fallsThrough
-	}
-	if f == fallsThrough && len(body) > 0 && len(clauses) > 1 {
-		if b, ok := body[len(body)-1].(*ast.BranchStmt); ok && b.Tok == token.FALLTHROUGH {
-			return w.walkCaseClause(clauses[1:])
-		}
-	}
-	return f
-}
-
-func (w *interpreter) walkTypeSwitch(s *ast.TypeSwitchStmt) {
-	w.walkStatement(s.Init)
-	var v abstractValue
-	if a, ok := s.Assign.(*ast.AssignStmt); ok {
-		v = w.eval(a.Rhs[0])
-	}
-	for _, c := range s.Body.List {
-		w.declareVariable(w.info.Implicits[c], v)
-		w.walkUncertainBranch(func() controlFlow { return w.walkBlock(c.(*ast.CaseClause).Body) })
-	}
+	return fallsThrough
 }
 
 // walkRange interprets a range loop. It interprets the body once per element if the elements are known, and otherwise

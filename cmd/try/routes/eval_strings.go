@@ -24,16 +24,6 @@ func (w *interpreter) evalStringFunc(f *externalValue, args []abstractValue) (ab
 		return scalarDerivedFrom(path.Join(pieces...), args...), true
 	case name == "slices.Contains" && len(args) == 2:
 		return w.evalSlicesContains(args[0], args[1]), true
-	case name == "strings.Join":
-		l, ok := valueAt(args, 0).(*listValue)
-		if !ok || l.open {
-			return nil, true
-		}
-		var pieces []string
-		for _, item := range l.items {
-			pieces = append(pieces, formatValue(item))
-		}
-		return scalarDerivedFrom(strings.Join(pieces, formatValue(valueAt(args, 1))), args...), true
 	case name == "strings.EqualFold":
 		return w.evalComparison(token.EQL, valueAt(args, 0), valueAt(args, 1)), true
 	case name == "strings.Cut" && known: // as in "GET /users"
@@ -49,13 +39,7 @@ func (w *interpreter) evalStringFunc(f *externalValue, args []abstractValue) (ab
 
 func (w *interpreter) evalSlicesContains(in, v abstractValue) abstractValue {
 	l, ok := in.(*listValue)
-	if !ok {
-		return nil
-	}
-	if in, ok := v.(*requestField); ok {
-		in.addAllowedValues(l.items...)
-	}
-	if s, _ := v.(scalarValue); !s.fromMethod || len(l.items) == 0 {
+	if !ok || l.open || len(l.items) == 0 {
 		return nil
 	}
 	var found abstractValue = scalarValue{is: false}

@@ -1,22 +1,16 @@
 package routes
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/internal/source"
 )
 
 // program holds the source of the program's own packages, with the type information that can be derived without their
@@ -39,100 +33,22 @@ type packageLoader struct {
 	packages map[string]*types.Package
 }
 
-// listedPackage is an entry in the output of go list.
-type listedPackage struct {
-	ImportPath, Dir   string
-	GoFiles, CgoFiles []string
-	DepOnly           bool
-	Error             struct{ Err string }
-	Module            struct {
-		Main    bool
-		Path    string
-		Replace *struct{ Version string }
-	}
-}
-
-// listOwnPackages returns pkg, preceded by its dependencies from its own module, the workspace and local replacements.
-// Each package follows its imports.
-func listOwnPackages(ctx context.Context, pkg, tags string) (all []listedPackage, err error) {
-	cmd := exec.CommandContext(ctx, "go", "list", "-e", "-deps", "-json=ImportPath,Dir,GoFiles,CgoFiles,DepOnly,Error,Module")
-	if tags != "" {
-		cmd.Args = append(cmd.Args, "-tags="+strings.ReplaceAll(tags, " ", ","))
-	}
-	if strings.Contains(os.Getenv("GOFLAGS"), "-mod=mod") {
-		cmd.Args = append(cmd.Args, "-mod=readonly") // do not modify go.mod
-	}
-	if info, err := os.Stat(pkg); err == nil && info.IsDir() {
-		cmd.Dir, pkg = pkg, "."
-	} else if err == nil {
-		cmd.Dir, pkg = filepath.Dir(pkg), "."
-	}
-	var stdout, stderr bytes.Buffer
-	cmd.Args, cmd.Env = append(cmd.Args, "--", pkg), append(cmd.Environ(), "GOOS=linux", "CGO_ENABLED=1")
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("go list: %w: %s", cmp.Or(ctx.Err(), err), &stderr)
-	}
-	var last listedPackage
-	for d := json.NewDecoder(&stdout); d.More(); all = append(all, last) {
-		last = listedPackage{}
-		if err := d.Decode(&last); err != nil {
-			return nil, err
-		}
-	}
-	if len(last.GoFiles)+len(last.CgoFiles) == 0 {
-		return nil, fmt.Errorf("package %s not found: %s", cmp.Or(cmd.Dir, pkg), last.Error.Err)
-	}
-	return slices.DeleteFunc(all, func(p listedPackage) bool {
-		m := p.Module
-		isLocal := m.Main || m.Replace != nil && m.Replace.Version == ""
-		return p.DepOnly && !isLocal && (m.Path == "" || m.Path != last.Module.Path)
-	}), nil
-}
-
 func loadProgram(ctx context.Context, pkg, tags string) (*program, error) {
-	listed, err := listOwnPackages(ctx, pkg, tags)
-	if err != nil {
-		return nil, err
-	}
 	l := packageLoader{packages: map[string]*types.Package{}}
 	l.program = &program{
 		fset: token.NewFileSet(), bodies: map[*types.Func]*ast.FuncDecl{}, globals: map[types.Object]ast.Expr{},
 		enums: map[types.Type][]*types.Const{}, own: map[*types.Package]bool{},
 		info: &types.Info{
 			Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
-			Implicits: map[ast.Node]types.Object{}, Instances: map[*ast.Ident]types.Instance{},
+			Instances: map[*ast.Ident]types.Instance{},
 		},
 	}
+	listed, err := source.Load(ctx, l.fset, pkg, tags)
 	for _, p := range listed {
-		var files []*ast.File
-		for _, name := range slices.Concat(p.GoFiles, p.CgoFiles) {
-			f, err := parser.ParseFile(l.fset, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
-			if f == nil || f.Name.Name == "" || ctx.Err() != nil { // after other syntax errors, the file is used as far as it parses
-				return nil, cmp.Or(ctx.Err(), err)
-			}
-			files = append(files, dropFuncBodiesOfLargeFile(f))
-		}
-		l.main = l.typeCheck(p.ImportPath, files) // the main package comes last
+		l.main = l.typeCheck(p.ImportPath, p.Files) // the main package comes last
 		l.packages[p.ImportPath] = l.main
 	}
-	return l.program, nil
-}
-
-var httpImportPath = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
-
-// dropFuncBodiesOfLargeFile drops the function bodies of a very large file that imports no HTTP package. Such a file is
-// usually generated, and type-checking it would dominate the running time.
-func dropFuncBodiesOfLargeFile(f *ast.File) *ast.File {
-	if f.FileEnd-f.FileStart < 150_000 || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool { return httpImportPath.MatchString(i.Path.Value) }) {
-		return f
-	}
-	for _, d := range f.Decls {
-		if d, ok := d.(*ast.FuncDecl); ok {
-			d.Body = nil
-		}
-	}
-	return f
+	return l.program, err
 }
 
 // Import returns one of the program's own packages, or an empty stub for any other package.
@@ -244,12 +160,7 @@ func (p *program) indexDeclaration(d *ast.GenDecl) {
 // formatPosition formats pos as file:line, with the file relative to the current directory.
 func (p *program) formatPosition(pos token.Pos) string {
 	at := p.fset.PositionFor(pos, false)
-	if here, err := os.Getwd(); err == nil {
-		if relative, err := filepath.Rel(here, at.Filename); err == nil {
-			at.Filename = relative
-		}
-	}
-	return fmt.Sprintf("%s:%d", filepath.ToSlash(at.Filename), at.Line)
+	return fmt.Sprintf("%s:%d", source.Relative(at.Filename), at.Line)
 }
 
 // baseType returns t without aliases and pointers.

@@ -15,12 +15,10 @@ type routeRegistration struct {
 	pattern    string
 	handlers   []abstractValue // the last is the handler; the others are middleware
 	middleware []abstractValue // the router's middleware at the time of the call
-	queries    []string
 	where      token.Pos
 	subtree    bool // matches all paths below the pattern
 	mount      bool // the handler sees only the rest of the path
 	listens    bool // the handler is a server's root handler
-	fromTable  bool // a row of a route table; ignored if a call registers the same handler
 }
 
 // isRouteRegistrationFuncName reports whether a function with the given name may register an HTTP handler with a
@@ -139,15 +137,11 @@ func isOrContainsRequestType(t types.Type) bool {
 // and for an unknown receiver.
 func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
 	switch {
-	case f.pkg == "huma" && !isOneOf(f.name, "NewGroup", "DefaultConfig"):
-		return w.evalHumaRegistration(f.name, args, e)
 	case isOneOf(f.name, "ListenAndServe", "ListenAndServeTLS", "Serve") && f.pkg != "" && len(args) >= 2:
 		w.registerRootHandler(args[len(args)-1], e.Pos())
 		return nil, true
 	case f.pkg == "http" && isOneOf(f.name, "Handle", "HandleFunc"):
 		router = w.defaultMux
-	case f.pkg == "huma" && f.name == "NewGroup":
-		router = firstOfType[*externalValue](args)
 	case f.pkg != "":
 		return nil, false
 	}
@@ -206,15 +200,16 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 	case isOneOf(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
 		if sub, ok := valueAt(args, 1).(*externalValue); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
 			w.addRegistration(&routeRegistration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
-		} else if hasPrefix {
-			router.middleware = slices.Concat(router.middleware, []abstractValue{prefixMiddleware{joinPath(router.fullPrefix(), strings.TrimSuffix(prefix, "*")), args[1:]}})
 		} else {
 			router.middleware = slices.Concat(router.middleware, args)
 		}
 		return router
-	case name == "Methods" || name == "Queries":
-		return evalGorillaMuxMatcher(name, router, g, args)
-	case name == "Name" && router.last != nil:
+	case name == "Methods" && router.last != nil: // gorilla/mux accepts it before or after the handler
+		router.last.methods = httpMethodsIn(&listValue{items: args})
+		return router
+	case name == "Methods":
+		g.name, g.prefix, g.partial, g.methods = router.name, "", true, httpMethodsIn(&listValue{items: args})
+	case isOneOf(name, "Name", "Queries") && router.last != nil:
 		return router
 	case name == "Path" && router.name == "restful.WebService":
 		router.prefix = prefix
@@ -224,9 +219,6 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 	case isHTTPMethod(name) && len(args) == 1 && hasPrefix:
 		g.partial, g.methods = true, []string{name}
 	case isOneOf(name, "Group", "Route", "With", "Party", "NewGroup", "PartyFunc", "Subrouter"):
-		if name == "NewGroup" && !hasPrefix {
-			g.prefix, _ = stringOf(valueAt(args, 1))
-		}
 		for _, a := range args {
 			if c, ok := a.(*closure); ok && name != "With" && !w.isHandler(c) && c.syntax.Results.NumFields() == 0 {
 				w.invoke(c, []abstractValue{g})
@@ -240,53 +232,6 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 		return nil
 	}
 	return g
-}
-
-// evalGorillaMuxMatcher interprets the Methods and Queries methods of gorilla/mux, which can be called before or after
-// the handler is set.
-func evalGorillaMuxMatcher(name string, router, group *externalValue, args []abstractValue) *externalValue {
-	r := router.last
-	switch {
-	case name == "Queries":
-		for i := 0; r != nil && i < len(args); i += 2 {
-			r.queries = append(r.queries, formatValue(args[i]))
-		}
-	case r != nil:
-		r.methods = httpMethodsIn(&listValue{items: args})
-	default:
-		group.prefix, group.partial, group.methods = "", true, httpMethodsIn(&listValue{items: args})
-		if router.partial {
-			group.name = router.name
-		}
-		return group
-	}
-	return router
-}
-
-// evalHumaRegistration interprets huma.Register, huma.Post and similar calls.
-func (w *interpreter) evalHumaRegistration(name string, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
-	if o, ok := valueAt(args, 1).(*structValue); ok && len(args) == 3 {
-		args = []abstractValue{args[0], o.fields["Method"], o.fields["Path"], args[2]}
-	}
-	r := w.parseRegistration(name, args, e.Pos())
-	if r == nil {
-		return nil, false
-	}
-	if api, ok := args[0].(*externalValue); ok {
-		r.router = api
-	}
-	r.handlers = []abstractValue{humaHandler{r.handlers[0]}}
-	w.addRegistration(r)
-	return nil, true
-}
-
-// humaHandler is a handler for the huma framework. Its second parameter is a struct that describes the request.
-type humaHandler struct{ handler abstractValue }
-
-// prefixMiddleware is middleware that applies only to request paths that start with a given prefix.
-type prefixMiddleware struct {
-	prefix string
-	uses   []abstractValue
 }
 
 // unknownLibraryCallResult returns a placeholder value for the result of a library call that the interpreter does not

@@ -1,7 +1,7 @@
 package routes
 
 import (
-	"go/ast"
+	"cmp"
 	"go/types"
 	"slices"
 	"strings"
@@ -86,33 +86,8 @@ func (w *interpreter) recordBodyDecoding(target abstractValue, encoding Encoding
 	}
 }
 
-// recordHumaInput records the body, headers and query parameters that the input struct of a huma operation declares.
-func (w *interpreter) recordHumaInput(t types.Type) abstractValue {
-	o := &structValue{typ: t}
-	s, ok := underlyingType(t).(*types.Struct)
-	for i := 0; ok && i < s.NumFields(); i++ {
-		switch f := s.Field(i); {
-		case f.Name() == "Body":
-			o.setField("Body", w.zeroValue(f.Type()))
-			w.recordBodyDecoding(o.fields["Body"], JSON)
-			markRequiredByDefault(w.request.fields)
-		case f.Name() == "RawBody":
-			w.request.recordRawBodyRead()
-		}
-	}
-	for _, in := range w.fieldsOfStruct(t, "header", nil) {
-		w.request.recordHeaderRead(in.Name)
-	}
-	for _, in := range w.fieldsOfStruct(t, "query", nil) {
-		if in.tagged {
-			w.request.query = append(w.request.query, in)
-		}
-	}
-	return o
-}
-
 // evalLibraryCallInHandler interprets a call into an external package from within a handler.
-func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractValue, args []abstractValue, e *ast.CallExpr) abstractValue {
+func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractValue, args []abstractValue) abstractValue {
 	v := w.request
 	has := func(p requestPart) bool { return slices.ContainsFunc(args, p.matches) }
 	if p, ok := recv.(requestPart); ok {
@@ -131,13 +106,6 @@ func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractVa
 		v.rejected = v.rejected || v.routed
 	case has(partBody):
 		return w.evalBodyRead(f, args)
-	case has(partQuery) && strings.HasPrefix(f.name, "BindQueryParameter"): // oapi-codegen
-		if name, ok := stringOf(valueAt(args, 3)); ok && len(e.Args) > 5 {
-			in := findOrAddField(&v.query, name)
-			*in = *w.fieldForType(w.info.TypeOf(e.Args[5]), "query", nil)
-			in.Name = name
-			in.Required, _ = scalarOf[bool](args[2])
-		}
 	case (has(partForm) || has(partQuery)) && containsAny(f.name, "Decode", "Bind", "Unmarshal"):
 		if target := firstOfType[*structValue](args); target != nil && has(partQuery) {
 			w.recordQueryDecoding(target)
@@ -182,15 +150,9 @@ func (w *interpreter) evalBodyRead(f *externalValue, args []abstractValue) abstr
 	case f.name == "ParseQuery":
 		return partForm
 	case containsAny(f.name, "MaxBytes", "Limit", "NopCloser", "NewReader", "NewBuffer", "Tee"):
-	case f.pkg == "io" && len(args) == 2 && isIODiscard(args[0]):
-		return nil
+	case f.name == "Copy" && cmp.Or(firstOfType[*externalValue](args), f).name == "Discard":
 	default:
 		w.request.recordRawBodyRead()
 	}
 	return partBody
-}
-
-func isIODiscard(v abstractValue) bool {
-	f, ok := v.(*externalValue)
-	return ok && f.name == "Discard"
 }

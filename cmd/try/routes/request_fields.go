@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"go/constant"
 	"go/types"
 	"reflect"
@@ -15,8 +16,6 @@ type requestField struct {
 	goName     string
 	members    []*requestField
 	tagged     bool // the name comes from a struct tag
-	optional   bool // the tag has omitempty
-	pointer    bool // may be absent, regardless of constraints on its value
 	exhaustive bool // OneOf lists every valid value
 }
 
@@ -169,11 +168,7 @@ func (w *interpreter) fieldsOfStruct(t types.Type, tag string, outer []types.Typ
 			continue
 		}
 		in := w.fieldForType(f.Type(), tag, outer)
-		in.Name, in.goName, in.tagged, in.optional = name, f.Name(), name != "", strings.Contains(options, "omit")
-		_, in.pointer = f.Type().(*types.Pointer)
-		if name == "" {
-			in.Name = f.Name()
-		}
+		in.Name, in.goName, in.tagged = cmp.Or(name, f.Name()), f.Name(), name != ""
 		if slices.Contains(strings.Split(options, ","), "string") && in.Kind != Text {
 			in.Kind, in.Format = Text, "numeric"
 		}

@@ -1,31 +1,8 @@
 package routes
 
 import (
-	"go/ast"
-	"go/types"
-	"slices"
 	"strings"
 )
-
-// emptyFields is the abstract value of a condition that is true if any of these request fields is empty.
-type emptyFields []*requestField
-
-// markRequired marks the fields of an emptyFields condition as required if the statements that it guards return
-// anything but a default value.
-func markRequired(condition abstractValue, statements []ast.Stmt) {
-	fields, _ := condition.(emptyFields)
-	rejects := slices.ContainsFunc(statements, func(s ast.Stmt) bool {
-		r, ok := s.(*ast.ReturnStmt)
-		if ok && len(r.Results) > 0 {
-			last := strings.ToLower(types.ExprString(r.Results[len(r.Results)-1]))
-			return containsAny(last, "err", "(")
-		}
-		return ok
-	})
-	for _, in := range fields {
-		in.Required = in.Required || rejects && !in.pointer
-	}
-}
 
 // addAllowedValues records the literals that the handler compares the request field with, as likely valid values of the
 // field.

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"go/types"
 	"reflect"
 	"strconv"
@@ -11,20 +12,7 @@ import (
 // json tags.
 func isFormStruct(t types.Type) bool {
 	s, ok := underlyingType(t).(*types.Struct)
-	more := 0
-	for i := 0; ok && i < s.NumFields(); i++ {
-		if strings.Contains(s.Field(i).Type().String(), "multipart.FileHeader") {
-			return true
-		}
-		tags := reflect.StructTag(s.Tag(i))
-		if name := tags.Get("form"); name != "" && name != "-" {
-			more++
-		}
-		if name := tags.Get("json"); name != "" && name != "-" {
-			more--
-		}
-	}
-	return more > 0
+	return ok && (strings.Contains(s.String(), "multipart.FileHeader") || strings.Count(s.String(), "form:") > strings.Count(s.String(), "json:"))
 }
 
 // applyValidationTags applies the validation rules in a field's tags.
@@ -40,17 +28,7 @@ func (in *requestField) applyValidationTags(tags reflect.StructTag) {
 			target.applyValidationRule(name, argument)
 		}
 	}
-	for _, pair := range [][2]string{{"minLength", "min"}, {"maxLength", "max"}, {"minimum", "min"}, {"maximum", "max"}, {"time_format", "datetime"}} {
-		if s, ok := tags.Lookup(pair[0]); ok {
-			in.applyValidationRule(pair[1], s)
-		}
-	}
-	if s := tags.Get("enum"); s != "" {
-		in.applyValidationRule("oneof", strings.ReplaceAll(s, ",", " "))
-	}
-	in.applyValidationRule(tags.Get("format"), "")
-	in.Required = in.Required || tags.Get("required") == "true"
-	in.optional = in.optional || tags.Get("required") == "false"
+	in.Format = cmp.Or(tags.Get("time_format"), in.Format)
 }
 
 func (in *requestField) applyValidationRule(name, argument string) {
@@ -90,14 +68,5 @@ func (in *requestField) applyValidationRule(name, argument string) {
 				in.OneOf = append(in.OneOf, strings.Fields(piece)...)
 			}
 		}
-	}
-}
-
-// markRequiredByDefault marks request fields as required unless their struct tags make them optional, which is the rule
-// of the huma framework.
-func markRequiredByDefault(inputs []*requestField) {
-	for _, in := range inputs {
-		in.Required = in.Required || !in.optional && in.goName != ""
-		markRequiredByDefault(in.members)
 	}
 }

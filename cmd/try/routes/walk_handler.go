@@ -31,11 +31,10 @@ type handlerAnalysis struct {
 	query   []*requestField
 	headers []string
 
-	entered  map[handlerCall]bool
-	handler  string
-	where    token.Pos
-	indirect bool // the handler was called through a variable
-	escaped  bool // the request was passed to unknown code
+	entered map[handlerCall]bool
+	handler string
+	where   token.Pos
+	escaped bool // the request was passed to unknown code
 }
 
 // isInHandler reports whether the interpreter is analyzing a request handler, rather than the program's startup code.
@@ -73,16 +72,6 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 		return
 	}
 	switch h := h.(type) {
-	case humaHandler:
-		if c, ok := h.handler.(*closure); ok && len(c.parameterTypes()) == 2 {
-			args := []abstractValue{nil, w.recordHumaInput(c.parameterTypes()[1])}
-			w.request.handler, w.request.where, w.request.responded = c.name, c.syntax.Pos(), true
-			w.invoke(c, args)
-		}
-	case prefixMiddleware:
-		if strings.HasPrefix(w.request.requestPath, h.prefix) {
-			w.walkHandler(&listValue{items: h.uses}, depth+1)
-		}
 	case *closure:
 		if w.request.checkAndMarkVisited(h) {
 			return
@@ -201,12 +190,7 @@ func (w *interpreter) recordAsHandlerIfDelegated(c *closure, args []abstractValu
 	if v.body == Raw {
 		v.body = None
 	}
-	if len(v.headers) > 0 { // middleware takes a token from the query only if the header lacks it
-		for _, in := range v.query {
-			in.Required = false
-		}
-	}
-	v.handler, v.where, v.indirect = c.name, c.syntax.Pos(), indirect
+	v.handler, v.where = c.name, c.syntax.Pos()
 	v.dispatched, v.escaped, v.static = false, false, false
 }
 

@@ -3,7 +3,6 @@ package routes
 import (
 	"context"
 	"go/ast"
-	"go/token"
 	"go/types"
 	"slices"
 	"strings"
@@ -23,7 +22,6 @@ type interpreter struct {
 	request     *handlerAnalysis // the request being served; empty during setup
 
 	fields       map[types.Object]abstractValue // the last known value of each struct field, in any object
-	settings     map[string]abstractValue       // the defaults of flags and configuration keys
 	provided     map[string]abstractValue       // results of constructors that a library calls, by type
 	stats        map[*ast.BlockStmt]*callStats
 	implementing map[*types.Interface]int // an index in named, or -1
@@ -43,7 +41,7 @@ const (
 func newInterpreter(ctx context.Context, p *program) *interpreter {
 	w := &interpreter{
 		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &callFrame{}, request: &handlerAnalysis{},
-		fields: map[types.Object]abstractValue{}, settings: map[string]abstractValue{}, provided: map[string]abstractValue{},
+		fields: map[types.Object]abstractValue{}, provided: map[string]abstractValue{},
 		stats: map[*ast.BlockStmt]*callStats{}, implementing: map[*types.Interface]int{},
 		defaultMux: &externalValue{pkg: "http", name: "NewServeMux", args: []abstractValue{}},
 	}
@@ -60,8 +58,7 @@ func (w *interpreter) countStepAndCheckLimit() bool {
 	return w.steps > w.limit
 }
 
-// walkStartupCode interprets the program's init and main functions, and then any function that registers routes but was
-// not reached from them.
+// walkStartupCode interprets the program's init and main functions, and then the callbacks that they set.
 func (w *interpreter) walkStartupCode() {
 	w.limit = setupSteps
 	for _, d := range w.functions {
@@ -70,17 +67,6 @@ func (w *interpreter) walkStartupCode() {
 		}
 	}
 	slices.SortStableFunc(w.deferred, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
-	w.walkPendingCallbacks()
-	for _, d := range w.unvisitedRouteSetupFuncs() {
-		if w.stats[d.Body] == nil {
-			w.limit = w.steps + setupSteps/20
-			w.deferred = append(w.deferred, w.closureForFunc(w.info.Defs[d.Name].(*types.Func), nil))
-			w.walkPendingCallbacks()
-		}
-	}
-}
-
-func (w *interpreter) walkPendingCallbacks() {
 	for ; len(w.deferred) > 0; w.deferred = w.deferred[1:] {
 		if c := w.deferred[0]; w.stats[c.body] == nil {
 			w.invokeAsCallback(c)
@@ -103,96 +89,11 @@ func (w *interpreter) invokeAsCallback(c *closure) {
 	}
 }
 
-// unvisitedRouteSetupFuncs returns the functions that register routes, directly or indirectly, and that the interpreter
-// has not visited. Callers come before their callees. A function that is never referenced is included only if no route
-// has been found yet, or if it is a method that calls a route-registering function, because a library may call that
-// method.
-func (w *interpreter) unvisitedRouteSetupFuncs() (order []*ast.FuncDecl) {
-	users := map[string][]*ast.FuncDecl{}
-	mentioned := map[string]bool{}
-	var registering []*ast.FuncDecl
-	for name, o := range w.info.Uses {
-		if _, ok := o.(*types.Func); ok {
-			mentioned[name.Name] = true
-		}
-	}
-	for _, d := range w.functions {
-		if w.stats[d.Body] != nil {
-			continue
-		}
-		ast.Inspect(d.Body, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case *ast.Ident:
-				if _, ok := w.info.Uses[n].(*types.Func); ok {
-					users[n.Name] = appendUnique(users[n.Name], d)
-				}
-			case *ast.CallExpr:
-				if s, ok := n.Fun.(*ast.SelectorExpr); ok && len(n.Args) >= 2 && isRouteRegistrationFuncName(s.Sel.Name) && w.mayBePath(n.Args[0]) {
-					registering = appendUnique(registering, d)
-				}
-			}
-			return true
-		})
-	}
-	seen := map[*ast.FuncDecl]bool{}
-	var climb func(d *ast.FuncDecl, depth int)
-	climb = func(d *ast.FuncDecl, depth int) {
-		if seen[d] || depth > 4 {
-			return
-		}
-		seen[d] = true
-		for _, user := range users[d.Name.Name] {
-			climb(user, depth+1)
-		}
-		if mentioned[d.Name.Name] || d.Recv != nil && len(users[d.Name.Name]) == 0 && depth > 0 || len(w.registrations) == 0 {
-			order = append(order, d)
-		}
-	}
-	for _, d := range registering {
-		climb(d, 0)
-	}
-	return order
-}
-
-func (w *interpreter) mayBePath(e ast.Expr) bool {
-	if b, ok := e.(*ast.BinaryExpr); ok {
-		return w.mayBePath(b.X) || w.mayBePath(b.Y)
-	}
-	if c := w.info.Types[e].Value; c != nil {
-		s, ok := stringOf(scalarFromConstant(c))
-		return ok && (s == "" || isPath(s))
-	}
-	return false
-}
-
-// findRoutesInStruct examines a newly created struct for route registrations. The struct may be an HTTP server with a
-// handler, a CLI command with a callback, or an entry of a route table.
-func (w *interpreter) findRoutesInStruct(o *structValue, where token.Pos) {
-	var row []abstractValue
-	var handlers []abstractValue
+// findRoutesInStruct examines a new struct of a library, such as an HTTP server or a CLI command with a callback.
+func (w *interpreter) findRoutesInStruct(o *structValue) {
 	for _, name := range o.names {
-		v := o.fields[name]
-		s, isText := stringOf(v)
-		c, isClosure := v.(*closure)
-		switch {
-		case name == "Handler" && strings.HasSuffix(nameOfType(o.typ), ".Server") && isTypeFromUnloadedPackage(o.typ):
-			w.registerRootHandler(v, where)
-		case isText && isHTTPMethod(s):
-			row = slices.Insert(row, 0, v)
-		case isText && isPath(s):
-			row = append(row, v)
-		case w.isHandler(v):
-			handlers = append(handlers, v)
-		case isClosure && (o.typ == nil || isTypeFromUnloadedPackage(o.typ)):
-			w.deferred = append(w.deferred, c)
-		case strings.HasPrefix(strings.ToLower(name), "method") && v != nil:
-			row = slices.Insert(row, 0, v)
-		}
-	}
-	if len(handlers) == 1 && len(o.names) <= 8 {
-		if r := w.parseRegistration("Handle", append(row, handlers...), where); r != nil {
-			r.fromTable = true
-			w.addRegistration(r)
+		if (o.typ == nil || isTypeFromUnloadedPackage(o.typ)) && (name != "Handler" || strings.HasSuffix(nameOfType(o.typ), ".Server")) {
+			w.assignExternalField(name, o.fields[name])
 		}
 	}
 }

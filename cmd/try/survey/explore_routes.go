@@ -84,64 +84,38 @@ func countReferences(r *routes.Route) int {
 // exploreWrite looks for a request that the route accepts, and for reads that return its value. It reports whether
 // any request succeeded.
 func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
-	var unseen web.Request
-	var made []string
-	as := s.newResponseName(r.Path)
-	for _, path := range s.writePaths(r) {
-		for _, d := range s.draftsForRoute(r, path) {
-			if d.base.As = as; ok && d.style >= existingValues {
-				continue
-			}
-			request, value, resp := s.sendDraft(d, 0)
-			if route := r.Method + " " + r.Path; s.status[route] == 0 {
-				s.status[route] = resp.Status
-			}
-			if resp.Status == http.StatusMethodNotAllowed || resp.Status == http.StatusUnauthorized {
-				return false
-			}
-			if !isSuccess(resp.Status) {
-				continue
-			}
-			ids := s.candidateIDPlaceholders(&request, resp)
-			if request.Writes() && len(s.pairs) < maxPairs && s.findReadForWrite(request, value, resp, s.candidateReads(r, &request, ids)) {
-				s.recordCreated(r, request, ids)
-				if ok && r.Method == http.MethodPost && !strings.Contains(request.String(), "$value") {
-					request = unseen // ordinary amounts fit the other requests better than unique numbers do
-				}
-				s.result.Script = append(s.result.Script, request)
-				return true
-			}
-			if !ok {
-				unseen, made, ok = request, ids, true
-			}
+	var chosen web.Request
+	var ids []string
+	as, paired := s.newResponseName(r.Path), false
+	for _, d := range s.draftsForRoute(r, s.fillPathParameters(r.Path, "")) {
+		if d.base.As = as; paired || ok && d.style >= existingValues {
+			continue
+		}
+		request, value, resp := s.sendDraft(d, 0)
+		s.status[r.Method+" "+r.Path] = cmp.Or(s.status[r.Method+" "+r.Path], resp.Status)
+		if resp.Status == http.StatusMethodNotAllowed || resp.Status == http.StatusUnauthorized {
+			return false
+		}
+		if !isSuccess(resp.Status) {
+			continue
+		}
+		created := s.candidateIDPlaceholders(&request, resp)
+		paired = request.Writes() && len(s.pairs) < maxPairs && s.findReadForWrite(request, value, resp, s.candidateReads(r, created))
+		if paired || !ok {
+			chosen, ids, ok = request, created, true
 		}
 	}
-	if ok && (r.Method == http.MethodPost || !s.acceptsAnyMethod(r.Path)) {
-		s.result.Script = append(s.result.Script, unseen)
+	if paired || ok && r.Method == http.MethodPost {
+		s.successfulWrites = append(s.successfulWrites, chosen)
+		s.recordResource(r, chosen, ids)
+	} else if !ok || s.acceptsAnyMethod(r.Path) {
+		return ok
 	}
-	if ok && r.Method == http.MethodPost {
-		s.recordCreated(r, unseen, made)
+	s.result.Script = append(s.result.Script, chosen)
+	if !paired && !slices.ContainsFunc(s.pairs, func(p *writeReadPair) bool { return p.write.Path == chosen.Path }) {
+		s.recordExcluded(&chosen, map[bool]string{true: "nothing that can be read shows it", false: "a run has room for no more writes"}[len(s.pairs) < maxPairs])
 	}
-	if ok && (r.Method == http.MethodPost || !s.acceptsAnyMethod(r.Path)) && !slices.ContainsFunc(s.pairs, func(p *writeReadPair) bool { return p.write.Path == unseen.Path }) {
-		s.recordExcluded(&unseen, map[bool]string{true: "nothing that can be read shows it", false: "a run has room for no more writes"}[len(s.pairs) < maxPairs])
-	}
-	return ok
-}
-
-// writePaths returns the paths to try for a route: one that refers to existing resources, and possibly one with the
-// value as its last parameter.
-func (s *surveyor) writePaths(r *routes.Route) []string {
-	paths := []string{s.fillPathParameters(r.Path, "")}
-	if strings.HasSuffix(r.Path, "}") && len(r.Fields) == 0 {
-		paths = append(paths, s.fillPathParameters(r.Path, "$value"))
-	}
-	return paths
-}
-
-// recordCreated records a successful write, and the resource that it creates.
-func (s *surveyor) recordCreated(r *routes.Route, request web.Request, ids []string) {
-	s.successfulWrites = append(s.successfulWrites, request)
-	s.recordResource(r, request, ids)
+	return true
 }
 
 func (s *surveyor) recordResource(r *routes.Route, request web.Request, ids []string) {
@@ -169,7 +143,7 @@ var (
 
 // candidateReads returns the requests that may return the value of a write, most likely first. Reads of a single item
 // come before lists.
-func (s *surveyor) candidateReads(w *routes.Route, write *web.Request, ids []string) web.Requests {
+func (s *surveyor) candidateReads(w *routes.Route, ids []string) web.Requests {
 	const maxRoutes = 8
 	var gets []*routes.Route
 	for i := range s.Routes {
@@ -183,7 +157,7 @@ func (s *surveyor) candidateReads(w *routes.Route, write *web.Request, ids []str
 	}
 	var ones, lists web.Requests
 	add := func(to *web.Requests, r *routes.Route, path string) {
-		read := web.Request{Method: http.MethodGet, Path: path, Header: identityHeaders(s.headersForRoute(r)) + nonAuthHeaders(s.header)}
+		read := web.Request{Method: http.MethodGet, Path: path, Header: mergeHeaders(identityHeaders(s.headersForRoute(r)), s.header)}
 		if !slices.Contains(*to, read) {
 			*to = append(*to, read)
 		}
@@ -204,22 +178,7 @@ func (s *surveyor) candidateReads(w *routes.Route, write *web.Request, ids []str
 			add(to, r, path+query)
 		}
 	}
-	if !strings.Contains(write.Path, "$value") {
-		path, _, _ := strings.Cut(write.Path, "?")
-		add(&lists, w, path) // the path may be readable even if no such route was found
-	}
 	return append(ones, lists...)
-}
-
-// nonAuthHeaders returns the lines of header that do not identify the client.
-func nonAuthHeaders(header string) string {
-	var b strings.Builder
-	for line := range strings.Lines(header) {
-		if identityHeaders(line) == "" {
-			b.WriteString(line)
-		}
-	}
-	return b.String()
 }
 
 // listQueries returns query strings that may make a list return all its items, followed by the empty query.

@@ -66,7 +66,7 @@ func (s *surveyor) supersedes(w, old writtenValue) bool {
 	switch {
 	case same && !w.write.Adds && !old.write.Adds:
 		if visible {
-			s.excludePair(laterPair(s.pairs, w.writeReadPair, old.writeReadPair), "it replaces only a part of what another request writes")
+			s.excludePair(s.pairs[max(slices.Index(s.pairs, w.writeReadPair), slices.Index(s.pairs, old.writeReadPair))], "it replaces only a part of what another request writes")
 		}
 		return true
 	case !visible, same && !w.write.Adds:
@@ -75,14 +75,6 @@ func (s *surveyor) supersedes(w, old writtenValue) bool {
 		s.excludePair(old.writeReadPair, "it changes what "+w.write.Method+" "+w.write.Path+" writes")
 	}
 	return !visible
-}
-
-// laterPair returns the pair that was found later.
-func laterPair(all []*writeReadPair, a, b *writeReadPair) *writeReadPair {
-	if slices.Index(all, a) > slices.Index(all, b) {
-		return a
-	}
-	return b
 }
 
 // markPrivateWrites logs in as a second user, and marks the writes whose values that user cannot read as private.

@@ -89,8 +89,6 @@ func privilegeRank(role string) int { return strings.Count(strings.ToLower(role)
 func candidateNumbers(f routes.Field, style bodyStyle) []string {
 	name, usual := normalizeName(f.Name), 10
 	switch {
-	case style == numericValueFields && f.Max == 0:
-		return []string{"$number", "10"}
 	case style == smallestAmounts:
 		usual = 1
 	case strings.Contains(name, "year"):

@@ -101,20 +101,6 @@ func (s *surveyor) findSignUpAndLogin() web.Requests {
 			break
 		}
 	}
-	return s.findDefaultAdminLogin(logins)
-}
-
-// findDefaultAdminLogin tries the admin account that many services create at their first start.
-func (s *surveyor) findDefaultAdminLogin(logins []*routes.Route) web.Requests {
-	for _, in := range logins {
-		for _, secret := range append([]string{"admin"}, s.Keys...) {
-			login := s.draftsForRoute(in, in.Path)[0].toRequest()
-			login.Body = strings.NewReplacer("$value", "admin", testPassword, secret).Replace(login.Body)
-			if resp := s.sendWithValue(login, s.newValue()); isSuccess(resp.Status) {
-				return web.Requests{login}
-			}
-		}
-	}
 	return nil
 }
 

@@ -17,12 +17,11 @@ import (
 type bodyStyle int
 
 const (
-	allFields          bodyStyle = iota // every field that a client may send
-	minimalFields                       // the required fields, and one that holds the unique value
-	fixedKeyFields                      // every field, with a fixed key that a read can use in its path
-	numericValueFields                  // every field, with the unique value in the numeric ones
-	existingValues                      // every field, with the values of existing rows, such as a coupon code
-	smallestAmounts                     // like existingValues, with numbers that fit any stock or balance
+	allFields       bodyStyle = iota // every field that a client may send
+	minimalFields                    // the required fields, and one that holds the unique value
+	fixedKeyFields                   // every field, with a fixed key that a read can use in its path
+	existingValues                   // every field, with the values of existing rows, such as a coupon code
+	smallestAmounts                  // like existingValues, with numbers that fit any stock or balance
 )
 
 // requestDraft is a generated request whose field values can still be changed if the service rejects it.
@@ -51,19 +50,24 @@ func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestD
 			all = append(all, d)
 		}
 	}
-	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields, numericValueFields} {
+	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields} {
 		d := &requestDraft{base: base, style: style, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
 		for _, query := range s.draftFields(r.Query, style, false) {
 			if query.query = true; len(r.Fields) == 0 || style == fixedKeyFields {
 				d.fields = append(d.fields, query)
 			}
 		}
+		if i := slices.IndexFunc(d.fields, func(f draftField) bool { return normalizeName(f.name) == "id" }); i >= 0 && base.Method != http.MethodPost && !strings.Contains(r.Path, "{") {
+			id := cmp.Or(s.idPlaceholderFor(resourceName(r.Path)+"_id"), defaultParameterValue) // only the body names the resource
+			if strings.Contains(fmt.Sprint(d.fields[i].choices), `"`) {
+				id = strconv.Quote(id)
+			}
+			d.fields[i].choices = slices.Insert(d.fields[i].choices, 0, id)
+		}
 		if r.Body == routes.Raw || r.Body == routes.Unknown {
 			d.base.Body = "$value"
 		}
-		if request := d.toRequest(); style != numericValueFields || !strings.Contains(request.Body+request.Path, "$value") {
-			add(d)
-		}
+		add(d)
 	}
 	if len(r.Fields) == 0 && r.Body != routes.None {
 		for _, encoding := range []routes.Encoding{routes.JSON, routes.Form} {

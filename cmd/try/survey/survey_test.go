@@ -159,3 +159,21 @@ func TestGivenIsKept(t *testing.T) {
 		t.Errorf("the script is %v, want %v; error %v", r.Script, given, err)
 	}
 }
+
+func TestIDInBodyOfUpdate(t *testing.T) {
+	r, err := Run(&notesService{}, Options{Routes: []routes.Route{
+		{Method: "POST", Path: "/notes", Body: routes.JSON, Fields: []routes.Field{{Name: "text"}}},
+		{Method: "PUT", Path: "/notes", Body: routes.JSON, Fields: []routes.Field{{Name: "id", Kind: routes.Integer}}},
+	}})
+	if want := `[PUT /notes {"id":$note_id}]`; err != nil || fmt.Sprint(r.Rejected) != want {
+		t.Errorf("got %v, want %s; error %v", r.Rejected, want, err)
+	}
+}
+
+func TestNoGuessedReadOfAnotherRoute(t *testing.T) {
+	given := web.Requests{{Method: "POST", Path: "/notes", Body: `{"text":"a"}`}}
+	r, err := Run(&notesService{}, Options{Given: given, Routes: []routes.Route{{Method: "POST", Path: "/notes"}, {Method: "GET", Path: "/{id}"}}})
+	if err != nil || len(r.Requests) != 1 {
+		t.Errorf("got %v, want only the write; error %v", r.Requests, err)
+	}
+}

@@ -70,16 +70,13 @@ func (s *surveyor) writeNewValue(p *writeReadPair) (writtenValue, bool) {
 // findReadForWrite looks for the first of readers that returns the value just written, and records it with write as a
 // pair. It reports whether it found one.
 func (s *surveyor) findReadForWrite(write web.Request, value int, resp program.Message, readers web.Requests) bool {
-	const maxRetried = 6 // readers
 	if resp.Status == http.StatusAccepted || s.Queued {
 		write.Late = Late
 	}
 	acknowledged := s.world.Now()
 	for round := range 2 {
 		if round > 0 {
-			if write.Late = Late; len(s.Given) == 0 {
-				readers = readers[:min(len(readers), maxRetried+countItemReads(readers))]
-			}
+			write.Late = Late
 			s.wait(5 * netsim.Second)
 		}
 		for i, read := range readers {
@@ -100,14 +97,6 @@ func (s *surveyor) findReadForWrite(write web.Request, value int, resp program.M
 		}
 	}
 	return false
-}
-
-// countItemReads counts the reads that refer to a single item.
-func countItemReads(reads web.Requests) (count int) {
-	for _, r := range reads {
-		count += min(1, strings.Count(r.Path, "$"))
-	}
-	return count
 }
 
 // echoesPathValue reports whether the read of w merely echoes a value in its own path. It tests this with a value that
