@@ -166,7 +166,7 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 	t.dryRun(ctx)
 	for _, r := range t.report.Requests {
 		meaning := strings.Replace(r.Meaning, survey.LeftOut, "not read back: ", 1) // it is still part of the script
-		t.printLine("", "%s   %s", truncateRequest(r.Request), strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
+		t.printLine("", "%.90s   %s", oneLine(t.secrets.Mask(r.Request)), strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
 	}
 	t.refusal = found.Refusal
 	canRace := t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.rejected))) > 0
@@ -174,15 +174,6 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 		return t.noWorkloadError(found.Refusal)
 	}
 	return nil
-}
-
-// truncateRequest shortens the text of a request to one line, so that its description fits next to it in the report.
-func truncateRequest(request string) string {
-	const longest = 90
-	if request = oneLine(request); len(request) > longest {
-		return strings.ToValidUTF8(request[:longest], "") + "…"
-	}
-	return request
 }
 
 // noWorkloadError returns the error that explains why a program cannot be tested: no request was found that writes a

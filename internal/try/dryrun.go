@@ -64,31 +64,14 @@ func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.
 			r.Lists, changed = "", true
 		case f.Name == web.WrongAnswer && about(*r) && r.Writes() && r.Late == 0:
 			r.Late, changed = survey.Late, true
-			t.updateRequestDescription(r, func(old string) string { return old + ", later" })
 		}
 	}
 	if changed || fromUser {
 		return changed
 	}
-	for i := range t.workload {
-		if about(t.workload[i]) {
-			t.updateRequestDescription(&t.workload[i], func(string) string {
-				return survey.LeftOut + "one client without faults does not find there what it wrote"
-			})
-		}
-	}
 	t.missedWrites = append(t.missedWrites, f.Headline())
 	t.workload = slices.DeleteFunc(t.workload, about)
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
-}
-
-// updateRequestDescription replaces the description of r in the report with the result of edit.
-func (t *serviceCommand) updateRequestDescription(r *web.Request, edit func(old string) string) {
-	for i := range t.report.Requests {
-		if about := &t.report.Requests[i]; about.Request == r.String() {
-			about.Meaning = edit(about.Meaning)
-		}
-	}
 }
 
 // warnIfNondeterministic repeats a simulation run, whose result is passed as first, with the same seed, and warns if

@@ -105,6 +105,9 @@ func (t *serviceCommand) writeDraft() error {
 		return err
 	}
 	t.printLine("wrote", "%s, with %s; the %d that the service rejected are comments", t.scenarioPath(), words.Counted(len(t.script), "request"), len(t.rejected))
+	for _, w := range t.report.Warnings {
+		t.printLine("warning", "%s", oneLine(w))
+	}
 	for _, v := range secrets.used {
 		t.printLine("", "set HURL_%s to the secret from %s", v.Variable, v.Origin)
 	}

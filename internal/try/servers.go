@@ -218,12 +218,7 @@ func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []ne
 	}
 	err := s.real.Load(ctx, texts...)
 	if failed := (*outside.ScriptError)(nil); errors.As(err, &failed) && failed.Index >= 0 {
-		t.schemaError = fmt.Sprintf("%s fails in %s: %v", scripts[failed.Index].Path, s.real.Version, failed.Err)
-		if strings.Contains(t.schemaError, "extension") {
-			t.schemaError += "; install it, or use --real to select a server that has it"
-		} else {
-			t.schemaError += "; use --schema PATH to select the right files"
-		}
+		t.schemaError = fmt.Sprintf("%s fails in %s: %v; --schema PATH selects other files, and --real another server", scripts[failed.Index].Path, s.real.Version, failed.Err)
 		return nil
 	}
 	return err

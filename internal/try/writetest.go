@@ -39,9 +39,13 @@ func (t *serviceCommand) writeTest() error {
 	workingDir, _ := filepath.Rel(dir, here)
 	secrets := &generatedTestSecrets{set: t.secrets}
 	args := secrets.goExpressions(t.commandLine(strings.Join(t.faultNames, ","), t.seed))
-	var imports, prologue string
-	if len(secrets.used) > 0 {
-		imports, prologue = "\n"+`"github.com/sequitur-kv/sequitur/netsim/program/programtest"`, secrets.statementThatReadsSecrets()
+	var imports, names, prologue string
+	for _, v := range secrets.used {
+		names += fmt.Sprintf(", %q", v.Variable)
+		t.printLine("test", "reads the environment variable %s, a secret from %s", v.Variable, v.Origin)
+	}
+	if names != "" {
+		imports, prologue = "\n"+`"github.com/sequitur-kv/sequitur/netsim/program/programtest"`, "secrets := programtest.ReadSecrets(t"+names+")\n"
 	}
 	text, err := format.Source(fmt.Appendf(nil, testTemplate, packageNameInDir(dir), imports, prologue, commandPackage, args, filepath.ToSlash(workingDir)))
 	if err == nil {
@@ -51,9 +55,6 @@ func (t *serviceCommand) writeTest() error {
 		return fmt.Errorf("--write-test: %w", err)
 	}
 	t.printLine("wrote", "%s; in its directory, run: go get -tool %s && go test", t.testFile, commandPackage)
-	for _, v := range secrets.used {
-		t.printLine("", "set %s to the secret from %s", v.Variable, v.Origin)
-	}
 	return nil
 }
 

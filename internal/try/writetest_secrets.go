@@ -61,13 +61,3 @@ func (s *generatedTestSecrets) goExpressions(args []string) string {
 	}
 	return strings.Join(list, ", ")
 }
-
-// statementThatReadsSecrets returns the Go statement with which the generated test reads its secrets from the
-// environment.
-func (s *generatedTestSecrets) statementThatReadsSecrets() string {
-	text := "secrets := programtest.ReadSecrets(t,\n"
-	for _, v := range s.used {
-		text += fmt.Sprintf("%q, // from %s\n", v.Variable, strings.Trim(strconv.Quote(v.Origin), `"`))
-	}
-	return text + ")\n"
-}

@@ -46,18 +46,10 @@ func (f *requirementsFinder) loadedDotenvPaths() []string {
 func (f *requirementsFinder) settingsFromFiles() ([]Setting, error) {
 	loaded := f.loadedDotenvPaths()
 	paths := append(slices.Clone(loaded), ".env", path.Join(f.src.main, ".env"), path.Join(f.src.root, ".env"))
-	for _, pattern := range []*regexp.Regexp{dotenvOther, dotenvExample} {
-		for _, p := range f.tree.filterByBaseName(pattern.MatchString) {
-			dir := path.Dir(p)
-			if dir == "." || dir == f.src.main || strings.Trim(dir, "./") == "" || distanceFromWorkingDir(p) == 1 && splitSettingName(dir).hasAnyOf("CONFIG CONFIGS CONF ENV DEPLOY DEPLOYMENTS DOCKER") {
-				paths = append(paths, p)
-				break
-			}
-		}
-	}
+	paths = slices.Concat(paths, f.tree.filterByBaseName(dotenvOther.MatchString), f.tree.filterByBaseName(dotenvExample.MatchString))
 	var all []Setting
 	for i, p := range paths {
-		if !isFile(p) || slices.Contains(paths[:i], p) {
+		if !isFile(p) || slices.Contains(paths[:i], p) || strings.HasPrefix(p, "cmd/") && path.Dir(p) != f.src.main {
 			continue
 		}
 		text, err := readText(p)

@@ -131,7 +131,7 @@ func (f *requirementsFinder) generateValue(v envVar) (value string, needed bool)
 }
 
 var (
-	placeholderValue = regexp.MustCompile(`(?i)<[\w -]+>|^\[[a-z][\w -]*\]$|\[your|\{\{.*\}\}|^\{\w+\}$|(^|[^a-z])your[-_ ]|^your[a-z]|change[-_ ]?(me|this|it)|replace[-_ ]?(me|this|with)|[-_]here$|^(x{3,}|\*{3,}|\.{3}|\?+|todo|tbd|placeholder)$`)
+	placeholderValue = regexp.MustCompile(`(?i)<[\w -]+>|:port$|^\[[a-z][\w -]*\]$|\[your|\{\{.*\}\}|^\{\w+\}$|(^|[^a-z])your[-_ ]|^your[a-z]|change[-_ ]?(me|this|it)|replace[-_ ]?(me|this|with)|[-_]here$|^(x{3,}|\*{3,}|\.{3}|\?+|todo|tbd|placeholder)$`)
 	invalidPortInDSN = regexp.MustCompile(`(@|@tcp\(|://)[\w.-]+:[A-Za-z_]+([/)]|$)|\bport=([A-Za-z_]|\s|$)|@:|://:?/|@tcp\(:?\)`)
 )
 

@@ -141,6 +141,7 @@ REDIS_URL='rediss://cache:7001'
 MOTTO="it's $$5
 a piece"
 PORT=0
+REDIS_ADDR=addr:port
 LEVEL=info
 `
 	code := program(pq+redis+"github.com/joho/godotenv", `func main() { godotenv.Load() }`)
@@ -149,7 +150,7 @@ LEVEL=info
 			n := find(t, files{"main.go": code, ".ENV.Example": text}, "LEVEL=warn", "LEVEL=debug")
 			want := map[string]string{
 				"DB_USER": "shop", "DB_PORT": "5432", "DB_PASSWORD": "app", "DATABASE_URL": "postgres://shop@db:6543/shop?sslmode=disable",
-				"REDIS_URL": "redis://cache:7001", "MOTTO": "it's $$5\na piece", "PORT": "8080", "LEVEL": "debug", "PGSSLMODE": "disable",
+				"REDIS_URL": "redis://cache:7001", "MOTTO": "it's $$5\na piece", "PORT": "8080", "LEVEL": "debug", "REDIS_ADDR": "localhost:6379", "PGSSLMODE": "disable",
 			}
 			equal(t, "Env", byName(n.Env), want)
 			written := byName(parseDotenv(n.Files[".env"], ""))

@@ -24,8 +24,6 @@ type programSource struct {
 	structs        map[string]*ast.StructType
 }
 
-// loadSource parses the program. A file with a syntax error is used as far as it parses; the compiler will report the
-// error.
 func loadSource(ctx context.Context, pkg, tags string) (*programSource, error) {
 	all, err := source.Load(ctx, token.NewFileSet(), pkg, tags)
 	if err != nil {
@@ -64,8 +62,6 @@ func (s *programSource) buildIndex() {
 			}
 		}
 	})
-	slices.Sort(s.imports)
-	s.imports = slices.Compact(s.imports)
 }
 
 // inspect calls visit for every node of the program's syntax trees. stack holds the enclosing nodes, starting with the

@@ -53,13 +53,7 @@ func distanceFromWorkingDir(name string) int {
 
 // filterByBaseName returns the paths whose base name, in lower case, satisfies match.
 func (t *fileList) filterByBaseName(match func(base string) bool) []string {
-	var found []string
-	for _, p := range t.paths {
-		if match(strings.ToLower(path.Base(p))) {
-			found = append(found, p)
-		}
-	}
-	return found
+	return slices.DeleteFunc(slices.Clone(t.paths), func(p string) bool { return !match(strings.ToLower(path.Base(p))) })
 }
 
 func pathExists(name string) bool {

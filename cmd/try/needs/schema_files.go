@@ -63,10 +63,10 @@ func findSQLFiles(dir string) ([]string, error) {
 }
 
 // sortByMigrationVersion sorts file names by the numbers in them, so that 2 comes before 10, and V1__a before V1_1__b.
-// Flyway's repeatable migrations come last.
+// Flyway's repeatable migrations come last, and 1_a_data follows 1_a_up.
 func sortByMigrationVersion(names []string) {
 	key := func(name string) string {
-		name = strings.NewReplacer("/R__", "/~", "__", " ").Replace(name)
+		name = strings.NewReplacer("/R__", "/~", "__", " ", "_data.sql", "~", "_seed.sql", "~").Replace(name)
 		return digits.ReplaceAllStringFunc(name, func(n string) string { return strings.Repeat("0", max(20-len(n), 0)) + n })
 	}
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(key(a), key(b)) })

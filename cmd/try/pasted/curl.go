@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -11,29 +12,23 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/spf13/pflag"
+
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-var (
-	// longOptionNames maps curl's single-letter options to their long names.
-	longOptionNames = map[byte]string{
-		'X': "request", 'd': "data", 'H': "header", 'u': "user", 'b': "cookie", 'A': "user-agent", 'e': "referer", 'F': "form",
-		'T': "upload-file", 'r': "range", 'G': "get", 'I': "head", 'o': "output", 'w': "write-out", 'm': "max-time",
-		'c': "cookie-jar", 'D': "dump-header", 'E': "cert",
-	}
-	// requestOptions lists the curl options that take a value and affect the request.
-	requestOptions = strings.Fields(`request url url-query header user oauth2-bearer cookie user-agent referer range
-		data data-ascii data-binary data-raw data-urlencode json form form-string upload-file`)
-	// ignoredValueOptions lists the curl options that take a value and do not affect the request.
-	ignoredValueOptions = strings.Fields(`output write-out max-time connect-timeout retry retry-delay retry-max-time max-redirs limit-rate
-		cacert capath cert key cookie-jar dump-header resolve noproxy trace trace-ascii`)
-	// ignoredFlags lists the curl options that take no value and do not affect the request.
-	ignoredFlags = strings.Fields(`silent show-error include show-headers insecure verbose location location-trusted fail fail-with-body
-		compressed globoff no-buffer no-progress-meter progress-bar http1.0 http1.1 http2 http2-prior-knowledge http3 ipv4 ipv6
-		path-as-is basic remote-name remote-header-name retry-connrefused retry-all-errors ssl-no-revoke tlsv1.2 tlsv1.3`)
+// The supported curl options. Each is a long name, followed by a slash and a letter if it has a short one.
+const (
+	// valueOptions take a value. Those from "output" on do not affect the request.
+	valueOptions = `request/X url url-query header/H user/u oauth2-bearer cookie/b user-agent/A referer/e range/r
+		data/d data-ascii data-binary data-raw data-urlencode json form/F form-string upload-file/T
+		output/o write-out/w max-time/m connect-timeout retry retry-delay retry-max-time max-redirs limit-rate
+		cacert capath cert/E key cookie-jar/c dump-header/D resolve noproxy trace trace-ascii`
+	// booleanOptions take no value. Only the first two affect the request.
+	booleanOptions = `get/G head/I silent/s show-error/S include/i show-headers insecure/k verbose/v location/L location-trusted fail/f fail-with-body
+		compressed globoff/g no-buffer/N no-progress-meter progress-bar/# http1.0/0 http1.1 http2 http2-prior-knowledge http3 ipv4/4 ipv6/6
+		path-as-is basic remote-name/O remote-header-name/J retry-connrefused retry-all-errors ssl-no-revoke tlsv1.2 tlsv1.3 disable/q`
 )
-
-const ignoredShortFlags = "sSikvLfgNOJq#046"
 
 // A fileReader returns the contents of a file that a curl command refers to, as in -d @FILE.
 type fileReader func(name string) (string, error)
@@ -74,67 +69,41 @@ func parseCurl(text string, read fileReader) (r web.Request, rest string, err er
 		return r, "", err
 	}
 	c := curlParser{read: read}
-	for words = words[1:]; len(words) > 0; {
-		if words, err = c.parseOption(words); err != nil {
-			return r, "", err
-		}
+	if err := c.parseOptions(words[1:]); err != nil {
+		return r, "", err
 	}
 	r, err = c.buildRequest()
 	return r, rest, err
 }
 
-// parseOption parses the first curl argument in words, with its value if it takes one, and returns the remaining
-// arguments.
-func (c *curlParser) parseOption(words []string) (others []string, err error) {
-	word, others := words[0], words[1:]
-	var name, value string
-	var given bool
-	switch letters := strings.TrimLeft(strings.TrimPrefix(word, "-"), ignoredShortFlags); {
-	case strings.IndexAny(word, "‘’“”–—") == 0:
-		return nil, typographicQuoteError(word)
-	case !strings.HasPrefix(word, "-"):
-		return others, c.setOption("url", word)
-	case letters == "" || word == "--":
-		return others, nil
-	case strings.HasPrefix(word, "--"):
-		name, value, given = strings.Cut(word[2:], "=")
-	default:
-		name, value, given = longOptionNames[letters[0]], letters[1:], len(letters) > 1
-		if name == "get" || name == "head" {
-			others = append([]string{"-" + value}, others...)
-		}
+func (c *curlParser) parseOptions(words []string) error {
+	flags := pflag.NewFlagSet("curl", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	for option := range strings.FieldsSeq(valueOptions) {
+		name, letter, _ := strings.Cut(option, "/")
+		flags.StringP(name, letter, "", "")
 	}
-	switch {
-	case name == "get":
-		c.inQuery = true
-	case name == "head":
-		c.method = http.MethodHead
-	case slices.Contains(ignoredFlags, name):
-	case !slices.Contains(requestOptions, name) && !slices.Contains(ignoredValueOptions, name):
-		return nil, fmt.Errorf("unsupported curl option %s; remove it", firstLine(word))
-	case !given && len(others) == 0:
-		return nil, fmt.Errorf("%s needs a value", word)
-	default:
-		if !given {
-			value, others = others[0], others[1:]
-		}
-		if err := c.setOption(name, value); err != nil {
-			return nil, fmt.Errorf("--%s: %w", name, err)
-		}
+	for option := range strings.FieldsSeq(booleanOptions) {
+		name, letter, _ := strings.Cut(option, "/")
+		flags.BoolP(name, letter, false, "")
 	}
-	return others, nil
+	err := flags.ParseAll(words, func(f *pflag.Flag, value string) error { return c.setOption(f.Name, value) })
+	for _, url := range flags.Args() {
+		err = cmp.Or(err, c.setOption("url", url))
+	}
+	return err
 }
 
-func typographicQuoteError(word string) error {
-	return fmt.Errorf("%s begins with a typographic quote or dash; replace it with ', \" or -", firstLine(word))
-}
-
-// setOption applies a curl option that takes a value to the request being built.
+// setOption applies a curl option to the request being built.
 func (c *curlParser) setOption(name, value string) (err error) {
-	if strings.HasPrefix(value, "‘") || strings.HasPrefix(value, "“") && name == "header" {
-		return typographicQuoteError(value)
+	if strings.HasPrefix(value, "‘") || strings.IndexAny(value, "’“”–—") == 0 && (name == "header" || name == "url") {
+		return fmt.Errorf("%s begins with a typographic quote or dash; replace it with ', \" or -", firstLine(value))
 	}
 	switch name {
+	case "get":
+		c.inQuery = true
+	case "head":
+		c.method = http.MethodHead
 	case "request":
 		if c.method = strings.ToUpper(value); !httpMethod.MatchString(c.method) {
 			return fmt.Errorf("%q is not an HTTP method", value)

@@ -49,21 +49,12 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) jsonObject {
 	return whole
 }
 
-// directSchemaRefs returns the $ref targets of a schema itself and of its direct allOf, anyOf and oneOf subschemas.
-func directSchemaRefs(raw any) (all []string) {
+// isRecursive reports whether a schema, or one of its direct subschemas, refers to a schema that encloses it.
+func (s *schemaSampler) isRecursive(raw any) bool {
 	schema := asObject(raw)
-	for _, part := range slices.Concat([]any{raw}, asList(schema["allOf"]), asList(schema["anyOf"]), asList(schema["oneOf"])) {
-		if reference := asStringOrJSON(asObject(part)["$ref"]); reference != "" {
-			all = append(all, reference)
-		}
-	}
-	return all
-}
-
-// isRecursive reports whether a schema refers to one of the schemas that enclose it.
-func (s *schemaSampler) isRecursive(schema any) bool {
-	all := directSchemaRefs(schema)
-	return len(all) == 1 && slices.Contains(s.within, all[0])
+	return slices.ContainsFunc(slices.Concat([]any{raw}, asList(schema["allOf"]), asList(schema["anyOf"])), func(part any) bool {
+		return slices.Contains(s.within, asStringOrJSON(asObject(part)["$ref"]))
+	})
 }
 
 // explicitValueInSchema returns the constant, example, default or enum value that a schema specifies, or nil.
@@ -87,8 +78,8 @@ func (s *schemaSampler) sampleValue(raw any, name string, depth int) any {
 	if value := explicitValueInSchema(schema); value != nil || schema == nil {
 		return value
 	}
-	if all := directSchemaRefs(raw); len(all) == 1 {
-		s.within = append(s.within, all[0])
+	if reference := asStringOrJSON(asObject(raw)["$ref"]); reference != "" {
+		s.within = append(s.within, reference)
 		defer func() { s.within = s.within[:len(s.within)-1] }()
 	}
 	switch types := asStrings(schema["type"]); {

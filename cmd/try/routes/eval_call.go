@@ -44,11 +44,7 @@ func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
 	switch f := callee.(type) {
 	case *closure:
 		if w.isInHandler() {
-			indirect := w.isIndirectCall(e.Fun)
-			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isScalar) && w.request.checkAndMarkVisited(f) {
-				return nil
-			}
-			w.recordAsHandlerIfDelegated(f, args, indirect)
+			w.recordAsHandlerIfDelegated(f, args, w.isIndirectCall(e.Fun))
 			return w.invoke(f, args)
 		}
 		if v := w.invoke(f, args); v != nil || !slices.ContainsFunc(args, w.isHandler) {

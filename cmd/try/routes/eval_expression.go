@@ -86,12 +86,7 @@ func (w *interpreter) evalIdentifier(e *ast.Ident) abstractValue {
 			w.bindTypeArguments(c, c.sig.TypeParams(), w.info.Instances[e].TypeArgs)
 			return c
 		}
-	case *types.Const:
-		if v := scalarFromConstant(o.Val()); v != nil {
-			return v
-		}
-		return w.variableCell(o).value
-	case *types.Var:
+	case *types.Const, *types.Var:
 		return w.variableCell(o).value
 	}
 	return nil

@@ -152,7 +152,7 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	if group := w.evalGroupCall(f.name, router, args); group != nil {
 		return group, true
 	}
-	if isOneOf(f.name, "Handler", "HandlerFunc", "To") && len(args) == 1 && router.partial {
+	if isOneOf(f.name, "Handler", "HandlerFunc") && len(args) == 1 && router.partial {
 		args = []abstractValue{scalarValue{is: ""}, args[0]}
 	}
 	if _, ok := stringOf(valueAt(args, 0)); !ok && len(args) > 1 && isHTTPMethod(strings.ToUpper(f.name)) && known && w.isHandler(args[1]) {
@@ -183,7 +183,7 @@ func (w *interpreter) hasParameterOfType(v abstractValue, typeName string) bool 
 // cache with similar arguments.
 func (w *interpreter) isLikelyRegistration(name string, r *routeRegistration, router *externalValue) bool {
 	if slices.ContainsFunc(r.handlers, w.isHandler) {
-		return isRouteRegistrationFuncName(name) || name == "To" || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
+		return isRouteRegistrationFuncName(name) || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
 	}
 	if !isRouteRegistrationFuncName(name) {
 		return false
@@ -211,13 +211,8 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 		g.name, g.prefix, g.partial, g.methods = router.name, "", true, httpMethodsIn(&listValue{items: args})
 	case isOneOf(name, "Name", "Queries") && router.last != nil:
 		return router
-	case name == "Path" && router.name == "restful.WebService":
-		router.prefix = prefix
-		return router
 	case isOneOf(name, "Path", "PathPrefix") && len(args) == 1:
 		g.partial = true
-	case isHTTPMethod(name) && len(args) == 1 && hasPrefix:
-		g.partial, g.methods = true, []string{name}
 	case isOneOf(name, "Group", "Route", "With", "Party", "NewGroup", "PartyFunc", "Subrouter"):
 		for _, a := range args {
 			if c, ok := a.(*closure); ok && name != "With" && !w.isHandler(c) && c.syntax.Results.NumFields() == 0 {
@@ -226,7 +221,7 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 				g.middleware = append(g.middleware, a)
 			}
 		}
-	case router.partial && !isOneOf(name, "Handler", "HandlerFunc", "To") && !isRouteRegistrationFuncName(name):
+	case router.partial && !isOneOf(name, "Handler", "HandlerFunc") && !isRouteRegistrationFuncName(name):
 		return router
 	default:
 		return nil

@@ -2,7 +2,6 @@ package routes
 
 import (
 	"cmp"
-	"go/constant"
 	"go/types"
 	"reflect"
 	"slices"
@@ -133,9 +132,7 @@ func (w *interpreter) setEnumValues(in *requestField, t types.Type) {
 		return
 	}
 	for _, c := range w.enums[t] {
-		if s := c.Val().ExactString(); c.Val().Kind() == constant.Int {
-			in.OneOf = appendUnique(in.OneOf, s)
-		} else if s, _ := stringOf(scalarFromConstant(c.Val())); s != "" {
+		if s := formatValue(scalarFromConstant(c.Val())); s != "" && s != unknownText {
 			in.OneOf = appendUnique(in.OneOf, s)
 		}
 	}

@@ -35,10 +35,10 @@ func (p requestPart) matches(v abstractValue) bool {
 
 func requestPartForType(t types.Type) abstractValue {
 	switch nameOfType(t) {
-	case "http.Request", "gin.Context", "echo.Context", "fiber.Ctx", "fasthttp.RequestCtx", "iris.Context", "restful.Request",
-		"app.RequestContext", "buffalo.Context", "huma.Context", "bunrouter.Request", "rest.Request":
+	case "http.Request", "gin.Context", "echo.Context", "fiber.Ctx", "fasthttp.RequestCtx", "iris.Context",
+		"app.RequestContext", "buffalo.Context", "bunrouter.Request", "rest.Request":
 		return partRequest
-	case "http.ResponseWriter", "restful.Response", "rest.ResponseWriter":
+	case "http.ResponseWriter", "rest.ResponseWriter":
 		return partResponse
 	}
 	return nil
@@ -121,12 +121,12 @@ func (w *interpreter) evalMethodCallOnRequest(name, key string, hasKey bool, arg
 		v.recordHeaderRead("Authorization")
 	case isOneOf(name, "ParseMultipartForm", "MultipartReader") && v.body != JSON:
 		v.body = Multipart
-	case containsAny(name, "Bind", "Parser", "ReadJSON", "ReadEntity", "DecodeJson"), isOneOf(name, "Read", "Decode", "ReadBody", "ReadForm", "ReadQuery"):
+	case containsAny(name, "Bind", "Parser", "ReadJSON", "DecodeJson"), isOneOf(name, "Read", "Decode", "ReadBody", "ReadForm", "ReadQuery"):
 		w.evalBindMethodCall(name, args)
 	case containsAny(name, "JSON", "String", "Send", "Redirect", "HTML", "Render", "NoContent", "Data", "Write"):
 		v.responded = true
 	case !hasKey:
-	case name == "GetHeader", name == "HeaderParameter", name == "Get" && looksLikeHeaderName(key):
+	case name == "GetHeader", name == "Get" && looksLikeHeaderName(key):
 		v.recordHeaderRead(key)
 	case name == "FormFile":
 		v.recordFileRead(key)

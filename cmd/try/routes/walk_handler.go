@@ -1,7 +1,6 @@
 package routes
 
 import (
-	"go/ast"
 	"go/token"
 	"go/types"
 	"slices"
@@ -31,7 +30,6 @@ type handlerAnalysis struct {
 	query   []*requestField
 	headers []string
 
-	entered map[handlerCall]bool
 	handler string
 	where   token.Pos
 	escaped bool // the request was passed to unknown code
@@ -73,9 +71,6 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 	}
 	switch h := h.(type) {
 	case *closure:
-		if w.request.checkAndMarkVisited(h) {
-			return
-		}
 		var args []abstractValue
 		for _, t := range h.parameterTypes() {
 			args = append(args, w.handlerArgument(t))
@@ -93,28 +88,6 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 	case *externalValue:
 		w.walkExternalHandler(h, depth)
 	}
-}
-
-// handlerCall identifies one call of an HTTP handler.
-type handlerCall struct {
-	body  *ast.BlockStmt
-	scope *scope
-	recv  *structValue
-}
-
-// checkAndMarkVisited reports whether the handler c has already been analyzed for the current request, and marks it as
-// analyzed. This avoids repeated work when middleware calls the next handler in several branches.
-func (v *handlerAnalysis) checkAndMarkVisited(c *closure) bool {
-	recv, _ := c.recv.(*structValue)
-	e := handlerCall{c.body, c.scope, recv}
-	if _, isFunc := c.recv.(*closure); isFunc || v.entered[e] {
-		return !isFunc
-	}
-	if v.entered == nil {
-		v.entered = map[handlerCall]bool{}
-	}
-	v.entered[e] = true
-	return false
 }
 
 func (w *interpreter) handlerArgument(t types.Type) abstractValue {

@@ -45,11 +45,6 @@ type draftField struct {
 // draftsForRoute returns candidate requests for a route, most likely first.
 func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestDraft) {
 	base := web.Request{Method: cmp.Or(r.Method, http.MethodPost), Path: path, Header: s.headersForRoute(r)}
-	add := func(d *requestDraft) {
-		if !slices.ContainsFunc(all, func(other *requestDraft) bool { return other.toRequest() == d.toRequest() }) {
-			all = append(all, d)
-		}
-	}
 	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields} {
 		d := &requestDraft{base: base, style: style, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
 		for _, query := range s.draftFields(r.Query, style, false) {
@@ -67,11 +62,8 @@ func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestD
 		if r.Body == routes.Raw || r.Body == routes.Unknown {
 			d.base.Body = "$value"
 		}
-		add(d)
-	}
-	if len(r.Fields) == 0 && r.Body != routes.None {
-		for _, encoding := range []routes.Encoding{routes.JSON, routes.Form} {
-			add(&requestDraft{base: base, encoding: encoding, fields: []draftField{{name: "value", choices: []string{`"$value"`}}}})
+		if !slices.ContainsFunc(all, func(other *requestDraft) bool { return other.toRequest() == d.toRequest() }) {
+			all = append(all, d)
 		}
 	}
 	return all
@@ -94,7 +86,7 @@ func (s *surveyor) draftFields(fields []routes.Field, style bodyStyle, isUpdate 
 		name := normalizeName(f.Name)
 		switch {
 		case isUpdate && len(s.loginRequests) > 0 && (credentialField.MatchString(name) || isPassword(name)):
-			continue
+			choices = []string{"", perClientValues.Replace(choices[0])} // if it is required, it keeps its value
 		case f.Required || isPassword(name):
 		case serverAssigned.MatchString(name), name == "id" && (isUpdate || f.Kind == routes.Integer && style != fixedKeyFields), style == minimalFields && !first,
 			isReference(f.Name) && s.idPlaceholderFor(f.Name) == "" && style == allFields:
@@ -169,10 +161,9 @@ func formatFormValue(value string) string {
 }
 
 var (
-	validValuesHint   = regexp.MustCompile(`(?i)(?:one of|must be|should be|allowed|valid values|expected|oneof)(?: one of| either| are| is| the following| values)*[:= ]+(.{1,80})`)
-	unknownFieldError = regexp.MustCompile(`(?i)unknown (key|field)|unexpected (field|property)`)
-	listOfValues      = regexp.MustCompile(`^[^"]*([,'\[|]| or )`)
-	wordPattern       = regexp.MustCompile(`[A-Za-z][\w-]*`)
+	validValuesHint = regexp.MustCompile(`(?i)(?:one of|must be|should be|allowed|valid values|expected|oneof)(?: one of| either| are| is| the following| values)*[:= ]+(.{1,80})`)
+	listOfValues    = regexp.MustCompile(`^[^"]*([,'\[|]| or )`)
+	wordPattern     = regexp.MustCompile(`[A-Za-z][\w-]*`)
 )
 
 // adjustAfterRejection advances each field that an error response mentions to its next candidate value. It reports
@@ -189,10 +180,6 @@ func (d *requestDraft) adjustAfterRejection(errorBody string) (changed bool) {
 			words = append(words, name)
 		}
 		if !slices.Contains(words, name) && (len(name) < 5 || !strings.Contains(strings.Join(words, ""), name)) {
-			continue
-		}
-		if unknownFieldError.MatchString(errorBody) && f.choices[0] != "" {
-			f.choices, changed = []string{""}, true
 			continue
 		}
 		if m := validValuesHint.FindStringSubmatch(errorBody); m != nil && !f.hinted && listOfValues.MatchString(m[1]) {
