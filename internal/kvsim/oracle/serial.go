@@ -250,8 +250,8 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 		return false
 	}
 	// A plain reset cannot undo a command that had to see it.
-	isPlainReset := func(w *write) bool {
-		return w.replacesWholeValue() && !w.command && !s.used.has(w.id) && !slices.ContainsFunc(m.writes[v.key], func(u *write) bool {
+	canUndoState := func(w *write) bool {
+		return !slices.ContainsFunc(m.writes[v.key], func(u *write) bool {
 			return u.command && (u == k.base || k.updates.has(u.id) && !v.updates.has(u.id)) && u.mustObserve(w.event)
 		})
 	}
@@ -262,14 +262,22 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 			!slices.ContainsFunc(m.writes[v.key], func(u *write) bool { return u.isUpdate() && !m.isOlder(u, w) && hasExpired(u) })
 	}
 	// Among the PUTs and DELETEs without a quorum that match the value, choose the latest. That leaves the most choices
-	// for other operations.
+	// for other operations. DELETEs are interchangeable, so the one that can undo the state may count as used already.
 	var reset *write
-	plainExpired := false
+	plainExpired, undone := false, false
 	for _, w := range m.writes[v.key] {
-		if isPlainReset(w) && w.label == v.base && w.invoked <= o.knownAt && (reset == nil || w.invoked > reset.invoked) {
+		if !w.replacesWholeValue() || w.command {
+			continue
+		}
+		matches, unused := w.label == v.base && w.invoked <= o.knownAt, !s.used.has(w.id)
+		if matches && unused && (reset == nil || w.invoked > reset.invoked) {
 			reset = w
 		}
-		plainExpired = plainExpired || isPlainReset(w) && hasExpired(w)
+		undone = undone || matches && canUndoState(w)
+		plainExpired = plainExpired || unused && hasExpired(w) && canUndoState(w)
+	}
+	if !undone {
+		reset = nil
 	}
 	switch writes := slices.ContainsFunc(o.writes, func(w *write) bool { return w.Key == v.key && !w.deletesAbsentKey }); {
 	case !writes && (reset != nil || plainExpired): // reading a plain write does not commit it
