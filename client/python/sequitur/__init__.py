@@ -6,7 +6,8 @@
 
 Each call observes everything that its session has written or read before. The client discovers the
 other nodes from the given ones, and fails over between them. It retries a write with the same
-idempotency key, so the cluster applies the write exactly once.
+idempotency key, so the cluster applies the write exactly once. The exception is an unconditional put or
+delete, which can be applied twice if its retry overtakes the replication of the first attempt.
 
 Reading order:
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
@@ -42,6 +42,11 @@ class Change:
     if_lease: int | None = None
     refresh: bool = False
     """Restarts the ttl of a counter or set. Otherwise one that already has an expiry time keeps it."""
+
+    def __post_init__(self) -> None:
+        for name in ("insert", "remove"):
+            if isinstance(elements := getattr(self, name), Iterator):  # a change may be encoded more than once
+                object.__setattr__(self, name, list(elements))
 
 
 @dataclass(frozen=True)

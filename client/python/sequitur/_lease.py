@@ -35,7 +35,7 @@ class Lease:
     """
 
     def __init__(self, store: LeaseStore, key: str, holder: Any, ttl: int, changes: Iterable[Change] = ()) -> None:
-        self._store, self._ttl = store, ttl
+        self._store, self._ttl, changes = store, ttl, list(changes)
         self._released = False  # the cluster has confirmed that the lease is no longer held
         self._since = time.monotonic()  # the ttl cannot have started earlier
         self._value = store.write([Change(key, lease=holder, ttl=ttl), *changes])[0].value
@@ -49,7 +49,12 @@ class Lease:
         self._renewer = store.session()  # renewals must not wait for the holder's causal dependencies
         self._renewer._session.skips_queue = True
         if self._remaining(SAFE_FRACTION - RENEW_AFTER) < 0:  # a slow response used up most of the ttl
-            self._renew(ttl)
+            try:
+                self._renew(ttl)
+            except Error:
+                if not changes:
+                    raise
+                self.ended.set()  # the changes are committed, and an error would make the caller repeat them
         threading.Thread(target=self._keep_alive, name="sequitur lease", daemon=True).start()
 
     def release(self, changes: Iterable[Change] = ()) -> None:

@@ -193,6 +193,7 @@ class Store:
         """Acquire a lease, which a thread renews until it ends. Raise NotMet if it is already held.
 
         changes are applied in the same transaction, so the lease is acquired only if their conditions hold.
+        Once they are committed, the lease is returned even if it has already ended.
         """
         return Lease(self, key, holder, seconds(ttl), changes)
 

@@ -6,8 +6,7 @@ import { pathOf } from "./escape.js";
 import type { Node, Nodes } from "./nodes.js";
 import { noReply, readReply, type Reply, type Request } from "./request.js";
 import type { Session } from "./session.js";
-import { abortable } from "./time.js";
-import { Scope } from "./time.js";
+import { abortable, Scope } from "./time.js";
 
 export const TOKEN_HEADER = "X-Causal-Metadata";
 export const MAX_HEADER = 4096; // bytes of tokens in a request header: half of nginx's default limit for a line

@@ -7,7 +7,8 @@
  *
  * Each call observes everything that its session has written or read before. The client discovers the
  * other nodes from the given ones, and fails over between them. It retries a write with the same
- * idempotency key, so the cluster applies the write exactly once.
+ * idempotency key, so the cluster applies the write exactly once. The exception is an unconditional put or
+ * delete, which can be applied twice if its retry overtakes the replication of the first attempt.
  *
  * Reading order:
  *
@@ -24,6 +25,7 @@
  *     compact.ts       merging the remaining tokens on a node
  *     request.ts       requests and decoded responses
  *     call.ts          retries and failover
+ *     queue.ts         the limit on calls in flight
  *     idempotency.ts   which attempts of a write carry its idempotency key, and when retries stop
  *     upload.ts        the extra time that a large value needs on a slow link
  *     nodes.ts         node preference, discovery and health checks

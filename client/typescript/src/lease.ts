@@ -41,7 +41,12 @@ export class Lease {
     const since = now();
     const [result] = await store.write([{ key, lease: holder, ttl }, ...changes], { signal });
     const lease = new Lease(store, renewer, key, result?.value, ttl, since);
-    if (lease.#remaining(SAFE_FRACTION - RENEW_AFTER) === 0) await lease.#renew(signal); // most of the ttl has passed
+    if (lease.#remaining(SAFE_FRACTION - RENEW_AFTER) === 0) { // most of the ttl has passed
+      await lease.#renew(signal).catch((error: unknown) => {
+        if (changes.length === 0) throw error;
+        lease.#scope.end(error); // the changes are committed, and an error would make the caller repeat them
+      });
+    }
     void lease.#keepAlive();
     return lease;
   }

@@ -54,7 +54,10 @@ export interface AddOptions extends SetOptions {
 export interface LeaseOptions extends CallOptions {
   /** The lease expires this many seconds after its last renewal, rounded up. */
   ttl: number;
-  /** Applied in the same transaction, so the lease is acquired only if their conditions hold. */
+  /**
+   * Applied in the same transaction, so the lease is acquired only if their conditions hold. Once they are committed,
+   * the lease is returned even if it has already ended.
+   */
   changes?: readonly Change[];
 }
 

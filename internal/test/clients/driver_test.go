@@ -32,8 +32,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"expiry": testExpiringCountersAndSets, "slow upload": testSlowUpload, "torn page": testTornPage, "transact": testTransact,
 	"leave queue": testLeaveQueue, "lease without queue": testLeaseWithoutQueue, "lease with changes": testLeaseWithChanges,
 	"examples": testExamples, "arrival order": testArrivalOrder, "waiter fails over": testWaiterFailsOver,
-	"timed-out waiter": testTimedOutWaiter,
-	"nearest node":     testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
+	"timed-out waiter": testTimedOutWaiter, "late lease with changes": testLateLeaseWithChanges,
+	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.

@@ -141,6 +141,9 @@ func testLeaseWithoutQueue(t *testing.T, d *driver) {
 func testLeaseWithChanges(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
 	start := list{object{"key": "job", "ifMatch": "*"}, object{"key": "started", "add": 1}}
+	c.do("acquire", "lease", "ada", 600, 600, list{object{"key": "workers", "insert": list{"ada"}}}).succeeds()
+	c.do("release").succeeds()
+	c.do("read", list{"workers"}).returns(object{"workers": list{"ada"}})
 	finish := list{object{"key": "finished", "add": 1, "max": 1}}
 	c.do("try acquire", "lease", "ada", 600, start).fails("not-met")
 	c.do("put", "job", 0).succeeds()
@@ -151,4 +154,29 @@ func testLeaseWithChanges(t *testing.T, d *driver) {
 	}
 	c.do("release", start).fails("not-met")
 	c.do("read", list{"lease", "started", "finished"}).returns(object{"started": 2, "finished": 1})
+}
+
+// testLateLeaseWithChanges delays the response to an acquisition until the lease has expired. Its changes are committed,
+// so the client must neither repeat them nor report a failure.
+func testLateLeaseWithChanges(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f, store := newFaultProxy(t, node), node.Client()
+	var delayed atomic.Bool
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		if _, waits := ticketOf(r, "wait"); waits || delayed.Swap(true) {
+			proxyTo(node, w, r)
+			return
+		}
+		response := recordResponse(node, r)
+		await(t, "the lease expires", func() bool {
+			held, err := store.Get(t.Context(), "lease", nil)
+			return err == nil && !held
+		})
+		w.WriteHeader(response.Code)
+		w.Write(response.Body.Bytes())
+	})
+	c := d.openPinned("a", 20, f.url)
+	c.do("acquire", "lease", "ada", 1, 600, list{object{"key": "started", "add": 1}}).succeeds()
+	c.do("read", list{"started"}).returns(object{"started": 1})
+	c.do("ended").returns(true)
 }

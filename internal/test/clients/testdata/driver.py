@@ -36,6 +36,9 @@ def snake(options: Object) -> Object:
 
 
 def changes_of(changes: list[Object]) -> list[sequitur.Change]:
+    for change in changes:
+        if isinstance(change.get("insert"), list):
+            change["insert"] = iter(change["insert"])  # any iterable must work, even one that can be read only once
     return [sequitur.Change(**snake(change)) for change in changes]
 
 
