@@ -218,7 +218,7 @@ func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	default:
 		return c.finishWithError(ctx, o)
 	}
-	if distrusted := new(tls.CertificateVerificationError); errors.As(o.err.Cause, &distrusted) && c.tried == len(c.nodes) && len(c.inFlight) == 0 {
+	if isUntrusted(o.err.Cause) && c.tried == len(c.nodes) && len(c.inFlight) == 0 {
 		return c.finishWithError(ctx, o) // the last node is untrusted too, so retrying cannot help
 	}
 	if c.request.isWrite() && ctx.Err() != nil {
@@ -226,6 +226,9 @@ func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	}
 	return nil, false, nil
 }
+
+// isUntrusted reports whether err was caused by a certificate that failed verification.
+func isUntrusted(err error) bool { return errors.As(err, new(*tls.CertificateVerificationError)) }
 
 // dropRejectedTokens handles a request that a node rejected, without applying it, because it does not accept the causal
 // tokens in sent. If they all come from one cluster, it removes them from the call. If they come from several clusters,

@@ -106,11 +106,11 @@ func (a *writeAttempt) adaptToNode(r *request, window time.Duration, oldRelease 
 
 // recordUnknownOutcome records an attempt with an unknown outcome and reports whether the write may be retried.
 func (c *callState) recordUnknownOutcome(ctx context.Context, o *attemptOutcome) bool {
-	settled := time.Now().Add(time.Second) // a node applies a write within a second of its response, or never
-	if o.isUnresponsive() {                // the request may still be in transit
-		settled = o.sent.Add(maxWriteDelay + o.upload + time.Second)
+	wait := time.Second     // a write that the node has forwarded is applied within a second, or never
+	if o.isUnresponsive() { // the request may still be in transit
+		wait += max(0, maxWriteDelay+o.upload-time.Since(o.sent))
 	}
-	if settled.After(c.settledAt) {
+	if settled := time.Now().Add(wait); settled.After(c.settledAt) {
 		c.settledAt = settled
 	}
 	if limit := o.sent.Add(o.window / 2); o.id != "" && (c.retryDeadline.IsZero() || limit.Before(c.retryDeadline)) {

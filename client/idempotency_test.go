@@ -3,6 +3,7 @@ package client_test
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -48,8 +49,14 @@ type writeRecorder struct {
 
 func (l *writeRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	line := l.line(r)
-	if line == "broken" {
+	switch line {
+	case "broken after 5s":
+		time.Sleep(5 * time.Second)
+		fallthrough
+	case "broken":
 		return nil, io.ErrUnexpectedEOF
+	case "untrusted":
+		return nil, &tls.CertificateVerificationError{Err: errors.New("unknown CA")}
 	}
 	code, body, _ := strings.Cut(line, " ")
 	status, err := strconv.Atoi(code)
@@ -114,6 +121,7 @@ func TestWriteRetries(t *testing.T) {
 		{"a plain write needs no quorum", put(), nil, []string{busy, done}, "id1 w=1 0s, id1 w=1 0s", nil, 0},
 		{"its repetition waits for until", put(), nil, []string{"broken", done}, "id1 w=1 0s, id1 3s", nil, 3 * time.Second},
 		{"or for the node's second", put(), nil, []string{outcomeUnknown, outcomeUnknown, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
+		{"a node may forward it just before it dies", put(), nil, []string{"broken after 5s", done}, "id1 w=1 0s, id1 6s", nil, 6 * time.Second},
 		{"a conditional one is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
 		{"so is one with copies", put(client.WaitForAllReplicas()), nil, []string{"502 <html>", tookEffect}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
 		{"the first answer was 412", put(absent), nil, []string{outcomeUnknown, unmet}, "id1 0s, id1 0s", client.NotMet, 0},

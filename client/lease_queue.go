@@ -26,7 +26,7 @@ func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Du
 		ticket = s.awaitTurn(ctx, key, ticket)
 		l, err := s.TryAcquire(ctx, key, holder, ttl, parts...)
 		failed, _ := keyOfFailedCondition(err)
-		transient := errors.Is(err, Unavailable) ||
+		transient := errors.Is(err, Unavailable) && !isUntrusted(err) ||
 			errors.Is(err, Unknown) && len(parts) == 0 // if the lease was acquired after all, it simply expires
 		if failed != key && !transient || ctx.Err() != nil {
 			if err != nil && ticket != "" {
@@ -52,6 +52,8 @@ func (s *Store) awaitTurn(ctx context.Context, key, ticket string) string {
 		case err == nil && resp.Ticket != "":
 			ticket = resp.Ticket
 			continue
+		case isUntrusted(err):
+			return ticket
 		case !errors.Is(err, Unavailable): // release 0.4.0 has no queue, so poll the key
 			if held, _ := s.Get(WithSession(ctx), key, nil); !held {
 				return ticket

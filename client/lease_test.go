@@ -2,6 +2,8 @@ package client_test
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -126,4 +128,17 @@ func TestLeaseEndsInTime(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAcquireFailsAtUntrustedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		untrusted := []string{"untrusted"}
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: &writeRecorder{statuses: untrusted, lines: untrusted}})
+		_, err := store.Acquire(ctx, "lease", "ada", time.Hour)
+		if ctx.Err() != nil || !errors.As(err, new(*tls.CertificateVerificationError)) {
+			t.Errorf("got %v, want the certificate error before the context ends", err)
+		}
+	})
 }

@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"iter"
@@ -141,7 +140,7 @@ func (w *watchIteration) watchNode(ctx context.Context, n *node) (progressed boo
 	if err != nil && err.Code == Invalid { // older releases reject the heartbeat parameter
 		err = w.streamFromNode(ctx, n, false)
 	}
-	if err != nil && errors.As(err.Cause, new(*tls.CertificateVerificationError)) {
+	if err != nil && isUntrusted(err.Cause) {
 		w.trusted--
 	}
 	switch progressed = w.asOf.Load() != before; {

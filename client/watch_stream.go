@@ -63,6 +63,9 @@ func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat 
 		return &Error{Code: a.errorCode(&request{method: http.MethodGet}), Node: n.baseURL, Reason: a.errorReason()}
 	}
 	if err := w.readEvents(ctx, in); err != nil {
+		if strings.Contains(err.Error(), "exceeded max depth") { // every node would send the same event
+			return &Error{Code: Invalid, Node: n.baseURL, Reason: "a watched value is nested too deeply to decode", Cause: err}
+		}
 		return noResponseError(ctx, n, "", err)
 	}
 	return nil
