@@ -15,7 +15,7 @@ type ShutdownConfig struct {
 	// to its peers. If 0, it is DefaultStopWithin.
 	Within time.Duration
 	// Together declares that all nodes of the cluster stop at the same time. It suppresses the log messages about
-	// unreplicated data.
+	// unreplicated data and about messages that are lost during the shutdown.
 	Together bool
 }
 
@@ -30,6 +30,9 @@ const minDrainNotice = 100 * time.Millisecond
 // stopGracefully performs a graceful shutdown: peers stop forwarding to the node, and receive its unreplicated data.
 func (n *Node) stopGracefully() {
 	n.leaving.Store(true)
+	if n.config.Stop.Together {
+		n.transport.ExpectLosses()
+	}
 	n.engine.waitUnlessHalted(nil, n.config.Stop.After)
 	n.startDraining()
 	noticeElapsed := time.After(min(minDrainNotice, n.config.Stop.Within))

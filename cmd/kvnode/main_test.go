@@ -303,4 +303,7 @@ func TestLocal(t *testing.T) {
 	if code := <-ended; code != exitOK || time.Since(begin) > 2*time.Second {
 		t.Errorf("exit code %d after %v: %s", code, time.Since(begin), &stderr)
 	}
+	if strings.Contains(stderr.String(), "were lost") {
+		t.Errorf("a clean shutdown logged warnings:\n%s", &stderr)
+	}
 }

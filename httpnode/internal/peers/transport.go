@@ -47,7 +47,8 @@ type Transport struct {
 	ctx     context.Context // canceling it aborts all deliveries
 	cancel  context.CancelFunc
 
-	minRelease atomic.Uint32 // see SetMinRelease
+	minRelease   atomic.Uint32 // see SetMinRelease
+	lossExpected atomic.Bool   // see ExpectLosses
 
 	mu      sync.Mutex
 	peers   map[string]*peer
@@ -322,10 +323,13 @@ func (t *Transport) sleepBeforeRetry(pause time.Duration, reachable <-chan struc
 	}
 }
 
+// ExpectLosses ends the warnings about lost messages. Stats still counts them.
+func (t *Transport) ExpectLosses() { t.lossExpected.Store(true) }
+
 // logDroppedMessages logs how many messages to a peer were dropped, at most once per warningInterval. It logs nothing
 // for a peer that was never reached: that peer has not started yet, which the state machine reports more clearly.
 func (t *Transport) logDroppedMessages(p *peer) {
-	if !p.wasEverReached() {
+	if t.lossExpected.Load() || !p.wasEverReached() {
 		return
 	}
 	if now := time.Now(); now.Sub(p.lossLoggedAt) >= warningInterval {
