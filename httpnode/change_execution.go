@@ -34,7 +34,7 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 	}
 	if len(outcome.Effects) == 1 {
 		effect := &outcome.Effects[0]
-		if response.Value, response.Expires = effect.Value, effect.Expires; response.Status == wire.StatusAnswered && req.request.Key != "" {
+		if response.Value, response.Expires = effect.Value, effect.Expires; response.Status == wire.StatusAnswered && !req.isTransaction() {
 			response.Status = effect.Status
 		}
 	}
@@ -57,7 +57,7 @@ func hasExpectedResultCount(o *wire.Outcome, changes []wire.Change) bool {
 	return len(o.Effects) == len(changes)
 }
 
-// executeChange executes req.Write, which changes a single key, and writes the HTTP response.
+// executeChange executes req.Write, which is a transaction or changes a single key, and writes the HTTP response.
 func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *keyRequest) {
 	if req.oversized != nil {
 		k.rejectOversizedInsert(w, r, req)
@@ -65,18 +65,19 @@ func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *
 	}
 	c, outcome := k.submitWrite(w, r, req)
 	defer c.release()
-	if len(outcome.Effects) == 0 {
+	switch {
+	case len(outcome.Effects) == 0:
 		k.writeRejection(w, r, req.request.Op, c)
-		return
+	case outcome.Effects[0].Failed():
+		k.writeFailedChangeResponse(w, r, &req.Changes[outcome.Failed], &c.response, req.isTransaction())
+	case req.isTransaction():
+		writeTransactionResponse(w, r, req.Changes, &c.response, &outcome)
+	default:
+		if value := valueAfterChange(&req.Changes[0], &outcome.Effects[0]); value != nil {
+			setETag(w, value)
+		}
+		k.writeKeyResponse(w, r, req.request.Op, c, &req.Changes[0], &outcome)
 	}
-	if outcome.Effects[0].Failed() {
-		k.writeFailedChangeResponse(w, r, &req.Changes[0], &c.response, false)
-		return
-	}
-	if value := valueAfterChange(&req.Changes[0], &outcome.Effects[0]); value != nil {
-		setETag(w, value)
-	}
-	k.writeKeyResponse(w, r, req.request.Op, c, &req.Changes[0], &outcome)
 }
 
 // valueAfterChange returns the key's value after a change, or nil if there is none or it is unknown.
@@ -103,35 +104,20 @@ func appendResultField(buf []byte, change *wire.Change, value []byte) []byte {
 	}
 }
 
-// executeTransaction executes a transaction and writes the response.
-func (k *keyHandler) executeTransaction(w http.ResponseWriter, r *http.Request, req *keyRequest) {
-	if req.oversized != nil {
-		k.rejectOversizedInsert(w, r, req)
-		return
-	}
-	c, outcome := k.submitWrite(w, r, req)
-	defer c.release()
-	response := &c.response
-	if len(outcome.Effects) == 0 {
-		k.writeRejection(w, r, req.request.Op, c)
-		return
-	}
-	if outcome.Effects[0].Failed() {
-		k.writeFailedChangeResponse(w, r, &req.Changes[outcome.Failed], response, true)
-		return
-	}
+// writeTransactionResponse writes the response to a transaction that took effect.
+func writeTransactionResponse(w http.ResponseWriter, r *http.Request, changes []wire.Change, response *core.Response, outcome *wire.Outcome) {
 	buf := getBuffer()
 	defer putBuffer(buf)
 	status, out := http.StatusOK, append((*buf)[:0], `{"message":"Written successfully"`...)
 	if response.Status == wire.StatusUnconfirmed {
 		status, out = http.StatusServiceUnavailable, appendError(out[:0], r.Method, codeTookEffect, response.Reason)
 	}
-	out = append(appendCommittedField(out, &outcome), `,"results":[`...)
-	for i := range req.Changes {
+	out = append(appendCommittedField(out, outcome), `,"results":[`...)
+	for i := range changes {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = appendChangeResult(out, &req.Changes[i], &outcome.Effects[i])
+		out = appendChangeResult(out, &changes[i], &outcome.Effects[i])
 	}
 	*buf = append(appendCausalTokenField(append(out, ']'), response), '}')
 	setCausalTokenHeader(w, response)
@@ -177,7 +163,7 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 		k.writeRejection(w, r, wire.OpGet, c)
 		return
 	}
-	k.writeFailedChangeResponse(w, r, req.oversized, response, req.request.Key == "")
+	k.writeFailedChangeResponse(w, r, req.oversized, response, req.isTransaction())
 }
 
 // writeFailedChangeResponse writes the 409 or 412 response to a change that could not be applied, including the key's

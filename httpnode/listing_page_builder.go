@@ -67,10 +67,7 @@ func (b *pageBuilder) build(ctx context.Context) (problem string, c *machineCall
 		case time.Now().After(b.deadline):
 			return "The nodes do not yet agree on the assignment of keys to shards; try again later", c
 		}
-		select {
-		case <-ctx.Done(): // the next attempt reports the cancellation
-		case <-time.After(slotMovedRetryDelay):
-		}
+		sleepUnlessDone(ctx, slotMovedRetryDelay) // the next attempt reports a cancellation
 		c.release()
 	}
 }
@@ -210,10 +207,7 @@ const (
 )
 
 func throttleListing(ctx context.Context, took time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(min(throttleFactor*took, maxThrottle)):
-	}
+	sleepUnlessDone(ctx, min(throttleFactor*took, maxThrottle))
 }
 
 // describeUnresponsiveReplicas returns the part of an error message that names the nodes of a shard that does not

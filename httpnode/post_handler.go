@@ -25,6 +25,8 @@ type keyRequest struct {
 	oversized *wire.Change
 }
 
+func (r *keyRequest) isTransaction() bool { return r.request.Key == "" }
+
 // servePost handles a POST on a key, which changes a counter, a set or a lease.
 func (k *keyHandler) servePost(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	req := keyRequest{request: core.Request{Op: wire.OpChange, Key: keyFromPath(params)}, memory: k.decoded.NewReservation()}
@@ -47,7 +49,7 @@ func (k *keyHandler) serveTransaction(w http.ResponseWriter, r *http.Request, _ 
 	case !checkOrigin(w, r) || !k.parseTransaction(w, r, &req):
 		k.stats.recordInvalid(wire.OpChange)
 	case k.authorizeChanges(w, r, req.Changes):
-		k.executeTransaction(w, r, &req)
+		k.executeChange(w, r, &req)
 	}
 }
 
