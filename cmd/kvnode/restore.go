@@ -38,7 +38,8 @@ reports the progress until all keys are imported. A new cluster serves no keys u
 
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
 ones. The node holds the backup in memory until it is imported. To spread a large backup over N nodes, restore it into
-each of their directories, with --part 1/N to --part N/N.`,
+each of their directories, with --part 1/N to --part N/N. Each part of a --cluster backup that the new cluster lacks
+leaves a key that begins with ` + missingPartPrefix + ".",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usagef("restore requires at least one backup file")
@@ -64,7 +65,7 @@ each of their directories, with --part 1/N to --part N/N.`,
 			if asJSON {
 				return printJSON(env.stdout, report)
 			}
-			return report.print(env.stdout)
+			return report.print(env.stdout, part)
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
@@ -74,7 +75,7 @@ each of their directories, with --part 1/N to --part N/N.`,
 	return command
 }
 
-func (r *restoreReport) print(to io.Writer) error {
+func (r *restoreReport) print(to io.Writer, part restorePart) error {
 	for _, f := range r.Files {
 		if _, err := fmt.Fprintln(to, f.summaryLine()); err != nil {
 			return err
@@ -83,6 +84,9 @@ func (r *restoreReport) print(to io.Writer) error {
 	end := "all backups are valid; nothing was written"
 	if r.Directory != "" {
 		end = r.Directory + " is ready; a node started there imports these keys into the cluster that it bootstraps or joins"
+		if part.count > 1 && r.Files[0].Scope == backup.ScopeCluster {
+			end += "\nit holds only part " + part.String() + "; once all nodes are ready, check that this prints no keys:\n  kvnode list " + missingPartPrefix
+		}
 	}
 	_, err := fmt.Fprintln(to, end)
 	return err
