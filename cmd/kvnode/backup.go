@@ -2,24 +2,15 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/httpnode/backup"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
-
-// backupIdleTimeout is how long a backup may go without receiving data.
-const backupIdleTimeout = 30 * time.Second
 
 // Suffixes of the files that exist while a backup is being written.
 const (
@@ -29,16 +20,6 @@ const (
 
 // stdioName is the file name that means standard output for a backup, and standard input for restore --check.
 const stdioName = "-"
-
-// backupFileReport describes one backup file.
-type backupFileReport struct {
-	File  string `json:"file"`
-	Bytes int64  `json:"bytes"`
-	backup.Header
-	backup.Summary
-
-	newest hlc.Time // the latest timestamp of an entry
-}
 
 func newBackupCommand(env environment) *cobra.Command {
 	var asJSON, overwrite, cluster, allowStale bool
@@ -112,22 +93,6 @@ func newBackupSource(cmd *cobra.Command, env environment, args []string, cluster
 	return func(ctx context.Context, file io.Writer) (*backupFileReport, error) {
 		return fetchBackup(ctx, env, nc, address, file)
 	}, nil
-}
-
-func (r *backupFileReport) summaryLine() string {
-	if r.Scope == backup.ScopeCluster {
-		return fmt.Sprintf("%s: %s of cluster %s at %s, %.1f MiB", // a key that changed meanwhile has several values
-			r.File, words.Counted(r.Keys, "value"), r.Cluster, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
-	}
-	origin := r.Address
-	if r.Shard != "" {
-		origin += ", shard " + r.Shard
-	}
-	if r.Cluster != "" {
-		origin += " of cluster " + r.Cluster
-	}
-	return fmt.Sprintf("%s: %s and %s of %s at %s, %.1f MiB",
-		r.File, words.Counted(r.Keys, "key"), words.Counted(r.Deletions, "deletion"), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
 }
 
 // lockBackupPath checks that a backup may be written to path, and locks path against other backups until release is
@@ -252,120 +217,4 @@ func syncDirectory(path string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
-}
-
-// fetchBackup downloads the backup of the node at address to file, and validates the data as it arrives.
-func fetchBackup(parent context.Context, env environment, nc *nodeClient, address string, file io.Writer) (*backupFileReport, error) {
-	ctx, cancel := context.WithCancel(parent)
-	defer cancel()
-	idle := time.AfterFunc(backupIdleTimeout, cancel)
-	defer idle.Stop()
-	start := time.Now()
-	failed := func(err error) error {
-		switch {
-		case parent.Err() != nil:
-			return fmt.Errorf("interrupted: no backup of %s was made", address)
-		case ctx.Err() != nil:
-			return fmt.Errorf("the backup from %s stalled: no data for %v", address, backupIdleTimeout)
-		case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrForeign), errors.Is(err, backup.ErrNewer):
-			return fmt.Errorf("%s sent an invalid backup: %w", address, err)
-		}
-		return fmt.Errorf("cannot get a backup from %s: %s", address, describeNetworkError(err, time.Since(start)))
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, nc.baseURL(address)+"/sequitur/backup", nil)
-	if err != nil {
-		return nil, err
-	}
-	response, err := nc.newHTTPClient(&http.Transport{DisableKeepAlives: true}).Do(request)
-	if err != nil {
-		return nil, failed(err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, backupResponseError(address, response)
-	}
-	reader, err := backup.NewReader(io.TeeReader(&idleTimeoutReader{response.Body, idle}, file))
-	if err != nil {
-		return nil, failed(err)
-	}
-	bar := newProgressBar(env, "reading "+address, reader.Header.Expected)
-	defer bar.finish()
-	for {
-		if _, err := reader.Next(); errors.Is(err, io.EOF) {
-			return &backupFileReport{Header: reader.Header, Summary: reader.Summary}, nil
-		} else if err != nil {
-			return nil, failed(err)
-		}
-		bar.increment()
-	}
-}
-
-// backupResponseError returns the error for a backup response whose status is not 200.
-func backupResponseError(address string, response *http.Response) error {
-	if to := response.Header.Get("Location"); to != "" && response.StatusCode/100 == 3 {
-		return fmt.Errorf("%s redirects to %.100q, which a node never does; use the node's own address", address, to)
-	}
-	var refusal struct{ Error string }
-	text, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
-	if err != nil || json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
-		return fmt.Errorf("%s returned HTTP status %d instead of a backup; check that it is a node of a compatible release", address, response.StatusCode)
-	}
-	reason, _ := explainAccessDenial(response.StatusCode, refusal.Error)
-	return fmt.Errorf("%s rejected the request: %s", address, reason)
-}
-
-// idleTimeoutReader runs timer during each read, so that it fires if the download stalls, but not if the output does.
-type idleTimeoutReader struct {
-	io.Reader
-	timer *time.Timer
-}
-
-func (r *idleTimeoutReader) Read(p []byte) (int, error) {
-	r.timer.Reset(backupIdleTimeout)
-	defer r.timer.Stop()
-	return r.Reader.Read(p)
-}
-
-// readBackup reads and validates a whole backup file. If sink is not nil, it receives every entry. Errors from
-// sink are returned unchanged; other errors include the file name.
-func readBackup(ctx context.Context, env environment, path string, sink entrySink) (*backupFileReport, error) {
-	file := os.Stdin
-	if path == stdioName {
-		path = "standard input"
-	} else {
-		opened, err := os.Open(path)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the backup: %w", err)
-		}
-		defer opened.Close()
-		file = opened
-	}
-	read := &countingWriter{Writer: io.Discard}
-	reader, err := backup.NewReader(io.TeeReader(file, read))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	bar := newProgressBar(env, "checking "+filepath.Base(path), reader.Header.Expected)
-	defer bar.finish()
-	for newest := hlc.Time(0); ; bar.increment() {
-		e, err := reader.Next()
-		restarted := errors.Is(err, backup.ErrRestarted)
-		switch newest = max(newest, e.Time); {
-		case errors.Is(err, io.EOF):
-			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary, newest: newest}, nil
-		case err != nil && !restarted:
-			return nil, fmt.Errorf("%s: %w", path, err)
-		case ctx.Err() != nil:
-			return nil, fmt.Errorf("%s: %w", path, errInterrupted)
-		case sink == nil:
-			continue
-		case restarted:
-			err = sink.begin(reader.Header)
-		default:
-			err = sink.add(e)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
 }

@@ -37,7 +37,7 @@ func fakeBackupServer(t *testing.T, begin func()) (address string) {
 // testCheckedBackup checks that restore --check validates a backup and creates no data directory.
 func testCheckedBackup(t *testing.T, path string) {
 	t.Chdir(t.TempDir())
-	if out, _ := command(t, exitOK, "restore", path, "--check"); !strings.HasPrefix(out, path+": 1 key and 0 deletions of a:1 at 1970-01-01T00:00:00Z, 0.0 MiB\n") ||
+	if out, _ := command(t, exitOK, "restore", path, "--check"); !strings.HasPrefix(out, path+": 1 key and 0 deletions of a:1 at 1970-01-01T00:00:00Z, 0.2 KiB\n") ||
 		!strings.HasSuffix(out, "; nothing was written\n") {
 		t.Error(out)
 	}

@@ -21,6 +21,8 @@
 //	node_client.go              how the commands below connect to a node: TLS, the secret, hints if access is denied
 //	status.go                   kvnode status; status_table.go prints its table; healthcheck.go is kvnode healthcheck
 //	backup.go, restore.go       kvnode backup and kvnode restore; progress_bar.go shows their progress
+//	backup_fetch.go             downloading the backup of one node
+//	backup_read.go              reading, validating and describing a backup file
 //	restore_records.go          converting backups to the records that a node imports
 //	snapshot.go                 downloading a snapshot of the cluster; snapshot_sorter.go sorts it in bounded memory
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)

@@ -27,13 +27,6 @@ type snapshotRequest struct {
 	allowStale bool   // accept a snapshot that may lack acknowledged writes
 }
 
-// entrySink receives the entries of a snapshot or a backup file.
-type entrySink interface {
-	// begin discards the entries so far, because a snapshot starts or starts over.
-	begin(backup.Header) error
-	add(core.BackupEntry) error
-}
-
 // download passes the snapshot to sink as it arrives. After a temporary failure it starts over.
 func (r snapshotRequest) download(ctx context.Context, sink entrySink) error {
 	deadline, reported := time.Now().Add(bulkRetryTimeout), ""
