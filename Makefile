@@ -1,15 +1,17 @@
-# All targets except test-with and lint-clients need only Go and make; test-releases also needs the full git history.
+# Targets need only Go and make, unless "make help" says otherwise; test-releases also needs the full git history.
 # Tools are built at pinned versions into bin/, which git ignores.
 
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
+GORELEASER_VERSION := v2.17.0
+GORELEASER := bin/goreleaser-$(GORELEASER_VERSION)
 
-# Selects a part of test-with, test-programs, test-found, test-releases, judge-binaries or bench.
+# Selects a part of test-with, test-programs, test-found, test-releases or bench.
 WHAT ?=
 FUZZTIME ?= 30s
 BENCH ?= .
 BENCHTIME ?= 1s
-# A range A..B of seeds; empty means fresh ones.
+# For demo and the digests of test-with: a range A..B of seeds. For test-programs: their number.
 SEEDS ?=
 # A release number or a commit to compare with.
 BASE ?=
@@ -29,7 +31,7 @@ export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
-	simulate-image judge-binaries bench soak sweep seeds hunt planted scorecard mutants fuzz cover clean
+	simulate-image release bench soak seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -55,7 +57,7 @@ lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
 	./scripts/lint-clients
 
-test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, clients, openapi, browser, docker, servers, kubernetes or histories
+test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes or histories
 	./scripts/test-with $(WHAT)
 
 test-releases: ## check compatibility with each release: WHAT=names (Go API, flags) or upgrade (clusters of real processes); default: both
@@ -72,21 +74,18 @@ test-programs: ## run third-party programs in the simulator: WHAT=libraries, ser
 test-found: ## reproduce the bugs found in other projects (WHAT=NAME for one; power cuts need root)
 	./scripts/test-found $(WHAT)
 
-simulate-image: ## build the simulator's container image, for deploy/simulate.yaml
+simulate-image: ## build the simulator's container image, for deploy/simulate.yaml (needs Docker)
 	CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o bin/image/simulate ./cmd/simulate
 	docker build -t sequitur-simulate -f deploy/simulate.Dockerfile bin/image
 
-judge-binaries: ## build static release binaries of judge into bin/release/ (WHAT=linux/amd64 for one)
-	./scripts/judge-binaries $(WHAT)
+release: $(GORELEASER) ## build archives, client packages and checksums into bin/release/ (needs git, setuptools, wheel and npm)
+	./scripts/release "$(CURDIR)/$(GORELEASER)"
 
 bench: ## print the benchmark table (seven minutes); WHAT=help lists the other benchmarks
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## run a real cluster under load and faults for MINUTES=10, check every response, and write charts to soak.html
 	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m)
-
-sweep: ## simulate fresh seeds (or SEEDS=A..B)
-	go run ./cmd/simulate $(if $(SEEDS),sweep --seeds $(SEEDS))
 
 seeds: ## simulate a fixed set of seeds of every scenario
 	./scripts/seeds
@@ -119,3 +118,9 @@ $(GOLANGCI):
 	GOBIN="$(CURDIR)/bin" go install -ldflags='-s -w' -gcflags='github.com/...=-N -l -dwarf=false' \
 		github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	mv bin/golangci-lint $@
+
+# Likewise, the release uses little of GoReleaser.
+$(GORELEASER):
+	GOBIN="$(CURDIR)/bin" go install -ldflags='-s -w' -gcflags='all=-N -l -dwarf=false' -gcflags='std=-dwarf=false' \
+		github.com/goreleaser/goreleaser/v2@$(GORELEASER_VERSION)
+	mv bin/goreleaser $@
