@@ -28,6 +28,8 @@ BUGS ?=
 TESTFLAGS ?=
 # No program needs cgo. One setting lets all targets share the build cache.
 export CGO_ENABLED ?= 0
+# The compiler and the linker are faster with less garbage collection. This does not affect the build cache.
+export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' $(shell go env GOFLAGS)
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
