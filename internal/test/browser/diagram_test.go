@@ -55,3 +55,15 @@ func TestDiagram(t *testing.T) {
 		t.Errorf("the page complains: %s", pageErrors)
 	}
 }
+
+// TestArrowAvoidsSteps checks that an arrow of a witness does not pass through another step, where it would seem to end.
+func TestArrowAvoidsSteps(t *testing.T) {
+	b := show(t, &picture.Diagram{
+		Names:  []string{"alice", "bob", "carol"},
+		Points: []picture.Point{{Line: 0, At: 1, Step: 1}, {Line: 1, At: 2, Step: 2}, {Line: 2, At: 3, Step: 3}},
+		Arrows: []picture.Arrow{{From: 0, To: 2, Text: "is read by", Strong: true}},
+	}, "three steps in a line")
+	if eval[bool](b, "Math.hypot(...curveOf(diagram.arrows[0]).point(0.5).map((v, i) => v - place(steps[1])[i])) < BADGE") {
+		t.Error("the arrow from step 1 to step 3 passes through step 2")
+	}
+}

@@ -88,13 +88,15 @@ function paintSession(g, row) {
 }
 
 // curveOf returns the points of an arrow, for t from 0 to 1. Arrows that go back in time are bent, so that cycles
-// are visible. So are arrows within one session, unless Along is set.
+// are visible. So are arrows within one session, unless Along is set, and strong arrows that would cross a step.
 function curveOf(a) {
 	const [x0, y0] = place(events[a.From]), [x1, y1] = place(events[a.To]);
 	const length = Math.hypot(x1 - x0, y1 - y0) || 1, level = y0 === y1;
 	const mutual = !level && diagram.arrows.some((b) => b.From === a.To && b.To === a.From);
 	const bow = Math.min(70 + length * 0.2, level ? rows[events[a.To].node].height * 0.9 : 100);
-	const bend = x1 < x0 || mutual ? bow : !level || a.Along ? 0 : a.Strong && !a.Dashed ? bow : -bow;
+	const blocked = a.Strong && !level && steps.map(place).some(([px, py]) =>
+		(py - y0) * (py - y1) < 0 && Math.abs((px - x0) * (y1 - y0) - (py - y0) * (x1 - x0)) < BADGE * length);
+	const bend = x1 < x0 || mutual || blocked ? bow : !level || a.Along ? 0 : a.Strong && !a.Dashed ? bow : -bow;
 	const cx = (x0 + x1) / 2 + (y1 - y0) / length * bend, cy = (y0 + y1) / 2 - (x1 - x0) / length * bend;
 	const point = (t) => [(1 - t) ** 2 * x0 + 2 * t * (1 - t) * cx + t * t * x1, (1 - t) ** 2 * y0 + 2 * t * (1 - t) * cy + t * t * y1];
 	return { point, level: level && !bend, pace: 2 * Math.hypot(x1 - cx, y1 - cy) || 1 }; // pixels per t, at its end
