@@ -33,7 +33,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' $(shell go env GOFLAGS)
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
-	simulate-image release bench soak seeds hunt planted scorecard mutants fuzz cover clean
+	simulate-image release images bench soak seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -82,6 +82,10 @@ simulate-image: ## build the simulator's container image, for deploy/simulate.ya
 
 release: $(GORELEASER) ## build archives, client packages and checksums into bin/release/ (needs git, setuptools, wheel and npm)
 	./scripts/release "$(CURDIR)/$(GORELEASER)"
+
+images: ## regenerate docs/images (needs Chromium and Graphviz)
+	dot -Tsvg -o docs/images/architecture.svg docs/images/architecture.dot
+	go test -count=1 -vet=off -v -run '^TestImages$$' ./internal/test/browser -shots "$(CURDIR)/docs/images"
 
 bench: ## print the benchmark table (seven minutes); WHAT=help lists the other benchmarks
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)

@@ -114,6 +114,13 @@ func (b *browser) newTab() string {
 	return b.session
 }
 
+// open loads a page from a file, and waits until it is ready.
+func (b *browser) open(path string) {
+	b.t.Helper()
+	b.call("Page.navigate", map[string]any{"url": "file://" + path}, nil)
+	b.until("document.documentElement?.dataset.ready")
+}
+
 // listen passes responses to their callers and collects page errors.
 func (b *browser) listen(from io.Reader) {
 	in := bufio.NewReader(from)

@@ -17,8 +17,7 @@ func openLab(t *testing.T, b *browser) {
 	if out, err := exec.CommandContext(t.Context(), "go", "run", "../../../cmd/tab", "-o", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	b.call("Page.navigate", map[string]any{"url": "file://" + filepath.Join(dir, "index.html")}, nil)
-	b.until("document.documentElement?.dataset.ready")
+	b.open(filepath.Join(dir, "index.html"))
 	t.Logf("the first run is shown %s ms after the beginning of the page", eval[string](b, "document.documentElement.dataset.ready"))
 }
 
@@ -49,14 +48,20 @@ func (b *browser) playUntil(condition string) {
 	}
 }
 
-// TestLab follows the lesson on stale reads without a token, using the page as a visitor would.
-func TestLab(t *testing.T) {
-	b := launch(t, 1440, 900)
-	openLab(t, b)
+// showWaitingRead opens the lesson on stale reads, at the read that waits for a newer version.
+func (b *browser) showWaitingRead() {
+	b.t.Helper()
 	b.clickOn("#next")
 	b.until("document.querySelector('#story').textContent.includes('without a token: \"old\"')")
 	b.clickOn("#story li:nth-child(5) button")
 	b.until("document.querySelector('.speaks')")
+}
+
+// TestLab follows the lesson on stale reads without a token, using the page as a visitor would.
+func TestLab(t *testing.T) {
+	b := launch(t, 1440, 900)
+	openLab(t, b)
+	b.showWaitingRead()
 	for selector, want := range map[string]string{
 		"#text":                    "Try this: ",
 		"#story .open":             `n2 has k0 = "old", but A has seen a newer version, so the read waits for k0 = "new"`,

@@ -88,8 +88,7 @@ func show(t *testing.T, p interface{ WriteHTML(io.Writer, string) error }, title
 		t.Fatal(err)
 	}
 	b := launch(t, 1440, 900)
-	b.call("Page.navigate", map[string]any{"url": "file://" + path}, nil)
-	b.until("document.documentElement?.dataset.ready")
+	b.open(path)
 	info, err := os.Stat(path)
 	if err != nil {
 		t.Fatal(err)
