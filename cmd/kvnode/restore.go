@@ -38,8 +38,7 @@ reports the progress until all keys are imported. A new cluster serves no keys u
 
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
 ones. The node holds the backup in memory until it is imported. To spread a large backup over N nodes, restore it into
-each of their directories, with --part 1/N to --part N/N. Each part of a --cluster backup that the new cluster lacks
-leaves a key that begins with ` + missingPartPrefix + ".",
+each of their directories, with --part 1/N to --part N/N.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usagef("restore requires at least one backup file")
@@ -65,7 +64,7 @@ leaves a key that begins with ` + missingPartPrefix + ".",
 			if asJSON {
 				return printJSON(env.stdout, report)
 			}
-			return report.print(env.stdout, part)
+			return report.print(env.stdout)
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
@@ -75,7 +74,7 @@ leaves a key that begins with ` + missingPartPrefix + ".",
 	return command
 }
 
-func (r *restoreReport) print(to io.Writer, part restorePart) error {
+func (r *restoreReport) print(to io.Writer) error {
 	for _, f := range r.Files {
 		if _, err := fmt.Fprintln(to, f.summaryLine()); err != nil {
 			return err
@@ -84,9 +83,6 @@ func (r *restoreReport) print(to io.Writer, part restorePart) error {
 	end := "all backups are valid; nothing was written"
 	if r.Directory != "" {
 		end = r.Directory + " is ready; a node started there imports these keys into the cluster that it bootstraps or joins"
-		if part.count > 1 && r.Files[0].Scope == backup.ScopeCluster {
-			end += "\nit holds only part " + part.String() + "; once all nodes are ready, check that this prints no keys:\n  kvnode list " + missingPartPrefix
-		}
 	}
 	_, err := fmt.Fprintln(to, end)
 	return err

@@ -17,7 +17,7 @@ type importWriter struct {
 	dir     string
 	part    restorePart
 
-	records  uint64 // entries and markers
+	records  uint64 // entries and clock markers
 	entries  uint64
 	expiring bool
 }
@@ -30,7 +30,7 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, files []
 			clock, snapshot = max(clock, hlc.Time(f.Clock), f.newest), true
 		}
 	}
-	for _, marker := range append(clockMarkers(clock), partMarkers(w.part, clock)...) {
+	for _, marker := range clockMarkers(clock) {
 		if err := w.addRecord(&marker); err != nil {
 			return err
 		}
@@ -95,22 +95,6 @@ func clockMarkers(clock hlc.Time) (markers []core.BackupEntry) {
 		if slot := shard.SlotOf(key); !marked[slot] {
 			marked[slot], markers = true, append(markers, core.BackupEntry{Key: key, Deleted: true, Time: clock})
 		}
-	}
-	return markers
-}
-
-// missingPartPrefix begins the keys that name the parts of a backup which no node has restored.
-const missingPartPrefix = "sequitur-missing-part/"
-
-// partMarkers returns a key for each other part of the cluster backup with the given clock, and a newer deletion of the
-// key for own. In any order of imports, only the keys of missing parts remain.
-func partMarkers(own restorePart, clock hlc.Time) (markers []core.BackupEntry) {
-	for i := 1; clock != 0 && own.count > 1 && i <= own.count; i++ {
-		marker := core.BackupEntry{Key: fmt.Sprintf("%s%d/%d@%d", missingPartPrefix, i, own.count, clock), Time: clock, Value: []byte("true")}
-		if i == own.index {
-			marker.Value, marker.Deleted, marker.Time = nil, true, clock+1
-		}
-		markers = append(markers, marker)
 	}
 	return markers
 }

@@ -207,21 +207,6 @@ func TestClusterRestore(t *testing.T) {
 	}
 }
 
-// TestMissingRestorePart restores one part twice, and omits another.
-func TestMissingRestorePart(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
-	path := emptyBackup(t, backup.Header{Scope: backup.ScopeCluster, Clock: uint64(hlc.At(time.Now().UnixMilli()))})
-	c.restoreAll(t, 1, map[int][]string{0: {path, "--part=1/3"}, 1: {path, "--part=1/3"}, 2: {path, "--part=3/3"}})
-	for _, address := range c.addresses {
-		out, _ := command(t, exitOK, "list", "sequitur-missing-part/", "--no-session", "--endpoints", address)
-		if !strings.HasPrefix(out, "sequitur-missing-part/2/3@") || strings.Count(out, "\n") != 1 {
-			t.Errorf("%s lists %q, want only part 2/3", address, out)
-		}
-	}
-}
-
 // TestFencingTokensAfterRestore restores a cluster whose clock was ahead, and whose leases have left no key behind.
 func TestFencingTokensAfterRestore(t *testing.T) {
 	skipIfShort(t)
