@@ -12,16 +12,8 @@ import (
 
 // parseRequests parses --request and --requests.
 func (t *serviceCommand) parseRequests() (all web.Requests, err error) {
-	for _, line := range t.requestFlags {
-		r, err := pasted.ParseRequest(line)
-		if err != nil {
-			return nil, fmt.Errorf("--request %q: %w", line, err)
-		}
-		all = append(all, r)
-	}
-	t.collectRequestSecrets("--request", all)
-	if t.requestsFile == "" {
-		return all, nil
+	if all, err = t.parseRequestFlag("--request", t.requestFlags); err != nil || t.requestsFile == "" {
+		return all, err
 	}
 	text, err := os.ReadFile(t.requestsFile)
 	if err != nil {
@@ -43,13 +35,17 @@ func (t *serviceCommand) parseLoginRequests() (all web.Requests, err error) {
 			return nil, errors.New(`--header: want one line of the form "NAME: VALUE", such as "X-API-Key: secret"`)
 		}
 	}
-	for _, line := range t.logins {
+	return t.parseRequestFlag("--login", t.logins)
+}
+
+func (t *serviceCommand) parseRequestFlag(flag string, values []string) (all web.Requests, err error) {
+	for i, line := range values {
 		r, err := pasted.ParseRequest(line)
 		if err != nil {
-			return nil, fmt.Errorf("--login: %w", err)
+			return nil, fmt.Errorf("%s number %d: %w", flag, i+1, err)
 		}
 		all = append(all, r)
 	}
-	t.collectRequestSecrets("--login", all)
+	t.collectRequestSecrets(flag, all)
 	return all, nil
 }

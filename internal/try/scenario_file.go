@@ -99,7 +99,7 @@ func (t *serviceCommand) validateScenario(ctx context.Context) error {
 
 // writeDraft implements "try init".
 func (t *serviceCommand) writeDraft() error {
-	secrets := &generatedTestSecrets{set: t.secrets, noFilters: true}
+	secrets := &generatedTestSecrets{set: t.secrets}
 	text := scenario.Draft(t.script, t.rejected, t.checkFlags, secrets.replaceSecretsWithEnvRefs)
 	if err := output.CreateFile(t.scenarioPath(), text, t.secrets); err != nil {
 		return err

@@ -137,8 +137,8 @@ func TestSecretsInGoSource(t *testing.T) {
 	s := generatedTestSecrets{set: &secret.Set{}}
 	s.set.AddSetting("--env", "DB_PASS", `p@ss"word`)
 	got := s.goExpressions([]string{"a", `DB_PASS=p@ss"word`, "?p=p%40ss%22word", `{"p":"p@ss\"word"}`})
-	want := `"a", secrets.Expand("DB_PASS={{DB_PASS}}"), secrets.Expand("?p={{query DB_PASS}}"), secrets.Expand("{\"p\":\"{{DB_PASS_ENCODED_2}}\"}")`
-	if got != want || len(s.used) != 2 {
+	want := `"a", secrets.Expand("DB_PASS={{DB_PASS}}"), secrets.Expand("?p={{DB_PASS_ENCODED_2}}"), secrets.Expand("{\"p\":\"{{DB_PASS_ENCODED_3}}\"}")`
+	if got != want || len(s.used) != 3 {
 		t.Errorf("got %s with %v, want %s", got, s.used, want)
 	}
 }

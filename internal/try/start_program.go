@@ -93,7 +93,7 @@ func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *pro
 			if count, err := outside.CountTables(ctx, s.serverSession(server)); count == 0 && err == nil && server.real != nil {
 				return true, st.loadSchema(ctx, server, scripts)
 			}
-		case tableMissing.MatchString(s.programOutput()):
+		case len(st.arguments)+len(st.spare) == 0 || tableMissing.MatchString(s.programOutput()):
 			return true, st.loadSchema(ctx, server, scripts)
 		}
 	}
@@ -165,7 +165,6 @@ func (st *startupAttempts) prepareNextAttempt(s *probeSimulation) bool {
 
 // printSettings prints the settings, files and arguments that the try command supplied to make the program start.
 func (t *serviceCommand) printSettings() {
-	const limit = 4 // names per origin
 	var parts []string
 	names := map[string][]string{}
 	for _, v := range t.needs.Env {
@@ -175,9 +174,6 @@ func (t *serviceCommand) printSettings() {
 	}
 	for _, from := range slices.Sorted(maps.Keys(names)) {
 		list := strings.Join(names[from], ", ")
-		if len(names[from]) > limit {
-			list = words.Counted(len(names[from]), "variable")
-		}
 		if from != needs.MadeUp {
 			from = "from " + from
 		}

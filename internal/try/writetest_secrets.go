@@ -1,9 +1,7 @@
 package try
 
 import (
-	"encoding/base64"
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,9 +12,8 @@ import (
 // generatedTestSecrets replaces the secrets in a generated test with references to environment variables. The test
 // expands the references at run time with programtest.Secrets.
 type generatedTestSecrets struct {
-	set       *secret.Set
-	used      []secret.Secret // the variables that the test reads
-	noFilters bool            // an encoded secret gets its own variable, instead of a reference such as {{base64 NAME}}
+	set  *secret.Set
+	used []secret.Secret // the variables that the test reads
 }
 
 // replaceSecretsWithEnvRefs returns text with each secret replaced by a {{NAME}} reference to an environment variable.
@@ -28,10 +25,6 @@ func (s *generatedTestSecrets) replaceSecretsWithEnvRefs(text string) string {
 			b.WriteString(part.Text)
 		case part.Text == of.Value:
 			fmt.Fprintf(&b, "{{%s}}", s.envVarForSecret(*of))
-		case !s.noFilters && part.Text == base64.StdEncoding.EncodeToString([]byte(of.Value)):
-			fmt.Fprintf(&b, "{{base64 %s}}", s.envVarForSecret(*of))
-		case !s.noFilters && part.Text == url.QueryEscape(of.Value):
-			fmt.Fprintf(&b, "{{query %s}}", s.envVarForSecret(*of))
 		default:
 			name := fmt.Sprintf("%s_ENCODED_%d", of.Variable, len(s.used)+1)
 			fmt.Fprintf(&b, "{{%s}}", s.envVarForSecret(secret.Secret{Value: part.Text, Variable: name, Origin: of.Origin + ", encoded as its place below requires"}))

@@ -98,18 +98,11 @@ func readSQLScripts(files []string) ([]SQLScript, error) {
 
 func isForOtherDatabase(s SQLScript, k ServerKind) bool {
 	w := splitSettingName(s.Path)
-	if w.hasAnyOf(k.serverInfo().words) {
-		return false
+	foreign := w.hasAnyOf("POSTGRES POSTGRESQL MYSQL MARIADB SQLITE SQLITE3 MSSQL SQLSERVER CLICKHOUSE CASSANDRA ORACLE")
+	for _, pattern := range dialects {
+		foreign = foreign || pattern.MatchString(s.SQL) && !dialects[k].MatchString(s.SQL)
 	}
-	if w.hasAnyOf("POSTGRES POSTGRESQL MYSQL MARIADB SQLITE SQLITE3 MSSQL SQLSERVER CLICKHOUSE CASSANDRA ORACLE") {
-		return true
-	}
-	for other, pattern := range dialects {
-		if other != k && pattern.MatchString(s.SQL) {
-			return !dialects[k].MatchString(s.SQL)
-		}
-	}
-	return false
+	return foreign && !w.hasAnyOf(k.serverInfo().words)
 }
 
 // findSchema returns the scripts that create the program's tables in database k. It prefers migrations, and skips the

@@ -140,7 +140,7 @@ var serverHost = regexp.MustCompile(`^(?:(?:[^/]*:)?//[^/]*|[^/.][^/]*[.:][^/]*|
 
 // exampleValue returns the example of a parameter or a body or, if it has none, a value that satisfies its schema.
 func (o *openAPIOperation) exampleValue(parameter jsonObject) any {
-	if example := firstNonNil(parameter["example"], parameter["x-example"]); example != nil {
+	if example := cmp.Or[any](parameter["example"], parameter["x-example"]); example != nil {
 		return example
 	}
 	named := asObject(parameter["examples"])
@@ -153,15 +153,7 @@ func (o *openAPIOperation) exampleValue(parameter jsonObject) any {
 		return asJSON(o.exampleValue(asObject(content[slices.Min(slices.Collect(maps.Keys(content)))])))
 	}
 	s := schemaSampler{document: o.document, creates: o.method == http.MethodPost}
-	return s.sampleValue(firstNonNil(parameter["schema"], parameter), asStringOrJSON(parameter["name"]), 0) // OpenAPI 2 has the schema in the parameter
-}
-
-// firstNonNil returns a, or b if a is nil.
-func firstNonNil(a, b any) any {
-	if a != nil {
-		return a
-	}
-	return b
+	return s.sampleValue(cmp.Or[any](parameter["schema"], parameter), asStringOrJSON(parameter["name"]), 0) // OpenAPI 2 has the schema in the parameter
 }
 
 // asStrings returns the elements of a list, or a single value, as strings.
@@ -195,7 +187,7 @@ func addQueryValue(query url.Values, name string, value any, explode bool) {
 // "consumes" that contain substring, or defaultType if there are none.
 func (o *openAPIOperation) openAPI2BodyToContentMap(body jsonObject, substring, defaultType string) jsonObject {
 	content := jsonObject{}
-	for _, kind := range asList(firstNonNil(o.spec["consumes"], o.root["consumes"])) {
+	for _, kind := range asList(cmp.Or[any](o.spec["consumes"], o.root["consumes"])) {
 		if strings.Contains(asStringOrJSON(kind), substring) {
 			content[asStringOrJSON(kind)] = body
 		}
@@ -210,7 +202,7 @@ func (o *openAPIOperation) openAPI2BodyToContentMap(body jsonObject, substring, 
 func bodyFromParameters(parameters []jsonObject) jsonObject {
 	properties := jsonObject{}
 	for _, p := range parameters {
-		properties[asStringOrJSON(p["name"])] = firstNonNil(p["schema"], p)
+		properties[asStringOrJSON(p["name"])] = cmp.Or[any](p["schema"], p)
 	}
 	return jsonObject{"schema": jsonObject{"properties": properties}}
 }

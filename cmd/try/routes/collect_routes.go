@@ -24,9 +24,6 @@ type analyzedHandler struct {
 func (w *interpreter) collectRoutes() (routes []Route) {
 	var found []analyzedHandler
 	for _, r := range w.registrations {
-		if w.ctx.Err() != nil {
-			return nil
-		}
 		base := joinPath(r.router.fullPrefix(), r.pattern)
 		if r.pattern == "/" && r.router.fullPrefix() != "" && isOneOf(r.router.rootRouter().pkg, "chi", "fiber") {
 			base = r.router.fullPrefix() // these routers accept the path with or without the slash

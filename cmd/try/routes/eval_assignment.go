@@ -39,11 +39,7 @@ func (w *interpreter) evalRHS(right []ast.Expr, n int) []abstractValue {
 }
 
 func (w *interpreter) walkDeclaration(s *ast.DeclStmt) {
-	d, ok := s.Decl.(*ast.GenDecl)
-	if !ok {
-		return
-	}
-	for _, spec := range d.Specs {
+	for _, spec := range s.Decl.(*ast.GenDecl).Specs {
 		if spec, ok := spec.(*ast.ValueSpec); ok {
 			for i, v := range w.evalRHS(spec.Values, len(spec.Names)) {
 				o := w.info.Defs[spec.Names[i]]
@@ -128,8 +124,6 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 		}
 		c.value = v
 	case *ast.StarExpr:
-		w.assign(e.X, v)
-	case *ast.UnaryExpr:
 		w.assign(e.X, v)
 	case *ast.SelectorExpr:
 		if w.importedPackage(e.X) != nil {

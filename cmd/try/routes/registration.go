@@ -167,16 +167,11 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	} else if !r.mount && isOneOf(router.rootRouter().pkg, "chi", "mux", "gin", "httprouter") {
 		r.subtree = false
 	}
-	if router.rootRouter().pkg == "echo" || w.hasParameterOfType(r.handlers[0], "echo.Context") { // echo takes middleware after the handler
+	if router.rootRouter().pkg == "echo" { // echo takes middleware after the handler
 		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
 	}
 	w.addRegistration(r)
 	return &externalValue{pkg: router.pkg, name: f.name, parent: router, last: r, args: []abstractValue{}}, true
-}
-
-func (w *interpreter) hasParameterOfType(v abstractValue, typeName string) bool {
-	c, ok := v.(*closure)
-	return ok && slices.ContainsFunc(c.parameterTypes(), func(t types.Type) bool { return nameOfType(t) == typeName })
 }
 
 // isLikelyRegistration reports whether r is likely a route registration, rather than a call of an HTTP client or a

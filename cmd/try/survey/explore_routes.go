@@ -24,7 +24,7 @@ func (s *surveyor) exploreRoutes() {
 		all, tried := len(left), 0
 		left = slices.DeleteFunc(left, func(r routes.Route) bool {
 			tried++
-			s.reportProgress("routes", tried, all)
+			s.Progress("routes", tried, all)
 			if found[r.Path] && s.acceptsAnyMethod(r.Path) {
 				return true
 			}

@@ -16,7 +16,7 @@ func (s *surveyor) ruleOutFalsePositives() {
 	checks := []func(){s.checkInterference, s.checkExpiry, s.checkPagination}
 	for i, check := range checks {
 		if len(s.pairs) > 0 {
-			s.reportProgress("checks", i+1, len(checks))
+			s.Progress("checks", i+1, len(checks))
 			s.resetService()
 			check()
 		}

@@ -47,7 +47,7 @@ func (s *surveyor) routesWithPassword(pattern *regexp.Regexp) (all []*routes.Rou
 // setUpAuthentication looks for a way to authenticate requests. It tries the user's login requests, a new account, and
 // API keys from the service's settings.
 func (s *surveyor) setUpAuthentication() {
-	s.reportProgress("login", 1, 1)
+	s.Progress("login", 1, 1)
 	s.loginRequests = slices.Clone(s.Login)
 	if len(s.loginRequests) == 0 {
 		s.loginRequests = s.findSignUpAndLogin()

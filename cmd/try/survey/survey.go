@@ -104,6 +104,9 @@ type clientSession struct {
 // Run sends trial requests to the service in world, to find writes and the reads that return their values.
 func Run(world World, options Options) (*Result, error) {
 	s := &surveyor{Options: options, world: world, client: &clientSession{number: 6}, header: options.Header, status: map[string]int{}}
+	if s.Progress == nil {
+		s.Progress = func(string, int, int) {}
+	}
 	if len(s.Given) == 0 || len(s.Login) > 0 {
 		s.setUpAuthentication()
 	}
@@ -115,12 +118,6 @@ func Run(world World, options Options) (*Result, error) {
 	s.ruleOutFalsePositives()
 	s.buildResult()
 	return &s.result, s.err
-}
-
-func (s *surveyor) reportProgress(activity string, done, total int) {
-	if s.Progress != nil {
-		s.Progress(activity, done, total)
-	}
 }
 
 // newValue returns a value that has not been written before.

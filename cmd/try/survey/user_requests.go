@@ -32,7 +32,7 @@ func (s *surveyor) exploreUserRequests() {
 	}
 	s.markLoginRequests(all)
 	for i, r := range all {
-		s.reportProgress("requests", i, len(all))
+		s.Progress("requests", i, len(all))
 		s.result.Script = append(s.result.Script, s.bindPlaceholders(r))
 		switch {
 		case r.Opens:

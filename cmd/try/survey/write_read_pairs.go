@@ -40,14 +40,11 @@ func (s *surveyor) pinToCurrentItem(read web.Request) web.Request {
 	return read
 }
 
-// readReturnsValue sends read and reports whether the response contains the value of write.
-func (s *surveyor) readReturnsValue(read web.Request, write *web.Request, value int) bool {
-	resp := s.sendWithValue(read, s.newValue())
-	return isSuccess(resp.Status) && (read.Proves || write.Shown(resp, value))
-}
-
 // isVisible reports whether w can be read back.
-func (s *surveyor) isVisible(w writtenValue) bool { return s.readReturnsValue(w.at, &w.write, w.value) }
+func (s *surveyor) isVisible(w writtenValue) bool {
+	resp := s.sendWithValue(w.at, s.newValue())
+	return isSuccess(resp.Status) && (w.at.Proves || w.write.Shown(resp, w.value))
+}
 
 // becomesVisible is like isVisible, but retries for some seconds if the write is asynchronous.
 func (s *surveyor) becomesVisible(w writtenValue) bool {

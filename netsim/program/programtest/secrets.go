@@ -3,15 +3,13 @@
 package programtest
 
 import (
-	"encoding/base64"
-	"net/url"
 	"os"
 	"strings"
 	"testing"
 )
 
 // Secrets are passwords and keys that a test reads from the environment, so that its source need not contain them.
-// In a text, {{NAME}} stands for the variable NAME, and {{base64 NAME}} and {{query NAME}} for its encodings.
+// In a text, {{NAME}} stands for the variable NAME.
 type Secrets struct {
 	values *strings.Replacer
 }
@@ -26,8 +24,7 @@ func ReadSecrets(t testing.TB, names ...string) *Secrets {
 		if value == "" {
 			missing = append(missing, name)
 		}
-		pairs = append(pairs, "{{"+name+"}}", value, "{{query "+name+"}}", url.QueryEscape(value),
-			"{{base64 "+name+"}}", base64.StdEncoding.EncodeToString([]byte(value)))
+		pairs = append(pairs, "{{"+name+"}}", value)
 	}
 	if len(missing) > 0 {
 		t.Fatalf("this test reads its secrets from environment variables; set %s", strings.Join(missing, ", "))
