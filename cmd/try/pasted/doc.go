@@ -14,6 +14,7 @@
 //	har.go             HTTP archives
 //	json_yaml.go       JSON and YAML documents with $ref references
 //	openapi.go         one request for each OpenAPI operation
+//	openapi_auth.go    passing the token of a login operation to the other operations
 //	sample_schema.go   generating objects and arrays that satisfy a schema
 //	sample_scalars.go  generating strings and numbers that satisfy a schema
 //	split.go           a command with which the GitHub Action splits its inputs

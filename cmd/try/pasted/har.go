@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
@@ -35,7 +36,7 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 	if len(entries) == 0 {
 		return nil, errors.New("the HTTP archive (HAR) contains no requests")
 	}
-	site := parentDomain.FindString(entries[0].host)
+	site := parentDomain(entries[0].host)
 	entries = slices.DeleteFunc(entries, func(e harEntry) bool { return e.static && !written[e.path] })
 	if len(entries) == 0 {
 		return nil, errors.New("the HTTP archive (HAR) has only requests for scripts, styles or images; record requests that read and write data")
@@ -146,26 +147,38 @@ func urlEncodeFormFields(fields []formField) string {
 	return strings.Join(parts, "&")
 }
 
-var (
-	localHost    = regexp.MustCompile(`^[\d.:]+$|^[^.]*$|\.localhost\b`) // an IP address, or a name without a public domain
-	parentDomain = regexp.MustCompile(`[^.]*\.?[^.]*$`)                  // example.com in api.example.com
-)
-
-// guessServiceHost returns the host in an HTTP archive with the most writes, and then the most requests. It prefers
-// those on the local network or in site, the domain of the first page that the browser opened.
+// guessServiceHost returns the host in an HTTP archive that is most likely the service under test. It prefers a host on
+// the local network, and then one in the domain of the first page that the browser opened, which is passed as site.
+// Ties go to the host with the most writes, and then the most requests.
 func guessServiceHost(entries []harEntry, site string) string {
-	near, writes, requests := map[string]int{}, map[string]int{}, map[string]int{}
+	writes, requests := map[string]int{}, map[string]int{}
 	for _, e := range entries {
 		if requests[e.host]++; e.isWrite() {
 			writes[e.host]++
 		}
-		if localHost.MatchString(e.host) || strings.Contains(e.host, site) {
-			near[e.host] = 1
+	}
+	nearness := func(host string) int {
+		name := hostName(host)
+		ip, _ := netip.ParseAddr(name)
+		switch {
+		case ip.IsLoopback() || ip.IsPrivate() || ip.IsUnspecified() || !strings.ContainsAny(name, ".:") || strings.HasSuffix(name, ".localhost"):
+			return 2
+		case parentDomain(host) == site:
+			return 1
 		}
+		return 0
 	}
 	return slices.MaxFunc(slices.Sorted(maps.Keys(requests)), func(a, b string) int {
-		return cmp.Or(near[a]-near[b], writes[a]-writes[b], requests[a]-requests[b])
+		return cmp.Or(nearness(a)-nearness(b), writes[a]-writes[b], requests[a]-requests[b])
 	})
+}
+
+func hostName(host string) string { return (&url.URL{Host: strings.ToLower(host)}).Hostname() }
+
+// parentDomain returns the last two labels of a host name, such as example.com for api.example.com.
+func parentDomain(host string) string {
+	labels := strings.Split(hostName(host), ".")
+	return strings.Join(labels[max(len(labels)-2, 0):], ".")
 }
 
 // recordLoginTokens records the values in the response that may be tokens issued by a login.

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// jsonObject is a JSON or YAML object. Its values are jsonObject, []any, string, a number, bool or nil.
+// jsonObject is a JSON or YAML object. Its values are jsonObject, []any, string, json.Number, bool or nil.
 type jsonObject = map[string]any
 
 var (
@@ -55,9 +55,11 @@ func parseJSONOrYAML(text string) (tree any, err error) {
 	}
 	var node yaml.Node
 	if err = yaml.Unmarshal([]byte(text), &node); err == nil {
-		tagAsStrings(&node)
-		err = node.Decode(&tree)
-		return tree, err
+		left := 10*len(text) + 10_000
+		if tree = yamlToJSONValue(&node, &left, 0); left < 0 {
+			return nil, errors.New("the YAML document is too large once its aliases (*name) are expanded")
+		}
+		return tree, nil
 	}
 	if strings.IndexAny(strings.TrimSpace(text), "{[") != 0 {
 		return nil, err
@@ -68,14 +70,50 @@ func parseJSONOrYAML(text string) (tree any, err error) {
 	return nil, errors.New("the JSON is truncated or followed by other text")
 }
 
-// tagAsStrings makes the keys and dates in a YAML document decode as strings, as they would in JSON.
-func tagAsStrings(node *yaml.Node) {
-	for i, part := range node.Content {
-		if part.Tag == "!!timestamp" || node.Kind == yaml.MappingNode && i%2 == 0 && part.Tag != "!!merge" {
-			part.Tag = "!!str"
-		}
-		tagAsStrings(part)
+// yamlToJSONValue converts node to the values that the equivalent JSON would yield, so dates and keys remain strings.
+// budget is the number of nodes that may still be converted. It becomes negative if the document is too large.
+func yamlToJSONValue(node *yaml.Node, budget *int, depth int) any {
+	if *budget--; *budget < 0 || depth > 1000 {
+		*budget = -1
+		return nil
 	}
+	if node.Alias != nil {
+		return yamlToJSONValue(node.Alias, budget, depth+1)
+	}
+	parts := make([]any, len(node.Content))
+	for i, part := range node.Content {
+		parts[i] = yamlToJSONValue(part, budget, depth+1)
+	}
+	switch tag := node.ShortTag(); {
+	case node.Kind == yaml.DocumentNode && len(parts) == 1:
+		return parts[0]
+	case node.Kind == yaml.SequenceNode:
+		return parts
+	case node.Kind == yaml.MappingNode:
+		return objectFromYAML(node, parts)
+	case tag == "!!null":
+		return nil
+	case tag == "!!bool":
+		return strings.EqualFold(node.Value, "true")
+	case (tag == "!!int" || tag == "!!float") && json.Valid([]byte(node.Value)):
+		return json.Number(node.Value)
+	}
+	return node.Value
+}
+
+// objectFromYAML builds an object from a YAML mapping, including << merges.
+func objectFromYAML(node *yaml.Node, parts []any) jsonObject {
+	o := jsonObject{}
+	for i := 0; i+1 < len(parts); i += 2 {
+		if key := node.Content[i]; key.ShortTag() != "!!merge" {
+			o[key.Value] = parts[i+1]
+			continue
+		}
+		for _, merged := range append(asList(parts[i+1]), parts[i+1]) {
+			copyMissingMembers(o, asObject(merged))
+		}
+	}
+	return o
 }
 
 // copyMissingMembers copies to dst the members of src that dst does not have yet.
@@ -112,7 +150,7 @@ func asJSON(v any) string {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(v) // a value that JSON lacks, such as infinity, yields ""
+	_ = encoder.Encode(v) // cannot fail: documents hold only JSON values
 	return strings.TrimSuffix(b.String(), "\n")
 }
 

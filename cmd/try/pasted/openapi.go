@@ -31,6 +31,7 @@ type openAPIOperation struct {
 // values.
 func parseOpenAPI(root jsonObject) (all web.Requests, err error) {
 	d := &document{root: root}
+	var operations []*openAPIOperation
 	paths := d.resolveObject(root["paths"])
 	for _, route := range slices.Sorted(maps.Keys(paths)) {
 		if strings.HasPrefix(route, "x-") {
@@ -43,15 +44,19 @@ func parseOpenAPI(root jsonObject) (all web.Requests, err error) {
 				if err := o.buildRequest(); err != nil {
 					return nil, fmt.Errorf("%s %s: %w", method, route, err)
 				}
-				all = append(all, WithJSONContentType(o.toRequest()))
+				operations = append(operations, o)
 			}
 		}
 	}
 	if d.externalRef != "" {
 		return nil, fmt.Errorf("references to other files are not supported (%s); bundle the OpenAPI description into one file", d.externalRef)
 	}
-	if len(all) == 0 {
+	if len(operations) == 0 {
 		return nil, errors.New("the OpenAPI description contains no operations")
+	}
+	addAuthorization(operations)
+	for _, o := range operations {
+		all = append(all, WithJSONContentType(o.toRequest()))
 	}
 	return all, nil
 }

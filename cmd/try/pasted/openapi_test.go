@@ -49,13 +49,14 @@ components:
 `
 
 func TestOpenAPI(t *testing.T) {
+	const token = "Authorization: Bearer $access_token\n"
 	wantFile(t, description,
-		web.Request{Method: "POST", Path: "/v1/notes", Header: isJSON, Body: `{"big":12345678901234567890,"text":"<\u0024value>"}`},
-		web.Request{Method: "GET", Path: "/v1/notes?page=2&tag=a&tag=b", Header: "X-Day: 2026-03-04\n"},
+		web.Request{Method: "POST", Path: "/v1/token", Header: isForm, Body: "username=text"},
+		web.Request{Method: "POST", Path: "/v1/notes", Header: isJSON + token, Body: `{"big":12345678901234567890,"text":"<\u0024value>"}`},
+		web.Request{Method: "GET", Path: "/v1/notes?page=2&tag=a&tag=b", Header: "X-Day: 2026-03-04\n" + token},
 		web.Request{Method: "PUT", Path: "/v1/notes/a%20b", Header: isJSON, Body: `{"id":1}`},
 		web.Request{Method: "PATCH", Path: "/v2/notes/a%20b", Header: isJSON, Body: `{"id":1}`},
-		web.Request{Method: "DELETE", Path: "/v1/notes/1"},
-		web.Request{Method: "POST", Path: "/v1/token", Header: isForm, Body: "username=text"})
+		web.Request{Method: "DELETE", Path: "/v1/notes/1", Header: token})
 }
 
 const swagger = `{"swagger": "2.0", "info": {"title": "\ud83d\ude00"}, "basePath": "/v1", "paths": {
@@ -114,15 +115,17 @@ func TestSchemas(t *testing.T) {
 		{`{anyOf: [{type: "null"}, {type: string, format: uuid}], default: null}`, `"00000000-0000-4000-8000-000000000001"`},
 		{`{enum: [null, b]}`, `"b"`},
 		{`{examples: [false]}`, `false`},
-		{`{type: integer, exclusiveMinimum: 10}`, `11`},
+		{`{type: integer, exclusiveMinimum: 10, multipleOf: 4}`, `12`},
 		{`{type: integer, minimum: 5, exclusiveMinimum: true}`, `6`},
 		{`{type: number, exclusiveMinimum: 0, exclusiveMaximum: 1}`, `0.5`},
 		{`{type: integer, maximum: -3}`, `-3`},
 		{`{minLength: 6}`, `"textxx"`},
 		{`{maxLength: 2}`, `"te"`},
+		{`{pattern: '^[A-Z]{2}-\d+$', minLength: 5}`, `"AA-11"`},
 		{`{additionalProperties: {type: integer}}`, `{"key":1}`},
 		{`{$ref: "#/S/Cat"}`, `{"kind":"text","lives":1}`},
 		{`{$ref: "#/S/Base", required: [id]}`, `{"id":1,"kind":"text"}`},
+		{`{oneOf: [{$ref: "#/S/Cat"}], discriminator: {propertyName: kind, mapping: {cat: "#/S/Cat"}}}`, `{"kind":"cat","lives":1}`},
 		{`{$ref: "#/S/Tree"}`, `{"children":[],"name":"text"}`},
 		{`{$ref: "#/S/Part"}`, `{"a":true}`},
 		{`{properties: {a: {$ref: "#/S/Loop"}}}`, `{"a":"text"}`},

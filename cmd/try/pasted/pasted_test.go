@@ -74,7 +74,7 @@ var invalidFiles = map[string]string{
 	`{"log":{"entries":[]}}`:        "contains no requests",
 	`{"openapi":"3.0.0"}`:           "no operation",
 	"openapi: 3.0.0\n\tpaths: {}":   "line 2",
-	"openapi: 3.0.0\na: &a [*a]":    "contains itself",
+	"openapi: 3.0.0\na: &a [*a]":    "aliases",
 	`{"info":{},"item":[]}`:         "Postman",
 	"PK\x03\x04":                    "compressed",
 	"$session = New-Object Session": "PowerShell",

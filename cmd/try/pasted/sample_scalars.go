@@ -2,31 +2,53 @@ package pasted
 
 import (
 	"cmp"
+	"encoding/json"
 	"math"
 	"regexp"
+	"regexp/syntax"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
-// numberOr returns v as a number, or fallback if it is none.
-func numberOr(v any, fallback float64) float64 {
-	if n, err := strconv.ParseFloat(asStringOrJSON(v), 64); err == nil && !math.IsNaN(n) {
-		return n
-	}
-	return fallback
+func asNumber(v any) (n float64, ok bool) {
+	number, _ := v.(json.Number)
+	n, err := number.Float64()
+	return n, err == nil
 }
 
-// sampleNumber returns a number within the bounds of the schema, preferably 1. It keeps the distance step from an
-// exclusive bound, which is a number in OpenAPI 3.1, and a boolean that modifies minimum or maximum in earlier versions.
-func sampleNumber(schema jsonObject, step float64) float64 {
-	bound := func(inclusive, exclusive string, sign float64) float64 {
-		n := numberOr(schema[exclusive], numberOr(schema[inclusive], -sign*math.MaxInt64))
-		if schema[exclusive] != nil && schema[exclusive] != false {
-			n += sign * step
-		}
-		return n
+// sampleNumber returns a number that the schema allows, preferably 1. unit is 1 if the number must be an integer, and 0
+// otherwise.
+func sampleNumber(schema jsonObject, unit float64) json.Number {
+	if multiple, _ := asNumber(schema["multipleOf"]); multiple > unit {
+		unit = multiple
 	}
-	return min(max(1, bound("minimum", "exclusiveMinimum", 1)), bound("maximum", "exclusiveMaximum", -1))
+	low, lowOpen := numericBound(schema["minimum"], schema["exclusiveMinimum"], math.Inf(-1))
+	high, highOpen := numericBound(schema["maximum"], schema["exclusiveMaximum"], math.Inf(1))
+	n := 1.0
+	for _, candidate := range []float64{1, low, low + 1, high, high - 1, (low + high) / 2} {
+		if unit > 0 {
+			candidate = math.Ceil(candidate/unit) * unit
+		}
+		if (candidate > low || candidate == low && !lowOpen) && (candidate < high || candidate == high && !highOpen) && !math.IsInf(candidate, 0) {
+			n = candidate
+			break
+		}
+	}
+	return json.Number(strconv.FormatFloat(n, 'f', -1, 64))
+}
+
+// numericBound returns the minimum or maximum of a numeric schema, and whether that bound is exclusive. In OpenAPI 3.1,
+// exclusiveMinimum and exclusiveMaximum are numbers; in earlier versions they are booleans that modify minimum and
+// maximum.
+func numericBound(inclusive, exclusive any, unbounded float64) (n float64, isExclusive bool) {
+	if n, given := asNumber(exclusive); given {
+		return n, true
+	}
+	if n, given := asNumber(inclusive); given {
+		return n, exclusive == true
+	}
+	return unbounded, false
 }
 
 // defaultText is the example value for a string whose JSON schema has no constraints.
@@ -51,6 +73,65 @@ func sampleString(schema jsonObject, name string) string {
 		text = examplesByFormat[cmp.Or(strings.ToLower(found[1]), "date-time")]
 	}
 	text = cmp.Or(text, defaultText)
-	length := min(max(float64(len(text)), numberOr(schema["minLength"], 0)), numberOr(schema["maxLength"], maxLength), maxLength)
-	return (text + strings.Repeat("x", maxLength))[:int(max(0, length))]
+	minLen, _ := asNumber(schema["minLength"])
+	minLen = min(max(minLen, 0), maxLength)
+	text += strings.Repeat("x", max(int(minLen)-len(text), 0))
+	if maxLen, given := asNumber(schema["maxLength"]); given && maxLen >= 0 && maxLen < float64(len(text)) {
+		text = text[:int(maxLen)]
+	}
+	pattern := asStringOrJSON(schema["pattern"])
+	if matches, err := regexp.MatchString(pattern, text); matches || err != nil { // Go lacks some of the syntax of JavaScript
+		return text
+	}
+	tree, err := syntax.Parse(pattern, syntax.Perl)
+	for more := 1; err == nil; more *= 2 {
+		if text = sampleStringMatchingRegexp(tree, more); utf8.RuneCountInString(text) >= int(minLen) || more > maxLength {
+			break
+		}
+	}
+	return text
+}
+
+// sampleStringMatchingRegexp returns a string that matches the regular expression e. Repetitions are expanded the given
+// number of times, within their bounds.
+func sampleStringMatchingRegexp(e *syntax.Regexp, times int) string {
+	switch e.Op {
+	case syntax.OpLiteral:
+		return string(e.Rune)
+	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
+		return "a"
+	case syntax.OpCharClass:
+		return sampleCharFromRegexpClass(e.Rune)
+	case syntax.OpCapture, syntax.OpAlternate:
+		return sampleStringMatchingRegexp(e.Sub[0], times)
+	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
+		part := sampleStringMatchingRegexp(e.Sub[0], 1)
+		if e.Op == syntax.OpRepeat {
+			if times = max(times, e.Min); e.Max >= 0 {
+				times = min(times, e.Max)
+			}
+		}
+		return strings.Repeat(part, min(times, maxLength/max(len(part), 1)))
+	case syntax.OpConcat:
+		var b strings.Builder
+		for _, part := range e.Sub {
+			b.WriteString(sampleStringMatchingRegexp(part, times))
+		}
+		return b.String()
+	default: // an anchor, or an optional part
+		return ""
+	}
+}
+
+// sampleCharFromRegexpClass returns a character of a regular expression's character class. ranges holds the first and
+// the last character of each range in the class. It prefers an ASCII letter or digit.
+func sampleCharFromRegexpClass(ranges []rune) string {
+	for _, letter := range "aA1" {
+		for i := 0; i < len(ranges); i += 2 {
+			if ranges[i] <= letter && letter <= ranges[i+1] {
+				return string(letter)
+			}
+		}
+	}
+	return string(ranges[:min(len(ranges), 1)])
 }

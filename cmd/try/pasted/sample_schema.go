@@ -2,6 +2,7 @@ package pasted
 
 import (
 	"maps"
+	"path"
 	"slices"
 	"strings"
 )
@@ -32,8 +33,10 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) jsonObject {
 	schema := s.resolveObject(raw)
 	parts := slices.Clone(asList(schema["allOf"]))
 	choices := slices.Concat(asList(schema["oneOf"]), asList(schema["anyOf"]))
+	var choice any
 	if at := slices.IndexFunc(choices, func(c any) bool { return s.resolveObject(c)["type"] != "null" && !s.isRecursive(c) }); at >= 0 {
-		parts = append(parts, choices[at])
+		choice = choices[at]
+		parts = append(parts, choice)
 	}
 	whole, properties := jsonObject{}, jsonObject{}
 	copyMissingMembers(whole, schema)
@@ -45,16 +48,42 @@ func (s *schemaSampler) flattenSchema(raw any, depth int) jsonObject {
 		copyMissingMembers(properties, asObject(flat["properties"]))
 		required = append(required, asList(flat["required"])...)
 	}
+	if reference := asStringOrJSON(asObject(choice)["$ref"]); reference != "" && asObject(schema["discriminator"]) != nil {
+		discriminator := asObject(schema["discriminator"])
+		if name := asStringOrJSON(discriminator["propertyName"]); explicitValueInSchema(s.resolveObject(properties[name])) == nil {
+			properties[name] = jsonObject{"const": discriminatorValue(reference, asObject(discriminator["mapping"]))}
+		}
+	}
 	whole["properties"], whole["required"] = properties, required
 	return whole
 }
 
-// isRecursive reports whether a schema, or one of its direct subschemas, refers to a schema that encloses it.
-func (s *schemaSampler) isRecursive(raw any) bool {
+// discriminatorValue returns the value of the OpenAPI discriminator property that selects the schema named by
+// reference.
+func discriminatorValue(reference string, mapping jsonObject) string {
+	for _, name := range slices.Sorted(maps.Keys(mapping)) {
+		if path.Base(asStringOrJSON(mapping[name])) == path.Base(reference) {
+			return name
+		}
+	}
+	return path.Base(reference)
+}
+
+// directSchemaRefs returns the $ref targets of a schema itself and of its direct allOf, anyOf and oneOf subschemas.
+func directSchemaRefs(raw any) (all []string) {
 	schema := asObject(raw)
-	return slices.ContainsFunc(slices.Concat([]any{raw}, asList(schema["allOf"]), asList(schema["anyOf"])), func(part any) bool {
-		return slices.Contains(s.within, asStringOrJSON(asObject(part)["$ref"]))
-	})
+	for _, part := range slices.Concat([]any{raw}, asList(schema["allOf"]), asList(schema["anyOf"]), asList(schema["oneOf"])) {
+		if reference := asStringOrJSON(asObject(part)["$ref"]); reference != "" {
+			all = append(all, reference)
+		}
+	}
+	return all
+}
+
+// isRecursive reports whether a schema refers to one of the schemas that enclose it.
+func (s *schemaSampler) isRecursive(schema any) bool {
+	all := directSchemaRefs(schema)
+	return len(all) == 1 && slices.Contains(s.within, all[0])
 }
 
 // explicitValueInSchema returns the constant, example, default or enum value that a schema specifies, or nil.
@@ -78,23 +107,41 @@ func (s *schemaSampler) sampleValue(raw any, name string, depth int) any {
 	if value := explicitValueInSchema(schema); value != nil || schema == nil {
 		return value
 	}
-	if reference := asStringOrJSON(asObject(raw)["$ref"]); reference != "" {
-		s.within = append(s.within, reference)
+	if all := directSchemaRefs(raw); len(all) == 1 {
+		s.within = append(s.within, all[0])
 		defer func() { s.within = s.within[:len(s.within)-1] }()
 	}
-	switch types := asStrings(schema["type"]); {
-	case slices.Contains(types, "object"), len(asObject(schema["properties"])) > 0, schema["additionalProperties"] != nil:
+	switch schemaType(schema) {
+	case "object":
 		return s.sampleObject(schema, depth)
-	case slices.Contains(types, "array"), schema["items"] != nil:
+	case "array":
 		return s.sampleArray(schema, name, depth)
-	case slices.Contains(types, "integer"):
+	case "integer":
 		return sampleNumber(schema, 1)
-	case slices.Contains(types, "number"):
-		return sampleNumber(schema, 0.5)
-	case slices.Contains(types, "boolean"):
+	case "number":
+		return sampleNumber(schema, 0)
+	case "boolean":
 		return true
+	case "null":
+		return nil
 	}
 	return sampleString(schema, name)
+}
+
+// schemaType returns the schema's first non-null type, or the type that its other keywords imply.
+func schemaType(schema jsonObject) string {
+	types := slices.DeleteFunc(asStrings(schema["type"]), func(kind string) bool { return kind == "" })
+	switch at := slices.IndexFunc(types, func(kind string) bool { return kind != "null" }); {
+	case at >= 0:
+		return types[at]
+	case len(types) > 0:
+		return "null"
+	case len(asObject(schema["properties"])) > 0 || schema["additionalProperties"] != nil:
+		return "object"
+	case schema["items"] != nil:
+		return "array"
+	}
+	return "string"
 }
 
 func (s *schemaSampler) sampleObject(schema jsonObject, depth int) jsonObject {
@@ -125,7 +172,7 @@ func (s *schemaSampler) sampleArray(schema jsonObject, name string, depth int) [
 	for _, of := range asList(schema["prefixItems"]) {
 		all = append(all, s.sampleValue(of, name, depth+1))
 	}
-	minItems := numberOr(schema["minItems"], 1)
+	minItems, _ := asNumber(schema["minItems"])
 	for float64(len(all)) < min(max(minItems, 1), maxItems) {
 		// Pass depth unchanged, so that an object in a list gets as many optional members as it would outside the list.
 		value := s.sampleValue(schema["items"], name, depth)
