@@ -58,6 +58,9 @@ func (t *serviceCommand) measureCoverage() (why string) {
 	var namedRoutes, namedChecked int
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		c := routeCoverage{Route: name, Races: slices.Contains(raced, name), ReadBack: wasRead && slices.Contains(readable, name)}
+		if strings.Contains(name, "{rest}") {
+			t.warn(name + " counts as one route, but may serve several; list them in try.hurl")
+		}
 		hasInvariants := false
 		switch {
 		case c.Races || c.ReadBack:

@@ -154,7 +154,7 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 	for _, route := range found.Skipped {
 		t.report.Skipped = append(t.report.Skipped, route.Request)
 	}
-	t.missedWrites = found.Doubts
+	t.missedWrites, t.staleRead = found.Doubts, found.Stale
 	for _, text := range found.Warnings {
 		t.warn(text)
 	}

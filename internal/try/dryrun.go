@@ -69,6 +69,12 @@ func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.
 	if changed || fromUser {
 		return changed
 	}
+	for i, described := range t.report.Requests {
+		if slices.ContainsFunc(t.workload, func(r web.Request) bool { return about(r) && r.String() == described.Request }) {
+			t.report.Requests[i].Meaning = survey.LeftOut + "the read misses a write, even without faults"
+		}
+	}
+	t.staleRead = t.staleRead || read.Lists == ""
 	t.missedWrites = append(t.missedWrites, f.Headline())
 	t.workload = slices.DeleteFunc(t.workload, about)
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })

@@ -129,6 +129,9 @@ func TestVariantsOfGames(t *testing.T) {
 	}
 	contains(t, races(exitViolated, "POST /badges", `PUT /guards/1 {"active":true}`), "/badges leave data", "/guards/1 leave data")
 	contains(t, races(exitUndecided, "POST /spin", "GET /users"), "may lose an update of table wallets.balance")
+	if os.Getenv("NETSIM_RACES") != "" {
+		tryExpecting(t, exitHolds, "--faults", "races", "./games", "fixed")
+	}
 	races(exitHolds, "PUT /user", "GET /users")
 }
 
@@ -140,6 +143,9 @@ func TestUnreliableRead(t *testing.T) {
 		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
 		_ = c.printVerdict(false)
 		contains(t, out.String(), want, c.missedWrites[0])
+		c.staleRead = true
+		_ = c.printVerdict(false)
+		contains(t, c.report.Verdict, "undecided")
 	}
 }
 

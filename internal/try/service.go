@@ -65,6 +65,7 @@ type serviceCommand struct {
 	refusal        survey.Refusal
 	crash          *failureReport // a crash during the trial requests
 	missedWrites   []string       // writes that a single client could not read back without faults
+	staleRead      bool           // see survey.Result.Stale
 	skipped        []survey.Trait // write routes that are not in the workload
 	slowest        netsim.Time    // the highest latency of a trial request
 	rateLimited    bool           // the program limits the request rate

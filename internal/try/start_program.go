@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -191,7 +193,7 @@ func (t *serviceCommand) printSettings() {
 }
 
 // findHTTPPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the first
-// of them, or 8080 if that is one, or 0.
+// of them, unless another serves more routes, or 0 if there is none.
 func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) {
 	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
 	var serving []int
@@ -207,7 +209,7 @@ func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) 
 			t.machines[0].program.Port = port
 			if response, err = s.roundTrip(program.Message{Path: "/no/such/route"}, timeout); response.Status == 0 {
 				timeout = min(2*timeout, longest/6)
-			} else if serving = append(serving, port); best == 0 || port == 8080 {
+			} else if serving = append(serving, port); best == 0 || t.countRoutesOnPort(s, port) > t.countRoutesOnPort(s, best) {
 				best, t.report.StartsWithin, end = port, opened, min(end, s.Now()+more)
 			}
 		}
@@ -219,6 +221,19 @@ func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) 
 		t.warn(fmt.Sprintf("the service serves HTTP on the ports %d; try used %d, and --port selects another", serving, best))
 	}
 	return best, nil
+}
+
+// countRoutesOnPort returns how many of the routes without parameters exist on a port.
+func (t *serviceCommand) countRoutesOnPort(s *probeSimulation, port int) (count int) {
+	t.machines[0].program.Port = port
+	for _, r := range t.routes {
+		if read := cmp.Or(routes.Match(t.routes, http.MethodGet, r.Path), &r); !strings.Contains(read.Path, "{") {
+			if response, _ := s.roundTrip(program.Message{Path: r.Path}, netsim.Second); response.Status != 0 && response.Status != http.StatusNotFound { // the caller's next wait returns the error
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // checkStablePort returns an error if the program listens on an ephemeral port, where clients would not find it after

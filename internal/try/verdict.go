@@ -93,10 +93,10 @@ func (t *serviceCommand) printSummary(code int, text string, total int) error {
 	return exitError(code)
 }
 
-// needsReadBack reports whether a write that cannot be read back reliably leaves the verdict undecided. A guessed read
+// needsReadBack reports whether a write that cannot be read back reliably leaves the verdict undecided. A guessed list
 // may be a ranking or a sample, so it does not outweigh a search for races.
 func (t *serviceCommand) needsReadBack() bool {
-	return len(t.raced) == 0 || slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Reads() })
+	return len(t.raced) == 0 || t.staleRead || slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Reads() })
 }
 
 // unreadableWriteMessage describes the first write whose value a later read did not return, even in a run without

@@ -16,7 +16,9 @@ import (
 const testTemplate = `package %s
 
 import (
+	"io/fs"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	%s
 )
@@ -26,6 +28,8 @@ func TestTry(t *testing.T) {
 	%s try := exec.CommandContext(t.Context(), "go", "run", %q,
 	%s)
 	try.Dir, try.Stdout, try.Stderr = %q, t.Output(), t.Output()
+	// Visiting the files makes go test discard its cached result when one of them changes.
+	_ = filepath.Walk(try.Dir, func(string, fs.FileInfo, error) error { return nil })
 	if err := try.Run(); err != nil {
 		t.Fatal(err)
 	}

@@ -26,6 +26,7 @@
 //	walk_handler.go      the walk of one request through a handler and its middleware
 //	method_routing.go    the methods of a handler that checks the request's method itself
 //	collect_routes.go    turning registrations into routes, across mounted routers
+//	unresolved_routes.go write routes whose registration was not understood
 //	request_reads.go     the parts of a request that a handler reads
 //	request_decoding.go  the variables that a handler decodes a request into
 //	request_fields.go    the request fields that a Go type describes

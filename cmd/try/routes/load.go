@@ -19,6 +19,7 @@ type program struct {
 	fset      *token.FileSet
 	info      *types.Info
 	main      *types.Package
+	files     []*ast.File
 	functions []*ast.FuncDecl // imported packages first
 	bodies    map[*types.Func]*ast.FuncDecl
 	globals   map[types.Object]ast.Expr // initializers of constants and package-level variables
@@ -73,7 +74,7 @@ func (l *packageLoader) typeCheck(path string, files []*ast.File) *types.Package
 	}
 	config := types.Config{Importer: l, Error: func(error) {}, DisableUnusedImportCheck: true}
 	p, _ := config.Check(path, l.fset, files, l.info) // errors are expected because of the stubs
-	l.own[p] = true
+	l.own[p], l.files = true, append(l.files, files...)
 	for _, f := range files {
 		for _, d := range f.Decls {
 			switch d := d.(type) {

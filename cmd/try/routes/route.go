@@ -89,7 +89,7 @@ func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
 	}
 	w := newInterpreter(ctx, p)
 	w.walkStartupCode()
-	found = w.collectRoutes()
+	found = w.withUnresolvedWrites(w.collectRoutes())
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

@@ -203,3 +203,17 @@ func TestErrors(t *testing.T) {
 		t.Errorf("the error is %v, want that of the context", err)
 	}
 }
+
+func TestUnresolvedWritesAreListed(t *testing.T) {
+	inModule(t, map[string]string{"go.mod": "module app\n", "main.go": `package main
+import ("net/http"; "github.com/danielgtaylor/huma/v2"; "github.com/go-chi/chi/v5")
+func handle(http.ResponseWriter, *http.Request) {}
+func Plugin(r chi.Router) { r.Delete("/c/{id}", handle) }
+var table = []struct{ method, path string; handler http.HandlerFunc }{{"PATCH", "/d", handle}}
+func main() {
+	huma.Post(nil, "/a", nil)
+	huma.Register(nil, huma.Operation{Method: http.MethodPut, Path: "/b"}, nil)
+	http.NewRequest("POST", "/outgoing", nil)
+}`})
+	expect(t, ".", "", "\nPOST /a <> unknown()\nPUT /b <> unknown()\nDELETE /c/{id} <> unknown()\nPATCH /d <> unknown()")
+}

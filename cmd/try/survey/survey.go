@@ -60,6 +60,7 @@ type Result struct {
 	Slowest  netsim.Time // the highest latency among Requests
 	// Doubts describes acknowledged writes that a read did not return, for an unknown reason.
 	Doubts   []string
+	Stale    bool // one of Doubts is about an update or a single item, which a ranking or a sample cannot explain
 	Warnings []string
 	Limited  bool // the service limits the request rate
 	// Refusal is the error response that best explains why nothing could be written, with its request.

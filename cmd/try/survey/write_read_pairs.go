@@ -160,6 +160,7 @@ func (s *surveyor) classifyPair(first writtenValue, readers web.Requests) (why s
 // the write.
 func (s *surveyor) recordUnreliable(p *writeReadPair) string {
 	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s lacks what %s %s wrote, now and then", p.read, p.write.Method, p.write.Path))
+	s.result.Stale = s.result.Stale || p.write.Method != http.MethodPost || strings.Contains(p.read.Path, "$")
 	return "a read does not show it each time"
 }
 

@@ -211,6 +211,7 @@ func (g *group) reviewIgnoredAmounts(o *outcome) {
 		parts := strings.Split(strings.TrimPrefix(name, "table "), ".")
 		switch {
 		case slices.ContainsFunc(g.Checks, func(query string) bool { return mentions(query, parts...) }):
+			g.warn(name + " also varies between serial runs, so only your checks can detect a lost update of it")
 		case o.mayLoseUpdate(parts[0], parts[min(1, len(parts)-1)]):
 			g.undecided = append(g.undecided, fmt.Sprintf("%s may lose an update of %s, which also varies between serial runs; state its rule with --check", g, name))
 		default:
@@ -319,7 +320,11 @@ func (g *group) classify(o *outcome) (rule, text string) {
 	tooManySucceed := !slices.ContainsFunc(g.serial, func(s *outcome) bool {
 		return every(filter(o.order, o.succeeded), s.succeeded)
 	})
-	isUpsert := g.serial[0].responses[0].Status == http.StatusCreated && g.serial[0].responses[1].Status != http.StatusCreated
+	body := func(s *outcome) string {
+		return g.volatile.format(g.responsePath(0)+".body", normalize(s.responses[0].Body))
+	}
+	isUpsert := g.serial[0].responses[0].Status == http.StatusCreated && g.serial[0].responses[1].Status != http.StatusCreated &&
+		(g.racing[0].request.Method == http.MethodPut || slices.ContainsFunc(g.serial, func(s *outcome) bool { return slices.Index(s.order, 0) > 0 && body(s) == body(o) }))
 	allWereFirst := g.symmetric && !isUpsert && every(o.order, func(call int) bool {
 		return slices.ContainsFunc(g.serial, func(s *outcome) bool { return slices.Index(s.order, call) == 0 && g.sameResponse(o, s, call) })
 	})

@@ -37,7 +37,8 @@ func TestCheck(t *testing.T) {
 		"same number to both": {deposits, "POST", "200 1|200 1|2", RaceRule},
 		"no response":         {deposits, "POST", "200 1||1", DeadlockRule},
 		"redeemed twice":      {once, "POST", "200|200|gone", RaceRule},
-		"upsert":              {[]*outcome{parseOutcome("201|200|1", 0, 1), parseOutcome("200|201|1", 1, 0)}, "PUT", "201|201|1", ""},
+		"upsert":              {[]*outcome{parseOutcome("201|200|1", 0, 1), parseOutcome("200|201|1", 1, 0)}, "POST", "201|201|1", ""},
+		"two winners":         {[]*outcome{parseOutcome("201 won|200 lost|1", 0, 1), parseOutcome("200 lost|201 won|1", 1, 0)}, "POST", "201 won|201 won|1", RaceRule},
 		"created twice":       {[]*outcome{parseOutcome("201|409|1", 0, 1)}, "PUT", "201|201|1", RaceRule},
 		"deleted twice":       {once, "DELETE", "200|200|gone", ""},
 	} {
@@ -78,6 +79,7 @@ func TestGeneratedValues(t *testing.T) {
 	for name, c := range map[string]struct{ serial, noisy, same, different string }{
 		"keys":         {`{"k_a":{"n":1,"x":"a"}}`, `{"k_b":{"n":1,"x":"b"}}`, `{"k_c":{"n":1,"x":"c"}}`, `{"k_c":{"n":2,"x":"c"}}`},
 		"appended IDs": {"a,b", "c,d", "e,f", "e"},
+		"numeric code": {"a1b2c3d4", "ffe0ab12", "48210937", "null"},
 		"Unix time":    {"1772409604", "1772409607", "1772409605", "1769817605"},
 	} {
 		v := volatileFields{}
@@ -103,7 +105,7 @@ func TestIgnoredAmounts(t *testing.T) {
 		undecided, warnings int
 	}{
 		"stale read": {stale, "select code from table", 1, 0},
-		"checked":    {stale, "select paid from table", 0, 0},
+		"checked":    {stale, "select paid from table", 0, 1},
 		"locked":     {[]event{read(0, "0"), write(true), read(1, "3"), write(true)}, "", 0, 1},
 		"retried":    {[]event{read(0, "0"), read(1, "0"), write(true), write(false), read(0, "3"), write(true)}, "", 0, 1},
 	} {

@@ -166,8 +166,8 @@ func (v volatileFields) format(path string, value any) string {
 		slices.Sort(fields)
 		return "{" + strings.Join(fields, " ") + "}"
 	}
-	if v[path] {
-		return "*" + outline(value)
+	if v[path] { // a random code may happen to be a number, which is its own outline
+		return "*" + strings.TrimPrefix(outline(value), fmt.Sprint(value))
 	}
 	return fmt.Sprint(value)
 }

@@ -16,6 +16,7 @@ type note struct {
 }
 
 func main() {
+	go http.ListenAndServe(":2112", http.NotFoundHandler()) // try must prefer the port with the routes
 	address := flag.String("listen", ":8080", "the address")
 	flag.Parse()
 	file, err := os.OpenFile("notes", os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
