@@ -166,7 +166,11 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 	t.dryRun(ctx)
 	for _, r := range t.report.Requests {
 		meaning := strings.Replace(r.Meaning, survey.LeftOut, "not read back: ", 1) // it is still part of the script
-		t.printLine("", "%.90s   %s", oneLine(t.secrets.Mask(r.Request)), strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
+		request := oneLine(t.secrets.Mask(r.Request))
+		if short := fmt.Sprintf("%.90s", request); short != request {
+			request = short + "…"
+		}
+		t.printLine("", "%s   %s", request, strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
 	}
 	t.refusal = found.Refusal
 	canRace := t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.rejected))) > 0

@@ -34,7 +34,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	total := t.warnOfCoverageGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
 	if t.report.ReadBack == 0 {
-		text = "no failure was found; lost writes were not checked, because no write was read back"
+		text = "no failure was found; lost writes were not checked, which needs runs with faults and a write that can be read back"
 	}
 	uncovered := ""
 	if t.noHTTP {

@@ -118,3 +118,10 @@ func TestIgnoredAmounts(t *testing.T) {
 		}
 	}
 }
+
+func TestPartialUpdates(t *testing.T) {
+	calls := partialUpdates(web.Request{Method: "PATCH", Body: `{"a":"$value","id":1, "b":"x,$value"}`})
+	if len(calls) != 2 || calls[0].request.Body != `{"id":1, "b":"x,$value"}` || calls[1].request.Body != `{"a":"$value","id":1}` {
+		t.Errorf("got %+v", calls)
+	}
+}

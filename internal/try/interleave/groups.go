@@ -186,6 +186,9 @@ func (s *search) planTasks(writes []int) (shallow, deep []task) {
 		}
 		add(&limits, func() *group { return s.repeatAtLimit(i, fresh) }, i)
 		add(&triples, func() *group { return s.repeat(i, fresh, 0, 3) }, i)
+		if calls := partialUpdates(s.Script[i]); calls != nil {
+			add(&varied, func() *group { return s.newGroup(s.calls(p.setup, 0), calls, false) }, i)
+		}
 		for _, v := range s.variations(i) {
 			add(&varied, func() *group { return s.repeat(i, v, 0, 2) }, i)
 			add(&limits, func() *group { return s.repeatAtLimit(i, v) }, i)

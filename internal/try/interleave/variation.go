@@ -3,6 +3,7 @@ package interleave
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -144,3 +145,23 @@ func withNegations(script web.Requests) web.Requests {
 	}
 	return all
 }
+
+var scalarMember = regexp.MustCompile(`"[^"]+"\s*:\s*("(?:[^"\\]|\\.)*"|[\w$.-]+)\s*,?`)
+
+// partialUpdates returns two calls of an update, each without another field, or nil. A handler that saves the whole row
+// overwrites the field that its request omits. Generated values are preferred, because they always change the row.
+func partialUpdates(r web.Request) (calls []call) {
+	members := scalarMember.FindAllString(r.Body, -1)
+	if r.Method != http.MethodPatch && r.Method != http.MethodPut || len(members) < 2 {
+		return nil
+	}
+	slices.SortStableFunc(members, func(a, b string) int { return len(generated.FindString(a)) - len(generated.FindString(b)) })
+	for i, member := range members[len(members)-2:] {
+		c := call{r, 0, racingValues + i}
+		c.request.Body = trailingComma.ReplaceAllString(strings.Replace(r.Body, member, "", 1), "}")
+		calls = append(calls, c)
+	}
+	return calls
+}
+
+var trailingComma = regexp.MustCompile(`,\s*}`)
