@@ -26,7 +26,7 @@ var _ = expiryRules.define(rule{
 		if w == nil || equivalentReadStatus(o.response.Status, o.response.Value) != wire.StatusNotFound {
 			return nil
 		}
-		if early := r.expiryTime(w).Millis() - r.oracle.clock; early > 0 {
+		if early := r.expiryTime(w).Millis() - r.oracle.clock; early > 0 && !r.namesReusedDot(o.response, w) {
 			return fmt.Errorf("%s reported %s as expired %d ms before any clock reached its expiry time", r.names[o.server.index], w.order.dot, early)
 		}
 		return nil
@@ -41,6 +41,11 @@ func (r *run) expiryTimeInResponse(w *writeRecord, response *core.Response) hlc.
 		return response.Expires
 	}
 	return r.expiryTime(w)
+}
+
+// namesReusedDot reports whether a response is not about w, but about a write that got the same dot after a disk lied.
+func (r *run) namesReusedDot(response *core.Response, w *writeRecord) bool {
+	return r.impact.diskLied && w.order.clock != response.Clock && r.exempt(diskHasLied, 0)
 }
 
 // longestLead is how far a token can advance a node's hybrid clock beyond its wall clock.
@@ -90,8 +95,8 @@ var _ = expiryRules.define(rule{
 		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
 			return nil
 		}
-		if r.impact.diskLied && w.order.clock != o.response.Clock && r.exempt(diskHasLied, 0) {
-			return nil // another write has the same dot
+		if r.namesReusedDot(o.response, w) {
+			return nil
 		}
 		if w.order.clock == 0 { // the write was overwritten in the step that made it, and its response was delayed
 			w.order.clock = o.response.Clock
@@ -128,7 +133,7 @@ var _ = expiryRules.define(rule{
 	}},
 	check: func(r *run, o *observation) error {
 		w := r.oracle.lookupWrite(o.response.Dot)
-		if w == nil || runState[unreliableTimestamps](r).writes[o.response.Dot] || r.plan[w.operation].TTL == 0 {
+		if w == nil || runState[unreliableTimestamps](r).writes[o.response.Dot] || r.plan[w.operation].TTL == 0 || r.namesReusedDot(o.response, w) {
 			return nil
 		}
 		lived, life := r.world.Now()-w.made, netsim.Time(r.plan[w.operation].TTL)*netsim.Second
