@@ -285,6 +285,9 @@ func testHalfRestore(t *testing.T, good string) {
 		}
 	}
 	command(t, exitOK, "restore", "--data-dir", dir, good)
+	if _, say := command(t, exitUsage, "--local", "3", "--data-dir", dir); !strings.Contains(say, "holds the data of one node") {
+		t.Error(say)
+	}
 	if _, say := command(t, exitUsage, "restore", "--data-dir", dir, good); !strings.Contains(say, "directory not empty") {
 		t.Error(say)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -61,6 +63,9 @@ func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOpti
 	begin := time.Now()
 	addresses := consecutiveLoopbackAddresses(local.port, local.nodes)
 	if o.storage.dir != "" {
+		if err := checkLocalDataDir(o.storage.dir, o.storage.forNode(addresses[0]).dir); err != nil {
+			return err
+		}
 		return runNodesAsProcesses(ctx, settings, env, *shared, o.storage, addresses)
 	}
 	stopDebug, err := startPprofServer(o.debugAddress, shared.Logger)
@@ -79,6 +84,16 @@ func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOpti
 		writeWithTimeout(func() { fmt.Fprint(env.stdout, text) })
 	}
 	return store.wait()
+}
+
+// checkLocalDataDir returns an error if a new local cluster would start empty although root holds the data of a node,
+// such as a restored backup. first is the directory of the cluster's first node.
+func checkLocalDataDir(root, first string) error {
+	_, markerErr := os.Stat(filepath.Join(root, "SEQUITUR"))
+	if _, err := os.Stat(first); markerErr == nil && err != nil {
+		return usagef("%s holds the data of one node, but --local uses a subdirectory for each; move its contents to %s", root, first)
+	}
+	return nil
 }
 
 // localNodeConfig returns the configuration of node i of a local cluster.
