@@ -39,6 +39,7 @@ archives:
       - {src: docs, info: *reproducible}
       - {src: "deploy/*.{yaml,json}", info: *reproducible}
       - {src: httpnode/openapi.yaml, info: *reproducible}
+      - {src: netsim/program/found/README.md, info: *reproducible}
       - {src: client/*/README.md, info: *reproducible}
 
 checksum:
