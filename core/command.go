@@ -275,6 +275,9 @@ func (cmd *command) submit(r callResult) {
 	if c.made() || c.wasLocked { // the wait for a leader or a lock may have taken all its time
 		c.deadline = min(c.maxDeadline, c.deadline+cmd.config.ForwardTimeout/6)
 	}
+	if c.made() { // it can no longer be rejected, so it may use the part of the timeout that was reserved for a rejection
+		c.deadline = min(c.maxDeadline, max(c.deadline, cmd.mono+cmd.config.ForwardTimeout*2/5))
+	}
 	if c.isForwardedByMember() { // now, so that the response needs no sync after the commit
 		c.dedupRecordAt = cmd.dedup.persistAccepted(c.forwarder, c.counter)
 	}
