@@ -197,6 +197,9 @@ var netsimCalls = []hostCall{
 	{"socket_file", "iii", withResolvedPath(1, hostCreateSocketFile)},
 	{"lacks", "ii", func(p *process, m api.Memory, a []uint64) errno {
 		p.unsupportedCall = readString(m, a[0], a[1])
+		if t := p.testRun(); t != nil {
+			t.Unsupported = p.unsupportedCall
+		}
 		return ok
 	}},
 	{"pid", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.pid) }},

@@ -159,7 +159,9 @@ func exportInterruptionCalls(builder wazero.HostModuleBuilder) {
 	}), []api.ValueType{i64, i32, i32, i32, i32, i32}, nil).Export("interrupted")
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, a []uint64) {
 		a[0] = 0
-		if ctx.Value(processContextKey{}).(*process).node.program.Shuffles {
+		if p := ctx.Value(processContextKey{}).(*process); p.testRun() != nil {
+			a[0] = uint64(max(1, p.testRun().Handoffs))
+		} else if p.node.program.Shuffles {
 			a[0] = 1
 		}
 	}), nil, []api.ValueType{i32}).Export("shuffles")

@@ -29,7 +29,7 @@ func hostPollOneoff(p *process, m api.Memory, a []uint64) errno {
 		s := in + subscriptionSize*i
 		if kind, _ := m.ReadByte(s + 8); kind == forClock { // Go passes one timeout, relative to now
 			length, _ := m.ReadUint64Le(s + 24)
-			deadline = p.clock + max(0, netsim.Time(length))
+			deadline = p.clock + p.testRun().idleTime(max(0, netsim.Time(length)), p.clock)
 		} else if number, _ := m.ReadUint32Le(s + 16); kind == forRead {
 			if c, isTCP := p.descriptor(uint64(number)).(*tcpConn); isTCP {
 				c.pollDesc, _ = m.ReadUint64Le(s)

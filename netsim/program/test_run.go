@@ -17,7 +17,18 @@ import (
 type TestRun struct {
 	// Delays maps the number of an interruption point to the delay of the goroutine that reaches it.
 	Delays map[uint32]netsim.Time
+	// Handoffs is the average number of times in a row that a goroutine which becomes runnable runs next, ahead of those
+	// in the run queue. Natively it almost always does. Zero means one.
+	Handoffs uint32
+	// SpinLimit, if not zero, is the number of steps without blocking after which the process probably is in a livelock.
+	// Time then accelerates, so that any timer that could end the loop fires. A step is a statement, and a system call
+	// counts as several.
+	SpinLimit uint64
 
+	// LongestSpin is the highest number of steps without blocking.
+	LongestSpin uint64
+	// Unsupported is the last call that failed because the simulator does not support it.
+	Unsupported string
 	// DelayedUntil is the time at which the delays so far end.
 	DelayedUntil netsim.Time
 	// EndedAt is the time at which the last test ended, or zero. Leftover goroutines then get a grace period.
@@ -33,6 +44,7 @@ type TestRun struct {
 
 	fuel          api.Global
 	hostCalls     uint64
+	shortSleeps   int         // the sleeps shorter than timerResolution, counted from the start of the latest delay
 	callsWhenIdle uint64      // hostCalls soon after the process last blocked
 	stepsAtEnd    uint64      // the value of steps at EndedAt
 	skip          netsim.Time // the duration of the last time slice that was fast-forwarded
@@ -57,6 +69,10 @@ const (
 	busyLoopWork = 1 << 20
 	// The grace period ends after graceTime, or after graceSteps if a busy loop or a fast ticker is left.
 	graceTime, graceSteps = 2 * netsim.Second, 100_000
+	// An idle Go process on Linux sleeps for at least timerResolution. A test gets exact timers at first, and that
+	// resolution once a fast ticker makes them expensive.
+	timerResolution                 = netsim.Millisecond
+	exactSleeps, exactSleepsInDelay = 100_000, 100
 	// hostCallWork is the cost of a host call, in loop iterations.
 	hostCallWork = 64
 )
@@ -84,12 +100,12 @@ func (t *TestRun) pointsUntilStop(passed uint32) uint32 {
 func (p *process) scheduleTestPoint(t *TestRun) int64 {
 	c := &p.points
 	if delay := t.Delays[c.path.Points]; delay > 0 {
-		c.lastDelay, t.DelayedUntil, t.skip = delay, max(t.DelayedUntil, p.clock+delay), 0
+		c.lastDelay, t.DelayedUntil, t.skip, t.shortSleeps = delay, max(t.DelayedUntil, p.clock+delay), 0, 0
 		return int64(delay)
 	}
 	if c.path.Points%testSlice == 0 {
 		if took := t.sliceTime(c.passedSinceBlocked, p.clock); took > 0 {
-			p.advanceClock(took)
+			p.endSlice(took)
 			return math.MinInt64
 		}
 	}
@@ -99,16 +115,39 @@ func (p *process) scheduleTestPoint(t *TestRun) int64 {
 	return requestVisitReport
 }
 
+// endSlice is like advanceClock, but a request for the stacks resumes the process, which prints them when it yields.
+func (p *process) endSlice(took netsim.Time) {
+	if p.clock += took; p.clock > p.node.now.Mono+maxClockLead {
+		requested := p.dumpStacks
+		p.suspendUntil(p.clock, func() bool { return p.node.now.Mono >= p.clock || p.dumpStacks && !requested })
+	}
+}
+
+// idleTime returns how long an idle process sleeps if its next timer is due after the given time.
+func (t *TestRun) idleTime(due, now netsim.Time) netsim.Time {
+	if t == nil || due == 0 || due >= timerResolution {
+		return due
+	}
+	switch t.shortSleeps++; {
+	case t.shortSleeps > exactSleeps:
+		return timerResolution
+	case t.shortSleeps > exactSleepsInDelay && now+due < t.DelayedUntil:
+		return min(timerResolution, t.DelayedUntil-now)
+	}
+	return due
+}
+
 // sliceTime returns the simulated duration of the time slice that ends now, or zero to let the goroutine continue. busy
-// is the number of points since the process last blocked. During a delay and the grace period the duration grows
-// exponentially, so that a busy loop needs little real time to get through them.
+// is the number of points since the process last blocked. During a delay, the grace period and a livelock the duration
+// grows exponentially, so that a busy loop needs little real time to get through them.
 func (t *TestRun) sliceTime(busy uint64, now netsim.Time) netsim.Time {
 	if busy <= testSlice {
 		t.callsWhenIdle = t.hostCalls
 	}
-	isBusyLoop := busy+(t.hostCalls-t.callsWhenIdle)*hostCallWork >= busyLoopWork
+	steps := busy + (t.hostCalls-t.callsWhenIdle)*hostCallWork
+	t.LongestSpin = max(t.LongestSpin, steps)
 	switch {
-	case isBusyLoop && now < t.DelayedUntil, busy >= testSlice && t.InGracePeriod:
+	case steps >= busyLoopWork && now < t.DelayedUntil, busy >= testSlice && t.InGracePeriod, t.SpinLimit > 0 && steps > t.SpinLimit:
 		t.skip = min(max(t.skip+t.skip/2, 10*netsim.Microsecond), graceTime)
 		if now < t.DelayedUntil {
 			return min(t.skip, t.DelayedUntil-now)

@@ -29,9 +29,9 @@ type acceptedFindings struct {
 // test does not hide that it breaks or gets a data race.
 func (t *testReport) findingKind() string {
 	switch o := t.outcome(); {
-	case o.Race:
+	case o.Race && !t.broken, isRace(t.NativeMessage):
 		return "race"
-	case o.Verdict == gotest.Hangs && o.Over:
+	case o.Verdict == gotest.Hangs && o.Over && !t.broken:
 		return "blocked"
 	case t.Status == statusFail:
 		return "broken"

@@ -133,10 +133,12 @@ func (c *command) junitSuiteOf(p *packageReport) junitSuite {
 	}
 	for _, t := range p.Tests {
 		test := junitCase{Class: p.Package, Name: t.Test}
-		switch message := (&junitMessage{c.sanitized(t.statusAndHeadline()), c.sanitized(t.details())}); t.action() {
-		case actionFail:
+		switch message := (&junitMessage{c.sanitized(t.statusAndHeadline()), c.sanitized(t.details())}); {
+		case t.failsJob():
 			suite.Failures, test.Failure = suite.Failures+1, message
-		case actionSkip:
+		case t.isUndecided():
+			suite.Errors, test.Error = suite.Errors+1, message
+		case t.action() == actionSkip:
 			suite.Skipped, test.Skipped = suite.Skipped+1, message
 		default:
 			test.Output = message.Message + "\n" + message.Details

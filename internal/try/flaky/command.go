@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -69,11 +70,14 @@ type packageReport struct {
 // Run executes "try test" with the given arguments, and returns its exit code.
 func Run(ctx context.Context, args []string, host Host) (int, error) {
 	c := command{Host: host, causes: map[string]string{}}
-	if err := c.parse(args, c.Stderr); errors.Is(err, flag.ErrHelp) {
+	env, _ := commandOutput(ctx, "", "go", "env", "CGO_ENABLED", "GOFLAGS") // go list reports a broken installation
+	cgo, goFlags, _ := strings.Cut(env, "\n")
+	if err := c.parse(append(inheritedFlags(goFlags), args...), c.Stderr); errors.Is(err, flag.ErrHelp) {
 		return exitOK, nil
 	} else if err != nil {
 		return exitError, fmt.Errorf("test: %w", err)
 	}
+	c.nativeRace = c.race && (cgo == "1" || runtime.GOOS == "darwin")
 	c.Secrets.AddArguments("the command line", slices.Concat(c.real, c.args))
 	packages, err := c.prepare(ctx)
 	if err != nil {
@@ -101,7 +105,7 @@ func Run(ctx context.Context, args []string, host Host) (int, error) {
 
 // prepare reads the input files, starts the servers, and returns the packages to test.
 func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err error) {
-	if c.accepted, err = readAccepted(c.acceptedFile, c.accept || !c.given["accepted"]); err != nil {
+	if c.accepted, err = readAccepted(c.acceptedFile, c.accept || !c.isSet("accepted")); err != nil {
 		return nil, fmt.Errorf("-accepted: %w", err)
 	}
 	if c.from != "" {
@@ -117,7 +121,6 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 	if len(c.patterns) == 0 {
 		c.patterns = []string{"."}
 	}
-	c.nativeRace = c.race && supportsNativeRace(ctx)
 	listArgs := append(c.buildFlags(c.nativeRace), c.patterns...)
 	if packages, err = gotest.ListPackages(ctx, "", listArgs...); err != nil {
 		return nil, err
@@ -154,7 +157,7 @@ func (c *command) exitCode() int {
 	case len(c.report.Packages) == 0 && c.since != "":
 		return exitOK
 	case !slices.ContainsFunc(tests, (*testReport).wasTested),
-		slices.ContainsFunc(tests, (*testReport).ranOutOfTime):
+		slices.ContainsFunc(tests, (*testReport).isUndecided):
 		return exitUndecided
 	}
 	return exitOK

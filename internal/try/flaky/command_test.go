@@ -69,9 +69,9 @@ func TestAgain(t *testing.T) {
 
 func TestFlags(t *testing.T) {
 	var o options
-	err := o.parse([]string{"./a", "-run", "TestX", "-short", "./b", "-count=1", "-timeout=1h", "-mod=vendor", "-args", "-x"}, io.Discard)
-	got := fmt.Sprint(o.patterns, o.runs, o.testFlags(false), o.packageAndArgs(o.run))
-	if want := "[./a ./b] 0 [-mod=vendor -short -timeout=1h0m0s] [TestX -args -x]"; err != nil || got != want {
+	err := o.parse(append(inheritedFlags("-short -trimpath -race -timeout=1s"), "./a", "-run", "TestX", "./b", "-count=1", "-timeout=1h", "-mod=vendor", "-args", "-x"), io.Discard)
+	got := fmt.Sprint(o.patterns, o.runs, o.testFlags(o.race), o.packageAndArgs(o.run))
+	if want := "[./a ./b] 0 [-mod=vendor -race=true -short=true -timeout=1h0m0s] [TestX -args -x]"; err != nil || got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 	for _, args := range [][]string{
@@ -86,6 +86,7 @@ func TestVerdicts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped in short mode: compiles tests")
 	}
+	t.Setenv("GOMAXPROCS", "2")
 	t.Setenv("VERDICTS_COLOR", "blue")
 	t.Setenv("VERDICTS_TODAY", time.Now().UTC().Format(time.DateOnly))
 	dir := t.TempDir()
@@ -98,11 +99,15 @@ func TestVerdicts(t *testing.T) {
 		"--- FLAKY: TestStart  fails if a goroutine is delayed by 5.", "same cause as TestStart\n",
 		"--- FLAKY: TestVictim  fails after TestPolluter, and passes alone",
 		"--- NOT TESTED: TestSkips\n    skipped: ", "--- NOT TESTED: TestNativeOnly\n    missing",
-		"--- NOT TESTED: TestFailsOnlySimulated\n    passes with go test", "--- NOT TESTED: TestMostlyFailsSimulated\n",
-		"13 tests: 3 ok, 1 ok with a leak, 2 FAIL, 3 FLAKY, 4 not tested")
+		"--- NOT TESTED: TestFailsOnlySimulated\n    the simulator does not support os/exec", "--- NOT TESTED: TestMostlyFailsSimulated\n    passes with go test",
+		"--- ok: TestTimeoutGuard", "--- FAIL: TestFlakyAndBroken  fails if a goroutine is delayed by 10",
+		"--- FLAKY: TestNeedsProcessors  fails if its goroutines share", "16 tests: 4 ok, 1 ok with a leak, 3 FAIL, 4 FLAKY, 4 not tested")
+
+	contains(t, try(t, exitUndecided, "-native=false", "-count=9", "-run=OnlySimulated|Victim", "./testdata/verdicts"), "1 ok, 1 not tested")
+	contains(t, try(t, exitFailed, "-count=9", "-run=Excluded|Polluter", "-shuffle=off", "./testdata/verdicts"), "FAIL: TestMain  go test timed out", "2 ok, 1 FAIL")
 
 	t.Run("overlay", func(t *testing.T) {
-		_, rest, _ := strings.Cut(out, "natively: ")
+		_, rest, _ := strings.Cut(out[max(0, strings.Index(out, "FLAKY: TestStart ")):], "natively: ")
 		line, _, _ := strings.Cut(rest, "\n")
 		var text []byte
 		for i := 0; i < 3 && !bytes.Contains(text, []byte("FAIL")); i++ { // a busy machine can delay the test as well
@@ -116,13 +121,13 @@ func TestVerdicts(t *testing.T) {
 		if err := cmp.Or(err, xml.Unmarshal(text, &document)); err != nil {
 			t.Fatal(err)
 		}
-		if s := document.Suites[0]; s.Tests != 13 || s.Failures != 5 || s.Skipped != 4 {
-			t.Errorf("got %d tests, %d failures, %d skipped; want 13, 5, 4", s.Tests, s.Failures, s.Skipped)
+		if s := document.Suites[0]; s.Tests != 16 || s.Failures != 7 || s.Skipped != 4 {
+			t.Errorf("got %d tests, %d failures, %d skipped; want 16, 7, 4", s.Tests, s.Failures, s.Skipped)
 		}
 		contains(t, string(text), `&lt;\x1b[2J&gt;`)
 	})
 	t.Run("from and accept", func(t *testing.T) {
-		out := try(t, exitOK, append([]string{"-from", events, "-run=Broken|Victim|Polluter", "-accept", "-accepted", accepted}, common...)...)
+		out := try(t, exitOK, append([]string{"-from", events, "-run=TestBroken|Victim|Polluter", "-accept", "-accepted", accepted}, common...)...)
 		contains(t, out, "FAIL (accepted): TestBroken", "FLAKY (accepted): TestVictim  fails after TestPolluter", "2 tests: 2 accepted")
 		const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/verdicts"
 		file, err := readAccepted(accepted, false)
@@ -220,29 +225,31 @@ func TestSince(t *testing.T) {
 	const tests = "package a\n\nimport \"testing\"\n\nfunc TestOne(t *testing.T) {\n}\n\nfunc TestTwo(t *testing.T) {\n}\n"
 	for name, text := range map[string]string{
 		"go.mod": "module m\n", "a/a.go": "package a\n\nimport _ \"m/b\"\n", "a/a_test.go": tests, "a/testdata/in.bin": "\x00\x01",
-		"b/b.go": "package b\n\nimport _ \"m/c\"\n", "c/c.go": "package c\n", "a/unused/u.go": "package unused\n", "shared/in.txt": "",
+		"b/b.go": "package b\n\nimport _ \"m/c\"\n", "c/c.go": "package c\n", "a/unused/u.go": "package unused\n", "shared/in.md": "",
 	} {
 		write(t, name, text)
 	}
 	shell("ln -s ../../shared a/testdata/shared; git init -q; git add .; git -c user.name=x -c user.email=x@example.com commit -qm first")
 	p := gotest.Package{ImportPath: "m/a", Dir: filepath.Join(link, "a"), Files: []string{"a_test.go", "new_test.go"}}
 	for _, change := range [][2]string{
-		{"echo >>a/unused/u.go; echo package b >b/b_test.go; echo >README", "[] false"},
-		{"sed 's/TestTwo(t/TestTwo(_/' a/a_test.go >x; mv x a/a_test.go", "[TestTwo] false"},
-		{"echo var x int >>a/a_test.go", "[] true"},
-		{"echo package a >a/new_test.go", "[] true"},
-		{"echo >>a/testdata/in.bin", "[] true"},
-		{"rm a/a.go", "[] true"},
-		{"echo >>c/c.go", "[] true"},
-		{"echo >>shared/in.txt", "[] true"},
-		{"echo >>go.mod", "[] true"},
+		{"echo >>a/unused/u.go; echo package b >b/b_test.go; echo >README.md", "false"},
+		{"sed 's/TestTwo(t/TestTwo(_/' a/a_test.go >x; mv x a/a_test.go", "true"},
+		{"echo var x int >>a/a_test.go", "true"},
+		{"echo package a >a/new_test.go", "true"},
+		{"echo >>a/testdata/in.bin", "true"},
+		{"rm a/a.go", "true"},
+		{"echo >>c/c.go", "true"},
+		{"echo >>shared/in.md", "true"},
+		{"echo >b/fixture.json", "true"},
+		{"echo >a/unused/case.md", "true"},
+		{"echo >>go.mod", "true"},
 	} {
 		shell("git reset -q --hard; git clean -qfd; " + change[0])
 		changes, err := changesSince(t.Context(), "HEAD", []string{"./a"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(changes.affectedTests(t.Context(), &p)); got != change[1] {
+		if got := fmt.Sprint(changes.affects(&p)); got != change[1] {
 			t.Errorf("%s: got %s, want %s", change[0], got, change[1])
 		}
 	}

@@ -9,7 +9,6 @@
 //	native.go             running go test
 //	test_log.go           reading the events of go test -json, also for -from
 //	package_search.go     the stages of testing one package
-//	search_queue.go       the order in which its tests are searched
 //	status.go             ok, FAIL, FLAKY or not tested
 //	report.go             the text report
 //	reproduce.go          -again, and the commands that reproduce a finding

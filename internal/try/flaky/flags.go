@@ -5,9 +5,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
@@ -28,14 +30,15 @@ Exit codes:
   0  no failure was found, except accepted ones
   1  a test is broken or flaky
   2  invalid usage or a build error
-  3  nothing was tested, or the time ran out before each test was tested
+  3  nothing was tested, or a test ran out of time or has an unconfirmed failure
 
 Flags:
 `
 
 const (
-	// defaultDelay is just enough to outlast the common sleep of 100 ms.
-	defaultDelay = 110 * time.Millisecond
+	// defaultDelay is just enough to outlast the common sleep of 100 ms, and defaultTimeoutDelay stays within the equally
+	// common timeout of 100 ms.
+	defaultDelay, defaultTimeoutDelay = 110 * time.Millisecond, 85 * time.Millisecond
 	// redJobDelay is the default with -from. Those tests are known to fail, so a rare cause is of interest too.
 	redJobDelay = 1100 * time.Millisecond
 	// standardOutput is the file name that makes -jsonfile print its events.
@@ -45,14 +48,15 @@ const (
 // options holds the command line.
 type options struct {
 	patterns, args []string
-	given          map[string]bool // the flags that were set
+	given          map[string]string // the flags that were set, as -NAME=VALUE
 
-	run, skip, tags, mod, shuffle  string
+	run, skip, shuffle             string
 	short, race, failFast, verbose bool
 	runs, parallel, workers        int
 	timeout                        time.Duration
 
 	limit, maxDelay time.Duration
+	timeoutDelay    time.Duration // see gotest.SearchOptions.Timeouts
 	leaks, native   bool
 	real, schemas   []string
 	since, from     string
@@ -72,8 +76,8 @@ func (o *options) flagSet() *flag.FlagSet {
 	}
 	flags.StringVar(&o.run, "run", "", "run only the tests that match `REGEXP`")
 	flags.StringVar(&o.skip, "skip", "", "do not run the tests that match `REGEXP`")
-	flags.StringVar(&o.tags, "tags", "", "build `TAGS`, as for go build")
-	flags.StringVar(&o.mod, "mod", "", "module download `MODE`, as for go build")
+	flags.String("tags", "", "build `TAGS`, as for go build")
+	flags.String("mod", "", "module download `MODE`, as for go build")
 	flags.StringVar(&o.shuffle, "shuffle", "on", "`ORDER` of the tests when they run together: on (several), off, or a seed of go test -shuffle")
 	flags.BoolVar(&o.short, "short", false, "make testing.Short report true")
 	flags.BoolVar(&o.race, "race", false, "enable the race detector")
@@ -84,12 +88,12 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.IntVar(&o.workers, "p", runtime.GOMAXPROCS(0), "`NUMBER` of tests to search at the same time")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Minute, "`TIME` limit of go test and, up to 590s of simulated time, of each run")
 	flags.DurationVar(&o.limit, "for", 10*time.Minute, "`TIME` limit of the search in each package")
-	flags.DurationVar(&o.maxDelay, "late", defaultDelay, "maximum `TIME` by which a goroutine is delayed; ten times the default with -from")
+	flags.DurationVar(&o.maxDelay, "late", defaultDelay, "maximum `TIME` by which a goroutine is delayed; if not set, 85ms unless the test sleeps meanwhile, and 1.1s with -from")
 	flags.BoolVar(&o.leaks, "leaks", false, "fail a test that leaks a goroutine, instead of only reporting it")
 	flags.BoolVar(&o.native, "native", true, "compare with a run of go test; off by default with -real")
 	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real))
 	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas))
-	flags.StringVar(&o.since, "since", "", "run only the tests that the changes since `COMMIT` can affect")
+	flags.StringVar(&o.since, "since", "", "test only the packages that the changes since `COMMIT` can affect")
 	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test -json")
 	flags.Var(&o.again, "again", "replay a failing `RUN` from a report; if it passes, search for other failures")
 	flags.BoolVar(&o.keep, "keep", false, "save failing runs in "+savedRunsFile+", and generate a test that replays them")
@@ -100,6 +104,13 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.StringVar(&o.acceptedFile, "accepted", ".try-accepted", "`FILE` of findings that do not affect the exit code")
 	flags.BoolVar(&o.accept, "accept", false, "add all findings to the file of accepted findings")
 	return flags
+}
+
+var inheritedFlag = regexp.MustCompile(`^--?(race|short|failfast|run|skip|shuffle|parallel|timeout)(=|$)`)
+
+// inheritedFlags returns the flags in GOFLAGS that the simulated runs need too. The build reads the others itself.
+func inheritedFlags(goFlags string) []string {
+	return slices.DeleteFunc(strings.Fields(goFlags), func(field string) bool { return !inheritedFlag.MatchString(field) })
 }
 
 // parse parses a command line. As with go test, flags may appear before or after the packages. For -h it prints the
@@ -124,15 +135,17 @@ func (o *options) parse(args []string, help io.Writer) error {
 			o.patterns, args = append(o.patterns, args[0]), args[1:]
 		}
 	}
-	o.given = map[string]bool{}
-	flags.Visit(func(f *flag.Flag) { o.given[f.Name] = true })
+	o.given = map[string]string{}
+	flags.Visit(func(f *flag.Flag) { o.given[f.Name] = "-" + f.Name + "=" + f.Value.String() })
 	if o.runs == 1 {
 		o.runs = 0
 	}
-	if o.from != "" && !o.given["late"] {
+	if o.from != "" && !o.isSet("late") {
 		o.maxDelay = redJobDelay
+	} else if !o.isSet("late") {
+		o.timeoutDelay = defaultTimeoutDelay
 	}
-	if len(o.real) > 0 && !o.given["native"] { // go test would not use the isolated databases
+	if len(o.real) > 0 && !o.isSet("native") { // go test would not use the isolated databases
 		o.native = false
 	}
 	return o.validate()
@@ -162,36 +175,29 @@ func (o *options) validate() error {
 	return err
 }
 
-// buildFlags returns the flags for go build. It omits those that the user did not set, so that GOFLAGS applies.
-func (o *options) buildFlags(race bool) (flags []string) {
-	if o.given["tags"] {
-		flags = append(flags, "-tags="+o.tags)
-	}
-	if o.mod != "" {
-		flags = append(flags, "-mod="+o.mod)
-	}
-	if race {
-		flags = append(flags, "-race")
+// givenFlags returns each named flag that the user has set.
+func (o *options) givenFlags(names ...string) (flags []string) {
+	for _, name := range names {
+		if o.isSet(name) {
+			flags = append(flags, o.given[name])
+		}
 	}
 	return flags
 }
 
+func (o *options) isSet(name string) bool { return o.given[name] != "" }
+
+// buildFlags returns the flags for go build. It omits those that the user did not set, so that GOFLAGS applies.
+func (o *options) buildFlags(race bool) []string {
+	if o.isSet("race") {
+		return append(o.givenFlags("tags", "mod"), fmt.Sprint("-race=", race))
+	}
+	return o.givenFlags("tags", "mod")
+}
+
 // testFlags returns the user's flags that mean the same to go test and to try test, except -run.
 func (o *options) testFlags(race bool) []string {
-	flags := o.buildFlags(race)
-	if o.short {
-		flags = append(flags, "-short")
-	}
-	if o.skip != "" {
-		flags = append(flags, "-skip="+o.skip)
-	}
-	if o.given["parallel"] {
-		flags = append(flags, fmt.Sprint("-parallel=", o.parallel))
-	}
-	if o.given["timeout"] {
-		flags = append(flags, fmt.Sprint("-timeout=", o.timeout))
-	}
-	return flags
+	return append(o.buildFlags(race), o.givenFlags("short", "skip", "parallel", "timeout")...)
 }
 
 // packageAndArgs returns the end of a command line for a package.

@@ -7,19 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
-
-// supportsNativeRace reports whether go test -race works here. It needs cgo, except on macOS.
-func supportsNativeRace(ctx context.Context) bool {
-	cgo, _ := commandOutput(ctx, "", "go", "env", "CGO_ENABLED") // go list reports a broken installation
-	return strings.TrimSpace(cgo) == "1" || runtime.GOOS == "darwin"
-}
 
 // goTest runs go test on a package. Failing tests are not an error.
 func (c *command) goTest(ctx context.Context, pkg, pattern string, flags ...string) (*packageLog, error) {
@@ -41,7 +34,7 @@ func (c *command) goTest(ctx context.Context, pkg, pattern string, flags ...stri
 // runNatively runs the named tests with go test. If the test binary crashes, it continues with the remaining tests.
 func (s *packageSearch) runNatively(ctx context.Context, names []string) error {
 	var flags []string
-	if s.given["count"] {
+	if s.isSet("count") {
 		flags = append(flags, "-count=1")
 	}
 	if s.shuffle != "on" {
@@ -69,14 +62,15 @@ func (s *packageSearch) runNatively(ctx context.Context, names []string) error {
 	return nil
 }
 
-// nativeRetries is how often a test that failed with go test runs again, to distinguish flaky from broken.
-const nativeRetries = 2
-
 // passesNativelyAlone reports whether go test passes a test that has failed, when the test runs on its own.
-func (s *packageSearch) passesNativelyAlone(ctx context.Context, test string) bool {
-	for range nativeRetries {
+func (s *packageSearch) passesNativelyAlone(ctx context.Context, t *testReport) bool {
+	test, attempts := t.Test, 2
+	if t.Finding != nil { // it is known to be flaky, so it takes more evidence to call it broken
+		attempts = 10
+	}
+	for range attempts {
 		log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, test), "-count=1")
-		if err != nil || strings.HasPrefix(log.message(test), "panic: test timed out") {
+		if err != nil || isTimeout(log.message(test)) {
 			return false
 		}
 		if log.result(test) == actionPass {
@@ -94,7 +88,13 @@ func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport)
 		return false
 	}
 	log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, t.Test), "-count=10")
-	return err == nil && !log.failed()
+	return err == nil && !(log.failed() && mentionsFailure(log.message(t.Test), &f.Outcome)) // a repetition can fail for another reason
+}
+
+// failsOnOneProcessor reports whether go test repeats a simulated failure if it has one processor, like the simulator.
+func (s *packageSearch) failsOnOneProcessor(ctx context.Context, t *testReport) bool {
+	log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, t.Test), "-exec=env GOMAXPROCS=1", "-timeout=10s")
+	return err == nil && log.failed() && !isTimeout(log.message(t.Test)) && mentionsFailure(log.message(t.Test), &t.First)
 }
 
 // isRefutedNatively reports whether go test passes tests in an order in which they always fail in the simulator. Tests

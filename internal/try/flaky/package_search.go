@@ -35,6 +35,8 @@ type packageSearch struct {
 	nativeLog *packageLog // empty with -native=false
 	suite     *gotest.Suite
 	progress  func(format string, args ...any)
+	// timeoutMessage is the output of go test if it timed out during a test that passes alone.
+	timeoutMessage string
 
 	mutex   sync.Mutex // serializes publish
 	stopped bool       // by -failfast
@@ -43,7 +45,7 @@ type packageSearch struct {
 
 // testPackage tests the selected tests of a package, and prints their results.
 func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
-	only, err := c.selectTests(ctx, p)
+	only, err := c.selectTests(p)
 	if err != nil || only != nil && len(only) == 0 {
 		return err
 	}
@@ -53,7 +55,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 	var endProgress func()
 	s.progress, endProgress = c.StartProgress("go test " + p.ImportPath)
 	if err := s.runStages(ctx); err != nil {
-		s.result.Error, s.result.Tests = errorText(err), slices.DeleteFunc(s.result.Tests, func(t *testReport) bool { return !t.published })
+		s.result.Error = strings.TrimSpace(strings.TrimPrefix(err.Error(), "compile: "))
 	}
 	endProgress()
 	c.printPackage(s.result)
@@ -65,31 +67,21 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 	return nil
 }
 
-func errorText(err error) string {
-	return strings.TrimSpace(strings.TrimPrefix(err.Error(), "compile: "))
-}
-
+// runStages reports each selected test, even if it returns an error.
 func (s *packageSearch) runStages(ctx context.Context) error {
 	declared, err := declaredTests(s.pkg)
-	if err != nil {
-		return err
+	if declared = s.filter(declared, s.only); s.native && err == nil {
+		err = s.runNatively(ctx, declared)
 	}
-	if declared = s.filter(declared, s.only); s.native {
-		if err := s.runNatively(ctx, declared); err != nil {
-			return err
-		}
-	}
-	s.progress("compiling the tests of %s", s.pkg.ImportPath)
+	var simulated []string
 	begin := time.Now()
-	simulated, buildErr := s.build(ctx)
-	if buildErr != nil && len(s.nativeLog.tests) == 0 {
-		return buildErr
+	if err == nil {
+		s.progress("compiling the tests of %s", s.pkg.ImportPath)
+		simulated, err = s.build(ctx)
 	}
 	s.result.Compiled, begin = time.Since(begin).Seconds(), time.Now()
-	if runnable := s.listTests(declared, simulated, buildErr); len(runnable) > 0 {
-		if err := s.search(ctx, runnable, simulated); err != nil {
-			return err
-		}
+	if runnable := s.listTests(declared, simulated, err); len(runnable) > 0 {
+		err = s.search(ctx, runnable, simulated)
 	}
 	for _, t := range s.result.Tests {
 		if s.result.Runs += t.Runs; !t.published {
@@ -99,7 +91,7 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 	}
 	s.reportFailureOutsideTests()
 	s.result.Seconds = time.Since(begin).Seconds()
-	return buildErr
+	return err
 }
 
 // build compiles the package for the simulator, and returns the tests in the binary.
@@ -111,7 +103,7 @@ func (s *packageSearch) build(ctx context.Context) ([]string, error) {
 	suite.Short, suite.Skip, suite.Parallel, suite.Args = s.short, s.skip, s.parallel, s.args
 	suite.Env, suite.Servers, suite.Done = os.Environ(), s.servers, ctx.Done()
 	if s.timeout > 0 {
-		suite.Limit = min(suite.Limit, netsim.Time(s.timeout))
+		suite.Limit = min(suite.Limit, netsim.Time(s.timeout+s.maxDelay))
 	}
 	s.suite = suite
 	return suite.TestNames("")
@@ -128,7 +120,7 @@ func (s *packageSearch) listTests(declared, simulated []string, buildErr error) 
 		case t.Native == actionSkip:
 			t.Verdict, t.Reason = gotest.Skipped, s.nativeLog.message(name)
 		case buildErr != nil:
-			t.Reason = "the package does not run in the simulator"
+			t.Reason = "the package was not built for the simulator"
 		case slices.Contains(simulated, name):
 			runnable = append(runnable, t)
 		case slices.Contains(declared, name):
@@ -142,11 +134,12 @@ func (s *packageSearch) listTests(declared, simulated []string, buildErr error) 
 }
 
 // search searches each test alone, and then the passing tests together.
-func (s *packageSearch) search(ctx context.Context, tests []*testReport, simulated []string) error {
-	ctx, s.stop = context.WithTimeout(ctx, s.limit)
-	defer s.stop()
+func (s *packageSearch) search(unlimited context.Context, tests []*testReport, simulated []string) error {
+	ctx, stop := context.WithTimeout(unlimited, s.limit)
+	s.stop = stop
+	defer stop()
 	options := gotest.SearchOptions{
-		Runs: s.runs, Latest: netsim.Time(s.maxDelay), Races: s.race, Leaks: s.leaks,
+		Runs: s.runs, Latest: netsim.Time(s.maxDelay), Timeouts: netsim.Time(s.timeoutDelay), Races: s.race, Leaks: s.leaks,
 		Seeds: max(minSequentialSeeds, sequentialSeeds/len(tests)), FixedOrder: s.shuffle != "on",
 	}
 	options.Shuffle, _ = strconv.ParseInt(s.shuffle, 10, 64) // on and off begin with 0, the source order
@@ -155,7 +148,7 @@ func (s *packageSearch) search(ctx context.Context, tests []*testReport, simulat
 	}
 	aloneCtx, cancel := context.WithTimeout(ctx, s.limit-s.limit/togetherShare)
 	defer cancel()
-	if err := s.searchAlone(aloneCtx, tests, options); err != nil {
+	if err := s.searchAlone(unlimited, aloneCtx, tests, options); err != nil {
 		return err
 	}
 	s.progress("%s: running the tests together", s.pkg.ImportPath)
@@ -167,37 +160,54 @@ func (s *packageSearch) search(ctx context.Context, tests []*testReport, simulat
 	return err
 }
 
-// searchAlone searches each test on its own, and publishes each finding as soon as its search ends.
-func (s *packageSearch) searchAlone(ctx context.Context, tests []*testReport, options gotest.SearchOptions) error {
-	var queue searchQueue
+// searchAlone searches each test on its own, and publishes each finding as soon as its search ends. It proceeds
+// breadth-first, so that the time limit cuts off only the later rounds of each search.
+func (s *packageSearch) searchAlone(ctx, limited context.Context, tests []*testReport, options gotest.SearchOptions) (err error) {
 	for _, t := range tests {
 		options.Again = cmp.Or(s.only[t.Test], s.again.run)
-		search, err := s.suite.NewDelaySearch(t.Test, s.run, options)
-		if err != nil {
+		if t.search, err = s.suite.NewDelaySearch(t.Test, s.run, options); err != nil {
 			return err
 		}
-		queue.push(&searchJob{test: t, search: search})
 	}
 	s.progress("%s: searching %s", s.pkg.ImportPath, words.Counted(len(tests), "test"))
+	s.roundRobin(tests, func(t *testReport) bool { t.search.Step(limited); return false })
+	unlikely := func(t *testReport) bool { return t.Native != actionFail && !t.search.StartsGoroutines() }
 	var done atomic.Int64
-	var workers sync.WaitGroup
-	for range min(s.workers, len(tests)) {
-		workers.Go(func() {
-			for j := queue.pop(); j != nil; j = queue.pop() {
-				if j.steps++; j.search.Step(ctx) {
-					queue.push(j)
-					continue
-				}
-				if j.test.Result = j.search.Result(); j.test.isFinding() {
-					s.setStatus(ctx, j.test)
-					s.publish(j.test)
-				}
-				s.progress("%s: %d of %d tests are done", s.pkg.ImportPath, done.Add(1), len(tests))
-			}
-		})
-	}
-	workers.Wait()
+	s.roundRobin(withoutDuplicates(append(slices.DeleteFunc(slices.Clone(tests), unlikely), tests...)), func(t *testReport) bool {
+		if t.search.Step(limited) {
+			return true
+		}
+		if t.Result, t.search = t.search.Result(), nil; t.isFinding() {
+			s.setStatus(ctx, t)
+			s.publish(t)
+		}
+		s.progress("%s: %d of %d tests are done", s.pkg.ImportPath, done.Add(1), len(tests))
+		return false
+	})
 	return nil
+}
+
+// roundRobin calls step for each test in turn, on several goroutines, until it has returned false for each.
+func (s *packageSearch) roundRobin(tests []*testReport, step func(*testReport) bool) {
+	var all sync.WaitGroup
+	queue := make(chan *testReport, len(tests))
+	defer close(queue)
+	for _, t := range tests {
+		all.Add(1)
+		queue <- t
+	}
+	for range min(s.workers, len(tests)) {
+		go func() {
+			for t := range queue {
+				if step(t) {
+					queue <- t
+				} else {
+					all.Done()
+				}
+			}
+		}()
+	}
+	all.Wait()
 }
 
 // searchTogether looks for tests that fail or pass only in the company of others.
@@ -219,15 +229,17 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 	for i := range passing {
 		passingNames = append(passingNames, passing[i].Test)
 	}
-	found, runs, err := s.suite.SearchTogether(ctx, passing, s.run, options)
-	if s.result.Runs += runs; err != nil {
+	group, err := s.suite.SearchTogether(ctx, passing, s.run, options)
+	if s.result.Runs += group.Runs; err != nil {
 		return err
 	}
 	dependent, err := s.suite.FindTestsThatNeedOthers(ctx, passingNames, failingNames)
 	for _, t := range tests {
-		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.passesNativelyAlone(ctx, t.Test))
-		if f := found[t.Test]; f != nil && !s.isRefutedNatively(context.WithoutCancel(ctx), f) {
+		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.passesNativelyAlone(ctx, t))
+		if f := group.Findings[t.Test]; f != nil && !s.isRefutedNatively(context.WithoutCancel(ctx), f) {
 			t.Verdict, t.Finding = f.Outcome.Verdict, f
+		} else if group.TooSlow[t.Test] {
+			t.Notes = append(t.Notes, "not searched together with the other tests, because those runs are too long")
 		}
 	}
 	return err

@@ -72,7 +72,7 @@ func (p *packageReport) label() (string, output.Style) {
 		return string(statusFail), output.Bad
 	case slices.ContainsFunc(p.Tests, (*testReport).failsJob):
 		return string(statusFlaky), output.Bad
-	case slices.ContainsFunc(p.Tests, (*testReport).wasTested) && !slices.ContainsFunc(p.Tests, (*testReport).ranOutOfTime):
+	case slices.ContainsFunc(p.Tests, (*testReport).wasTested) && !slices.ContainsFunc(p.Tests, (*testReport).isUndecided):
 		return string(statusOK), output.Good
 	}
 	return "?", output.Unsure
@@ -242,6 +242,8 @@ func describeDelays(f *gotest.Finding) (text []string) {
 			line = fmt.Sprintf("the goroutine that %s starts here begins %s late", late.Function, formatDelay(late.For))
 		} else if late.Deferred {
 			line += ", after this deferred call and before the next"
+		} else if late.InCall {
+			line += ", between evaluating the arguments and the call"
 		} else if late.Started != "" {
 			line += ", in the goroutine started at " + late.Started
 		}

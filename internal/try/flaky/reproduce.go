@@ -59,25 +59,20 @@ func (a *runFlag) Set(text string) error {
 func parseRunPart(run *gotest.Run, part string) bool {
 	if day, err := time.Parse(time.DateOnly, part); err == nil {
 		run.Day = day
-		return true
-	}
-	if start, err := time.Parse(time.RFC3339Nano, part); err == nil {
+	} else if start, err := time.Parse(time.RFC3339Nano, part); err == nil {
 		run.Clock = start
-		return true
-	}
-	if zone, ok := strings.CutPrefix(part, "TZ="); ok {
+	} else if zone, ok := strings.CutPrefix(part, "TZ="); ok {
 		run.Zone = zone
-		return zone != ""
-	}
-	if tests, ok := strings.CutPrefix(part, "tests="); ok {
+	} else if tests, ok := strings.CutPrefix(part, "tests="); ok {
 		run.Tests = strings.Split(tests, "+")
-		return tests != ""
+	} else {
+		number, duration, _ := strings.Cut(part, ":")
+		point, pointErr := strconv.ParseUint(number, 10, 32)
+		delay, delayErr := time.ParseDuration(duration)
+		run.Holds = append(run.Holds, gotest.GoroutineDelay{Point: uint32(point), For: netsim.Time(delay)})
+		return pointErr == nil && delayErr == nil && point > 0 && delay > 0
 	}
-	number, duration, _ := strings.Cut(part, ":")
-	point, pointErr := strconv.ParseUint(number, 10, 32)
-	delay, delayErr := time.ParseDuration(duration)
-	run.Holds = append(run.Holds, gotest.GoroutineDelay{Point: uint32(point), For: netsim.Time(delay)})
-	return pointErr == nil && delayErr == nil && point > 0 && delay > 0
+	return !strings.HasSuffix(part, "=")
 }
 
 // addCommands adds the commands that reproduce a finding to its report.
@@ -97,14 +92,15 @@ func (s *packageSearch) replayCommand(t *testReport, run *gotest.Run) string {
 	if s.leaks || t.leaks() {
 		args = append(args, "-leaks")
 	}
-	if s.given["native"] {
-		args = append(args, fmt.Sprint("-native=", s.native))
-	}
+	args = append(args, s.givenFlags("native")...)
 	for _, server := range s.real {
 		args = append(args, "-real", server)
 	}
 	for _, schema := range s.schemas {
 		args = append(args, "-schema", schema)
+	}
+	if !filepath.IsAbs(os.Args[0]) || filepath.Base(filepath.Dir(os.Args[0])) == "bin" { // not started by go run
+		return s.commandLine(words.QuoteForShell(os.Args[0])+" test", args)
 	}
 	return s.commandLine("go run github.com/sequitur-kv/sequitur/cmd/try@latest test", args)
 }
@@ -122,7 +118,10 @@ func (s *packageSearch) nativeCommand(t *testReport) string {
 	case f.Run.Zone != "":
 		return s.commandLine("TZ="+words.QuoteForShell(f.Run.Zone)+" go test", append(args, "-count=1"))
 	case len(f.Run.Holds) > 0:
-		overlay, err := s.writeOverlay(t)
+		overlay, err := os.UserCacheDir()
+		if err == nil {
+			overlay, err = s.suite.NativeOverlay(t.Test, s.run, f, filepath.Join(overlay, "try-delays"))
+		}
 		if err != nil {
 			t.Notes = append(t.Notes, "cannot write the overlay for go test: "+err.Error())
 		}
@@ -134,14 +133,6 @@ func (s *packageSearch) nativeCommand(t *testReport) string {
 		args = append(args, "-count=1000", "-failfast")
 	}
 	return s.commandLine("go test", args)
-}
-
-func (s *packageSearch) writeOverlay(t *testReport) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	return s.suite.NativeOverlay(t.Test, s.run, t.Finding, filepath.Join(cache, "try-delays"))
 }
 
 func shuffleFlag(order *gotest.OrderDependency) string {

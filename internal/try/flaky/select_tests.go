@@ -1,14 +1,15 @@
 package flaky
 
 import (
-	"context"
 	"go/ast"
 	"go/doc"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -39,18 +40,10 @@ var testFuncName = regexp.MustCompile(`^(Test|Fuzz)($|\P{Ll})`)
 
 // isTestFunc reports whether f is a test or a fuzz test. TestMain is one only if it takes a *testing.T.
 func isTestFunc(f *ast.FuncDecl) bool {
-	if f.Recv != nil || !testFuncName.MatchString(f.Name.Name) {
-		return false
-	}
-	for n := range ast.Preorder(f.Type) {
-		if id, ok := n.(*ast.Ident); ok && id.Name == "M" {
-			return false
-		}
-	}
-	return true
+	return f.Recv == nil && testFuncName.MatchString(f.Name.Name) && !strings.HasSuffix(types.ExprString(f.Type), "M)")
 }
 
-func withoutDuplicates(names []string) (unique []string) {
+func withoutDuplicates[T comparable](names []T) (unique []T) {
 	for _, name := range names {
 		if !slices.Contains(unique, name) {
 			unique = append(unique, name)
@@ -72,14 +65,12 @@ func selectionOf(names []string) selection {
 }
 
 // selectTests applies -kept, -since and -from to a package.
-func (c *command) selectTests(ctx context.Context, p *gotest.Package) (selection, error) {
+func (c *command) selectTests(p *gotest.Package) (selection, error) {
 	switch {
 	case c.kept:
 		return readSavedRuns(p.Dir)
-	case c.changes != nil:
-		if names, all := c.changes.affectedTests(ctx, p); !all {
-			return selectionOf(names), nil
-		}
+	case c.changes != nil && !c.changes.affects(p):
+		return selection{}, nil
 	case c.redJob != nil:
 		log := c.redJob.of(p.ImportPath)
 		if failed := log.failedTests(); len(failed) > 0 || !log.failed() {

@@ -34,14 +34,20 @@ type testReport struct {
 	Again         string   `json:"again,omitempty"`    // the command that replays the failure
 	Natively      string   `json:"natively,omitempty"` // a go test command that reproduces it
 
+	search    *gotest.DelaySearch // while it is in progress
 	published bool
+	broken    bool // it never passes with go test, regardless of its simulated failure
 }
 
-func (t *testReport) wasTested() bool    { return t.Status != statusNotTested }
-func (t *testReport) ranOutOfTime() bool { return t.Verdict == gotest.Untried }
-func (t *testReport) isFailure() bool    { return t.Status == statusFail || t.Status == statusFlaky }
-func (t *testReport) failsJob() bool     { return t.isFailure() && !t.Accepted }
-func (t *testReport) leaks() bool        { return t.Status == statusOK && t.Leak != nil }
+func (t *testReport) wasTested() bool { return t.Status != statusNotTested }
+func (t *testReport) isFailure() bool { return t.Status == statusFail || t.Status == statusFlaky }
+func (t *testReport) failsJob() bool  { return t.isFailure() && !t.Accepted }
+func (t *testReport) leaks() bool     { return t.Status == statusOK && t.Leak != nil }
+
+// isUndecided reports whether a test ran out of time, or failed in the simulator and has no native result.
+func (t *testReport) isUndecided() bool {
+	return t.Verdict == gotest.Untried || !t.wasTested() && t.Native == "" && (t.First.Verdict == gotest.Fails || t.First.Verdict == gotest.Hangs)
+}
 
 func (t *testReport) failsInSimulator() bool {
 	return t.Reason == "" && (t.Verdict == gotest.Fails || t.Verdict == gotest.Hangs)
@@ -81,18 +87,22 @@ func mentionsFailure(message string, o *gotest.Outcome) bool {
 
 // setStatus decides the status of a test whose search is over.
 func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
-	if s.failsOnlyInSimulator(context.WithoutCancel(ctx), t) {
+	if s.failsOnlyInSimulator(ctx, t) {
 		t.First, t.Finding = t.Finding.Outcome, nil
 	}
 	switch {
 	case t.Finding != nil, t.Needs:
 		t.Status = statusFlaky
-	case t.isFinding(), t.failsInSimulator() && !s.native:
+	case t.isFinding(), t.failsInSimulator() && !s.native && t.First.Unsupported == "":
 		t.Status = statusFail
+	case t.failsInSimulator() && t.Native == actionPass && s.failsOnOneProcessor(ctx, t) && s.passesNativelyAlone(ctx, t):
+		t.Status, t.Reason, t.NativeMessage = statusFlaky, "fails if its goroutines share one processor (GOMAXPROCS=1)", t.First.Message
 	case t.failsInSimulator():
 		t.Status, t.Verdict = statusNotTested, gotest.Unable
 		if t.Reason = "passes with go test, but not in the simulator: "; t.Native == actionFail {
 			t.Reason = "fails in a different way than with go test: "
+		} else if t.First.Unsupported != "" {
+			t.Reason = "the simulator does not support " + t.First.Unsupported + ": "
 		} else if t.Native == "" {
 			t.Reason = "fails in the simulator, and go test did not run it: "
 		}
@@ -102,12 +112,12 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 		s.noteGaps(t)
 	case t.Verdict == gotest.Skipped:
 		t.Status, t.Reason = statusNotTested, strings.TrimSuffix("skipped: "+t.Reason, ": ")
-	case t.ranOutOfTime() && s.stopped:
+	case t.Verdict == gotest.Untried && s.stopped:
 		t.Status, t.Reason = statusNotTested, "stopped by -failfast"
 	default:
 		t.Status = statusNotTested
 	}
-	if t.Native == actionFail && !t.isFailure() {
+	if t.Native == actionFail && t.findingKind() != "broken" {
 		s.applyNativeFailure(ctx, t)
 	}
 	if s.redJob != nil {
@@ -125,11 +135,21 @@ func (t *testReport) setUnexplained(result status, reason, message string) {
 	t.Status, t.Verdict, t.Reason, t.NativeMessage = result, gotest.Fails, reason, message
 }
 
-// applyNativeFailure sets the status of a test that has failed only with go test.
+// applyNativeFailure sets the status of a test that has failed with go test, but not in every simulated run.
 func (s *packageSearch) applyNativeFailure(ctx context.Context, t *testReport) {
 	switch message := t.NativeMessage; {
-	case !s.passesNativelyAlone(ctx, t.Test):
+	case t.isFailure() && isRace(message):
+		if !t.outcome().Race {
+			t.Notes = append(t.Notes, "go test also reports a data race: "+message)
+		}
+	case t.isFailure():
+		if t.broken = !s.passesNativelyAlone(ctx, t) && ctx.Err() == nil; t.broken {
+			t.Status, t.Notes = statusFail, append(t.Notes, "fails in every run of go test: "+message)
+		}
+	case !s.passesNativelyAlone(ctx, t):
 		t.setUnexplained(statusFail, "fails with go test", message)
+	case isTimeout(message): // the limit applies to all tests together
+		s.timeoutMessage = message
 	case !s.isCausedByOtherTest(message):
 		t.setUnexplained(statusFlaky, "failed with go test, and passed when it ran again alone", message)
 	}
@@ -138,7 +158,7 @@ func (s *packageSearch) applyNativeFailure(ctx context.Context, t *testReport) {
 // isCausedByOtherTest reports whether a native failure is a race or a crash in a test that has its own finding. Go
 // reports those under whichever test is running.
 func (s *packageSearch) isCausedByOtherTest(message string) bool {
-	return (isCrash(message) || strings.Contains(message, "race detected during execution of test")) &&
+	return (isCrash(message) || isRace(message)) &&
 		slices.ContainsFunc(s.result.Tests, func(other *testReport) bool {
 			return other.isFinding() && (strings.Contains(message, "."+other.Test+".") || strings.Contains(message, "."+other.Test+"("))
 		})
@@ -175,14 +195,15 @@ func (s *packageSearch) reportFailureOutsideTests() {
 	accountsForIt := func(t *testReport) bool {
 		return t.isFailure() && (t.Native == actionFail || !t.Accepted && (t.outcome().Over || t.outcome().Race))
 	}
-	if slices.ContainsFunc(s.result.Tests, accountsForIt) {
-		return
-	}
 	t := &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Fails}}
 	switch {
+	case s.timeoutMessage != "":
+		t.Status, t.Reason, t.NativeMessage = statusFail, "go test timed out, but the test that was running passes alone", s.timeoutMessage
+	case slices.ContainsFunc(s.result.Tests, accountsForIt):
+		return
 	case s.nativeLog.failed():
 		t.Status, t.Reason, t.NativeMessage = statusFail, "go test fails outside of any test", s.nativeLog.message("")
-	case s.redJob != nil && s.only == nil && !s.redJob.of(s.pkg.ImportPath).buildFailed:
+	case s.redJob != nil && s.suite != nil && s.only == nil && !s.redJob.of(s.pkg.ImportPath).buildFailed:
 		t.Status, t.Reason = statusFlaky, "the package failed outside of any test in the log, but not here"
 		t.NativeMessage = s.redJob.of(s.pkg.ImportPath).message("")
 	default:

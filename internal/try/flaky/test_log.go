@@ -143,6 +143,9 @@ func isCrash(line string) bool {
 	return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
 }
 
+func isRace(message string) bool    { return strings.Contains(message, "race detected during") }
+func isTimeout(message string) bool { return strings.Contains(message, "panic: test timed out after") }
+
 // result returns actionPass, actionFail or actionSkip for a test, or "" if it did not run. A test that was running when
 // the process ended has failed, unless another one crashed. In a package that passed, a failure belongs to a test that
 // was run by another one.

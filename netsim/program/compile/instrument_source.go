@@ -29,11 +29,13 @@ const (
 	testPointCall = "if netsimWorld.WorldDue() { netsimWorld.WorldStop(%d) }; "
 	// deferredPointCall precedes a defer statement, and so runs right after its call.
 	deferredPointCall = "defer netsimWorld.WorldStep(%d); "
+	// splitPrefix and splitSuffix enclose a call. They put a point between the evaluation of its arguments and the call.
+	splitPrefix, splitSuffix = "func() { /*netsimWorld*/ defer ", "; netsimWorld.WorldStep(%d) }()"
 )
 
 // insertedText matches the text that insertInterruptionPoints adds.
 var insertedText = regexp.MustCompile(strings.NewReplacer("%d", `\d+`, "\n", "|").Replace(
-	regexp.QuoteMeta(strings.Join([]string{pointImport, pointCall, testPointCall, ";;" + testPointCall, deferredPointCall}, "\n"))))
+	regexp.QuoteMeta(strings.Join([]string{pointImport, pointCall, testPointCall, ";;" + testPointCall, deferredPointCall, splitPrefix, splitSuffix}, "\n"))))
 
 // writeInterruptionOverlay writes an overlay to dir that adds an interruption point before each statement of the main
 // module, and of the modules in others. It skips files that the user's -overlay flags in arguments replace.
@@ -85,17 +87,18 @@ func (g *buildEnv) writeInterruptionOverlay(dir string, packages []listedPackage
 }
 
 // insertInterruptionPoints returns source with interruption points. It returns nil if the file needs none, already has
-// them, or does not parse. A test binary also gets points between deferred calls, and before those of a function
-// without results.
+// them, or does not parse. A test binary also gets points between deferred calls, before those of a function
+// without results, and in the middle of a read-modify-write statement.
 func insertInterruptionPoints(source []byte, tests bool) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
 	if err != nil || ast.IsGenerated(file) || bytes.HasPrefix(source[set.Position(file.Name.End()).Offset:], []byte(pointImport)) {
 		return nil
 	}
-	var places []int
-	at := func(p token.Pos) { places = append(places, set.Position(p).Offset) }
-	deferred := map[int]bool{} // the offsets of the defer statements that follow another one
+	inserted := map[int]string{} // by offset
+	insert := func(p token.Pos, text string) { inserted[set.Position(p).Offset] += text }
+	column := func(p token.Pos) int { return set.PositionFor(p, false).Column }
+	at := func(p token.Pos) { insert(p, pointText(source[set.Position(p).Offset], column(p), tests)) }
 	enter := func(signature *ast.FuncType, body *ast.BlockStmt) bool {
 		if tests && body != nil && signature.Results == nil && slices.ContainsFunc(body.List, isDefer) {
 			at(body.Rbrace)
@@ -121,44 +124,61 @@ func insertInterruptionPoints(source []byte, tests bool) []byte {
 			list = n.Body
 		}
 		for i, s := range list {
-			if tests && isDefer(s) && slices.ContainsFunc(list[:i], isDefer) {
-				deferred[set.Position(s.Pos()).Offset] = true
-			}
 			switch s.(type) {
 			case *ast.CaseClause, *ast.CommClause: // a point may go inside a clause, not before it
 			default:
 				at(s.Pos())
 			}
+			if tests && isDefer(s) && slices.ContainsFunc(list[:i], isDefer) {
+				insert(s.Pos(), fmt.Sprintf(deferredPointCall, column(s.Pos())))
+			}
+			if end := set.Position(s.End()).Offset; tests && isReadModifyWrite(s) {
+				insert(s.Pos(), splitPrefix)
+				inserted[end] = fmt.Sprintf(splitSuffix, column(s.End()-1)) + inserted[end]
+			}
 		}
 		return true
 	})
-	if len(places) == 0 {
+	if len(inserted) == 0 {
 		return nil
 	}
-	slices.Sort(places)
-	begin := set.Position(file.Name.End()).Offset
-	changed := append(append(make([]byte, 0, len(source)+len(pointCall)*(len(places)+2)), source[:begin]...), pointImport...)
-	for _, place := range places {
-		changed = append(append(changed, source[begin:place]...), pointAt(source, place, tests, deferred[place])...)
-		begin = place
+	insert(file.Name.End(), pointImport)
+	changed, begin := make([]byte, 0, 2*len(source)), 0
+	for _, offset := range slices.Sorted(maps.Keys(inserted)) {
+		changed, begin = append(append(changed, source[begin:offset]...), inserted[offset]...), offset
 	}
 	return append(changed, source[begin:]...)
 }
 
-// pointAt returns the text of the interruption point at an offset of source.
-func pointAt(source []byte, offset int, tests, deferred bool) string {
-	if !tests {
+// pointText returns the text of an interruption point that precedes the character next.
+func pointText(next byte, column int, tests bool) string {
+	switch {
+	case !tests:
 		return pointCall
+	case next == '}': // the preceding statement may be on the same line
+		return ";;" + fmt.Sprintf(testPointCall, column)
 	}
-	column := offset - bytes.LastIndexByte(source[:offset], '\n')
-	call := fmt.Sprintf(testPointCall, column)
-	if deferred {
-		return call + fmt.Sprintf(deferredPointCall, column)
+	return fmt.Sprintf(testPointCall, column)
+}
+
+// These match the names of methods and functions that usually write and read shared state.
+var (
+	writerName = regexp.MustCompile(`^(Store|Swap|CompareAndSwap|Add|Set|Put)(U?[iI]nt\w+|Pointer)?$`)
+	readerName = regexp.MustCompile(`^(Load|Get|Value)(U?[iI]nt\w+|Pointer)?$`)
+)
+
+// isReadModifyWrite reports whether a statement looks like n.Store(n.Load() + 1).
+func isReadModifyWrite(s ast.Stmt) bool {
+	calls := func(n ast.Node, name *regexp.Regexp) bool {
+		if call, ok := n.(*ast.CallExpr); ok {
+			method, ok := call.Fun.(*ast.SelectorExpr)
+			return ok && name.MatchString(method.Sel.Name)
+		}
+		return false
 	}
-	if source[offset] == '}' { // the preceding statement may be on the same line
-		return ";;" + call
-	}
-	return call
+	statement, ok := s.(*ast.ExprStmt)
+	return ok && calls(statement.X, writerName) &&
+		slices.ContainsFunc(slices.Collect(ast.Preorder(s)), func(n ast.Node) bool { return calls(n, readerName) })
 }
 
 func isDefer(s ast.Stmt) bool {

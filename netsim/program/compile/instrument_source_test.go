@@ -119,10 +119,13 @@ func TestPointsOfOthers(t *testing.T) {
 }
 
 func TestPointsOfTestBinaries(t *testing.T) {
-	const source = "package x\nfunc f() { defer g() }\n"
+	const source = "package x\nfunc e() {defer g(); n.Store(n.Load())}\nfunc f() { defer g() }\n"
 	got := string(insertInterruptionPoints([]byte(source), true))
 	if !strings.Contains(got, "WorldStop(12) }; defer g() ;;") || !strings.HasSuffix(got, "WorldStop(22) }; }\n") {
 		t.Errorf("want points before the statement and before the deferred call, got\n%s", got)
+	}
+	if !strings.Contains(got, "defer n.Store(n.Load()); netsimWorld.WorldStep(38) }();;") {
+		t.Errorf("want a point between Load and Store, got\n%s", got)
 	}
 	if restored := insertedText.ReplaceAllString(got, ""); restored != source {
 		t.Errorf("without the inserted text:\n%s", restored)

@@ -110,7 +110,7 @@ func (x *DelaySearch) confirmDelays(f *Finding) *Finding {
 	}
 	if effect > 0 {
 		f.Cause = CauseDelay
-		x.minimizeDelays(f)
+		x.minimizeDelays(f, effect < reliable)
 	}
 	return f
 }
@@ -235,7 +235,8 @@ func (x *DelaySearch) delayEffect(f *Finding) float64 {
 }
 
 // minimizeDelays shortens each delay of f by bisection, to within one sixteenth of its minimum or to shortestDelay.
-func (x *DelaySearch) minimizeDelays(f *Finding) {
+// If the failure also depends on chance, each step tries several seeds.
+func (x *DelaySearch) minimizeDelays(f *Finding, byChance bool) {
 	for i := range f.Run.Holds {
 		passes, next := netsim.Time(0), shortestDelay
 		for range affordable(&f.Outcome, 4, 20) {
@@ -244,7 +245,7 @@ func (x *DelaySearch) minimizeDelays(f *Finding) {
 			}
 			shorter := f.Run
 			shorter.Holds = slices.Clone(shorter.Holds)
-			if shorter.Holds[i].For = next; !x.reproduces(f, shorter) {
+			if shorter.Holds[i].For = next; !x.reproduces(f, shorter) && !(byChance && x.reproducesWithOtherSeed(f, shorter)) {
 				passes = next
 			}
 			next = max(f.Run.Holds[i].For/8, passes)
@@ -254,4 +255,16 @@ func (x *DelaySearch) minimizeDelays(f *Finding) {
 			next -= next % netsim.Microsecond
 		}
 	}
+}
+
+// reproducesWithOtherSeed is like reproduces, but applies the delays of the run to a few other seeds.
+func (x *DelaySearch) reproducesWithOtherSeed(f *Finding, run Run) bool {
+	x.try(run, true)
+	sites := x.delaySites(&run)
+	for range affordable(&f.Outcome, 0, 40) / 8 {
+		if other, _ := x.delayAtSites(x.nextSeed(), sites); len(other.Holds) == len(run.Holds) && x.reproduces(f, other) {
+			return true
+		}
+	}
+	return false
 }

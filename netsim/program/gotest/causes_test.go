@@ -30,6 +30,11 @@ func TestCauses(t *testing.T) {
 		{"BusyLoops", Passes, "", 0, 0},
 		{"DeferOrder", Fails, CauseDelay, 1, 0},
 		{"TempDir", Fails, CauseDelay, 1, 0},
+		{"LostUpdate", Fails, CauseDelay, 1, 0},
+		{"LateStart", Fails, CauseDelay, 2, 0},
+		{"FastTicker", Fails, CauseDelay, 1, 0},
+		{"CallerNames", Passes, "", 0, 0},
+		{"Livelock", Hangs, CauseDelay, 1, 1},
 		{"Cleanup", Fails, CauseDelay, 1, 0},
 	} {
 		r := searched(t, suite, "TestCause"+test.name, test.verdict)
@@ -49,10 +54,28 @@ func TestParallelTestsAreDelayedTogether(t *testing.T) {
 	for _, name := range []string{"A", "B", "C"} {
 		passing = append(passing, searched(t, suite, "TestCauseParallel"+name, Passes))
 	}
-	found, _, err := suite.SearchTogether(t.Context(), passing, "", SearchOptions{Runs: 60, Latest: netsim.Millisecond})
+	result, err := suite.SearchTogether(t.Context(), passing, "", SearchOptions{Runs: 60, Latest: netsim.Millisecond})
+	found := result.Findings
 	f := cmp.Or(found["TestCauseParallelA"], found["TestCauseParallelB"])
 	if err != nil || len(found) != 1 || f == nil || f.Cause != CauseDelay || len(f.Run.Tests) != 2 || !f.Order.Beside || !f.Repeats {
 		t.Errorf("got %v, %v, %+v; want one finding with a delay and two tests", found, err, f)
+	}
+}
+
+func TestSomeSeedsScheduleAsGoDoesNatively(t *testing.T) {
+	for seed := range uint64(40) {
+		if o, err := built(t).Run("^TestCauseOvertaking$", Run{Seed: seed}); err == nil && o.failed() {
+			return
+		}
+	}
+	t.Error("no seed lets the test overtake a runnable goroutine")
+}
+
+func TestSlowTestsAreReportedAsOmitted(t *testing.T) {
+	passing := []Result{{Test: "TestHolds"}, {Test: "TestFiles", First: Outcome{Took: defaultLimit}}}
+	result, err := built(t).SearchTogether(t.Context(), passing, "", SearchOptions{})
+	if err != nil || result.TooSlow["TestHolds"] || !result.TooSlow["TestFiles"] {
+		t.Errorf("got %+v, %v; want only TestFiles omitted", result, err)
 	}
 }
 

@@ -22,6 +22,9 @@ type SearchOptions struct {
 	Runs int
 	// Latest is the longest goroutine delay to try. Failures that need a longer delay are very rare in practice.
 	Latest netsim.Time
+	// Timeouts, if not zero, is a lower limit than Latest. A longer delay counts only if the test sleeps instead of waiting
+	// for the delayed goroutine, so that it does not trip the timeouts of a correctly synchronized test.
+	Timeouts netsim.Time
 	// Again, if not nil, is a run that failed in an earlier search. The search repeats it before it tries other runs.
 	Again *Run
 	// Races, if set, makes the search keep looking for a data race after it has found another kind of failure.
@@ -95,6 +98,7 @@ type DelaySearch struct {
 
 	found, leak *Finding
 	sampled     map[string]*Finding // results of sampleSeeds, by Outcome.Position
+	hasLivelock bool                // one was confirmed
 	stalled     string              // why a run could not be completed
 }
 
@@ -186,7 +190,7 @@ func (x *DelaySearch) hasBudget() bool {
 
 // try executes a run and charges it to the budget.
 func (x *DelaySearch) try(run Run, record bool) Outcome {
-	o := x.runOnce(run, record)
+	o := x.runAndConfirmLivelock(run, record)
 	x.runs++
 	x.spent += o.cost
 	if o.Verdict == Unable && !errors.Is(x.abandoned, errCanceled) && !errors.Is(x.abandoned, errSlowDelay) {
@@ -211,16 +215,36 @@ func (x *DelaySearch) explore(run Run, record bool) bool {
 	if errors.Is(x.abandoned, errSlowDelay) {
 		x.delayLimit = min(x.delayLimit, max(run.maxDelay()/4, commonDelay))
 	}
+	if o.failed() && !o.Race && x.tripsTimeout(run) {
+		run.Holds = []GoroutineDelay{{run.Holds[0].Point, x.options.Timeouts}}
+		return x.explore(run, record)
+	}
 	if o.failed() {
 		x.investigate(run, o)
 	}
 	return o.Verdict == Passes
 }
 
+// tripsTimeout reports whether options.Timeouts rules out the latest run, which has failed.
+func (x *DelaySearch) tripsTimeout(run Run) bool {
+	if x.options.Timeouts == 0 || run.maxDelay() <= x.options.Timeouts || len(x.path.Held) == 0 {
+		return false
+	}
+	held := x.path.Held[0]
+	return !slices.ContainsFunc(parseGoroutines(x.goroutineStacksAt(run, held.At+held.For/2)), func(g dumpedGoroutine) bool {
+		return g.isRunningTest() && g.state == "sleep" && g.number != held.Goroutine
+	})
+}
+
 // runBaseline runs the test undisturbed, and then replays options.Again.
 func (x *DelaySearch) runBaseline() {
-	x.cancel = x.ctx.Done()
+	x.cancel, x.spinLimit = x.ctx.Done(), 0
 	first := x.try(x.base, true)
+	if errors.Is(x.abandoned, errTimeout) && x.passesQuicklyWithOtherSeed() {
+		first = x.try(x.base, true)
+	} else {
+		x.spinLimit = spinFactor*x.path.Test.LongestSpin + minSpinLimit
+	}
 	if x.cancel = nil; errors.Is(x.abandoned, errCanceled) {
 		return
 	}
@@ -302,10 +326,11 @@ func (x *DelaySearch) runSequentialRound() {
 
 // runConcurrentRound delays each goroutine of the base run at each of its positions, and then selects the next base.
 func (x *DelaySearch) runConcurrentRound() {
-	exhausted := x.trySingleDelays(x.roundDelay())
 	if x.round == 2 {
 		x.tryClocks()
+		x.tryLateStarts()
 	}
+	exhausted := x.trySingleDelays(x.roundDelay())
 	if x.round > 1 && x.found == nil && (exhausted || x.round%2 == 1) {
 		x.trySeveralDelays()
 	}
@@ -365,22 +390,4 @@ func (x *DelaySearch) trySingleDelays(delay netsim.Time) (exhausted bool) {
 		}
 	}
 	return true
-}
-
-// trySeveralDelays adds delays to a run one at a time. Each is at a point that the run reaches after the previous
-// delay has begun, so it can be in code that only a delay leads to. Their sum is at most delayLimit.
-func (x *DelaySearch) trySeveralDelays() {
-	for until := x.spent + min(4*len(x.tried), x.budget/12); x.spent < until && x.found == nil; {
-		run, after, left := x.nextSeed(), uint32(0), x.delayLimit
-		for x.hasBudget() && x.explore(run, true) && len(run.Holds) < maxDelays && left > 0 {
-			if after = x.randomPointAfter(after); after == 0 {
-				break
-			}
-			delay := x.randomDelay(left)
-			run, left = run.withDelay(after, delay), left-delay
-		}
-		if !x.hasBudget() {
-			return
-		}
-	}
 }

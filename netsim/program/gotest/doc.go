@@ -20,9 +20,11 @@
 //	parse_output.go             the output of a test binary: which test failed, and its message
 //	stack_dump.go               parsing goroutine stacks
 //	blocked_goroutines.go       deadlocks, leaks and idle workers
+//	livelock.go                 distinguishing an endless loop from a long computation
 //	source_files.go             the loops and synchronizing statements of the module
 //	delay_search.go             the search for one test: its rounds and its budget
 //	delay_candidates.go         choosing where to delay a goroutine
+//	several_delays.go           runs with more than one delay
 //	clocks.go                   start times, clock ticks, time zones and edge dates
 //	causes.go                   confirming the cause of a failure, and finding the shortest delay
 //	order_dependence.go         running tests together, in several orders and in parallel

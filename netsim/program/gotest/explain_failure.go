@@ -5,6 +5,7 @@ package gotest
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -20,6 +21,7 @@ type DelayedGoroutine struct {
 	AtStart  bool        `json:"at_start,omitempty"` // it was delayed before it began; Place is the go statement
 	Caller   string      `json:"caller,omitempty"`   // the call in a test file that led to Place
 	Deferred bool        `json:"deferred,omitempty"` // it was delayed after the call that Place defers
+	InCall   bool        `json:"in_call,omitempty"`  // it was delayed after evaluating the arguments of the call at Place
 }
 
 // BlockedTestPosition describes where the test was blocked just before it failed.
@@ -46,6 +48,9 @@ func (r *testRunner) explainFailure(f *Finding) {
 	for _, h := range held {
 		late := DelayedGoroutine{For: h.For, Function: trimPackagePath(h.Function), Place: r.suite.formatPosition(h.Place), AtStart: h.Column == 0}
 		late.Function, _, late.Deferred = strings.Cut(late.Function, deferWrapper)
+		if late.InCall = r.suite.source(h.Place).isInsideCall(h.Place); late.InCall { // the point is in a generated closure
+			late.Function = strings.TrimSuffix(late.Function, path.Ext(late.Function))
+		}
 		for _, g := range parseGoroutines(r.goroutineStacksAt(f.Run, h.At+h.For/2)) {
 			if g.number != h.Goroutine {
 				continue

@@ -95,6 +95,9 @@ func (s *Suite) nativeMargin(test, pattern string, f *Finding) func(netsim.Time)
 		lengthen := func(delay netsim.Time) netsim.Time {
 			return delay + netsim.Time(float64(margin)*float64(delay)/float64(f.Run.maxDelay()))
 		}
+		if f.Outcome.Message == livelockMessage { // without a spin limit, a run would only time out
+			return lengthen
+		}
 		run := f.Run
 		run.Holds = nil
 		for _, h := range f.Run.Holds {
@@ -112,19 +115,22 @@ func (f *sourceFile) sleepEdits(at program.Place, n int) []textEdit {
 	if f.syntax == nil || at.Line > f.positions.LineCount() {
 		return nil
 	}
-	if offset := f.positions.Offset(f.positions.LineStart(at.Line)) + at.Column - 1; at.Column > 0 {
-		sleep := nativeSleep
-		if strings.Contains(at.Function, deferWrapper) {
-			sleep = nativeDeferred
-		}
-		return []textEdit{{min(offset, len(f.text)), 0, fmt.Sprintf(sleep, n)}}
-	}
+	offset := min(f.positions.Offset(f.positions.LineStart(at.Line))+at.Column-1, len(f.text))
 	for node := range ast.Preorder(f.syntax) {
-		if s, ok := node.(*ast.GoStmt); ok && f.positions.Line(s.Pos()) == at.Line {
+		if s, ok := node.(*ast.ExprStmt); ok && f.isInsideCall(at) && f.positions.Offset(s.End()) == offset+1 {
+			return []textEdit{{f.positions.Offset(s.Pos()), 0, "func() { defer "}, {offset + 1, 0, fmt.Sprintf(nativeSleep, n) + "}()"}}
+		}
+		if s, ok := node.(*ast.GoStmt); ok && at.Column == 0 && f.positions.Line(s.Pos()) == at.Line {
 			return []textEdit{{f.positions.Offset(s.Pos()), len("go"), fmt.Sprintf(nativeGoPrefix, n)}, {f.positions.Offset(s.End()), 0, nativeGoSuffix}}
 		}
 	}
-	return nil
+	switch {
+	case at.Column == 0:
+		return nil
+	case strings.Contains(at.Function, deferWrapper):
+		return []textEdit{{offset, 0, fmt.Sprintf(nativeDeferred, n)}}
+	}
+	return []textEdit{{offset, 0, fmt.Sprintf(nativeSleep, n)}}
 }
 
 // edited returns the text of the file with the edits and the imports that they need.

@@ -32,32 +32,42 @@ type groupSearch struct {
 	all      []string // the package's tests, in source order
 	passing  map[string]*Result
 	findings map[string]*Finding
+	tooSlow  map[string]bool
+}
+
+// GroupResult is the result of Suite.SearchTogether.
+type GroupResult struct {
+	Findings map[string]*Finding // by test
+	TooSlow  map[string]bool     // the tests that could not run together with the others
+	Runs     int
 }
 
 // SearchTogether runs tests that pass alone in one process: in several orders, with many seeds, and with delays in the
-// parallel ones. It returns a finding for each test that then fails, and the number of runs.
-func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern string, options SearchOptions) (map[string]*Finding, int, error) {
+// parallel ones.
+func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern string, options SearchOptions) (GroupResult, error) {
 	all, err := s.shuffledTests()
 	if err != nil {
-		return nil, 0, err
+		return GroupResult{}, err
 	}
 	r, err := s.newRunner(pattern)
 	if err != nil {
-		return nil, 0, err
+		return GroupResult{}, err
 	}
 	options.Again = nil
 	g := groupSearch{DelaySearch: newDelaySearch(r, options), passing: map[string]*Result{}, findings: map[string]*Finding{}}
-	g.ctx, g.all = ctx, all
+	g.ctx, g.all, g.tooSlow = ctx, all, map[string]bool{}
 	total := netsim.Time(0)
 	for i := range passing {
 		if took := passing[i].First.Took; total+took < s.Limit/2 { // exceeding the limit would look like a hang
 			total, g.passing[passing[i].Test] = total+took, &passing[i]
+		} else if len(passing) > 1 {
+			g.tooSlow[passing[i].Test] = true
 		}
 	}
 	g.tryOrders()
 	for options.Latest > 0 && g.delayParallelTests() {
 	}
-	return g.findings, g.runs, nil
+	return GroupResult{g.findings, g.tooSlow, g.runs}, nil
 }
 
 // FindOrderDependentFailures finds tests that depend on the order of execution. It runs the named tests, each of which
@@ -67,15 +77,15 @@ func (s *Suite) FindOrderDependentFailures(ctx context.Context, names []string) 
 	for i, name := range names {
 		passing[i].Test = name
 	}
-	found, _, err := s.SearchTogether(ctx, passing, "", SearchOptions{Runs: ordersPerPackage})
-	maps.DeleteFunc(found, func(_ string, f *Finding) bool { return f.Order == nil })
-	return found, err
+	found, err := s.SearchTogether(ctx, passing, "", SearchOptions{Runs: ordersPerPackage})
+	maps.DeleteFunc(found.Findings, func(_ string, f *Finding) bool { return f.Order == nil })
+	return found.Findings, err
 }
 
 // remaining returns the wanted tests that have not failed yet, in the order of go test -shuffle=seed.
 func (g *groupSearch) remaining(seed int64, wanted func(*Result) bool) []string {
 	return slices.DeleteFunc(shuffledOrder(g.all, seed), func(name string) bool {
-		return g.passing[name] == nil || g.findings[name] != nil || !wanted(g.passing[name])
+		return g.passing[name] == nil || g.tooSlow[name] || g.findings[name] != nil || !wanted(g.passing[name])
 	})
 }
 
@@ -99,9 +109,28 @@ func (g *groupSearch) tryOrders() {
 			g.explainOrder(run, o)
 			g.spent = spent
 			i-- // other tests may fail in the same order
-		case o.Verdict == Unable: // too slow
-			i = max(i, ordersPerPackage-1)
+		case o.Verdict == Unable && g.ctx.Err() == nil:
+			g.omitSlowest(run.Tests)
+			g.spent, g.stalled = g.spent-o.cost, ""
+			i--
+		case g.spinLimit == 0:
+			g.spinLimit = spinFactor*g.path.Test.Work + minSpinLimit // in another order, all of it may be without a break
 		}
+	}
+}
+
+// omitSlowest excludes tests after a run of them could not be completed: the one that was running, and the most
+// expensive ones until half of the cost is left.
+func (g *groupSearch) omitSlowest(tests []string) {
+	running, _, _ := strings.Cut(g.output.runningTestName(), "/")
+	g.tooSlow[running] = true
+	cost, left := func(test string) int { return g.passing[test].First.cost }, 0
+	for _, test := range tests {
+		left += cost(test)
+	}
+	slices.SortStableFunc(tests, func(a, b string) int { return cost(b) - cost(a) })
+	for i := 0; i == 0 || left > 0; i++ {
+		g.tooSlow[tests[i]], left = true, left-2*cost(tests[i])
 	}
 }
 
@@ -155,8 +184,12 @@ func (g *groupSearch) delayParallelTests() bool {
 func (g *groupSearch) searchSubset(tests []string, runs int) *Finding {
 	options := g.options
 	options.Runs = runs
-	x := newDelaySearch(g.testRunner, options)
+	x, spinLimit := newDelaySearch(g.testRunner, options), g.spinLimit
 	for x.base.Tests = tests; x.Step(g.ctx); {
+	}
+	g.spinLimit = spinLimit
+	for _, test := range tests {
+		g.tooSlow[test] = x.stalled != ""
 	}
 	if g.runs += x.runs; x.found == nil && x.first != nil && x.first.failed() { // no seed passes
 		return &Finding{Run: x.base, Outcome: *x.first, Cause: CauseOrder}

@@ -40,6 +40,8 @@ type Outcome struct {
 	Tests   []TestResult `json:"-"`
 	// Blocked lists the goroutines that can never continue. A test that passes can leak such goroutines.
 	Blocked []BlockedGoroutine `json:"blocked,omitempty"`
+	// Unsupported is the last call that failed because the simulator does not support it.
+	Unsupported string `json:"unsupported,omitempty"`
 
 	cost int // the number of runs that this one counts as in a budget
 }
@@ -81,7 +83,7 @@ func (o *Outcome) Position() string {
 		}
 	}
 	for _, g := range o.Blocked {
-		if !g.Idle {
+		if !g.Idle && o.Message != livelockMessage { // a loop is interrupted at a different line each time
 			positions = append(positions, g.Stack[0].Place)
 		}
 	}
@@ -106,7 +108,7 @@ func accessPosition(stack string) string {
 // decide the verdict. What the test printed only supplies the message.
 func (r *testRunner) classify(run *Run, result *lab.Result) Outcome {
 	t, work := r.path.Test, int(r.path.Test.Work/workPerRun)
-	o := Outcome{Verdict: Passes, Took: cmp.Or(t.EndedAt, r.output.lastOutputAt), Digest: result.Digest, Tests: r.output.tests}
+	o := Outcome{Verdict: Passes, Took: cmp.Or(t.EndedAt, r.output.lastOutputAt), Digest: result.Digest, Tests: r.output.tests, Unsupported: t.Unsupported}
 	o.cost = 1 + min(work, 10+work/4) // the discount leaves slow tests a useful number of runs
 	selected := run.Tests
 	if selected == nil && r.test != "" {
@@ -154,6 +156,9 @@ func (r *testRunner) classifyAbnormalEnd(o *Outcome, f *lab.Failure) {
 	switch rule := f.Rule(); {
 	case rule == "eventually", strings.HasPrefix(crash, "fatal error: all goroutines are asleep"):
 		o.Verdict, o.Test, o.Message = Hangs, running, "the test never finishes; blocked goroutines:"
+		if r.exceededSpinLimit() {
+			o.Message = livelockMessage
+		}
 		o.setBlocked(r.describeBlocked(parseGoroutines(cmp.Or(r.node.stacks, crash))))
 	case strings.HasPrefix(crash, "fatal error: out of memory"):
 		o.Verdict, o.Message = Unable, "the test needs more than the 1 GiB of memory available to a simulated process"

@@ -56,6 +56,10 @@ const (
 	loopbackLatency = 50 * netsim.Microsecond
 )
 
+// handoffs are the values of program.TestRun.Handoffs, by seed. A low one mixes the goroutines well, and a high one lets
+// some of them get far ahead of the others.
+var handoffs = []uint32{63, 1, 15, 1}
+
 // The reasons for abandoning a run.
 var (
 	errTimeout    = fmt.Errorf("a simulated run computed for more than %v", runTimeout)
@@ -76,6 +80,7 @@ type testRunner struct {
 	finishers map[string]bool // the go statements whose goroutines did not get stuck in the first run
 	cancel    <-chan struct{} // abandons the run
 	workLimit uint64          // if not zero, abandons a run that exceeds it during a delay
+	spinLimit uint64          // see program.TestRun.SpinLimit
 
 	// The state of the current or latest run.
 	output    testOutput
@@ -172,7 +177,7 @@ func (r *testRunner) checkLimits(w *netsim.World[program.Message]) error {
 
 // simulate executes a run. If record is set, r.path then lists the interruption points that it passed.
 func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Result {
-	control := &program.TestRun{Delays: map[uint32]netsim.Time{}}
+	control := &program.TestRun{Delays: map[uint32]netsim.Time{}, SpinLimit: r.spinLimit, Handoffs: handoffs[run.Seed%uint64(len(handoffs))]}
 	for _, h := range run.Holds {
 		control.Delays[h.Point] = h.For
 	}

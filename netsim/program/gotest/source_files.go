@@ -50,6 +50,16 @@ func (s *Suite) source(at program.Place) *sourceFile {
 	return file
 }
 
+// isInsideCall reports whether an interruption point lies between the evaluation of a call's arguments and the call. Such
+// a point has the position of the closing parenthesis.
+func (f *sourceFile) isInsideCall(at program.Place) bool {
+	if f.syntax == nil || at.Line > f.positions.LineCount() {
+		return false
+	}
+	offset := f.positions.Offset(f.positions.LineStart(at.Line)) + at.Column - 1
+	return at.Column > 0 && offset < len(f.text) && f.text[offset] == ')'
+}
+
 func isSendCase(clause ast.Stmt) bool {
 	_, sends := clause.(*ast.CommClause).Comm.(*ast.SendStmt)
 	return sends

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -30,11 +31,9 @@ func TestBroken(t *testing.T) { t.Error("operation not supported <\x1b[2J>") }
 
 func TestSkips(t *testing.T) { t.Skip("no database") }
 
-func TestExcluded(t *testing.T) { t.Error("-skip was ignored") }
-
 func TestFailsOnlySimulated(t *testing.T) {
-	if runtime.GOARCH == "wasm" {
-		t.Error("needs a real processor")
+	if err := exec.Command("go", "version").Run(); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -63,6 +62,32 @@ func TestStart(t *testing.T) { startAndSleep(t) }
 
 func TestStartToo(t *testing.T) { startAndSleep(t) }
 
+func TestFlakyAndBroken(t *testing.T) {
+	done := make(chan bool, 1)
+	TestFailsOnlyNatively(t)
+	go func() { done <- true }()
+	time.Sleep(100 * time.Millisecond)
+	if <-time.After(time.Millisecond); len(done) == 0 {
+		t.Error("not done")
+	}
+}
+
+func TestTimeoutGuard(t *testing.T) {
+	done := make(chan bool)
+	go close(done)
+	select {
+	case <-done:
+	case <-time.After(100 * time.Millisecond):
+		t.Error("timeout")
+	}
+}
+
+func TestNeedsProcessors(t *testing.T) {
+	if runtime.GOMAXPROCS(0) == 1 {
+		t.Error("no parallelism")
+	}
+}
+
 func TestLeaks(*testing.T) {
 	result := make(chan int)
 	go func() { result <- 1 }()
@@ -77,3 +102,9 @@ func TestVictim(t *testing.T) {
 }
 
 func TestPolluter(*testing.T) { polluted = true }
+
+func TestExcluded(*testing.T) {
+	if polluted && runtime.GOARCH != "wasm" {
+		panic("test timed out after 1s") // as if TestPolluter had used up the time
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -137,6 +138,76 @@ func TestCauseDeferOrder(t *testing.T) {
 
 func TestCauseTempDir(t *testing.T) {
 	go os.WriteFile(filepath.Join(t.TempDir(), "late"), nil, 0o600)
+}
+
+func TestCauseLostUpdate(t *testing.T) {
+	var n atomic.Int32
+	var workers sync.WaitGroup
+	for range 2 {
+		workers.Go(func() { n.Store(n.Load() + 1) })
+	}
+	if workers.Wait(); n.Load() != 2 {
+		t.Error("lost update")
+	}
+}
+
+// The test gets 40 goroutine switches ahead of another goroutine, which is not delayed.
+func TestCauseOvertaking(t *testing.T) {
+	var started atomic.Bool
+	go started.Store(true)
+	for range 20 {
+		done := make(chan bool)
+		go close(done)
+		<-done
+	}
+	if !started.Load() {
+		t.Error("overtaken")
+	}
+}
+
+func TestCauseLateStart(t *testing.T) {
+	var phase atomic.Int32
+	seen := make(chan int32)
+	go func() { seen <- phase.Load() }()
+	time.Sleep(time.Microsecond)
+	phase.Store(1)
+	phase.Store(2)
+	if <-seen == 1 {
+		t.Error("started during the first phase")
+	}
+}
+
+func TestCauseFastTicker(t *testing.T) {
+	var done atomic.Bool
+	go done.Store(true)
+	for tick, timeout := time.Tick(5*time.Microsecond), time.After(200*time.Millisecond); !done.Load(); {
+		select {
+		case <-tick:
+		case <-timeout:
+			t.Fatal("timeout")
+		}
+	}
+}
+
+func TestCauseLivelock(*testing.T) {
+	var ready atomic.Bool
+	go ready.Store(true)
+	time.Sleep(time.Microsecond)
+	for stale := ready.Load(); !stale; {
+	}
+}
+
+// Both Once.Do and runtime.Callers are inlined.
+func TestCauseCallerNames(t *testing.T) {
+	pcs := make([]uintptr, 4)
+	new(sync.Once).Do(func() { runtime.Callers(1, pcs) })
+	frames := runtime.CallersFrames(pcs)
+	for _, pc := range pcs {
+		frame, _ := frames.Next()
+		if a, b := runtime.FuncForPC(pc).Name(), runtime.FuncForPC(frame.PC).Name(); a != frame.Function || b != a {
+			t.Errorf("got %s and %s, want %s", a, b, frame.Function)
+		}
+	}
 }
 
 var owner atomic.Pointer[testing.T]
