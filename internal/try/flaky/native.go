@@ -104,5 +104,9 @@ func (s *packageSearch) isRefutedNatively(ctx context.Context, f *gotest.Finding
 		return false
 	}
 	log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, f.Run.Tests...), shuffleFlag(f.Order))
-	return err == nil && !log.failed()
+	if err != nil || log.failed() || slices.ContainsFunc(f.Run.Tests, func(test string) bool { return log.tests[test] == nil }) {
+		return false
+	}
+	// The same seed gives another order if a build constraint adds tests to the native binary.
+	return slices.IsSortedFunc(f.Run.Tests, func(a, b string) int { return log.tests[a].index - log.tests[b].index })
 }

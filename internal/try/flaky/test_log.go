@@ -51,6 +51,7 @@ type packageLog struct {
 type loggedTest struct {
 	action string   // its latest state, or actionFail if any repetition has failed
 	output []string // its last lines
+	index  int      // its position in the log
 }
 
 // maxLoggedLines limits the output kept for each test.
@@ -108,7 +109,7 @@ var statusLine = regexp.MustCompile(`^\s*(=== [A-Z]+ |--- [A-Z]+: |(PASS|FAIL)(\
 func (p *packageLog) add(e *event) {
 	t := p.tests[e.Test]
 	if t == nil {
-		t = &loggedTest{}
+		t = &loggedTest{index: len(p.tests)}
 		p.tests[e.Test] = t
 	}
 	p.buildFailed = p.buildFailed || e.FailedBuild != ""
