@@ -2,7 +2,9 @@ package try
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -10,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
+	"github.com/sequitur-kv/sequitur/internal/try/stepper"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -30,8 +33,8 @@ var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 
 // machineGroupsFromFlags returns the groups of simulated machines that the command-line flags specify, one for each
 // program. The group of the program that receives the clients' requests comes first.
-func (t *serviceCommand) machineGroupsFromFlags() ([]machineGroup, error) {
-	all := []machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
+func (t *serviceCommand) machineGroupsFromFlags() ([]*machineGroup, error) {
+	all := []*machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
 	for _, text := range t.withFlags {
 		if _, ok := servers.Lookup(text); ok {
 			continue
@@ -43,11 +46,11 @@ func (t *serviceCommand) machineGroupsFromFlags() ([]machineGroup, error) {
 		if len(fields) < 2 {
 			return nil, fmt.Errorf("--with %q: want a name, a package and its arguments, such as \"back ./cmd/store -v\", or one of the simulated servers %s", text, simulatedServerNames())
 		}
-		all = append(all, machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
+		all = append(all, &machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
 	}
 	var names []string
-	for i := range all {
-		names = append(names, all[i].name)
+	for _, m := range all {
+		names = append(names, m.name)
 	}
 	for _, s := range t.servers {
 		names = append(names, s.name)
@@ -73,7 +76,7 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
-	tree, err := program.ReadTree(".", t.dirImportPath(ctx))
+	tree, err := program.ReadTree(".", dirImportPath(ctx))
 	if err != nil {
 		return fmt.Errorf("reading the current directory: %w", err)
 	}
@@ -81,8 +84,7 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
 	}
 	tree = tree.WithFiles(t.needs.Files)
-	for i := range t.machines {
-		m := &t.machines[i]
+	for _, m := range t.machines {
 		if built[m.pkg] == nil {
 			if built[m.pkg], err = t.compilePackage(ctx, m.pkg); err != nil {
 				return err
@@ -112,7 +114,7 @@ const cheapHashesEnv = compile.CheapHashes + "=1"
 
 // dirImportPath returns the import path of the current directory, or "". A program may use it to find files next to
 // its source.
-func (t *serviceCommand) dirImportPath(ctx context.Context) string {
+func dirImportPath(ctx context.Context) string {
 	out, _ := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output() // no output outside a module
 	here, _ := filepath.Abs(".")
 	for line := range strings.Lines(string(out)) {
@@ -151,7 +153,7 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 	}
 	p, err := buildProgram(ctx, step, pkg, flags)
 	if ctx.Err() != nil {
-		return nil, errInterrupted
+		return nil, stepper.ErrInterrupted
 	}
 	if err != nil {
 		if dirs, failed := mainPackages(ctx, pkg); len(dirs) == 0 && failed == nil {
@@ -165,12 +167,34 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 
 // simulatedMachines returns the simulated machines of all programs and servers, for the Nodes field of a lab.Plan.
 func (t *serviceCommand) simulatedMachines() (all []lab.Machines[program.Message]) {
-	for i := range t.machines {
-		m := &t.machines[i]
+	for _, m := range t.machines {
 		all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)
 	}
 	for _, s := range t.servers {
 		all = append(all, lab.Nodes(s.name, 1, s.boot)...)
 	}
 	return all
+}
+
+// mainPackages returns the directories of the main packages that match pattern.
+func mainPackages(ctx context.Context, pattern string) ([]string, error) {
+	out, err := exec.CommandContext(ctx, "go", "list", "-e", "-f", `{{if eq .Name "main"}}{{.Dir}}{{end}}`, pattern).Output()
+	return strings.FieldsFunc(string(out), func(c rune) bool { return c == '\n' || c == '\r' }), err
+}
+
+// suggestPackages returns advice that names the main packages in and below the current directory.
+func suggestPackages(ctx context.Context) string {
+	const limit = 8
+	dirs, err := mainPackages(ctx, "./...")
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		return "go list failed in the current directory:\n" + string(failed.Stderr)
+	}
+	if len(dirs) == 0 {
+		return "pass a main package, for example: try ./cmd/server"
+	}
+	here, _ := os.Getwd() // go list has succeeded in it
+	for i := range dirs {
+		dirs[i] = filepath.ToSlash(strings.Replace(dirs[i], here, ".", 1))
+	}
+	return "did you mean: try " + strings.Join(dirs[:min(limit, len(dirs))], "\nor: try ")
 }

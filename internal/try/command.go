@@ -130,12 +130,11 @@ func (c console) execute(ctx context.Context, args []string) error {
 
 // exitCode returns the exit code for the error of a command, and prints the error unless the command has done so.
 func (c console) exitCode(err error) int {
-	var end exitError
-	switch {
-	case err == nil:
+	if err == nil {
 		return exitHolds
-	case errors.As(err, &end):
-		return int(end)
+	}
+	if code, ok := errors.AsType[exitError](err); ok {
+		return int(code)
 	}
 	_, _ = fmt.Fprintf(c.progress, "try: %s\n", strings.TrimSpace(strings.TrimPrefix(err.Error(), "compile: ")))
 	return exitUsage

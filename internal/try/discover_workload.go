@@ -40,7 +40,7 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 	var kinds []string
 	for _, w := range t.needs.Servers {
 		kinds = append(kinds, string(w.Kind))
-		if !w.Optional && realKinds[string(w.Kind)] != "" || slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(w.Kind) }) {
+		if !w.Optional && realKinds[string(w.Kind)] != "" || t.hasServer(w.Kind) {
 			t.addServer(w) // other servers are added only when the program dials them
 		}
 	}
@@ -99,10 +99,10 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 	if err := t.checkStablePort(ctx, port); err != nil {
 		return nil, false, err
 	}
-	for i := range t.machines {
-		t.machines[i].program.Restart = netsim.Second // as a supervisor would
+	for _, m := range t.machines {
+		m.program.Restart = netsim.Second // as a supervisor would
 	}
-	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.apiKeys(), Clients: clientCount, Queued: t.usesMessageQueue(),
+	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.apiKeys(), Clients: clientCount, Queued: t.hasServer(needs.Kafka, needs.NATS),
 		Discover: t.scenario.Discover, LastChange: func() netsim.Time { return s.lastChange },
 		Progress: func(what string, done, all int) {
 			step.setText("trying its %s, %d of %d", what, done, all)
@@ -128,9 +128,9 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 	return found, again, err
 }
 
-// usesMessageQueue reports whether one of the servers is a message queue.
-func (t *serviceCommand) usesMessageQueue() bool {
-	return slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(needs.Kafka) || s.kind == string(needs.NATS) })
+// hasServer reports whether one of the servers is of one of the given kinds.
+func (t *serviceCommand) hasServer(kinds ...needs.ServerKind) bool {
+	return slices.ContainsFunc(t.servers, func(s *server) bool { return slices.Contains(kinds, needs.ServerKind(s.kind)) })
 }
 
 var apiKeyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?key$`)
@@ -148,8 +148,7 @@ func (t *serviceCommand) apiKeys() (all []string) {
 // adoptDiscoveredWorkload sets the workload of the simulated clients to the requests that were found by probing the
 // service's routes, and prints those requests.
 func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result) error {
-	t.script, t.rejected = found.Script, found.Rejected
-	t.workload, t.slowest, t.rateLimited = found.Requests, found.Slowest, found.Limited
+	t.survey, t.script, t.workload = *found, found.Script, found.Requests
 	t.report.Requests, t.skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
 	for _, route := range found.Skipped {
 		t.report.Skipped = append(t.report.Skipped, route.Request)
@@ -172,19 +171,19 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 		}
 		t.printLine("", "%s   %s", request, strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
 	}
-	t.refusal = found.Refusal
-	canRace := t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.rejected))) > 0
+	canRace := t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.survey.Rejected))) > 0
 	if len(t.named) == 0 && len(t.readableWrites()) == 0 && !canRace {
-		return t.noWorkloadError(found.Refusal)
+		return t.noWorkloadError()
 	}
 	return nil
 }
 
 // noWorkloadError returns the error that explains why a program cannot be tested: no request was found that writes a
 // value which another request can read back.
-func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
+func (t *serviceCommand) noWorkloadError() error {
 	const how = `Write the requests in try.hurl ("try init" drafts it), or specify them with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
 		"--requests FILE reads one request per line, an OpenAPI description or an HTTP archive; --verbose prints the attempts; --help lists all flags"
+	r := t.survey.Refusal
 	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
 	switch {
 	case len(t.missedWrites) > 0:

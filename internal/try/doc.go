@@ -4,10 +4,8 @@
 //
 //	command.go            Run, the flags and the exit codes
 //	service.go            the phases of testing a service
-//	request_flags.go      --request, --requests and --login, which package pasted parses
-//	scenario_file.go      --scenario, --check and "try init"; package scenario has the file format
+//	user_requests.go      --request, --login, --scenario, --check and "try init"; packages pasted and scenario parse them
 //	discover_workload.go  source analysis (packages routes, needs) and trial requests (package survey)
-//	main_packages.go      suggesting main packages when none, or a wrong one, is named
 //	build_programs.go     compiling the programs and setting up their simulated machines
 //	servers.go            --real, --with and --schema: the servers that a program depends on
 //	start_program.go      adding servers and settings until the program starts, and finding its port
@@ -21,9 +19,7 @@
 //	report.go             --json, and printing a failure with the command that reproduces it
 //	failure_trace.go      removing unrelated events from the trace of a failure
 //	progress.go           the progress line
-//	writetest.go          --write-test
-//	writetest_secrets.go  keeping secrets out of the generated test
-//	collect_secrets.go    collecting secrets; package output masks them in the output
-//	statement_secrets.go  secrets in SQL statements, Redis commands and rows
+//	writetest.go          --write-test, and keeping secrets out of generated files
+//	collect_secrets.go    collecting secrets from flags, files, traffic and statements; package output masks them
 //	flaky.go              connects "try test", which package flaky implements, to the console and the servers
 package try

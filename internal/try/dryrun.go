@@ -83,7 +83,7 @@ func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.
 // warnIfNondeterministic repeats a simulation run, whose result is passed as first, with the same seed, and warns if
 // any response differs. That can happen with real servers, which run outside the simulation.
 func (t *serviceCommand) warnIfNondeterministic(first *lab.Result, before *lab.History) {
-	if !slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil }) {
+	if t.targetNodes(realServerNodes) == 0 {
 		return
 	}
 	second, after := t.simulateOneClientWithoutFaults()

@@ -91,12 +91,7 @@ func (f *failureReport) knownDataLossCause() string {
 func collapseCrashLoop(trace []traceEvent) (collapsed []traceEvent) {
 	seen := map[string]int{}
 	for i, s := range trace {
-		about := strings.Map(func(r rune) rune {
-			if unicode.IsDigit(r) {
-				return -1
-			}
-			return r
-		}, s.Text)
+		about := strings.Join(strings.FieldsFunc(s.Text, unicode.IsDigit), "")
 		if seen[about]++; seen[about] > 3 && strings.Contains(about, " exited with status ") && !s.Wrong && i < len(trace)-1 {
 			continue
 		}
@@ -104,7 +99,7 @@ func collapseCrashLoop(trace []traceEvent) (collapsed []traceEvent) {
 	}
 	if left := len(trace) - len(collapsed); left > 0 {
 		last := len(collapsed) - 1
-		collapsed = append(collapsed[:last:last], traceEvent{Seconds: collapsed[last].Seconds, Text: fmt.Sprintf("(%s like those above)", words.Counted(left, "line"))}, collapsed[last])
+		collapsed = slices.Insert(collapsed, last, traceEvent{Seconds: collapsed[last].Seconds, Text: fmt.Sprintf("(%s like those above)", words.Counted(left, "line"))})
 	}
 	return collapsed
 }

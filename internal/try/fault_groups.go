@@ -113,15 +113,6 @@ func (t *serviceCommand) targetNodes(which faultTarget) (set netsim.NodeSet) {
 
 const clientCount = 3
 
-// delayBeforeFinalReads returns how long clients wait after the faults before their final reads. Zero means that there
-// are no final reads.
-func (t *serviceCommand) delayBeforeFinalReads() netsim.Time {
-	if len(t.servers) > 0 || slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
-		return survey.Late + 5*netsim.Second
-	}
-	return 0
-}
-
 // newPlan returns the simulation plan for runs with the given number of clients and the faults of g.
 func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.Message] {
 	starts := t.report.StartsWithin + t.machines[0].program.Warms
@@ -133,13 +124,14 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 		plan.Ends = plan.Heals + 2*netsim.Second
 		return plan
 	}
-	if t.rateLimited { // spread the same requests over more time
+	if t.survey.Limited { // spread the same requests over more time
 		plan.Heals *= 6
 	}
 	workload := t.workloadForFaultGroup(g)
 	plan.Describe, plan.Always = t.describeMessage, program.NoCrashes
 	plan.Clients, plan.History, plan.Ends = workload.Clients(numClients), workload.Judge, 2*plan.Heals+4*starts
-	if audit := (web.Audit{Requests: workload, Rest: t.delayBeforeFinalReads()}); audit.Rest > 0 {
+	if len(t.servers) > 0 || slices.ContainsFunc(workload, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
+		audit := web.Audit{Requests: workload, Rest: survey.Late + 5*netsim.Second} // clients wait this long after the faults before their final reads
 		plan.Clients, plan.History = audit.Clients(numClients), audit.Judge
 		plan.Ends += 2 * audit.Rest
 	}
@@ -155,7 +147,7 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 		plan.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond / 4, Max: netsim.Millisecond}}
 		plan.Begins = starts + netsim.Second/10
 	}
-	plan.Clients.Ask, plan.Clients.Patience = t.nodeCount, max(netsim.Second/2, 3*t.slowest)
+	plan.Clients.Ask, plan.Clients.Patience = t.nodeCount, max(netsim.Second/2, 3*t.survey.Slowest)
 	return plan
 }
 

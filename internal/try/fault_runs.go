@@ -158,7 +158,7 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 		runs = 1
 	}
 	capsule := lab.NewCapsule(system, r)
-	result := *r
+	var result lab.Result
 	options := lab.ShrinkOptions{Workers: t.workerCount(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
 		step.setText("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
 	}}
@@ -171,7 +171,12 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	if result.Failure == nil { // a real server responded differently this time
 		result.Failure = r.Failure
 	}
-	headline, rest, _ := strings.Cut(stripProgramRestartHint(result.Failure.Headline())+"\n"+failureDetails(result.Failure), "\n")
+	// The details are the program's last output, or the stack of a panic.
+	_, details, _ := strings.Cut(result.Failure.Explanation, "\n")
+	if result.Failure.Kind == lab.KindLinearizability {
+		details = "" // the trace already explains the failure
+	}
+	headline, rest, _ := strings.Cut(stripProgramRestartHint(result.Failure.Headline())+"\n"+details, "\n")
 	f := &failureReport{Rule: result.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: result.Conditions, KeepsNothing: keepsNothing}
 	for _, s := range result.Story {
 		f.Story = append(f.Story, traceEvent{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
@@ -195,7 +200,7 @@ func (t *serviceCommand) programLostAllDataOnRestart() bool {
 
 // hasWrittenFiles reports whether any of the programs has written a file.
 func (t *serviceCommand) hasWrittenFiles() bool {
-	return slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.program.HasOpenedFileForWriting() })
+	return slices.ContainsFunc(t.machines, func(m *machineGroup) bool { return m.program.HasOpenedFileForWriting() })
 }
 
 // isFailureAlreadyReported reports whether the report already has a violation of the named rule under another, similar
@@ -217,13 +222,4 @@ func faultGroupsShareFailureCause(earlier, later faultGroup) bool {
 // line cannot follow.
 func stripProgramRestartHint(text string) string {
 	return strings.Replace(text, "; set Program.Restart to restart it", "", 1)
-}
-
-// failureDetails returns the program's last output, or the stack of a panic.
-func failureDetails(f *lab.Failure) string {
-	if f.Kind == lab.KindLinearizability {
-		return "" // the trace already explains the failure
-	}
-	_, rest, _ := strings.Cut(f.Explanation, "\n")
-	return rest
 }

@@ -3,20 +3,16 @@ package try
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
 // progressLine displays the progress of a slow activity: as a line that is updated in place on a terminal, and as a new
 // line every few seconds otherwise.
 type progressLine struct {
-	out   *output.Writer
 	begin time.Time
+	text  atomic.Pointer[string]
 	end   func() // clears the line; it may be called more than once
-
-	mutex sync.Mutex
-	text  string
 }
 
 const (
@@ -25,21 +21,22 @@ const (
 )
 
 func (t *serviceCommand) startProgress(text string) *progressLine {
-	s := &progressLine{out: t.progress, begin: time.Now(), text: text}
+	s := &progressLine{begin: time.Now()}
+	s.text.Store(&text)
 	stop := make(chan struct{})
 	s.end = sync.OnceFunc(func() {
 		stop <- struct{}{}
-		s.out.ShowStatus("")
+		t.progress.ShowStatus("")
 	})
 	every := reminderInterval
-	if s.out.IsTerminal() {
+	if t.progress.IsTerminal() {
 		every = redrawInterval
 	}
 	go func() {
 		for tick := time.Tick(every); ; {
 			select {
 			case <-tick:
-				s.show()
+				t.progress.ShowStatus(fmt.Sprintf("  … %s, %s", *s.text.Load(), s.elapsed()))
 			case <-stop:
 				return
 			}
@@ -48,17 +45,9 @@ func (t *serviceCommand) startProgress(text string) *progressLine {
 	return s
 }
 
-func (s *progressLine) show() {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	s.out.ShowStatus(fmt.Sprintf("  … %s, %s", s.text, s.elapsed()))
-}
-
 // setText sets the description of the current activity.
 func (s *progressLine) setText(format string, args ...any) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	s.text = fmt.Sprintf(format, args...)
+	s.text.Store(new(fmt.Sprintf(format, args...)))
 }
 
 func (s *progressLine) elapsed() time.Duration { return time.Since(s.begin).Round(time.Second) }

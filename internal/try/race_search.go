@@ -15,7 +15,7 @@ import (
 
 // requestPace returns the delay between requests that avoids the service's rate limit.
 func (t *serviceCommand) requestPace() netsim.Time {
-	if t.rateLimited {
+	if t.survey.Limited {
 		return netsim.Second
 	}
 	return 0
@@ -27,7 +27,7 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 	module, _ := exec.CommandContext(ctx, "go", "list", "-f", "{{.Module.Path}}", t.pkg).Output() // without it, only package main has source lines
 	found, err := interleave.Search(ctx, interleave.Options{
 		Machines: t.simulatedMachines(), Startup: t.readyAt(), Pace: t.requestPace(),
-		Script: slices.Concat(t.script, t.rejected), Checks: t.checks(), Module: strings.TrimSpace(string(module)),
+		Script: slices.Concat(t.script, t.survey.Rejected), Checks: t.checks(), Module: strings.TrimSpace(string(module)),
 		Workers: t.workerCount(), TimeLimit: t.timeLimit, Schedules: t.seeds, Only: t.seed,
 		Progress: func(runs int) { step.setText("races, %s", words.Counted(runs, "run")) },
 	})

@@ -81,16 +81,16 @@ func (r *serviceReport) addSweepCounts(s *lab.SweepResult) {
 // printFaultResult prints the result for one fault group. It omits the trace if a failure of the same rule has
 // already been explained.
 func (t *serviceCommand) printFaultResult(result *faultResult) {
-	f := result.Failure
+	f, faults := result.Failure, faultGroupNamed(result.Faults).description
 	if result.Verdict == lab.Undecided.String() {
-		t.printLine("", "%-24s %s: %s", faultGroupNamed(result.Faults).description, output.Unsure.Paint("undecided"), result.Why)
+		t.printLine("", "%-24s %s: %s", faults, output.Unsure.Paint("undecided"), result.Why)
 		return
 	}
 	if f == nil {
-		t.printLine("", "%-24s %s, %s", faultGroupNamed(result.Faults).description, output.Good.Paint("holds"), words.Counted(result.Runs, "run"))
+		t.printLine("", "%-24s %s, %s", faults, output.Good.Paint("holds"), words.Counted(result.Runs, "run"))
 		return
 	}
-	t.printLine("", "%-24s %s", faultGroupNamed(result.Faults).description, output.Bad.Paint(oneLine(f.Text)))
+	t.printLine("", "%-24s %s", faults, output.Bad.Paint(oneLine(f.Text)))
 	if f.KeepsNothing {
 		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return

@@ -132,7 +132,7 @@ func (t *serviceCommand) addServer(needed needs.Server) *server {
 	}
 	i := slices.IndexFunc(t.servers, func(s *server) bool { return s.kind == kind })
 	if i < 0 {
-		if slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.name == kind }) {
+		if slices.ContainsFunc(t.machines, func(m *machineGroup) bool { return m.name == kind }) {
 			return nil // a program from --with replaces this server
 		}
 		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{defaultPort(kind)}})
@@ -198,10 +198,18 @@ func (t *serviceCommand) startServers(ctx context.Context) error {
 			}
 		}
 	}
-	for i := range t.machines {
-		t.machines[i].program.Forward = forward
+	for _, m := range t.machines {
+		m.program.Forward = forward
 	}
-	return t.loadSchemas(ctx)
+	// Load the tables into each database, unless the program creates them itself.
+	for _, s := range t.servers {
+		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || s.real == nil || len(t.schema) > 0) {
+			if err := t.loadSchema(ctx, s, scripts); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // loadSchema arranges for every simulation run to start with the tables that scripts create on the database server s.
@@ -217,7 +225,7 @@ func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []ne
 		return nil
 	}
 	err := s.real.Load(ctx, texts...)
-	if failed := (*outside.ScriptError)(nil); errors.As(err, &failed) && failed.Index >= 0 {
+	if failed, ok := errors.AsType[*outside.ScriptError](err); ok && failed.Index >= 0 {
 		t.schemaError = fmt.Sprintf("%s fails in %s: %v; --schema PATH selects other files, and --real another server", scripts[failed.Index].Path, s.real.Version, failed.Err)
 		return nil
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/try/scenario"
 	"github.com/sequitur-kv/sequitur/internal/try/stepper"
-	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -48,7 +47,7 @@ type serviceCommand struct {
 
 	needs          *needs.Requirements
 	routes         []routes.Route
-	machines       []machineGroup
+	machines       []*machineGroup
 	servers        []*server
 	schema         []needs.SQLScript // from --schema
 	schemaError    string            // describes an SQL script that a server rejected
@@ -56,24 +55,19 @@ type serviceCommand struct {
 	unavailable    []string          // servers that the program dialed and that try cannot provide
 	login          web.Requests
 	scenario       scenario.Scenario
-	named          web.Requests // the requests that the user specified
-	workload       web.Requests // the requests whose responses are checked for lost and duplicate writes
-	script         web.Requests // all requests; see survey.Result
-	rejected       web.Requests // generated writes that the service has not accepted
-	raced          web.Requests // the writes that were checked for races
-	unchanged      web.Requests // writes that succeeded in the search for races, but changed no data
-	refusal        survey.Refusal
+	named          web.Requests   // the requests that the user specified
+	workload       web.Requests   // the requests whose responses are checked for lost and duplicate writes
+	script         web.Requests   // all requests; see survey.Result
+	raced          web.Requests   // the writes that were checked for races
+	unchanged      web.Requests   // writes that succeeded in the search for races, but changed no data
+	survey         survey.Result  // the findings of the trial requests
 	crash          *failureReport // a crash during the trial requests
 	missedWrites   []string       // writes that a single client could not read back without faults
 	staleRead      bool           // see survey.Result.Stale
 	skipped        []survey.Trait // write routes that are not in the workload
-	slowest        netsim.Time    // the highest latency of a trial request
-	rateLimited    bool           // the program limits the request rate
 	noHTTP         bool           // the program does not serve HTTP
 	report         serviceReport
 }
-
-var errInterrupted = stepper.ErrInterrupted
 
 // run implements the command. It builds the program, discovers how its requests behave without faults, and then runs it
 // with faults.
@@ -96,7 +90,7 @@ func (t *serviceCommand) run(ctx context.Context) error {
 		}
 	}()
 	built := t.buildPrograms(building)
-	if err := <-started; err != nil && (built == nil || errors.Is(built, errInterrupted)) {
+	if err := <-started; err != nil && (built == nil || errors.Is(built, stepper.ErrInterrupted)) {
 		return err
 	}
 	if built != nil {
@@ -108,7 +102,7 @@ func (t *serviceCommand) run(ctx context.Context) error {
 // testService tests the programs once they are built.
 func (t *serviceCommand) testService(ctx context.Context) error {
 	unusable := t.startAndDiscoverWorkload(ctx)
-	if t.drafting && len(t.script)+len(t.rejected) > 0 {
+	if t.drafting && len(t.script)+len(t.survey.Rejected) > 0 {
 		return t.writeDraft()
 	}
 	if t.drafting || unusable != nil && t.crash == nil {
@@ -133,7 +127,7 @@ func (t *serviceCommand) testService(ctx context.Context) error {
 		}
 	}
 	if len(t.report.Tried) == 0 && len(t.readableWrites()) == 0 && !t.noHTTP && ctx.Err() == nil {
-		return t.reportUndecided(t.noWorkloadError(t.refusal))
+		return t.reportUndecided(t.noWorkloadError())
 	}
 	if t.testFile != "" {
 		if err := t.writeTest(); err != nil {
@@ -149,7 +143,12 @@ func (t *serviceCommand) parseFlags() (err error) {
 	if t.workload, err = t.parseRequests(); err != nil {
 		return err
 	}
-	if t.login, err = t.parseLoginRequests(); err != nil {
+	for _, line := range t.headers {
+		if name, _, found := strings.Cut(line, ":"); !found || strings.ContainsAny(name, " \t") || name == "" || strings.ContainsAny(line, "\r\n") {
+			return errors.New(`--header: want one line of the form "NAME: VALUE", such as "X-API-Key: secret"`)
+		}
+	}
+	if t.login, err = t.parseRequestFlag("--login", t.logins); err != nil {
 		return err
 	}
 	if err := errors.Join(t.validateTestFileName(), t.validateFaultFlags(), t.readScenario()); err != nil {

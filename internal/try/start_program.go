@@ -125,18 +125,6 @@ func (t *serviceCommand) startServerForFailedDial(ctx context.Context, s *probeS
 	return false, nil
 }
 
-// loadSchemas loads the tables into each database, unless the program creates them itself.
-func (t *serviceCommand) loadSchemas(ctx context.Context) error {
-	for _, s := range t.servers {
-		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || s.real == nil || len(t.schema) > 0) {
-			if err := t.loadSchema(ctx, s, scripts); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // prepareNextAttempt changes the settings for the next attempt to start the program. It tries, in this order: the
 // environment variables that the program's output mentions, the next candidate command line, and all remaining
 // variables. It returns false if there is nothing left to try.

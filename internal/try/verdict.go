@@ -44,8 +44,8 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	}
 	t.report.Verdict = lab.Holds.String()
 	var failed []string
-	for i := range t.report.Tried {
-		switch tried := &t.report.Tried[i]; tried.Verdict {
+	for _, tried := range t.report.Tried {
+		switch tried.Verdict {
 		case lab.Violated.String():
 			failed = append(failed, faultGroupNamed(tried.Faults).description)
 		case lab.Undecided.String():

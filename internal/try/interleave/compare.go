@@ -33,11 +33,7 @@ type group struct {
 	undecided     []string    // the reasons why the group has no verdict
 }
 
-func (s *search) newGroup(setup, racing []call, symmetric bool) *group {
-	return s.newGroupWithDelay(setup, racing, symmetric, settleTime)
-}
-
-func (s *search) newGroupWithDelay(setup, racing []call, symmetric bool, settle netsim.Time) *group {
+func (s *search) newGroup(setup, racing []call, symmetric bool, settle netsim.Time) *group {
 	g := &group{search: s, setup: setup, racing: racing, symmetric: symmetric, settle: settle, volatile: volatileFields{}}
 	orders := [][]int{{}} // of every subset of the calls
 	for i := 0; i < len(orders); i++ {
@@ -150,7 +146,7 @@ func (g *group) catchesUp(o *outcome) bool {
 		return false
 	}
 	if g.delayed == nil {
-		g.delayed = g.newGroupWithDelay(g.setup, g.racing, g.symmetric, settleTime+catchUpTime)
+		g.delayed = g.newGroup(g.setup, g.racing, g.symmetric, settleTime+catchUpTime)
 	}
 	if rule, _ := g.delayed.check(g.delayed.run(o.schedule)); rule != "" {
 		return false
@@ -187,7 +183,10 @@ func (g *group) check(o *outcome) (rule, text string) {
 		}
 	}
 	defer g.reviewIgnoredAmounts(o)
-	for !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) && g.sameResponses(o, s) }) {
+	explains := func(s *outcome) bool {
+		return g.sameState(o, s) && every(o.order, func(call int) bool { return g.sameResponse(o, s, call) })
+	}
+	for !slices.ContainsFunc(g.serial, explains) {
 		if !g.runNextSerial(o) {
 			return g.classify(o)
 		}
@@ -220,9 +219,9 @@ func (g *group) reviewIgnoredAmounts(o *outcome) {
 	}
 }
 
-// mentions reports whether a statement contains all the names.
-func mentions(statement string, names ...string) bool {
-	return every(names, func(name string) bool { return strings.Contains(strings.ToLower(statement), strings.ToLower(name)) })
+// mentions reports whether a text contains all the names, ignoring case.
+func mentions(text string, names ...string) bool {
+	return every(names, func(name string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(name)) })
 }
 
 // mayLoseUpdate reports whether two calls read a column and got the same value, and it was then written twice. For the
@@ -250,9 +249,7 @@ func (o *outcome) mayLoseUpdate(table, column string) bool {
 
 func (o *outcome) hasDeadlock() bool {
 	return slices.ContainsFunc(o.events, func(e event) bool {
-		return slices.ContainsFunc(e.statements, func(s program.Statement) bool {
-			return s.Failed && strings.Contains(strings.ToLower(s.Result), "deadlock")
-		})
+		return slices.ContainsFunc(e.statements, func(s program.Statement) bool { return s.Failed && mentions(s.Result, "deadlock") })
 	})
 }
 
@@ -294,10 +291,6 @@ func sameStatuses(a, b *outcome) bool {
 
 func (g *group) sameState(o, serial *outcome) bool {
 	return o.isCoveredBy(serial.order) && g.volatile.format("", o.state) == g.volatile.format("", serial.state)
-}
-
-func (g *group) sameResponses(o, serial *outcome) bool {
-	return every(o.order, func(call int) bool { return g.sameResponse(o, serial, call) })
 }
 
 func (g *group) sameResponse(a, b *outcome, call int) bool {

@@ -112,7 +112,7 @@ func (o *outcome) sourceLine(e event, module string) string {
 			return position
 		}
 	}
-	return append(positions, "")[0]
+	return cmp.Or(positions...)
 }
 
 // describeOutcomes describes o and the outcome of each serial order, without the rows that they all share.

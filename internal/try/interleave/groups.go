@@ -187,7 +187,7 @@ func (s *search) planTasks(writes []int) (shallow, deep []task) {
 		add(&limits, func() *group { return s.repeatAtLimit(i, fresh) }, i)
 		add(&triples, func() *group { return s.repeat(i, fresh, 0, 3) }, i)
 		if calls := partialUpdates(s.Script[i]); calls != nil {
-			add(&varied, func() *group { return s.newGroup(s.calls(p.setup, 0), calls, false) }, i)
+			add(&varied, func() *group { return s.newGroup(s.calls(p.setup, 0), calls, false, settleTime) }, i)
 		}
 		for _, v := range s.variations(i) {
 			add(&varied, func() *group { return s.repeat(i, v, 0, 2) }, i)
@@ -243,7 +243,7 @@ func conflicts(a, b *profile) bool {
 func (s *search) pair(i, j int) (best *group) {
 	a, b := s.profiles[i].setup, s.profiles[j].setup
 	for _, setup := range s.setups([]int{i, j}, without(union(a, b), i, j), union(a, b), without(a, j), without(b, i)) {
-		g := s.newGroup(s.calls(setup, 0), []call{{s.Script[i], 0, racingValues}, {s.Script[j], 0, racingValues + 1}}, false)
+		g := s.newGroup(s.calls(setup, 0), []call{{s.Script[i], 0, racingValues}, {s.Script[j], 0, racingValues + 1}}, false, settleTime)
 		if g.serial[0].succeeded(0) && g.serial[1].succeeded(1) {
 			return g
 		}
@@ -265,7 +265,7 @@ func (s *search) repeat(step int, v variation, first, count int) *group {
 			racing = append(racing, c)
 		}
 	}
-	return s.newGroup(setup, racing, true)
+	return s.newGroup(setup, racing, true, settleTime)
 }
 
 // repeatAtLimit repeats a request until it has no effect, for example because the stock has run out. It returns a
@@ -275,7 +275,7 @@ func (s *search) repeatAtLimit(step int, v variation) *group {
 		return nil
 	}
 	r := s.start(0)
-	defer r.close()
+	defer r.sim.Close()
 	r.sendAll(s.calls(s.profiles[step].setup, 0))
 	for n := range v.repeats {
 		prepare, c := v.nth(n)

@@ -61,8 +61,6 @@ func (s *search) start(noise int) *run {
 	return r
 }
 
-func (r *run) close() { r.sim.Close() }
-
 // wait advances the simulation by limit, or until done, if it is not nil, returns true.
 func (r *run) wait(limit netsim.Time, done func() bool) {
 	if !r.fail(nil) {
@@ -76,10 +74,10 @@ func (r *run) hasCrashed() bool { return program.NoCrashes(r.sim.World) != nil }
 // reproduces and reports it.
 func (s *search) rehearse(step int, calls []call) []exchange {
 	r := s.start(0)
-	defer r.close()
+	defer r.sim.Close()
 	exchanges := r.sendAll(calls)
 	if last := len(calls) - 1; r.hasCrashed() {
-		repeat := func() *group { return s.newGroup(calls[:last], []call{calls[last], calls[last]}, true) }
+		repeat := func() *group { return s.newGroup(calls[:last], []call{calls[last], calls[last]}, true, settleTime) }
 		s.crashes = append(s.crashes, task{[]int{step}, 1, repeat})
 	}
 	return exchanges
@@ -113,7 +111,7 @@ func (r *run) sendAll(calls []call) []exchange {
 		id := r.sim.Send(e.sent)
 		r.wait(responseTimeout, func() bool { return r.sim.Response(id).Status != 0 })
 		e.response, r.sim.OnStatements = r.sim.Response(id), nil
-		e.statements = slices.DeleteFunc(e.statements, func(s program.Statement) bool { return !usesData(s) })
+		e.statements = filter(e.statements, usesData)
 		r.history = append(r.history, e)
 		r.wait(r.Pace, nil)
 	}
@@ -156,7 +154,7 @@ func (o *outcome) succeeded(call int) bool { return isSuccess(o.responses[call])
 // run runs the setup and then the racing calls.
 func (g *group) run(plan schedule) *outcome {
 	r := g.start(plan.noise)
-	defer r.close()
+	defer r.sim.Close()
 	o := &outcome{schedule: plan, setup: r.sendAll(g.setup), responses: make([]program.Message, len(g.racing))}
 	for _, c := range g.racing {
 		m, _ := r.message(c)

@@ -163,14 +163,10 @@ func (s *search) seed(steps ...int) uint64 {
 
 // isReported reports whether one of the requests is part of a finding.
 func (s *search) isReported(steps []int) bool {
-	for _, f := range s.result.Findings {
-		for _, reported := range f.steps {
-			if slices.ContainsFunc(steps, func(step int) bool { return s.seed(step) == s.seed(reported) }) {
-				return true
-			}
-		}
+	isOneOfSteps := func(reported int) bool {
+		return slices.ContainsFunc(steps, func(step int) bool { return s.seed(step) == s.seed(reported) })
 	}
-	return false
+	return slices.ContainsFunc(s.result.Findings, func(f *Finding) bool { return slices.ContainsFunc(f.steps, isOneOfSteps) })
 }
 
 func (s *search) warn(text string) {

@@ -39,7 +39,7 @@ func withText(r web.Request, text string) web.Request {
 // edited returns a variation with new generated values, in which call n has the text that edit returns.
 func (s *search) edited(step int, edit func(n int) string) variation {
 	v := variation{func(n int) ([]call, call) { return nil, call{withText(s.Script[step], edit(n)), 0, racingValues + n} }, manyRepeats}
-	if strings.Contains(strings.ToLower(s.Script[step].Body), "passw") { // hashing is slow
+	if mentions(s.Script[step].Body, "passw") { // hashing is slow
 		v.repeats = fewRepeats
 	}
 	return v

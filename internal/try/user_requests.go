@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/internal/try/scenario"
@@ -100,11 +101,11 @@ func (t *serviceCommand) validateScenario(ctx context.Context) error {
 // writeDraft implements "try init".
 func (t *serviceCommand) writeDraft() error {
 	secrets := &generatedTestSecrets{set: t.secrets}
-	text := scenario.Draft(t.script, t.rejected, t.checkFlags, secrets.replaceSecretsWithEnvRefs)
+	text := scenario.Draft(t.script, t.survey.Rejected, t.checkFlags, secrets.replaceSecretsWithEnvRefs)
 	if err := output.CreateFile(t.scenarioPath(), text, t.secrets); err != nil {
 		return err
 	}
-	t.printLine("wrote", "%s, with %s; the %d that the service rejected are comments", t.scenarioPath(), words.Counted(len(t.script), "request"), len(t.rejected))
+	t.printLine("wrote", "%s, with %s; the %d that the service rejected are comments", t.scenarioPath(), words.Counted(len(t.script), "request"), len(t.survey.Rejected))
 	for _, w := range t.report.Warnings {
 		t.printLine("warning", "%s", oneLine(w))
 	}
@@ -112,4 +113,34 @@ func (t *serviceCommand) writeDraft() error {
 		t.printLine("", "set HURL_%s to the secret from %s", v.Variable, v.Origin)
 	}
 	return nil
+}
+
+// parseRequests parses --request and --requests.
+func (t *serviceCommand) parseRequests() (all web.Requests, err error) {
+	if all, err = t.parseRequestFlag("--request", t.requestFlags); err != nil || t.requestsFile == "" {
+		return all, err
+	}
+	text, err := os.ReadFile(t.requestsFile)
+	if err != nil {
+		return nil, fmt.Errorf("--requests: %w", err)
+	}
+	more, err := pasted.ParseFile(text)
+	if err != nil {
+		t.secrets.AddText(t.requestsFile, string(text)) // the error may quote a line
+		return nil, fmt.Errorf("--requests %s: %w", t.requestsFile, err)
+	}
+	t.collectRequestSecrets(t.requestsFile, more)
+	return append(all, more...), nil
+}
+
+func (t *serviceCommand) parseRequestFlag(flag string, values []string) (all web.Requests, err error) {
+	for i, line := range values {
+		r, err := pasted.ParseRequest(line)
+		if err != nil {
+			return nil, fmt.Errorf("%s number %d: %w", flag, i+1, err)
+		}
+		all = append(all, r)
+	}
+	t.collectRequestSecrets(flag, all)
+	return all, nil
 }
