@@ -21,7 +21,7 @@ func baseWithoutExt(p string) string { return strings.TrimSuffix(path.Base(p), p
 
 // findConfigFiles finds the configuration files near the working directory. An example stands in for a missing file.
 func (f *requirementsFinder) findConfigFiles() {
-	for _, p := range f.tree.paths {
+	for _, p := range f.tree {
 		plain, w := path.Join(path.Dir(p), exampleAffix.ReplaceAllString(path.Base(p), "")), splitSettingName(p)
 		if !configPath.MatchString(plain) || !w.hasAnyOf(configWords) || w.hasAnyOf("TEST PROD PRODUCTION COMPOSE SWAGGER OPENAPI") || distanceFromWorkingDir(p) > 2 || p[0] == '.' {
 			continue

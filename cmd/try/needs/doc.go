@@ -16,10 +16,9 @@
 //	servers.go             required servers, their ports, and the database that the settings select
 //	generate_values.go     generating values for settings, detecting placeholders, disabling TLS
 //	dotenv_compose.go      the formats of .env and compose files
-//	build_env.go           choosing the program's environment, and the .env files that it loads
+//	build_env.go           choosing the program's environment and arguments, and the .env files that it loads
 //	config_files.go        finding and editing configuration files in YAML, JSON, TOML and INI
 //	secret_files.go        all files that may hold secrets, whether or not the program reads them
-//	command_line.go        the subcommands and flags with which to start the program
 //	schema_files.go        selecting and ordering the SQL files that create the tables
 //	sql_statements.go      extracting the runnable statements from an SQL file
 //	deprecated.go          former names

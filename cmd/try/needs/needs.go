@@ -87,7 +87,7 @@ type Requirements struct {
 type requirementsFinder struct {
 	Requirements
 	src           *programSource
-	tree          *fileList
+	tree          fileList
 	vars          map[string]envVar
 	configPaths   []string // where the program looks for each of Configs
 	configEntries []Setting

@@ -14,7 +14,7 @@ import (
 )
 
 // fileList lists the non-Go files of a repository. Its paths are slash-separated and relative to the working directory.
-type fileList struct{ paths []string }
+type fileList []string
 
 // Limits on the number of directory entries that are scanned and on the size of a file that is read. They keep the
 // analysis of a large repository fast.
@@ -27,8 +27,8 @@ const (
 var ignoredDirs = []string{".git", ".github", ".circleci", ".cache", ".venv", ".next", "node_modules", "vendor", "testdata", "third_party"}
 
 // listFiles lists the files of the module at root. Files near the working directory come first.
-func listFiles(root string) *fileList {
-	t, left := &fileList{}, maxEntries
+func listFiles(root string) (files fileList) {
+	left := maxEntries
 	_ = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error { // skip unreadable entries
 		switch left--; {
 		case left < 0:
@@ -37,12 +37,12 @@ func listFiles(root string) *fileList {
 		case d.IsDir() && (slices.Contains(ignoredDirs, d.Name()) || pathExists(name+"/go.mod") || pathExists(name+"/package.json") && !pathExists(name+"/prisma")):
 			return filepath.SkipDir
 		case !d.IsDir() && path.Ext(name) != ".go":
-			t.paths = append(t.paths, source.Relative(name))
+			files = append(files, source.Relative(name))
 		}
 		return nil
 	})
-	slices.SortStableFunc(t.paths, func(a, b string) int { return distanceFromWorkingDir(a) - distanceFromWorkingDir(b) })
-	return t
+	slices.SortStableFunc(files, func(a, b string) int { return distanceFromWorkingDir(a) - distanceFromWorkingDir(b) })
+	return files
 }
 
 // distanceFromWorkingDir measures how far a relative path is from the working directory. Going up a level counts three
@@ -52,8 +52,8 @@ func distanceFromWorkingDir(name string) int {
 }
 
 // filterByBaseName returns the paths whose base name, in lower case, satisfies match.
-func (t *fileList) filterByBaseName(match func(base string) bool) []string {
-	return slices.DeleteFunc(slices.Clone(t.paths), func(p string) bool { return !match(strings.ToLower(path.Base(p))) })
+func (files fileList) filterByBaseName(match func(base string) bool) []string {
+	return slices.DeleteFunc(slices.Clone(files), func(p string) bool { return !match(strings.ToLower(path.Base(p))) })
 }
 
 func pathExists(name string) bool {

@@ -32,7 +32,7 @@ func SettingsFiles(root string, named ...string) (files []SettingsFile) {
 		if p = filepath.ToSlash(p); isFile(p) {
 			paths = append(paths, p)
 		} else if pathExists(p) {
-			paths = append(paths, slices.DeleteFunc(listFiles(p).paths, func(found string) bool { return !mayHoldSettings(strings.TrimPrefix(found, p+"/")) })...)
+			paths = append(paths, slices.DeleteFunc(listFiles(p), func(found string) bool { return !mayHoldSettings(strings.TrimPrefix(found, p+"/")) })...)
 		}
 	}
 	for _, p := range paths {

@@ -128,10 +128,28 @@ func (c *curlParser) setOption(name, value string) (err error) {
 		c.addHeader("Authorization", basicAuthHeader(value))
 	case "oauth2-bearer":
 		c.addHeader("Authorization", "Bearer "+value)
-	default:
-		return c.setBodyOption(name, value)
+	case "data", "data-ascii", "data-binary", "data-raw", "json":
+		if file, found := strings.CutPrefix(value, "@"); found && name != "data-raw" {
+			if value, err = c.read(file); name == "data" || name == "data-ascii" {
+				value = strings.NewReplacer("\r", "", "\n", "").Replace(value)
+			}
+		}
+		c.data, c.json = append(c.data, value), c.json || name == "json"
+	case "data-urlencode":
+		value, err = parseDataURLEncode(value, c.read)
+		c.data = append(c.data, value)
+	case "url-query":
+		value, err = parseDataURLEncode(value, c.read)
+		c.query = append(c.query, value)
+	case "form", "form-string":
+		var f formField
+		f, err = parseFormField(value, name == "form-string", c.read)
+		c.fields = append(c.fields, f)
+	case "upload-file":
+		c.upload = value
+		c.body, err = c.read(value)
 	}
-	return nil
+	return err
 }
 
 // setHeaders applies the value of --header: "Name: value", "Name;" for an empty header, "Name:" to suppress a header,
@@ -159,32 +177,6 @@ func (c *curlParser) setHeaders(value string) (err error) {
 		}
 	}
 	return nil
-}
-
-func (c *curlParser) setBodyOption(name, value string) (err error) {
-	switch name {
-	case "data", "data-ascii", "data-binary", "data-raw", "json":
-		if file, found := strings.CutPrefix(value, "@"); found && name != "data-raw" {
-			if value, err = c.read(file); name == "data" || name == "data-ascii" {
-				value = strings.NewReplacer("\r", "", "\n", "").Replace(value)
-			}
-		}
-		c.data, c.json = append(c.data, value), c.json || name == "json"
-	case "data-urlencode":
-		value, err = parseDataURLEncode(value, c.read)
-		c.data = append(c.data, value)
-	case "url-query":
-		value, err = parseDataURLEncode(value, c.read)
-		c.query = append(c.query, value)
-	case "form", "form-string":
-		var f formField
-		f, err = parseFormField(value, name == "form-string", c.read)
-		c.fields = append(c.fields, f)
-	case "upload-file":
-		c.upload = value
-		c.body, err = c.read(value)
-	}
-	return err
 }
 
 // removeGlobEscapes removes the backslashes that browsers add to keep curl from treating brackets and braces in a URL

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -142,7 +141,7 @@ func urlEncodeFormFields(fields []formField) string {
 	}
 	parts := make([]string, len(fields))
 	for i, f := range fields {
-		parts[i] = fmt.Sprintf("%s=%s", encode(f.name), encode(f.value))
+		parts[i] = encode(f.name) + "=" + encode(f.value)
 	}
 	return strings.Join(parts, "&")
 }

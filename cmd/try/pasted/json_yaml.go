@@ -1,9 +1,11 @@
 package pasted
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -168,11 +170,9 @@ func (d *document) resolveObject(v any) jsonObject {
 		if !refers {
 			return o
 		}
-		whole := jsonObject{}
-		copyMissingMembers(whole, o)
-		delete(whole, "$ref")
-		copyMissingMembers(whole, asObject(d.lookUpJSONPointer(reference)))
-		o = whole
+		o = maps.Clone(o)
+		delete(o, "$ref")
+		copyMissingMembers(o, asObject(d.lookUpJSONPointer(reference)))
 	}
 	return nil
 }
@@ -181,9 +181,7 @@ func (d *document) resolveObject(v any) jsonObject {
 func (d *document) lookUpJSONPointer(reference string) (part any) {
 	path, inside := strings.CutPrefix(reference, "#")
 	if !inside {
-		if d.externalRef == "" {
-			d.externalRef = reference
-		}
+		d.externalRef = cmp.Or(d.externalRef, reference)
 		return nil
 	}
 	if plain, err := url.PathUnescape(path); err == nil {

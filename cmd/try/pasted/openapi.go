@@ -133,9 +133,7 @@ func (o *openAPIOperation) basePath() string {
 		for _, name := range slices.Sorted(maps.Keys(variables)) {
 			text = strings.ReplaceAll(text, "{"+name+"}", asStringOrJSON(asObject(variables[name])["default"]))
 		}
-		if host := serverHost.FindString(text); host != "" {
-			text = text[len(host):]
-		}
+		text = strings.TrimPrefix(text, serverHost.FindString(text))
 	}
 	return strings.TrimSuffix("/"+strings.Trim(strings.TrimPrefix(text, "."), "/"), "/")
 }

@@ -20,22 +20,19 @@ func asNumber(v any) (n float64, ok bool) {
 // sampleNumber returns a number that the schema allows, preferably 1. unit is 1 if the number must be an integer, and 0
 // otherwise.
 func sampleNumber(schema jsonObject, unit float64) json.Number {
-	if multiple, _ := asNumber(schema["multipleOf"]); multiple > unit {
-		unit = multiple
-	}
+	multiple, _ := asNumber(schema["multipleOf"])
+	unit = max(unit, multiple)
 	low, lowOpen := numericBound(schema["minimum"], schema["exclusiveMinimum"], math.Inf(-1))
 	high, highOpen := numericBound(schema["maximum"], schema["exclusiveMaximum"], math.Inf(1))
-	n := 1.0
 	for _, candidate := range []float64{1, low, low + 1, high, high - 1, (low + high) / 2} {
 		if unit > 0 {
 			candidate = math.Ceil(candidate/unit) * unit
 		}
 		if (candidate > low || candidate == low && !lowOpen) && (candidate < high || candidate == high && !highOpen) && !math.IsInf(candidate, 0) {
-			n = candidate
-			break
+			return json.Number(strconv.FormatFloat(candidate, 'f', -1, 64))
 		}
 	}
-	return json.Number(strconv.FormatFloat(n, 'f', -1, 64))
+	return "1"
 }
 
 // numericBound returns the minimum or maximum of a numeric schema, and whether that bound is exclusive. In OpenAPI 3.1,

@@ -1,6 +1,7 @@
 package pasted
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -89,12 +90,7 @@ func (s *schemaSampler) isRecursive(schema any) bool {
 // explicitValueInSchema returns the constant, example, default or enum value that a schema specifies, or nil.
 func explicitValueInSchema(schema jsonObject) any {
 	candidates := slices.Concat([]any{schema["const"], schema["example"], schema["x-example"]}, asList(schema["examples"]), []any{schema["default"]}, asList(schema["enum"]))
-	for _, value := range candidates {
-		if value != nil && value != "" {
-			return value
-		}
-	}
-	return nil
+	return cmp.Or(slices.DeleteFunc(candidates, func(value any) bool { return value == "" })...)
 }
 
 // sampleValue returns a value that satisfies the schema, for a field with the given name. It returns nil where the

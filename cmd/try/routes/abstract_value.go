@@ -9,7 +9,7 @@ import (
 // abstractValue is what the interpreter knows about the value of an expression. It is nil if nothing is known, and
 // otherwise a scalarValue, tuple, *structValue, *listValue, *closure, *externalValue, requestPart
 // or *requestField. A pointer has the same value as its target.
-type abstractValue any
+type abstractValue = any
 
 // scalarValue is the abstract value of a string, an int or a bool.
 type scalarValue struct {
@@ -55,7 +55,8 @@ type closure struct {
 // function. It also has fields for routing, because any such value may turn out to be an HTTP router.
 type externalValue struct {
 	pkg, name string
-	recv      abstractValue   // the receiver of a method value
+	isMember  bool // a field or method of recv, about which nothing else is known
+	recv      abstractValue
 	args      []abstractValue // the arguments of the call that returned this value, such as a wrapped handler
 
 	wraps bool // one of args is a handler
@@ -110,6 +111,12 @@ func (f *externalValue) rootRouter() *externalValue {
 	return f
 }
 
+// isA reports whether v has the dynamic type T.
+func isA[T any](v any) bool {
+	_, ok := v.(T)
+	return ok
+}
+
 // scalarOf returns the value of v, and whether v is a scalar of type T.
 func scalarOf[T any](v abstractValue) (T, bool) {
 	s, _ := v.(scalarValue)
@@ -154,10 +161,7 @@ func asUncertain(v abstractValue) abstractValue {
 func mergeValues(old, next abstractValue) abstractValue {
 	switch o := old.(type) {
 	case scalarValue:
-		if n, ok := next.(scalarValue); ok && o == n {
-			return o
-		}
-		if _, ok := next.(*requestField); ok {
+		if next == o || isA[*requestField](next) {
 			return next
 		}
 		if s, _ := stringOf(o); strings.Trim(s, unknownText+"/") != "" || next == nil {

@@ -18,18 +18,14 @@
 //	eval_expression.go   expressions
 //	eval_call.go         calls of the program's own functions
 //	eval_operator.go     comparisons and other operators
-//	eval_library.go      calls into external packages
-//	eval_strings.go      functions that build paths
+//	eval_library.go      calls into external packages, such as those that build paths
 //	walk_setup.go        the interpreter's state, and the walk from main
 //	registration.go      routers, route groups and the calls that register handlers
 //	path_pattern.go      the path pattern syntaxes of the routers
-//	walk_handler.go      the walk of one request through a handler and its middleware
-//	method_routing.go    the methods of a handler that checks the request's method itself
-//	collect_routes.go    turning registrations into routes, across mounted routers
-//	unresolved_routes.go write routes whose registration was not understood
+//	walk_handler.go      the walk of a request through a handler and its middleware, for each method
+//	collect_routes.go    turning registrations into routes, across mounted routers, and guessing unresolved ones
 //	request_reads.go     the parts of a request that a handler reads
 //	request_decoding.go  the variables that a handler decodes a request into
 //	request_fields.go    the request fields that a Go type describes
-//	validation_tags.go   validation rules in struct tags
-//	validation_code.go   constraints on fields, inferred from validation code
+//	validation.go        constraints on fields, from struct tags and validation code
 package routes

@@ -102,10 +102,8 @@ func (w *interpreter) variableCell(o types.Object) *variableCell {
 	} else if _, pointer := o.Type().(*types.Pointer); !pointer {
 		c.value = w.zeroValue(o.Type())
 	}
-	if _, ok := o.(*types.Var); ok {
-		if s, _ := stringOf(c.value); !isPath(s) {
-			c.value = asUncertain(c.value)
-		}
+	if s, _ := stringOf(c.value); isA[*types.Var](o) && !isPath(s) {
+		c.value = asUncertain(c.value)
 	}
 	w.scope, w.request, w.frame = outer, visit, w.frame.caller
 	return c
@@ -119,7 +117,7 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 			return
 		}
 		c := w.variableCell(w.info.Uses[e])
-		if w.branchDepth > c.branchDepth || v == nil && !isScalar(c.value) {
+		if w.branchDepth > c.branchDepth || v == nil && !isA[scalarValue](c.value) {
 			v = mergeValues(c.value, v)
 		}
 		c.value = v

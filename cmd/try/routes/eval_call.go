@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"go/ast"
 	"go/types"
 	"slices"
@@ -26,12 +27,10 @@ type callStats struct {
 }
 
 func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
-	if name, ok := ast.Unparen(e.Fun).(*ast.Ident); ok {
-		if _, ok := w.info.Uses[name].(*types.Builtin); ok {
-			return w.evalBuiltin(name.Name, e)
-		}
+	if name, ok := ast.Unparen(e.Fun).(*ast.Ident); ok && isA[*types.Builtin](w.info.Uses[name]) {
+		return w.evalBuiltin(name.Name, e)
 	}
-	if t := w.conversionType(e); t != nil {
+	if t := w.info.Types[e.Fun].Type; w.isConversion(e) {
 		v := firstResult(w.eval(e.Args[0]))
 		if c, ok := v.(*closure); ok && w.methodOf(t, "ServeHTTP", nil) != nil {
 			return w.methodOf(t, "ServeHTTP", c)
@@ -53,24 +52,20 @@ func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
 		return w.unknownLibraryCallResult("", f.name, args) // a wrapper that was not understood
 	case *externalValue:
 		return w.evalLibraryCall(f, args, e)
-	case scalarValue, requestPart, *requestField: // c.Request, for example, is a field in one framework and a method in another
-		if p, ok := f.(requestPart); ok {
-			return w.evalRequestPartCall(p, "", args)
-		}
+	case requestPart: // c.Request, for example, is a field in one framework and a method in another
+		return w.evalRequestPartCall(f, "", args)
+	case scalarValue, *requestField:
 		return f
 	}
 	return w.evalLibraryCall(&externalValue{}, args, e)
 }
 
-// conversionType returns the type that a call converts to, or nil.
-func (w *interpreter) conversionType(e *ast.CallExpr) types.Type {
-	if s, ok := e.Fun.(*ast.SelectorExpr); len(e.Args) != 1 || ok && w.importedPackage(s.X) != nil && !w.own[w.importedPackage(s.X)] {
-		return nil
+// isConversion reports whether a call is a type conversion.
+func (w *interpreter) isConversion(e *ast.CallExpr) bool {
+	if s, ok := e.Fun.(*ast.SelectorExpr); ok && w.importedPackage(s.X) != nil && !w.own[w.importedPackage(s.X)] {
+		return false // every stub is a type
 	}
-	if t := w.info.Types[e.Fun]; t.IsType() {
-		return t.Type
-	}
-	return nil
+	return len(e.Args) == 1 && w.info.Types[e.Fun].IsType()
 }
 
 // isIndirectCall reports whether fun is called through a variable, as middleware calls the next handler.
@@ -84,8 +79,7 @@ func (w *interpreter) isIndirectCall(fun ast.Expr) bool {
 	case *ast.IndexListExpr:
 		return w.isIndirectCall(e.X)
 	}
-	_, declared := w.info.Uses[name].(*types.Func)
-	return !declared || name.Name == "ServeHTTP"
+	return !isA[*types.Func](w.info.Uses[name]) || name.Name == "ServeHTTP"
 }
 
 func (w *interpreter) evalArguments(e *ast.CallExpr) (args []abstractValue) {
@@ -101,18 +95,13 @@ func (w *interpreter) evalArguments(e *ast.CallExpr) (args []abstractValue) {
 			if u, ok := a.(*ast.UnaryExpr); ok {
 				v = w.zeroValue(w.info.TypeOf(u.X))
 				w.assign(u.X, v)
-			} else if t, ok := w.info.TypeOf(a).(*types.Pointer); ok && isStruct(t) {
+			} else if t, ok := w.info.TypeOf(a).(*types.Pointer); ok && isA[*types.Struct](underlyingType(t)) {
 				v = &structValue{typ: t, typeOnly: true}
 			}
 		}
 		args = append(args, firstResult(v))
 	}
 	return args
-}
-
-func isStruct(t types.Type) bool {
-	_, ok := underlyingType(t).(*types.Struct)
-	return ok
 }
 
 func (w *interpreter) evalBuiltin(name string, e *ast.CallExpr) abstractValue {
@@ -209,7 +198,7 @@ func (w *interpreter) shouldInterpretCall(c *closure, args []abstractValue) bool
 		}
 	}
 	carries := slices.ContainsFunc(args, containsRequestData) || containsRequestData(c.recv)
-	if w.frame.depth > 60 || again > 0 && !carries && !slices.ContainsFunc(args, isFunction) || again > 3 {
+	if w.frame.depth > 60 || again > 0 && !carries && !slices.ContainsFunc(args, isA[*closure]) || again > 3 {
 		return false
 	}
 	e := w.stats[c.body]
@@ -217,16 +206,6 @@ func (w *interpreter) shouldInterpretCall(c *closure, args []abstractValue) bool
 		return carries || c.scope.parent != nil && c.sig.Recv() == nil || len(c.body.List) <= 3 && w.frame.depth < 8
 	}
 	return e == nil || e.registers || e.calls < 3 || e.steps/e.calls < 150
-}
-
-func isScalar(v abstractValue) bool {
-	_, ok := v.(scalarValue)
-	return ok
-}
-
-func isFunction(v abstractValue) bool {
-	_, ok := v.(*closure)
-	return ok
 }
 
 func (w *interpreter) invoke(c *closure, args []abstractValue) abstractValue {
@@ -247,11 +226,9 @@ func (w *interpreter) invoke(c *closure, args []abstractValue) abstractValue {
 	for r := range c.sig.Results().Variables() {
 		w.declareVariable(r, w.zeroValue(r.Type()))
 	}
-	if w.stats[c.body] == nil {
-		w.stats[c.body] = &callStats{}
-	}
+	e := cmp.Or(w.stats[c.body], &callStats{})
+	w.stats[c.body] = e
 	w.walkBlock(c.body.List)
-	e := w.stats[c.body]
 	e.calls, e.steps, e.registers = e.calls+1, e.steps+w.steps-steps, e.registers || len(w.registrations) > registered
 	result := w.frame.result
 	w.scope, w.frame = outer, w.frame.caller

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/constant"
@@ -25,17 +26,13 @@ func (w *interpreter) eval(e ast.Expr) abstractValue {
 }
 
 func scalarFromConstant(c constant.Value) abstractValue {
-	switch c.Kind() {
-	case constant.String:
-		return scalarValue{is: constant.StringVal(c)}
-	case constant.Bool:
-		return scalarValue{is: constant.BoolVal(c)}
-	default:
-		if n, ok := constant.Int64Val(constant.ToInt(c)); ok && n == int64(int(n)) {
-			return scalarValue{is: int(n)}
-		}
-		return nil
+	if c.Kind() == constant.String || c.Kind() == constant.Bool {
+		return scalarValue{is: constant.Val(c)}
 	}
+	if n, ok := constant.Int64Val(constant.ToInt(c)); ok && n == int64(int(n)) {
+		return scalarValue{is: int(n)}
+	}
+	return nil
 }
 
 func (w *interpreter) evalByNodeType(e ast.Expr) abstractValue {
@@ -59,20 +56,17 @@ func (w *interpreter) evalByNodeType(e ast.Expr) abstractValue {
 	case *ast.CallExpr:
 		return w.evalCall(e)
 	case *ast.CompositeLit:
-		return w.evalCompositeLiteral(e, w.info.TypeOf(e))
+		return w.evalCompositeLiteral(e)
 	case *ast.FuncLit:
-		sig, ok := w.info.TypeOf(e).(*types.Signature)
-		if !ok {
-			sig = anyFunction
-		}
-		return &closure{name: w.frame.name, syntax: e.Type, body: e.Body, sig: sig, scope: w.scope}
+		sig, _ := w.info.TypeOf(e).(*types.Signature)
+		return &closure{name: w.frame.name, syntax: e.Type, body: e.Body, sig: cmp.Or(sig, anyFunction), scope: w.scope}
 	case *ast.IndexListExpr:
 		return w.eval(e.X)
 	case *ast.IndexExpr:
 		v, _ := w.evalIndex(w.eval(e.X), w.eval(e.Index))
 		return v
 	case *ast.SliceExpr:
-		if x := w.eval(e.X); !isScalar(x) { // the whole list approximates a part of it
+		if x := w.eval(e.X); !isA[scalarValue](x) { // the whole list approximates a part of it
 			return x
 		}
 	}
@@ -120,7 +114,10 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 			return w.evalRequestPartField(o, name)
 		}
 	case *structValue:
-		if v := o.member(name); v != nil {
+		if in := fieldByGoName(o.inputs, name); in != nil {
+			return in
+		}
+		if v := o.fields[name]; v != nil {
 			return v
 		}
 		t = o.typ
@@ -129,16 +126,14 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 			return v
 		}
 	case *listValue:
-		if o.typ != nil {
-			t = o.typ
-		}
+		t = cmp.Or(o.typ, t)
 	case *externalValue:
-		if t != nil && types.IsInterface(t) && o.name != "" && !o.isFieldOfExternalValue() {
+		if t != nil && types.IsInterface(t) && o.name != "" && !o.isMember {
 			t = nil
 		}
 	}
 	if t == nil || isTypeFromUnloadedPackage(t) {
-		return &externalValue{name: name, recv: boundReceiver{owner}}
+		return &externalValue{name: name, isMember: true, recv: owner}
 	}
 	t = w.resolveTypeParam(t)
 	found, path, _ := types.LookupFieldOrMethod(baseType(t), true, packageOfType(t), name)
@@ -155,21 +150,7 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 	if c := w.resolveMethod(found.(*types.Func), owner, t); c != nil {
 		return c
 	}
-	return &externalValue{name: name, recv: boundReceiver{owner}}
-}
-
-// boundReceiver holds the receiver of a method from an external package.
-type boundReceiver struct{ to abstractValue }
-
-// isFieldOfExternalValue reports whether f is a field or method of a value that comes from a dependency. The source of
-// dependencies is not analyzed, so nothing is known about such a member.
-func (f *externalValue) isFieldOfExternalValue() bool { return f.recv != nil }
-
-func (o *structValue) member(name string) abstractValue {
-	if in := fieldByGoName(o.inputs, name); in != nil {
-		return in
-	}
-	return o.fields[name]
+	return &externalValue{name: name, isMember: true, recv: owner}
 }
 
 func packageOfType(t types.Type) *types.Package {
@@ -196,14 +177,11 @@ func (w *interpreter) promotedMember(owner abstractValue, t types.Type, name str
 			return w.evalMember(inner, nil, name)
 		}
 	}
-	return &externalValue{name: name, recv: boundReceiver{owner}}
+	return &externalValue{name: name, isMember: true, recv: owner}
 }
 
-func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit, t types.Type) abstractValue {
-	if t == nil {
-		t = w.info.TypeOf(e.Type)
-	}
-	t = w.resolveTypeParam(t)
+func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit) abstractValue {
+	t := w.resolveTypeParam(cmp.Or(w.info.TypeOf(e), w.info.TypeOf(e.Type)))
 	s, isStruct := underlyingType(t).(*types.Struct)
 	if !isStruct && (t == nil || isTypeFromUnloadedPackage(t)) && len(e.Elts) > 0 {
 		if pair, ok := e.Elts[0].(*ast.KeyValueExpr); ok {

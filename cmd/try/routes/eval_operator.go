@@ -3,6 +3,7 @@ package routes
 import (
 	"go/ast"
 	"go/token"
+	"slices"
 	"strings"
 )
 
@@ -25,10 +26,8 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 		}
 		return evalLogical(e.Op, x, w.eval(e.Y))
 	}
-	if _, isField := e.X.(*ast.SelectorExpr); isField && e.Op == token.EQL && w.info.Types[e.Y].IsNil() && !w.isInHandler() {
-		if _, made := x.(*structValue); made { // a lazily initialized field is created only once
-			return scalarValue{is: false}
-		}
+	if isA[*ast.SelectorExpr](e.X) && isA[*structValue](x) && e.Op == token.EQL && w.info.Types[e.Y].IsNil() && !w.isInHandler() {
+		return scalarValue{is: false} // a lazily initialized field is created only once
 	}
 	y := w.eval(e.Y)
 	switch e.Op {
@@ -96,8 +95,8 @@ func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstrac
 	if !left || !right {
 		return nil
 	}
-	if a.fromMethod {
-		w.request.recordMethodComparison(formatValue(b))
+	if method := strings.ToUpper(formatValue(b)); a.fromMethod && slices.Contains(reportedMethods, method) {
+		w.request.mentioned = appendUnique(w.request.mentioned, method)
 	}
 	return scalarDerivedFrom((a.is == b.is) == (op == token.EQL), a, b)
 }

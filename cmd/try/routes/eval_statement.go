@@ -67,9 +67,8 @@ func (w *interpreter) walkStatement(s ast.Stmt) controlFlow {
 		}
 	case *ast.SelectStmt:
 		for _, c := range s.Body.List {
-			if c, ok := c.(*ast.CommClause); ok {
-				w.walkUncertainBranch(func() controlFlow { w.walkStatement(c.Comm); return w.walkBlock(c.Body) })
-			}
+			c := c.(*ast.CommClause)
+			w.walkUncertainBranch(func() controlFlow { w.walkStatement(c.Comm); return w.walkBlock(c.Body) })
 		}
 	case *ast.ForStmt:
 		w.walkStatement(s.Init)

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"go/ast"
@@ -26,39 +27,34 @@ type program struct {
 	named     []*types.Named
 	enums     map[types.Type][]*types.Const
 	own       map[*types.Package]bool
+	imported  map[string]*types.Package // by import path, including stubs
 }
 
-// packageLoader type-checks the program's own packages, and creates stubs for all others.
-type packageLoader struct {
-	*program
-	packages map[string]*types.Package
-}
-
+// loadProgram type-checks the program's own packages, and creates stubs for all others.
 func loadProgram(ctx context.Context, pkg, tags string) (*program, error) {
-	l := packageLoader{packages: map[string]*types.Package{}}
-	l.program = &program{
+	p := &program{
 		fset: token.NewFileSet(), bodies: map[*types.Func]*ast.FuncDecl{}, globals: map[types.Object]ast.Expr{},
-		enums: map[types.Type][]*types.Const{}, own: map[*types.Package]bool{},
+		enums: map[types.Type][]*types.Const{}, own: map[*types.Package]bool{}, imported: map[string]*types.Package{},
 		info: &types.Info{
 			Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
 			Instances: map[*ast.Ident]types.Instance{},
 		},
 	}
-	listed, err := source.Load(ctx, l.fset, pkg, tags)
-	for _, p := range listed {
-		l.main = l.typeCheck(p.ImportPath, p.Files) // the main package comes last
-		l.packages[p.ImportPath] = l.main
+	listed, err := source.Load(ctx, p.fset, pkg, tags)
+	for _, own := range listed {
+		p.main = p.typeCheck(own.ImportPath, own.Files) // the main package comes last
+		p.imported[own.ImportPath] = p.main
 	}
-	return l.program, err
+	return p, err
 }
 
 // Import returns one of the program's own packages, or an empty stub for any other package.
-func (l *packageLoader) Import(path string) (*types.Package, error) {
-	if l.packages[path] == nil {
-		l.packages[path] = types.NewPackage(path, nameOfImport(path))
-		l.packages[path].MarkComplete()
+func (p *program) Import(path string) (*types.Package, error) {
+	if p.imported[path] == nil {
+		p.imported[path] = types.NewPackage(path, nameOfImport(path))
+		p.imported[path].MarkComplete()
 	}
-	return l.packages[path], nil
+	return p.imported[path], nil
 }
 
 var importSuffix = regexp.MustCompile(`[/.]v\d+$|[-.]go$`)
@@ -68,45 +64,42 @@ func nameOfImport(path string) string {
 	return path[strings.LastIndexAny(path, "/-.")+1:]
 }
 
-func (l *packageLoader) typeCheck(path string, files []*ast.File) *types.Package {
+func (p *program) typeCheck(path string, files []*ast.File) *types.Package {
 	for _, f := range files {
-		l.declareImportStubs(f)
+		p.declareImportStubs(f)
 	}
-	config := types.Config{Importer: l, Error: func(error) {}, DisableUnusedImportCheck: true}
-	p, _ := config.Check(path, l.fset, files, l.info) // errors are expected because of the stubs
-	l.own[p], l.files = true, append(l.files, files...)
+	config := types.Config{Importer: p, Error: func(error) {}, DisableUnusedImportCheck: true}
+	pkg, _ := config.Check(path, p.fset, files, p.info) // errors are expected because of the stubs
+	p.own[pkg], p.files = true, append(p.files, files...)
 	for _, f := range files {
 		for _, d := range f.Decls {
 			switch d := d.(type) {
 			case *ast.FuncDecl:
-				if fn, ok := l.info.Defs[d.Name].(*types.Func); ok && d.Body != nil {
-					l.bodies[fn] = d
-					l.functions = append(l.functions, d)
+				if fn, ok := p.info.Defs[d.Name].(*types.Func); ok && d.Body != nil {
+					p.bodies[fn] = d
+					p.functions = append(p.functions, d)
 				}
 			case *ast.GenDecl:
-				l.indexDeclaration(d)
+				p.indexDeclaration(d)
 			}
 		}
 	}
-	return p
+	return pkg
 }
 
 // declareImportStubs declares a stub for every name that the file f uses from a dependency whose source is not loaded.
 // Each stub is a named type of unknown structure, so that the type checker still reports names such as time.Time and
 // gin.Context.
-func (l *packageLoader) declareImportStubs(f *ast.File) {
+func (p *program) declareImportStubs(f *ast.File) {
 	others := map[string]*types.Package{}
 	for _, spec := range f.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
-		if p, _ := l.Import(path); !l.own[p] {
-			if spec.Name != nil {
-				others[spec.Name.Name] = p
-			} else {
-				others[p.Name()] = p
-			}
+		pkg, _ := p.Import(path)
+		if name := cmp.Or(spec.Name, ast.NewIdent(pkg.Name())); !p.own[pkg] {
+			others[name.Name] = pkg
 		}
 	}
-	ast.Inspect(f, func(n ast.Node) bool {
+	for n := range ast.Preorder(f) {
 		if s, ok := n.(*ast.SelectorExpr); ok {
 			if x, ok := s.X.(*ast.Ident); ok && others[x.Name] != nil && others[x.Name].Scope().Lookup(s.Sel.Name) == nil {
 				name := types.NewTypeName(token.NoPos, others[x.Name], s.Sel.Name, nil)
@@ -114,8 +107,7 @@ func (l *packageLoader) declareImportStubs(f *ast.File) {
 				others[x.Name].Scope().Insert(name)
 			}
 		}
-		return true
-	})
+	}
 }
 
 // anyFunction is the signature given to stubs of library functions. It accepts any arguments and has a result of
@@ -166,13 +158,10 @@ func (p *program) formatPosition(pos token.Pos) string {
 
 // baseType returns t without aliases and pointers.
 func baseType(t types.Type) types.Type {
-	for {
-		p, ok := types.Unalias(t).(*types.Pointer)
-		if !ok {
-			return types.Unalias(t)
-		}
-		t = p.Elem()
+	if p, ok := types.Unalias(t).(*types.Pointer); ok {
+		return baseType(p.Elem())
 	}
+	return types.Unalias(t)
 }
 
 // underlyingType returns the underlying type of baseType(t), or nil if t is nil.

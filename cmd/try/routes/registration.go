@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
@@ -123,14 +124,9 @@ func (w *interpreter) isHandler(v abstractValue) bool {
 
 // isOrContainsRequestType reports whether t is the type of an HTTP request, or a struct with a field of such a type.
 func isOrContainsRequestType(t types.Type) bool {
-	if s, ok := underlyingType(t).(*types.Struct); ok {
-		for f := range s.Fields() {
-			if requestPartForType(f.Type()) == partRequest {
-				return true
-			}
-		}
-	}
-	return requestPartForType(t) == partRequest
+	isRequest := func(f *types.Var) bool { return requestPartForType(f.Type()) == partRequest }
+	s, ok := underlyingType(t).(*types.Struct)
+	return requestPartForType(t) == partRequest || ok && slices.ContainsFunc(slices.Collect(s.Fields()), isRequest)
 }
 
 // evalRouterCall interprets a call of a router's method or of a routing function. router is nil for a plain function
@@ -145,10 +141,8 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	case f.pkg != "":
 		return nil, false
 	}
-	known := router != nil && !router.isFieldOfExternalValue()
-	if router == nil {
-		router = &externalValue{}
-	}
+	known := router != nil && !router.isMember
+	router = cmp.Or(router, &externalValue{})
 	if group := w.evalGroupCall(f.name, router, args); group != nil {
 		return group, true
 	}
@@ -184,7 +178,7 @@ func (w *interpreter) isLikelyRegistration(name string, r *routeRegistration, ro
 		return false
 	}
 	return r.mount || strings.HasPrefix(name, "Handle") || router.rootRouter().routes > 0 ||
-		isOneOf(router.rootRouter().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isFunction)
+		isOneOf(router.rootRouter().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isA[*closure])
 }
 
 // evalGroupCall interprets a call that creates or modifies a route group. It returns nil for any other call.

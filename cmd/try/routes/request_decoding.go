@@ -57,11 +57,7 @@ func (w *interpreter) recordQueryDecoding(target abstractValue) {
 // times, the first JSON target with named fields is kept.
 func (w *interpreter) recordBodyDecoding(target abstractValue, encoding Encoding) {
 	v := w.request
-	tag := "json"
-	if encoding == Form {
-		tag = "form"
-	}
-	whole := w.fieldForType(typeOfValue(target), tag, nil)
+	whole := w.fieldForType(typeOfValue(target), encoding.String(), nil)
 	switch t := target.(type) {
 	case *structValue:
 		t.inputs = whole.members
@@ -94,9 +90,7 @@ func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractVa
 		return w.evalRequestPartCall(p, f.name, args)
 	}
 	if isOneOf(f.name, "ServeHTTP", "HandleContext", "") && has(partRequest) {
-		if recv == nil {
-			v.escaped = true
-		}
+		v.escaped = v.escaped || recv == nil
 		w.walkHandler(recv, 1)
 		return nil
 	}
@@ -152,7 +146,7 @@ func (w *interpreter) evalBodyRead(f *externalValue, args []abstractValue) abstr
 	case containsAny(f.name, "MaxBytes", "Limit", "NopCloser", "NewReader", "NewBuffer", "Tee"):
 	case f.name == "Copy" && cmp.Or(firstOfType[*externalValue](args), f).name == "Discard":
 	default:
-		w.request.recordRawBodyRead()
+		w.request.body = cmp.Or(w.request.body, Raw)
 	}
 	return partBody
 }

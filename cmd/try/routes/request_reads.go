@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"go/types"
 	"slices"
 	"strings"
@@ -27,10 +28,9 @@ const (
 // request body matches the body.
 func (p requestPart) matches(v abstractValue) bool {
 	if o, ok := v.(*structValue); ok && p == partBody {
-		return slices.ContainsFunc(o.names, func(name string) bool { q, _ := o.fields[name].(requestPart); return q == p })
+		return slices.ContainsFunc(o.names, func(name string) bool { return o.fields[name] == p })
 	}
-	q, _ := v.(requestPart)
-	return q == p
+	return v == p
 }
 
 func requestPartForType(t types.Type) abstractValue {
@@ -67,7 +67,7 @@ func (w *interpreter) evalRequestPartField(p requestPart, name string) abstractV
 	case p == partRequest && partsByFieldName[name] != "":
 		return partsByFieldName[name]
 	}
-	return &externalValue{name: name, recv: boundReceiver{p}}
+	return &externalValue{name: name, isMember: true, recv: p}
 }
 
 // evalRequestPartCall interprets a method call on the request part p. name is "" if the part itself is called, as in
@@ -90,7 +90,7 @@ func (w *interpreter) evalRequestPartCall(p requestPart, name string, args []abs
 	case p == partBinder:
 		w.evalBindMethodCall(name, args)
 	case p == partBody && !isOneOf(name, "Close", "Len"):
-		v.recordRawBodyRead()
+		v.body = cmp.Or(v.body, Raw)
 		return partBody
 	case p == partRequest:
 		return w.evalMethodCallOnRequest(name, key, named, args)
@@ -149,12 +149,6 @@ func looksLikeHeaderName(key string) bool {
 func (v *handlerAnalysis) recordHeaderRead(name string) {
 	if !slices.ContainsFunc(v.headers, func(h string) bool { return strings.EqualFold(h, name) }) {
 		v.headers = appendUnique(v.headers, name)
-	}
-}
-
-func (v *handlerAnalysis) recordRawBodyRead() {
-	if v.body == None {
-		v.body = Raw
 	}
 }
 

@@ -105,8 +105,8 @@ func (w *interpreter) handlerArgument(t types.Type) abstractValue {
 
 func (w *interpreter) walkExternalHandler(h *externalValue, depth int) {
 	v := w.request
-	if b, ok := h.recv.(boundReceiver); ok { // a method value, such as mux.ServeHTTP
-		if inner, ok := b.to.(*externalValue); ok {
+	if h.isMember { // a method value, such as mux.ServeHTTP
+		if inner, ok := h.recv.(*externalValue); ok {
 			w.walkHandler(inner, depth+1)
 		}
 		return
@@ -178,12 +178,51 @@ func containsRequestData(v abstractValue) bool {
 		return v.element != nil
 	case *structValue:
 		return v.inputs != nil || v.typeOnly && isOrContainsRequestType(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
-			switch v.fields[name].(type) {
-			case requestPart, *requestField:
-				return true
-			}
-			return false
+			return isA[requestPart](v.fields[name]) || isA[*requestField](v.fields[name])
 		})
 	}
 	return false
+}
+
+// recordRejectionStatus marks the request as rejected if a call's arguments include a status code that rejects the
+// method.
+func (v *handlerAnalysis) recordRejectionStatus(args []abstractValue) {
+	for _, a := range args {
+		status, _ := scalarOf[int](a)
+		if v.routed && slices.Contains([]int{301, 400, 404, 405, 500, 501}, status) {
+			v.rejected = true
+		}
+	}
+}
+
+// findAcceptedRequests analyzes the handler of r once for each HTTP method that r is registered for. If r specifies no
+// methods, it uses those that the handler's code checks for.
+func (w *interpreter) findAcceptedRequests(r *routeRegistration, path string) (accepted []*handlerAnalysis) {
+	for _, m := range r.methods {
+		if slices.Contains(reportedMethods, m) {
+			accepted = append(accepted, w.analyzeRequest(r, m, path))
+		}
+	}
+	if len(r.methods) > 0 {
+		return accepted
+	}
+	other := w.analyzeRequest(r, "OTHER", path)
+	named := other.mentioned
+	if len(named) == 0 || other.delegate != nil {
+		other.method = ""
+		return []*handlerAnalysis{other}
+	}
+	for i := 0; i < len(named); i++ {
+		v := w.analyzeRequest(r, named[i], path)
+		named, accepted = appendUnique(named, v.mentioned...), append(accepted, v)
+	}
+	switch { // the default branch serves GET or POST, whichever is not mentioned
+	case !other.responded:
+	case !slices.Contains(named, "GET"):
+		other.method, accepted = "GET", append(accepted, other)
+	case !slices.ContainsFunc(named, isWriteMethod) && other.body != None:
+		other.method, accepted = "POST", append(accepted, other)
+	}
+	// A handler that reads the path may reject a method for some paths only.
+	return slices.DeleteFunc(accepted, func(v *handlerAnalysis) bool { return v.rejected && (v == other || !v.readsPath) })
 }

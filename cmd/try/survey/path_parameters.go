@@ -103,12 +103,9 @@ func (s *surveyor) idPlaceholderFor(name string) string {
 // fillPathParameters replaces the parameters of path with placeholders for the IDs of created resources. If lastValue
 // is not empty, the last parameter is replaced with it instead.
 func (s *surveyor) fillPathParameters(path, lastValue string) string {
-	places := pathParameter.FindAllStringIndex(path, -1)
-	for i, at := range slices.Backward(places) {
-		word := ""
-		if i == len(places)-1 {
-			word = lastValue
-		}
+	for _, at := range slices.Backward(pathParameter.FindAllStringIndex(path, -1)) {
+		word := lastValue
+		lastValue = ""
 		name, owner := strings.Trim(path[at[0]:at[1]], "{}"), resourceName(path[:at[0]])
 		existing := s.existingValue(owner, name)
 		if strings.HasSuffix(existing, "_"+name) && name != "id" { // such as {sku}

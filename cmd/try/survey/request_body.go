@@ -105,7 +105,7 @@ func (d *requestDraft) toRequest() web.Request {
 	const boundary = "sequitur"
 	r := d.base
 	var body []draftField
-	var query, parts []string
+	var query, form []string
 	for _, f := range d.fields {
 		switch {
 		case f.choices[0] == "":
@@ -113,6 +113,7 @@ func (d *requestDraft) toRequest() web.Request {
 			query = append(query, f.name+"="+formatFormValue(f.choices[0]))
 		default:
 			body = append(body, f)
+			form = append(form, f.name+"="+formatFormValue(f.choices[0]))
 		}
 	}
 	if len(query) > 0 {
@@ -125,10 +126,7 @@ func (d *requestDraft) toRequest() web.Request {
 		}
 		r.Header = mergeHeaders("Content-Type: application/json\n", r.Header)
 	case routes.Form:
-		for _, f := range body {
-			parts = append(parts, f.name+"="+formatFormValue(f.choices[0]))
-		}
-		r.Body, r.Header = strings.Join(parts, "&"), mergeHeaders("Content-Type: application/x-www-form-urlencoded\n", r.Header)
+		r.Body, r.Header = strings.Join(form, "&"), mergeHeaders("Content-Type: application/x-www-form-urlencoded\n", r.Header)
 	case routes.Multipart:
 		for _, f := range body {
 			file := ""

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,9 +93,7 @@ func (s *surveyor) addPrerequisites() {
 func (s *surveyor) addToWorkload(r web.Request, description string) {
 	for i := range s.result.Requests {
 		if known := &s.result.Requests[i]; requestKey(known) == requestKey(&r) && known.Opens == r.Opens && (r.Reads() || known.As == r.As && known.Key == r.Key) {
-			if known.Lists == "" {
-				known.Lists = r.Lists
-			}
+			known.Lists = cmp.Or(known.Lists, r.Lists)
 			return
 		}
 	}
