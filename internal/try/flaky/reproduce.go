@@ -99,7 +99,7 @@ func (s *packageSearch) replayCommand(t *testReport, run *gotest.Run) string {
 	for _, schema := range s.schemas {
 		args = append(args, "-schema", schema)
 	}
-	if !filepath.IsAbs(os.Args[0]) || filepath.Base(filepath.Dir(os.Args[0])) == "bin" { // not started by go run
+	if !strings.Contains(os.Args[0], "go-build") { // not started by go run
 		return s.commandLine(words.QuoteForShell(os.Args[0])+" test", args)
 	}
 	return s.commandLine("go run github.com/sequitur-kv/sequitur/cmd/try@latest test", args)
