@@ -18,24 +18,65 @@ func newZonedCluster(t *testing.T, seed byte) *cluster {
 		config.Location.Zone, config.Entropy[2], config.Entropy[3] = fmt.Sprint(n/4), n, seed
 		n++
 	})
-	c.advance(6 * time.Second)
+	c.advance(time.Second)
 	return c
 }
 
+// votersByZone returns the number of voters in each zone of a zoned cluster.
+func votersByZone(m *core.Machine) []int {
+	c, byZone := m.Configuration(), make([]int, 3)
+	for _, id := range m.LogStatus().Voters {
+		byZone[c.Members[c.MemberOf(view.IncarnationID(id))].Location.Zone[0]-'0']++
+	}
+	return byZone
+}
+
 func TestVotersAreSpread(t *testing.T) {
-	for seed := range byte(6) {
+	repaired := 0
+	for seed := range byte(12) {
 		c := newZonedCluster(t, seed)
-		m, byZone := c.nodes["n1"].machine, make([]int, 3)
-		before := m.LogStatus()
-		for _, id := range before.Voters {
-			byZone[m.Configuration().Members[m.Configuration().MemberOf(view.IncarnationID(id))].Location.Zone[0]-'0']++
+		m := c.nodes["n1"].machine
+		if slices.Max(votersByZone(m)) <= 3 {
+			continue
 		}
-		if slices.Sort(byZone); !slices.Equal(byZone, []int{2, 2, 3}) || len(before.Learners) != 5 {
+		repaired++
+		c.advance(5 * time.Second)
+		before := m.LogStatus()
+		if byZone := votersByZone(m); slices.Max(byZone) > 3 || len(before.Voters) != 7 || len(before.Learners) != 5 {
 			t.Errorf("seed %d: the zones have %v voters, and there are %d learners", seed, byZone, len(before.Learners))
 		}
 		if c.advance(3 * time.Second); m.LogStatus().Last != before.Last {
 			t.Errorf("seed %d: the voters keep changing", seed)
 		}
+	}
+	if repaired == 0 {
+		t.Error("no cluster started with a majority of voters in one zone")
+	}
+}
+
+// With 3, 3 and 1 voters, any zone may fail. If the leader evened them out before it noticed the failure, it would be
+// left with three of six.
+func TestSpreadingKeepsTheQuorum(t *testing.T) {
+	tested := 0
+	for seed := range byte(12) {
+		for zone := range 3 {
+			c := newZonedCluster(t, seed)
+			survivor := c.nodes[c.names[(zone+1)%3*4]].machine
+			before := votersByZone(survivor)
+			if before[zone] != 3 || slices.Min(before) != 1 {
+				continue
+			}
+			tested++
+			for _, name := range c.names[4*zone:][:4] {
+				c.crash(name)
+			}
+			if c.advance(8 * time.Second); survivor.LogStatus().Leader == 0 {
+				t.Errorf("seed %d: no leader without zone %d; the voters went from %v to %v", seed, zone, before, votersByZone(survivor))
+			}
+		}
+	}
+	if tested == 0 {
+		t.Error("no cluster started with 3, 3 and 1 voters")
 	}
 }
 

@@ -79,8 +79,8 @@ func (l *Log) ReconcileMembers(desired []ID) bool {
 	return l.ReconcileAndSpread(desired, func(ID, ID) int { return 0 })
 }
 
-// ReconcileAndSpread is like ReconcileMembers, but chooses the voters so that the sum of their pairwise affinities is
-// low. If a learner would be a better voter, it removes a voter, which then returns as a learner.
+// ReconcileAndSpread is like ReconcileMembers, but promotes the learners with the least affinity to the voters. If one
+// failure domain has a majority of the voters, it removes one of these, which then returns as a learner.
 func (l *Log) ReconcileAndSpread(desired []ID, affinity func(a, b ID) int) bool {
 	if !l.IsLeader() || l.status.Applied < l.pendingChangeIndex {
 		return false
@@ -122,15 +122,27 @@ func (l *Log) nextMembershipChange(desired []ID, affinity func(a, b ID) int) (pb
 	return pb.ConfChangeRemoveNode, l.voterToReplace(affinity)
 }
 
-// voterToReplace returns a voter in whose place a learner would have less affinity to the other voters, or zero. It
-// returns zero unless all voters are alive.
+// voterToReplace returns a voter whose replacement would shrink a failure domain that has a majority, or zero. It
+// returns zero unless all voters are alive. Less uneven voters are left alone, because the log tolerates one failure
+// fewer during a replacement, and a zone may already have failed unnoticed.
 func (l *Log) voterToReplace(affinity func(a, b ID) int) ID {
 	voters := l.status.Voters
-	if len(voters) < MaxVoters || l.now-l.leaderSince < l.config.ElectionTimeout || slices.ContainsFunc(voters, func(id ID) bool { return !l.isAlive(id) }) {
+	if len(voters) < MaxVoters || len(l.status.Learners) == 0 || l.now-l.leaderSince < l.config.ElectionTimeout ||
+		slices.ContainsFunc(voters, func(id ID) bool { return !l.isAlive(id) }) {
 		return 0
 	}
 	for _, id := range voters {
-		if id != l.config.Self && l.hasBetterLearner(id, affinity) {
+		// The domain of a majority is given by the affinity that at least three other voters have to id.
+		others := slices.DeleteFunc(slices.Clone(voters), func(voter ID) bool { return voter == id })
+		slices.SortFunc(others, func(a, b ID) int { return affinity(id, b) - affinity(id, a) })
+		level := affinity(id, others[MaxVoters/2-1])
+		shareDomain := func(a, b ID) int {
+			if affinity(a, b) >= level {
+				return 1
+			}
+			return 0
+		}
+		if id != l.config.Self && l.hasBetterLearner(id, shareDomain) && l.hasBetterLearner(id, affinity) {
 			return id
 		}
 	}
