@@ -115,10 +115,10 @@ const cheapHashesEnv = compile.CheapHashes + "=1"
 // dirImportPath returns the import path of the current directory, or "". A program may use it to find files next to
 // its source.
 func dirImportPath(ctx context.Context) string {
-	out, _ := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output() // no output outside a module
+	modules, _ := goList(ctx, ".", "{{.Path}} {{.Dir}}", "-m") // no output outside a module
 	here, _ := filepath.Abs(".")
-	for line := range strings.Lines(string(out)) {
-		path, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
+	for _, line := range modules {
+		path, dir, _ := strings.Cut(line, " ")
 		if below, err := filepath.Rel(dir, here); err == nil && filepath.IsLocal(below) && strings.Contains(path, "/") { // a path without a slash may clash with a directory name
 			return filepath.ToSlash(filepath.Join(path, below))
 		}
@@ -156,7 +156,7 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 		return nil, stepper.ErrInterrupted
 	}
 	if err != nil {
-		if dirs, failed := mainPackages(ctx, pkg); len(dirs) == 0 && failed == nil {
+		if dirs, failed := goList(ctx, ".", mainDirs, pkg); len(dirs) == 0 && failed == nil {
 			return nil, fmt.Errorf("%s is not a main package; %s", pkg, suggestPackages(ctx))
 		}
 		return nil, err
@@ -176,16 +176,19 @@ func (t *serviceCommand) simulatedMachines() (all []lab.Machines[program.Message
 	return all
 }
 
-// mainPackages returns the directories of the main packages that match pattern.
-func mainPackages(ctx context.Context, pattern string) ([]string, error) {
-	out, err := exec.CommandContext(ctx, "go", "list", "-e", "-f", `{{if eq .Name "main"}}{{.Dir}}{{end}}`, pattern).Output()
+// mainDirs is a template for goList that selects the directories of main packages.
+const mainDirs = `{{if eq .Name "main"}}{{.Dir}}{{end}}`
+
+// goList runs go list in dir with a template, and returns the lines of its output that are not empty.
+func goList(ctx context.Context, dir, template string, args ...string) ([]string, error) {
+	out, err := exec.CommandContext(ctx, "go", append([]string{"-C", dir, "list", "-e", "-f", template}, args...)...).Output()
 	return strings.FieldsFunc(string(out), func(c rune) bool { return c == '\n' || c == '\r' }), err
 }
 
 // suggestPackages returns advice that names the main packages in and below the current directory.
 func suggestPackages(ctx context.Context) string {
 	const limit = 8
-	dirs, err := mainPackages(ctx, "./...")
+	dirs, err := goList(ctx, ".", mainDirs, "./...")
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		return "go list failed in the current directory:\n" + string(failed.Stderr)
 	}

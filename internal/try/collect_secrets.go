@@ -82,8 +82,7 @@ func (t *serviceCommand) collectSettingSecrets() {
 		}
 	}
 	t.collectFileSecrets(".", named...)
-	scripts := slices.Concat(t.schema, t.needs.Schema[needs.Postgres], t.needs.Schema[needs.MySQL])
-	for _, script := range scripts {
+	for _, script := range slices.Concat(t.needs.Schema[needs.Postgres], t.needs.Schema[needs.MySQL]) {
 		t.secrets.AddSQL(script.Path, script.SQL)
 	}
 	t.secrets.MarkPublic(t.pkg)

@@ -93,7 +93,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 			if len(args) == 0 {
 				return errors.New("no package specified; " + suggestPackages(command.Context()))
 			}
-			t.pkg, t.arguments = args[0], args[1:]
+			t.flags, t.pkg, t.arguments = command.Flags(), args[0], args[1:]
 			return t.run(command.Context())
 		},
 	}

@@ -57,7 +57,7 @@ func TestLossy(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "PUT /value $value   200   writes", "GET /value   200   shows what was written", "answered and then lost: GET /value lacks",
+	contains(t, out, "PUT /value $value   200   writes", "GET /value   200   returns the written value", "answered and then lost: GET /value lacks",
 		"no faults                holds", "s1 crashed", "--faults power --seed")
 	test, err := os.ReadFile(file)
 	if err != nil {
@@ -105,7 +105,7 @@ func TestOrders(t *testing.T) {
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, `POST /orders {"item":"$value","email":"$value@example.com"}   200   writes`, `PUT /orders/$order_id {"item":`, "GET /orders/$order_id   200   shows what was written")
+	contains(t, out, `POST /orders {"item":"$value","email":"$value@example.com"}   200   writes`, `PUT /orders/$order_id {"item":`, "GET /orders/$order_id   200   returns the written value")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", `POST /orders {"item":"$value"}`, "-r", `PUT /orders/$id {"item":"$value"}`,
 		"-r", "GET /orders/$id", "-r", "GET /orders", "./testdata/orders", "listed")
 	if code != exitHolds || strings.Contains(out, "not read back") {
@@ -126,7 +126,7 @@ func TestOrders(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "no faults                holds", "processes that end       it keeps nothing on its disk")
+	contains(t, out, "no faults                holds", "process restarts       it keeps nothing on its disk")
 }
 
 // TestDown checks the quoted response and the advice for a service that rejects every request.
@@ -155,8 +155,8 @@ func TestMemory(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "processes that end       it keeps nothing on its disk", "--faults none,network,time,goroutines", "slow and full disks      holds")
-	for _, wrong := range []string{"losses of power", "answered and then lost", "s1 was stopped"} {
+	contains(t, out, "process restarts       it keeps nothing on its disk", "--faults none,network,time,goroutines", "slow and full disks      holds")
+	for _, wrong := range []string{"power failures", "answered and then lost", "s1 was stopped"} {
 		if strings.Contains(out, wrong) {
 			t.Errorf("%q is in:\n%s", wrong, out)
 		}
@@ -186,7 +186,7 @@ func TestForgetful(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "package keep committed", "processes that end       holds", "was committed as value", "keep.checked ×")
+	contains(t, out, "package keep committed", "process restarts       holds", "was committed as value", "keep.checked ×")
 	test, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -229,7 +229,7 @@ func TestFiles(t *testing.T) {
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "at port 4000", "GET /value   200   shows what was written")
+	contains(t, out, "at port 4000", "GET /value   200   returns the written value")
 	elsewhere := filepath.Join("..", "try", config)
 	if code, out, _ = try(t, "--seeds", "5", "--faults", "none", "--file", "testdata", "./testdata/configured", config); code != exitHolds {
 		t.Errorf("with --file the exit code is %d:\n%s", code, out)
@@ -285,9 +285,9 @@ func TestTraceWithoutRepeats(t *testing.T) {
 func TestQueue(t *testing.T) {
 	skipUnless(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
 	t.Chdir("testdata/queued")
-	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "losses of power          holds"} {
+	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "power failures          holds"} {
 		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--for", "5m", "--with", "kafka", ".", variant)
-		contains(t, out, "kafka1: kfake", "adds, later", "no faults                holds", want)
+		contains(t, out, "kafka1: kfake", "adds, asynchronously", "no faults                holds", want)
 	}
 }
 

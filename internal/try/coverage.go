@@ -44,7 +44,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			names = append(names, strings.TrimSpace(r.Method+" "+r.Path))
 		}
 	}
-	for _, tried := range slices.Concat(t.skipped, t.report.Requests) {
+	for _, tried := range slices.Concat(t.survey.Skipped, t.report.Requests) {
 		words := strings.Fields(tried.Request)
 		if name := t.routeName(web.Request{Method: words[0], Path: words[1]}); statuses[name] == 0 || statuses[name] >= http.StatusBadRequest {
 			statuses[name] = tried.Status

@@ -48,7 +48,7 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 		text += ", and a client of " + words.List(kinds)
 	}
 	step.end()
-	t.printLine("has", "%s", text)
+	t.printLine("source", "%s", text)
 	return nil
 }
 
@@ -80,7 +80,7 @@ func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 		if port == 0 {
 			return t.handleNonHTTPProgram(s)
 		}
-		t.printLine("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
+		t.printLine("listens", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
 		if err != nil {
 			return err
 		}
@@ -149,17 +149,16 @@ func (t *serviceCommand) apiKeys() (all []string) {
 // service's routes, and prints those requests.
 func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result) error {
 	t.survey, t.script, t.workload = *found, found.Script, found.Requests
-	t.report.Requests, t.skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
+	t.report.Requests = append([]survey.Trait{}, found.Traits...)
 	for _, route := range found.Skipped {
 		t.report.Skipped = append(t.report.Skipped, route.Request)
 	}
-	t.missedWrites, t.staleRead = found.Doubts, found.Stale
 	for _, text := range found.Warnings {
 		t.warn(text)
 	}
 	if found.Warms > 0 {
 		t.machines[0].program.Warms = 2*found.Warms + netsim.Second
-		t.warn(fmt.Sprintf("what it has is not there until %.1f s after a start, and it answers meanwhile; nothing is lost, and clients wait for that",
+		t.warn(fmt.Sprintf("the service responds without its data for %.1f s after a start; no data is lost, and the clients wait that long",
 			found.Warms.Duration().Seconds()))
 	}
 	t.dryRun(ctx)
@@ -184,9 +183,9 @@ func (t *serviceCommand) noWorkloadError() error {
 	const how = `Write the requests in try.hurl ("try init" drafts it), or specify them with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
 		"--requests FILE reads one request per line, an OpenAPI description or an HTTP archive; --verbose prints the attempts; --help lists all flags"
 	r := t.survey.Refusal
-	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
+	instance := "\n  " + oneLine(r.Request) + "\n  response: " + oneLine(r.Answer)
 	switch {
-	case len(t.missedWrites) > 0:
+	case len(t.survey.Doubts) > 0:
 		return errors.New(t.unreadableWriteMessage())
 	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
 		return fmt.Errorf("the service requires authentication; for example%s\n"+
@@ -218,14 +217,14 @@ func (t *serviceCommand) handleNonHTTPProgram(s *probeSimulation) error {
 	t.report.StartsWithin = 0
 	text := "at no port"
 	if ports := s.Service().ListeningPorts(); len(ports) > 0 {
-		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but no HTTP there"
+		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but not for HTTP"
 	}
 	t.noHTTP = true
-	t.printLine("answers", "%s", text)
+	t.printLine("listens", "%s", text)
 	if kept > 0 {
 		t.printLine("", "package keep committed %s", words.Counted(kept, "value"))
 		return nil
 	}
-	t.warn("nothing says what it has to keep, so it was only tested whether it starts again; package netsim/program/keep judges a store in ten lines")
+	t.warn("only restarts were tested, because the program has no HTTP API; use package netsim/program/keep to check that its data survives")
 	return nil
 }

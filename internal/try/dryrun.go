@@ -74,8 +74,8 @@ func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.
 			t.report.Requests[i].Meaning = survey.LeftOut + "the read misses a write, even without faults"
 		}
 	}
-	t.staleRead = t.staleRead || read.Lists == ""
-	t.missedWrites = append(t.missedWrites, f.Headline())
+	t.survey.Stale = t.survey.Stale || read.Lists == ""
+	t.survey.Doubts = append(t.survey.Doubts, f.Headline())
 	t.workload = slices.DeleteFunc(t.workload, about)
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
 }
@@ -96,7 +96,7 @@ func (t *serviceCommand) warnIfNondeterministic(first *lab.Result, before *lab.H
 		if a.Status != b.Status || a.Body != b.Body {
 			request := before.Calls[i].Request.(program.Message)
 			a.Body, b.Body = t.secrets.Mask(a.Body), t.secrets.Mask(b.Body) // an excerpt may start inside a secret
-			t.warn(fmt.Sprintf("the real server answers otherwise in each run, so a seed may not repeat a failure: %s %s got %s",
+			t.warn(fmt.Sprintf("the real server responds differently in each run, so a seed may not reproduce a failure: %s %s got %s",
 				request.Method, request.Path, describeDifference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
 			return
 		}

@@ -80,7 +80,7 @@ var sqliteFiles = regexp.MustCompile(`Lost: .*?\S-(wal|journal)\b`)
 func (f *failureReport) knownDataLossCause() string {
 	for _, s := range f.Story {
 		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil && f.Rule == web.LostWrite {
-			return "SQLite may lose its last commits when the power fails, as its setting synchronous allows. If that is not meant, set it to " +
+			return "SQLite may lose its last commits when the power fails, as its setting synchronous allows. To prevent that, set it to " +
 				map[string]string{"wal": "FULL", "journal": "EXTRA"}[m[1]]
 		}
 	}

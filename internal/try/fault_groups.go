@@ -43,13 +43,13 @@ var faultGroups = []faultGroup{
 	{name: racesGroup, description: "concurrent requests", targets: realServerNodes},
 	{name: "none", description: "no faults", kinds: []netsim.FaultKind{}},
 	{name: "connections", description: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, targets: realServerNodes},
-	{name: "servers", description: "servers that go away", kinds: []netsim.FaultKind{netsim.Stop, netsim.Crash, netsim.Pause}, targets: serverNodes},
-	{name: "network", description: "a bad network", targets: allNodes, kinds: []netsim.FaultKind{
+	{name: "servers", description: "server outages", kinds: []netsim.FaultKind{netsim.Stop, netsim.Crash, netsim.Pause}, targets: serverNodes},
+	{name: "network", description: "network faults", targets: allNodes, kinds: []netsim.FaultKind{
 		netsim.Partition, netsim.Block, netsim.Isolate, netsim.Loss, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog,
 	}},
 	{name: "time", description: "pauses and wrong clocks", kinds: []netsim.FaultKind{netsim.Pause, netsim.Slow, netsim.Skew, netsim.Jump, netsim.Freeze}},
-	{name: "restart", description: "processes that end", kinds: []netsim.FaultKind{netsim.Stop}, killsProcess: true},
-	{name: "power", description: "losses of power", kinds: []netsim.FaultKind{netsim.Crash, netsim.Tear}, killsProcess: true},
+	{name: "restart", description: "process restarts", kinds: []netsim.FaultKind{netsim.Stop}, killsProcess: true},
+	{name: "power", description: "power failures", kinds: []netsim.FaultKind{netsim.Crash, netsim.Tear}, killsProcess: true},
 	{name: "disk", description: "slow and full disks", kinds: []netsim.FaultKind{netsim.SlowSync, netsim.FillDisk}},
 	{name: "goroutines", description: "interrupted goroutines", kinds: []netsim.FaultKind{netsim.Interrupt}},
 }
@@ -85,7 +85,7 @@ func (t *serviceCommand) selectedFaultGroups() (all []faultGroup) {
 		idle := g.name == "network" && t.targetNodes(allNodes).Len() < 2 || g.name == "disk" && len(t.servers) > 0 && !t.hasWrittenFiles()
 		switch selected := slices.Contains(t.faultNames, g.name); {
 		case selected && t.targetNodes(g.targets) == 0:
-			t.warn("--faults " + g.name + " was left out: the program has no such server")
+			t.warn("--faults " + g.name + " was skipped: the program has no such server")
 		case g.name == racesGroup && !selected:
 			if t.seed == 0 && t.targetNodes(g.targets) != 0 && (len(t.faultNames) == 0 || slices.Contains(t.faultNames, "none")) {
 				all = append(all, g)

@@ -79,16 +79,16 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 		result.Verdict, result.ReadBack = lab.Holds.String(), 0
 		t.warn("too few writes were read back to check for lost writes with " + g.description + "; name a read in try.hurl")
 	case t.noHTTP:
-		result.Why = "it starts again, and nothing says what it has to keep"
+		result.Why = "the program restarts, but its data was not checked"
 	case acknowledged.Load()+scriptWrites.Load() == 0:
-		result.Why = "no write was carried out"
+		result.Why = "no write succeeded"
 	case result.ReadBack == 0:
 		result.Why = "no write was read back"
 	default:
 		result.Why = "only " + words.Counted(result.ReadBack, "write") + " could be read back in " + words.Counted(swept, "run")
 	}
 	if len(g.kinds) == 0 && result.Failure != nil && worst.Failure.Kind == lab.KindHistory {
-		t.warn("it fails without any fault: a bug, or a URL that is not meant to keep what is written. --request names those that are")
+		t.warn("the service fails without faults; if a route is not meant to store its input, select the others with --request")
 	}
 	step.end()
 	t.addResult(result)
@@ -160,7 +160,7 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	capsule := lab.NewCapsule(system, r)
 	var result lab.Result
 	options := lab.ShrinkOptions{Workers: t.workerCount(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
-		step.setText("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
+		step.setText("seed %d fails; shrinking it: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
 	}}
 	options.Enough = func() bool { return time.Now().After(end) }
 	if shrunk, err := lab.Shrink(capsule, options); err == nil {
@@ -187,7 +187,7 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 	f.Details = cmp.Or(f.Details, f.knownDataLossCause())
 	f.Reproduce = t.reproCommand(system.Name(), r.Seed)
 	if keepsNothing {
-		f.Text = "it keeps nothing on its disk: whenever it starts again, all that it answered is lost"
+		f.Text = "the service writes no files, so every restart loses all acknowledged writes"
 	}
 	return f
 }

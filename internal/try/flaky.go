@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/try/flaky"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
@@ -33,14 +31,8 @@ func runTests(ctx context.Context, args []string, c console) error {
 
 // startTestServers implements flaky.Host.StartServers.
 func (t *serviceCommand) startTestServers(ctx context.Context, realFlags, schemas []string) (all []gotest.Server, shared bool, err error) {
-	t.realFlags = realFlags
-	if t.schema, err = needs.ReadSchema(schemas...); err != nil {
-		return nil, false, fmt.Errorf("-schema: %w", err)
-	}
-	for _, script := range t.schema {
-		t.secrets.AddSQL(script.Path, script.SQL)
-	}
-	if t.servers, err = t.serversFromFlags(); err != nil {
+	t.realFlags, t.schemas = realFlags, schemas
+	if err := t.parseServerFlags(); err != nil {
 		return nil, false, err
 	}
 	if err := t.startRealServers(ctx); err != nil {

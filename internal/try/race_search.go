@@ -1,8 +1,8 @@
 package try
 
 import (
+	"cmp"
 	"context"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -24,10 +24,10 @@ func (t *serviceCommand) requestPace() netsim.Time {
 // searchRaces interleaves the statements of concurrent requests. It adds one result to the report, or one for each race.
 func (t *serviceCommand) searchRaces(ctx context.Context) {
 	step := t.startProgress("races")
-	module, _ := exec.CommandContext(ctx, "go", "list", "-f", "{{.Module.Path}}", t.pkg).Output() // without it, only package main has source lines
+	module, _ := goList(ctx, ".", "{{.Module.Path}}", t.pkg) // without it, only package main has source lines
 	found, err := interleave.Search(ctx, interleave.Options{
 		Machines: t.simulatedMachines(), Startup: t.readyAt(), Pace: t.requestPace(),
-		Script: slices.Concat(t.script, t.survey.Rejected), Checks: t.checks(), Module: strings.TrimSpace(string(module)),
+		Script: slices.Concat(t.script, t.survey.Rejected), Checks: t.checks(), Module: cmp.Or(module...),
 		Workers: t.workerCount(), TimeLimit: t.timeLimit, Schedules: t.seeds, Only: t.seed,
 		Progress: func(runs int) { step.setText("races, %s", words.Counted(runs, "run")) },
 	})

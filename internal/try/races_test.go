@@ -139,11 +139,11 @@ func TestUnreliableRead(t *testing.T) {
 	write := web.Request{Method: "POST", Path: "/scores"}
 	for want, named := range map[string]web.Requests{"holds": {write}, "undecided": {write, {Path: "/scores"}}} {
 		var out strings.Builder
-		c := serviceCommand{console: newConsole(&out, &out), named: named, raced: named[:1], missedWrites: []string{"GET /scores lacks a value"}}
+		c := serviceCommand{console: newConsole(&out, &out), named: named, raced: named[:1], survey: survey.Result{Doubts: []string{"GET /scores lacks a value"}}}
 		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
 		_ = c.printVerdict(false)
-		contains(t, out.String(), want, c.missedWrites[0])
-		c.staleRead = true
+		contains(t, out.String(), want, c.survey.Doubts[0])
+		c.survey.Stale = true
 		_ = c.printVerdict(false)
 		contains(t, c.report.Verdict, "undecided")
 	}
@@ -180,8 +180,8 @@ func TestCoverage(t *testing.T) {
 		var out strings.Builder
 		c := serviceCommand{
 			console: newConsole(&out, &out), named: test.named, script: web.Requests{pay}, raced: web.Requests{pay},
-			skipped: []survey.Trait{{Request: ship.String(), Status: 403}},
-			routes:  []routes.Route{{Method: "DELETE", Path: "/orders/{id}"}, {Method: "POST", Path: "/orders/{id}/pay"}, {Method: "POST", Path: "/orders/{id}/ship"}},
+			survey: survey.Result{Skipped: []survey.Trait{{Request: ship.String(), Status: 403}}},
+			routes: []routes.Route{{Method: "DELETE", Path: "/orders/{id}"}, {Method: "POST", Path: "/orders/{id}/pay"}, {Method: "POST", Path: "/orders/{id}/ship"}},
 		}
 		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
 		_ = c.printVerdict(false)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/interleave"
@@ -92,11 +94,11 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 	}
 	t.printLine("", "%-24s %s", faults, output.Bad.Paint(oneLine(f.Text)))
 	if f.KeepsNothing {
-		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
+		t.printLine("", "%-24s if that is intended, use --faults none,network,time,goroutines", "")
 		return
 	}
 	if f.Race == nil && t.isFailureAlreadyReported(result.Faults, f.Rule) {
-		t.printLine("", "%-24s as above; its story: %s", "", f.Reproduce)
+		t.printLine("", "%-24s as above; for the trace, run: %s", "", f.Reproduce)
 		return
 	}
 	if t.json {
@@ -151,34 +153,27 @@ func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
 
 // commandLine returns the arguments that repeat this command with the given values of --faults and --seed.
 func (t *serviceCommand) commandLine(faults string, seed uint64) (line []string) {
-	add := func(name, usual string, values ...string) {
+	omitted := []string{"faults", "seed", "write-test", "json", "verbose"}
+	if seed != 0 && faults != racesGroup {
+		omitted = append(omitted, "seeds", "for")
+	}
+	t.flags.Visit(func(f *pflag.Flag) {
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
 		for _, value := range values {
-			if value != usual {
-				line = append(line, name, value)
+			if !slices.Contains(omitted, f.Name) {
+				line = append(line, "--"+f.Name, value)
 			}
 		}
+	})
+	if faults != "" {
+		line = append(line, "--faults", faults)
 	}
-	add("--request", "", t.requestFlags...)
-	add("--requests", "", t.requestsFile)
-	add("--scenario", "", t.scenarioFile)
-	add("--check", "", t.checkFlags...)
-	add("--login", "", t.logins...)
-	add("--header", "", t.headers...)
-	add("--name", "s", t.nodeName)
-	add("--machines", "1", fmt.Sprint(t.nodeCount))
-	add("--with", "", t.withFlags...)
-	add("--real", "", t.realFlags...)
-	add("--schema", "", t.schemas...)
-	add("--env", "", t.env...)
-	add("--file", "", t.files...)
-	add("--tags", "", t.tags)
-	add("--port", "0", fmt.Sprint(t.port))
-	if seed == 0 || faults == racesGroup {
-		add("--seeds", "40", fmt.Sprint(t.seeds))
-		add("--for", "10s", t.timeLimit.String())
+	if seed != 0 {
+		line = append(line, "--seed", fmt.Sprint(seed))
 	}
-	add("--faults", "", faults)
-	add("--seed", "0", fmt.Sprint(seed))
 	return slices.Concat(line, []string{t.pkg}, t.arguments)
 }
 

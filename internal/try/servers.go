@@ -100,27 +100,33 @@ func invalidURLError(address string) error {
 		"and percent-encode special characters in the password (%%23 for #, %%2F for /, %%3F for ?, %%25 for %%)", scheme)
 }
 
-// serversFromFlags returns the servers that --real and --with specify.
-func (t *serviceCommand) serversFromFlags() (all []*server, err error) {
+// parseServerFlags parses --schema, --real, and the servers among the values of --with.
+func (t *serviceCommand) parseServerFlags() (err error) {
+	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
+		return fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
+	}
+	for _, script := range t.schema {
+		t.secrets.AddSQL(script.Path, script.SQL)
+	}
 	for _, text := range t.realFlags {
 		s, err := parseRealFlag(text)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		all = append(all, s)
+		t.servers = append(t.servers, s)
 	}
 	for _, text := range t.withFlags {
 		if inside, ok := servers.Lookup(text); ok {
-			all = append(all, &server{kind: inside.Name, name: inside.Name, mode: simulatedOnly})
+			t.servers = append(t.servers, &server{kind: inside.Name, name: inside.Name, mode: simulatedOnly})
 		}
 	}
-	for i, s := range all {
-		if slices.ContainsFunc(all[:i], func(other *server) bool { return other.kind == s.kind }) {
-			return nil, fmt.Errorf("the flags --real and --with specify more than one %s server; only one server of each kind is supported", s.kind)
+	for i, s := range t.servers {
+		if slices.ContainsFunc(t.servers[:i], func(other *server) bool { return other.kind == s.kind }) {
+			return fmt.Errorf("the flags --real and --with specify more than one %s server; only one server of each kind is supported", s.kind)
 		}
 		s.ports = []int{defaultPort(s.kind)}
 	}
-	return all, nil
+	return nil
 }
 
 // addServer returns the server of the kind that the program needs, adding one to t.servers if there is none yet. It
@@ -258,7 +264,7 @@ func (t *serviceCommand) printServers() {
 			text += fmt.Sprintf(" and %d more", len(s.schema)-1)
 		}
 		t.report.Servers = append(t.report.Servers, s.name+"1: "+text)
-		t.printLine("gets", "%s1: %s", s.name, text)
+		t.printLine("server", "%s1: %s", s.name, text)
 	}
 	if t.schemaError != "" {
 		t.warn(t.schemaError)

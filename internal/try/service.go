@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
@@ -23,6 +25,7 @@ import (
 type serviceCommand struct {
 	console
 
+	flags              *pflag.FlagSet
 	pkg                string
 	arguments          []string
 	requestFlags       []string
@@ -62,9 +65,6 @@ type serviceCommand struct {
 	unchanged      web.Requests   // writes that succeeded in the search for races, but changed no data
 	survey         survey.Result  // the findings of the trial requests
 	crash          *failureReport // a crash during the trial requests
-	missedWrites   []string       // writes that a single client could not read back without faults
-	staleRead      bool           // see survey.Result.Stale
-	skipped        []survey.Trait // write routes that are not in the workload
 	noHTTP         bool           // the program does not serve HTTP
 	report         serviceReport
 }
@@ -130,7 +130,7 @@ func (t *serviceCommand) testService(ctx context.Context) error {
 		return t.reportUndecided(t.noWorkloadError())
 	}
 	if t.testFile != "" {
-		if err := t.writeTest(); err != nil {
+		if err := t.writeTest(ctx); err != nil {
 			return err
 		}
 	}
@@ -155,15 +155,12 @@ func (t *serviceCommand) parseFlags() (err error) {
 		return err
 	}
 	t.named = t.workload
-	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
-		return fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
-	}
 	for i, v := range t.env {
 		if name, _, found := strings.Cut(v, "="); !found || name == "" {
 			return fmt.Errorf("the value of --env flag number %d is not of the form NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
 		}
 	}
-	if t.servers, err = t.serversFromFlags(); err != nil {
+	if err := t.parseServerFlags(); err != nil {
 		return err
 	}
 	t.machines, err = t.machineGroupsFromFlags()

@@ -176,7 +176,7 @@ func (t *serviceCommand) printSettings() {
 		parts = append(parts, "the arguments "+strings.Join(guessed, " "))
 	}
 	if t.report.Settings = strings.Join(parts, "; "); len(parts) > 0 {
-		t.printLine("gets", "%s", t.report.Settings)
+		t.printLine("settings", "%s", t.report.Settings)
 	}
 }
 

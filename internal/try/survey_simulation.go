@@ -92,7 +92,7 @@ func (s *probeSimulation) roundTrip(m program.Message, timeout netsim.Time) (pro
 	s.recordCrash()
 	s.trial.collectMessageSecrets(answer)
 	if s.trial.verbose {
-		fmt.Fprintf(s.trial.progress, "    %8.3f s  %s; answer: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), formatResponse(answer))
+		fmt.Fprintf(s.trial.progress, "    %8.3f s  %s; response: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), formatResponse(answer))
 	}
 	return answer, err
 }

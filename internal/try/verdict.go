@@ -38,7 +38,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	}
 	uncovered := ""
 	if t.noHTTP {
-		text = "each start found what was committed"
+		text = "all committed values survived every restart"
 	} else {
 		uncovered = t.measureCoverage()
 	}
@@ -57,10 +57,10 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(slices.Compact(failed), "; with ")
 	case interrupted:
 		t.report.Why = "it was interrupted"
-	case len(t.missedWrites) > 0 && t.needsReadBack():
+	case len(t.survey.Doubts) > 0 && t.needsReadBack():
 		t.report.Why = t.unreadableWriteMessage()
 	case len(t.report.Tried) == 0:
-		t.report.Why = "none of these faults can hit this program"
+		t.report.Why = "none of the selected faults applies to this program"
 	default:
 		t.report.Why = cmp.Or(t.report.Why, uncovered)
 	}
@@ -78,7 +78,7 @@ func (t *serviceCommand) printSummary(code int, text string, total int) error {
 	}
 	t.printCoverage()
 	if total > 0 {
-		t.printLine("asked", "%s: %s", words.Counted(total, "request"), formatCounts(t.report.Answers))
+		t.printLine("sent", "%s: %s", words.Counted(total, "request"), formatCounts(t.report.Answers))
 	}
 	if len(t.report.Reached) > 0 {
 		t.printLine("reached", "%s", formatCounts(t.report.Reached))
@@ -96,13 +96,13 @@ func (t *serviceCommand) printSummary(code int, text string, total int) error {
 // needsReadBack reports whether a write that cannot be read back reliably leaves the verdict undecided. A guessed list
 // may be a ranking or a sample, so it does not outweigh a search for races.
 func (t *serviceCommand) needsReadBack() bool {
-	return len(t.raced) == 0 || t.staleRead || slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Reads() })
+	return len(t.raced) == 0 || t.survey.Stale || slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Reads() })
 }
 
 // unreadableWriteMessage describes the first write whose value a later read did not return, even in a run without
 // faults. Only the user can decide whether that is data loss.
 func (t *serviceCommand) unreadableWriteMessage() string {
-	return oneLine(t.missedWrites[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
+	return oneLine(t.survey.Doubts[0]) + ", with one client and no faults. If this route is not meant to store its input, select the others with --request"
 }
 
 func (t *serviceCommand) unavailableMessage() string {
@@ -112,14 +112,14 @@ func (t *serviceCommand) unavailableMessage() string {
 // suggestFlags returns a hint on which flags to pass when a run verified no writes, or "" if no hint applies.
 func (t *serviceCommand) suggestFlags() string {
 	switch {
-	case t.noHTTP || len(t.missedWrites) > 0 || t.report.ReadBack+len(t.raced) > 0 || len(t.report.Tried) == 0:
+	case t.noHTTP || len(t.survey.Doubts) > 0 || t.report.ReadBack+len(t.raced) > 0 || len(t.report.Tried) == 0:
 		return ""
 	case len(t.writeRouteNames(t.script)) == 0:
-		return "; no request writes anything, so nothing could be lost; --request 'PUT /path $value' names one that does"
+		return "; no request writes data; add one with --request 'PUT /path $value'"
 	case t.report.Acknowledged == 0:
 		return "; specify requests with --request and the login with --login, or both in try.hurl; --verbose prints the responses"
 	}
-	return "; --request 'GET /path' names a read that shows what is written"
+	return "; add a read that returns the written values with --request 'GET /path'"
 }
 
 // warnOfCoverageGaps adds a warning for each reason why parts of the service went untested, such as rejected requests.
@@ -140,7 +140,7 @@ func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 			t.warn("some kinds of fault had time for only a few runs; raise --for")
 		}
 	}
-	if len(t.missedWrites) > 0 && !t.needsReadBack() {
+	if len(t.survey.Doubts) > 0 && !t.needsReadBack() {
 		t.warn(t.unreadableWriteMessage())
 	}
 	if len(t.unavailable) > 0 {

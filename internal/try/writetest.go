@@ -1,12 +1,12 @@
 package try
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"go/format"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -40,7 +40,7 @@ func TestTry(t *testing.T) {
 `
 
 // writeTest implements --write-test. It generates a Go test that repeats this command.
-func (t *serviceCommand) writeTest() error {
+func (t *serviceCommand) writeTest(ctx context.Context) error {
 	here, _ := filepath.Abs(".") // on error, the generated test gets a wrong path and reports it
 	dir, _ := filepath.Abs(filepath.Dir(t.testFile))
 	workingDir, _ := filepath.Rel(dir, here)
@@ -54,7 +54,8 @@ func (t *serviceCommand) writeTest() error {
 	if names != "" {
 		imports, prologue = "\n"+`"github.com/sequitur-kv/sequitur/netsim/program/programtest"`, "secrets := programtest.ReadSecrets(t"+names+")\n"
 	}
-	text, err := format.Source(fmt.Appendf(nil, testTemplate, packageNameInDir(dir), imports, prologue, commandPackage, args, filepath.ToSlash(workingDir)))
+	pkg, _ := goList(context.WithoutCancel(ctx), dir, "{{.Name}}") // the directory may have no package yet
+	text, err := format.Source(fmt.Appendf(nil, testTemplate, append(pkg, "main")[0], imports, prologue, commandPackage, args, filepath.ToSlash(workingDir)))
 	if err == nil {
 		err = output.CreateFile(t.testFile, string(text), t.secrets)
 	}
@@ -80,16 +81,6 @@ func (t *serviceCommand) validateTestFileName() error {
 		return fmt.Errorf("--write-test: %w", err)
 	}
 	return nil
-}
-
-// packageNameInDir returns the name of the package in dir.
-func packageNameInDir(dir string) string {
-	list := exec.Command("go", "list", "-f", "{{.Name}}", ".")
-	list.Dir = dir
-	if out, err := list.Output(); err == nil {
-		return strings.TrimSpace(string(out))
-	}
-	return "main"
 }
 
 // generatedTestSecrets replaces the secrets in a generated test with references to environment variables. The test

@@ -1,15 +1,16 @@
 package pasted
 
 import (
+	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"regexp"
 	"strings"
-	"unicode/utf16"
 
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -54,25 +55,12 @@ func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 
 // DecodeText returns the text of a file in UTF-8, with LF line endings and without a byte order mark.
 func DecodeText(data []byte) (string, error) {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\x1f\x8b")):
-		return "", errors.New("the file is compressed; decompress it first")
-	case len(data) < 2:
-	case data[0] == 0xff && data[1] == 0xfe, data[1] == 0:
-		order = binary.LittleEndian
-	case data[0] == 0xfe && data[1] == 0xff, data[0] == 0:
-		order = binary.BigEndian
+	in, err := lines.NewUTF8Reader(bufio.NewReader(bytes.NewReader(data)))
+	if err != nil {
+		return "", err
 	}
-	text := string(data)
-	if order != nil {
-		units := make([]uint16, len(data)/2)
-		for i := range units {
-			units[i] = order.Uint16(data[2*i:])
-		}
-		text = string(utf16.Decode(units))
-	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimLeft(text, "\ufeff")), nil
+	text, _ := io.ReadAll(in) // the only possible error is an incomplete last character
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimLeft(string(text), "\ufeff")), nil
 }
 
 var (

@@ -98,7 +98,7 @@ func sampleStringMatchingRegexp(e *syntax.Regexp, times int) string {
 	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
 		return "a"
 	case syntax.OpCharClass:
-		return sampleCharFromRegexpClass(e.Rune)
+		return cmp.Or(regexp.MustCompile(e.String()).FindString("aA1"), string(e.Rune[:min(len(e.Rune), 1)])) // prefer a letter or digit
 	case syntax.OpCapture, syntax.OpAlternate:
 		return sampleStringMatchingRegexp(e.Sub[0], times)
 	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
@@ -118,17 +118,4 @@ func sampleStringMatchingRegexp(e *syntax.Regexp, times int) string {
 	default: // an anchor, or an optional part
 		return ""
 	}
-}
-
-// sampleCharFromRegexpClass returns a character of a regular expression's character class. ranges holds the first and
-// the last character of each range in the class. It prefers an ASCII letter or digit.
-func sampleCharFromRegexpClass(ranges []rune) string {
-	for _, letter := range "aA1" {
-		for i := 0; i < len(ranges); i += 2 {
-			if ranges[i] <= letter && letter <= ranges[i+1] {
-				return string(letter)
-			}
-		}
-	}
-	return string(ranges[:min(len(ranges), 1)])
 }

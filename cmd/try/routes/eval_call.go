@@ -234,11 +234,3 @@ func (w *interpreter) invoke(c *closure, args []abstractValue) abstractValue {
 	w.scope, w.frame = outer, w.frame.caller
 	return result
 }
-
-// parameterTypes returns the parameter types of c.
-func (c *closure) parameterTypes() (all []types.Type) {
-	for p := range c.sig.Params().Variables() {
-		all = append(all, p.Type())
-	}
-	return all
-}

@@ -113,7 +113,7 @@ func (w *interpreter) assignExternalField(name string, v abstractValue) {
 func (w *interpreter) isHandler(v abstractValue) bool {
 	switch v := v.(type) {
 	case *closure:
-		return slices.ContainsFunc(v.parameterTypes(), isOrContainsRequestType)
+		return slices.ContainsFunc(slices.Collect(v.sig.Params().Variables()), func(p *types.Var) bool { return isOrContainsRequestType(p.Type()) })
 	case *structValue:
 		return w.methodOf(v.typ, "ServeHTTP", v) != nil
 	case *externalValue:

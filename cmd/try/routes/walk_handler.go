@@ -72,8 +72,8 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 	switch h := h.(type) {
 	case *closure:
 		var args []abstractValue
-		for _, t := range h.parameterTypes() {
-			args = append(args, w.handlerArgument(t))
+		for p := range h.sig.Params().Variables() {
+			args = append(args, w.handlerArgument(p.Type()))
 		}
 		w.recordAsHandlerIfDelegated(h, args, true)
 		if next, ok := firstResult(w.invoke(h, args)).(*closure); ok { // h was middleware, or a factory

@@ -81,8 +81,8 @@ func (w *interpreter) invokeAsCallback(c *closure) {
 		return
 	}
 	var args []abstractValue
-	for _, t := range c.parameterTypes() {
-		args = append(args, w.provided[t.String()])
+	for p := range c.sig.Params().Variables() {
+		args = append(args, w.provided[p.Type().String()])
 	}
 	if v := firstResult(w.invoke(c, args)); v != nil && c.sig.Results().Len() > 0 {
 		w.provided[c.sig.Results().At(0).Type().String()] = v

@@ -113,7 +113,7 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 	}
 	s.result.Script = append(s.result.Script, chosen)
 	if !paired && !slices.ContainsFunc(s.pairs, func(p *writeReadPair) bool { return p.write.Path == chosen.Path }) {
-		s.recordExcluded(&chosen, map[bool]string{true: "nothing that can be read shows it", false: "a run has room for no more writes"}[len(s.pairs) < maxPairs])
+		s.recordExcluded(&chosen, map[bool]string{true: "no read returns its value", false: "the limit on verified writes is reached"}[len(s.pairs) < maxPairs])
 	}
 	return true
 }

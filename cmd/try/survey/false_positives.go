@@ -66,13 +66,13 @@ func (s *surveyor) supersedes(w, old writtenValue) bool {
 	switch {
 	case same && !w.write.Adds && !old.write.Adds:
 		if visible {
-			s.excludePair(s.pairs[max(slices.Index(s.pairs, w.writeReadPair), slices.Index(s.pairs, old.writeReadPair))], "it replaces only a part of what another request writes")
+			s.excludePair(s.pairs[max(slices.Index(s.pairs, w.writeReadPair), slices.Index(s.pairs, old.writeReadPair))], "it partly overwrites the value of another request")
 		}
 		return true
 	case !visible, same && !w.write.Adds:
-		s.excludePair(w.writeReadPair, "it changes what "+other+" writes")
+		s.excludePair(w.writeReadPair, "it overwrites the values of "+other)
 	case same && !old.write.Adds:
-		s.excludePair(old.writeReadPair, "it changes what "+w.write.Method+" "+w.write.Path+" writes")
+		s.excludePair(old.writeReadPair, "it overwrites the values of "+w.write.Method+" "+w.write.Path)
 	}
 	return !visible
 }

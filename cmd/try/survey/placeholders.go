@@ -17,20 +17,17 @@ var (
 
 var (
 	// idempotencyHeader and idempotencyField match the idempotency key by which a service recognizes a retry.
-	idempotencyHeader = regexp.MustCompile(`(?i)^(x-)?idempoten(cy|t)[-_]?(key|token|id)$`)
+	idempotencyHeader = regexp.MustCompile(`(?im)^(x-)?idempoten(cy|t)[-_]?(key|token|id)(:.*)?$`) // a name or a whole line
 	idempotencyField  = regexp.MustCompile(`(?i)"(id|uuid|(?:request|event|message|transaction|operation|client|external)_?id|idempotency_?key)"\s*:\s*"[^"]*"`)
 )
 
 // withNewIDs replaces the fixed idempotency keys in r with $newid, so that each request gets its own.
 func withNewIDs(r web.Request) *web.Request {
-	var header strings.Builder
-	for line := range strings.Lines(r.Header) {
-		if name, id, _ := strings.Cut(line, ":"); idempotencyHeader.MatchString(name) && !strings.Contains(id, "$") {
-			line = name + ": $newid\n"
+	for _, line := range idempotencyHeader.FindAllString(r.Header, -1) {
+		if name, id, _ := strings.Cut(line, ":"); !strings.Contains(id, "$") {
+			r.Header = strings.Replace(r.Header, line, name+": $newid", 1)
 		}
-		header.WriteString(line)
 	}
-	r.Header = header.String()
 	if r.Method == http.MethodPost {
 		r.Body = idempotencyField.ReplaceAllStringFunc(r.Body, func(member string) string { return someUUID.ReplaceAllLiteralString(member, "$newid") })
 	}

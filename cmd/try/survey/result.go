@@ -48,12 +48,12 @@ func (s *surveyor) buildResult() {
 		if p.list != nil && p.list.Path == p.read.Path {
 			p.read.Lists = p.list.Lists
 		}
-		s.addToWorkload(p.read, map[bool]string{false: "shows what was written", true: "shows it once"}[p.read.Takes])
+		s.addToWorkload(p.read, map[bool]string{false: "returns the written value", true: "returns the value only once"}[p.read.Takes])
 	}
 	for _, p := range s.pairs {
 		if p.list != nil {
 			p.list.Key = "the list " + p.list.Path
-			s.addToWorkload(*p.list, "shows each item once")
+			s.addToWorkload(*p.list, "lists each item once")
 		}
 	}
 	s.addPrerequisites()
@@ -62,7 +62,7 @@ func (s *surveyor) buildResult() {
 			r.Key = "the read " + r.Path
 			s.addToWorkload(r, "")
 		} else {
-			s.addToWorkload(r, "nothing that can be read shows it")
+			s.addToWorkload(r, "no read returns its value")
 		}
 	}
 	s.distinguishByHeaders()
@@ -84,7 +84,7 @@ func (s *surveyor) addPrerequisites() {
 		}
 		if !slices.ContainsFunc(s.others, func(r web.Request) bool { return r.As == maker.As }) && slices.ContainsFunc(s.result.Requests, needs) && !slices.ContainsFunc(s.result.Requests, func(r web.Request) bool { return r.As == maker.As }) {
 			maker.Key = maker.Method + " " + maker.Path
-			s.addToWorkload(maker, "makes what others need")
+			s.addToWorkload(maker, "creates a resource for other requests")
 		}
 	}
 }
@@ -117,16 +117,16 @@ func describeWrite(r *web.Request) string {
 		text = "adds"
 	}
 	if r.Late > 0 {
-		text += ", later"
+		text += ", asynchronously"
 	}
 	if r.Repeats {
-		text += ", once for each id"
+		text += ", idempotently"
 	}
 	if r.Lasts > 0 {
 		text += ", for " + words.FormatDuration(r.Lasts.Duration()) + " or more"
 	}
 	if r.Most > 0 {
-		text += fmt.Sprintf(", %s a client: the list has pages", words.Counted(r.Most, "time"))
+		text += fmt.Sprintf(", %s per client because the list is paginated", words.Counted(r.Most, "time"))
 	}
 	return text
 }

@@ -65,7 +65,7 @@ func (s *surveyor) attachUserDeletes() {
 	for _, r := range s.Given {
 		if r.Header = mergeHeaders(r.Header, s.header); r.Method == http.MethodDelete && !r.Opens && !s.attachDelete(r) {
 			s.sendWithValue(r, s.newValue())
-			s.recordExcluded(&r, "it removes more, or less, than one value that is written")
+			s.recordExcluded(&r, "it does not remove exactly one written value")
 		}
 	}
 }

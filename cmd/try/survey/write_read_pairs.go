@@ -121,9 +121,9 @@ func (s *surveyor) classifyPair(first writtenValue, readers web.Requests) (why s
 	second, ok := s.writeNewValue(p)
 	switch {
 	case !ok:
-		return "it is carried out once, and refused with another value"
+		return "it succeeds only once"
 	case p.read.Takes && second.hasSameLocation(first):
-		return "a read takes away what it shows"
+		return "reading a value removes it"
 	case !s.becomesVisible(second):
 		if second.write.Late = Late; !s.becomesVisible(second) {
 			return s.recordUnreliable(p)
@@ -146,7 +146,7 @@ func (s *surveyor) classifyPair(first writtenValue, readers web.Requests) (why s
 			break
 		}
 		if items > 1 && doubled == "" {
-			doubled = fmt.Sprintf("%s has %d items of one %s %s without any fault; if that is not meant, it is carried out twice", list, items, p.write.Method, p.write.Path)
+			doubled = fmt.Sprintf("%s lists %d items for one %s %s, even without faults; this may be a duplicate write", list, items, p.write.Method, p.write.Path)
 		}
 	}
 	if p.list == nil && doubled != "" {
@@ -159,20 +159,15 @@ func (s *surveyor) classifyPair(first writtenValue, readers web.Requests) (why s
 // recordUnreliable records that an acknowledged write cannot always be read back. It returns the reason for excluding
 // the write.
 func (s *surveyor) recordUnreliable(p *writeReadPair) string {
-	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s lacks what %s %s wrote, now and then", p.read, p.write.Method, p.write.Path))
+	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s sometimes misses a value that %s %s wrote", p.read, p.write.Method, p.write.Path))
 	s.result.Stale = s.result.Stale || p.write.Method != http.MethodPost || strings.Contains(p.read.Path, "$")
-	return "a read does not show it each time"
+	return "reads sometimes miss its value"
 }
 
 // checkIdempotency determines whether clients may retry a write. An idempotency header that the user specified is
 // taken as a guarantee. Otherwise the service must demonstrate that it deduplicates a retry.
 func (s *surveyor) checkIdempotency(w writtenValue) {
-	header := ""
-	for line := range strings.Lines(w.write.Header) {
-		if name, _, _ := strings.Cut(line, ":"); idempotencyHeader.MatchString(name) {
-			header = name
-		}
-	}
+	header, _, _ := strings.Cut(idempotencyHeader.FindString(w.write.Header), ":")
 	w.write.Repeats = header != "" && len(s.Given) > 0
 	if w.write.Repeats || w.list == nil || header == "" && !strings.Contains(idempotencyField.FindString(w.write.Body), "$") {
 		return
@@ -183,7 +178,7 @@ func (s *surveyor) checkIdempotency(w writtenValue) {
 	}
 	w.write.Repeats = (isSuccess(status) || status == http.StatusConflict) && w.write.Items(s.sendWithValue(*w.list, s.newValue()).Body, w.value) == 1
 	if !w.write.Repeats && header != "" {
-		s.result.Warnings = append(s.result.Warnings, fmt.Sprintf("%s %s reads %s, and does not know a request that comes again with the same one", w.write.Method, w.write.Path, header))
+		s.result.Warnings = append(s.result.Warnings, fmt.Sprintf("%s %s reads %s, but does not deduplicate a retry with the same key", w.write.Method, w.write.Path, header))
 	}
 }
 

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/fatih/color"
 )
@@ -40,10 +38,8 @@ func (s Style) Paint(text string) string {
 // control characters, and make the log unreadable.
 func withoutColors(text string) string { return colorSequence.ReplaceAllString(text, "") }
 
-// isControl reports whether a character can move the cursor, start an escape sequence or reorder text.
-func isControl(r rune) bool {
-	return r != '\n' && r != '\t' && unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
-}
+// control matches invalid UTF-8, and the characters that can move the cursor, start an escape sequence or reorder text.
+var control = regexp.MustCompile(`[^\P{Cc}\n\t]|[\p{Zl}\p{Zp}\x{61c}\x{200e}\x{200f}\x{202a}-\x{202e}\x{2066}-\x{2069}\x{fffd}]`)
 
 // workflowCommand matches "::" at the start of a line, after any white space. GitHub Actions runs such a line of the
 // log as a command, as it does a line that contains "##[".
@@ -52,29 +48,13 @@ var workflowCommand = regexp.MustCompile(`(?m)^([\s\p{Z}\p{Cf}]*)::`)
 // escapeText replaces control characters, invalid UTF-8 and the prefixes of GitHub Actions workflow commands with Go
 // escape sequences.
 func escapeText(text string) string {
-	var b strings.Builder
-	for text = strings.ReplaceAll(text, "\r\n", "\n"); text != ""; {
-		r, size := utf8.DecodeRuneInString(text)
-		if isControl(r) || r == utf8.RuneError && size == 1 {
-			b.WriteString(strings.Trim(strconv.QuoteToASCII(text[:size]), `"`))
-		} else {
-			b.WriteString(text[:size])
-		}
-		text = text[size:]
-	}
-	return strings.ReplaceAll(workflowCommand.ReplaceAllString(b.String(), `$1\x3a:`), "##[", `#\x23[`)
+	text = control.ReplaceAllStringFunc(strings.ReplaceAll(text, "\r\n", "\n"), func(c string) string { return strings.Trim(strconv.Quote(c), `"`) })
+	return strings.ReplaceAll(workflowCommand.ReplaceAllString(text, `$1\x3a:`), "##[", `#\x23[`)
 }
 
 // escapeJSON escapes control characters and workflow command prefixes in a quoted JSON string, without changing its
 // value.
 func escapeJSON(quoted string) string {
-	var b strings.Builder
-	for _, r := range quoted {
-		if isControl(r) {
-			fmt.Fprintf(&b, `\u%04x`, r)
-		} else {
-			b.WriteRune(r)
-		}
-	}
-	return strings.ReplaceAll(b.String(), "##[", `#\u0023[`)
+	quoted = control.ReplaceAllStringFunc(quoted, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
+	return strings.ReplaceAll(quoted, "##[", `#\u0023[`)
 }
