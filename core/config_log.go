@@ -46,6 +46,7 @@ func (l *configLog) open(initial []view.InitialMember, records []consensus.Recor
 		ElectionTimeout:   max(l.config.SuspectAfter, 2*l.config.HeartbeatInterval),
 		CompactAfter:      l.config.Limits.Entries,
 		Limits:            l.config.Limits.configLogLimits(),
+		Affinity:          l.affinity,
 	}
 	for _, f := range initial {
 		config.Founders = append(config.Founders, consensus.ID(f.Life))
@@ -228,7 +229,7 @@ func (l *configLog) reconcileVoters() {
 			desired = append(desired, consensus.ID(members[i].Life))
 		}
 	}
-	l.ReconcileAndSpread(desired, l.affinity)
+	l.ReconcileMembers(desired)
 	if l.mono < l.nextUnseat {
 		return
 	}

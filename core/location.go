@@ -21,6 +21,9 @@ func (l *configLog) proposeAnywhere(entry view.Entry) {
 
 // affinity returns the affinity between the locations of two members of the configuration log.
 func (pl *placement) affinity(a, b consensus.ID) int {
+	if !pl.configuration.HasLocations() { // as long as members may run 0.4.0, which rejects an extra voter
+		return 0
+	}
 	locationOf := func(id consensus.ID) view.Location {
 		if i := pl.configuration.MemberOf(view.IncarnationID(id)); i >= 0 {
 			return pl.configuration.Members[i].Location

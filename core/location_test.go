@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -26,57 +27,100 @@ func newZonedCluster(t *testing.T, seed byte) *cluster {
 func votersByZone(m *core.Machine) []int {
 	c, byZone := m.Configuration(), make([]int, 3)
 	for _, id := range m.LogStatus().Voters {
-		byZone[c.Members[c.MemberOf(view.IncarnationID(id))].Location.Zone[0]-'0']++
+		if i := c.MemberOf(view.IncarnationID(id)); i >= 0 {
+			byZone[c.Members[i].Location.Zone[0]-'0']++
+		}
 	}
 	return byZone
 }
 
-func TestVotersAreSpread(t *testing.T) {
-	repaired := 0
-	for seed := range byte(12) {
-		c := newZonedCluster(t, seed)
-		m := c.nodes["n1"].machine
-		if slices.Max(votersByZone(m)) <= 3 {
-			continue
-		}
-		repaired++
-		c.advance(5 * time.Second)
-		before := m.LogStatus()
-		if byZone := votersByZone(m); slices.Max(byZone) > 3 || len(before.Voters) != 7 || len(before.Learners) != 5 {
-			t.Errorf("seed %d: the zones have %v voters, and there are %d learners", seed, byZone, len(before.Learners))
-		}
-		if c.advance(3 * time.Second); m.LogStatus().Last != before.Last {
-			t.Errorf("seed %d: the voters keep changing", seed)
-		}
-	}
-	if repaired == 0 {
-		t.Error("no cluster started with a majority of voters in one zone")
+func wantVotersSpread(t *testing.T, m *core.Machine) {
+	t.Helper()
+	if byZone := votersByZone(m); !slices.Equal(slices.Sorted(slices.Values(byZone)), []int{2, 2, 3}) {
+		t.Errorf("the zones have %v voters", byZone)
 	}
 }
 
-// With 3, 3 and 1 voters, any zone may fail. If the leader evened them out before it noticed the failure, it would be
-// left with three of six.
-func TestSpreadingKeepsTheQuorum(t *testing.T) {
-	tested := 0
-	for seed := range byte(12) {
-		for zone := range 3 {
-			c := newZonedCluster(t, seed)
-			survivor := c.nodes[c.names[(zone+1)%3*4]].machine
-			before := votersByZone(survivor)
-			if before[zone] != 3 || slices.Min(before) != 1 {
-				continue
-			}
-			tested++
-			for _, name := range c.names[4*zone:][:4] {
-				c.crash(name)
-			}
-			if c.advance(8 * time.Second); survivor.LogStatus().Leader == 0 {
-				t.Errorf("seed %d: no leader without zone %d; the voters went from %v to %v", seed, zone, before, votersByZone(survivor))
+// watchVoters fails the test if a change of voters makes the quorum depend on a zone that it did not depend on before.
+// That zone may have failed already, without the leader knowing it.
+func (c *cluster) watchVoters() {
+	last := make(map[string][]int)
+	needs := func(byZone []int, zone int) bool { return 2*byZone[zone] >= byZone[0]+byZone[1]+byZone[2] }
+	c.hooks.delivered = func(e envelope, _ *wire.Message, lost bool) {
+		if lost || e.kind != "raft" || c.nodes[e.to].machine.Configuration() == nil {
+			return
+		}
+		before, now := last[e.to], votersByZone(c.nodes[e.to].machine)
+		for zone := range before {
+			if needs(now, zone) && !needs(before, zone) {
+				c.t.Fatalf("the voters per zone changed from %v to %v", before, now)
 			}
 		}
+		last[e.to] = now
 	}
-	if tested == 0 {
-		t.Error("no cluster started with 3, 3 and 1 voters")
+}
+
+func TestInitialVotersAreSpread(t *testing.T) {
+	for seed := range byte(6) {
+		wantVotersSpread(t, newZonedCluster(t, seed).nodes["n1"].machine)
+	}
+}
+
+func TestVotersAreSpreadAfterZonesChange(t *testing.T) {
+	for _, start := range [][]int{{3, 3, 1}, {4, 3, 0}, {4, 2, 1}, {1, 3, 3}, {2, 1, 4}} {
+		for _, regions := range []string{"aaa", "aab", "abc"} {
+			t.Run(fmt.Sprint(start, regions), func(t *testing.T) {
+				c := newZonedCluster(t, 0)
+				voters := c.nodes["n1"].machine.LogStatus().Voters
+				left := map[bool][]int{true: slices.Clone(start), false: {4 - start[0], 4 - start[1], 4 - start[2]}}
+				for _, name := range c.names {
+					places := left[slices.Contains(voters, consensus.ID(c.nodes[name].machine.Incarnation()))]
+					zone := slices.IndexFunc(places, func(n int) bool { return n > 0 })
+					places[zone]--
+					c.nodes[name].config.Location = view.Location{Region: regions[zone : zone+1], Zone: fmt.Sprint(zone)}
+					c.crash(name)
+					c.restart(name)
+				}
+				m := c.nodes["n1"].machine
+				for range 100 {
+					if c.advance(100 * time.Millisecond); !slices.ContainsFunc(m.Configuration().Members, func(m view.Member) bool { return m.Location.Region == "" }) {
+						break
+					}
+				}
+				if got := votersByZone(m); !slices.Equal(got, start) {
+					t.Fatalf("the test starts with %v voters", got)
+				}
+				c.watchVoters()
+				c.advance(7 * time.Second)
+				wantVotersSpread(t, m)
+				before := m.LogStatus()
+				if c.advance(3 * time.Second); m.LogStatus().Last != before.Last || len(before.Learners) != 5 {
+					t.Errorf("the voters keep changing; there are %d learners", len(before.Learners))
+				}
+			})
+		}
+	}
+}
+
+// Each member in turn is deleted, either in a healthy cluster or just after the zone with three voters has failed.
+func TestDeletionKeepsTheQuorum(t *testing.T) {
+	for i := range 12 {
+		for _, fails := range []bool{false, true} {
+			c := newZonedCluster(t, 0)
+			c.advance(2 * time.Second)
+			zone := slices.Index(votersByZone(c.nodes["n1"].machine), 3)
+			survivor := c.nodes[c.names[(zone+1)%3*4+(i+1)%4]]
+			if c.watchVoters(); fails {
+				for _, name := range c.names[4*zone:][:4] {
+					c.crash(name)
+				}
+			}
+			c.do(survivor.name, core.Request{Op: wire.OpRemove, Member: c.names[i]})
+			c.advance(12 * time.Second)
+			if s := survivor.machine.LogStatus(); s.Leader == 0 || len(s.Voters) != 7 || !fails && survivor.machine.Configuration().MemberAt(c.names[i]) >= 0 {
+				t.Errorf("deleting %s, zone failure %t: leader %d, voters %v", c.names[i], fails, s.Leader, votersByZone(survivor.machine))
+			}
+		}
 	}
 }
 

@@ -296,7 +296,31 @@ func TestConsensus(t *testing.T) {
 
 // runSeed is a longer run of the same kind. A seed gives the same run on every platform.
 func runSeed(t failer, seed uint64, length int) *world {
-	w := newWorld(t, seeded{rand.New(rand.NewPCG(seed, 0))})
+	return newWorld(t, seeded{rand.New(rand.NewPCG(seed, 0))}).runActions(length)
+}
+
+// TestSpreading replaces voters amid faults. The members move to other zones after the bootstrap.
+func TestSpreading(t *testing.T) {
+	extra := 0
+	for seed := *from; seed < *from+*seeds; seed++ {
+		width := consensus.ID(1)
+		w := newZonedCluster(seedT{t, seed}, maxSlots, 4, func(a, b consensus.ID) int {
+			if a/width%3 == b/width%3 {
+				return 1
+			}
+			return 0
+		})
+		w.dice = seeded{rand.New(rand.NewPCG(seed, 2))}
+		width = 3 + consensus.ID(seed%2)
+		extra += w.runActions(200).counts["extra voter"]
+	}
+	if extra == 0 {
+		t.Error("no voter was replaced")
+	}
+}
+
+// runActions runs random actions, and then heals the world.
+func (w *world) runActions(length int) *world {
 	var deck []action
 	for _, a := range actions() {
 		for range a.weight {

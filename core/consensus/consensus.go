@@ -22,6 +22,7 @@ type ID uint64
 func (id ID) isValid() bool { return id != 0 && !raft.IsLocalMsgTarget(uint64(id)) }
 
 // MaxVoters is the maximum number of voters. Further members are learners, which receive the log but do not vote.
+// With Config.Affinity, there is one more while a voter is being replaced.
 const MaxVoters = 7
 
 // unreachableElectionTicks is an election timeout, in ticks, that the Raft library never reaches. Log runs its own
@@ -56,6 +57,11 @@ type Config struct {
 	CompactAfter int
 
 	Limits Limits
+
+	// Affinity, if not nil, returns a higher number the more failure domains two members share, and always zero while no
+	// domains are known. The voters, including the initial ones, are then chosen so that the sum of their affinities is
+	// low. All founders must get the same results.
+	Affinity func(a, b ID) int
 }
 
 // Limits bounds the storage and the messages of a Log. A zero field selects the default.
@@ -205,7 +211,7 @@ func New(config Config, records []Record) (*Log, error) {
 			return nil, err
 		}
 	case founder:
-		l.storage.bootstrap(config.Founders, config.Genesis)
+		l.storage.bootstrap(config.initialMembers(), config.Genesis)
 		l.initialOutput.Records = []Record{l.storage.snapshotRecord(), l.storage.hardStateRecord()}
 	}
 	node, err := raft.NewRawNode(&raft.Config{

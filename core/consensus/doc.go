@@ -79,6 +79,7 @@
 //	consensus.go         Log: Propose, Ready, Compact
 //	election_timers.go   election timeouts, heartbeats, stepping down
 //	membership.go        adding, promoting and removing voters
+//	spread.go            choosing voters from different failure domains
 //	dead_voters.go       dead incarnations, and deciding with half of the voters
 //	message_encoding.go  the encoding of messages
 //	receive.go           Step, and which messages the library may see

@@ -71,21 +71,16 @@ func (l *Log) finalizeVoterChange() {
 // whether it did. Only a leader proposes, one change at a time, so call it repeatedly.
 //
 // It first removes the members that are not desired, then adds missing ones as learners, and then promotes learners
-// that have caught up, up to MaxVoters. Desired voters stay voters. A leader that is not desired removes itself last.
+// that have caught up, up to MaxVoters. A leader that is not desired removes itself last. Desired voters stay voters,
+// unless Config.Affinity favors a learner.
 //
 // No change deprives the live voters of their majority, as far as the leader knows. It notices a silent peer within
 // an election timeout.
 func (l *Log) ReconcileMembers(desired []ID) bool {
-	return l.ReconcileAndSpread(desired, func(ID, ID) int { return 0 })
-}
-
-// ReconcileAndSpread is like ReconcileMembers, but promotes the learners with the least affinity to the voters. If one
-// failure domain has a majority of the voters, it removes one of these, which then returns as a learner.
-func (l *Log) ReconcileAndSpread(desired []ID, affinity func(a, b ID) int) bool {
 	if !l.IsLeader() || l.status.Applied < l.pendingChangeIndex {
 		return false
 	}
-	kind, id := l.nextMembershipChange(desired, affinity)
+	kind, id := l.nextMembershipChange(desired)
 	if id == 0 {
 		return false
 	}
@@ -98,14 +93,18 @@ func (l *Log) ReconcileAndSpread(desired []ID, affinity func(a, b ID) int) bool 
 }
 
 // nextMembershipChange returns the next change for ReconcileMembers. The ID is zero if there is none.
-func (l *Log) nextMembershipChange(desired []ID, affinity func(a, b ID) int) (pb.ConfChangeType, ID) {
+func (l *Log) nextMembershipChange(desired []ID) (pb.ConfChangeType, ID) {
 	for _, id := range l.status.Learners {
 		if !slices.Contains(desired, id) {
 			return pb.ConfChangeRemoveNode, id
 		}
 	}
+	successor := l.successor(desired)
+	if successor != 0 && l.hasCaughtUp(successor) {
+		return pb.ConfChangeAddNode, successor
+	}
 	id, more := l.voterToRemove(desired)
-	if id != 0 {
+	if id != 0 && successor == 0 {
 		return pb.ConfChangeRemoveNode, id
 	}
 	for _, id := range desired {
@@ -113,54 +112,17 @@ func (l *Log) nextMembershipChange(desired []ID, affinity func(a, b ID) int) (pb
 			return pb.ConfChangeAddLearnerNode, id
 		}
 	}
-	if id := l.learnerToPromote(desired, affinity); id != 0 {
+	if id := l.learnerToPromote(desired); id != 0 {
 		return pb.ConfChangeAddNode, id
 	}
-	if self := l.config.Self; !more && !slices.Contains(desired, self) && l.canRemoveVoter(self) {
+	switch self := l.config.Self; {
+	case more || successor != 0:
+	case slices.Contains(desired, self):
+		return pb.ConfChangeRemoveNode, l.surplusVoter()
+	case l.canRemoveVoter(self):
 		return pb.ConfChangeRemoveNode, self
 	}
-	return pb.ConfChangeRemoveNode, l.voterToReplace(affinity)
-}
-
-// voterToReplace returns a voter whose replacement would shrink a failure domain that has a majority, or zero. It
-// returns zero unless all voters are alive. Less uneven voters are left alone, because the log tolerates one failure
-// fewer during a replacement, and a zone may already have failed unnoticed.
-func (l *Log) voterToReplace(affinity func(a, b ID) int) ID {
-	voters := l.status.Voters
-	if len(voters) < MaxVoters || len(l.status.Learners) == 0 || l.now-l.leaderSince < l.config.ElectionTimeout ||
-		slices.ContainsFunc(voters, func(id ID) bool { return !l.isAlive(id) }) {
-		return 0
-	}
-	for _, id := range voters {
-		// The domain of a majority is given by the affinity that at least three other voters have to id.
-		others := slices.DeleteFunc(slices.Clone(voters), func(voter ID) bool { return voter == id })
-		slices.SortFunc(others, func(a, b ID) int { return affinity(id, b) - affinity(id, a) })
-		level := affinity(id, others[MaxVoters/2-1])
-		shareDomain := func(a, b ID) int {
-			if affinity(a, b) >= level {
-				return 1
-			}
-			return 0
-		}
-		if id != l.config.Self && l.hasBetterLearner(id, shareDomain) && l.hasBetterLearner(id, affinity) {
-			return id
-		}
-	}
-	return 0
-}
-
-// hasBetterLearner reports whether a learner that is alive has less affinity than id to the voters other than id.
-func (l *Log) hasBetterLearner(id ID, affinity func(a, b ID) int) bool {
-	sum := func(candidate ID) (total int) {
-		for _, voter := range l.status.Voters {
-			if voter != id {
-				total += affinity(candidate, voter)
-			}
-		}
-		return total
-	}
-	own := sum(id)
-	return slices.ContainsFunc(l.status.Learners, func(learner ID) bool { return l.isAlive(learner) && sum(learner) < own })
+	return 0, 0
 }
 
 // voterToRemove returns the next Raft voter that is not in desired and should be removed. If id is zero and more is
@@ -209,22 +171,26 @@ func (l *Log) countVoters(matches func(ID) bool) (count int) {
 	return count
 }
 
-// learnerToPromote returns the first desired learner that has acknowledged all committed entries, or zero. Promoting a
-// lagging learner could make the majority wait for it. It waits for a learner with less affinity to catch up.
-func (l *Log) learnerToPromote(desired []ID, affinity func(a, b ID) int) ID {
+// learnerToPromote returns the first desired learner that has caught up, or zero. It waits for a live learner that has
+// less affinity to the voters.
+func (l *Log) learnerToPromote(desired []ID) ID {
 	if len(l.status.Voters) >= MaxVoters || len(l.status.Learners) == 0 {
 		return 0
 	}
-	var ready []ID
-	l.node.WithProgress(func(id uint64, kind raft.ProgressType, progress tracker.Progress) {
-		if kind == raft.ProgressTypeLearner && progress.Match >= l.status.Applied {
-			ready = append(ready, ID(id))
-		}
-	})
+	live, compare := l.liveLearners(desired), l.config.byAffinityTo(l.status.Voters)
 	for _, id := range desired {
-		if slices.Contains(ready, id) && !l.hasBetterLearner(id, affinity) {
+		if l.hasCaughtUp(id) && !slices.ContainsFunc(live, func(other ID) bool { return compare(other, id) < 0 }) {
 			return id
 		}
 	}
 	return 0
+}
+
+// hasCaughtUp reports whether a learner has acknowledged all committed entries. Promoting a lagging learner could make
+// the majority wait for it.
+func (l *Log) hasCaughtUp(learner ID) (ok bool) {
+	l.node.WithProgress(func(id uint64, kind raft.ProgressType, progress tracker.Progress) {
+		ok = ok || ID(id) == learner && kind == raft.ProgressTypeLearner && progress.Match >= l.status.Applied
+	})
+	return ok
 }

@@ -182,7 +182,7 @@ func readSnapshot(r *codec.Reader) storedSnapshot {
 	s.members.learners = readIDs(r)
 	s.settled = r.Bool()
 	s.Data = r.Bytes()
-	if len(s.members.voters) == 0 || len(s.members.voters) > MaxVoters {
+	if len(s.members.voters) == 0 || len(s.members.voters) > MaxVoters+1 {
 		r.Fail()
 	}
 	for _, id := range s.members.learners {

@@ -42,10 +42,8 @@ const genesisIndex = 1
 
 // bootstrap starts the log with a snapshot that all initial members share, so that no entries are needed to establish
 // the membership.
-func (s *storage) bootstrap(founders []ID, genesis []byte) {
-	voters := slices.Clone(founders[:min(len(founders), MaxVoters)])
-	learners := slices.Clone(founders[len(voters):])
-	s.snapshot = storedSnapshot{Snapshot: Snapshot{Index: genesisIndex, Data: genesis}, term: genesisIndex, members: members{voters, learners}, settled: true}
+func (s *storage) bootstrap(initial members, genesis []byte) {
+	s.snapshot = storedSnapshot{Snapshot: Snapshot{Index: genesisIndex, Data: genesis}, term: genesisIndex, members: initial, settled: true}
 	s.base = entryPosition{index: genesisIndex, term: genesisIndex}
 	s.hard = &pb.HardState{Term: new(uint64(genesisIndex)), Vote: new(uint64(0)), Commit: new(uint64(genesisIndex))}
 }
@@ -190,7 +188,7 @@ func entryRecord(e *pb.Entry) Record {
 func deadMemberKey(id ID) []byte { return codec.AppendFixed64([]byte{recordDeadMember}, uint64(id)) }
 
 // pruneDead removes the nodes for which keep returns false from the list of those marked as dead, and appends the
-// deletions of their records. That is safe for a node that has left the Raft group, since it never returns.
+// deletions of their records. That is safe for a dead node that has left the Raft group, since it never returns.
 func (s *storage) pruneDead(keep func(ID) bool, records []Record) []Record {
 	kept := make([]ID, 0, len(s.dead))
 	for _, id := range s.dead {

@@ -77,12 +77,38 @@ func spreadShards(locations []Location, homes []shard.ID, up, count int) {
 	if len(slices.Compact(slices.Clone(locations))) < 2 || !slices.ContainsFunc(locations, isUneven) {
 		return
 	}
-	// Dealing the members in the order of their locations divides every zone and every region evenly.
-	places := make(map[Location][]shard.ID)
-	for i, l := range slices.SortedFunc(slices.Values(locations[:up]), func(a, b Location) int {
+	if dealShards(locations, homes, up, count) {
+		return
+	}
+	dealShards(locations[:up], homes, up, count)
+	for i := up; i < len(homes); i++ {
+		zones, regions := countByShard(locations[:i], homes[:i], locations[i], count)
+		for id := range count {
+			if home := homes[i] - 1; cmp.Or(zones[id]-zones[home], regions[id]-regions[home]) < 0 {
+				homes[i] = shard.ID(id + 1)
+			}
+		}
+	}
+}
+
+// dealShards deals the members to the shards in the order of their locations, which divides every zone and every region
+// evenly. It reports whether the first up members are divided evenly as well, and moves them only in that case.
+func dealShards(locations []Location, homes []shard.ID, up, count int) bool {
+	places, reachable := make(map[Location][]shard.ID), make([]int, count)
+	for i, l := range slices.SortedFunc(slices.Values(locations), func(a, b Location) int {
 		return cmp.Or(strings.Compare(a.Region, b.Region), strings.Compare(a.Zone, b.Zone))
 	}) {
 		places[l] = append(places[l], shard.ID(i%count+1))
+		reachable[i%count]++
+	}
+	for i, l := range locations[up:] {
+		home := slices.MaxFunc(places[l], func(a, b shard.ID) int { return reachable[a-1] - reachable[b-1] })
+		at := slices.Index(places[l], home)
+		homes[up+i], places[l] = home, slices.Delete(places[l], at, at+1)
+		reachable[home-1]--
+	}
+	if slices.Max(reachable) > slices.Min(reachable)+1 {
+		return false
 	}
 	var moving []int
 	for i, l := range locations[:up] {
@@ -96,14 +122,7 @@ func spreadShards(locations []Location, homes []shard.ID, up, count int) {
 		l := locations[i]
 		homes[i], places[l] = places[l][0], places[l][1:]
 	}
-	for i := up; i < len(homes); i++ {
-		zones, regions := countByShard(locations[:i], homes[:i], locations[i], count)
-		for id := range count {
-			if home := homes[i] - 1; cmp.Or(zones[id]-zones[home], regions[id]-regions[home]) < 0 {
-				homes[i] = shard.ID(id + 1)
-			}
-		}
-	}
+	return true
 }
 
 // countByShard returns how many members of the zone and of the region of l each shard has. Shard 1 has index 0.

@@ -70,13 +70,14 @@ func TestShardsAreSpread(t *testing.T) {
 	})
 }
 
-// With three equal zones, each shard gets one member of each, whichever members are down.
+// With three equal zones, the shards are even whichever members are down.
 func TestReshardSpreadsMembersThatAreDown(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f, o := view.BootstrapProposal{MinRelease: release.V050, ShardCount: 1}, view.StartReshard{Count: 3}
-		down := rapid.SliceOfN(below(9), 0, 3).Draw(t, "down")
-		for i := range 9 {
-			m := view.InitialMember{Address: fmt.Sprint("n", i), Life: view.IncarnationID(i + 1), Location: view.Location{Zone: fmt.Sprint(i / 3)}}
+		size := 3 + below(4).Draw(t, "zone size")
+		down := rapid.SliceOfN(below(3*size), 0, 3).Draw(t, "down")
+		for i := range 3 * size {
+			m := view.InitialMember{Address: fmt.Sprintf("n%02d", i), Life: view.IncarnationID(i + 1), Location: view.Location{Zone: fmt.Sprint(i / size)}}
 			if f.Founders = append(f.Founders, m); !slices.Contains(down, i) {
 				o.Up = append(o.Up, m.Address)
 			}

@@ -66,8 +66,11 @@ func isValidDecision(d adminDecision, before, after *view.Configuration) bool {
 		allowed = map[view.Result]bool{view.Exists: exists, view.Done: !exists && isStaying(after, op.Address)}
 	case view.Remove:
 		at := before.MemberAt(op.Address)
+		last := at >= 0 && before.Members[at].Shard != 0 && !slices.ContainsFunc(before.Shard(before.Members[at].Shard).Serving, func(owner int) bool {
+			return owner != at && !slices.Contains(op.Down, before.Members[owner].Life)
+		})
 		allowed = map[view.Result]bool{
-			view.NotFound: at < 0, view.LastMember: at >= 0 && before.Members[at].Shard != 0, view.Busy: at >= 0 && copying,
+			view.NotFound: at < 0, view.LastMember: last, view.Busy: at >= 0 && copying,
 			view.Done: at >= 0 && !isStaying(after, op.Address),
 		}
 	case view.AddMember:
@@ -84,7 +87,8 @@ func isValidDecision(d adminDecision, before, after *view.Configuration) bool {
 		}
 	case view.StartReshard:
 		started := after.Reshard.Started == d.Index && after.Reshard.Count == op.Count
-		allowed = map[view.Result]bool{view.Busy: copying, view.TooFew: !copying, view.Done: !copying && started}
+		up := slices.DeleteFunc(slices.Clone(op.Up), func(a string) bool { return !isStaying(before, a) || before.Members[before.MemberAt(a)].Life == 0 })
+		allowed = map[view.Result]bool{view.Busy: copying, view.TooFew: !copying && (op.Count < 1 || op.Count > len(up)/2), view.Done: !copying && started}
 	}
 	return allowed[d.Result] && (d.Result == view.Done || after.Epoch == before.Epoch)
 }

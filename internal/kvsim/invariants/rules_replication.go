@@ -147,7 +147,7 @@ var _ = replicationRules.define(rule{
 	name: "copy.brings_nothing_twice", spec: 8, at: atSendTransfer,
 	description: "A node does not request a write again after a state transfer has delivered it.",
 	updates: stateUpdates{
-		atAppliedChange: func(r *run, o *observation) {
+		atReceiveState: func(r *run, o *observation) {
 			part, ok := receivedBody[*wire.State](r)
 			if !ok {
 				return

@@ -43,8 +43,7 @@ var _ = requestsRules.define(rule{
 		justResumed := s.waits.awake != 0 && s.waits.now < s.waits.awake+s.settings.HeartbeatInterval/4
 		full := c != nil && s.machine.IsMemberDiskFull(c.MemberOf(s.life)) // also true if the disk hangs
 		writes := plan.Op.Writes() && (full || justResumed || s.waits.now < s.waits.first+s.settings.HeartbeatInterval)
-		awaitsTTLSupport := plan.TTL != 0 && s.waits.now < s.waits.waitingSince(o.number)+s.settings.RetryInterval
-		if c == nil || s.stopping.asked || !plan.Op.AppliesToKey() || plan.If != unconditional || plan.Copies != core.CopiesOne || awaitsTTLSupport || writes || need.Epoch > c.Epoch {
+		if c == nil || s.stopping.asked || !plan.Op.AppliesToKey() || plan.If != unconditional || plan.Copies != core.CopiesOne || writes || need.Epoch > c.Epoch {
 			return nil
 		}
 		if _, lacks := c.Missing(slot, s.machine.Applied().At(slot), need.Vector); !lacks && holdsSlotAtStage(c, s.life, slot, view.Serving) {

@@ -1,7 +1,6 @@
 package invariants
 
 import (
-	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -36,14 +35,6 @@ const pauseThreshold = 250 * time.Millisecond
 // addRequest records a request that was not answered in the step that received it.
 func (w *waitTracker) addRequest(opIndex int32) {
 	w.open = append(w.open, waitingRequest{number: opIndex, since: w.now, slept: w.slept})
-}
-
-// waitingSince returns when a request began to wait, or the current time if it arrived in this step.
-func (w *waitTracker) waitingSince(opIndex int32) time.Duration {
-	if at := slices.IndexFunc(w.open, func(request waitingRequest) bool { return request.number == opIndex }); at >= 0 {
-		return w.open[at].since
-	}
-	return w.now
 }
 
 // recordStep records the timing of a step.

@@ -32,7 +32,7 @@ var fixedNumbers = []struct {
 		"store/metadata.go expiresBytes",
 	}},
 	{"a limit of a format, which decoders enforce", []string{
-		"consensus/consensus.go MaxVoters", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
+		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
 	}},
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},

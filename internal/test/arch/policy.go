@@ -286,7 +286,7 @@ var table = []packagePolicy{
 	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
 	{
 		packages: "./internal/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/lines", "./internal/base/secret", "./internal/version", "./internal/base/words"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/lines", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
 
 		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},
