@@ -137,10 +137,10 @@ func (p *jepsenLogParser) expectsEvent(line []byte) bool {
 		}
 	}
 	process, rest := cutField(line)
+	kind, rest := cutField(rest)
 	if isDigits(process) {
-		return !p.prose || len(rest) == 0 || rest[0] == ':'
+		return !p.prose || len(kind) == 0 || kind[0] == ':' || bytes.HasPrefix(rest, []byte(":"))
 	}
-	kind, _ := cutField(rest)
 	return !p.prose || isEventType(kind) && !bytes.Contains(process, []byte(":"))
 }
 

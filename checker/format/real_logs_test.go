@@ -22,6 +22,8 @@ func TestOutputOfRealTools(t *testing.T) {
 		{`{"session":1,"op":"list","key":"k","list":null}`, "read list k []"},
 		{"a write k 1 start=2 end=3ms\na write k 2 start=2.5", "earlier times were read as nanoseconds"},
 		{"a write k 1 start=20000000000\na write k 2 start=2.5", "earlier times were read as nanoseconds"},
+		{":nemesis :info :start nil\n0 ok :read nil", "invalid Jepsen log line"},
+		{"a write k 1 start=1767225600000.5", "too large for seconds"},
 		{aborted + "p2 :ok :read 5", "invalid Jepsen log line"},
 		{"INFO jepsen.util - 1 :ok :read 5\n1 :ok :read 6", "1: read register 6."},
 	} {

@@ -56,6 +56,8 @@ func (o *parserOutput) parseTime(text string) (int64, error) {
 	switch n, err := strconv.ParseInt(whole, 10, 64); {
 	case err != nil || point && !isDigits(fraction):
 		o.unit.fixed = true
+	case o.unit.seconds && n > maxSeconds:
+		return 0, fmt.Errorf("the time %.100s is too large for seconds; add its unit, such as ms", text)
 	case o.unit.seconds:
 		duration += "s"
 	case strings.Trim(fraction, "0") == "":
