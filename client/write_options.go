@@ -64,7 +64,7 @@ const ifValue = "if-value"
 // escapes, the notation of numbers and the order of fields do not matter.
 func IfValue(value any) Option {
 	return Option{applyKey: func(c *keyChange) {
-		c.condition = [2]string{ifValue, string(c.encodeOrRecordError(json.Marshal, value))}
+		c.condition = [2]string{ifValue, string(c.encodeOrRecordError(marshalValue, value))}
 	}}
 }
 

@@ -66,7 +66,7 @@ type keyChange struct {
 
 func newPutChange(key string, value any) keyChange {
 	c := keyChange{key: key}
-	c.Value = c.encodeOrRecordError(json.Marshal, value)
+	c.Value = c.encodeOrRecordError(marshalValue, value)
 	return c
 }
 
@@ -96,6 +96,14 @@ func (c *keyChange) encodeOrRecordError(marshal func(any) ([]byte, error), value
 		c.err = &Error{Code: Invalid, Key: c.key, Reason: "cannot encode the value as JSON: " + err.Error(), Cause: err}
 	}
 	return text
+}
+
+// marshalValue is like json.Marshal, but adds no escapes to a value that the caller has already encoded.
+func marshalValue(value any) ([]byte, error) {
+	if _, encoded := value.(json.RawMessage); encoded {
+		return marshalUnescaped(value)
+	}
+	return json.Marshal(value)
 }
 
 // marshalUnescaped is like json.Marshal, but does not escape HTML characters, so it preserves the text of a

@@ -60,7 +60,7 @@ func (s *clusterSnapshot) runBarriers(ctx context.Context) error {
 	var failed error
 	for i, r := range responses {
 		if r.Status != wire.StatusUnmet {
-			failed = fmt.Errorf("shard %v has no quorum that can commit", shards[i].ID)
+			failed = fmt.Errorf("shard %v has no quorum that can commit: its replicas are down, unreachable or out of disk space", shards[i].ID)
 		} else if _, _, err := s.configuration.Tokens.Merge(&s.start, string(r.Token), nil, nil); err != nil {
 			failed = err
 		}

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -100,7 +102,7 @@ func newPutCommand(env environment) *cobra.Command {
 	k := &keyClient{env: env}
 	var asString bool
 	var ttl time.Duration
-	var value any
+	var value json.RawMessage
 	command := k.newKeyCommand(&cobra.Command{
 		Use:   "put KEY [VALUE]",
 		Short: "Set the value of a key",
@@ -118,9 +120,13 @@ JSON value, and other text as a string. Put -- before a key or value that begins
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			if len(args) == 2 {
 				value, err = readValue(strings.NewReader(args[1]), asString)
-			} else if value, err = readValue(os.Stdin, asString); value == "" {
+				return err
+			}
+			in := bufio.NewReader(os.Stdin)
+			if _, err := in.Peek(1); errors.Is(err, io.EOF) {
 				return usagef(`standard input is empty; to store an empty string, pass "" as the value`)
 			}
+			value, err = readValue(in, asString)
 			return err
 		},
 	}, func(ctx context.Context, args []string) error {
@@ -143,8 +149,8 @@ JSON value, and other text as a string. Put -- before a key or value that begins
 	return command
 }
 
-// readValue returns the value for kvnode put, as a string or a json.RawMessage.
-func readValue(from io.Reader, asString bool) (any, error) {
+// readValue returns the JSON value for kvnode put.
+func readValue(from io.Reader, asString bool) (json.RawMessage, error) {
 	text, err := io.ReadAll(io.LimitReader(from, maxValueInput+1))
 	trimmed := bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff")))
 	switch {
@@ -156,11 +162,15 @@ func readValue(from io.Reader, asString bool) (any, error) {
 		return nil, usagef("the value must be UTF-8 text; encode binary data, for example with base64")
 	case asString:
 	case json.Valid(trimmed):
-		return json.RawMessage(trimmed), nil
+		return trimmed, nil
 	case bytes.IndexAny(trimmed, "{[") == 0:
 		return nil, usagef("the value begins with %c, but is not valid JSON; pass --string to store it as text", trimmed[0])
 	}
-	return string(text), nil
+	var quoted bytes.Buffer
+	encoder := json.NewEncoder(&quoted)
+	encoder.SetEscapeHTML(false)
+	err = encoder.Encode(string(text))
+	return bytes.TrimSpace(quoted.Bytes()), err
 }
 
 func newDeleteCommand(env environment) *cobra.Command {

@@ -33,6 +33,8 @@ func TestKeyCommands(t *testing.T) {
 		{`put|a/2|{"n": 12345678901234567890}|--json`, exitOK, `{"key":"a/2"}` + "\n"},
 		{"put|a/3|7|--string", exitOK, "OK\n"},
 		{"put|b\xff\n|\x1b[2J\n", exitOK, "OK\n"},
+		{`put|c|["<&>"]`, exitOK, "OK\n"},
+		{"get|c|--print-value-only", exitOK, `["<&>"]` + "\n"},
 		{"put|c|null|--ttl=1h", exitOK, "OK\n"},
 		{"get|a/1", exitOK, "a/1\nhello world\n"},
 		{"get|c", exitOK, "c\nnull\n"},
