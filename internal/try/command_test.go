@@ -91,7 +91,7 @@ func TestTodo(t *testing.T) {
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, `POST /todos {"title":"$value"}   201   adds`, "PUT /notes/1 $value   200   writes", "not read back: it changes what POST /todos writes")
+	contains(t, out, `POST /todos {"title":"$value"}   201   adds`, "PUT /notes/1 $value   200   writes", "not read back: it overwrites the values of POST /todos")
 	for _, wrong := range []string{" /json", "POST /notes/1", "PATCH", "not asked"} {
 		if strings.Contains(out, wrong) {
 			t.Errorf("%q is in:\n%s", wrong, out)
@@ -126,7 +126,7 @@ func TestOrders(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "no faults                holds", "process restarts       it keeps nothing on its disk")
+	contains(t, out, "no faults                holds", "process restarts         the service writes no files")
 }
 
 // TestDown checks the quoted response and the advice for a service that rejects every request.
@@ -155,7 +155,7 @@ func TestMemory(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "process restarts       it keeps nothing on its disk", "--faults none,network,time,goroutines", "slow and full disks      holds")
+	contains(t, out, "process restarts         the service writes no files", "--faults none,network,time,goroutines", "slow and full disks      holds")
 	for _, wrong := range []string{"power failures", "answered and then lost", "s1 was stopped"} {
 		if strings.Contains(out, wrong) {
 			t.Errorf("%q is in:\n%s", wrong, out)
@@ -186,7 +186,7 @@ func TestForgetful(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "package keep committed", "process restarts       holds", "was committed as value", "keep.checked ×")
+	contains(t, out, "package keep committed", "process restarts         holds", "was committed as value", "keep.checked ×")
 	test, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -249,12 +249,12 @@ func TestActions(t *testing.T) {
 	if code != exitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "POST / $value (X-Action: a)   200   writes", "POST / $value (X-Action: b)", "no faults                holds", "pauses and wrong clocks  holds", "answered and then lost: GET /", "as above; its story:")
+	contains(t, out, "POST / $value (X-Action: a)   200   writes", "POST / $value (X-Action: b)", "no faults                holds", "pauses and wrong clocks  holds", "answered and then lost: GET /", "as above; for the trace, run:")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", "GET /a", "./testdata/actions")
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "no request writes anything, so nothing could be lost")
+	contains(t, out, "no request writes data")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", "POST / $value", "./testdata/actions")
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
@@ -285,7 +285,7 @@ func TestTraceWithoutRepeats(t *testing.T) {
 func TestQueue(t *testing.T) {
 	skipUnless(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
 	t.Chdir("testdata/queued")
-	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "power failures          holds"} {
+	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "power failures           holds"} {
 		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--for", "5m", "--with", "kafka", ".", variant)
 		contains(t, out, "kafka1: kfake", "adds, asynchronously", "no faults                holds", want)
 	}

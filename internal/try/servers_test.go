@@ -38,7 +38,7 @@ func TestRetriedInsert(t *testing.T) {
 	code, out, _ := try(t, "--faults", "connections", "--seeds", "20", "--for", "5m", ".")
 	contains(t, out, "DATABASE_URL made up", "a real PostgreSQL", "tables from migrations/001_notes.up.sql", "carried out twice: GET /notes has 2 items of POST /notes",
 		"insert into notes(text) values($1) → committed → the connection broke before the response")
-	if lines := regexp.MustCompile(`(?m)^ +\d+\.\d+ s  `).FindAllString(out, -1); code != exitViolated || len(lines) > 6 || strings.Contains(out, "otherwise in each run") {
+	if lines := regexp.MustCompile(`(?m)^ +\d+\.\d+ s  `).FindAllString(out, -1); code != exitViolated || len(lines) > 6 || strings.Contains(out, "differently in each run") {
 		t.Errorf("exit code %d, a story of %d lines, or runs that differ:\n%s", code, len(lines), out)
 	}
 }
