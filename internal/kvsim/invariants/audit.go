@@ -26,13 +26,8 @@ const auditWriteGap = 50 * netsim.Millisecond
 // longSync is the sync time above which an election and a commit may outlast the timeout of a conditional write.
 const longSync = 200 * netsim.Millisecond
 
-// auditGap returns the delay between the starts of successive clients' audits.
-func (s *Scenario) auditGap() netsim.Time {
-	if s.Workload.Clients > 10 {
-		return second / 10
-	}
-	return second
-}
+// auditGap is the delay between the starts of successive clients' audits.
+const auditGap = second
 
 // planAudit appends the audit requests, client by client.
 func (r *run) planAudit(plan []Operation) []Operation {
@@ -42,7 +37,7 @@ func (r *run) planAudit(plan []Operation) []Operation {
 		ask := func(o Operation) {
 			// Clients run one after another, because together they might overload a node.
 			o.Number, asked = asked, asked+1
-			o.Client, o.At, o.Timeout = client, s.Settled+netsim.Time(client)*s.auditGap(), auditTimeout
+			o.Client, o.At, o.Timeout = client, s.Settled+netsim.Time(client)*auditGap, auditTimeout
 			plan = append(plan, o)
 		}
 		for number := range s.Audits {
@@ -73,7 +68,7 @@ func (r *run) planAudit(plan []Operation) []Operation {
 func (r *run) auditWrite(client int) Operation {
 	s, draw := r.scenario, r.seed.Stream("audit write", uint64(client))
 	o := Operation{
-		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*s.auditGap() + netsim.Time(client)*auditWriteGap,
+		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*auditGap + netsim.Time(client)*auditWriteGap,
 		Node: int(draw.Below(uint64(s.Servers))), Op: wire.OpPut, Key: r.keys[draw.Below(uint64(len(r.keys)))], Value: `"` + clientName(client) + `-last"`,
 		Copies: core.WriteConcern(draw.Below(3)),
 	}

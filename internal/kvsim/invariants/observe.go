@@ -103,17 +103,13 @@ func hooksOfReceivedMessage(m *wire.Message) hook {
 
 // hooksOfSentMessages returns the hooks that fire for a step that sends these messages.
 func hooksOfSentMessages(sends []core.OutgoingMessage) hook {
-	when := atSend
 	for i := range sends {
 		switch sends[i].Message.Body.(type) {
-		case *wire.Heartbeat, *wire.Raft:
 		case *wire.Pull, *wire.State:
-			when |= atSendWork | atSendTransfer
-		default:
-			when |= atSendWork
+			return atSend | atSendTransfer
 		}
 	}
-	return when
+	return atSend
 }
 
 // onlyIf returns h if fires is true, and otherwise the empty set.

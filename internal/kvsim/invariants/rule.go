@@ -68,7 +68,6 @@ const (
 	atProbe                          // reached coverage probes
 	atAppliedChange                  // changed the applied vector (server.have is the old one)
 	atSend                           // sent messages
-	atSendWork                       // sent a message other than a heartbeat or Raft message
 	atSendTransfer                   // sent a request for a state transfer, or part of one
 	atNewWrite                       // a client's write was assigned its dot: accepted, newWrite
 	atImport                         // like atNewWrite, for an import

@@ -79,7 +79,7 @@ var (
 // bootServer creates a node's process from the contents of its disk.
 func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	config := r.machineConfig()
-	config.View, config.ShardCount = r.names[:r.scenario.numInitialMembers()], r.scenario.Shards
+	config.Address, config.View, config.ShardCount = r.names[boot.ID], r.names[:r.scenario.numInitialMembers()], r.scenario.Shards
 	if int(boot.ID) >= r.scenario.numInitialMembers() {
 		config.View, config.ShardCount = r.names[:boot.ID+1], 0
 		if r.scenario.LosesInitialMembers {

@@ -109,7 +109,7 @@ func (s *server) flushBatches(now netsim.Clock, next netsim.Time, outbox *netsim
 }
 
 // tryMergeBatches merges next into a held batch if it continues the same stream, and reports whether it did. The held
-// message is shared, so join copies it.
+// message is shared, so it is copied.
 func tryMergeBatches(waiting, next *core.OutgoingMessage) bool {
 	first, m := waiting.Message, next.Message
 	a, ok := first.Body.(*wire.Batch)
