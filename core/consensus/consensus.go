@@ -38,7 +38,7 @@ var ErrRecords = errors.New("consensus: invalid records")
 // Config is the configuration of a Log.
 type Config struct {
 	Self ID // neither 0 nor one of the two highest uint64 values
-	// Founders lists the initial members in ascending order. The first MaxVoters are voters and the rest learners. The
+	// Founders lists the initial members in ascending order. Without Affinity, the first MaxVoters are voters. The
 	// first in the list starts an election at once. A node that is not listed joins later: it waits, without a vote,
 	// until a leader sends it a snapshot. Founders is ignored if there are records.
 	Founders []ID

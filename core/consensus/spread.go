@@ -81,5 +81,8 @@ func (l *Log) surplusVoter() ID {
 	if len(voters) <= MaxVoters {
 		return 0
 	}
+	if i := slices.IndexFunc(voters, func(id ID) bool { return !l.isAlive(id) }); i >= 0 {
+		return voters[i]
+	}
 	return slices.MaxFunc(without(voters, l.config.Self), l.config.byAffinityTo(voters))
 }
