@@ -134,15 +134,15 @@ func TestChanges(t *testing.T) {
 		{invite, core.Response{Status: wire.StatusAnswered}, 201, `{"message":"Replica added successfully to the view"}`, false},
 		{invite, declined(view.Exists), 404, "Socket address already exists in the view", false},
 		{invite, lost, 503, missing, true},
-		{invite, core.Response{Status: wire.StatusUnknown}, 503, "Outcome unknown: the change may have taken effect, or may yet", false},
-		{invite, core.Response{Status: wire.StatusOverloaded}, 503, "Too many changes wait to be decided; try again later", true},
+		{invite, core.Response{Status: wire.StatusUnknown}, 503, "Outcome unknown: the change may have taken effect, or may take effect later", false},
+		{invite, core.Response{Status: wire.StatusOverloaded}, 503, "Too many cluster changes are pending; try again later", true},
 		{invite, declined(view.Ignored), 503, "The request was overtaken by a later one", true},
 
 		{remove, core.Response{Status: wire.StatusAnswered}, 200, `{"message":"Replica deleted successfully from the view"}`, false},
 		{remove, declined(view.NotFound), 404, "Socket address does not exist in the view", false},
 		{remove, declined(view.LastMember), 400, "The node is the last one that holds the data of its shard", false},
 		{remove, declined(view.Busy), 409, "A reshard is under way; try again when it is done", false},
-		{remove, core.Response{Status: wire.StatusUnfinished}, 503, "The node is leaving: it hands over what only it holds, and is gone from the view when that is done", true},
+		{remove, core.Response{Status: wire.StatusUnfinished}, 503, "The node is leaving, and will be removed from the view once it has transferred its unreplicated writes", true},
 		{remove, lost, 503, missing, true},
 
 		{add, core.Response{Status: wire.StatusAnswered, Outcome: view.Outcome{Result: view.Done}}, 200, `{"message":"Node added to shard successfully"}`, false},
@@ -155,21 +155,21 @@ func TestChanges(t *testing.T) {
 		{add, declined(view.Down), 400, "Node is down; start it first", false},
 		{add, declined(view.Leaving), 409, "The node is being deleted from the view", false},
 		{add, declined(view.Busy), 409, "A reshard is under way; try again when it is done", false},
-		{add, core.Response{Status: wire.StatusUnfinished}, 503, "The node is a member of the shard, and serves it as soon as it has copied the data", true},
+		{add, core.Response{Status: wire.StatusUnfinished}, 503, "The node is a member of the shard, and will serve it once it has copied the data", true},
 		{add, core.Response{Status: wire.StatusRolledBack}, 503,
-			"The node has not come to serve the shard: a reshard placed it anew, or it was deleted or lost its memory", true},
+			"The node did not join the shard: it was reassigned by a reshard, was removed, or lost its data", true},
 		{add, lost, 503, missing, true},
 
 		{reshard, core.Response{Status: wire.StatusAnswered}, 200, `{"message":"Resharding done successfully"}`, false},
 		{reshard, declined(view.TooFew), 400, `{"message":"Not enough nodes to provide fault-tolerance with the given shard count!","code":"invalid"}`, false},
 		{reshard, declined(view.Busy), 409, "A reshard is under way; try again when it is done", false},
 		{reshard, core.Response{Status: wire.StatusRolledBack}, 503,
-			"Resharding made no progress or lost a node that it needs; it is rolled back, every shard is as it was", true},
+			"Resharding made no progress or lost a required node, and was rolled back; the shards are unchanged", true},
 		{reshard, core.Response{Status: wire.StatusRolledBack, Reason: "b:1 ended"}, 503,
-			"Resharding made no progress or lost a node that it needs; it is rolled back, every shard is as it was: b:1 ended", true},
-		{reshard, core.Response{Status: wire.StatusUnfinished}, 503, "The change is decided, and goes on by itself", true},
+			"Resharding made no progress or lost a required node, and was rolled back; the shards are unchanged: b:1 ended", true},
+		{reshard, core.Response{Status: wire.StatusUnfinished}, 503, "The change is committed, and continues in the background", true},
 		{reshard, core.Response{Status: wire.StatusUnknown, Reason: "the leader is not reached"}, 503,
-			"Outcome unknown: the change may have taken effect, or may yet: the leader is not reached", false},
+			"Outcome unknown: the change may have taken effect, or may take effect later: the leader is not reached", false},
 		{reshard, lost, 503, missing, true},
 		{reshard, core.Response{Status: wire.StatusRefused, Reason: "a:1 was deleted from the view"}, 503, "a:1 was deleted from the view", false},
 	}
@@ -212,9 +212,9 @@ func TestChangeInput(t *testing.T) {
 		{"DELETE", view, `{"socket-address":null}`, "Socket address has the wrong type: a string host:port is expected", core.Request{}},
 		{"PUT", addMember + "x", `{"socket-address":"f"}`, "Socket address is not valid: host:port with a port from 1 to 65535 is expected", core.Request{}},
 		{"PUT", reshard, `{}`, "Shard count is missing", core.Request{}},
-		{"PUT", reshard, `{"shard-count":"2"}`, "Shard count is not valid: a whole number from 1 is expected", core.Request{}},
-		{"PUT", reshard, `{"shard-count":0}`, "Shard count is not valid: a whole number from 1 is expected", core.Request{}},
-		{"PUT", reshard, `{"shard-count":2.0}`, "Shard count is not valid: a whole number from 1 is expected", core.Request{}},
+		{"PUT", reshard, `{"shard-count":"2"}`, "Shard count is not valid: it must be a positive integer", core.Request{}},
+		{"PUT", reshard, `{"shard-count":0}`, "Shard count is not valid: it must be a positive integer", core.Request{}},
+		{"PUT", reshard, `{"shard-count":2.0}`, "Shard count is not valid: it must be a positive integer", core.Request{}},
 
 		{"PUT", view, `{"socket-address":"[::1]:80","x":1}`, "", core.Request{Op: wire.OpInvite, Member: "[::1]:80"}},
 		{"DELETE", view, `{"socket-address":"f:1"}`, "", core.Request{Op: wire.OpRemove, Member: "f:1"}},
@@ -256,7 +256,7 @@ func TestChangeGivenUp(t *testing.T) {
 	r := httptest.NewRequestWithContext(ctx, "PUT", "/key-value-store-shard/reshard", strings.NewReader(`{"shard-count":1}`))
 	w := httptest.NewRecorder()
 	n.Handler().ServeHTTP(w, r)
-	wantJSON(t, w, 503, `{"error":"Outcome unknown: the change may have taken effect, or may yet","code":"unknown","message":"Error in PUT"}`)
+	wantJSON(t, w, 503, `{"error":"Outcome unknown: the change may have taken effect, or may take effect later","code":"unknown","message":"Error in PUT"}`)
 	if got := n.engine.requests.ended[classAdministration][outcomeUnknown].Load(); got != 1 {
 		t.Errorf("%d changes of unknown outcome are counted", got)
 	}

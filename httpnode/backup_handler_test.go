@@ -114,7 +114,7 @@ func TestStarting(t *testing.T) {
 	}
 	for _, path := range []string{readyPath, keyPathPrefix + "x", "/key-value-store-view"} {
 		w := do(n.Handler(), "GET", path, "")
-		if w.Code != 503 || !strings.Contains(w.Body.String(), "The node is starting: 400,000 records are read back") || w.Header().Get("Retry-After") == "" {
+		if w.Code != 503 || !strings.Contains(w.Body.String(), "The node is starting: 400,000 records loaded") || w.Header().Get("Retry-After") == "" {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}
 	}

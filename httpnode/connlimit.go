@@ -172,7 +172,7 @@ func (c *limitedConn) rewriteServerError(p []byte) []byte {
 		return appendRawError(nil, string(status), codeInvalid, "Request is not valid HTTP: "+text)
 	}
 	if bytes.HasPrefix(p, status417Line) {
-		return appendRawError(nil, "HTTP/1.1 417 Expectation Failed", codeInvalid, "Expectation is not known: leave the Expect header out")
+		return appendRawError(nil, "HTTP/1.1 417 Expectation Failed", codeInvalid, "Expectation is not supported; omit the Expect header")
 	}
 	return nil
 }

@@ -250,7 +250,7 @@ func (e *engine) errLocked() error {
 func (e *engine) notStartedError() error {
 	if log, ok := e.log.(interface{ Restored() uint64 }); ok {
 		if n := log.Restored(); n > 0 {
-			return fmt.Errorf("%w: %s records are read back", errNotStarted, words.Grouped(n))
+			return fmt.Errorf("%w: %s records loaded", errNotStarted, words.Grouped(n))
 		}
 	}
 	return errNotStarted

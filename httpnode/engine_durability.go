@@ -48,7 +48,7 @@ func (e *engine) onDurable(durable core.Position, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil {
-		e.halt(fmt.Errorf("httpnode: the log cannot be written, so nothing more is accepted: %w", err))
+		e.halt(fmt.Errorf("httpnode: the log cannot be written, so the node rejects all requests: %w", err))
 		return
 	}
 	e.releaseDurableOutputs(durable)

@@ -300,7 +300,7 @@ func TestLogFails(t *testing.T) {
 		wantJSON(t, do(n.Handler(), "PUT", "/key-value-store/x", `{"value":1}`), 503,
 			`{"error":"Outcome unknown: the write may have taken effect","code":"unknown","message":"Error in PUT"}`)
 		wantJSON(t, do(n.Handler(), "PUT", "/key-value-store/x", `{"value":1}`), 503,
-			`{"error":"The log cannot be written, so nothing more is accepted: no space left","message":"Error in PUT"}`)
+			`{"error":"The log cannot be written, so the node rejects all requests: no space left","message":"Error in PUT"}`)
 		if err := n.engine.err(); err == nil || !strings.Contains(err.Error(), "no space left") {
 			t.Errorf("engine error %v", err)
 		}
@@ -315,7 +315,7 @@ func TestMachinePanics(t *testing.T) {
 		}
 	}}, Config{Logger: lines.logger()})
 	w := do(n.Handler(), "GET", "/key-value-store/x", "")
-	wantJSON(t, w, 503, `{"error":"This node has failed and serves nothing more; its log says why; use another node","message":"Error in GET"}`)
+	wantJSON(t, w, 503, `{"error":"This node has stopped after an internal error; see its log, and use another node","message":"Error in GET"}`)
 	if w.Header().Get("Retry-After") != "" || n.NotServingReason() != panickedMessage {
 		t.Errorf("Retry-After %q, obstacle %q", w.Header().Get("Retry-After"), n.NotServingReason())
 	}

@@ -20,7 +20,7 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	case wire.StatusOverloaded:
 		writeUnavailable(w, r, overloadedMessage(op))
 	case wire.StatusNoAnswer:
-		writeUnavailable(w, r, "Shard does not answer; try again later")
+		writeUnavailable(w, r, "Shard is not responding; try again later")
 	case wire.StatusShardDown:
 		writeUnavailable(w, r, "Shard is down")
 	case wire.StatusForming, wire.StatusFull, wire.StatusBusy:
@@ -65,9 +65,9 @@ const unknownOutcomeMessage = "Outcome unknown: the write may have taken effect"
 
 func overloadedMessage(op wire.Op) string {
 	if op.IsAdministrative() {
-		return "Too many changes wait to be decided; try again later"
+		return "Too many cluster changes are pending; try again later"
 	}
-	return "Too many requests wait for their dependencies; try again later"
+	return "Too many requests are waiting for their dependencies; try again later"
 }
 
 func shardNotFoundMessage(op wire.Op) string {
@@ -92,10 +92,10 @@ func (a *clientAPI) writeNoResultError(w http.ResponseWriter, r *http.Request, o
 		rejectWhileNotRunning(w, r, err)
 		return
 	}
-	writeUnavailable(w, r, "Node gave up the request; try again later")
+	writeUnavailable(w, r, "The request was canceled; try again later")
 }
 
-const panickedMessage = "This node has failed and serves nothing more; its log says why; use another node"
+const panickedMessage = "This node has stopped after an internal error; see its log, and use another node"
 
 // notRunningMessage returns the client-facing reason why the engine is not running. The details of a panic go only to
 // the log.

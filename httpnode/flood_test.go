@@ -124,7 +124,7 @@ func (f *flood) send(ctx context.Context, method, key, body string) {
 
 // overloaded returns the rejection that SPEC.md documents: status, Retry-After and body.
 func overloaded(method string) string {
-	return `503 1 {"error":"Too many requests wait for their dependencies; try again later","code":"unavailable","message":"Error in ` + method + `"}`
+	return `503 1 {"error":"Too many requests are waiting for their dependencies; try again later","code":"unavailable","message":"Error in ` + method + `"}`
 }
 
 func (f *flood) count(answer string, refused bool) {

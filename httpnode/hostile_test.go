@@ -241,7 +241,7 @@ func testBodyBudget(t *testing.T) {
 	<-reading
 	large := `{"value":"` + strings.Repeat("b", 600<<10) + `"}`
 	w := do(n.Handler(), "PUT", "/key-value-store/x", large)
-	wantJSON(t, w, 503, `{"error":"Too many large requests are under way; try again later","message":"Error in PUT"}`)
+	wantJSON(t, w, 503, `{"error":"Too many large requests are in progress; try again later","message":"Error in PUT"}`)
 	if w := do(n.Handler(), "PUT", "/key-value-store/x", `{"value":1}`); w.Code != 201 {
 		t.Errorf("a small request: %d %s", w.Code, w.Body)
 	}
@@ -307,7 +307,7 @@ func TestFrameBudget(t *testing.T) {
 	var heldByOther int64
 	n.receiver.Frames.TryAcquire(&heldByOther, 8<<10)
 	w := do(n.Handler(), "POST", peers.Path, string(small)+string(large))
-	wantJSON(t, w, 503, `{"error":"Too many large frames are under way; try again later","message":"Error in POST"}`)
+	wantJSON(t, w, 503, `{"error":"Too many large frames are in progress; try again later","message":"Error in POST"}`)
 	if got := <-received; got != 2 {
 		t.Errorf("received %d", got)
 	}

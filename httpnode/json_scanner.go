@@ -115,7 +115,7 @@ func isUTF16(text []byte) bool {
 
 func (s *jsonScanner) syntaxError() error {
 	if s.at >= len(s.text) {
-		return errors.New("it ends too early")
+		return errors.New("unexpected end of input")
 	}
 	return fmt.Errorf("unexpected character at byte %d", s.at)
 }

@@ -79,13 +79,13 @@ func TestListing(t *testing.T) {
 				return &core.Response{Status: wire.StatusShardDown}
 			}
 			return nil
-		}, 503, `{"error":"Shard 2 is down: none of c:1, d:1 answers","message":"Error in GET"}`},
+		}, 503, `{"error":"Shard 2 is down: none of c:1, d:1 responded","message":"Error in GET"}`},
 		{"later it does not answer", "", func(id shard.ID, l *wire.Listing) *core.Response {
 			if id == 1 && l.After != "" {
 				return &core.Response{Status: wire.StatusNoAnswer}
 			}
 			return nil
-		}, 503, `{"error":"Shard 1 does not answer; try again later: none of a:1, b:1 answers","message":"Error in GET"}`},
+		}, 503, `{"error":"Shard 1 is not responding; try again later: none of a:1, b:1 responded","message":"Error in GET"}`},
 		{"an earlier release", "", func(shard.ID, *wire.Listing) *core.Response {
 			return &core.Response{Status: wire.StatusRefused, Reason: "Shard 1 cannot list its keys"}
 		}, 503, `{"error":"Shard 1 cannot list its keys","message":"Error in GET"}`},
@@ -220,7 +220,7 @@ func TestEntries(t *testing.T) {
 		{`{"key":{"url":"%F"},"value":1}`, "", "", `The key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`},
 		{`{"key":"a","key":"b","value":1}`, "", "", "Duplicate member at byte 11"},
 		{`[]`, "", "", "An object is expected"},
-		{`{"key":"a","value":1`, "", "", "It ends too early"},
+		{`{"key":"a","value":1`, "", "", "Unexpected end of input"},
 	} {
 		e, err := ReadEntry([]byte(test.text))
 		problem := ""

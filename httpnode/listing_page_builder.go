@@ -61,7 +61,7 @@ func (b *pageBuilder) build(ctx context.Context) (problem string, c *machineCall
 		case status == wire.StatusShardDown:
 			return fmt.Sprintf("Shard %v is down: %s", c.response.Shard, b.describeUnresponsiveReplicas(c.response.Shard)), c
 		case status == wire.StatusNoAnswer:
-			return fmt.Sprintf("Shard %v does not answer; try again later: %s", c.response.Shard, b.describeUnresponsiveReplicas(c.response.Shard)), c
+			return fmt.Sprintf("Shard %v is not responding; try again later: %s", c.response.Shard, b.describeUnresponsiveReplicas(c.response.Shard)), c
 		case status != wire.StatusMoved && status != wire.StatusNoShard:
 			return "", c
 		case time.Now().After(b.deadline):
@@ -220,5 +220,5 @@ func (b *pageBuilder) describeUnresponsiveReplicas(id shard.ID) string {
 	for _, i := range b.configuration.Shard(id).Serving {
 		addresses = append(addresses, b.configuration.Members[i].Address)
 	}
-	return "none of " + strings.Join(addresses, ", ") + " answers"
+	return "none of " + strings.Join(addresses, ", ") + " responded"
 }

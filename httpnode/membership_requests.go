@@ -78,7 +78,7 @@ func writeIncompleteChangeResponse(w http.ResponseWriter, r *http.Request, op wi
 	}
 }
 
-const unknownChangeMessage = "Outcome unknown: the change may have taken effect, or may yet"
+const unknownChangeMessage = "Outcome unknown: the change may have taken effect, or may take effect later"
 
 // joinMessageAndReason returns "text: reason", or text alone if reason is empty.
 func joinMessageAndReason(text, reason string) string {
@@ -91,20 +91,20 @@ func joinMessageAndReason(text, reason string) string {
 // changeRolledBackMessage returns the error text for a cluster change that was committed but later undone.
 func changeRolledBackMessage(op wire.Op) string {
 	if op == wire.OpAddMember {
-		return "The node has not come to serve the shard: a reshard placed it anew, or it was deleted or lost its memory"
+		return "The node did not join the shard: it was reassigned by a reshard, was removed, or lost its data"
 	}
-	return "Resharding made no progress or lost a node that it needs; it is rolled back, every shard is as it was"
+	return "Resharding made no progress or lost a required node, and was rolled back; the shards are unchanged"
 }
 
 // changeInProgressMessage returns the error text for a cluster change that is committed but still in progress.
 func changeInProgressMessage(op wire.Op) string {
 	switch op {
 	case wire.OpRemove:
-		return "The node is leaving: it hands over what only it holds, and is gone from the view when that is done"
+		return "The node is leaving, and will be removed from the view once it has transferred its unreplicated writes"
 	case wire.OpAddMember:
-		return "The node is a member of the shard, and serves it as soon as it has copied the data"
+		return "The node is a member of the shard, and will serve it once it has copied the data"
 	default:
-		return "The change is decided, and goes on by itself"
+		return "The change is committed, and continues in the background"
 	}
 }
 

@@ -66,7 +66,7 @@ func TestLargeWritesWait(t *testing.T) {
 		cancelThird()
 		cancelSmall()
 		clients.Wait()
-		wantJSON(t, third, 503, `{"error":"Too many large requests are under way; try again later","message":"Error in POST"}`)
+		wantJSON(t, third, 503, `{"error":"Too many large requests are in progress; try again later","message":"Error in POST"}`)
 		wantNothingReserved(t, n)
 	})
 }
@@ -122,7 +122,7 @@ func TestForwardedValueBudget(t *testing.T) {
 		t.Errorf("status %d with a free budget", w.Code)
 	}
 	n.clients.responses.TryAcquire(new(int64), 1<<20)
-	wantJSON(t, do(n.Handler(), "GET", keyX, ""), 503, `{"error":"Too many large requests are under way; try again later","message":"Error in GET"}`)
+	wantJSON(t, do(n.Handler(), "GET", keyX, ""), 503, `{"error":"Too many large requests are in progress; try again later","message":"Error in GET"}`)
 }
 
 // TestOversizedInsertion compares the early rejection with the machine's, which gets an insertion that only fits

@@ -204,7 +204,7 @@ func TestStopWithRequestWaiting(t *testing.T) {
 	}
 	defer w.Body.Close()
 	text, err := io.ReadAll(w.Body)
-	if want := `{"error":"Node gave up the request; try again later","code":"unavailable","message":"Error in GET"}`; w.StatusCode != 503 || string(text) != want || err != nil {
+	if want := `{"error":"The request was canceled; try again later","code":"unavailable","message":"Error in GET"}`; w.StatusCode != 503 || string(text) != want || err != nil {
 		t.Errorf("%d %s %v", w.StatusCode, text, err)
 	}
 	if err := <-ended; err != nil {

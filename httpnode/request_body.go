@@ -14,9 +14,9 @@ import (
 // Errors from reading a request body. writeBodyError maps them to responses.
 var (
 	errBodyTooLarge   = errors.New("httpnode: body is too large")
-	errBodyBusy       = errors.New("httpnode: too many large requests are under way; try again later")
-	errBodyTruncated  = errors.New("httpnode: body ended before its announced length")
-	errBodyCompressed = errors.New("httpnode: body is compressed; send it as it is, without Content-Encoding")
+	errBodyBusy       = errors.New("httpnode: too many large requests are in progress; try again later")
+	errBodyTruncated  = errors.New("httpnode: body ended unexpectedly")
+	errBodyCompressed = errors.New("httpnode: body is compressed; send it uncompressed, without Content-Encoding")
 )
 
 // bodyOverhead is the number of bytes that a request body may have in addition to its value, for white space,

@@ -22,7 +22,7 @@ func TestEncodedBody(t *testing.T) {
 	}
 	var asked []core.Request
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
-	const compressed = "Body is compressed; send it as it is, without Content-Encoding"
+	const compressed = "Body is compressed; send it uncompressed, without Content-Encoding"
 	for _, test := range []struct {
 		name, body, encoding string
 		status               int

@@ -128,7 +128,7 @@ func (a *clientAPI) readShardCount(w http.ResponseWriter, r *http.Request) (coun
 	case text == "":
 		writeError(w, r, http.StatusBadRequest, "Shard count is missing")
 	case text[0] == '0' || strings.Trim(text, "0123456789") != "":
-		writeError(w, r, http.StatusBadRequest, "Shard count is not valid: a whole number from 1 is expected")
+		writeError(w, r, http.StatusBadRequest, "Shard count is not valid: it must be a positive integer")
 	default:
 		count, _ = strconv.Atoi(text) // returns the largest int on overflow
 		return min(count, tooMany), true

@@ -147,7 +147,7 @@ func TestSnapshotWithoutMemory(t *testing.T) {
 		defer events.ReleaseReserved(&held)
 		rejected := s.watch("large", true)
 		<-rejected.ended
-		wantJSON(s.t, rejected.ResponseRecorder, 503, `{"error":"Too many large requests are under way; try again later","message":"Error in GET"}`)
+		wantJSON(s.t, rejected.ResponseRecorder, 503, `{"error":"Too many large requests are in progress; try again later","message":"Error in GET"}`)
 	})
 }
 

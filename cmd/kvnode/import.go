@@ -138,7 +138,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 		fmt.Fprintf(imp.env.stdout, "%s: %s deleted\n", imp.name, formatLineCountWithVerb(imp.expired, "had expired, so its key was", "had expired, so their keys were"))
 	}
 	if n := imp.store.unknownOutcomes.Load(); n > 0 {
-		fmt.Fprintf(imp.env.stderr, "%s: %s again, because the outcome of the first write request was unknown. A paused node may apply that request late,  "+
+		fmt.Fprintf(imp.env.stderr, "%s: %s again, because the outcome of the first write request was unknown. A paused node may apply that request late, "+
 			"over newer values; in that case, import the file again\n", imp.name, formatLineCountWithVerb(uint64(n), "was written", "were written"))
 	}
 	switch {

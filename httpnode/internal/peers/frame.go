@@ -26,7 +26,7 @@ var (
 	errFrame = errors.New("peers: malformed frame from a peer")
 
 	// ErrBusy is returned when a frame does not fit into the memory budget of the Receiver.
-	ErrBusy = errors.New("peers: too many large frames are under way; try again later")
+	ErrBusy = errors.New("peers: too many large frames are in progress; try again later")
 )
 
 // AppendFrame appends message to buf as one length-prefixed frame. If the message is too large to send, it returns buf

@@ -24,7 +24,7 @@ type outdatedError struct{ runs, needs release.Number }
 
 func (e *outdatedError) Error() string {
 	if e.runs == 0 {
-		return fmt.Sprintf("a node of a release before %v cannot run beside %v; stop all nodes and start them with %[2]v, or upgrade them to %[1]v first",
+		return fmt.Sprintf("a node of a release before %v is incompatible with %v; stop all nodes and start them with %[2]v, or upgrade them to %[1]v first",
 			release.V040, release.Current)
 	}
 	return fmt.Sprintf("a node of release %v cannot be a member of this cluster, whose minimum release is %v; start it with %[2]v or later", e.runs, e.needs)
