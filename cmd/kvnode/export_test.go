@@ -209,7 +209,7 @@ func testBadLines(t *testing.T, c *cluster) {
 		{"too large", good + `{"key":"k","value":"` + strings.Repeat("v", 100_000) + `"}`, "line 2: Value is too large\nkvnode: skipped 1 line of FILE; see above\n"},
 		{"Latin-1", good + "{\"key\":\"\xe9\",\"value\":1}", "line 2: invalid UTF-8 at byte 8; save the file as UTF-8\nkvnode: skipped 1 line of FILE; see above\n"},
 		{"too late", good + `{"key":"k","value":1,"expires":"2999-01-01T00:00:00Z"}`, "line 2: the key expires more than 136 years from now\nkvnode: skipped 1 line of FILE; see above\n"},
-		{"an array of others", `["good", 1]`, "line 1: an object is expected\nkvnode: no line of FILE could be imported; " + inputFormatHint + "\n"},
+		{"an array of others", `["good", 1]`, "line 1: an object is expected\nline 1: an object is expected\nkvnode: no line of FILE could be imported; " + inputFormatHint + "\n"},
 		{"half an array", "[" + good, "line 1: the file ends inside an array; it may be truncated\nkvnode: skipped 1 line of FILE; see above\n"},
 		{"no end that is known", good + `{"key":"k","value":1,"ttl":0}`, `line 2: invalid ttl 0; use "ttl":60 for a time to live in seconds, or ` +
 			`"expires":"2026-01-31T12:00:00Z" for an expiry time` + "\nkvnode: skipped 1 line of FILE; see above\n"},

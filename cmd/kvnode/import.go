@@ -76,7 +76,7 @@ A line that is imported again overwrites any write of its key in between.`,
 			return i.run(ctx, file)
 		},
 	}
-	command.Flags().Uint64Var(&from, "from-line", 1, "skip the lines before line `N`")
+	command.Flags().Uint64Var(&from, "from-line", 1, "skip the objects that begin before line `N`")
 	addClientFlags(command)
 	return command
 }
@@ -98,6 +98,7 @@ type importer struct {
 	done     uint64 // all lines up to this one have been imported or skipped
 	written  uint64 // lines whose value was stored
 	skipped  uint64 // lines that could not be imported
+	problems uint64 // reports of skipped input, each of one or more lines
 	rejected uint64 // skipped lines that the cluster rejected
 	expired  uint64 // lines that had expired, so their key was deleted
 }
@@ -119,7 +120,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 			return imp.errorWithResumeLine(ctx, err)
 		}
 		imp.done = imp.objects.lastFinishedLine(imp.line)
-		if imp.written+imp.expired == 0 && imp.skipped >= maxLeadingBadLines {
+		if imp.written+imp.expired == 0 && imp.problems >= maxLeadingBadLines {
 			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.explainWhyNoLineWasImported())
 		}
 		if time.Since(imp.lastProgress) > importProgressInterval {
@@ -181,7 +182,8 @@ func (imp *importer) errorWithResumeLine(ctx context.Context, err error) error {
 		err, imp.name, next, next)
 }
 
-// readBatch reads the next batch of lines. It returns false at the end of the input.
+// readBatch reads the next batch of lines. It returns false at the end of the input. Lines before --from-line are
+// scanned too, because they determine which objects and arrays are open.
 func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
 	for range importBatch {
 		if !file.Scan() {
@@ -193,16 +195,11 @@ func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
 		imp.line++
 		text := file.Bytes()
 		switch {
-		case imp.line < imp.fromLine:
-			continue
 		case lines.IsTooLong(text):
-			imp.skipLine(imp.line, fmt.Sprintf("the line is longer than %d MiB; put each object on its own line", lines.MaxLength>>20))
+			imp.objects.addTooLongLine(imp.line)
 			continue
 		case imp.line == 1:
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
-		case imp.line == imp.fromLine: // the first line of a resumed import may begin with the end of an imported object
-			text = bytes.TrimLeft(text, "}], \t")
-			imp.objects.arrays = 1 // the line may be inside an array, so accept a closing bracket
 		}
 		imp.objects.addLine(imp.line, text)
 	}
@@ -212,24 +209,32 @@ func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
 // reportUnterminatedInput is called at the end of the input. If a JSON object or array is still open, it reports that
 // as a skipped line.
 func (imp *importer) reportUnterminatedInput() {
-	if imp.objects.depth > 0 {
-		imp.objects.emitObject(nil)
-	}
-	if imp.objects.arrays > 0 && imp.fromLine == 1 {
+	imp.objects.flush()
+	if imp.objects.arrays > 0 {
 		imp.skipLine(imp.line, "the file ends inside an array; it may be truncated")
 	}
 }
 
 // assignToWorker parses one JSON object of the input and assigns it to an import worker. All objects with the same key
 // go to the same worker.
-func (imp *importer) assignToWorker(line uint64, text []byte) {
-	read, err := httpnode.ReadEntry(text)
+func (imp *importer) assignToWorker(item inputItem) {
+	line := item.began
+	switch {
+	case item.ended < imp.fromLine:
+		return
+	case item.tooLong:
+		imp.skipLines(line, item.ended, fmt.Sprintf("the line or object is longer than %d MiB; put each object on its own line", lines.MaxLength>>20))
+		return
+	}
+	read, err := httpnode.ReadEntry(item.text)
 	if err != nil {
-		reason := userFacingErrorText(err)
-		if !utf8.Valid(text) {
-			reason += "; save the file as UTF-8"
+		imp.skipInvalidItem(item, err)
+		return
+	}
+	if line < imp.fromLine {
+		if item.ended > imp.fromLine { // a resumed import may begin on the last line of an imported object
+			imp.skipLines(line, item.ended, "--from-line is in the middle of this object")
 		}
-		imp.skipLine(line, reason)
 		return
 	}
 	if max(time.Until(read.Expires), read.TTL) > httpnode.MaxTTL {
@@ -240,10 +245,29 @@ func (imp *importer) assignToWorker(line uint64, text []byte) {
 	imp.batches[worker] = append(imp.batches[worker], importEntry{line: line, Entry: read})
 }
 
-func (imp *importer) skipLine(line uint64, reason string) {
-	if imp.skipped++; imp.skipped <= maxReportedLines {
-		fmt.Fprintf(imp.env.stderr, "%s: line %d: %s\n", imp.name, line, reason)
-	} else if imp.skipped == maxReportedLines+1 {
+// skipInvalidItem reports an item that is not a valid entry, and whether it may contain other entries.
+func (imp *importer) skipInvalidItem(item inputItem, err error) {
+	reason := userFacingErrorText(err)
+	if !utf8.Valid(item.text) {
+		reason += "; save the file as UTF-8"
+	}
+	if n := bytes.Count(item.text, []byte(`"key"`)); n > 1 {
+		reason += fmt.Sprintf("; the skipped text may contain %d entries", n)
+	}
+	imp.skipLines(item.began, item.ended, reason)
+}
+
+func (imp *importer) skipLine(line uint64, reason string) { imp.skipLines(line, line, reason) }
+
+func (imp *importer) skipLines(first, last uint64, reason string) {
+	imp.skipped += last - first + 1
+	if imp.problems++; imp.problems <= maxReportedLines {
+		where := fmt.Sprintf("line %d", first)
+		if last > first {
+			where = fmt.Sprintf("lines %d to %d", first, last)
+		}
+		fmt.Fprintf(imp.env.stderr, "%s: %s: %s\n", imp.name, where, reason)
+	} else if imp.problems == maxReportedLines+1 {
 		fmt.Fprintf(imp.env.stderr, "%s: further skipped lines are counted but not listed\n", imp.name)
 	}
 }

@@ -2,93 +2,152 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
-// jsonObjectSplitter splits text into JSON objects, one input line at a time. Objects may be on separate lines or in an
-// array, with or without commas between them, and may span several lines. A malformed object does not swallow the
-// following ones: a string must end on its line, and a line that starts with "{" where no value can follow begins a
-// new object.
+// jsonObjectSplitter splits text into items, one input line at a time. An item is a JSON object or a run of other text.
+// Objects may be on separate lines or in an array, with or without commas between them, and may span several lines.
+//
+// Everything but separators is emitted as part of an item. The brackets of a malformed item are unreliable, so its end
+// is also inferred from indentation. An object that may be nested in it stays part of it, because importing that object
+// could overwrite an unrelated key.
 type jsonObjectSplitter struct {
-	emit func(line uint64, object []byte) // receives each object, or malformed text, with its first line number
+	emit   func(inputItem)
+	arrays int // open arrays around the items
+	openItem
+}
 
-	depth  int    // open braces and brackets in the current object
-	began  uint64 // first line of the current object
-	text   []byte // the current object's text on earlier lines
-	last   byte   // the last byte of text that is not white space
-	arrays int    // open arrays around the objects
+// inputItem is a JSON object or malformed text.
+type inputItem struct {
+	began, ended uint64 // first and last line
+	text         []byte
+	tooLong      bool // the item exceeds lines.MaxLength, and its text was discarded
+}
+
+// openItem is the state of the item that is being read. Its text excludes the current line.
+type openItem struct {
+	inputItem
+	depth       int  // 1 plus the open braces and brackets inside the item; 0 between items
+	first, last byte // the first and last byte of text that is not white space
+	indent      int  // indentation of the first line
+	unindented  bool // a later line begins with a field that is not indented
+	malformed   bool // the text is known to be invalid JSON
 }
 
 const lineWhitespace = " \t\r"
 
-// addLine scans the next line of the input, and emits every object that ends on it.
+// addLine scans the next line of the input, and emits every item that ends on it.
 func (o *jsonObjectSplitter) addLine(line uint64, text []byte) {
-	text = bytes.TrimRight(text, lineWhitespace)
-	if o.depth > 0 && !o.isContinuationLine(text) {
-		o.emitObject(nil)
+	if text = bytes.TrimRight(text, lineWhitespace); len(text) == 0 {
+		return
 	}
-	start := 0
-	for i := 0; i < len(text); i++ {
-		c := text[i]
-		switch {
-		case o.depth == 0 && strings.IndexByte(lineWhitespace+",", c) >= 0:
-		case o.depth == 0 && c == '[':
-			o.arrays++
-		case o.depth == 0 && c == ']' && o.arrays > 0:
-			o.arrays--
-		case o.depth == 0:
-			start, o.began = i, line
-			if c != '{' { // not an object: emit the rest of the line, which may close an array
-				if o.arrays > 0 && text[len(text)-1] == ']' {
-					o.arrays--
-				}
-				o.emitObject(text[i:])
-				return
-			}
-			o.depth = 1
-		case c == '"':
-			length := jsonStringLength(text[i:])
-			if length == 0 {
-				o.emitObject(text[start:])
-				return
-			}
-			i += length - 1
-		case c == '{' || c == '[':
-			o.depth++
-		case c == '}' || c == ']':
-			if o.depth--; o.depth == 0 {
-				o.emitObject(text[start : i+1])
+	indent := len(text) - len(bytes.TrimLeft(text, lineWhitespace+"[,"))
+	if o.depth > 0 && indent <= o.indent {
+		switch bytes.TrimLeft(text, lineWhitespace)[0] {
+		case '"':
+			o.unindented = true
+		case '{':
+			if !o.mayContainNextObject() {
+				o.flush()
 			}
 		}
 	}
+	start, strayQuote := 0, false
+	for i := 0; i < len(text); i++ {
+		c := text[i]
+		if o.depth == 1 && o.first != '{' && o.arrays > 0 && (c == ',' || c == ']') { // ends an element that is not an object
+			o.appendText(line, text[start:i])
+			o.flush()
+		}
+		if o.depth == 0 {
+			if o.skipSeparator(c) {
+				continue
+			}
+			start, o.began, o.depth, o.first, o.indent = i, line, 1, c, indent
+			if c == '{' {
+				continue
+			}
+		}
+		switch {
+		case c == '"' && !strayQuote:
+			length := jsonStringLength(text[i:])
+			strayQuote = length == 0
+			i += max(length-1, 0)
+		case c == '{' || c == '[':
+			o.depth++
+		case c != '}' && c != ']':
+		case o.depth > 1:
+			o.depth--
+		case o.first == '{':
+			o.appendText(line, text[start:i+1])
+			start = i + 1
+			// On an indented line of a malformed object, the bracket probably closes a nested value.
+			if indent > o.indent && (o.malformed || !json.Valid(o.text)) {
+				o.malformed = true
+			} else {
+				o.flush()
+			}
+		}
+	}
+	if o.depth == 0 {
+		return
+	}
+	o.appendText(line, text[start:])
+	if isFieldName := o.first == '"' && o.last == ':'; o.depth == 1 && o.first != '{' && !isFieldName {
+		o.flush()
+	} else {
+		o.text = append(o.text, '\n')
+	}
+}
+
+// addTooLongLine accounts for a line that is too long to be read. It invalidates the item that contains it.
+func (o *jsonObjectSplitter) addTooLongLine(line uint64) {
+	if o.depth == 0 {
+		o.emit(inputItem{began: line, ended: line, tooLong: true})
+		return
+	}
+	o.ended, o.text, o.tooLong = line, nil, true
+}
+
+// skipSeparator reports whether c separates items, and counts the open arrays.
+func (o *jsonObjectSplitter) skipSeparator(c byte) bool {
 	switch {
-	case o.depth == 0 || len(text) == 0:
-	case len(o.text)+len(text) > lines.MaxLength:
-		o.emitObject(text[start:])
+	case c == '[':
+		o.arrays++
+	case c == ']' && o.arrays > 0:
+		o.arrays--
 	default:
-		o.text = append(append(o.text, text[start:]...), '\n')
-		o.last = text[len(text)-1]
+		return strings.IndexByte(lineWhitespace+",", c) >= 0
 	}
+	return true
 }
 
-// isContinuationLine reports whether a line can continue the JSON object that is being read, rather than start a new
-// one.
-func (o *jsonObjectSplitter) isContinuationLine(text []byte) bool {
-	if !bytes.HasPrefix(bytes.TrimLeft(text, lineWhitespace), []byte{'{'}) {
-		return true
-	}
-	return o.last == ':' || o.depth > 1 && (o.last == ',' || o.last == '[')
+// mayContainNextObject reports whether an object on the next line may be nested in the item without being indented.
+func (o *openItem) mayContainNextObject() bool {
+	return o.last == ':' || o.last == '[' || o.depth > 1 && (o.last == ',' || o.unindented)
 }
 
-// emitObject passes the current object to o.emit. lastLineText is the part of the object that is on its last line.
-func (o *jsonObjectSplitter) emitObject(lastLineText []byte) {
-	if len(o.text) > 0 {
-		lastLineText = append(o.text, lastLineText...)
+func (o *openItem) appendText(line uint64, text []byte) {
+	if len(text) == 0 {
+		return
 	}
-	o.emit(o.began, lastLineText)
-	o.depth, o.text = 0, o.text[:0]
+	o.ended, o.last = line, text[len(text)-1]
+	if o.tooLong || len(o.text)+len(text) > lines.MaxLength {
+		o.text, o.tooLong = nil, true
+		return
+	}
+	o.text = append(o.text, text...)
+}
+
+// flush emits the current item, if there is one.
+func (o *jsonObjectSplitter) flush() {
+	if o.depth > 0 {
+		o.emit(o.inputItem)
+		o.openItem = openItem{inputItem: inputItem{text: o.text[:0]}}
+	}
 }
 
 // lastFinishedLine returns the number of the last input line that has been fully processed, which excludes the lines of
