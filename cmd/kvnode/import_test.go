@@ -88,3 +88,13 @@ func TestImportIgnoresNestedEntries(t *testing.T) {
 		}
 	}
 }
+
+func TestImportRetriesProxyErrors(t *testing.T) {
+	t.Parallel()
+	for status, retried := range map[int]bool{408: true, 429: true, 502: true, 503: true, 504: true, 401: false, 413: false} {
+		code, keys, stderr := importToMock(t, `{"key":"a","value":1}`, 1, status)
+		if (code == exitOK) != retried || (keys == "a") != retried || strings.Contains(stderr, "written again") != (status == 502 || status == 504) {
+			t.Errorf("status %d: exit code %d, keys %q, %s", status, code, keys, stderr)
+		}
+	}
+}

@@ -19,7 +19,7 @@ type retryingClient struct {
 	baseURL         string // URL without a trailing slash
 	client          *http.Client
 	hasResponded    atomic.Bool  // the server has responded before, so a failure may be temporary
-	unknownOutcomes atomic.Int64 // number of "Outcome unknown" responses
+	unknownOutcomes atomic.Int64 // number of failed requests that may have taken effect
 }
 
 // Timeouts for the requests of kvnode export and kvnode import.
@@ -69,6 +69,11 @@ func isPermanentError(err error) bool {
 	return errors.As(err, new(invalidRequestError)) || errors.As(err, new(accessDeniedError))
 }
 
+// isTemporaryStatus reports whether a retry may succeed after a node or a proxy has returned this HTTP status.
+func isTemporaryStatus(status int) bool {
+	return status >= http.StatusInternalServerError || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
+}
+
 // send sends a request, and returns the body and causal token of the response if it is a 2xx response or reports that
 // the key does not exist. It retries temporary failures for up to bulkRetryTimeout, so the request must be safe to
 // apply twice.
@@ -101,19 +106,21 @@ func (c *retryingClient) sendOnce(ctx context.Context, method, path, body, token
 		DoesExist *bool // present only in responses about a key
 	}
 	if json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
-		return nil, "", invalidRequestError{fmt.Errorf("%s returned HTTP status %d without an error message; check that it is a node", c.baseURL, response.StatusCode)}
+		refusal.Error = fmt.Sprintf("%s returned HTTP status %d without an error message; check that it is a node", c.baseURL, response.StatusCode)
+		refusal.DoesExist = nil
 	}
 	if refusal.DoesExist != nil {
 		return text, response.Header.Get(tokenHeader), nil
 	}
-	if strings.HasPrefix(refusal.Error, "Outcome unknown") {
+	// A proxy that returns 502 or 504 may have forwarded the request.
+	if strings.HasPrefix(refusal.Error, "Outcome unknown") || response.StatusCode == http.StatusBadGateway || response.StatusCode == http.StatusGatewayTimeout {
 		c.unknownOutcomes.Add(1)
 	}
 	if reason, denied := explainAccessDenial(response.StatusCode, refusal.Error); denied {
 		return nil, "", accessDeniedError{errors.New(reason)}
 	}
 	err = errors.New(refusal.Error)
-	if response.StatusCode < http.StatusInternalServerError {
+	if !isTemporaryStatus(response.StatusCode) {
 		err = invalidRequestError{err}
 	}
 	return nil, "", err

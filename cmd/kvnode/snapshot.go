@@ -69,7 +69,7 @@ func (r snapshotRequest) downloadOnce(ctx context.Context, sink entrySink) error
 	switch status := response.StatusCode; {
 	case status == http.StatusNotFound:
 		return invalidRequestError{fmt.Errorf("%s does not serve snapshots, which need release 0.5.0; if kvnode status shows an earlier release, %s", node, r.fallback)}
-	case status >= http.StatusInternalServerError:
+	case isTemporaryStatus(status):
 		return backupResponseError(node, response)
 	case status != http.StatusOK:
 		return invalidRequestError{backupResponseError(node, response)}
