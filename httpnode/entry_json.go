@@ -144,7 +144,7 @@ func (e *Entry) parseKey(name jsonSpan) (err error) {
 	return nil
 }
 
-// parseExpiry sets the entry's expiry from a JSON field that holds a timestamp, a Unix time in seconds, or a time to
+// parseExpiry sets the entry's expiry from a JSON field that holds a timestamp, or a Unix time or a time to
 // live in seconds or milliseconds. It returns false if the field cannot be parsed. -1 means never, as in Redis. 0 is
 // rejected, because it means "expired" to some programs and "never" to others.
 func (e *Entry) parseExpiry(name []byte, field jsonSpan) bool {
@@ -165,7 +165,10 @@ func (e *Entry) parseExpiry(name []byte, field jsonSpan) bool {
 		}
 		e.Expires, err = time.Parse(time.RFC3339, text)
 		return err == nil
-	case "pttl", "px", "ttlms":
+	case "pexpireat", "pexpiretime", "pxat":
+		e.Expires = time.UnixMilli(int64(n))
+		return err == nil && n/1000 >= minUnixExpiry && n/1000 <= maxUnixExpiry
+	case "pttl", "pexpire", "px", "ttlms":
 		n /= 1000
 	case "ttl", "ttlseconds", "expirationttl", "ex", "expiresin", "expirein":
 	default:

@@ -181,6 +181,9 @@ func TestEntryExpiry(t *testing.T) {
 		`"expiration":null,"expiration_ttl":60.2`:  {TTL: 61 * time.Second},
 		`"ttl":3600,"expireat":1900000000`:         {TTL: time.Hour, Expires: at},
 		`"expiration":1900000000,"metadata":{}`:    {Expires: at},
+		`"pexpireat":1900000000000`:                {Expires: at},
+		`"pxat":1900000000000`:                     {Expires: at},
+		`"pexpire":60000`:                          {TTL: time.Minute},
 		`"TTL":"60"`:                               {TTL: time.Minute},
 		`"pttl":31536000000`:                       {TTL: 365 * 24 * time.Hour},
 		`"Expires":"2030-03-17T17:46:40Z"`:         {Expires: at},
@@ -192,7 +195,7 @@ func TestEntryExpiry(t *testing.T) {
 	}
 	for _, member := range []string{
 		`"ttl":0`, `"ttl":-2`, `"ttl":"1h"`, `"ttl":true`, `"ttl":1e30`, `"expiration":0`, `"expiration":3600`, `"expiration":1900000000000`, `"expires":""`,
-		`"expiry":60`, `"pxat":1900000000000`,
+		`"expiry":60`, `"pxat":1900000000`, `"pexpireat":0`,
 	} {
 		name, value, _ := strings.Cut(member, ":")
 		want := "Invalid " + strings.Trim(name, `"`) + " " + value + "; " + expiryHint

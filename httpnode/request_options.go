@@ -51,6 +51,7 @@ var optionKinds = map[string]optionKind{
 	"ex": optForeignTTL, "px": optForeignTTL, "exat": optForeignTTL, "pxat": optForeignTTL, "pttl": optForeignTTL, "ttlms": optForeignTTL, "ttlseconds": optForeignTTL, "timetolive": optForeignTTL,
 	"expire": optForeignTTL, "expires": optForeignTTL, "expiresat": optForeignTTL, "expireat": optForeignTTL, "expiresin": optForeignTTL, "expirein": optForeignTTL,
 	"expiry": optForeignTTL, "expiration": optForeignTTL, "expirationttl": optForeignTTL,
+	"pexpire": optForeignTTL, "pexpireat": optForeignTTL, "pexpiretime": optForeignTTL,
 }
 
 // maxOptionName is the length of the longest name in optionKinds.
