@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,8 +41,8 @@ load it without a restart, and clients keep their ca.crt.`,
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			for _, host := range args[1:] {
-				if host == "" || strings.ContainsAny(host, " \t\r\n,/") {
-					return usagef("%q is not a host name or IP address; pass each host as a separate argument", host)
+				if !isCertificateHost(host) {
+					return usagef("%q is not a host name or IP address; pass each host as a separate argument, without a port or brackets", host)
 				}
 				if rest, wild := strings.CutPrefix(host, "*."); wild && !strings.Contains(rest, ".") {
 					fmt.Fprintf(env.stderr, "kvnode: only Go clients accept a certificate for %s; curl, Python and browsers require at least two labels after the wildcard, as in *.example.com\n", host)
@@ -60,6 +62,17 @@ load it without a restart, and clients keep their ca.crt.`,
 	}
 	command.Flags().BoolVar(&renew, "renew", false, "renew the certificate in an existing directory")
 	return command
+}
+
+// isCertificateHost reports whether host is an IP address, or a DNS name with an optional leading wildcard.
+func isCertificateHost(host string) bool {
+	const labelCharacters = "abcdefghijklmnopqrstuvwxyz0123456789-_"
+	for label := range strings.SplitSeq(strings.TrimPrefix(host, "*."), ".") {
+		if label == "" || strings.Trim(strings.ToLower(label), labelCharacters) != "" {
+			return net.ParseIP(host) != nil
+		}
+	}
+	return true
 }
 
 // renewCertificate replaces the node certificate in dir with a new one that is valid for the same hosts and for
@@ -95,7 +108,7 @@ func renewCertificate(w io.Writer, dir string, extraHosts []string) error {
 const operatorClientName = "operator"
 
 // generateSecurityDir writes a CA, a node certificate for hosts, secrets and a clients file to dir. It never
-// overwrites a file.
+// overwrites a file. If it fails, it removes the files that it has written.
 func generateSecurityDir(dir string, hosts []string) error {
 	ca, err := auth.NewCA()
 	if err != nil {
@@ -113,12 +126,16 @@ func generateSecurityDir(dir string, hosts []string) error {
 		return usageError{err}
 	}
 	secret := auth.NewSecret()
-	for _, file := range [][2]string{
+	files := [][2]string{
 		{clusterSecretName, auth.NewSecret() + "\n"}, {certName, string(certificate)}, {keyName, string(key)}, {caName, string(ca.PEM)},
 		{clientsName, formatClientsFileLine(operatorClientName, secret, []string{"read", "write", "administer", "observe"}, nil)},
 		{clientSecretName, secret + "\n"}, {caKeyName, string(caKey)},
-	} {
+	}
+	for i, file := range files {
 		if err := writeNewPrivateFile(filepath.Join(dir, file[0]), file[1]); err != nil {
+			for _, written := range files[:i] {
+				err = errors.Join(err, os.Remove(filepath.Join(dir, written[0])))
+			}
 			return err
 		}
 	}

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -31,13 +33,16 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
   administer  add and remove members, and change the shards
   observe     read the status, metrics, members and shards`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 || strings.ContainsFunc(args[0], func(r rune) bool { return r <= ' ' }) || strings.HasPrefix(args[0], "#") {
+			if len(args) != 1 || args[0] == "" || strings.ContainsFunc(args[0], func(r rune) bool { return r <= ' ' || unicode.IsSpace(r) }) || strings.HasPrefix(args[0], "#") {
 				return usagef("client requires a client name, which is one word that does not begin with #; got %q", args)
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(applyDeprecatedListFlag(cmd, "permissions", "may", &permissions, may), applyDeprecatedListFlag(cmd, "prefix", "under", &prefixes, under)); err != nil {
+				return err
+			}
+			if err := checkGrant(permissions, prefixes); err != nil {
 				return err
 			}
 			secret := auth.NewSecret()
@@ -64,6 +69,18 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 	return command
 }
 
+// checkGrant rejects values that would change their meaning in the clients file, whose fields are separated by white
+// space.
+func checkGrant(permissions, prefixes []string) error {
+	if list := strings.Join(permissions, ","); list == "" || strings.ContainsFunc(list, unicode.IsSpace) {
+		return usagef("--permissions is %q; a comma-separated list without spaces is expected, such as read,write", list)
+	}
+	if slices.Contains(prefixes, "") {
+		return usagef("--prefix must not be empty; omit it to grant access to all keys")
+	}
+	return nil
+}
+
 // formatClientsFileLine formats the line for one client in the file that lists the authorized clients and their
 // permissions.
 func formatClientsFileLine(name, secret string, permissions, prefixes []string) string {
@@ -83,6 +100,9 @@ func writeNewPrivateFile(path, text string) error {
 	_, err = file.WriteString(text)
 	if closed := file.Close(); err == nil {
 		err = closed
+	}
+	if err != nil {
+		_ = os.Remove(path) // the write error is the one to report
 	}
 	return err
 }

@@ -56,7 +56,7 @@ func (s settingSource) newNodeClient() (*nodeClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.secret == "" && file != "" {
+	if file != "" && (v.secret == "" || s.hasFlagValue(clientSecretFile)) {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return nil, usageError{fmt.Errorf("cannot read the client secret: %w", err)}

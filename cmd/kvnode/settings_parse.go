@@ -69,6 +69,12 @@ func (s settingSource) lookup(flag string) (value, name string) {
 	return s.lookupEnvVar(flag)
 }
 
+// hasFlagValue reports whether the command line sets flag to a value that is not empty.
+func (s settingSource) hasFlagValue(flag string) bool {
+	given := flagNameOnCommandLine(s.cmd, flag)
+	return given != "" && s.flagValue(given) != ""
+}
+
 func (s settingSource) flagValue(flag string) string {
 	return trimQuotesAndSpace(s.cmd.Flags().Lookup(flag).Value.String())
 }
