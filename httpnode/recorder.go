@@ -3,6 +3,7 @@ package httpnode
 import (
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -37,10 +38,12 @@ const (
 
 // canRestartForRecording reports whether the node may restart now to begin a new recording. Under equal load the
 // recordings of all nodes fill up at the same time, so the restarts must be staggered. Each member is assigned a
-// recurring ten-second window, by its own clock. It restarts only at the start of its window, and only if all other
-// members are up. When the next window begins, the node is either running again or known to be down.
+// recurring window, by its own clock. It restarts only at the start of its window, and only if all other members are
+// up. A stopping node still appears to be up during ShutdownConfig.After, so a window lasts ten seconds longer than
+// that. When the next window begins, the node is either running again or known to be down.
 func (n *Node) canRestartForRecording(now time.Time) (may bool) {
-	const turn, early = 10, 3
+	const early = 3
+	turn := 10 + int64(math.Ceil(max(n.config.Stop.After, 0).Seconds()))
 	n.engine.inspectMachine(func(m stateMachine) {
 		c := m.Configuration()
 		if c == nil {

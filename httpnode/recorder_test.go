@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 
@@ -114,6 +115,30 @@ func TestHiddenValuesReplay(t *testing.T) {
 	}) {
 		if err := replays(file); !errors.Is(err, io.EOF) {
 			t.Error(err)
+		}
+	}
+}
+
+// TestRecordingRestartsDoNotOverlap checks that no node may begin a restart while another is stopping but appears up.
+func TestRecordingRestartsDoNotOverlap(t *testing.T) {
+	for _, after := range []time.Duration{0, 9500 * time.Millisecond, time.Minute} {
+		var nodes []*Node
+		for _, addresses := range [][]string{{testAddress, "z:1"}, {"0:1", testAddress}} {
+			nodes = append(nodes, fakeNode(t, &fakeMachine{configuration: bootstrapConfig(1, addresses...), down: -1}, Config{Stop: ShutdownConfig{After: after}}))
+		}
+		var last [2]time.Time
+		for second := range int64(300) {
+			for i, n := range nodes {
+				if now := time.Unix(second, 0); n.canRestartForRecording(now) {
+					if gap := now.Sub(last[1-i]); gap < after+7*time.Second {
+						t.Fatalf("After is %v, but restarts are %v apart", after, gap)
+					}
+					last[i] = now
+				}
+			}
+		}
+		if last[0].IsZero() || last[1].IsZero() {
+			t.Errorf("After is %v, and a node never restarts", after)
 		}
 	}
 }

@@ -83,7 +83,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"record", &o.Recording.Dir, "record all of the node's inputs in `DIR`, for simulate replay-node"},
 			{"record-size", newByteSizeSetter(&o.Recording.MaxBytes), "maximum total `SIZE` of a node's recordings; one recording may use half (default 1 GiB)"},
 			{recordRedact, &o.Recording.HideValues, "record only the lengths of values, not their contents"},
-			{recordRotate, &o.Recording.Again, "when a recording is full, restart to begin a new one, once all other nodes are up"},
+			{recordRotate, &o.Recording.Again, "when a recording is full, restart to begin a new one, once all other nodes are up; use the same --stop-after on all nodes"},
 		}},
 		{"Graceful shutdown", []setting{
 			{"stop-after", &o.Stop.After, "after SIGTERM, report not ready but keep serving for `DURATION`, so that load balancers can react (default 0s)"},
