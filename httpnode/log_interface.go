@@ -6,7 +6,7 @@ import "github.com/sequitur-kv/sequitur/core"
 // time.
 type Log interface {
 	// Restore returns the records that were durable when the previous process ended. It is called once, before any
-	// other method.
+	// other method. A node that fails before it loads its data calls only Close.
 	Restore() ([]core.Record, core.Position, error)
 
 	// Start is called once, after Restore, to register the callback advanced. The log calls it whenever the durable

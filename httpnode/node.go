@@ -154,12 +154,17 @@ func sharedBallast() *[heapBallastBytes]byte {
 }
 
 // Run listens, boots the machine and serves until ctx is done. It then shuts down gracefully (see ShutdownConfig) and
-// returns nil. It returns an error if it cannot listen, the log fails or the machine panics.
+// returns nil. It returns an error if it cannot listen, the log fails or the machine panics. In each case it closes the
+// node.
 func (n *Node) Run(ctx context.Context) (err error) {
 	listener := n.config.Listener
 	if listener == nil {
 		if listener, err = net.Listen("tcp", n.config.ListenAddress); err != nil {
-			return fmt.Errorf("httpnode: cannot listen on %s: %w", n.config.ListenAddress, err)
+			err = fmt.Errorf("httpnode: cannot listen on %s: %w", n.config.ListenAddress, err)
+			if n.started.Swap(true) { // the caller that started the node closes it
+				return err
+			}
+			return errors.Join(err, n.Close())
 		}
 	}
 	n.logger.Info("node is starting", "listen", listener.Addr().String(), "view", strings.Join(n.config.Machine.View, ","),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -285,5 +286,21 @@ func TestRunHalts(t *testing.T) {
 	n := nodeOnListener(t, listen(t), &fakeMachine{onStep: func(core.Input, *core.Output) { panic("planted") }}, Config{})
 	if err := n.Run(context.Background()); err == nil || !strings.Contains(err.Error(), "planted") {
 		t.Errorf("Run: %v", err)
+	}
+}
+
+func TestRunClosesLogIfListenFails(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	log, address := new(manualLog), listener.Addr().String()
+	n, err := New(Config{Machine: core.Config{Address: address}, ListenAddress: address, Log: log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Run(t.Context()); err == nil || !log.closed {
+		t.Errorf("Run returned %v; log closed: %t", err, log.closed)
 	}
 }
