@@ -2,6 +2,7 @@ package fastpath
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -124,7 +125,8 @@ func TestClientDisconnectsAtOnce(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ended := make(chan time.Duration, 1)
 			c := connect(t, func(w http.ResponseWriter, r *http.Request) {
-				DetectDisconnectNow(r.Context())
+				type key struct{}
+				DetectDisconnectNow(context.WithValue(r.Context(), key{}, "set by middleware"))
 				waiting(time.Hour, ended)(w, r)
 			})
 			c.send(text)

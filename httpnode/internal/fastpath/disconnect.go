@@ -45,10 +45,20 @@ func (d *disconnectContext) Done() <-chan struct{} {
 	return d.Context.Done()
 }
 
+type disconnectKey struct{}
+
+// Value implements context.Context. It returns d for disconnectKey, so that d can be found from a derived context.
+func (d *disconnectContext) Value(key any) any {
+	if key == (disconnectKey{}) {
+		return d
+	}
+	return d.Context.Value(key)
+}
+
 // DetectDisconnectNow starts watching for a client disconnect, which cancels ctx, immediately instead of after the
 // usual delay. Call it in a handler that is about to block, and must not continue if its client disconnects meanwhile.
 func DetectDisconnectNow(ctx context.Context) {
-	if h, ok := ctx.(*disconnectContext); ok {
+	if h, ok := ctx.Value(disconnectKey{}).(*disconnectContext); ok {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.armTimer(0)
