@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -24,7 +25,7 @@ const stdioName = "-"
 func newBackupCommand(env environment) *cobra.Command {
 	var asJSON, overwrite, cluster, allowStale bool
 	command := &cobra.Command{
-		Use:   "backup ADDRESS FILE|-",
+		Use:   "backup [ADDRESS] FILE|-",
 		Short: "Back up a running cluster, or one node",
 		Long: `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
 ADDRESS can be any node. The snapshot has all of a transaction or none, and every write that a quorum acknowledged
@@ -33,13 +34,18 @@ before the backup began. Use kvnode restore to restore it.
 Without --cluster, backup copies only the keys that the node at ADDRESS has on disk, which are those of its shard. That
 works in any state of the cluster, but the backups of two shards are not consistent with each other.
 
+ADDRESS defaults to --endpoints, which must list exactly one node unless --cluster is given.
+
 The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
 the first one is running.
 
 If FILE is -, the backup goes to standard output, and is validated as it is written. If the exit code is not 0, the
 output is not a valid backup, and kvnode restore rejects it.`,
-		Args: exactArgs(2, "backup requires a node address and a file name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			args, err := completeBackupArgs(settingSource{cmd, env.getenv}, args, cluster)
+			if err != nil {
+				return err
+			}
 			source, err := newBackupSource(cmd, env, args, cluster, allowStale)
 			if err != nil {
 				return err
@@ -71,8 +77,37 @@ output is not a valid backup, and kvnode restore rejects it.`,
 	command.Flags().BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
 	command.Flags().BoolVar(&cluster, "cluster", false, "back up all shards as one consistent snapshot")
 	command.Flags().BoolVar(&allowStale, "allow-stale", false, "with --cluster: proceed without a quorum, although recent writes may be missing")
+	addSettingFlags(command, []setting{{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of nodes, used if ADDRESS is omitted"}})
 	addClientFlags(command)
 	return command
+}
+
+// completeBackupArgs returns the arguments ADDRESS and FILE. If args has only the file, the address is an endpoint.
+func completeBackupArgs(s settingSource, args []string, cluster bool) ([]string, error) {
+	list, name := s.lookup(endpointsFlag)
+	if len(args) != 1 || list == "" {
+		return args, exactArgs(2, "backup requires a node address (or --endpoints) and a file name")(s.cmd, args)
+	}
+	file := args[0]
+	if _, err := new(nodeClient).parseAddress(file); err == nil {
+		return nil, usagef("backup requires a file name after the address %s", file)
+	}
+	if !strings.Contains(list, ",") {
+		return []string{list, file}, nil
+	}
+	if !cluster {
+		return nil, usagef("%s lists several nodes; pass --cluster, or the address of the node to back up", name)
+	}
+	nc, urls, err := endpointURLs(s)
+	if err != nil {
+		return nil, err
+	}
+	k := keyClient{timeout: backupIdleTimeout}
+	_, responding, err := k.findCluster(s.cmd.Context(), nc.newHTTPClient(&http.Transport{DisableKeepAlives: true}), urls)
+	if err != nil {
+		return nil, err
+	}
+	return []string{responding[0], file}, nil
 }
 
 // backupSource writes a backup to file, and returns its header and summary.

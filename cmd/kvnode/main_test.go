@@ -87,7 +87,7 @@ func TestUsageErrors(t *testing.T) {
 		{"log level", "", "--log-level loud", `--log-level is "loud"; debug, info, warn or error is expected`},
 		{"local zero", "", "--local 0", "--local must be between 1 and 128, got 0"},
 		{"local many", "", "--local 129", "--local must be between 1 and 128, got 129"},
-		{"port without local", "", "--port 9000", "--local must be between 1 and 128, got 0"},
+		{"port without local", "", "--port 9000", "--port requires --local N; for a single node, use --socket-address HOST:PORT"},
 		{"local port", "", "--local 6 --port 65531", "--port is 65531; the nodes need ports 65531 to 65536, but valid ports are 1 to 65535"},
 		{"local with address", "", "--local 6 --socket-address a:1", "--socket-address cannot be used with --local, which derives addresses from --port"},
 		{"local recording again", "", "--local 6 --record-rotate", "--record-rotate cannot be used with --local, whose nodes do not restart themselves"},
@@ -124,7 +124,7 @@ func TestVersionAndHelp(t *testing.T) {
 		}
 	}
 	code, stdout, _ := execute(context.Background(), nil, "--help")
-	for _, want := range []string{"--socket-address", "[SOCKET_ADDRESS]", "--local", "healthcheck", "status", "--debug-address", "demo", "version", "export", "import"} {
+	for _, want := range []string{"--socket-address", "[SOCKET_ADDRESS]", "--local", "healthcheck", "status", "0 means the default, 5m", "0 means the default, 8s", "--debug-address", "demo", "version", "export", "import"} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("help does not mention %s", want)
 		}

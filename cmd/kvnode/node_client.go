@@ -104,15 +104,20 @@ func newClientTLSConfig(caFile, nodeCertFile string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: roots}, nil
 }
 
-// parseAddress returns the host:port of text, which is host:port or https://host:port. The second form also enables TLS
-// for the client.
+// parseAddress returns the host:port of text, which is host:port or a node URL. An https URL also enables TLS for the
+// client.
 func (nc *nodeClient) parseAddress(text string) (string, error) {
-	address, secure := strings.CutPrefix(text, "https://")
-	if secure {
-		address = strings.TrimSuffix(address, "/")
+	address := text
+	if rest, ok := strings.CutPrefix(text, "https://"); ok {
+		address = strings.TrimSuffix(rest, "/")
 		if nc.tlsConfig == nil {
 			nc.tlsConfig = new(tls.Config)
 		}
+	} else if rest, ok := strings.CutPrefix(text, "http://"); ok {
+		if _, err := nc.parseNodeURL(text); err != nil {
+			return "", err
+		}
+		address = strings.TrimSuffix(rest, "/")
 	}
 	return address, checkAddress(address, text)
 }

@@ -34,8 +34,11 @@ separate process with its own data directory, which you can kill and restart.`,
 				_, err := io.WriteString(env.stdout, versionText())
 				return err
 			}
-			if cmd.Flags().Changed("local") || cmd.Flags().Changed("port") {
+			if cmd.Flags().Changed("local") {
 				return runLocalCluster(cmd, env, local)
+			}
+			if cmd.Flags().Changed("port") {
+				return usagef("--port requires --local N; for a single node, use --socket-address HOST:PORT")
 			}
 			return runNode(cmd, env)
 		},
