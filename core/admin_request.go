@@ -255,10 +255,10 @@ func (ad *adminHandler) respondAfterDeadline(req *adminRequest) bool {
 // voters that are unavailable.
 func (ad *adminHandler) rejectWithoutMajority(req *adminRequest, missing string) {
 	ad.probe(ProbeNoMajority)
-	reason := "No majority of the voting members: nobody leads them at the moment"
+	reason := "No majority of the voting members: there is no leader"
 	switch {
 	case len(ad.raft.Status().Voters) == 0:
-		reason = "No majority of the voting members: this node has not been told yet who they are; ask another one"
+		reason = "No majority of the voting members: this node does not know the voters yet; retry at another node"
 	case missing != "":
 		reason = fmt.Sprintf("No majority of the voting members; missing %s", missing)
 	}
@@ -331,9 +331,9 @@ func (ad *adminHandler) respondAllBeforeExit() {
 	for _, req := range ad.requests {
 		response := Response{Status: wire.StatusForming, Reason: reasonStopping}
 		if req.decided {
-			response = Response{Status: wire.StatusUnfinished, Outcome: req.outcome, Reason: "this node stops"}
+			response = Response{Status: wire.StatusUnfinished, Outcome: req.outcome, Reason: "this node is shutting down"}
 		} else if req.proposed {
-			response = Response{Status: wire.StatusUnknown, Reason: "this node stops"}
+			response = Response{Status: wire.StatusUnknown, Reason: "this node is shutting down"}
 		}
 		ad.respond(req, response)
 	}

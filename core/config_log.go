@@ -282,9 +282,9 @@ func (l *configLog) majorityStatus() (up bool, missing string) {
 	switch {
 	case !status.Lost:
 	case len(away) == 0:
-		missing = strings.Join(dead, ", ") + ", for good: too many lost their memory"
+		missing = strings.Join(dead, ", ") + ", permanently: too many have lost their data"
 	default:
-		missing += " for now, and " + strings.Join(dead, ", ") + " for good: too many lost their memory"
+		missing += " for now, and " + strings.Join(dead, ", ") + " permanently: too many have lost their data"
 	}
 	return len(status.Voters) == 0 || l.HasQuorum(seen), missing
 }

@@ -309,9 +309,9 @@ func (d *peerDiscovery) wrongClusterMessage() string {
 		return ""
 	}
 	other := d.foreignPeers[0].cluster
-	return fmt.Sprintf("The data directory of %s belongs to another store than its peers: it is of store %016x, "+
-		"of which nobody else answers, and %s of store %016x. Stop this node, and start it with its own --data-dir; "+
-		"or with an empty one, and it joins that store without memory. This one is as it was",
+	return fmt.Sprintf("The data directory of %s belongs to another cluster than its peers: no other member of its cluster %016x "+
+		"responds, and %s in cluster %016x. Restart this node with its own --data-dir, or with an empty one to join that "+
+		"cluster. The directory is unchanged",
 		d.identity.Address, uint64(d.configuration.Cluster), d.describeForeignPeers(other), uint64(other))
 }
 

@@ -70,7 +70,7 @@ func (m *Machine) forwardInternalRequestDuringShutdown(c *call) {
 	m.rejectDuringShutdown(c)
 }
 
-const reasonStopping = "This node stops; ask another one. Nothing was done"
+const reasonStopping = "This node is shutting down; retry at another node. Nothing was done"
 
 // CanExit reports whether a graceful shutdown (InputStop) is complete, so that the process may exit.
 func (m *Machine) CanExit() bool {

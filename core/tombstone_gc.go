@@ -289,7 +289,7 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		switch {
 		case members[i].Life == 0:
 		case c.isDiskFull(i):
-			return members[i].Address, "has no room for writes"
+			return members[i].Address, "has a full disk"
 		case i == c.self:
 		case !c.detector.Up(i):
 			return members[i].Address, "is down"

@@ -83,7 +83,7 @@ func (m *Machine) forwardsToArbiter(c *call) bool {
 			return true
 		}
 	}
-	m.respond(c, callResult{status: wire.StatusBusy, reason: "The replica that decides on the write is away" + nothingWritten})
+	m.respond(c, callResult{status: wire.StatusBusy, reason: "The replica that decides the transaction is unavailable" + nothingWritten})
 	return true
 }
 

@@ -141,7 +141,7 @@ func TestChanges(t *testing.T) {
 		{remove, core.Response{Status: wire.StatusAnswered}, 200, `{"message":"Replica deleted successfully from the view"}`, false},
 		{remove, declined(view.NotFound), 404, "Socket address does not exist in the view", false},
 		{remove, declined(view.LastMember), 400, "The node is the last one that holds the data of its shard", false},
-		{remove, declined(view.Busy), 409, "A reshard is under way; try again when it is done", false},
+		{remove, declined(view.Busy), 409, "A reshard is in progress; try again when it is done", false},
 		{remove, core.Response{Status: wire.StatusUnfinished}, 503, "The node is leaving, and will be removed from the view once it has transferred its unreplicated writes", true},
 		{remove, lost, 503, missing, true},
 
@@ -154,7 +154,7 @@ func TestChanges(t *testing.T) {
 		{add, declined(view.NotSeen), 400, "The node has not been reached since it was added to the view; try again when it is up", false},
 		{add, declined(view.Down), 400, "Node is down; start it first", false},
 		{add, declined(view.Leaving), 409, "The node is being deleted from the view", false},
-		{add, declined(view.Busy), 409, "A reshard is under way; try again when it is done", false},
+		{add, declined(view.Busy), 409, "A reshard is in progress; try again when it is done", false},
 		{add, core.Response{Status: wire.StatusUnfinished}, 503, "The node is a member of the shard, and will serve it once it has copied the data", true},
 		{add, core.Response{Status: wire.StatusRolledBack}, 503,
 			"The node did not join the shard: it was reassigned by a reshard, was removed, or lost its data", true},
@@ -162,7 +162,7 @@ func TestChanges(t *testing.T) {
 
 		{reshard, core.Response{Status: wire.StatusAnswered}, 200, `{"message":"Resharding done successfully"}`, false},
 		{reshard, declined(view.TooFew), 400, `{"message":"Not enough nodes to provide fault-tolerance with the given shard count!","code":"invalid"}`, false},
-		{reshard, declined(view.Busy), 409, "A reshard is under way; try again when it is done", false},
+		{reshard, declined(view.Busy), 409, "A reshard is in progress; try again when it is done", false},
 		{reshard, core.Response{Status: wire.StatusRolledBack}, 503,
 			"Resharding made no progress or lost a required node, and was rolled back; the shards are unchanged", true},
 		{reshard, core.Response{Status: wire.StatusRolledBack, Reason: "b:1 ended"}, 503,

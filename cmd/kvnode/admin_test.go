@@ -350,7 +350,7 @@ func TestReshardStalls(t *testing.T) {
 			left = append(left, i)
 		}
 	}
-	const busy = "A reshard is under way; try again when it is done"
+	const busy = "A reshard is in progress; try again when it is done"
 	phase := func(want string) func(api.Response) bool {
 		return func(a api.Response) bool { return a.Members["phase"] == want }
 	}

@@ -35,7 +35,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	swapped := c.processes[2]
 	foreign := func(r api.Response) bool {
 		reason, _ := r.Members["error"].(string)
-		return r.Status == 503 && strings.Contains(reason, "belongs to another store") && strings.Contains(reason, "--data-dir")
+		return r.Status == 503 && strings.Contains(reason, "belongs to another cluster") && strings.Contains(reason, "--data-dir")
 	}
 	for _, path := range []string{keysPath + "x", viewPath, "/readyz"} {
 		c.until(t, 20*time.Second, 2, path, foreign)
@@ -49,7 +49,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	c.until(t, 10*time.Second, 0, viewPath, func(r api.Response) bool { return r.Members["view"] == strings.Join(c.addresses[:2], ",") })
 	put = c.request(t, 1, "PUT", keysPath+"x", `{"value":"newer"}`, api.TokenHeader, put.Token())
 	swapped.terminate(t)
-	if log := swapped.stderr.String(); strings.Count(log, `"level":"ERROR"`) != 1 || !strings.Contains(log, "belongs to another store") {
+	if log := swapped.stderr.String(); strings.Count(log, `"level":"ERROR"`) != 1 || !strings.Contains(log, "belongs to another cluster") {
 		t.Errorf("log of a node with the data of another store:\n%s", log)
 	}
 

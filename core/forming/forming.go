@@ -217,7 +217,7 @@ func (f *Bootstrapper) JoinStatusMessage() string {
 		case p.missingVoters != "":
 			text, named = joining+"; that takes a majority of its voting members, of which are missing "+p.missingVoters, true
 		case !named:
-			text = fmt.Sprintf("%s; that takes a majority of its voting members, and %s has not been told yet who they are", joining, address)
+			text = fmt.Sprintf("%s; that takes a majority of its voting members, and %s does not know the voters yet", joining, address)
 		}
 	}
 	return text

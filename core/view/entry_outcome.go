@@ -52,13 +52,13 @@ func (r Result) String() string {
 	case Leaving:
 		return "The node is being deleted from the view"
 	case Busy:
-		return "A reshard is under way; try again when it is done"
+		return "A reshard is in progress; try again when it is done"
 	case TooFew:
 		return "Not enough nodes to provide fault-tolerance with the given shard count!"
 	case Over:
 		return "The reshard is over"
 	case Refused:
-		return "This life of the node is over; it returns with an empty memory"
+		return "This incarnation of the node has ended; the node can rejoin without its data"
 	case Ignored, resultCount:
 	}
 	return "The request was overtaken by a later one"
