@@ -140,6 +140,9 @@ func formatListTail(elements []string) string {
 // "" if none was found.
 func (in *violationDiagnoser) describePossibleValues(f violationDiagnosis) string {
 	if f.demand < 0 {
+		if f.last > 0 && in.checkRelaxedHistory(relaxedHistory{last: f.last - 1, kept: f.kept}) != checker.Holds {
+			return "an earlier response may be the cause; raise the limits to find it"
+		}
 		return "session order and tokens require this operation to precede itself"
 	}
 	culprit := in.transactionAtResponseIndex(f.last)

@@ -25,12 +25,13 @@ func (c keyState) version() keyState { return max(c, ^c) }
 type effectKind uint8
 
 const (
-	put         effectKind = iota // the key becomes the value
-	add                           // the value, one element, is appended
-	findVersion                   // the key has to be the value, or a deletion with that version
-	findExactly                   // the key has to be the value
-	findNothing                   // the key has to be initial or deleted
-	findNever                     // never matches: the key cannot be shown to be as expected
+	put          effectKind = iota // the key becomes the value
+	add                            // the value, one element, is appended
+	findVersion                    // the key has to be the value, or a deletion with that version
+	findExactly                    // the key has to be the value
+	findNothing                    // the key has to be initial or deleted
+	findNever                      // never matches: the key cannot be shown to be as expected
+	findAnything                   // always matches: the write that was read cannot be determined
 )
 
 // keyEffect is either a write of a key, or a read, which requires the key to hold a certain value. A swap has one
@@ -53,6 +54,8 @@ func (e keyEffect) isSatisfiedBy(c keyState) bool {
 		return c == e.content
 	case findNothing:
 		return c == e.content || c < 0
+	case findAnything:
+		return true
 	case put, add, findNever:
 	}
 	return false
@@ -72,9 +75,9 @@ const (
 // searchTransaction is a transaction or standalone operation in the form that the linearizability search uses.
 type searchTransaction struct {
 	call, ret int64
-	effects   []keyEffect
-	after     []int32 // transactions that must precede it, regardless of times
-	id        int32   // its index in partitionModel.txns
+	effects   []keyEffect // never empty
+	after     []int32     // transactions that must precede it, regardless of times
+	id        int32       // its index in partitionModel.txns
 	mode      transactionMode
 }
 
@@ -263,7 +266,8 @@ func (m *partitionModel) appendEffects(effects []keyEffect, op *checker.Operatio
 	switch op.Kind {
 	case checker.Read:
 		if match.Suspects != nil {
-			return effects
+			e.kind = findAnything
+			break
 		}
 		e, _ = m.readEffect(e, op.Version, match.Value)
 	case checker.ReadList:

@@ -103,6 +103,37 @@ func tiedHistory(r *rand.Rand) checker.History {
 	return h
 }
 
+// unattributedHistory is a tiedHistory in which some reads may have returned a write without a version or value.
+func unattributedHistory(r *rand.Rand) checker.History {
+	h := tiedHistory(r)
+	for i := range h.Operations {
+		if op := &h.Operations[i]; r.IntN(5) == 0 {
+			op.Kind, op.Version = checker.Read, "7"
+		}
+	}
+	for i, key := range []string{"x", "y"} {
+		h.Operations = append(h.Operations, checker.Operation{
+			Session: 3 + i, Kind: checker.Write, Key: key, Invoked: 1, Outcome: checker.Indeterminate,
+		})
+	}
+	return h
+}
+
+// TestUnattributedReadInViolation runs out of steps at every stage of the explanation.
+func TestUnattributedReadInViolation(t *testing.T) {
+	for _, text := range []string{
+		"U 1 1 write? x -\nA 2 3 read x 7\nA 3 4 write x 1\nB 5 6 read x -",
+		"U 1 1 write? x -\nA 3 4 write x 1\nB 5 6 read x -\nC 8 9 read x 7",
+	} {
+		for steps := range int64(1000) {
+			v := Judge(parse(text), checker.Limits{Steps: steps})
+			if v.OK() || steps == 0 && v.Status != checker.Violated || strings.Contains(v.Story, "precede itself") {
+				t.Fatalf("%d steps: %v %s\n%s", steps, v.Status, v.Story, text)
+			}
+		}
+	}
+}
+
 // TestAgainstAllOrders also uses tiny windows, so that small histories are cut everywhere.
 func TestAgainstAllOrders(t *testing.T) {
 	for _, c := range []struct {
@@ -113,6 +144,7 @@ func TestAgainstAllOrders(t *testing.T) {
 		{"small", histories(10_000), smallHistory},
 		{"scarce", histories(10_000) / 10, scarceHistory},
 		{"tied", histories(10_000) / 5, tiedHistory},
+		{"unattributed", histories(10_000) / 5, unattributedHistory},
 	} {
 		violated := 0
 		for seed := range c.n {
@@ -123,6 +155,10 @@ func TestAgainstAllOrders(t *testing.T) {
 				violated++
 			} else if hasUntold(h) {
 				want = checker.Undecided
+			}
+			limits := checker.Limits{Steps: int64(1 + seed%1000)}
+			if v := Judge(h, limits); v.Status != want && v.Status != checker.Undecided {
+				t.Fatalf("%s, seed %d, %d steps: %v, want %v\n%s", c.name, seed, limits.Steps, v.Status, want, show(h))
 			}
 			for _, stride := range []int{1, 3, transactionsPerWindow} {
 				if v := checkHistory(h, checker.Limits{}, stride); v.Status != want {

@@ -69,7 +69,7 @@ func (in *violationDiagnoser) findFailingRead(f *violationDiagnosis) {
 	culprit := in.transactionAtResponseIndex(f.last)
 	var demands []int
 	for i, e := range culprit.effects {
-		if !e.isWrite() {
+		if !e.isWrite() && e.kind != findAnything {
 			demands = append(demands, i)
 		}
 	}
@@ -188,7 +188,7 @@ func (in *violationDiagnoser) writersOfVersionsRead(f violationDiagnosis) []int3
 	for _, id := range f.shown {
 		t := &in.txns[id]
 		for _, e := range in.effectsOf(f, id) {
-			if !e.isWrite() && t.mode == certain && in.hasReturnedByResponse(t, f.last) {
+			if !e.isWrite() && e.kind != findAnything && t.mode == certain && in.hasReturnedByResponse(t, f.last) {
 				finds, writers[in.last[e.content]] = append(finds, find{in.last[e.content], t.ret}), nil
 			}
 		}
