@@ -26,6 +26,7 @@ type parserOutput struct {
 	exact        bool
 	unit         timeUnit
 
+	isInitial      func(key, version string) bool // may be nil
 	allowTruncated bool
 	cut            bool // something was left out because of allowTruncated
 	warnings       []countedWarning

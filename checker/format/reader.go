@@ -136,6 +136,11 @@ func (r *Reader) SetMaxOperations(operations int) { r.bound = operations }
 // lost. Call it before the first Next or ReadAll.
 func (r *Reader) AllowTruncated() { r.out.allowTruncated = true }
 
+// KeepInitialReads exempts the reads of initial versions, which need no write, from being dropped after AllowTruncated.
+func (r *Reader) KeepInitialReads(isInitial func(key, version string) bool) {
+	r.out.isInitial = isInitial
+}
+
 // Format returns the format that is read. It is never Auto.
 func (r *Reader) Format() Format { return r.format }
 

@@ -39,9 +39,14 @@ func (o *parserOutput) warnMissingFinalNewline(line int) {
 func (o *parserOutput) dropUnfinishedTransaction() { o.ops, o.held = o.ops[:len(o.ops)-o.held], 0 }
 
 // dropReadsWithoutWrites removes the reads whose writes may have been lost to truncation, since they would look like
-// reads of values that were never written.
+// reads of values that were never written. A read with a token still orders other operations, so it becomes a read of
+// an unused key instead.
 func (o *parserOutput) dropReadsWithoutWrites() {
 	written := make(map[[2]string]bool) // by key and version, or by key and value
+	unusedKey := "(ignored)"
+	for slices.ContainsFunc(o.ops, func(op checker.Operation) bool { return op.Key == unusedKey }) {
+		unusedKey += "'"
+	}
 	for i := range o.ops {
 		if op := &o.ops[i]; op.Kind.Writes() {
 			written[[2]string{op.Key, op.Version}] = true
@@ -50,7 +55,9 @@ func (o *parserOutput) dropReadsWithoutWrites() {
 			}
 		}
 	}
-	lost := func(key, version string) bool { return version != "" && !written[[2]string{key, version}] }
+	lost := func(key, version string) bool {
+		return version != "" && !written[[2]string{key, version}] && (o.isInitial == nil || !o.isInitial(key, version))
+	}
 	const remark = "ignored, since the matching write may have been truncated"
 	for i := range o.ops {
 		if op := &o.ops[i]; op.Kind == checker.Swap && op.Outcome != checker.Unmet && lost(op.Key, op.Expected) {
@@ -58,14 +65,21 @@ func (o *parserOutput) dropReadsWithoutWrites() {
 			o.addCountedWarning("read", remark)
 		}
 	}
-	o.ops = slices.DeleteFunc(o.ops, func(op checker.Operation) bool {
-		orphan := op.Kind == checker.Read && lost(op.Key, op.Version) && (op.Value == "" || lost(op.Key, op.Value))
+	kept := o.ops[:0]
+	for _, op := range o.ops {
+		orphan := op.Kind == checker.Read && lost(op.Key, op.Version) && (op.Value == "" || !written[[2]string{op.Key, op.Value}])
 		for element := range op.List.All() {
 			orphan = orphan || lost(op.Key, element)
 		}
 		if orphan {
 			o.addCountedWarning("read", remark)
+			if op.Token == "" && op.After == "" {
+				continue
+			}
+			op.Kind, op.Key, op.Version, op.Value = checker.Read, unusedKey, "", ""
+			op.List, op.Stamp = checker.List{}, checker.Stamp{}
 		}
-		return orphan
-	})
+		kept = append(kept, op)
+	}
+	o.ops = kept
 }

@@ -45,13 +45,32 @@ func (f *initialFlag) Set(text string) error {
 	return nil
 }
 
-// resolve returns the initial values as a history spells them: the readers drop the colon of a keyword, and trailing
-// zeros of a JSON number. It adds a warning for each key and value that the history lacks.
+// spellings returns the forms that text may have in a history: the readers drop the colon of a keyword, and trailing
+// zeros of a JSON number.
+func spellings(text string) []string {
+	number := regexp.MustCompile(`^(-?\d+)(?:\.0+|(\.\d*[1-9])0+)$`).ReplaceAllString(text, "$1$2")
+	return []string{text, strings.TrimPrefix(text, ":"), number}
+}
+
+// matcher returns a function that reports whether a nonempty version is the initial value of a key, in any spelling.
+func (f *initialFlag) matcher() func(key, version string) bool {
+	all, byKey := spellings(f.all), make(map[string][]string)
+	for key, value := range f.byKey {
+		for _, s := range spellings(key) {
+			byKey[s] = append(byKey[s], spellings(value)...)
+		}
+	}
+	return func(key, version string) bool {
+		return slices.Contains(byKey[key], version) || byKey[key] == nil && slices.Contains(all, version)
+	}
+}
+
+// resolve returns the initial values as a history spells them. It adds a warning for each key and value that the
+// history lacks.
 func (f *initialFlag) resolve(l *loadedHistory) initialFlag {
 	var unused []string
 	spell := func(what, text string, has func(*checker.Operation, string) bool) string {
-		number := regexp.MustCompile(`^(-?\d+)(?:\.0+|(\.\d*[1-9])0+)$`).ReplaceAllString(text, "$1$2")
-		for _, s := range []string{text, strings.TrimPrefix(text, ":"), number} {
+		for _, s := range spellings(text) {
 			if text == "" || s != "" && anyOperation(l.history, func(op *checker.Operation) bool { return has(op, s) }) {
 				return s
 			}

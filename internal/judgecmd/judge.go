@@ -50,6 +50,7 @@ func (j *judgeCommand) run(paths []string) (int, error) {
 	if err := j.validateStreamFlags(); err != nil {
 		return 0, err
 	}
+	j.source.isInitial = j.initial.matcher()
 	defer j.source.memory.configureGC()()
 	if len(paths) == 1 && !j.isDirectoryOfHistories(paths[0]) {
 		j.interrupt.offered = true

@@ -21,6 +21,8 @@ type inputOptions struct {
 	format formatFlagValue
 	cut    bool
 	memory memoryLimit
+
+	isInitial func(key, version string) bool // from --initial; may be nil
 }
 
 func (s *inputOptions) addFlags(c *cobra.Command, formatFlag string) {
@@ -83,6 +85,7 @@ func (s *inputOptions) open(path string, stdin io.Reader) (in *historyReader, er
 	}
 	if s.cut {
 		in.AllowTruncated()
+		in.KeepInitialReads(s.isInitial)
 	}
 	return in, nil
 }

@@ -1,0 +1,30 @@
+package judgecmd
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestExitCodeWithFlags checks histories whose lines are separated by semicolons.
+func TestExitCodeWithFlags(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, c := range []struct {
+		want           int
+		flags, history string
+	}{
+		{1, "--cut --initial 0", "a write x 1; a read x 0"},
+		{1, "--cut --initial :x=0.0", "a write x 1; a swap x 0 2"},
+		{0, "--cut --initial 0 --initial x=5", "a write x 1; a read x 0"},
+		{0, "--cut", "a read z 9 token=t; b write x 1 token=t; c read x - after=t"},
+		{0, "--cut", "a list z [9] token=t; b write x 1 token=t; c read x - after=t"},
+		{0, "--cut", "a begin; a read z 9 after=t; a write x 1 token=t; a commit; c read x - after=t"},
+		{0, "--cut", "a write (ignored) 1; a read z 9 token=t"},
+		{1, "--cut", "a write x 1; a read z 9 token=t; c read x - after=t"},
+		{1, "--cut", "a write x 1 token=t; c read z 9 after=t; c read x -"},
+	} {
+		write(t, "h", strings.ReplaceAll(c.history, "; ", "\n")+"\n")
+		if stdout, stderr, code := run(t.Context(), t, "", strings.Fields(c.flags+" h")...); code != c.want {
+			t.Errorf("%s with %q: exit code %d, want %d\n%s%s", c.history, c.flags, code, c.want, stdout, stderr)
+		}
+	}
+}
