@@ -59,13 +59,19 @@ type Stream struct {
 // history, and after the first eviction those of them that a stream can decide.
 func NewStream(options Options) *Stream {
 	s := &Stream{options: options}
-	s.options.Levels = slices.Clone(options.Levels)
 	bytes := s.memoryLimit()
 	s.operationWindow = newOperationWindow(bytes-bytes/4, options.Limits.operationLimit())
 	s.evictions = newEvictionLog(bytes / 4)
 	s.maxLag = min(bytes>>13, int64(options.Limits.operationLimit()/8))
-	_, s.err = Judge(History{}, Options{Levels: options.Levels})
+	s.SetLevels(options.Levels...)
 	return s
+}
+
+// SetLevels replaces Options.Levels. The new levels apply to the whole history, including the operations already added.
+func (s *Stream) SetLevels(levels ...Level) {
+	if s.options.Levels = slices.Clone(levels); s.err == nil {
+		_, s.err = Judge(History{}, Options{Levels: levels})
+	}
 }
 
 func (s *Stream) memoryLimit() int64 {

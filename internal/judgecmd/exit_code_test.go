@@ -7,6 +7,7 @@ import (
 
 // TestExitCodeWithFlags checks histories whose lines are separated by semicolons.
 func TestExitCodeWithFlags(t *testing.T) {
+	const writeSkew = "a begin; a list x []; a append y 1; a commit; b begin; b list y []; b append x 1; b commit"
 	t.Chdir(t.TempDir())
 	for _, c := range []struct {
 		want           int
@@ -21,6 +22,8 @@ func TestExitCodeWithFlags(t *testing.T) {
 		{0, "--cut", "a write (ignored) 1; a read z 9 token=t"},
 		{1, "--cut", "a write x 1; a read z 9 token=t; c read x - after=t"},
 		{1, "--cut", "a write x 1 token=t; c read z 9 after=t; c read x -"},
+		{1, "--stream", "c write r 1; " + writeSkew},
+		{0, "--stream --level read-atomic", "c write r 1; " + writeSkew},
 	} {
 		write(t, "h", strings.ReplaceAll(c.history, "; ", "\n")+"\n")
 		if stdout, stderr, code := run(t.Context(), t, "", strings.Fields(c.flags+" h")...); code != c.want {

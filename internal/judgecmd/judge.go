@@ -189,7 +189,7 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 	if err := j.initial.apply(&r.loadedHistory); err != nil {
 		return nil, err
 	}
-	if r.report, err = checker.Judge(r.history, j.checkerOptions(j.levelsForFeatures(traits))); err != nil {
+	if r.report, err = checker.Judge(r.history, j.checkerOptions(j.levelsFor(traits))); err != nil {
 		return nil, errors.New(replaceAPINamesWithFlags(err.Error()))
 	}
 	for i := range r.report.Verdicts {
@@ -214,12 +214,8 @@ func (j *judgeCommand) addPossibleWriteRetries(h checker.History) (checker.Histo
 	return record.WithPossibleRetries(h, int(j.attempts.value)), nil
 }
 
-// levelsFor returns the consistency levels to check for h. A nil result means all levels that apply to h.
-func (j *judgeCommand) levelsFor(h checker.History) []checker.Level {
-	return j.levelsForFeatures(featuresOf(h))
-}
-
-func (j *judgeCommand) levelsForFeatures(t historyFeatures) []checker.Level {
+// levelsFor returns the consistency levels to check for a history. A nil result means all levels that apply.
+func (j *judgeCommand) levelsFor(t historyFeatures) []checker.Level {
 	if j.levels.isSet() {
 		return j.levels.named
 	}

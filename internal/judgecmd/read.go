@@ -37,6 +37,7 @@ type historyReader struct {
 	*format.Reader
 	stream *memoryLimitedReader // nil for a directory
 	file   *os.File
+	path   string
 }
 
 // memoryLimitedReader is a reader that fails with errMemoryLimit when the memory limit is exceeded.
@@ -66,7 +67,7 @@ func (s *memoryLimitedReader) Size() int64 {
 // open opens the history at path, which is a file, a directory, or "-" for standard input. Its errors do not include
 // the path.
 func (s *inputOptions) open(path string, stdin io.Reader) (in *historyReader, err error) {
-	in = &historyReader{}
+	in = &historyReader{path: path}
 	if isDirectory(path) {
 		in.Reader, err = format.Open(path, s.format.value)
 	} else {
@@ -88,6 +89,16 @@ func (s *inputOptions) open(path string, stdin io.Reader) (in *historyReader, er
 		in.KeepInitialReads(s.isInitial)
 	}
 	return in, nil
+}
+
+// warnings returns the warnings about the input so far, and about the skipped files of a directory.
+func (in *historyReader) warnings() []string {
+	if in.stream == nil && in.Format() != format.Cobra && in.Format() != format.Viper {
+		if entries, _ := os.ReadDir(in.path); len(entries) > 1 {
+			return append(in.Warnings(), "only the file history.* in this directory is read; pass its other histories by name")
+		}
+	}
+	return in.Warnings()
 }
 
 func (in *historyReader) close() {
@@ -117,7 +128,7 @@ func (s *inputOptions) load(path string, stdin io.Reader) (l loadedHistory, err 
 		}
 		in.SetMaxOperations(int(max(1, min(most, math.MaxInt32))))
 		l.history, err = in.ReadAll()
-		l.format, l.remarks = in.Format(), in.Warnings()
+		l.format, l.remarks = in.Format(), in.warnings()
 		if err == nil && s.memory.availableBytes() < 0 {
 			err = errMemoryLimit
 		}
@@ -129,11 +140,6 @@ func (s *inputOptions) load(path string, stdin io.Reader) (l loadedHistory, err 
 		return loadedHistory{}, fmt.Errorf("%w; use --cut to read the complete records", err)
 	case err != nil:
 		return loadedHistory{}, err
-	}
-	if in.stream == nil && l.format != format.Cobra && l.format != format.Viper {
-		if entries, _ := os.ReadDir(path); len(entries) > 1 {
-			l.remarks = append(l.remarks, "only the file history.* in this directory is read; pass its other histories by name")
-		}
 	}
 	return l, nil
 }

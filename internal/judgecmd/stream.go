@@ -78,6 +78,7 @@ type streamChecker struct {
 	result       checkResult
 	line         int // of the last operation
 	acknowledged bool
+	lists        bool
 	reported     bool // a violation was reported and has not been retracted
 	done         bool // the result has been taken
 }
@@ -244,7 +245,7 @@ func (f *streamChecker) readOperations(j *judgeCommand, in *historyReader) error
 		}
 		over := f.done || err != nil || f.hasDefiniteViolation(j)
 		if over && !f.done {
-			f.result.remarks = in.Warnings()
+			f.result.remarks = in.warnings()
 		}
 		f.mu.Unlock()
 		if over {
@@ -254,12 +255,15 @@ func (f *streamChecker) readOperations(j *judgeCommand, in *historyReader) error
 }
 
 func (f *streamChecker) addOperation(j *judgeCommand, in *historyReader, op checker.Operation) error {
-	if f.stream == nil { // the first operation determines the options
-		first := checker.History{Operations: []checker.Operation{op}}
-		options := j.checkerOptions(j.levelsFor(first))
+	if f.stream == nil {
+		options := j.checkerOptions(j.levelsFor(historyFeatures{}))
 		options.Limits.Bytes = j.source.memory.heapLimit() / 4 * 3 // the reader needs some, too
 		f.stream = checker.NewStream(options)
 		f.stream.Exact = j.exact || in.Exact()
+	}
+	if !f.lists && (op.Kind == checker.Append || op.Kind == checker.ReadList) {
+		f.lists = true
+		f.stream.SetLevels(j.levelsFor(historyFeatures{lists: true})...)
 	}
 	names := in.Sessions()
 	f.result.operations, f.result.sessions, f.line = f.result.operations+1, len(names), op.Line

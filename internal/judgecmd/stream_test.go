@@ -166,3 +166,12 @@ func TestStreamBlamesTheSessions(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestStreamWarnsAboutSkippedFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "run/history.txt", "a write x 1\n")
+	write(t, "run/other.txt", "a read x 2\n")
+	if _, stderr, _ := run(t.Context(), t, "", "--stream", "run"); !strings.Contains(stderr, "only the file history.*") {
+		t.Errorf("no warning in %q", stderr)
+	}
+}
