@@ -148,13 +148,15 @@ func detectBracketedFormat(in *inputBuffer, start int) Format {
 
 // detectJSONFormat detects a JSON format from the field names in its first record.
 func detectJSONFormat(first []byte) Format {
-	first = bytes.ToLower(bytes.Join(bytes.Fields(first), nil))
+	first = withoutNestedValues(bytes.ToLower(bytes.Join(bytes.Fields(first), nil)))
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(names, func(name string) bool {
 			return bytes.Contains(first, []byte(`"`+name+`":`))
 		})
 	}
 	switch {
+	case has("session") && has("op", "ops") && !has("f"):
+		return JSONLines
 	case has("process", "f") && has("type"):
 		return JepsenJSON
 	case has("op", "ops", "session", "sessions"):
@@ -167,4 +169,28 @@ func detectJSONFormat(first []byte) Format {
 		return Viper
 	}
 	return JSONLines
+}
+
+// withoutNestedValues returns the fields of a JSON object with their arrays and objects emptied. The fields may be
+// incomplete.
+func withoutNestedValues(fields []byte) (outer []byte) {
+	depth, quoted := 0, false
+	for i := 0; i < len(fields); i++ {
+		c, before := fields[i], depth
+		switch {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '{', c == '[':
+			depth++
+		case c == '}', c == ']':
+			depth--
+		}
+		if min(before, depth) <= 0 {
+			outer = append(outer, c)
+		}
+	}
+	return outer
 }

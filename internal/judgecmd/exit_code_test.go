@@ -24,6 +24,9 @@ func TestExitCodeWithFlags(t *testing.T) {
 		{1, "--cut", "a write x 1 token=t; c read z 9 after=t; c read x -"},
 		{1, "--stream", "c write r 1; " + writeSkew},
 		{0, "--stream --level read-atomic", "c write r 1; " + writeSkew},
+		{0, "", `{"session":"a","op":"write","key":"k","value":{"type":"x","process":1}}`},
+		{0, "", `{"key":"\"}","value":{"type":"x","f":1},"session":"a","op":"write"}`},
+		{0, "", `{"session":"a","op":"write","key":"k","value":1,"type":"x","process":1}`},
 	} {
 		write(t, "h", strings.ReplaceAll(c.history, "; ", "\n")+"\n")
 		if stdout, stderr, code := run(t.Context(), t, "", strings.Fields(c.flags+" h")...); code != c.want {
