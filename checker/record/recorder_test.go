@@ -238,3 +238,27 @@ func TestRepeated(t *testing.T) {
 		t.Errorf("got %s\nwant %s\nof %s", brief(got.Operations), want, brief(h.Operations))
 	}
 }
+
+func TestSwapToEmptyValue(t *testing.T) {
+	for i, c := range []struct {
+		want checker.Status
+		swap func(*record.Session)
+	}{
+		{checker.Holds, func(s *record.Session) { _, _ = s.Swap("x", "1", "").Swapped(true, nil) }},
+		{checker.Violated, func(s *record.Session) { _, _ = s.Swap("x", "2", "").Swapped(true, nil) }},
+		{checker.Violated, func(s *record.Session) { _, _ = s.Swap("x", "1", "").Swapped(false, nil) }},
+		{checker.Holds, func(s *record.Session) { _, _ = s.Swap("x", "1", "").Attempts(2).Swapped(false, nil) }},
+		{checker.Holds, func(s *record.Session) { _ = s.Swap("x", "1", "").Done(errTimeout) }},
+		{checker.Holds, func(s *record.Session) { tx := s.Begin(); _ = tx.Commit(tx.Swap("x", "1", "").Done(nil)) }},
+		{checker.Holds, func(s *record.Session) { tx := s.Begin(); _ = tx.Commit(tx.Swap("x", "1", "").Done(errTimeout)) }},
+	} {
+		var rec record.Recorder
+		s := rec.Session("a")
+		_ = s.Write("x", "1").Done(nil)
+		c.swap(s)
+		_, _ = s.Read("x").Got("", nil)
+		if v, err := checker.CheckCausal(rec.History()); err != nil || v.Status != c.want {
+			t.Errorf("case %d: %v, %v; want %v for %s", i, v.Status, err, c.want, brief(rec.History().Operations))
+		}
+	}
+}

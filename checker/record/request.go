@@ -121,8 +121,5 @@ func (q *Request) toOperation() checker.Operation {
 		return op
 	}
 	op.Version, op.Value = op.Value, ""
-	if op.Kind == checker.Write && op.Version == "" {
-		op.Kind = checker.Delete
-	}
 	return op
 }

@@ -1,6 +1,10 @@
 package record
 
-import "github.com/sequitur-kv/sequitur/checker"
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/checker"
+)
 
 // Session is a sequential client, so each goroutine needs its own. Beginning a request or transaction while another
 // is open abandons the open one: it is recorded as indeterminate, and a later response is ignored.
@@ -28,7 +32,8 @@ func (s *Session) Delete(key string) *Request {
 }
 
 // Swap begins a compare-and-set, which ends with [Request.Swapped]. It writes value if the key has the expected
-// version. An empty expected version means that the key must be absent.
+// version. An empty expected version means that the key must be absent. Without [Recorder.Versions], a swap to "" is
+// recorded as a swap and a deletion in one transaction.
 func (s *Session) Swap(key, expected, value string) *Request {
 	return s.beginStandaloneRequest(checker.Swap, key, expected, value)
 }
@@ -156,7 +161,9 @@ func (u *requestGroup) addRequest(kind checker.Kind, key, expected, value string
 func (u *requestGroup) operationsByAttempt(outcome checker.Outcome) (all [][]checker.Operation) {
 	r := u.session.recorder
 	add := func(last ...checker.Operation) {
-		all = append(append(all, earlierAttempts(last, u.sent, r.nextTransactionNumber)...), last)
+		for _, attempt := range append(earlierAttempts(last, u.sent, r.nextTransactionNumber), last) {
+			all = append(all, r.emptyWritesAsDeletions(attempt))
+		}
 	}
 	var together []checker.Operation
 	returned, doubtful := r.now(), u.indeterminateKeys()
@@ -175,6 +182,26 @@ func (u *requestGroup) operationsByAttempt(outcome checker.Outcome) (all [][]che
 		add(together...)
 	}
 	return all
+}
+
+// emptyWritesAsDeletions rewrites the writes and swaps of "" in ops, unless r.Versions is set. A swap alone cannot make
+// its key absent, so it writes a placeholder that its transaction then deletes.
+func (r *Recorder) emptyWritesAsDeletions(ops []checker.Operation) []checker.Operation {
+	for i := len(ops) - 1; i >= 0 && !r.Versions; i-- {
+		switch op := &ops[i]; {
+		case op.Version != "":
+		case op.Kind == checker.Write:
+			op.Kind = checker.Delete
+		case op.Kind == checker.Swap && op.Outcome <= checker.Indeterminate:
+			if op.Transaction == 0 {
+				op.Transaction = r.nextTransactionNumber()
+			}
+			deletion := *op
+			op.Version, deletion.Kind, deletion.Expected = "(empty)", checker.Delete, ""
+			ops = slices.Insert(ops, i+1, deletion)
+		}
+	}
+	return ops
 }
 
 // indeterminateKeys returns the keys of the transaction's writes that ended with an error and may or may not have taken
