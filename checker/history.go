@@ -138,7 +138,8 @@ type History struct {
 
 	// Exact declares that each write of a key has a unique version, and that a read of a deleted key returns the
 	// version of the deletion. If it is set, a read with an empty Version returned the initial state, values are not
-	// compared, and a version that is written twice makes the history malformed.
+	// compared, and a version that is written twice makes the history malformed. No read matches a write without a
+	// version, so do not set it if such a write may have been read.
 	Exact bool
 
 	// Omitted is the number of operations that a Stream checked but that are not in Operations. It is used only in

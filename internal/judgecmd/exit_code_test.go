@@ -27,6 +27,12 @@ func TestExitCodeWithFlags(t *testing.T) {
 		{0, "", `{"session":"a","op":"write","key":"k","value":{"type":"x","process":1}}`},
 		{0, "", `{"key":"\"}","value":{"type":"x","f":1},"session":"a","op":"write"}`},
 		{0, "", `{"session":"a","op":"write","key":"k","value":1,"type":"x","process":1}`},
+		{0, "", "a write x - unknown value=v; b read x 2 value=v"},
+		{2, "--exact", "a write x - unknown value=v; b read x 2 value=v"},
+		{2, "--exact --stream", "a write x - unknown value=v; b read x 2 value=v"},
+		{1, "--exact", "a write x - unknown value=v; b read x 2 value=w"},
+		{2, "--exact", "a delete x unknown; b read x 2"},
+		{1, "--exact", "a write x - unknown; b write x 1; b read x -"},
 	} {
 		write(t, "h", strings.ReplaceAll(c.history, "; ", "\n")+"\n")
 		if stdout, stderr, code := run(t.Context(), t, "", strings.Fields(c.flags+" h")...); code != c.want {

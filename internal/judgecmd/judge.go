@@ -103,6 +103,11 @@ func (j *judgeCommand) checkHistory(path string) (*checkResult, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.history.Exact && r.report.Status() == checker.Violated {
+		if err := requireVersionsOfReadWrites(r.history.Operations); err != nil {
+			return nil, err
+		}
+	}
 	for i := range r.report.Skipped {
 		v := &r.report.Skipped[i]
 		v.Reason = replaceAPINamesWithFlags(v.Reason)
@@ -128,6 +133,37 @@ func (j *judgeCommand) checkHistory(path string) (*checkResult, error) {
 		r.remarks = append(r.remarks, initialValuesRemark)
 	}
 	return r, nil
+}
+
+// requireVersionsOfReadWrites returns an error if a read may have returned a write without a version. An exact check
+// compares only versions, so it would report that read as a violation.
+func requireVersionsOfReadWrites(ops []checker.Operation) error {
+	unversioned, written := make(map[string][]*checker.Operation), make(map[[2]string]bool)
+	for i := range ops {
+		if op := &ops[i]; op.Kind.Writes() && op.Outcome == checker.Indeterminate && op.Version == "" {
+			unversioned[op.Key] = append(unversioned[op.Key], op)
+		}
+	}
+	for i := range ops {
+		if op := &ops[i]; op.Kind.Writes() && unversioned[op.Key] != nil {
+			written[[2]string{op.Key, op.Version}] = true
+		}
+	}
+	for _, op := range ops {
+		if op.Kind == checker.Swap {
+			op.Kind, op.Version, op.Value = checker.Read, op.Expected, ""
+		}
+		if op.Kind != checker.Read || op.Outcome != checker.Acknowledged || written[[2]string{op.Key, op.Version}] {
+			continue
+		}
+		for _, w := range unversioned[op.Key] {
+			if op.Value == "" || w.Kind != checker.Delete && (w.Value == "" || w.Value == op.Value) {
+				return fmt.Errorf("line %d may have read the %s in line %d, which has no version; "+
+					"record its version, or check without --exact", op.Line, w.Kind, w.Line)
+			}
+		}
+	}
+	return nil
 }
 
 // skipUndecidedRealTimeLevels sets aside the verdicts on linearizability and strict serializability if they are undecided
