@@ -148,7 +148,7 @@ func (l *dependencyBuilder) addOperationDependencies(t, i int32) {
 
 func (l *dependencyBuilder) addReadDependency(t, i int32) {
 	if own := l.latestOwnWrite(t, i); own != None {
-		if w := &l.history.Operations[own]; w.Version == "" && w.Kind != Delete && l.isSourceWriteUnknown(i) {
+		if w := &l.history.Operations[own]; w.Version == "" && w.Outcome == Indeterminate && l.isSourceWriteUnknown(i) {
 			l.unattributed = append(l.unattributed, i)
 		} else if !l.versions.writeMatchesRead(l.historyIndex, own, i) {
 			l.addLink(linkMissedOwnWrite, i, own)

@@ -95,7 +95,7 @@ type Operation struct {
 	// "" found nothing: the initial state, or any deletion.
 	//
 	// A deletion needs no version, nor does a write that got no response. When a read returns a version that no write
-	// has, it is matched against these unversioned writes:
+	// has, it is matched against the unversioned writes that got no response. A deletion is known to have no value:
 	//   - It matches those whose Value equals the value that any Read returned with that version, unless more
 	//     versions with that value were read than there are such writes.
 	//   - If none matches, but the value of the version or of an unversioned write is unknown, the read cannot be

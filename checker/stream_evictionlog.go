@@ -39,12 +39,12 @@ func (s *Stream) versionAndTokenHashes(op *Operation) iter.Seq[uint64] {
 		if writes && !s.Exact && op.Kind == Delete && !yield(dependencyHash(hashOfVersion, op.Key, "")) {
 			return
 		}
-		if writes && !s.Exact && op.Kind != Delete && op.Version == "" {
+		if writes && !s.Exact && op.Outcome == Indeterminate && op.Version == "" {
 			own := dependencyHash(hashOfValue, op.Key, op.Value)
 			if op.Value == "" {
 				own = dependencyHash(hashOfBlankWrite, op.Key, "")
 			}
-			if !yield(own) || !yield(dependencyHash(hashOfValue, op.Key, "")) {
+			if op.Kind != Delete && !yield(own) || !yield(dependencyHash(hashOfValue, op.Key, "")) {
 				return
 			}
 		}

@@ -43,7 +43,7 @@ func (x *historyIndex) unknownSourceWriteReason() string {
 	return "cannot determine whether version " + truncateText(op.readVersion()) + " of " + truncateText(op.Key) + " (" +
 		x.operationLocation(int(read)) +
 		") was created by the write of unknown outcome (" + x.operationLocation(int(write)) +
-		"); record the value of writes and reads"
+		"); " + unversioned.Advice(x.history.Operations[write].Kind == Delete)
 }
 
 // explainMoreVersionsReadThanWritten reports whether read is invalid because more unknown versions of its key were read

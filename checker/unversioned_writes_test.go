@@ -33,6 +33,9 @@ func unversionedHistory(rng *rand.Rand) checker.History {
 					op.Kind, op.Expected = checker.Swap, op.Version
 				}
 				op.Version, op.Value = strconv.Itoa(len(written)), pick("a", "b", "c", "d")
+				if op.Kind == checker.Write && rng.IntN(8) == 0 {
+					op.Kind, op.Value = checker.Delete, ""
+				}
 				if written = append(written, op); outcome == checker.Indeterminate {
 					op.Version, op.Value = "", pick(op.Value, op.Value, op.Value, op.Value, "")
 				}

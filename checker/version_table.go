@@ -78,8 +78,8 @@ func (v *versionTable) addWrite(x *historyIndex, write int32) error {
 		v.deletions[key] = append(v.deletions[key], write)
 	}
 	if op.Version == "" {
-		if op.Kind != Delete && !exact {
-			x.unversioned = setInMap(x.unversioned, key, x.unversioned[key].WithWrite(write, op.Value))
+		if op.Outcome == Indeterminate && !exact {
+			x.unversioned = setInMap(x.unversioned, key, x.unversioned[key].WithWrite(write, op.Value, op.Kind == Delete))
 		}
 		return nil
 	}

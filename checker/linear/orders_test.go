@@ -160,8 +160,10 @@ func (r *referee) match(key, version, value string) (_ string, untold bool) {
 		}
 		switch {
 		case op.Key != key:
-		case op.Outcome == checker.Indeterminate && op.Kind.Writes() && op.Kind != checker.Delete && op.Version == "":
-			writes[op.Value]++
+		case op.Outcome == checker.Indeterminate && op.Kind.Writes() && op.Version == "":
+			if op.Kind != checker.Delete {
+				writes[op.Value]++
+			}
 			total++
 		case op.Outcome == checker.Acknowledged && op.Kind == checker.Read && op.Version != "" &&
 			r.count(key, op.Version, "") == 0:

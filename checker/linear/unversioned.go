@@ -29,8 +29,8 @@ func newUnversionedWrites(h checker.History) *unversionedWrites {
 	u := &unversionedWrites{tables: make(map[string]*unversioned.Table), named: make(map[[2]string]bool)}
 	for i := range h.Operations {
 		op := &h.Operations[i]
-		if !h.Exact && op.Outcome == checker.Indeterminate && op.Kind.Writes() && op.Kind != checker.Delete && op.Version == "" {
-			u.tables[op.Key] = u.tables[op.Key].WithWrite(int32(i), op.Value)
+		if !h.Exact && op.Outcome == checker.Indeterminate && op.Kind.Writes() && op.Version == "" {
+			u.tables[op.Key] = u.tables[op.Key].WithWrite(int32(i), op.Value, op.Kind == checker.Delete)
 		}
 	}
 	if len(u.tables) == 0 {
@@ -83,9 +83,9 @@ func (t *timeline) adjustForReadsWithUnknownSource(v checker.Verdict) checker.Ve
 			op.Outcome != checker.Unmet {
 			version, _ := versionAndValueRead(op)
 			return undecidedVerdict(fmt.Sprintf("cannot determine whether version %s of %s (%s) was created by the write of "+
-				"unknown outcome (%s); record the value of writes and reads",
+				"unknown outcome (%s); %s",
 				quoteTruncated(version), quoteTruncated(op.Key), t.operationLocation(int32(i)),
-				t.operationLocation(m.Suspects[0])))
+				t.operationLocation(m.Suspects[0]), unversioned.Advice(t.history.Operations[m.Suspects[0]].Kind == checker.Delete)))
 		}
 	}
 	return v

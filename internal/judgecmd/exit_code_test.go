@@ -33,6 +33,13 @@ func TestExitCodeWithFlags(t *testing.T) {
 		{1, "--exact", "a write x - unknown value=v; b read x 2 value=w"},
 		{2, "--exact", "a delete x unknown; b read x 2"},
 		{1, "--exact", "a write x - unknown; b write x 1; b read x -"},
+		{3, "", "a write x 1; a delete x unknown; b read x 2"},
+		{3, "--stream", "a write x 1; a delete x unknown; b read x 2"},
+		{3, "--level linearizable", "a delete x unknown start=1; b read x 2 start=2 end=3"},
+		{1, "", "a write x 1; a delete x unknown; b read x 2 value=v"},
+		{1, "", "a write x 1; a delete x unknown; b read x 2; b read x 3"},
+		{1, "", "a delete x; b read x 2"},
+		{1, "--initial 0", "a write x 0 unknown; b read x 2"},
 	} {
 		write(t, "h", strings.ReplaceAll(c.history, "; ", "\n")+"\n")
 		if stdout, stderr, code := run(t.Context(), t, "", strings.Fields(c.flags+" h")...); code != c.want {

@@ -123,7 +123,7 @@ func (f *initialFlag) apply(l *loadedHistory) error {
 				resets = append(resets, i)
 			}
 		case op.Kind == checker.Write && op.Version == initial:
-			op.Kind, op.Version = checker.Delete, ""
+			convertToDeletion(op)
 		case op.Kind == checker.Delete && op.Version == "":
 			op.Kind, op.Version = checker.Write, absentVersion
 		case op.Kind == checker.Delete && !h.Exact:
@@ -141,6 +141,14 @@ func (f *initialFlag) apply(l *loadedHistory) error {
 	return nil
 }
 
+// convertToDeletion turns a write of the initial value into a deletion. One of unknown outcome keeps its version, since
+// it could otherwise have created any version.
+func convertToDeletion(op *checker.Operation) {
+	if op.Kind = checker.Delete; op.Outcome != checker.Indeterminate {
+		op.Version = ""
+	}
+}
+
 // withDeletionsAfter returns ops with a deletion after each of the given swaps, in the same transaction. A swap alone
 // cannot make its key absent.
 func withDeletionsAfter(ops []checker.Operation, swaps []int) []checker.Operation {
@@ -156,7 +164,8 @@ func withDeletionsAfter(ops []checker.Operation, swaps []int) []checker.Operatio
 			}
 			op.Transaction, used[number] = cmp.Or(op.Transaction, number), true
 			all, swaps = append(all, op), swaps[1:]
-			op.Kind, op.Expected, op.Version, op.Value = checker.Delete, "", "", ""
+			op.Expected, op.Value = "", ""
+			convertToDeletion(&op)
 		}
 		all = append(all, op)
 	}

@@ -10,6 +10,11 @@ func isUnversioned(write *checker.Operation) bool {
 	return write.Kind.Writes() && write.Version == "" && write.Kind != checker.Delete
 }
 
+// isUnknownDeletion reports whether op is a deletion that may have created a version that its client never learned.
+func isUnknownDeletion(op *checker.Operation) bool {
+	return op.Kind == checker.Delete && op.Version == "" && op.Outcome == checker.Indeterminate
+}
+
 // readsUnknownVersion reports whether op read a version that may have been created by a write whose version was not
 // recorded.
 func (h *indexedHistory) readsUnknownVersion(op *checker.Operation) bool {
@@ -29,8 +34,12 @@ func (h *indexedHistory) matchUnversionedWrites(op *checker.Operation) (value st
 	var written []string                 // a value for each write
 	read := map[string]map[string]bool{} // by value the versions; "" has all
 	var values []string                  // that were read with the version
+	deletions := 0
 	for _, n := range h.nodes {
 		for _, other := range n.operations {
+			if other.Key == op.Key && isUnknownDeletion(other) {
+				deletions++
+			}
 			if other.Key == op.Key && isUnversioned(other) {
 				written = append(written, other.Value)
 			}
@@ -55,7 +64,7 @@ func (h *indexedHistory) matchUnversionedWrites(op *checker.Operation) (value st
 	if value != "" && same >= len(read[value]) {
 		return value, false
 	}
-	return "", len(written) >= max(1, len(read[""])) && (value == "" || slices.Contains(written, ""))
+	return "", len(written)+deletions >= max(1, len(read[""])) && (value == "" || slices.Contains(written, ""))
 }
 
 // HasReadWithUnknownSource reports whether a history has a read whose write cannot be determined. Decide ignores such
@@ -70,8 +79,8 @@ func DecideAllStrictly(h checker.History) LevelSet {
 	return decide(strict, Levels())
 }
 
-// withAllWritesVersioned returns a history with the same verdicts in which all writes except deletions have a version.
-// The writes that match a read then do not depend on the other reads.
+// withAllWritesVersioned returns a history with the same verdicts in which all writes except acknowledged deletions
+// have a version. The writes that match a read then do not depend on the other reads.
 func withAllWritesVersioned(h checker.History) checker.History {
 	whole, operations := newIndexedHistory(h), slices.Clone(h.Operations)
 	for i := range operations {
@@ -79,7 +88,7 @@ func withAllWritesVersioned(h checker.History) checker.History {
 		if h.Exact || isIgnoredOperation(op) {
 			continue
 		}
-		if isUnversioned(op) {
+		if isUnversioned(op) || isUnknownDeletion(op) {
 			op.Version = "=" + op.Value
 		}
 		switch value, unattributed := whole.matchUnversionedWrites(original); {
@@ -104,7 +113,7 @@ func (h *indexedHistory) contradictsOwnWrite(op *checker.Operation) bool {
 	for n := range h.nodeOf(op).all() {
 		all := h.nodes[n].operations
 		if own := writesOf(all[:slices.Index(all, op)], op.Key); len(own) > 0 {
-			return !isUnversioned(own[len(own)-1])
+			return !isUnversioned(own[len(own)-1]) && !isUnknownDeletion(own[len(own)-1])
 		}
 	}
 	return false

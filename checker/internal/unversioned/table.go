@@ -5,14 +5,18 @@ import "slices"
 // Table holds the writes of one key that have no version, and its reads of unknown versions: those that no write has.
 type Table struct {
 	writes map[string][]int32  // by value; "" has all
-	blank  []int32             // the writes without a value
+	blank  []int32             // the writes without a value, except deletions
 	reads  map[string][]int32  // by value: one read of each version; "" has all
 	values map[string][]string // by version: the values that were read with it
 	seen   map[[2]string]bool  // by version and value
 }
 
-// WithWrite adds a write to t, which it allocates if it is nil, and returns t.
-func (t *Table) WithWrite(write int32, value string) *Table {
+// WithWrite adds a write to t, which it allocates if it is nil, and returns t. A deletion is a suspect only for reads
+// without a value.
+func (t *Table) WithWrite(write int32, value string, deletion bool) *Table {
+	if deletion {
+		value = ""
+	}
 	if t == nil {
 		t = &Table{writes: map[string][]int32{}, reads: map[string][]int32{}, values: map[string][]string{},
 			seen: map[[2]string]bool{}}
@@ -20,7 +24,7 @@ func (t *Table) WithWrite(write int32, value string) *Table {
 	for _, text := range slices.Compact([]string{"", value}) {
 		t.writes[text] = append(t.writes[text], write)
 	}
-	if value == "" {
+	if value == "" && !deletion {
 		t.blank = append(t.blank, write)
 	}
 	return t
@@ -74,4 +78,12 @@ func (t *Table) Match(version, value string) Match {
 		m.Suspects = t.writes[""]
 	}
 	return m
+}
+
+// Advice returns how to record a history so that a read can be matched with a suspect, which may be a deletion.
+func Advice(deletion bool) string {
+	if deletion {
+		return "record the version of the deletion, or no version for a read that found nothing"
+	}
+	return "record the value of writes and reads"
 }
