@@ -102,6 +102,8 @@ func (b anomalyBrute) run(ops []int, snapshot map[string][]string) map[string][]
 		}
 		if op.Kind == Append {
 			writes[op.Key] = append(slices.Clone(value), op.Version)
+		} else if op.Kind == Delete {
+			writes[op.Key] = nil
 		} else if op.Kind.Writes() {
 			writes[op.Key] = strings.Fields(op.Version)
 		}
@@ -169,7 +171,8 @@ func anomalyEdgeHolds(h History, e Edge, witness []int) bool {
 			return read.Key == from.Key && first >= 0 && (second < 0 || first < second)
 		})
 	case ReadsFrom:
-		return from.Key == to.Key && (place(to, from) >= 0 || from.Kind != Append && to.readVersion() == from.Version)
+		return from.Key == to.Key && (place(to, from) >= 0 || from.Kind != Append && to.readVersion() == from.Version ||
+			from.Kind == Delete && to.readVersion() == "")
 	case Missed:
 		return from.Key == to.Key && to.Kind.Writes() && from.Kind != Append && place(from, to) < 0
 	case SessionOrder:

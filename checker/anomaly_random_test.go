@@ -129,6 +129,7 @@ func TestAnomaliesThatAreSure(t *testing.T) {
 	for range anomalyRuns(4_000) {
 		h := anomalyRandom(rng)
 		blurred := anomalyBlur(rng, h)
+		versionUnknownDeletions(h)
 		a := findAnomalies(h, Limits{})
 		anomalyConfirm(t, h, a)
 		if v := a.verdictFor(SnapshotIsolation); v.Status == Undecided && !strings.Contains(v.Reason, "appended more than once") {
@@ -140,6 +141,16 @@ func TestAnomaliesThatAreSure(t *testing.T) {
 	}
 	if violated < 500 {
 		t.Errorf("only %d histories were violated", violated)
+	}
+}
+
+// versionUnknownDeletions gives the deletions of unknown outcome a version that no read returns. A read of an unwritten
+// version is then a violation, not undecided.
+func versionUnknownDeletions(h History) {
+	for i := range h.Operations {
+		if op := &h.Operations[i]; op.Kind == Delete && op.Outcome == Indeterminate {
+			op.Version = "deleted"
+		}
 	}
 }
 

@@ -85,6 +85,7 @@ func TestRegistersAgainstAllExecutions(t *testing.T) {
 	hits := make(map[string]int)
 	for range anomalyRuns(600) {
 		h, plain := randomRegisters(rng)
+		versionUnknownDeletions(h)
 		all, err := Judge(h, Options{})
 		if err != nil {
 			t.Fatal(err)

@@ -19,9 +19,17 @@ func knownAt(h checker.History, moment int64) checker.History {
 			op.Outcome = checker.Failed
 		case op.Returned > moment && op.Outcome == checker.Acknowledged:
 			op.Outcome = checker.Indeterminate
+			versionUnknownDeletion(op)
 		}
 	}
 	return h
+}
+
+// versionUnknownDeletion keeps a deletion of unknown outcome from being a suspect for the reads of unwritten versions.
+func versionUnknownDeletion(op *checker.Operation) {
+	if op.Kind == checker.Delete && op.Outcome == checker.Indeterminate {
+		op.Version = cmp.Or(op.Version, "deleted")
+	}
 }
 
 // suffices reports whether operations have no order, whichever of the other writes took effect.
@@ -63,6 +71,9 @@ func suffices(h checker.History, witness []int) bool {
 // plainHistory returns a small history in which the meaning of a version does not depend on the other operations.
 func plainHistory(seed int) (checker.History, bool) {
 	h := smallHistory(rand.New(rand.NewPCG(uint64(seed), 2)))
+	for i := range h.Operations {
+		versionUnknownDeletion(&h.Operations[i])
+	}
 	return h, len(h.Transactions()) <= 8 &&
 		!slices.ContainsFunc(h.Operations, func(op checker.Operation) bool { return op.Value != "" })
 }
@@ -116,7 +127,7 @@ func TestWhatTheKeyCouldHaveHeld(t *testing.T) {
 		h, ok := plainHistory(seed)
 		if !ok || !oneKey(h) || h.Exact || len(h.Transactions()) < len(h.Operations) ||
 			slices.ContainsFunc(h.Operations, func(op checker.Operation) bool {
-				return op.Kind == checker.Append || op.Kind == checker.Delete && op.Version != ""
+				return op.Kind == checker.Append || op.Kind == checker.Delete && op.Version != "" && op.Version != "deleted"
 			}) {
 			continue
 		}
@@ -132,6 +143,9 @@ func TestWhatTheKeyCouldHaveHeld(t *testing.T) {
 		tried++
 		_, held, _ := strings.Cut(v.Story, "could only have held ")
 		for _, op := range append(h.Operations, checker.Operation{}) {
+			if op.Version == "deleted" {
+				op.Version = ""
+			}
 			known.Operations[v.Read].Version = op.Version
 			name := cmp.Or(strings.TrimPrefix(quoteTruncated(op.Version), `""`), "nothing")
 			if strings.Contains(held, name) != hasOrder(known) {

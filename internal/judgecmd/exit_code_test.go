@@ -40,6 +40,8 @@ func TestExitCodeWithFlags(t *testing.T) {
 		{1, "", "a write x 1; a delete x unknown; b read x 2; b read x 3"},
 		{1, "", "a delete x; b read x 2"},
 		{1, "--initial 0", "a write x 0 unknown; b read x 2"},
+		{1, "", "0 :invoke :write nil; 1 :invoke :read nil; 1 :ok :read 2"},
+		{1, "--stream", "0 :invoke :write nil; 1 :invoke :read nil; 1 :ok :read 2"},
 	} {
 		write(t, "h", strings.ReplaceAll(c.history, "; ", "\n")+"\n")
 		if stdout, stderr, code := run(t.Context(), t, "", strings.Fields(c.flags+" h")...); code != c.want {

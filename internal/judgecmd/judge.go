@@ -225,6 +225,9 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 	if err := j.initial.apply(&r.loadedHistory); err != nil {
 		return nil, err
 	}
+	for i := range r.history.Operations {
+		j.versionWriteOfNil(r.format, &r.history.Operations[i])
+	}
 	if r.report, err = checker.Judge(r.history, j.checkerOptions(j.levelsFor(traits))); err != nil {
 		return nil, errors.New(replaceAPINamesWithFlags(err.Error()))
 	}
@@ -233,6 +236,15 @@ func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 		v.Reason = replaceAPINamesWithFlags(v.Reason)
 	}
 	return r, nil
+}
+
+// versionWriteOfNil gives a version to a deletion of unknown outcome in a Jepsen history. Its reads return values, so
+// the checker must not suspect that an unwritten one is the version of a tombstone.
+func (j *judgeCommand) versionWriteOfNil(f format.Format, op *checker.Operation) {
+	jepsen := f == format.EDN || f == format.JepsenJSON || f == format.JepsenLog
+	if jepsen && !j.exact && op.Kind == checker.Delete && op.Outcome == checker.Indeterminate && op.Version == "" {
+		op.Version = absentVersion
+	}
 }
 
 // addPossibleWriteRetries implements --attempts, for clients that may have retried writes without recording it. It

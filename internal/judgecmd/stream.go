@@ -271,6 +271,7 @@ func (f *streamChecker) addOperation(j *judgeCommand, in *historyReader, op chec
 		return errMemoryLimit
 	}
 	f.acknowledged = f.acknowledged || op.Outcome == checker.Acknowledged
+	j.versionWriteOfNil(in.Format(), &op)
 	err := f.stream.Add(op)
 	if op.Session < len(names) {
 		f.stream.SetSessionName(op.Session, names[op.Session])
