@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -92,6 +93,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	if r.scenario.Workload.Variety && config.MaxWaitingBytes != 0 {
 		config.MaxWaitingBytes += 2 * maxKeyLength // otherwise no request for the longest key could wait
 	}
+	config.ReshardPatience = cmp.Or(config.ReshardPatience, 30*time.Second) // the rules need the default too
 	machine := shell.NewMachine(boot, &config)
 	s := &server{
 		run: r, index: int(boot.ID), machine: machine, life: machine.Incarnation(),

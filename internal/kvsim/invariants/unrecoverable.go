@@ -197,12 +197,25 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 	if owner := c.Layout.Owner(shard.SlotOf(plan.Key)); r.isShardAbandoned(owner) {
 		return true
 	}
+	if status == wire.StatusForming && plan.Op.Writes() && r.cannotFinishLeaving(r.servers[r.opStates[opIndex].target].life) {
+		return true
+	}
 	if !r.hasLostQuorum() {
 		return false
 	}
 	// A node that returned without its data cannot rejoin.
 	return status == wire.StatusForming || slices.ContainsFunc(r.opStates[opIndex].need.Vector, func(dot causal.Dot) bool {
 		return r.oracle.isWriteLost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
+	})
+}
+
+// cannotFinishLeaving reports whether a member is leaving, and holds slots that no owner can take over. It then stays,
+// and rejects writes (SPEC §12).
+func (r *run) cannotFinishLeaving(life view.IncarnationID) bool {
+	c := r.oracle.newest
+	at := c.MemberOf(life)
+	return at >= 0 && c.Members[at].Leaving && slices.ContainsFunc(c.AssignmentsOf(life), func(a *view.Assignment) bool {
+		return a.Slots.Intersects(new(r.stuckSlots()))
 	})
 }
 
