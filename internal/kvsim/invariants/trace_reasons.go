@@ -8,7 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -194,15 +194,7 @@ var (
 // Inside implements lab.Inspectable.
 func (s *server) Inside() []string {
 	m := s.machine
-	serves := "serves no shard"
-	if why := m.NotServingReason(); why != "" {
-		serves = "not serving: " + why
-	} else if m.Shard() != 0 {
-		serves = fmt.Sprintf("serves shard %s as replica %d", m.Shard(), m.Replica())
-	}
-	figures := m.Stats()
-	all := []string{fmt.Sprintf("%s; holds %s and %s; has applied writes up to %s", serves,
-		words.Counted(figures.Keys, "key"), words.Counted(figures.Tombstones, "tombstone"), m.Applied())}
+	all := shell.DescribeMachine(m)
 	for _, key := range s.run.keys {
 		if v := m.Lookup(key); v != nil {
 			value := string(v.Value)

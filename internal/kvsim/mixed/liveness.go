@@ -61,10 +61,22 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 		if log.Fixed {
 			up = up && !l.IsQuorum(&log, func(voter int) bool { return !isUp(voter) })
 		} else if log.Stage == view.Closed {
-			up = up && l.IsQuorum(&log, isUp)
+			up = up && l.IsQuorum(&log, isUp) && r.canRecordSeal(l.Configuration, broken, to)
 		}
 	}
 	return broken, up
+}
+
+// canRecordSeal reports whether a majority of all nodes is up and has its original disk, so that the configuration log
+// should have a quorum. It ignores which nodes vote, because a bad choice of voters is the store's fault.
+func (r *run) canRecordSeal(c *view.Configuration, broken netsim.NodeSet, at netsim.Time) bool {
+	count := 0
+	for _, m := range c.Members {
+		if r.layouts[0].MemberOf(m.Life) >= 0 && r.isMajorityUp([]int{c.MemberAt(m.Address)}, broken, at) {
+			count++
+		}
+	}
+	return 2*count > len(c.Members)
 }
 
 // isDestroyed reports whether the disk of m had been destroyed by the given time.

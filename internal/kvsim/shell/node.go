@@ -22,6 +22,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -252,4 +253,24 @@ func MemoryOf(out *Outbox) core.MemoryPressure {
 	default:
 		return core.MemoryFree
 	}
+}
+
+// Inside implements lab.Inspectable.
+func (n *Node) Inside() []string { return DescribeMachine(n.Machine) }
+
+// DescribeMachine describes the role of a node and the amount of its data.
+func DescribeMachine(m *core.Machine) []string {
+	serves := "serves no shard"
+	if why := m.NotServingReason(); why != "" {
+		serves = "not serving: " + why
+	} else if m.Shard() != 0 {
+		serves = fmt.Sprintf("serves shard %s as replica %d", m.Shard(), m.Replica())
+	}
+	stats := m.Stats()
+	all := []string{fmt.Sprintf("%s; holds %s and %s; has applied writes up to %s", serves,
+		words.Counted(stats.Keys, "key"), words.Counted(stats.Tombstones, "tombstone"), m.Applied())}
+	if stats.VotersUp < stats.Voters {
+		all = append(all, fmt.Sprintf("considers %d of %d voters up", stats.VotersUp, stats.Voters))
+	}
+	return all
 }

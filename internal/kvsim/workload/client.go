@@ -296,3 +296,11 @@ func (c *Client) rememberValues(call *oracle.Call) {
 func isPlainReset(changes []oracle.Change) bool {
 	return len(changes) == 1 && changes[0].If == oracle.Always && (changes[0].Action == oracle.Put || changes[0].Action == oracle.Delete)
 }
+
+// Inside implements lab.Inspectable.
+func (c *Client) Inside() []string {
+	if c.pending == nil {
+		return nil
+	}
+	return []string{"waiting for the response to " + c.log.Calls[c.call].Name}
+}
