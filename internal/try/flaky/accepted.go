@@ -22,6 +22,7 @@ var findingKinds = []string{"flaky", "broken", "race", "blocked"}
 // acceptedFindings is the file of -accepted.
 type acceptedFindings struct {
 	text    []string // all lines, including comments
+	added   []string // by -accept
 	entries map[string]bool
 }
 
@@ -39,34 +40,33 @@ func (t *testReport) findingKind() string {
 	return "flaky"
 }
 
-func acceptedEntry(pkg string, t *testReport) string {
-	return pkg + " " + t.Test + " " + t.findingKind()
-}
-
-func (a *acceptedFindings) has(pkg string, t *testReport) bool {
-	return a.entries[acceptedEntry(pkg, t)]
+// accepts reports whether a finding is accepted. If add is set, it accepts a new one too.
+func (a *acceptedFindings) accepts(pkg string, t *testReport, add bool) bool {
+	entry := pkg + " " + t.Test + " " + t.findingKind()
+	if add && !a.entries[entry] {
+		a.entries[entry], a.added = true, append(a.added, entry)
+	}
+	return a.entries[entry]
 }
 
 // readAccepted reads a file of accepted findings. If optional is set, the file need not exist.
 func readAccepted(name string, optional bool) (a acceptedFindings, err error) {
 	a.entries = map[string]bool{}
-	if a.text, err = readLines(name); optional && errors.Is(err, fs.ErrNotExist) {
-		a.text, err = []string{acceptedHeader}, nil
-	}
-	for i, line := range a.text {
-		entry, _, _ := strings.Cut(line, "#")
-		switch fields := strings.Fields(entry); {
-		case len(fields) == 3 && slices.Contains(findingKinds, strings.ToLower(fields[2])):
-			a.entries[fields[0]+" "+fields[1]+" "+strings.ToLower(fields[2])] = true
-		case len(fields) > 0:
-			return a, fmt.Errorf("%s:%d: want a package, a test, and one of %s; got %q", name, i+1, strings.Join(findingKinds, ", "), line)
+	a.text, err = readRecords(name, func(fields []string) error {
+		if len(fields) != 3 || !slices.Contains(findingKinds, strings.ToLower(fields[2])) {
+			return fmt.Errorf("want a package, a test, and one of %s", strings.Join(findingKinds, ", "))
 		}
+		a.entries[fields[0]+" "+fields[1]+" "+strings.ToLower(fields[2])] = true
+		return nil
+	})
+	if optional && errors.Is(err, fs.ErrNotExist) {
+		a.text, err = []string{acceptedHeader}, nil
 	}
 	return a, err
 }
 
-// readLines reads a text file in UTF-8 or UTF-16, with any line endings.
-func readLines(name string) (text []string, err error) {
+// readRecords returns the lines of a file in UTF-8 or UTF-16, and calls parse with the fields of each. # starts a comment.
+func readRecords(name string, parse func(fields []string) error) (text []string, err error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -78,20 +78,18 @@ func readLines(name string) (text []string, err error) {
 	}
 	for scanner.Scan() {
 		text = append(text, strings.TrimPrefix(scanner.Text(), "\ufeff"))
+		if record, _, _ := strings.Cut(text[len(text)-1], "#"); strings.TrimSpace(record) != "" {
+			if err := parse(strings.Fields(record)); err != nil {
+				return nil, fmt.Errorf("%s:%d: %w; got %q", name, len(text), err, record)
+			}
+		}
 	}
 	return text, scanner.Err()
 }
 
 // writeAccepted implements -accept.
 func (c *command) writeAccepted() error {
-	var added []string
-	for _, p := range c.report.Packages {
-		for _, t := range p.Tests {
-			if t.Accepted && !c.accepted.has(p.Package, t) {
-				added = append(added, acceptedEntry(p.Package, t))
-			}
-		}
-	}
+	added := slices.Sorted(slices.Values(c.accepted.added))
 	if len(added) == 0 {
 		return nil
 	}

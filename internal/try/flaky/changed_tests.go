@@ -119,11 +119,8 @@ func (c *changeSet) changesImports(p *gotest.Package) bool {
 		if dep == nil || dep.Dir == "" { // it was deleted
 			return true
 		}
-		if dep.Standard {
-			return false
-		}
 		dir := realPath(dep.Dir)
-		return slices.ContainsFunc(c.files, func(file string) bool {
+		return !dep.Standard && slices.ContainsFunc(c.files, func(file string) bool {
 			isSource := filepath.Dir(file) == dir && filepath.Ext(file) == ".go"
 			return !strings.HasSuffix(file, "_test.go") && (isSource || len(dep.EmbedPatterns) > 0 && isWithin(file, dir))
 		})

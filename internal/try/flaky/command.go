@@ -165,14 +165,8 @@ func (c *command) exitCode() int {
 
 // finish prints the summary and writes the requested files.
 func (c *command) finish(code int) error {
-	switch code {
-	case exitOK:
-		c.report.Verdict = lab.Holds.String()
-	case exitFailed:
-		c.report.Verdict = lab.Violated.String()
-	default:
-		c.report.Verdict = lab.Undecided.String()
-	}
+	verdicts := [...]lab.Verdict{exitOK: lab.Holds, exitFailed: lab.Violated, exitError: lab.Undecided, exitUndecided: lab.Undecided}
+	c.report.Verdict = verdicts[code].String()
 	c.printSummary()
 	err := errors.Join(c.writeEventFile(), c.writeJUnitFile(), c.writeAccepted())
 	if c.json {

@@ -55,13 +55,12 @@ func write(t *testing.T, name, text string) {
 
 func TestAgain(t *testing.T) {
 	for _, text := range []string{"7", "1,56:1.02ms", "2,2026-12-31T23:59:59.99Z", "3,5:1s,9:2µs", "4,2026-12-28,TZ=Asia/Tokyo,tests=TestB+TestA,7:1ms"} {
-		var a runFlag
-		if err := a.Set(text); err != nil || a.String() != text {
-			t.Errorf("%q is read as %q, %v", text, a.String(), err)
+		if run, err := parseRun(text); err != nil || formatRun(run) != text {
+			t.Errorf("%q is read as %+v, %v", text, run, err)
 		}
 	}
 	for _, text := range []string{"", "x", "1,", "1,5", "1,0:1s", "1,5:-1s", "1,5:1", "1,TZ=", "1,tests="} {
-		if err := (&runFlag{}).Set(text); err == nil {
+		if _, err := parseRun(text); err == nil {
 			t.Errorf("%q passes", text)
 		}
 	}
@@ -132,10 +131,25 @@ func TestVerdicts(t *testing.T) {
 		const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/verdicts"
 		file, err := readAccepted(accepted, false)
 		victim := gotest.Result{Test: "TestVictim"}
-		if err != nil || !file.has(pkg, &testReport{Result: victim, Status: statusFlaky}) || file.has(pkg, &testReport{Result: victim, Status: statusFail}) {
+		if err != nil || !file.accepts(pkg, &testReport{Result: victim, Status: statusFlaky}, false) || file.accepts(pkg, &testReport{Result: victim, Status: statusFail}, false) {
 			t.Errorf("want TestVictim accepted only as flaky, got %q, %v", file.text, err)
 		}
 	})
+}
+
+func TestNativeRepetition(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: compiles tests")
+	}
+	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
+	minNativeTime = time.Hour // only the number of runs ends a repetition
+	t.Setenv("REPEATED_DIR", t.TempDir())
+	contains(t, try(t, exitFailed, "-v", "-count=20", "-for=24h", "./testdata/repeated"),
+		"--- FLAKY: TestRareFailure  fails in some runs of go test\n", "rare failure\n    no cause found",
+		"--- FLAKY: TestRareCrash  fails in some runs of go test\n    panic: rare crash", "not tested in the simulator: skipped",
+		"--- FLAKY: TestRarePass  fails in some runs of go test, and in every simulated run",
+		"--- ok: TestOncePerProcess", "--- ok: TestOncePerComputer", "cannot be repeated natively",
+		"--- FLAKY: TestVictim  fails after TestFlakyPolluter", "7 tests: 2 ok, 5 FLAKY")
 }
 
 func TestPackageThatBuildsOnlyNatively(t *testing.T) {

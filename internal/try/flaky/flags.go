@@ -18,8 +18,8 @@ import (
 const usage = `usage: try test [packages] [flags] [-args ARGUMENTS]
 
 try test finds flaky tests and explains them. It runs each package once with go test, and then many times in a simulator
-that delays goroutines and varies random numbers, the clock and the order of the tests. Each test is reported as ok,
-FAIL, FLAKY or not tested.
+that delays goroutines and varies random numbers, the clock and the order of the tests. It then repeats the quick tests
+natively. Each test is reported as ok, FAIL, FLAKY or not tested.
 
 Examples:
   try test ./...
@@ -60,7 +60,7 @@ type options struct {
 	leaks, native   bool
 	real, schemas   []string
 	since, from     string
-	again           runFlag
+	again           *gotest.Run
 	keep, kept      bool
 
 	json, accept                      bool
@@ -95,7 +95,8 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas))
 	flags.StringVar(&o.since, "since", "", "test only the packages that the changes since `COMMIT` can affect")
 	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test -json")
-	flags.Var(&o.again, "again", "replay a failing `RUN` from a report; if it passes, search for other failures")
+	flags.Func("again", "replay a failing `RUN` from a report; if it passes, search for other failures",
+		func(text string) (err error) { o.again, err = parseRun(text); return err })
 	flags.BoolVar(&o.keep, "keep", false, "save failing runs in "+savedRunsFile+", and generate a test that replays them")
 	flags.BoolVar(&o.kept, "kept", false, "run only the tests with failures saved by -keep, starting with the saved runs")
 	flags.BoolVar(&o.json, "json", false, "print the result as one JSON document")

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
 	"slices"
 	"strings"
@@ -33,12 +34,9 @@ func (c *command) goTest(ctx context.Context, pkg, pattern string, flags ...stri
 
 // runNatively runs the named tests with go test. If the test binary crashes, it continues with the remaining tests.
 func (s *packageSearch) runNatively(ctx context.Context, names []string) error {
-	var flags []string
+	flags := slices.DeleteFunc(s.givenFlags("shuffle"), func(flag string) bool { return flag == "-shuffle=on" })
 	if s.isSet("count") {
 		flags = append(flags, "-count=1")
-	}
-	if s.shuffle != "on" {
-		flags = append(flags, "-shuffle="+s.shuffle)
 	}
 	left, pattern := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == replayTestName }), s.run
 	for len(left) > 0 {
@@ -62,22 +60,54 @@ func (s *packageSearch) runNatively(ctx context.Context, names []string) error {
 	return nil
 }
 
-// passesNativelyAlone reports whether go test passes a test that has failed, when the test runs on its own.
+// repeat runs tests natively, and returns the log of the last run.
+func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests ...string) (*packageLog, error) {
+	binary, err := s.binary()
+	if err != nil {
+		return nil, err
+	}
+	timeout := time.Minute // a rare hang should not take the ten minutes of go test
+	for _, test := range tests {
+		timeout += 10 * s.nativeLog.elapsed(test)
+	}
+	if r.UntilPass || s.isSet("timeout") {
+		timeout = s.timeout
+	}
+	args := []string{"-test.run=" + gotest.NarrowPattern(s.run, tests...), fmt.Sprint("-test.timeout=", timeout)}
+	for _, flag := range s.givenFlags("short", "skip", "parallel") {
+		args = append(args, "-test."+flag[1:])
+	}
+	events, runErr := binary.Repeat(ctx, r, append(args, s.args...)...)
+	log, err := readTestLog(bytes.NewReader(events))
+	return log.of(s.pkg.ImportPath), cmp.Or(runErr, err)
+}
+
+// passesNativelyAlone reports whether a test that has failed can pass natively, when it runs on its own.
 func (s *packageSearch) passesNativelyAlone(ctx context.Context, t *testReport) bool {
-	test, attempts := t.Test, 2
-	if t.Finding != nil { // it is known to be flaky, so it takes more evidence to call it broken
-		attempts = 10
-	}
-	for range attempts {
-		log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, test), "-count=1")
-		if err != nil || isTimeout(log.message(test)) {
-			return false
+	log, err := s.repeat(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: minNativeTime + 5*s.nativeLog.elapsed(t.Test), UntilPass: true}, t.Test)
+	return err == nil && log.result(t.Test) == actionPass
+}
+
+// searchNatively repeats the wanted tests that have no finding, to catch failures that the simulator cannot produce.
+func (s *packageSearch) searchNatively(ctx context.Context, limit time.Duration, wanted func(*testReport) bool) {
+	left := map[string]*testReport{}
+	for _, t := range s.result.Tests {
+		if t.Native == actionPass && !t.isFailure() && wanted(t) {
+			left[t.Test] = t
 		}
-		if log.result(test) == actionPass {
-			return true
+	}
+	for end := time.Now().Add(limit); len(left) > 0 && !s.stopped && time.Now().Before(end); {
+		log, err := s.repeat(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: time.Until(end)}, slices.Sorted(maps.Keys(left))...)
+		if err != nil || left[log.firstFailure()] == nil {
+			return
+		}
+		t := left[log.firstFailure()]
+		if delete(left, t.Test); s.passesNativelyAlone(ctx, t) {
+			t.setUnexplained(statusFlaky, "fails in some runs of go test", log.message(t.Test))
+		} else { // it needs a test that was left out, or cannot run twice on one computer
+			t.Notes = append(t.Notes, "cannot be repeated natively: "+log.message(t.Test))
 		}
 	}
-	return false
 }
 
 // failsOnlyInSimulator reports whether a test fails in most undisturbed runs without a confirmed delay, but
@@ -87,7 +117,7 @@ func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport)
 	if f == nil || t.Native != actionPass || f.Cause != gotest.CauseSeed || f.Order != nil || 2*f.Failures <= f.Seeds || escapesGoTest(&f.Outcome) {
 		return false
 	}
-	log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, t.Test), "-count=10")
+	log, err := s.repeat(ctx, gotest.Repetition{Runs: 10, For: s.limit}, t.Test)
 	return err == nil && !(log.failed() && mentionsFailure(log.message(t.Test), &f.Outcome)) // a repetition can fail for another reason
 }
 

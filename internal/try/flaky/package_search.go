@@ -24,7 +24,11 @@ const (
 	// The tests without goroutines share sequentialSeeds seeds, but each gets at least minSequentialSeeds. They get more
 	// when they run together, which is cheaper.
 	sequentialSeeds, minSequentialSeeds = 3000, 30
+	// A native repetition gets nativeRuns runs, within 1/nativeShare of the time limit. A quick test fits quickRuns times.
+	nativeRuns, nativeShare, quickRuns = 500, 12, 50
 )
+
+var minNativeTime = 2 * time.Second // for a native repetition, even after a short search; tests raise it
 
 // packageSearch is the state of testing one package.
 type packageSearch struct {
@@ -34,6 +38,7 @@ type packageSearch struct {
 	result    *packageReport
 	nativeLog *packageLog // empty with -native=false
 	suite     *gotest.Suite
+	binary    func() (*gotest.NativeBinary, error) // builds it on first use
 	progress  func(format string, args ...any)
 	// timeoutMessage is the output of go test if it timed out during a test that passes alone.
 	timeoutMessage string
@@ -50,6 +55,14 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 		return err
 	}
 	s := packageSearch{command: c, pkg: p, only: only, result: &packageReport{Package: p.ImportPath}, nativeLog: testLog{}.of("")}
+	dir, err := os.MkdirTemp("", "try-test-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	s.binary = sync.OnceValues(func() (*gotest.NativeBinary, error) {
+		return gotest.BuildNative(ctx, *p, dir, c.buildFlags(c.nativeRace)...)
+	})
 	c.report.Packages = append(c.report.Packages, s.result)
 	c.printEvents(event{Action: "start", Package: p.ImportPath})
 	var endProgress func()
@@ -83,11 +96,18 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 	if runnable := s.listTests(declared, simulated, err); len(runnable) > 0 {
 		err = s.search(ctx, runnable, simulated)
 	}
+	unpublished := slices.DeleteFunc(slices.Clone(s.result.Tests), (*testReport).isFailure)
 	for _, t := range s.result.Tests {
-		if s.result.Runs += t.Runs; !t.published {
+		if s.result.Runs += t.Runs; t.Status == "" {
 			s.setStatus(ctx, t)
-			s.publish(t)
 		}
+	}
+	s.progress("%s: repeating the tests natively", s.pkg.ImportPath)
+	limit := min(s.limit/nativeShare, minNativeTime+time.Since(begin)/4)
+	s.searchNatively(ctx, limit, func(t *testReport) bool { return !t.wasTested() && s.nativeLog.elapsed(t.Test) < limit })
+	s.searchNatively(ctx, limit, func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns })
+	for _, t := range unpublished {
+		s.publish(t)
 	}
 	s.reportFailureOutsideTests()
 	s.result.Seconds = time.Since(begin).Seconds()
@@ -160,54 +180,26 @@ func (s *packageSearch) search(unlimited context.Context, tests []*testReport, s
 	return err
 }
 
-// searchAlone searches each test on its own, and publishes each finding as soon as its search ends. It proceeds
-// breadth-first, so that the time limit cuts off only the later rounds of each search.
+// searchAlone searches each test on its own, and publishes each finding as soon as its search ends.
 func (s *packageSearch) searchAlone(ctx, limited context.Context, tests []*testReport, options gotest.SearchOptions) (err error) {
-	for _, t := range tests {
-		options.Again = cmp.Or(s.only[t.Test], s.again.run)
-		if t.search, err = s.suite.NewDelaySearch(t.Test, s.run, options); err != nil {
+	searches := make([]*gotest.DelaySearch, len(tests))
+	for i, t := range tests {
+		options.Again = cmp.Or(s.only[t.Test], s.again)
+		if searches[i], err = s.suite.NewDelaySearch(t.Test, s.run, options); err != nil {
 			return err
 		}
 	}
 	s.progress("%s: searching %s", s.pkg.ImportPath, words.Counted(len(tests), "test"))
-	s.roundRobin(tests, func(t *testReport) bool { t.search.Step(limited); return false })
-	unlikely := func(t *testReport) bool { return t.Native != actionFail && !t.search.StartsGoroutines() }
 	var done atomic.Int64
-	s.roundRobin(withoutDuplicates(append(slices.DeleteFunc(slices.Clone(tests), unlikely), tests...)), func(t *testReport) bool {
-		if t.search.Step(limited) {
-			return true
-		}
-		if t.Result, t.search = t.search.Result(), nil; t.isFinding() {
-			s.setStatus(ctx, t)
-			s.publish(t)
+	gotest.SearchAll(limited, searches, s.workers, func(i int, result gotest.Result) {
+		if tests[i].Result = result; tests[i].isFinding() {
+			if s.setStatus(ctx, tests[i]); tests[i].isFailure() {
+				s.publish(tests[i])
+			}
 		}
 		s.progress("%s: %d of %d tests are done", s.pkg.ImportPath, done.Add(1), len(tests))
-		return false
 	})
 	return nil
-}
-
-// roundRobin calls step for each test in turn, on several goroutines, until it has returned false for each.
-func (s *packageSearch) roundRobin(tests []*testReport, step func(*testReport) bool) {
-	var all sync.WaitGroup
-	queue := make(chan *testReport, len(tests))
-	defer close(queue)
-	for _, t := range tests {
-		all.Add(1)
-		queue <- t
-	}
-	for range min(s.workers, len(tests)) {
-		go func() {
-			for t := range queue {
-				if step(t) {
-					queue <- t
-				} else {
-					all.Done()
-				}
-			}
-		}()
-	}
-	all.Wait()
 }
 
 // searchTogether looks for tests that fail or pass only in the company of others.
@@ -216,9 +208,9 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 	var passingNames, failingNames []string
 	for _, t := range tests {
 		switch {
-		case t.Verdict == gotest.Passes:
+		case t.Verdict == gotest.Passes, t.Finding != nil && t.Verdict == gotest.Fails && !t.outcome().Race && !t.outcome().Over:
 			passing = append(passing, t.Result)
-		case t.Verdict == gotest.Fails && !t.published:
+		case t.Verdict == gotest.Fails && !t.isFailure():
 			failingNames = append(failingNames, t.Test)
 		}
 	}
@@ -238,7 +230,7 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.passesNativelyAlone(ctx, t))
 		if f := group.Findings[t.Test]; f != nil && !s.isRefutedNatively(context.WithoutCancel(ctx), f) {
 			t.Verdict, t.Finding = f.Outcome.Verdict, f
-		} else if group.TooSlow[t.Test] {
+		} else if group.TooSlow[t.Test] && !t.isFailure() {
 			t.Notes = append(t.Notes, "not searched together with the other tests, because those runs are too long")
 		}
 	}
@@ -266,7 +258,7 @@ func (s *packageSearch) publish(t *testReport) {
 	s.addCommands(t)
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	t.published, t.Accepted = true, t.isFailure() && (s.accept || s.accepted.has(s.pkg.ImportPath, t))
+	t.Accepted = t.isFailure() && s.accepted.accepts(s.pkg.ImportPath, t, s.accept)
 	if cause := t.causeID(); cause != "" && !t.Accepted {
 		cause = s.pkg.ImportPath + " " + cause
 		if t.SameAs = s.causes[cause]; t.SameAs == "" {

@@ -15,44 +15,37 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// runFlag is the value of -again. It is a seed, followed by any of these, separated by commas: a date, a start time in
-// RFC 3339 format, TZ=ZONE, tests=NAME+NAME, and delays as POINT:DURATION.
-type runFlag struct{ run *gotest.Run }
-
-// String implements flag.Value.
-func (a *runFlag) String() string {
-	if a.run == nil {
-		return ""
+// formatRun returns the value of -again for a run. It is a seed, followed by any of these, separated by commas: a date, a
+// start time in RFC 3339 format, TZ=ZONE, tests=NAME+NAME, and delays as POINT:DURATION.
+func formatRun(run *gotest.Run) string {
+	text := fmt.Sprint(run.Seed)
+	if !run.Day.IsZero() {
+		text += "," + run.Day.Format(time.DateOnly)
 	}
-	text := fmt.Sprint(a.run.Seed)
-	if !a.run.Day.IsZero() {
-		text += "," + a.run.Day.Format(time.DateOnly)
+	if !run.Clock.IsZero() {
+		text += "," + run.Clock.Format(time.RFC3339Nano)
 	}
-	if !a.run.Clock.IsZero() {
-		text += "," + a.run.Clock.Format(time.RFC3339Nano)
+	if run.Zone != "" {
+		text += ",TZ=" + run.Zone
 	}
-	if a.run.Zone != "" {
-		text += ",TZ=" + a.run.Zone
+	if run.Tests != nil {
+		text += ",tests=" + strings.Join(run.Tests, "+")
 	}
-	if a.run.Tests != nil {
-		text += ",tests=" + strings.Join(a.run.Tests, "+")
-	}
-	for _, h := range a.run.Holds {
+	for _, h := range run.Holds {
 		text += fmt.Sprintf(",%d:%s", h.Point, h.For.Duration())
 	}
 	return text
 }
 
-// Set implements flag.Value.
-func (a *runFlag) Set(text string) error {
+// parseRun is the inverse of formatRun.
+func parseRun(text string) (*gotest.Run, error) {
 	parts := strings.Split(text, ",")
 	seed, err := strconv.ParseUint(parts[0], 10, 64)
 	run := &gotest.Run{Seed: seed}
 	if err != nil || slices.ContainsFunc(parts[1:], func(part string) bool { return !parseRunPart(run, part) }) {
-		return errors.New("invalid run identifier; copy it from the -again flag in a failure report, for example 1,60:940µs")
+		return nil, errors.New("invalid run identifier; copy it from the -again flag in a failure report, for example 1,60:940µs")
 	}
-	a.run = run
-	return nil
+	return run, nil
 }
 
 // parseRunPart adds one part of a run identifier to run, and reports whether it is valid.
@@ -88,7 +81,7 @@ func (s *packageSearch) addCommands(t *testReport) {
 }
 
 func (s *packageSearch) replayCommand(t *testReport, run *gotest.Run) string {
-	args := []string{"-run", gotest.NarrowPattern(s.run, t.Test), "-again", (&runFlag{run}).String()}
+	args := []string{"-run", gotest.NarrowPattern(s.run, t.Test), "-again", formatRun(run)}
 	if s.leaks || t.leaks() {
 		args = append(args, "-leaks")
 	}

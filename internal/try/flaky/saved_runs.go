@@ -31,23 +31,15 @@ const (
 // readSavedRuns returns the runs that are saved in a package's directory, by test name.
 func readSavedRuns(dir string) (selection, error) {
 	runs := selection{}
-	text, err := readLines(filepath.Join(dir, filepath.FromSlash(savedRunsFile)))
+	_, err := readRecords(filepath.Join(dir, filepath.FromSlash(savedRunsFile)), func(fields []string) (err error) {
+		if len(fields) != 2 {
+			return errors.New("want a test name and a run identifier")
+		}
+		runs[fields[0]], err = parseRun(fields[1])
+		return err
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return runs, nil
-	}
-	for i, line := range text {
-		fields := strings.Fields(line)
-		if len(fields) == 0 || fields[0][0] == '#' {
-			continue
-		}
-		if len(fields) != 2 {
-			return nil, fmt.Errorf("%s:%d: want a test name and a run identifier, got %q", savedRunsFile, i+1, line)
-		}
-		var saved runFlag
-		if err := saved.Set(fields[1]); err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", savedRunsFile, i+1, err)
-		}
-		runs[fields[0]] = saved.run
 	}
 	return runs, err
 }
@@ -55,8 +47,7 @@ func readSavedRuns(dir string) (selection, error) {
 // saveFailingRuns implements -keep. It adds the failing runs of tests to the package's file of saved runs, and
 // generates a test that replays them.
 func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error {
-	dir := p.Dir
-	runs, err := readSavedRuns(dir)
+	runs, err := readSavedRuns(p.Dir)
 	if err != nil {
 		return err
 	}
@@ -72,17 +63,17 @@ func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error 
 	}
 	text := savedRunsHeader
 	for _, test := range slices.Sorted(maps.Keys(runs)) {
-		text += fmt.Sprintln(test, &runFlag{runs[test]})
+		text += fmt.Sprintln(test, formatRun(runs[test]))
 	}
-	if err := output.ReplaceFile(filepath.Join(dir, filepath.FromSlash(savedRunsFile)), text, c.Secrets); err != nil {
+	if err := output.ReplaceFile(filepath.Join(p.Dir, filepath.FromSlash(savedRunsFile)), text, c.Secrets); err != nil {
 		return err
 	}
 	c.printf("saved the failing runs in %s; go test replays them through %s\n", savedRunsFile, replayTestFile)
-	beside, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, p.Files[0]), nil, parser.PackageClauseOnly)
+	beside, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, p.Files[0]), nil, parser.PackageClauseOnly)
 	if err != nil {
 		return err
 	}
-	err = output.CreateFile(filepath.Join(dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, moduleVersion(), c.replayArgs()), c.Secrets)
+	err = output.CreateFile(filepath.Join(p.Dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, moduleVersion(), c.replayArgs()), c.Secrets)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
@@ -91,11 +82,7 @@ func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error 
 
 // replayArgs returns the remaining arguments of the generated test's command, as Go source.
 func (c *command) replayArgs() (source string) {
-	flags := c.testFlags(c.race)
-	if c.leaks {
-		flags = append(flags, "-leaks")
-	}
-	for _, arg := range append(flags, c.packageAndArgs(".")...) {
+	for _, arg := range slices.Concat(c.testFlags(c.race), c.givenFlags("leaks"), c.packageAndArgs(".")) {
 		source += fmt.Sprintf(", %q", arg)
 	}
 	return source

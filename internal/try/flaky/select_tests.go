@@ -56,14 +56,6 @@ func withoutDuplicates[T comparable](names []T) (unique []T) {
 // that is not nil is a saved failing run of that test.
 type selection map[string]*gotest.Run
 
-func selectionOf(names []string) selection {
-	s := selection{}
-	for _, name := range names {
-		s[name] = nil
-	}
-	return s
-}
-
 // selectTests applies -kept, -since and -from to a package.
 func (c *command) selectTests(p *gotest.Package) (selection, error) {
 	switch {
@@ -72,9 +64,12 @@ func (c *command) selectTests(p *gotest.Package) (selection, error) {
 	case c.changes != nil && !c.changes.affects(p):
 		return selection{}, nil
 	case c.redJob != nil:
-		log := c.redJob.of(p.ImportPath)
-		if failed := log.failedTests(); len(failed) > 0 || !log.failed() {
-			return selectionOf(failed), nil
+		log, failed := c.redJob.of(p.ImportPath), selection{}
+		for _, name := range log.failedTests() {
+			failed[name] = nil
+		}
+		if len(failed) > 0 || !log.failed() {
+			return failed, nil
 		}
 	}
 	return nil, nil

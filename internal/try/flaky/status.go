@@ -34,9 +34,7 @@ type testReport struct {
 	Again         string   `json:"again,omitempty"`    // the command that replays the failure
 	Natively      string   `json:"natively,omitempty"` // a go test command that reproduces it
 
-	search    *gotest.DelaySearch // while it is in progress
-	published bool
-	broken    bool // it never passes with go test, regardless of its simulated failure
+	broken bool // it never passes with go test, regardless of its simulated failure
 }
 
 func (t *testReport) wasTested() bool { return t.Status != statusNotTested }
@@ -90,15 +88,17 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 	if s.failsOnlyInSimulator(ctx, t) {
 		t.First, t.Finding = t.Finding.Outcome, nil
 	}
-	switch {
+	switch t.Status = statusNotTested; {
 	case t.Finding != nil, t.Needs:
 		t.Status = statusFlaky
+	case t.isFinding() && !escapesGoTest(&t.First) && !isTimeout(t.NativeMessage) && s.passesNativelyAlone(ctx, t):
+		t.Status, t.Reason = statusFlaky, "fails in some runs of go test, and in every simulated run"
 	case t.isFinding(), t.failsInSimulator() && !s.native && t.First.Unsupported == "":
 		t.Status = statusFail
 	case t.failsInSimulator() && t.Native == actionPass && s.failsOnOneProcessor(ctx, t) && s.passesNativelyAlone(ctx, t):
 		t.Status, t.Reason, t.NativeMessage = statusFlaky, "fails if its goroutines share one processor (GOMAXPROCS=1)", t.First.Message
 	case t.failsInSimulator():
-		t.Status, t.Verdict = statusNotTested, gotest.Unable
+		t.Verdict = gotest.Unable
 		if t.Reason = "passes with go test, but not in the simulator: "; t.Native == actionFail {
 			t.Reason = "fails in a different way than with go test: "
 		} else if t.First.Unsupported != "" {
@@ -111,13 +111,11 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 		t.Status = statusOK
 		s.noteGaps(t)
 	case t.Verdict == gotest.Skipped:
-		t.Status, t.Reason = statusNotTested, strings.TrimSuffix("skipped: "+t.Reason, ": ")
+		t.Reason = strings.TrimSuffix("skipped: "+t.Reason, ": ")
 	case t.Verdict == gotest.Untried && s.stopped:
-		t.Status, t.Reason = statusNotTested, "stopped by -failfast"
-	default:
-		t.Status = statusNotTested
+		t.Reason = "stopped by -failfast"
 	}
-	if t.Native == actionFail && t.findingKind() != "broken" {
+	if t.Native == actionFail && t.findingKind() != "broken" && (t.Reason == "" || !t.isFailure()) {
 		s.applyNativeFailure(ctx, t)
 	}
 	if s.redJob != nil {

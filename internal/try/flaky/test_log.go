@@ -2,6 +2,7 @@ package flaky
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,9 +50,10 @@ type packageLog struct {
 }
 
 type loggedTest struct {
-	action string   // its latest state, or actionFail if any repetition has failed
-	output []string // its last lines
-	index  int      // its position in the log
+	action  string   // its latest state, or actionFail if any repetition has failed
+	output  []string // its last lines
+	elapsed time.Duration
+	index   int // its position in the log
 }
 
 // maxLoggedLines limits the output kept for each test.
@@ -124,7 +126,7 @@ func (p *packageLog) add(e *event) {
 	case e.Action == "cont":
 		t.action = actionRun
 	case slices.Contains([]string{actionRun, actionPause, actionPass, actionFail, actionSkip}, e.Action):
-		t.action = e.Action
+		t.action, t.elapsed = e.Action, time.Duration(e.Elapsed*float64(time.Second))
 	}
 }
 
@@ -182,6 +184,17 @@ func (p *packageLog) failedTests() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.tests)), func(name string) bool {
 		return name == "" || strings.Contains(name, "/") || p.result(name) != actionFail
 	})
+}
+
+// firstFailure returns the earliest test that has failed, or "". A crash ends all running tests, so it prefers one with output.
+func (p *packageLog) firstFailure() string {
+	failed := p.failedTests()
+	slices.SortFunc(failed, func(a, b string) int { return p.tests[a].index - p.tests[b].index })
+	return append(failed, "")[max(0, slices.IndexFunc(failed, func(test string) bool { return p.message(test) != "" }))]
+}
+
+func (p *packageLog) elapsed(test string) time.Duration {
+	return cmp.Or(p.tests[test], &loggedTest{}).elapsed
 }
 
 // message returns the output of a test's failed subtests, and its own.

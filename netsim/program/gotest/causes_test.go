@@ -4,7 +4,10 @@ package gotest
 
 import (
 	"cmp"
+	"context"
+	"reflect"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -59,6 +62,40 @@ func TestParallelTestsAreDelayedTogether(t *testing.T) {
 	f := cmp.Or(found["TestCauseParallelA"], found["TestCauseParallelB"])
 	if err != nil || len(found) != 1 || f == nil || f.Cause != CauseDelay || len(f.Run.Tests) != 2 || !f.Order.Beside || !f.Repeats {
 		t.Errorf("got %v, %v, %+v; want one finding with a delay and two tests", found, err, f)
+	}
+}
+
+func TestPostponingDoesNotChangeResult(t *testing.T) {
+	want := searched(t, built(t), "TestCauseFastTicker", Fails)
+	x, err := built(t).NewDelaySearch(want.Test, "", SearchOptions{Latest: 500 * netsim.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if x.slice = time.Nanosecond; !x.Step(t.Context()) || x.first != nil {
+		t.Fatal("the first run was not postponed")
+	}
+	var got Result
+	SearchAll(t.Context(), []*DelaySearch{x}, 2, func(_ int, r Result) { got = r })
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestExpensiveSearchDoesNotStarveOthers(t *testing.T) {
+	var searches []*DelaySearch
+	for _, elapsed := range []time.Duration{1000 * time.Hour, 0} {
+		x, err := built(t).NewDelaySearch("TestHolds", "", SearchOptions{Runs: 20, Latest: netsim.Millisecond})
+		if err != nil {
+			t.Fatal(err)
+		}
+		x.elapsed, searches = elapsed, append(searches, x)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var got [2]Verdict
+	SearchAll(ctx, searches, 1, func(i int, r Result) { got[i] = r.Verdict; cancel() })
+	if want := [2]Verdict{Untried, Passes}; got != want {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

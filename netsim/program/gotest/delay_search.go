@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -83,6 +84,7 @@ type DelaySearch struct {
 	budget, spent, runs int
 	round, foundInRound int
 	finished            bool
+	elapsed             time.Duration // real time, measured by SearchAll
 
 	first                        *Outcome
 	firstWork                    uint64
@@ -142,7 +144,7 @@ func (x *DelaySearch) Step(ctx context.Context) bool {
 	default:
 		x.runSequentialRound()
 	}
-	if x.path.Visits = nil; ctx.Err() == nil {
+	if x.path.Visits = nil; ctx.Err() == nil && x.first != nil {
 		x.round++
 		x.finished = !x.hasBudget()
 	}
@@ -180,9 +182,6 @@ func (x *DelaySearch) Result() Result {
 	}
 	return r
 }
-
-// StartsGoroutines reports whether the first run started a goroutine. Such a test is the most likely to be flaky.
-func (x *DelaySearch) StartsGoroutines() bool { return x.startsGoroutines }
 
 func (x *DelaySearch) hasBudget() bool {
 	return !x.finished && x.stalled == "" && x.spent < x.budget && x.ctx.Err() == nil
@@ -240,6 +239,10 @@ func (x *DelaySearch) tripsTimeout(run Run) bool {
 func (x *DelaySearch) runBaseline() {
 	x.cancel, x.spinLimit = x.ctx.Done(), 0
 	first := x.try(x.base, true)
+	if x.slice = 0; errors.Is(x.abandoned, errPostponed) {
+		x.runs, x.spent, x.stalled, x.cancel = 0, 0, "", nil
+		return
+	}
 	if errors.Is(x.abandoned, errTimeout) && x.passesQuicklyWithOtherSeed() {
 		first = x.try(x.base, true)
 	} else {

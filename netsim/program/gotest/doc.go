@@ -23,6 +23,7 @@
 //	livelock.go                 distinguishing an endless loop from a long computation
 //	source_files.go             the loops and synchronizing statements of the module
 //	delay_search.go             the search for one test: its rounds and its budget
+//	share_time.go               sharing a time limit among the searches of a package
 //	delay_candidates.go         choosing where to delay a goroutine
 //	several_delays.go           runs with more than one delay
 //	clocks.go                   start times, clock ticks, time zones and edge dates
@@ -30,6 +31,7 @@
 //	order_dependence.go         running tests together, in several orders and in parallel
 //	explain_failure.go          the delayed goroutine of a failing run, and the code that did not wait for it
 //	native_overlay.go           reproducing a delay with go test -overlay
+//	native_binary.go            repeating tests outside the simulator
 //	deprecated.go               former names, kept for compatibility
 //
 // The package has a build constraint because it runs WebAssembly and the go command.

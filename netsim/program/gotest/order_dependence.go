@@ -43,7 +43,8 @@ type GroupResult struct {
 }
 
 // SearchTogether runs tests that pass alone in one process: in several orders, with many seeds, and with delays in the
-// parallel ones.
+// parallel ones. A test that already has a Finding takes part in every other order, because it can make others fail, but
+// its own failures are ignored.
 func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern string, options SearchOptions) (GroupResult, error) {
 	all, err := s.shuffledTests()
 	if err != nil {
@@ -97,13 +98,16 @@ func (g *groupSearch) tryOrders() {
 		if !g.options.FixedOrder {
 			shuffle += i
 		}
-		run := Run{Seed: uint64(i + defaultRuns), Tests: g.remaining(shuffle, func(r *Result) bool { return i < ordersPerPackage || r.First.cost <= 2 })}
-		if len(run.Tests) < 2 {
-			return
+		run := Run{Seed: uint64(i + defaultRuns), Tests: g.remaining(shuffle, func(r *Result) bool {
+			return (i < ordersPerPackage || r.First.cost <= 2) && (r.Finding == nil || i%2 == 1)
+		})}
+		if len(run.Tests) < 2 || !slices.ContainsFunc(run.Tests, g.isUnreported) {
+			continue
 		}
 		g.cancel = g.ctx.Done()
 		o := g.try(run, false)
 		switch g.cancel = nil; {
+		case o.failed() && !g.isUnreported(g.culprit(&o, run.Tests)):
 		case o.failed():
 			spent := g.spent
 			g.explainOrder(run, o)
@@ -113,11 +117,13 @@ func (g *groupSearch) tryOrders() {
 			g.omitSlowest(run.Tests)
 			g.spent, g.stalled = g.spent-o.cost, ""
 			i--
-		case g.spinLimit == 0:
-			g.spinLimit = spinFactor*g.path.Test.Work + minSpinLimit // in another order, all of it may be without a break
+		default:
+			g.spinLimit = max(g.spinLimit, spinFactor*g.path.Test.Work+minSpinLimit) // in another order, all of it may be without a break
 		}
 	}
 }
+
+func (g *groupSearch) isUnreported(test string) bool { return g.passing[test].Finding == nil }
 
 // omitSlowest excludes tests after a run of them could not be completed: the one that was running, and the most
 // expensive ones until half of the cost is left.
@@ -157,7 +163,7 @@ func (g *groupSearch) explainOrder(run Run, o Outcome) {
 
 // delayParallelTests searches for a delay that fails one of the parallel tests, and reports whether it found one.
 func (g *groupSearch) delayParallelTests() bool {
-	tests := g.remaining(0, func(r *Result) bool { return len(r.First.Tests) > 0 && r.First.Tests[0].Parallel })
+	tests := g.remaining(0, func(r *Result) bool { return r.Finding == nil && len(r.First.Tests) > 0 && r.First.Tests[0].Parallel })
 	if len(tests) < 2 {
 		return false
 	}

@@ -3,6 +3,7 @@
 package gotest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -65,6 +66,7 @@ var (
 	errTimeout    = fmt.Errorf("a simulated run computed for more than %v", runTimeout)
 	errManyEvents = fmt.Errorf("a simulated run did not end within %d timer and network events", maxEvents)
 	errCanceled   = errors.New("out of time")
+	errPostponed  = errors.New("the run has exceeded its time slice")
 	errSlowDelay  = errors.New("a fast ticker makes the delay too expensive to simulate")
 )
 
@@ -79,6 +81,7 @@ type testRunner struct {
 	leaksFail bool            // see SearchOptions.Leaks
 	finishers map[string]bool // the go statements whose goroutines did not get stuck in the first run
 	cancel    <-chan struct{} // abandons the run
+	slice     time.Duration   // if not zero, abandons a run after this much real time
 	workLimit uint64          // if not zero, abandons a run that exceeds it during a delay
 	spinLimit uint64          // see program.TestRun.SpinLimit
 
@@ -157,7 +160,9 @@ func (r *testRunner) shouldAbandon() bool {
 		r.abandoned = errCanceled
 	default:
 		if r.nowMinusCompileTime().After(r.deadline) {
-			r.abandoned = errTimeout
+			if r.abandoned = errTimeout; r.slice > 0 {
+				r.abandoned = errPostponed
+			}
 		}
 	}
 	return r.abandoned != nil
@@ -186,7 +191,7 @@ func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Re
 		r.path.Most = maxVisits
 	}
 	r.program.Env = r.suite.environment(run)
-	r.deadline, r.abandoned = r.nowMinusCompileTime().Add(runTimeout), nil
+	r.deadline, r.abandoned = r.nowMinusCompileTime().Add(cmp.Or(r.slice, runTimeout)), nil
 	c := r.draw(run.Seed)
 	c.Faults = nil
 	skew := netsim.Time(r.suite.startTime(run).UnixNano() - netsim.DefaultEpoch)
