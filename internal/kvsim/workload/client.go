@@ -171,6 +171,9 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 		Request: o.Request.(Request), operation: operation, name: fmt.Sprintf("%s-%d", ClientName(o.Client), o.Number), node: o.Node,
 		deadline: now + o.Timeout, timeout: o.Timeout / 2, backoff: minBackoff, idExpires: now + c.log.Window/2,
 	}
+	if t.Aside && t.Changes != nil && t.ID == "" { // a liveness probe that cannot be retried gets the whole time
+		t.timeout = o.Timeout
+	}
 	// A client that is behind its plan skips operations, so that it takes part in each phase.
 	if o.At < c.log.Phases.Settled && (now > o.At+LongTimeout || t.deadline > c.log.Phases.Settled-LongTimeout) {
 		return nil
