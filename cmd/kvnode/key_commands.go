@@ -166,11 +166,8 @@ func readValue(from io.Reader, asString bool) (json.RawMessage, error) {
 	case bytes.IndexAny(trimmed, "{[") == 0:
 		return nil, usagef("the value begins with %c, but is not valid JSON; pass --string to store it as text", trimmed[0])
 	}
-	var quoted bytes.Buffer
-	encoder := json.NewEncoder(&quoted)
-	encoder.SetEscapeHTML(false)
-	err = encoder.Encode(string(text))
-	return bytes.TrimSpace(quoted.Bytes()), err
+	quoted, err := words.JSON(string(text), "")
+	return json.RawMessage(quoted), err
 }
 
 func newDeleteCommand(env environment) *cobra.Command {

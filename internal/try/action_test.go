@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
 // runAction runs the script of the GitHub Action as GitHub does. ACTION_BASH selects another Bash, such as that of
@@ -60,7 +62,7 @@ func runAction(t *testing.T, temp, try, test string, env ...string) (code int, o
 
 func TestAction(t *testing.T) {
 	code, out, summary := runAction(t, t.TempDir(), `--seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "")
-	if code != exitViolated {
+	if code != output.ExitFailed {
 		t.Errorf("exit code %d\n%s", code, out)
 	}
 	contains(t, summary, "answered and then lost", "s1 crashed")
@@ -102,11 +104,11 @@ func TestActionWithOtherGo(t *testing.T) {
 		code         int
 		says         string
 	}{
-		{"go1.25.3", ".", exitHolds, "built by go1.26.0+auto, runs with go1.26.0+auto\n<.>"},
-		{"go1.20", ".", exitUsage, "but found go1.20; add actions/setup-go before"},
-		{"go1.99rc1", `-r "POST /x {\"a\":1}" '' * $HOME $(id) \` + "\n" + `'a` + "\n" + `b' ;` + "\n", exitHolds,
+		{"go1.25.3", ".", output.ExitOK, "built by go1.26.0+auto, runs with go1.26.0+auto\n<.>"},
+		{"go1.20", ".", output.ExitError, "but found go1.20; add actions/setup-go before"},
+		{"go1.99rc1", `-r "POST /x {\"a\":1}" '' * $HOME $(id) \` + "\n" + `'a` + "\n" + `b' ;` + "\n", output.ExitOK,
 			"built by local, runs with local\n" + `<-r><POST /x {"a":1}><><*><$HOME><$(id)><a` + "\nb><;>"},
-		{"go1.99.0", `--env KEY=hunter2 -r "open`, exitUsage, "try: invalid input to the GitHub Action: unterminated quote"},
+		{"go1.99.0", `--env KEY=hunter2 -r "open`, output.ExitError, "try: invalid input to the GitHub Action: unterminated quote"},
 	} {
 		code, out, _ := runAction(t, temp, test.try, "", withOtherGo(t, test.version)...)
 		if code != test.code {

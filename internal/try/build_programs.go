@@ -35,6 +35,7 @@ var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 // program. The group of the program that receives the clients' requests comes first.
 func (t *serviceCommand) machineGroupsFromFlags() ([]*machineGroup, error) {
 	all := []*machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
+	names := []string{t.nodeName}
 	for _, text := range t.withFlags {
 		if _, ok := servers.Lookup(text); ok {
 			continue
@@ -47,10 +48,7 @@ func (t *serviceCommand) machineGroupsFromFlags() ([]*machineGroup, error) {
 			return nil, fmt.Errorf("--with %q: want a name, a package and its arguments, such as \"back ./cmd/store -v\", or one of the simulated servers %s", text, simulatedServerNames())
 		}
 		all = append(all, &machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
-	}
-	var names []string
-	for _, m := range all {
-		names = append(names, m.name)
+		names = append(names, fields[0])
 	}
 	for _, s := range t.servers {
 		names = append(names, s.name)

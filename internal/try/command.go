@@ -13,15 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/internal/version"
-)
-
-// Exit codes.
-const (
-	exitHolds     = 0
-	exitViolated  = 1 // a failure was found
-	exitUsage     = 2 // bad usage, or a program that does not build
-	exitUndecided = 3 // nothing, or too little, was tested
 )
 
 // exitError is an error that carries only an exit code. A command returns it after it has printed its own result or
@@ -131,11 +124,11 @@ func (c console) execute(ctx context.Context, args []string) error {
 // exitCode returns the exit code for the error of a command, and prints the error unless the command has done so.
 func (c console) exitCode(err error) int {
 	if err == nil {
-		return exitHolds
+		return output.ExitOK
 	}
 	if code, ok := errors.AsType[exitError](err); ok {
 		return int(code)
 	}
 	_, _ = fmt.Fprintf(c.progress, "try: %s\n", strings.TrimSpace(strings.TrimPrefix(err.Error(), "compile: ")))
-	return exitUsage
+	return output.ExitError
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
@@ -54,7 +55,7 @@ func contains(t *testing.T, text string, want ...string) {
 func TestLossy(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lossy_test.go")
 	code, out, _ := try(t, "--seeds", "10", "--faults", "none,power", "--write-test", file, "./testdata/lossy")
-	if code != exitViolated {
+	if code != output.ExitFailed {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "PUT /value $value   200   writes", "GET /value   200   returns the written value", "answered and then lost: GET /value lacks",
@@ -69,7 +70,7 @@ func TestLossy(t *testing.T) {
 // TestKept checks that a correct service passes, and checks the JSON report.
 func TestKept(t *testing.T) {
 	code, out, _ := try(t, "--json", "--seeds", "5", "--faults", "power", "./testdata/kept", "-listen", ":3000")
-	if code != exitHolds {
+	if code != output.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
 	var r serviceReport
@@ -88,7 +89,7 @@ func TestKept(t *testing.T) {
 // the paths below a subtree route.
 func TestTodo(t *testing.T) {
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "./testdata/todo")
-	if code != exitHolds {
+	if code != output.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, `POST /todos {"title":"$value"}   201   adds`, "PUT /notes/1 $value   200   writes", "not read back: it overwrites the values of POST /todos")
@@ -102,28 +103,28 @@ func TestTodo(t *testing.T) {
 // TestOrders checks that clients follow the IDs in responses, and that they log in.
 func TestOrders(t *testing.T) {
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "./testdata/orders")
-	if code != exitHolds {
+	if code != output.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, `POST /orders {"item":"$value","email":"$value@example.com"}   200   writes`, `PUT /orders/$order_id {"item":`, "GET /orders/$order_id   200   returns the written value")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", `POST /orders {"item":"$value"}`, "-r", `PUT /orders/$id {"item":"$value"}`,
 		"-r", "GET /orders/$id", "-r", "GET /orders", "./testdata/orders", "listed")
-	if code != exitHolds || strings.Contains(out, "not read back") {
+	if code != output.ExitOK || strings.Contains(out, "not read back") {
 		t.Errorf("exit code %d, or the request that creates orders was skipped:\n%s", code, out)
 	}
 	code, out, _ = try(t, "./testdata/orders", "closed")
-	if code != exitUndecided {
+	if code != output.ExitUndecided {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "the service requires authentication; for example", "401 Unauthorized", "--login")
 	code, out, _ = try(t, "--seeds", "2", "--faults", "none", "--login", "POST /login", "./testdata/orders", "closed")
-	if code != exitHolds {
+	if code != output.ExitOK {
 		t.Errorf("with a login the exit code is %d:\n%s", code, out)
 	}
 	const token = `curl -H "Authorization: Bearer $token" `
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none,restart", "-r", "POST /login", "-r", token+`-d '{"item":"x"}' localhost/orders`, "-r", token+"localhost/orders/$id",
 		"./testdata/orders", "closed")
-	if code != exitViolated {
+	if code != output.ExitFailed {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "no faults                holds", "process restarts         the service writes no files")
@@ -137,13 +138,13 @@ func TestDown(t *testing.T) {
 		"501": {"rejects the requests derived from its source", "501 Not Implemented", "--request", "--requests FILE", "--help"},
 	} {
 		code, out, _ := try(t, "./testdata/todo", status)
-		if code != exitUndecided {
+		if code != output.ExitUndecided {
 			t.Errorf("exit code %d", code)
 		}
 		contains(t, out, want...)
 	}
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "-r", "PUT /notes/1 $value", "./testdata/todo", "501")
-	if code != exitUndecided {
+	if code != output.ExitUndecided {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "100 % of the requests were rejected or failed, so much was not tested; correct them with --request")
@@ -152,7 +153,7 @@ func TestDown(t *testing.T) {
 // TestMemory checks that a service that writes no file is reported once as persisting nothing, without a trace.
 func TestMemory(t *testing.T) {
 	code, out, _ := try(t, "--seeds", "5", "--faults", "restart,power,disk", "-r", "PUT /notes/1 $value", "-r", "GET /notes/1", "./testdata/todo")
-	if code != exitViolated {
+	if code != output.ExitFailed {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "process restarts         the service writes no files", "--faults none,network,time,goroutines", "slow and full disks      holds")
@@ -168,12 +169,12 @@ func TestStart(t *testing.T) {
 	_, out, _ := try(t, "./testdata/start")
 	contains(t, out, "the arguments --listen=:8080", "at port 8080")
 	code, out, _ := try(t, "./testdata/start", "nowhere")
-	if code != exitUndecided {
+	if code != output.ExitUndecided {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "start: which address?", "-listen", "arguments (after ./testdata/start)", "--env NAME=VALUE")
 	code, out, _ = try(t, "./testdata/start", "-listen", ":0")
-	if code != exitUndecided {
+	if code != output.ExitUndecided {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "on a different port after a restart", "--env PORT=8080")
@@ -183,7 +184,7 @@ func TestStart(t *testing.T) {
 func TestForgetful(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "x_test.go")
 	code, out, _ := try(t, "--seeds", "10", "--write-test", file, "./testdata/forgetful")
-	if code != exitViolated {
+	if code != output.ExitFailed {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "package keep committed", "process restarts         holds", "was committed as value", "keep.checked ×")
@@ -216,7 +217,7 @@ func TestUsageErrors(t *testing.T) {
 		{"--request put .", "want a request such as PUT /value hello"},
 	} {
 		var out, progress bytes.Buffer
-		if code := Run(context.Background(), strings.Fields(test.args), &out, &progress); code != exitUsage || !strings.Contains(progress.String(), test.want) {
+		if code := Run(context.Background(), strings.Fields(test.args), &out, &progress); code != output.ExitError || !strings.Contains(progress.String(), test.want) {
 			t.Errorf("%s: exit code %d, %s", test.args, code, progress.String())
 		}
 	}
@@ -226,16 +227,16 @@ func TestUsageErrors(t *testing.T) {
 func TestFiles(t *testing.T) {
 	const config = "testdata/configured/app.json"
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none", "./testdata/configured", config)
-	if code != exitHolds {
+	if code != output.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "at port 4000", "GET /value   200   returns the written value")
 	elsewhere := filepath.Join("..", "try", config)
-	if code, out, _ = try(t, "--seeds", "5", "--faults", "none", "--file", "testdata", "./testdata/configured", config); code != exitHolds {
+	if code, out, _ = try(t, "--seeds", "5", "--faults", "none", "--file", "testdata", "./testdata/configured", config); code != output.ExitOK {
 		t.Errorf("with --file the exit code is %d:\n%s", code, out)
 	}
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "./testdata/configured", elsewhere)
-	if code != exitUndecided {
+	if code != output.ExitUndecided {
 		t.Errorf("without the file the exit code is %d", code)
 	}
 	contains(t, out, "no such file or directory", "--file PATH")
@@ -246,17 +247,17 @@ func TestFiles(t *testing.T) {
 func TestActions(t *testing.T) {
 	const a, b = `curl -H "X-Action: a" -d '$value' localhost/`, `curl -H "X-Action: b" -d '$value' localhost/`
 	code, out, _ := try(t, "--seeds", "5", "--faults", "none,time,restart,power", "-r", a, "-r", b, "-r", "GET /a", "-r", "GET /b", "./testdata/actions", "log")
-	if code != exitViolated {
+	if code != output.ExitFailed {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "POST / $value (X-Action: a)   200   writes", "POST / $value (X-Action: b)", "no faults                holds", "pauses and wrong clocks  holds", "answered and then lost: GET /", "as above; for the trace, run:")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", "GET /a", "./testdata/actions")
-	if code != exitUndecided {
+	if code != output.ExitUndecided {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "no request writes data")
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", "POST / $value", "./testdata/actions")
-	if code != exitUndecided {
+	if code != output.ExitUndecided {
 		t.Errorf("exit code %d", code)
 	}
 	contains(t, out, "100 % of the requests were rejected")

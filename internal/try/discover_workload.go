@@ -156,6 +156,9 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 	for _, text := range found.Warnings {
 		t.warn(text)
 	}
+	if found.Limited {
+		t.pace = netsim.Second
+	}
 	if found.Warms > 0 {
 		t.machines[0].program.Warms = 2*found.Warms + netsim.Second
 		t.warn(fmt.Sprintf("the service responds without its data for %.1f s after a start; no data is lost, and the clients wait that long",

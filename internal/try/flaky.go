@@ -23,10 +23,7 @@ func runTests(ctx context.Context, args []string, c console) error {
 		},
 		StartServers: t.startTestServers,
 	})
-	if err != nil || code == exitHolds {
-		return err
-	}
-	return exitError(code)
+	return cmp.Or[error](err, exitError(code))
 }
 
 // startTestServers implements flaky.Host.StartServers.

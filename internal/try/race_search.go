@@ -9,24 +9,15 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/interleave"
-	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
-
-// requestPace returns the delay between requests that avoids the service's rate limit.
-func (t *serviceCommand) requestPace() netsim.Time {
-	if t.survey.Limited {
-		return netsim.Second
-	}
-	return 0
-}
 
 // searchRaces interleaves the statements of concurrent requests. It adds one result to the report, or one for each race.
 func (t *serviceCommand) searchRaces(ctx context.Context) {
 	step := t.startProgress("races")
 	module, _ := goList(ctx, ".", "{{.Module.Path}}", t.pkg) // without it, only package main has source lines
 	found, err := interleave.Search(ctx, interleave.Options{
-		Machines: t.simulatedMachines(), Startup: t.readyAt(), Pace: t.requestPace(),
+		Machines: t.simulatedMachines(), Startup: t.readyAt(), Pace: t.pace,
 		Script: slices.Concat(t.script, t.survey.Rejected), Checks: t.checks(), Module: cmp.Or(module...),
 		Workers: t.workerCount(), TimeLimit: t.timeLimit, Schedules: t.seeds, Only: t.seed,
 		Progress: func(runs int) { step.setText("races, %s", words.Counted(runs, "run")) },

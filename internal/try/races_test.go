@@ -11,6 +11,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -80,25 +81,25 @@ func TestVariantsOfTopUp(t *testing.T) {
 	defer func(runs uint64) { shrinkRuns = runs }(shrinkRuns)
 	shrinkRuns = 1
 	path := writeScenario(t, topUps)
-	out := tryExpecting(t, exitViolated, "--scenario", writeScenario(t, sixRaces), "--faults", "races", ".")
+	out := tryExpecting(t, output.ExitFailed, "--scenario", writeScenario(t, sixRaces), "--faults", "races", ".")
 	contains(t, out, "/redeem get responses", "/topups leave data", "/tickets leave data", "/rest leave data", "GET /events/$event leave data", "deadlock: ")
 	_, seed, _ := strings.Cut(regexp.MustCompile(`--seed \d+`).FindString(out), " ") // of the top-up, in any scenario
-	out = tryExpecting(t, exitViolated, "--scenario", path, "--faults", "races", "--seed", seed, ".")
+	out = tryExpecting(t, output.ExitFailed, "--scenario", path, "--faults", "races", "--seed", seed, ".")
 	contains(t, out, "table wallets: {balance=7 ", "table wallets: {balance=14 ", "[1, 7, 0]", "1 of 10 write routes checked", "POST /transfers: not among the given requests")
 	if !regexp.MustCompile(`\| main.go:1\d\d: select balance`).MatchString(out) {
 		t.Errorf("the second column does not show the line of the handler:\n%s", out)
 	}
 	const balanced = "select id from wallets w where balance <> (select sum(amount) from ledger where wallet = w.id)"
-	out = tryExpecting(t, exitViolated, "--scenario", path, "--check", balanced, "--faults", "connections", "--seeds", "3", ".", "fixed")
+	out = tryExpecting(t, output.ExitFailed, "--scenario", path, "--check", balanced, "--faults", "connections", "--seeds", "3", ".", "fixed")
 	contains(t, out, "broken connections       check failed")
-	contains(t, tryExpecting(t, exitUndecided, "--scenario", path, "--faults", "races", "--seed", "1", "."), "have this --seed")
-	tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", seed, ".", "fixed")
-	out = tryExpecting(t, exitHolds, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", seed, ".", "reconciled")
+	contains(t, tryExpecting(t, output.ExitUndecided, "--scenario", path, "--faults", "races", "--seed", "1", "."), "have this --seed")
+	tryExpecting(t, output.ExitOK, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", seed, ".", "fixed")
+	out = tryExpecting(t, output.ExitOK, "--scenario", path, "--check", balanced, "--faults", "races", "--seed", seed, ".", "reconciled")
 	contains(t, out, "only after a delay")
 
 	const user = `{"email": "u{{client}}@example.com", "password": "sesame"}`
 	path = writeScenario(t, "# try: setup\nPOST /register\n"+user+"\n# try: test\nPOST /login\n"+user)
-	contains(t, tryExpecting(t, exitUndecided, "--scenario", path, "--faults", "races", "."), "POST /login: succeeded, but changed no data")
+	contains(t, tryExpecting(t, output.ExitUndecided, "--scenario", path, "--faults", "races", "."), "POST /login: succeeded, but changed no data")
 }
 
 // TestVariantsOfShop checks that try finds each race of the shop without help, and none once they are fixed.
@@ -113,11 +114,11 @@ func TestVariantsOfShop(t *testing.T) {
 	contains(t, out, "/redeem get responses", "/topups leave data", "/tickets leave data", "/rest leave data", "GET /events/$event_id leave data", "deadlock: ")
 
 	draft := filepath.Join(t.TempDir(), "try.hurl")
-	if code, out, stderr := try(t, "init", "--scenario", draft, "."); code != exitHolds {
+	if code, out, stderr := try(t, "init", "--scenario", draft, "."); code != output.ExitOK {
 		t.Fatalf("try init: exit code %d:\n%s%s", code, out, stderr)
 	}
-	contains(t, tryExpecting(t, exitHolds, "--scenario", draft, "--faults", "none", ".", "fixed"), "9 of 10 write routes checked", "POST /login: succeeded, but changed no data")
-	contains(t, tryExpecting(t, exitUsage, "--scenario", writeScenario(t, topUps), "--check", "select * from missing", "."), "cannot run the check")
+	contains(t, tryExpecting(t, output.ExitOK, "--scenario", draft, "--faults", "none", ".", "fixed"), "9 of 10 write routes checked", "POST /login: succeeded, but changed no data")
+	contains(t, tryExpecting(t, output.ExitError, "--scenario", writeScenario(t, topUps), "--check", "select * from missing", "."), "cannot run the check")
 }
 
 // TestVariantsOfGames checks that generated values neither hide a race nor cause a false alarm.
@@ -127,12 +128,12 @@ func TestVariantsOfGames(t *testing.T) {
 	races := func(want int, first, second string, args ...string) string {
 		return tryExpecting(t, want, append([]string{"--faults", "races", "-r", first, "-r", second, "./games"}, args...)...)
 	}
-	contains(t, races(exitViolated, "POST /badges", `PUT /guards/1 {"active":true}`), "/badges leave data", "/guards/1 leave data")
-	contains(t, races(exitUndecided, "POST /spin", "GET /users"), "may lose an update of table wallets.balance")
+	contains(t, races(output.ExitFailed, "POST /badges", `PUT /guards/1 {"active":true}`), "/badges leave data", "/guards/1 leave data")
+	contains(t, races(output.ExitUndecided, "POST /spin", "GET /users"), "may lose an update of table wallets.balance")
 	if os.Getenv("NETSIM_RACES") != "" {
-		tryExpecting(t, exitHolds, "--faults", "races", "./games", "fixed")
+		tryExpecting(t, output.ExitOK, "--faults", "races", "./games", "fixed")
 	}
-	races(exitHolds, "PUT /user", "GET /users")
+	races(output.ExitOK, "PUT /user", "GET /users")
 }
 
 func TestUnreliableRead(t *testing.T) {
@@ -157,13 +158,13 @@ func TestCrashes(t *testing.T) {
 		"/later":     {"s1 exited unexpectedly with status 1", " sends to s1"},
 		"/exit":      {"s1 exited unexpectedly with status 0"},
 	} {
-		contains(t, tryExpecting(t, exitViolated, "--faults", "none", "-r", "POST /crash"+path, "./testdata/actions"), want...)
+		contains(t, tryExpecting(t, output.ExitFailed, "--faults", "none", "-r", "POST /crash"+path, "./testdata/actions"), want...)
 	}
 }
 
 func TestScenarioExpectations(t *testing.T) {
 	for rest, want := range map[string]string{"HTTP 201": ":1: want status 201, got 200", "[Captures]\na: jsonpath \"$.missing\"": ":1: cannot capture a"} {
-		contains(t, tryExpecting(t, exitUsage, "--scenario", writeScenario(t, "POST /orders\n{\"item\":\"x\"}\n"+rest), "./testdata/orders"), want)
+		contains(t, tryExpecting(t, output.ExitError, "--scenario", writeScenario(t, "POST /orders\n{\"item\":\"x\"}\n"+rest), "./testdata/orders"), want)
 	}
 }
 

@@ -122,33 +122,16 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 	}
 	for _, text := range append(f.Conditions, f.Details) {
 		if text != "" {
-			fmt.Fprintf(&b, "    %s\n", firstLines(text, "      "))
+			fmt.Fprintf(&b, "    %s\n", strings.ReplaceAll(output.Truncate(text), "\n", "\n      "))
 		}
 	}
 	fmt.Fprintf(&b, "\n    again: %s\n\n", f.Reproduce)
 	_, _ = fmt.Fprint(t.out, b.String())
 }
 
-// firstLines truncates text to its first few lines, and indents all but the first. The start is kept because a panic
-// has its message there.
-func firstLines(text, indent string) string {
-	const limit = 16
-	lines := strings.Split(text, "\n")
-	if len(lines) > limit {
-		lines = append(lines[:limit], "…")
-	}
-	return strings.Join(lines, "\n"+indent)
-}
-
-const commandPackage = "github.com/sequitur-kv/sequitur/cmd/try"
-
 // reproCommand returns the command that reproduces a failure.
 func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
-	line := "go run " + commandPackage + "@latest"
-	for _, arg := range t.commandLine(faults, seed) {
-		line += " " + words.QuoteForShell(arg)
-	}
-	return line
+	return output.ShellCommand(output.Self(), t.commandLine(faults, seed))
 }
 
 // commandLine returns the arguments that repeat this command with the given values of --faults and --seed.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
 // noCanary fails the test if text has one of the secrets of these tests, which all start with CANARY.
@@ -68,7 +69,7 @@ func TestSecrets(t *testing.T) {
 	code, out, progress := try(t, "--verbose", "--faults", "power", "--for", "2s", "--write-test", "leaky_test.go", "--env", "ADMIN_PASS=CANARY'pass",
 		"--login", `curl -X POST -u "admin:CANARY'pass" localhost/login`, "-r", "GET /value", "-r",
 		`curl -X PUT -H 'X-Tenant: CANARYheader' -d '{"text":"$value","pad":"`+strings.Repeat("-", 154)+`","api_key":"CANARYbody12345"}' localhost/value?k=CANARYquery`, ".")
-	if code != exitViolated {
+	if code != output.ExitFailed {
 		t.Fatalf("exit code %d:\n%s%s", code, out, progress)
 	}
 	contains(t, out, "PUT /value?k=SECRET (X-Tenant: SECRET)", `"api_key":"SECRET…`, "s1 crashed", "ADMIN_PASS=SECRET")
@@ -106,7 +107,7 @@ func TestSecretsInErrors(t *testing.T) {
 		{"--seeds", "postgres://me:CANARY@db"},
 	} {
 		var out strings.Builder
-		if code := Run(t.Context(), append(args, "."), &out, &out); code != exitUsage {
+		if code := Run(t.Context(), append(args, "."), &out, &out); code != output.ExitError {
 			t.Errorf("%q: exit code %d", args, code)
 		}
 		noCanary(t, "the error", out.String())

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
@@ -38,7 +39,7 @@ func TestRetriedInsert(t *testing.T) {
 	code, out, _ := try(t, "--faults", "connections", "--seeds", "20", "--for", "5m", ".")
 	contains(t, out, "DATABASE_URL made up", "a real PostgreSQL", "tables from migrations/001_notes.up.sql", "carried out twice: GET /notes has 2 items of POST /notes",
 		"insert into notes(text) values($1) → committed → the connection broke before the response")
-	if lines := regexp.MustCompile(`(?m)^ +\d+\.\d+ s  `).FindAllString(out, -1); code != exitViolated || len(lines) > 6 || strings.Contains(out, "differently in each run") {
+	if lines := regexp.MustCompile(`(?m)^ +\d+\.\d+ s  `).FindAllString(out, -1); code != output.ExitFailed || len(lines) > 6 || strings.Contains(out, "differently in each run") {
 		t.Errorf("exit code %d, a story of %d lines, or runs that differ:\n%s", code, len(lines), out)
 	}
 }
@@ -58,9 +59,9 @@ func TestVariants(t *testing.T) {
 		{"./others", "", "connections", "carried out twice: GET /tags has 2 items"},
 		{"./others", "once", "connections,servers", ""},
 	} {
-		want, runs := exitHolds, seeds
+		want, runs := output.ExitOK, seeds
 		if test.want != "" {
-			want, runs = exitViolated, "20"
+			want, runs = output.ExitFailed, "20"
 		}
 		t.Run(path.Join("notes", test.pkg)+","+test.variant, func(t *testing.T) {
 			code, out, _ := try(t, append([]string{"--faults", test.faults, "--seeds", runs, "--for", "1h", test.pkg}, strings.Fields(test.variant)...)...)
@@ -80,7 +81,7 @@ func TestWrittenTest(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	tryExpecting(t, exitViolated, "--faults", "races", "-r", "POST /vouchers/SPRING/redeem", "--write-test", "shop_test.go", ".")
+	tryExpecting(t, output.ExitFailed, "--faults", "races", "-r", "POST /vouchers/SPRING/redeem", "--write-test", "shop_test.go", ".")
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=mod")
 	var out []byte
 	for _, line := range []string{"mod edit -require=github.com/sequitur-kv/sequitur@v0.0.0 -replace=github.com/sequitur-kv/sequitur=" + root, "test -vet=off ."} {
@@ -161,8 +162,8 @@ func TestUnsafeServer(t *testing.T) {
 	address := startRedis(t, "--requirepass", "hunter2", "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
 	code, _, stderr := try(t, "--real", "redis://:hunter2@"+address, "./others")
 	contains(t, stderr, "could change existing data", "maxmemory-policy allkeys-lru", "--real redis")
-	if code != exitUsage || strings.Contains(stderr, "hunter2") {
-		t.Errorf("exit code %d, want %d and no password:\n%s", code, exitUsage, stderr)
+	if code != output.ExitError || strings.Contains(stderr, "hunter2") {
+		t.Errorf("exit code %d, want %d and no password:\n%s", code, output.ExitError, stderr)
 	}
 }
 
@@ -221,6 +222,6 @@ func main() {
 	t.Chdir(t.TempDir())
 	writeFiles(t, files)
 	for args, want := range map[string]string{".": "uses gRPC", ". localhost:27017": "connects to mongodb", ". localhost:5672": "connects to rabbitmq"} {
-		contains(t, tryExpecting(t, exitUndecided, strings.Fields(args)...), "the service "+want+", which try does not support")
+		contains(t, tryExpecting(t, output.ExitUndecided, strings.Fields(args)...), "the service "+want+", which try does not support")
 	}
 }

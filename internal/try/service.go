@@ -16,6 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/try/scenario"
 	"github.com/sequitur-kv/sequitur/internal/try/stepper"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -65,6 +66,7 @@ type serviceCommand struct {
 	unchanged      web.Requests   // writes that succeeded in the search for races, but changed no data
 	survey         survey.Result  // the findings of the trial requests
 	crash          *failureReport // a crash during the trial requests
+	pace           netsim.Time    // the delay between requests that avoids the service's rate limit
 	noHTTP         bool           // the program does not serve HTTP
 	report         serviceReport
 }

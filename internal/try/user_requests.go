@@ -81,7 +81,7 @@ func (t *serviceCommand) validateScenario(ctx context.Context) error {
 	for i, e := range t.scenario.Entries[:min(len(t.script), len(t.scenario.Entries))] {
 		r, value := &t.script[i], 10_000+i // the script starts with the entries, and adds their credentials
 		response, err := s.Ask(known.Fill(r.With(value)))
-		if err := cmp.Or(err, s.Wait(t.requestPace())); err != nil || s.crash != nil {
+		if err := cmp.Or(err, s.Wait(t.pace)); err != nil || s.crash != nil {
 			t.crash = cmp.Or(t.crash, s.crash)
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -20,19 +21,19 @@ func (t *serviceCommand) reportUndecided(err error) error {
 	}
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
 	const indent = "             "
-	if why = firstLines(why, indent); t.report.Port != 0 {
+	if why = strings.ReplaceAll(output.Truncate(why), "\n", "\n"+indent); t.report.Port != 0 {
 		t.measureCoverage()
 	} else if len(t.unavailable) == 0 {
 		why += "\n" + indent + "the program may need arguments (after " + t.pkg + "), settings (--env NAME=VALUE), a file or directory (--file PATH), tables (--schema PATH) or a server (--real, --with)"
 	}
-	return t.printSummary(exitUndecided, why, 0)
+	return t.printSummary(output.ExitUndecided, why, 0)
 }
 
 // printVerdict prints the overall verdict, and returns an error that carries the corresponding exit code. The service
 // passes (the verdict "holds") only if it passes under every group of faults and enough routes were checked.
 func (t *serviceCommand) printVerdict(interrupted bool) error {
 	total := t.warnOfCoverageGaps()
-	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
+	code, text := output.ExitOK, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
 	if t.report.ReadBack == 0 {
 		text = "no failure was found; lost writes were not checked, which needs runs with faults and a write that can be read back"
 	}
@@ -54,7 +55,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	}
 	switch {
 	case len(failed) > 0:
-		code, t.report.Verdict, t.report.Why, text = exitViolated, lab.Violated.String(), "", "with "+strings.Join(slices.Compact(failed), "; with ")
+		code, t.report.Verdict, t.report.Why, text = output.ExitFailed, lab.Violated.String(), "", "with "+strings.Join(slices.Compact(failed), "; with ")
 	case interrupted:
 		t.report.Why = "it was interrupted"
 	case len(t.survey.Doubts) > 0 && t.needsReadBack():
@@ -65,7 +66,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 		t.report.Why = cmp.Or(t.report.Why, uncovered)
 	}
 	if t.report.Why != "" {
-		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.suggestFlags()
+		code, t.report.Verdict, text = output.ExitUndecided, lab.Undecided.String(), t.report.Why+t.suggestFlags()
 	}
 	return t.printSummary(code, text, total)
 }
@@ -73,7 +74,7 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 // printSummary prints the end of the report, or all of it as JSON, and returns an error that carries the exit code.
 // total is the number of requests sent.
 func (t *serviceCommand) printSummary(code int, text string, total int) error {
-	if code != exitHolds {
+	if code != output.ExitOK {
 		t.warnOfRedisRestrictions()
 	}
 	t.printCoverage()
@@ -86,7 +87,7 @@ func (t *serviceCommand) printSummary(code int, text string, total int) error {
 	for _, w := range t.report.Warnings {
 		t.printLine("warning", "%s", oneLine(w))
 	}
-	t.printLine(map[int]string{exitHolds: "holds", exitViolated: "fails", exitUndecided: "undecided"}[code], "%s", text)
+	t.printLine(map[int]string{output.ExitOK: "holds", output.ExitFailed: "fails", output.ExitUndecided: "undecided"}[code], "%s", text)
 	if t.json {
 		return cmp.Or[error](t.out.WriteJSON(&t.report), exitError(code))
 	}

@@ -55,14 +55,14 @@ func (t *serviceCommand) writeTest(ctx context.Context) error {
 		imports, prologue = "\n"+`"github.com/sequitur-kv/sequitur/netsim/program/programtest"`, "secrets := programtest.ReadSecrets(t"+names+")\n"
 	}
 	pkg, _ := goList(context.WithoutCancel(ctx), dir, "{{.Name}}") // the directory may have no package yet
-	text, err := format.Source(fmt.Appendf(nil, testTemplate, append(pkg, "main")[0], imports, prologue, commandPackage, args, filepath.ToSlash(workingDir)))
+	text, err := format.Source(fmt.Appendf(nil, testTemplate, append(pkg, "main")[0], imports, prologue, output.CommandPackage, args, filepath.ToSlash(workingDir)))
 	if err == nil {
 		err = output.CreateFile(t.testFile, string(text), t.secrets)
 	}
 	if err != nil {
 		return fmt.Errorf("--write-test: %w", err)
 	}
-	t.printLine("wrote", "%s; in its directory, run: go get -tool %s && go test", t.testFile, commandPackage)
+	t.printLine("wrote", "%s; in its directory, run: go get -tool %s && go test", t.testFile, output.CommandPackage)
 	return nil
 }
 

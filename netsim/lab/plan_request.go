@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // messageRequest is a Request that wraps a message. A capsule stores it with MarshalText if the type has both that and
@@ -118,9 +120,6 @@ func copyJSONWithoutEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 
 // quoteJSON encodes a JSON string without HTML escaping.
 func quoteJSON(s string) []byte {
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(s) // cannot fail for a string
-	return bytes.TrimSpace(b.Bytes())
+	quoted, _ := words.JSON(s, "") // cannot fail for a string
+	return []byte(quoted)
 }

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -149,11 +150,8 @@ func asStringOrJSON(v any) string {
 }
 
 func asJSON(v any) string {
-	var b strings.Builder
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(v) // cannot fail: documents hold only JSON values
-	return strings.TrimSuffix(b.String(), "\n")
+	text, _ := words.JSON(v, "") // cannot fail: documents hold only JSON values
+	return text
 }
 
 // A document is a JSON or YAML document that may contain $ref references to its own parts.

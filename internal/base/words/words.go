@@ -2,6 +2,7 @@
 package words
 
 import (
+	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -61,4 +62,15 @@ func QuoteForShell(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// JSON is like json.MarshalIndent without a prefix, but does not escape HTML characters. With an empty indent, the
+// result is one line.
+func JSON(value any, indent string) (string, error) {
+	var b strings.Builder
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", indent)
+	err := encoder.Encode(value)
+	return strings.TrimSuffix(b.String(), "\n"), err
 }

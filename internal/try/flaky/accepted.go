@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/base/lines"
+	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
@@ -67,24 +67,23 @@ func readAccepted(name string, optional bool) (a acceptedFindings, err error) {
 
 // readRecords returns the lines of a file in UTF-8 or UTF-16, and calls parse with the fields of each. # starts a comment.
 func readRecords(name string, parse func(fields []string) error) (text []string, err error) {
-	file, err := os.Open(name)
+	data, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	scanner, err := lines.NewScanner(file)
+	decoded, err := pasted.DecodeText(data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	for scanner.Scan() {
-		text = append(text, strings.TrimPrefix(scanner.Text(), "\ufeff"))
+	for line := range strings.Lines(decoded) {
+		text = append(text, strings.TrimSuffix(line, "\n"))
 		if record, _, _ := strings.Cut(text[len(text)-1], "#"); strings.TrimSpace(record) != "" {
 			if err := parse(strings.Fields(record)); err != nil {
 				return nil, fmt.Errorf("%s:%d: %w; got %q", name, len(text), err, record)
 			}
 		}
 	}
-	return text, scanner.Err()
+	return text, nil
 }
 
 // writeAccepted implements -accept.

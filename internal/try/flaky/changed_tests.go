@@ -81,10 +81,8 @@ func changesSince(ctx context.Context, commit string, listArgs []string) (*chang
 
 // realPath resolves the symbolic links in a path, if it exists.
 func realPath(name string) string {
-	if resolved, err := filepath.EvalSymlinks(name); err == nil {
-		return resolved
-	}
-	return name
+	resolved, _ := filepath.EvalSymlinks(name)
+	return cmp.Or(resolved, name)
 }
 
 // isWithin reports whether name is dir or lies below it.

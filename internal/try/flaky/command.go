@@ -15,14 +15,6 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// Exit codes.
-const (
-	exitOK        = 0
-	exitFailed    = 1
-	exitError     = 2
-	exitUndecided = 3
-)
-
 // Host provides the facilities that "try test" shares with the rest of try.
 type Host struct {
 	Stdout, Stderr *output.Writer
@@ -73,15 +65,15 @@ func Run(ctx context.Context, args []string, host Host) (int, error) {
 	env, _ := commandOutput(ctx, "", "go", "env", "CGO_ENABLED", "GOFLAGS") // go list reports a broken installation
 	cgo, goFlags, _ := strings.Cut(env, "\n")
 	if err := c.parse(append(inheritedFlags(goFlags), args...), c.Stderr); errors.Is(err, flag.ErrHelp) {
-		return exitOK, nil
+		return output.ExitOK, nil
 	} else if err != nil {
-		return exitError, fmt.Errorf("test: %w", err)
+		return output.ExitError, fmt.Errorf("test: %w", err)
 	}
 	c.nativeRace = c.race && (cgo == "1" || runtime.GOOS == "darwin")
 	c.Secrets.AddArguments("the command line", slices.Concat(c.real, c.args))
 	packages, err := c.prepare(ctx)
 	if err != nil {
-		return exitError, err
+		return output.ExitError, err
 	}
 	for i := range packages {
 		p := &packages[i]
@@ -90,15 +82,15 @@ func Run(ctx context.Context, args []string, host Host) (int, error) {
 		}
 		c.Secrets.MarkPublic(p.ImportPath)
 		if err := c.testPackage(ctx, p); err != nil {
-			return exitError, err
+			return output.ExitError, err
 		}
-		if ctx.Err() != nil || c.failFast && c.exitCode() == exitFailed {
+		if ctx.Err() != nil || c.failFast && c.exitCode() == output.ExitFailed {
 			break
 		}
 	}
 	code := c.exitCode()
-	if ctx.Err() != nil && code == exitOK {
-		code = exitUndecided
+	if ctx.Err() != nil && code == output.ExitOK {
+		code = output.ExitUndecided
 	}
 	return code, c.finish(code)
 }
@@ -151,21 +143,21 @@ func (c *command) exitCode() int {
 	tests := c.allTests()
 	switch {
 	case slices.ContainsFunc(tests, (*testReport).failsJob):
-		return exitFailed
+		return output.ExitFailed
 	case slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return p.Error != "" }):
-		return exitError
+		return output.ExitError
 	case len(c.report.Packages) == 0 && c.since != "":
-		return exitOK
+		return output.ExitOK
 	case !slices.ContainsFunc(tests, (*testReport).wasTested),
 		slices.ContainsFunc(tests, (*testReport).isUndecided):
-		return exitUndecided
+		return output.ExitUndecided
 	}
-	return exitOK
+	return output.ExitOK
 }
 
 // finish prints the summary and writes the requested files.
 func (c *command) finish(code int) error {
-	verdicts := [...]lab.Verdict{exitOK: lab.Holds, exitFailed: lab.Violated, exitError: lab.Undecided, exitUndecided: lab.Undecided}
+	verdicts := [...]lab.Verdict{output.ExitOK: lab.Holds, output.ExitFailed: lab.Violated, output.ExitError: lab.Undecided, output.ExitUndecided: lab.Undecided}
 	c.report.Verdict = verdicts[code].String()
 	c.printSummary()
 	err := errors.Join(c.writeEventFile(), c.writeJUnitFile(), c.writeAccepted())

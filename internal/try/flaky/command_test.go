@@ -77,7 +77,7 @@ func TestFlags(t *testing.T) {
 		{"-bench", "."}, {"-for", "0s"}, {"-timeout", "-1s"}, {"-again", "x"}, {"-skip", "a/("}, {"-shuffle", "yes"}, {"-p", "0"},
 		{"-from", "doc.go"}, {"-accepted", "doc.go"}, {"-accepted", "missing"}, {"-schema", "a.sql"},
 	} {
-		contains(t, try(t, exitError, args...), args[0])
+		contains(t, try(t, output.ExitError, args...), args[0])
 	}
 }
 
@@ -91,7 +91,7 @@ func TestVerdicts(t *testing.T) {
 	dir := t.TempDir()
 	events, junit, accepted := filepath.Join(dir, "events"), filepath.Join(dir, "junit"), filepath.Join(dir, "accepted")
 	common := []string{"-count=30", "-p=1", "-skip=Excluded", "./testdata/verdicts", "-args", "-greeting=hello"}
-	out := try(t, exitFailed, append([]string{"-v", "-jsonfile", events, "-junitfile", junit}, common...)...)
+	out := try(t, output.ExitFailed, append([]string{"-v", "-jsonfile", events, "-junitfile", junit}, common...)...)
 	contains(t, out,
 		"--- ok: TestSettings", "--- ok: TestMisleadingOutput", "--- LEAK: TestLeaks",
 		"--- FAIL: TestBroken  fails in every run", "--- FAIL: TestFailsOnlyNatively  fails with go test",
@@ -102,8 +102,8 @@ func TestVerdicts(t *testing.T) {
 		"--- ok: TestTimeoutGuard", "--- FAIL: TestFlakyAndBroken  fails if a goroutine is delayed by 10",
 		"--- FLAKY: TestNeedsProcessors  fails if its goroutines share", "16 tests: 4 ok, 1 ok with a leak, 3 FAIL, 4 FLAKY, 4 not tested")
 
-	contains(t, try(t, exitUndecided, "-native=false", "-count=9", "-run=OnlySimulated|Victim", "./testdata/verdicts"), "1 ok, 1 not tested")
-	contains(t, try(t, exitFailed, "-count=9", "-run=Excluded|Polluter", "-shuffle=off", "./testdata/verdicts"), "FAIL: TestMain  go test timed out", "2 ok, 1 FAIL")
+	contains(t, try(t, output.ExitUndecided, "-native=false", "-count=9", "-run=OnlySimulated|Victim", "./testdata/verdicts"), "1 ok, 1 not tested")
+	contains(t, try(t, output.ExitFailed, "-count=9", "-run=Excluded|Polluter", "-shuffle=off", "./testdata/verdicts"), "FAIL: TestMain  go test timed out", "2 ok, 1 FAIL")
 
 	t.Run("overlay", func(t *testing.T) {
 		_, rest, _ := strings.Cut(out[max(0, strings.Index(out, "FLAKY: TestStart ")):], "natively: ")
@@ -126,7 +126,7 @@ func TestVerdicts(t *testing.T) {
 		contains(t, string(text), `&lt;\x1b[2J&gt;`)
 	})
 	t.Run("from and accept", func(t *testing.T) {
-		out := try(t, exitOK, append([]string{"-from", events, "-run=TestBroken|Victim|Polluter", "-accept", "-accepted", accepted}, common...)...)
+		out := try(t, output.ExitOK, append([]string{"-from", events, "-run=TestBroken|Victim|Polluter", "-accept", "-accepted", accepted}, common...)...)
 		contains(t, out, "FAIL (accepted): TestBroken", "FLAKY (accepted): TestVictim  fails after TestPolluter", "2 tests: 2 accepted")
 		const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/verdicts"
 		file, err := readAccepted(accepted, false)
@@ -144,7 +144,7 @@ func TestNativeRepetition(t *testing.T) {
 	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
 	minNativeTime = time.Hour // only the number of runs ends a repetition
 	t.Setenv("REPEATED_DIR", t.TempDir())
-	contains(t, try(t, exitFailed, "-v", "-count=20", "-for=24h", "./testdata/repeated"),
+	contains(t, try(t, output.ExitFailed, "-v", "-count=20", "-for=24h", "./testdata/repeated"),
 		"--- FLAKY: TestRareFailure  fails in some runs of go test\n", "rare failure\n    no cause found",
 		"--- FLAKY: TestRareCrash  fails in some runs of go test\n    panic: rare crash", "not tested in the simulator: skipped",
 		"--- FLAKY: TestRarePass  fails in some runs of go test, and in every simulated run",
@@ -160,7 +160,7 @@ func TestPackageThatBuildsOnlyNatively(t *testing.T) {
 	write(t, "go.mod", "module native\n\ngo 1.26\n")
 	write(t, "a.go", "package native\n\nimport \"runtime\"\n\nvar _ = map[string]int{runtime.GOARCH: 0, \"wasm\": 1}\n")
 	write(t, "a_test.go", "package native\n\nimport \"testing\"\n\nfunc TestA(*testing.T) {}\n")
-	contains(t, try(t, exitError), "NOT TESTED: TestA", "duplicate key")
+	contains(t, try(t, output.ExitError), "NOT TESTED: TestA", "duplicate key")
 }
 
 func TestExitCode(t *testing.T) {
@@ -170,11 +170,11 @@ func TestExitCode(t *testing.T) {
 		tests []*testReport
 		want  int
 	}{
-		{[]*testReport{ok, skipped}, exitOK},
-		{[]*testReport{skipped}, exitUndecided},
-		{[]*testReport{ok, untried}, exitUndecided},
-		{[]*testReport{untried, {Status: statusFlaky}}, exitFailed},
-		{[]*testReport{{Status: statusFlaky, Accepted: true}}, exitOK},
+		{[]*testReport{ok, skipped}, output.ExitOK},
+		{[]*testReport{skipped}, output.ExitUndecided},
+		{[]*testReport{ok, untried}, output.ExitUndecided},
+		{[]*testReport{untried, {Status: statusFlaky}}, output.ExitFailed},
+		{[]*testReport{{Status: statusFlaky, Accepted: true}}, output.ExitOK},
 	} {
 		c := command{report: report{Packages: []*packageReport{{Tests: test.tests}}}}
 		if got := c.exitCode(); got != test.want {
@@ -267,7 +267,7 @@ func TestSince(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", change[0], got, change[1])
 		}
 	}
-	contains(t, try(t, exitError, "-since", "nothing", "./a"), "-since: ")
+	contains(t, try(t, output.ExitError, "-since", "nothing", "./a"), "-since: ")
 }
 
 // TestFailureIsKept checks that a saved failure fails again, and passes once it is fixed.
@@ -280,11 +280,11 @@ func TestFailureIsKept(t *testing.T) {
 	const late = "package late\n\nimport (\n\t\"testing\"\n\t\"time\"\n)\n\nfunc TestLateOne(t *testing.T) {\n\tdone := make(chan bool, 1)\n\tgo func() { done <- true }()\n\ttime.Sleep(time.Millisecond)\n" + check + "}\n"
 	write(t, "go.mod", "module late\n\ngo 1.26\n")
 	write(t, "some_test.go", late)
-	contains(t, try(t, exitFailed, "-keep", "-native=false"), "TestLateOne  fails if a goroutine is delayed by 1", "some_test.go:10", "some_test.go:15: not done", savedRunsFile)
-	contains(t, try(t, exitFailed, "-kept", "-native=false"), "in the replayed run", "some_test.go:15: not done")
+	contains(t, try(t, output.ExitFailed, "-keep", "-native=false"), "TestLateOne  fails if a goroutine is delayed by 1", "some_test.go:10", "some_test.go:15: not done", savedRunsFile)
+	contains(t, try(t, output.ExitFailed, "-kept", "-native=false"), "in the replayed run", "some_test.go:15: not done")
 	if out, err := exec.Command("go", "vet", ".").CombinedOutput(); err != nil {
 		t.Errorf("%s: %v\n%s", replayTestFile, err, out)
 	}
 	write(t, "some_test.go", strings.Replace(late, check, "\t<-done\n", 1))
-	contains(t, try(t, exitOK, "-kept", "-count=50"), "ok  late  1 test")
+	contains(t, try(t, output.ExitOK, "-kept", "-count=50"), "ok  late  1 test")
 }

@@ -13,10 +13,9 @@ import (
 )
 
 const (
-	indent       = "    "
-	namesPerLine = 4
-	// maxMessageLines and maxBlockedGoroutines limit the details of a failure in the text report.
-	maxMessageLines, maxBlockedGoroutines = 16, 8
+	indent               = "    "
+	namesPerLine         = 4
+	maxBlockedGoroutines = 8
 )
 
 // printf prints to the text report, unless standard output carries JSON.
@@ -60,7 +59,7 @@ func (c *command) printPackage(p *packageReport) {
 		for some := range slices.Chunk(names[reason], namesPerLine) {
 			c.printf("--- %s: %s\n", output.Unsure.Paint("NOT TESTED"), strings.Join(some, ", "))
 		}
-		c.printf("%s", indented(truncated(reason)))
+		c.printf("%s", indented(output.Truncate(reason)))
 	}
 	label, style := p.label()
 	c.printf("%s  %s", style.Paint(label), p.summary())
@@ -80,7 +79,7 @@ func (p *packageReport) label() (string, output.Style) {
 
 func (p *packageReport) summary() string {
 	if p.Error != "" {
-		return p.Package + "\n" + indented(truncated(p.Error))
+		return p.Package + "\n" + indented(output.Truncate(p.Error))
 	}
 	text := fmt.Sprintf("%s  %s; %s in %.0f s, compiled in %.0f s\n", p.Package, countTests(p.Tests), words.Counted(p.Runs, "run"), p.Seconds, p.Compiled)
 	if p.Unfinished {
@@ -203,14 +202,14 @@ func (t *testReport) details() string {
 	switch o := t.outcome(); {
 	case t.SameAs != "":
 		if text = append(text, "same cause as "+t.SameAs); !o.Race && len(o.Blocked) == 0 {
-			text = append(text, truncated(o.Message))
+			text = append(text, output.Truncate(o.Message))
 		}
 	case t.leaks():
 		text = append(describeDelays(t.Leak), describeOutcome(o, t.Test)...)
 	case t.failsInSimulator():
 		text = append(describeDelays(t.Finding), describeOutcome(o, t.Test)...)
 	case t.isFailure():
-		text = append(text, truncated(t.NativeMessage))
+		text = append(text, output.Truncate(t.NativeMessage))
 	}
 	if f := t.Finding; f != nil && f.Failures > 0 {
 		text = append(text, fmt.Sprintf("the scheduler and random numbers alone cause this failure in %d of %d runs", f.Failures, f.Seeds))
@@ -219,7 +218,7 @@ func (t *testReport) details() string {
 		text = append(text, "a replay did not repeat this failure")
 	}
 	for _, note := range t.Notes {
-		text = append(text, truncated(note))
+		text = append(text, output.Truncate(note))
 	}
 	if t.Again != "" && !(t.leaks() && t.SameAs != "") {
 		text = append(text, "again: "+t.Again)
@@ -266,7 +265,7 @@ func describeOutcome(o *gotest.Outcome, test string) (text []string) {
 	if o.Race {
 		return append(text, o.Message)
 	}
-	if text = append(text, truncated(o.Message)); o.Message == "" && o.Verdict == gotest.Fails {
+	if text = append(text, output.Truncate(o.Message)); o.Message == "" && o.Verdict == gotest.Fails {
 		text = append(text, "the test failed without a message")
 	}
 	for i, g := range o.Blocked {
@@ -282,15 +281,6 @@ func describeOutcome(o *gotest.Outcome, test string) (text []string) {
 		}
 	}
 	return text
-}
-
-// truncated returns the first lines of a text.
-func truncated(text string) string {
-	all := strings.SplitN(text, "\n", maxMessageLines+1)
-	if len(all) > maxMessageLines {
-		all[maxMessageLines] = "…"
-	}
-	return strings.Join(all, "\n")
 }
 
 func indented(text string) string {

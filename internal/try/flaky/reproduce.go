@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -92,10 +93,7 @@ func (s *packageSearch) replayCommand(t *testReport, run *gotest.Run) string {
 	for _, schema := range s.schemas {
 		args = append(args, "-schema", schema)
 	}
-	if !strings.Contains(os.Args[0], "go-build") { // not started by go run
-		return s.commandLine(words.QuoteForShell(os.Args[0])+" test", args)
-	}
-	return s.commandLine("go run github.com/sequitur-kv/sequitur/cmd/try@latest test", args)
+	return s.commandLine(output.Self()+" test", args)
 }
 
 // nativeCommand returns a go test command that reproduces the finding of a test, or "" if there is none.
@@ -140,8 +138,5 @@ func shuffleFlag(order *gotest.OrderDependency) string {
 
 // commandLine returns a shell command with the given arguments, the user's test flags and the package.
 func (s *packageSearch) commandLine(line string, args []string) string {
-	for _, arg := range slices.Concat(args, s.testFlags(s.race), s.packageAndArgs(s.pkg.ImportPath)) {
-		line += " " + words.QuoteForShell(arg)
-	}
-	return line
+	return output.ShellCommand(line, slices.Concat(args, s.testFlags(s.race), s.packageAndArgs(s.pkg.ImportPath)))
 }

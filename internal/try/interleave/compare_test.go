@@ -43,7 +43,7 @@ func TestCheck(t *testing.T) {
 		"deleted twice":       {once, "DELETE", "200|200|gone", ""},
 	} {
 		c := call{request: web.Request{Method: test.method}}
-		g := &group{search: &search{warnings: map[string]bool{}}, racing: []call{c, c}, symmetric: true, serial: test.serial}
+		g := &group{search: &search{}, racing: []call{c, c}, symmetric: true, serial: test.serial}
 		if rule, text := g.check(parseOutcome(test.concurrent, 0, 1)); rule != test.rule {
 			t.Errorf("%s: got %q (%s), want %q", name, rule, text, test.rule)
 		}
@@ -60,7 +60,7 @@ func TestVolatileFields(t *testing.T) {
 }
 
 func groupWithSerial(o *outcome) *group {
-	return &group{search: &search{warnings: map[string]bool{}}, racing: make([]call, 2), symmetric: true, serial: []*outcome{o}}
+	return &group{search: &search{}, racing: make([]call, 2), symmetric: true, serial: []*outcome{o}}
 }
 
 func TestFailureThatDoesNotRecur(t *testing.T) {
@@ -113,8 +113,8 @@ func TestIgnoredAmounts(t *testing.T) {
 		o := parseOutcome(`200|200|[{"id":2,"code":"b","paid":7}]`, 0, 1)
 		g.volatile, g.Checks, o.events = volatileFields{}, []string{c.check}, c.events
 		g.volatile.learn("", g.serial[0].state, o.state)
-		if rule, _ := g.check(o); rule != "" || len(g.undecided) != c.undecided || len(g.warnings) != c.warnings {
-			t.Errorf("%s: got rule %q, undecided %q and warnings %v", name, rule, g.undecided, g.warnings)
+		if rule, _ := g.check(o); rule != "" || len(g.undecided) != c.undecided || len(g.result.Warnings) != c.warnings {
+			t.Errorf("%s: got rule %q, undecided %q and warnings %v", name, rule, g.undecided, g.result.Warnings)
 		}
 	}
 }

@@ -19,7 +19,6 @@ import (
 	"cmp"
 	"context"
 	"hash/crc32"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -67,10 +66,9 @@ type search struct {
 	crashes  []task    // repeat the rehearsals in which the service crashed
 	runs     atomic.Int64
 
-	mutex    sync.Mutex
-	err      error // the first error of the simulation or a server
-	result   Result
-	warnings map[string]bool
+	mutex  sync.Mutex
+	err    error // the first error of the simulation or a server
+	result Result
 }
 
 // A task explores the schedules of one group.
@@ -82,7 +80,7 @@ type task struct {
 
 // Search looks for races. After an error, the result holds the findings so far.
 func Search(ctx context.Context, options Options) (Result, error) {
-	s := &search{Options: options, ctx: ctx, warnings: map[string]bool{}}
+	s := &search{Options: options, ctx: ctx}
 	s.Script = withNegations(s.Script)
 	writes := s.profileScript()
 	shallow, deep := s.planTasks(writes)
@@ -97,7 +95,7 @@ func Search(ctx context.Context, options Options) (Result, error) {
 			s.result.Findings = append(s.result.Findings, f)
 		}
 	}
-	s.result.Runs, s.result.Warnings = int(s.runs.Load()), slices.Sorted(maps.Keys(s.warnings))
+	s.result.Runs, s.result.Warnings = int(s.runs.Load()), slices.Compact(slices.Sorted(slices.Values(s.result.Warnings)))
 	return s.result, s.err
 }
 
@@ -172,7 +170,7 @@ func (s *search) isReported(steps []int) bool {
 func (s *search) warn(text string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	s.warnings[text] = true
+	s.result.Warnings = append(s.result.Warnings, text)
 }
 
 // fail records err unless it is nil, and reports whether the search has failed.

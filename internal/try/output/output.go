@@ -19,6 +19,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // A Writer writes lines of text with secrets masked and control characters escaped. It buffers an incomplete line, so
@@ -104,29 +105,20 @@ func (w *Writer) WriteJSON(value any) error { return w.writeJSON(value, "  ") }
 func (w *Writer) WriteJSONLine(value any) error { return w.writeJSON(value, "") }
 
 func (w *Writer) writeJSON(value any, indent string) error {
-	document, err := encodeJSON(value, indent)
+	document, err := words.JSON(value, indent)
 	if err != nil {
 		return err
 	}
 	document = jsonString.ReplaceAllStringFunc(document, func(quoted string) string {
 		var text string
 		_ = json.Unmarshal([]byte(quoted), &text)                       // it has just been encoded
-		quoted, _ = encodeJSON(w.secrets.Mask(withoutColors(text)), "") // a string always encodes
-		return escapeJSON(strings.TrimSuffix(quoted, "\n"))
+		quoted, _ = words.JSON(w.secrets.Mask(withoutColors(text)), "") // a string always encodes
+		return escapeJSON(quoted)
 	})
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	_, err = io.WriteString(w.to, document)
+	_, err = io.WriteString(w.to, document+"\n")
 	return err
-}
-
-func encodeJSON(value any, indent string) (string, error) {
-	var b strings.Builder
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", indent)
-	err := encoder.Encode(value)
-	return b.String(), err
 }
 
 // CreateFile saves text in a new file. It fails if the file exists or if the text contains a secret.
@@ -154,4 +146,14 @@ func writeFile(path, text string, secrets *secret.Set, openFlag int) error {
 	}
 	_, err = file.WriteString(text)
 	return errors.Join(err, file.Close())
+}
+
+// Truncate returns the first lines of a text. A panic has its message there.
+func Truncate(text string) string {
+	const limit = 16
+	all := strings.SplitN(text, "\n", limit+1)
+	if len(all) > limit {
+		all[limit] = "…"
+	}
+	return strings.Join(all, "\n")
 }
