@@ -70,7 +70,7 @@ func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests .
 	for _, test := range tests {
 		timeout += 10 * s.nativeLog.elapsed(test)
 	}
-	if r.UntilPass || s.isSet("timeout") {
+	if s.nativeLog.result(tests[0]) != actionPass || s.isSet("timeout") {
 		timeout = s.timeout
 	}
 	args := []string{"-test.run=" + gotest.NarrowPattern(s.run, tests...), fmt.Sprint("-test.timeout=", timeout)}

@@ -126,7 +126,8 @@ func (p *packageLog) add(e *event) {
 	case e.Action == "cont":
 		t.action = actionRun
 	case slices.Contains([]string{actionRun, actionPause, actionPass, actionFail, actionSkip}, e.Action):
-		t.action, t.elapsed = e.Action, time.Duration(e.Elapsed*float64(time.Second))
+		top := cmp.Or(p.tests[strings.Split(e.Test, "/")[0]], t) // its own time omits parallel subtests
+		t.action, top.elapsed = e.Action, top.elapsed+time.Duration(e.Elapsed*float64(time.Second))
 	}
 }
 

@@ -12,7 +12,7 @@ const CommandPackage = "github.com/sequitur-kv/sequitur/cmd/try"
 
 // Self returns the shell command that starts try again.
 func Self() string {
-	if strings.Contains(os.Args[0], "go-build") { // started by go run
+	if strings.Contains(os.Args[0], "go-build") || os.Args[0] == os.Getenv("RUNNER_TEMP")+"/try" { // built by go run or the GitHub Action
 		return "go run " + CommandPackage + "@latest"
 	}
 	return words.QuoteForShell(os.Args[0])

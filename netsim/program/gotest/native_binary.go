@@ -34,7 +34,7 @@ func BuildNative(ctx context.Context, p Package, dir string, flags ...string) (*
 // Repetition specifies how often NativeBinary.Repeat runs the tests.
 type Repetition struct {
 	Runs      int           // the maximum number of runs
-	For       time.Duration // no run starts after this time, except the first
+	For       time.Duration // no run starts after this time, except the first, and with UntilPass ten within a minute
 	UntilPass bool          // stop after the first run that passes, instead of the first that fails
 }
 
@@ -49,7 +49,8 @@ func (b *NativeBinary) Repeat(ctx context.Context, r Repetition, args ...string)
 			return nil, err
 		}
 		passed := cmd.ProcessState.Success()
-		if passed != r.UntilPass && runs < r.Runs && time.Since(begin) < r.For {
+		hasTime := time.Since(begin) < r.For || r.UntilPass && runs < 10 && time.Since(begin) < time.Minute
+		if passed != r.UntilPass && runs < r.Runs && hasTime {
 			continue
 		}
 		if !passed { // a crash prints no result, and TestMain can fail after printing PASS
