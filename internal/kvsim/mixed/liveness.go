@@ -67,12 +67,13 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 	return broken, up
 }
 
-// canRecordSeal reports whether a majority of all nodes is up and has its original disk, so that the configuration log
-// should have a quorum. It ignores which nodes vote, because a bad choice of voters is the store's fault.
+// canRecordSeal reports whether a majority of all nodes is up and has its original disk or serves a shard again, so
+// that the configuration log should have a quorum. It ignores which nodes vote, because that is the store's choice.
 func (r *run) canRecordSeal(c *view.Configuration, broken netsim.NodeSet, at netsim.Time) bool {
 	count := 0
-	for _, m := range c.Members {
-		if r.layouts[0].MemberOf(m.Life) >= 0 && r.isMajorityUp([]int{c.MemberAt(m.Address)}, broken, at) {
+	for i, m := range c.Members {
+		serves := m.Shard != 0 && slices.Contains(c.Shard(m.Shard).Serving, i)
+		if (serves || r.layouts[0].MemberOf(m.Life) >= 0) && r.isMajorityUp([]int{i}, broken, at) {
 			count++
 		}
 	}
