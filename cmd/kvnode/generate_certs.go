@@ -67,7 +67,7 @@ load it without a restart, and clients keep their ca.crt.`,
 // isCertificateHost reports whether host is an IP address, or a DNS name with an optional leading wildcard.
 func isCertificateHost(host string) bool {
 	const labelCharacters = "abcdefghijklmnopqrstuvwxyz0123456789-_"
-	for label := range strings.SplitSeq(strings.TrimPrefix(host, "*."), ".") {
+	for label := range strings.SplitSeq(strings.TrimSuffix(strings.TrimPrefix(host, "*."), "."), ".") {
 		if label == "" || strings.Trim(strings.ToLower(label), labelCharacters) != "" {
 			return net.ParseIP(host) != nil
 		}
