@@ -10,6 +10,8 @@ RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w -funcalign=8" \
 	-gcflags='google.golang.org/protobuf/...=-l' -gcflags='github.com/gogo/protobuf/...=-l' \
 	-gcflags='github.com/spf13/...=-l' -gcflags='github.com/prometheus/...=-l' -gcflags='github.com/vbauerster/...=-l' \
 	-gcflags='github.com/getsentry/...=-l' -gcflags='go.etcd.io/...=-l' -gcflags='./client=-l' -gcflags='./cmd/kvnode=-l' \
+	-gcflags='github.com/cockroachdb/errors/...=-l' -gcflags='github.com/cockroachdb/redact/...=-l' -gcflags='text/...=-l' \
+	-gcflags='html/...=-l' -gcflags='github.com/kr/...=-l' -gcflags='runtime/pprof=-l' -gcflags='internal/profile=-l' \
 	-o /image/kvnode ./cmd/kvnode \
 	&& mkdir /image/data /image/doors
 
