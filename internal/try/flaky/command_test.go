@@ -92,10 +92,15 @@ func TestVerdicts(t *testing.T) {
 	events, junit, accepted := filepath.Join(dir, "events"), filepath.Join(dir, "junit"), filepath.Join(dir, "accepted")
 	common := []string{"-count=30", "-p=1", "-skip=Excluded", "./testdata/verdicts", "-args", "-greeting=hello"}
 	out := try(t, output.ExitFailed, append([]string{"-v", "-jsonfile", events, "-junitfile", junit}, common...)...)
+	// Findings are printed as they arrive, and the first of these two explains their common cause.
+	first := "TestStart"
+	if strings.Index(out, "FLAKY: TestStartToo ") < strings.Index(out, "FLAKY: TestStart ") {
+		first = "TestStartToo"
+	}
 	contains(t, out,
 		"--- ok: TestSettings", "--- ok: TestMisleadingOutput", "--- LEAK: TestLeaks",
 		"--- FAIL: TestBroken  fails in every run", "--- FAIL: TestFailsOnlyNatively  fails with go test",
-		"--- FLAKY: TestStart  fails if a goroutine is delayed by 5.", "same cause as TestStart\n",
+		"--- FLAKY: TestStart  fails if a goroutine is delayed by 5.", "--- FLAKY: TestStartToo  fails if a goroutine is delayed by 5.", "same cause as "+first+"\n",
 		"--- FLAKY: TestVictim  fails after TestPolluter, and passes alone",
 		"--- NOT TESTED: TestSkips\n    skipped: ", "--- NOT TESTED: TestNativeOnly\n    missing",
 		"--- NOT TESTED: TestFailsOnlySimulated\n    the simulator does not support os/exec", "--- NOT TESTED: TestMostlyFailsSimulated\n    passes with go test",
@@ -106,7 +111,7 @@ func TestVerdicts(t *testing.T) {
 	contains(t, try(t, output.ExitFailed, "-count=9", "-run=Excluded|Polluter", "-shuffle=off", "./testdata/verdicts"), "FAIL: TestMain  go test timed out", "2 ok, 1 FAIL")
 
 	t.Run("overlay", func(t *testing.T) {
-		_, rest, _ := strings.Cut(out[max(0, strings.Index(out, "FLAKY: TestStart ")):], "natively: ")
+		_, rest, _ := strings.Cut(out[max(0, strings.Index(out, "FLAKY: "+first+" ")):], "natively: ")
 		line, _, _ := strings.Cut(rest, "\n")
 		var text []byte
 		for i := 0; i < 3 && !bytes.Contains(text, []byte("FAIL")); i++ { // a busy machine can delay the test as well
