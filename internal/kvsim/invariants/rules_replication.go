@@ -139,9 +139,12 @@ var _ = replicationRules.define(rule{
 // receivedTransfers records the writes that an incarnation has received through state transfers.
 type receivedTransfers struct {
 	transfer  uint64
-	pending   causal.Coverage // the writes that the current transfer will cover
-	completed causal.Coverage // the writes that the last completed transfer covered
+	pending   map[transferAttempt]causal.Coverage // the writes that each transfer will cover
+	completed causal.Coverage                     // the writes that the last completed transfer covered
 }
+
+// transferAttempt identifies the parts of a transfer that come from one boot of its source.
+type transferAttempt struct{ transfer, boot uint64 }
 
 var _ = replicationRules.define(rule{
 	name: "copy.brings_nothing_twice", spec: 8, at: atSendTransfer,
@@ -153,11 +156,13 @@ var _ = replicationRules.define(rule{
 				return
 			}
 			s, c := o.server, processState[receivedTransfers](o.server)
-			if part.First {
-				c.transfer, c.pending = part.Transfer, part.To.CopyInto(c.pending)
+			attempt := transferAttempt{part.Transfer, part.Boot}
+			// A repeated request gets another first part, which may cover more writes. The node ignores it.
+			if c.transfer = part.Transfer; part.First && c.pending[attempt] == nil {
+				setMapEntry(&c.pending, attempt, part.To.CopyInto(nil))
 			}
-			if part.Last && part.Transfer == c.transfer && !s.have.CoversAll(c.pending) && s.machine.Applied().CoversAll(c.pending) {
-				c.completed = c.pending.CopyInto(c.completed)
+			if to := c.pending[attempt]; part.Last && !s.have.CoversAll(to) && s.machine.Applied().CoversAll(to) {
+				c.completed = to.CopyInto(c.completed)
 			}
 		},
 		atAdopt: func(_ *run, o *observation) {
