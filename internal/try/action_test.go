@@ -61,7 +61,7 @@ func runAction(t *testing.T, temp, try, test string, env ...string) (code int, o
 }
 
 func TestAction(t *testing.T) {
-	code, out, summary := runAction(t, t.TempDir(), `--seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "")
+	code, out, summary := runAction(t, t.TempDir(), `--for 1h --seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "")
 	if code != output.ExitFailed {
 		t.Errorf("exit code %d\n%s", code, out)
 	}

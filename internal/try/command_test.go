@@ -31,11 +31,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// try runs the command and returns its exit code and what it printed.
+// try runs the command and returns its exit code and what it printed. It raises the time limit for a service, so
+// that the number of runs does not depend on the speed of the machine.
 func try(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("skipped in short mode: compiles a program")
+	}
+	if args[0] != "init" && args[0] != "test" {
+		args = append([]string{"--for", "1h"}, args...)
 	}
 	var out, progress bytes.Buffer
 	code = Run(context.Background(), args, &out, &progress)
@@ -287,7 +291,7 @@ func TestQueue(t *testing.T) {
 	skipUnless(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
 	t.Chdir("testdata/queued")
 	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "power failures           holds"} {
-		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--for", "5m", "--with", "kafka", ".", variant)
+		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--with", "kafka", ".", variant)
 		contains(t, out, "kafka1: kfake", "adds, asynchronously", "no faults                holds", want)
 	}
 }

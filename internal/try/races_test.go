@@ -17,10 +17,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// tryExpecting runs the command without time limits, checks its exit code, and returns its output.
+// tryExpecting runs the command with one seed by default, checks its exit code, and returns its output.
 func tryExpecting(t *testing.T, want int, args ...string) string {
 	t.Helper()
-	code, out, stderr := try(t, append([]string{"--for", "1h", "--seeds", "1"}, args...)...)
+	code, out, stderr := try(t, append([]string{"--seeds", "1"}, args...)...)
 	if code != want {
 		t.Errorf("%q: exit code %d, want %d:\n%s%s", args, code, want, out, stderr)
 	}
@@ -107,7 +107,7 @@ func TestVariantsOfShop(t *testing.T) {
 	skipUnless(t, "NETSIM_RACES", "make test-with WHAT=servers NETSIM_RACES=1")
 	t.Chdir("testdata/shop")
 	var report serviceReport
-	_, out, _ := try(t, "--json", "--for", "1h", "--faults", "races", ".")
+	_, out, _ := try(t, "--json", "--faults", "races", ".")
 	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Tried) != 6 {
 		t.Fatalf("want 6 races; error %v in:\n%s", err, out)
 	}

@@ -66,7 +66,7 @@ func TestSecrets(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	writeFiles(t, files)
-	code, out, progress := try(t, "--verbose", "--faults", "power", "--for", "2s", "--write-test", "leaky_test.go", "--env", "ADMIN_PASS=CANARY'pass",
+	code, out, progress := try(t, "--verbose", "--faults", "power", "--write-test", "leaky_test.go", "--env", "ADMIN_PASS=CANARY'pass",
 		"--login", `curl -X POST -u "admin:CANARY'pass" localhost/login`, "-r", "GET /value", "-r",
 		`curl -X PUT -H 'X-Tenant: CANARYheader' -d '{"text":"$value","pad":"`+strings.Repeat("-", 154)+`","api_key":"CANARYbody12345"}' localhost/value?k=CANARYquery`, ".")
 	if code != output.ExitFailed {

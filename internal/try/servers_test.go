@@ -36,7 +36,7 @@ func withServers(t *testing.T) {
 // TestRetriedInsert checks that try, given only the package, finds the duplicate that a retried insert causes.
 func TestRetriedInsert(t *testing.T) {
 	withServers(t)
-	code, out, _ := try(t, "--faults", "connections", "--seeds", "20", "--for", "5m", ".")
+	code, out, _ := try(t, "--faults", "connections", "--seeds", "20", ".")
 	contains(t, out, "DATABASE_URL made up", "a real PostgreSQL", "tables from migrations/001_notes.up.sql", "carried out twice: GET /notes has 2 items of POST /notes",
 		"insert into notes(text) values($1) → committed → the connection broke before the response")
 	if lines := regexp.MustCompile(`(?m)^ +\d+\.\d+ s  `).FindAllString(out, -1); code != output.ExitFailed || len(lines) > 6 || strings.Contains(out, "differently in each run") {
@@ -64,7 +64,7 @@ func TestVariants(t *testing.T) {
 			want, runs = output.ExitFailed, "20"
 		}
 		t.Run(path.Join("notes", test.pkg)+","+test.variant, func(t *testing.T) {
-			code, out, _ := try(t, append([]string{"--faults", test.faults, "--seeds", runs, "--for", "1h", test.pkg}, strings.Fields(test.variant)...)...)
+			code, out, _ := try(t, append([]string{"--faults", test.faults, "--seeds", runs, test.pkg}, strings.Fields(test.variant)...)...)
 			if code != want || !strings.Contains(out, test.want) {
 				t.Errorf("exit code %d:\n%s", code, out)
 			}
