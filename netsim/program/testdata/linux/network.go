@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -27,8 +28,16 @@ func pair() (here, there *net.TCPConn) {
 // settled gives the kernel the time to carry what was sent over the loopback.
 func settled() { time.Sleep(20 * time.Millisecond) }
 
+// readDeadline returns the deadline for a read that should not time out. A native process can stall for seconds.
+func readDeadline() time.Time {
+	if runtime.GOARCH == "wasm" {
+		return time.Now().Add(patience)
+	}
+	return time.Now().Add(time.Minute)
+}
+
 func read(c net.Conn) error {
-	check(c.SetReadDeadline(time.Now().Add(patience)))
+	check(c.SetReadDeadline(readDeadline()))
 	return second(c.Read(make([]byte, 10)))
 }
 
@@ -61,7 +70,8 @@ func connections() {
 
 	here, _ = pair()
 	done := make(chan error)
-	go func() { done <- read(here) }()
+	check(here.SetReadDeadline(readDeadline())) // the goroutine may start after Close
+	go func() { done <- second(here.Read(make([]byte, 10))) }()
 	settled()
 	say("closed while reading", here.Close(), <-done)
 }
@@ -119,14 +129,19 @@ func resets() {
 // deadlines tests that deadlines unblock calls.
 func deadlines() {
 	here, there := pair()
-	err := read(here)
+	check(here.SetReadDeadline(time.Now().Add(patience)))
+	err := second(here.Read(make([]byte, 10)))
 	say("read", err, errors.Is(err, os.ErrDeadlineExceeded), err.(net.Error).Timeout())
 	say("the connection goes on", write(there), read(here))
 	check(here.SetReadDeadline(time.Now().Add(-time.Second)))
 	say("a deadline that is over", second(here.Read(make([]byte, 1))))
 	check(here.SetDeadline(time.Time{}))
-	check(here.SetWriteDeadline(time.Now().Add(patience)))
-	count, err := here.Write(make([]byte, 64<<20))
+	count, large := 0, make([]byte, 64<<20)
+	for again := true; again; {
+		check(here.SetWriteDeadline(time.Now().Add(patience)))
+		count, err = here.Write(large)
+		again = runtime.GOARCH != "wasm" && count == 0 && os.IsTimeout(err) // the deadline passed before Write began
+	}
 	say("write to who does not read", count > 0, count < 64<<20, err)
 	check(there.Close())
 	l, err := net.Listen("tcp", "127.0.0.1:0")
