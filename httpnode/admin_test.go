@@ -279,11 +279,12 @@ func TestLongChange(t *testing.T) {
 	server := n.newServer()
 	server.ReadTimeout, server.WriteTimeout = 50*time.Millisecond, 50*time.Millisecond
 	listener := listen(t)
-	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(listener) }()
 	c := connect(t, listener.Addr().String())
 	const body = `{"shard-count":3}`
 	c.send(fmt.Sprintf("PUT /key-value-store-shard/reshard HTTP/1.1\r\nHost: n\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
+	// Start serving only now, so that the read timeout cannot expire before the request is sent.
+	ended := make(chan error, 1)
+	go func() { ended <- server.Serve(listener) }()
 	<-asked
 	time.Sleep(4 * server.WriteTimeout)
 	_ = n.engine.receiveMessages([]*wire.Message{heartbeat(1)})

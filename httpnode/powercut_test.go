@@ -148,6 +148,20 @@ func restartable(t *testing.T, n int) []string {
 	return addresses
 }
 
+// writeCounter is a transport that counts successful writes.
+type writeCounter struct {
+	http.RoundTripper
+	writes atomic.Int64
+}
+
+func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := c.RoundTripper.RoundTrip(r)
+	if err == nil && r.Method == http.MethodPut && response.StatusCode < 300 {
+		c.writes.Add(1)
+	}
+	return response, err
+}
+
 // TestPowerCuts cuts the power of one node, of several, or of all at once, under load.
 func TestPowerCuts(t *testing.T) {
 	const nodes, sessions = 4, 6
@@ -179,6 +193,7 @@ func TestPowerCuts(t *testing.T) {
 	hasty := &http.Transport{ResponseHeaderTimeout: 300 * time.Millisecond} // otherwise clients would mostly wait for nodes that are down
 	defer patient.CloseIdleConnections()
 	defer hasty.CloseIdleConnections()
+	counter, minWrites := &writeCounter{RoundTripper: hasty}, 10**cuts
 	ledgers, acknowledged := make([]*apitest.WriteTracker, sessions), make([]int, sessions)
 	var running sync.WaitGroup
 	stop := make(chan struct{})
@@ -195,13 +210,14 @@ func TestPowerCuts(t *testing.T) {
 		ledgers[i] = apitest.NewWriteTracker(i, padding)
 		running.Go(func() {
 			var err error
-			if acknowledged[i], err = ledgers[i].RunRandomRequests(apitest.NewClient(context.Background(), hasty), urls, stop); err != nil {
+			if acknowledged[i], err = ledgers[i].RunRandomRequests(apitest.NewClient(context.Background(), counter), urls, stop); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	done := 0
-	for done < *cuts {
+	// A slow machine needs more rounds for enough writes. The margin is for responses that a cut truncates.
+	for begin := time.Now(); done < *cuts || int(counter.writes.Load()) < minWrites+sessions && time.Since(begin) < time.Minute; {
 		victims := random.Perm(nodes)[:[]int{1, 1, 1, 2, nodes}[random.IntN(5)]]
 		for _, i := range victims {
 			computers[i].cut(t, []int{0, 50, 100}[random.IntN(3)], random.Uint64())
@@ -225,7 +241,7 @@ func TestPowerCuts(t *testing.T) {
 		total += acknowledged[i]
 	}
 	t.Logf("%d writes acknowledged, %d cuts", total, done)
-	if total < 10**cuts {
+	if total < minWrites {
 		t.Errorf("only %d writes were acknowledged", total)
 	}
 	now := make([]identity, nodes)

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // TestTopics checks that a watcher gets every later update for its prefix, or learns that some were dropped, and that

@@ -131,25 +131,35 @@ func TestWatching(t *testing.T) {
 	run(t, nodes...)
 	at := func(i int) string { return "http://" + nodes[i%4].Address() }
 	const key = keyPathPrefix + "w/"
-	send(t, "PUT", at(0)+key+"a", `{"value":1}`)
-	send(t, "PUT", at(1)+key+"b", `{"value":2}`)
+	token := "" // orders the writes, which go to different nodes
+	write := func(node int, method, name, body string) {
+		t.Helper()
+		w := do(nodes[node%4].Handler(), method, key+name, body, tokenHeader, token)
+		if w.Code >= 300 {
+			t.Fatalf("%s %s: %d %s", method, name, w.Code, w.Body)
+		}
+		token = tokenOf(t, w)
+	}
+	write(0, "PUT", "a", `{"value":1}`)
+	write(1, "PUT", "b", `{"value":2}`)
 	send(t, "PUT", at(1)+keyPathPrefix+"other", `{"value":2}`)
 
 	ctx, hangUp := context.WithCancel(t.Context())
 	told := events(ctx, t, at(2)+listingPath+"?prefix=w/", "")
 	c := replicaView{}
 	c.follow(t, told, replicaView{"w/a": "1", "w/b": "2"})
-	send(t, "PUT", at(3)+key+"a", `{"value":{"n":3}}`)
-	send(t, "DELETE", at(0)+key+"b", ``)
-	send(t, "PUT", at(1)+key+"c", `{"value":4,"ttl":1}`)
+	write(3, "PUT", "a", `{"value":{"n":3}}`)
+	write(0, "DELETE", "b", ``)
+	write(1, "PUT", "c", `{"value":4,"ttl":600}`)
 	c.follow(t, told, replicaView{"w/a": `{"n":3}`, "w/c": "4"})
+	write(1, "PUT", "c", `{"value":4,"ttl":1}`)
 	id := c.follow(t, told, replicaView{"w/a": `{"n":3}`}) // it expired
 
 	hangUp()
 	for i := range 20 {
-		send(t, "PUT", at(i)+fmt.Sprintf("%s%d", key, i%7), fmt.Sprintf(`{"value":%d}`, i))
+		write(i, "PUT", fmt.Sprint(i%7), fmt.Sprintf(`{"value":%d}`, i))
 	}
-	send(t, "DELETE", at(2)+key+"a", ``)
+	write(2, "DELETE", "a", ``)
 	want := replicaView{}
 	for i := 13; i < 20; i++ {
 		want[fmt.Sprintf("w/%d", i%7)] = fmt.Sprint(i)

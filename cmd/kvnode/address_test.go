@@ -3,26 +3,33 @@
 package main
 
 import (
+	"fmt"
 	"net"
+	"os"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
-// localPorts returns n free ports of 127.0.0.1, sorted, each in the form ":port".
-func localPorts(t *testing.T, n int) []string {
+// portsTried counts the ports that localPorts has tried, so that parallel tests get different ones.
+var portsTried atomic.Int32
+
+// localPorts returns n free ports of 127.0.0.1, sorted, each in the form ":port". They are below the ephemeral range,
+// so the kernel does not assign them to other sockets before the nodes listen.
+func localPorts(t *testing.T, n int) (ports []string) {
 	t.Helper()
-	ports := make([]string, n)
-	for i := range ports {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
+	const first, count = 10_000, 2000
+	for attempt := 0; len(ports) < n; attempt++ {
+		if attempt == count {
+			t.Fatalf("too few free ports from %d to %d", first, first+count-1)
 		}
-		defer listener.Close()
-		ports[i] = strings.TrimPrefix(listener.Addr().String(), "127.0.0.1")
+		port := fmt.Sprint(":", first+(10*os.Getpid()+int(portsTried.Add(1)))%count)
+		if canListenOnAll([]string{"127.0.0.1" + port}) {
+			ports = append(ports, port)
+		}
 	}
 	slices.Sort(ports)
 	return ports

@@ -140,8 +140,14 @@ func TestBackup(t *testing.T) {
 			token = c.request(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d", keysPath, i), "", api.TokenHeader, token).Token()
 		}
 	}
-	for i := range c.addresses { // wait until every node has all writes
-		c.request(t, i, "GET", keysPath+"key0", "", api.TokenHeader, token)
+	// A replica that has applied one of these writes has also applied the session's earlier writes to its shard.
+	inFirst, inSecond := keysIn(t, c, "barrier-")
+	for _, key := range []string{inFirst, inSecond} {
+		if a := c.request(t, 0, "PUT", keysPath+key+"?w=all", `{"value":1}`, api.TokenHeader, token); a.Status != 200 {
+			t.Fatalf("PUT %s: %v", key, a)
+		}
+	}
+	for i := range c.addresses {
 		c.until(t, 20*time.Second, i, "/sequitur/status", func(a api.Response) bool { return a.Members["copying"] == false })
 	}
 	l := c.load(t, "meanwhile", false, 0, 1, 2, 3, 4, 5)

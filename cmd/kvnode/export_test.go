@@ -100,11 +100,13 @@ func TestExportAndImport(t *testing.T) {
 			if code != exitOK || !strings.HasSuffix(stdout, ": 2,005 lines imported\n") || stderr != "" {
 				t.Fatalf("%d %s %s", code, stdout, stderr)
 			}
-			// The last writes may not have reached this node yet.
-			c.until(t, 10*time.Second, 2, "/key-value-store-keys?limit=10000&prefix="+name, func(a api.Response) bool {
-				keys, _ := a.Members["keys"].([]any)
-				return len(keys) == len(lines)
-			})
+			// The last writes may not have reached all replicas yet, and an export may read from any.
+			for i := range c.addresses {
+				c.until(t, 10*time.Second, i, "/key-value-store-keys?limit=10000&prefix="+name, func(a api.Response) bool {
+					keys, _ := a.Members["keys"].([]any)
+					return len(keys) == len(lines)
+				})
+			}
 			code, stdout, stderr = execute(ctx, nil, "export", c.addresses[2], "--prefix", name)
 			if code != exitOK || stdout != sorted(text) || stderr != "2,005 keys exported\n" {
 				t.Errorf("%d %s, the export is not what was imported: %d bytes of %d", code, stderr, len(stdout), len(text))
@@ -147,7 +149,7 @@ func testContinuedExport(t *testing.T, c *cluster) {
 func testExpiringLines(t *testing.T, c *cluster) {
 	const past = `,"expires":"2026-01-31T12:00:00Z"}` + "\n"
 	at := time.Now().Add(time.Hour)
-	c.request(t, 1, "PUT", keysPath+"late-5", `{"value":"before"}`)
+	c.request(t, 1, "PUT", keysPath+"late-5?w=all", `{"value":"before"}`)
 	text := `{"key":"late-1","value":1` + past +
 		fmt.Sprintf(`{"key":"late-2","value":2,"expires":%q}`, at.Format(time.RFC3339Nano)) + "\n" +
 		`{"key":"late-3","value":"old"}` + "\n" + `{"key":"late-3","value":"new"` + past +
@@ -181,7 +183,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 func testRoundTrips(t *testing.T, c *cluster) {
 	token := ""
 	for i := range 100 {
-		a := c.request(t, i%4, "PUT", fmt.Sprintf("%sagain-%d", keysPath, i), `{"value":1,"ttl":600}`, api.TokenHeader, token)
+		a := c.request(t, i%4, "PUT", fmt.Sprintf("%sagain-%d?w=all", keysPath, i), `{"value":1,"ttl":600}`, api.TokenHeader, token)
 		token = a.Token()
 	}
 	c.request(t, 0, "GET", "/key-value-store-keys?prefix=again", "", api.TokenHeader, token)

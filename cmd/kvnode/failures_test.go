@@ -95,10 +95,16 @@ func testPeersStopped(t *testing.T, c *cluster) {
 	c.untilView(t, 0, c.addresses[0])
 	c.want(t, 0, "GET", keysPath+first, "", 200, `{"message":"Retrieved successfully","causal-metadata":"`+put.Token()+`","value":"alone","shard-id":"1","doesExist":true}`)
 	for _, method := range []string{"GET", "PUT", "DELETE"} {
-		begin := time.Now()
-		c.want(t, 0, method, keysPath+second, `{"value":1}`, 503, `{"error":"Shard is down","message":"Error in `+method+`"}`)
-		if took := time.Since(begin); took > 100*time.Millisecond {
-			t.Errorf("%s of a key whose shard is down took %v", method, took)
+		// A node that waits for the shard is slow on every attempt, whereas a busy machine delays only some.
+		const limit, attempts = 100 * time.Millisecond, 20
+		fastest := time.Hour
+		for i := 0; i < attempts && fastest > limit; i++ {
+			begin := time.Now()
+			c.want(t, 0, method, keysPath+second, `{"value":1}`, 503, `{"error":"Shard is down","message":"Error in `+method+`"}`)
+			fastest = min(fastest, time.Since(begin))
+		}
+		if fastest > limit {
+			t.Errorf("%s of a key whose shard is down: the fastest of %d responses took %v, want at most %v", method, attempts, fastest, limit)
 		}
 	}
 	c.want(t, 0, "GET", shardsPath+"shard-id-key-count/2", "", 503, `{"error":"Shard is down","message":"Error in GET"}`)

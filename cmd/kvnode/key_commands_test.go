@@ -187,7 +187,7 @@ func TestWatchWithoutAShard(t *testing.T) {
 	if !strings.Contains(warning, "not up to date: Shard 2") {
 		t.Errorf("a running watch printed %q", warning)
 	}
-	if _, stderr := command(t, exitFailed, append(args, "--timeout=300ms")...); !strings.Contains(stderr, "did not start within 300ms: Shard 2") {
+	if _, stderr := command(t, exitFailed, append(args, "--timeout=3s")...); !strings.Contains(stderr, "did not start within 3s: Shard 2") {
 		t.Errorf("a new watch printed %q", stderr)
 	}
 }

@@ -252,6 +252,11 @@ func TestLocalSecured(t *testing.T) {
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "curl") {
 			answer, err := exec.CommandContext(t.Context(), "sh", "-c", line).Output()
+			// The read goes to another node without a token, so it may overtake the write.
+			for begin := time.Now(); strings.Contains(string(answer), "Key does not exist") && time.Since(begin) < 20*time.Second; {
+				pause(20 * time.Millisecond)
+				answer, err = exec.CommandContext(t.Context(), "sh", "-c", line).Output()
+			}
 			if err != nil || !strings.Contains(string(answer), " successfully") {
 				t.Errorf("%s\n%s, %v", line, answer, err)
 			}

@@ -32,12 +32,12 @@ func TestStore(t *testing.T) {
 	}
 }
 
-// keysIn writes and returns one key in each of two shards.
+// keysIn returns one key in each of two shards, which it has written to all replicas.
 func keysIn(t *testing.T, c *cluster, prefix string) (first, second string) {
 	t.Helper()
 	for i := 0; first == "" || second == ""; i++ {
 		key := fmt.Sprintf("%s%d", prefix, i)
-		switch c.request(t, 0, "PUT", keysPath+key, `{"value":0}`).Members["shard-id"] {
+		switch c.request(t, 0, "PUT", keysPath+key+"?w=all", `{"value":0}`).Members["shard-id"] {
 		case "1":
 			first = key
 		case "2":

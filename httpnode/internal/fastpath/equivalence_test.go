@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // script is a connection whose client sends fixed segments and then closes its sending side.

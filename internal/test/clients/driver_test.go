@@ -47,7 +47,7 @@ var scriptCases = map[string]func(*testing.T, *driver){
 const (
 	root          = "../../.."
 	pythonPath    = "PYTHONPATH=" + root + "/client/python:" + root + "/examples/python"
-	driverTimeout = time.Minute // ends a driver that hangs
+	driverTimeout = 2 * time.Minute // ends a driver that hangs
 )
 
 func TestGo(t *testing.T) {

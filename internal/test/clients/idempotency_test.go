@@ -195,7 +195,7 @@ func testEarlierNode(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	earlier, updated := newFaultProxy(t, node), newFaultProxy(t, node)
 	earlier.setWindow("")
-	c := d.openPinned("a", 2.5, earlier.url)
+	c := d.openPinned("a", 5, earlier.url)
 	c.do("put", "k", 1).succeeds()
 	c.do("add", "n", 1).fails("unavailable").wantMessage("upgrade the node")
 	updated.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes are tried

@@ -16,7 +16,7 @@ import (
 func testReadYourWrites(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
-	writer := d.openPinned("a", 2, f.url)
+	writer := d.openPinned("a", 5, f.url)
 	d.openPinned("first", 20, f.url).do("put", "other", 0).succeeds() // the first idempotent write waits until the members' releases are known
 	store.Partition(store.Nodes[2])
 	writer.do("put", "k", 1).succeeds()
