@@ -6,12 +6,21 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
+)
+
+// Ports are tried in sequence from a random start, so that a cluster does not take the port of another's stopped node.
+const minPort, portCount = 12_000, 20_000
+
+var (
+	portOffset = rand.Uint64N(portCount)
+	portsTried atomic.Uint64
 )
 
 // listenOnFreePort opens a port below the ephemeral range, so that the port stays free while its node is down.
 func listenOnFreePort() (listener net.Listener, err error) {
 	for range 100 {
-		if listener, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 12_000+rand.IntN(20_000))); err == nil {
+		if listener, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", minPort+(portOffset+portsTried.Add(1))%portCount)); err == nil {
 			break
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/merge"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // change is what a model remembers of one change. A replica of the model is the set of the changes that it has.

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // Each row lists spellings of one value.

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // TestNothingIsForgotten sends concurrent requests and delivers the responses in any order. Each token represents a

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // TestSources checks that a secret from each source is masked in a text that gives no hint of it.

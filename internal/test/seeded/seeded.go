@@ -1,6 +1,6 @@
 // Package seeded fixes the seed of the property tests in any package that imports it, so that test results depend on
-// the code and not on luck. If the environment variable FRESH is set, as by "make hunt", the seed is random. The flag
-// -rapid.seed overrides both.
+// the code and not on luck. If the environment variable FRESH is set, the seed is random. The flag -rapid.seed
+// overrides both.
 package seeded
 
 import (

@@ -148,7 +148,7 @@ func (g *buildEnv) raceCompiler(ctx context.Context, cache string) (string, erro
 	fresh := fmt.Sprintf("%s-%x", name, rand.Uint64()) // unique, since builds may run concurrently
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), "build", "-overlay", overlay, "-o", fresh, "-pgo=off", "-ldflags=-s -w", "cmd/compile")
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=local", "GOROOT="+g.Root)
+	cmd.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "CGO_ENABLED=0", "GOFLAGS=", "GOGC=400", "GOWORK=off", "GOTOOLCHAIN=local", "GOROOT="+g.Root)
 	if goOutput, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("compile: cannot build a compiler for -race from %s: %w\n%s", g.Root, err, goOutput)
 	}

@@ -31,8 +31,8 @@ func main() {
 	_, err := stream.Write([]byte("first,"))
 	fmt.Println("Write on a stalled link:", err)
 
-	demo.Must(io.CopyN(far, near, header+6)) // the link recovers, and is slow for another 200 ms
-	time.AfterFunc(200*time.Millisecond, func() { _, _ = io.Copy(far, near) })
+	demo.Must(io.CopyN(far, near, header+6)) // the link recovers, and is slow for another 800 ms
+	time.AfterFunc(800*time.Millisecond, func() { _, _ = io.Copy(far, near) })
 	buffer := []byte("second")
 	_, err = stream.Write(buffer)
 	fmt.Println("next Write:", err)
