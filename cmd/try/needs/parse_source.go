@@ -86,10 +86,8 @@ func (s *programSource) inspectCalls(visit func(call *ast.CallExpr, stack []ast.
 
 // findImport returns the first import path that contains one of the substrings, or "".
 func (s *programSource) findImport(substrings ...string) string {
-	for _, i := range s.imports {
-		if containsAny(i, substrings...) {
-			return i
-		}
+	if i := slices.IndexFunc(s.imports, func(path string) bool { return containsAny(path, substrings...) }); i >= 0 {
+		return s.imports[i]
 	}
 	return ""
 }

@@ -66,10 +66,8 @@ func (f *requirementsFinder) findServers() {
 
 // serverOfKind returns the program's server of kind k, or nil if the program imports no client for it.
 func (f *requirementsFinder) serverOfKind(k ServerKind) *Server {
-	for i := range f.Servers {
-		if f.Servers[i].Kind == k {
-			return &f.Servers[i]
-		}
+	if i := slices.IndexFunc(f.Servers, func(s Server) bool { return s.Kind == k }); i >= 0 {
+		return &f.Servers[i]
 	}
 	return nil
 }
@@ -77,12 +75,9 @@ func (f *requirementsFinder) serverOfKind(k ServerKind) *Server {
 // serverKindForSetting returns the kind of server that the named setting is for, or "".
 func (f *requirementsFinder) serverKindForSetting(name string) ServerKind {
 	words := splitSettingName(name)
-	for _, k := range knownServers {
-		if words.hasAnyOf(k.words) {
-			return k.Kind
-		}
-	}
-	switch {
+	switch i := slices.IndexFunc(knownServers, func(k serverInfo) bool { return words.hasAnyOf(k.words) }); {
+	case i >= 0:
+		return knownServers[i].Kind
 	case words.hasAnyOf("SQLITE"):
 		return sqlite
 	case words.hasAnyOf("SENTRY SMTP MAIL EMAIL"):
@@ -104,12 +99,9 @@ var (
 // serverKindForAddress returns the kind of server that an address refers to, or "".
 func serverKindForAddress(value string) ServerKind {
 	scheme, _, isURL := strings.Cut(value, "://")
-	for _, k := range knownServers {
-		if isURL && slices.Contains(strings.Fields(k.schemes), scheme) {
-			return k.Kind
-		}
-	}
-	switch {
+	switch i := slices.IndexFunc(knownServers, func(k serverInfo) bool { return isURL && slices.Contains(strings.Fields(k.schemes), scheme) }); {
+	case i >= 0:
+		return knownServers[i].Kind
 	case strings.Contains(value, "@tcp("):
 		return MySQL
 	case postgresPairs.MatchString(value):

@@ -98,9 +98,7 @@ func (o *structValue) setField(name string, v abstractValue) {
 	if o.fields == nil {
 		o.fields = map[string]abstractValue{}
 	}
-	if _, ok := o.fields[name]; !ok {
-		o.names = append(o.names, name)
-	}
+	o.names = appendUnique(o.names, name)
 	o.fields[name] = v
 }
 

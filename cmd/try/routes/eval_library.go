@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -91,11 +92,7 @@ func (f *externalValue) owningRouter() *externalValue {
 }
 
 func firstOfType[T any](values []abstractValue) (found T) {
-	for _, v := range values {
-		if t, ok := v.(T); ok {
-			return t
-		}
-	}
+	found, _ = valueAt(values, slices.IndexFunc(values, isA[T])).(T)
 	return found
 }
 

@@ -74,12 +74,7 @@ func httpMethodsIn(v abstractValue) (found []string) {
 		return found
 	}
 	s, _ := stringOf(v)
-	for m := range strings.SplitSeq(s, ",") {
-		if isHTTPMethod(m) {
-			found = append(found, m)
-		}
-	}
-	return found
+	return slices.DeleteFunc(strings.Split(s, ","), func(m string) bool { return !isHTTPMethod(m) })
 }
 
 func (w *interpreter) addRegistration(r *routeRegistration) {

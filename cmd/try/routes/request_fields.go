@@ -71,9 +71,6 @@ var kindsOfLibraries = map[string]Kind{
 // field names. outer holds the enclosing types, to limit recursion.
 func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type) *requestField {
 	in := &requestField{Field: Field{Kind: Any}}
-	if t == nil {
-		return in
-	}
 	t = baseType(w.resolveTypeParam(t))
 	name := nameOfType(t)
 	if kind, ok := kindsOfLibraries[name]; ok && isTypeFromUnloadedPackage(t) {

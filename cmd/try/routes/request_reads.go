@@ -54,7 +54,6 @@ var partsByFieldName = map[string]requestPart{
 func (w *interpreter) evalRequestPartField(p requestPart, name string) abstractValue {
 	v := w.request
 	switch {
-	case p == partResponse:
 	case p == partRequest && name == "Method":
 		return scalarValue{is: v.method, fromMethod: true}
 	case (p == partRequest || p == partURL) && isOneOf(name, "Path", "RequestURI", "EscapedPath", "RawPath"):

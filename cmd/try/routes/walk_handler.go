@@ -187,12 +187,10 @@ func containsRequestData(v abstractValue) bool {
 // recordRejectionStatus marks the request as rejected if a call's arguments include a status code that rejects the
 // method.
 func (v *handlerAnalysis) recordRejectionStatus(args []abstractValue) {
-	for _, a := range args {
+	v.rejected = v.rejected || v.routed && slices.ContainsFunc(args, func(a abstractValue) bool {
 		status, _ := scalarOf[int](a)
-		if v.routed && slices.Contains([]int{301, 400, 404, 405, 500, 501}, status) {
-			v.rejected = true
-		}
-	}
+		return slices.Contains([]int{301, 400, 404, 405, 500, 501}, status)
+	})
 }
 
 // findAcceptedRequests analyzes the handler of r once for each HTTP method that r is registered for. If r specifies no

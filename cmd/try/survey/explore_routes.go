@@ -122,15 +122,10 @@ func (s *surveyor) recordResource(r *routes.Route, request web.Request, ids []st
 	if request.Method != http.MethodPost || len(ids) == 0 {
 		return
 	}
-	t := resourceType{name: resourceName(r.Path), creator: request, pathPrefix: withoutParameterNames(r.Path), id: ids[0]}
-	for _, id := range ids {
-		if last := len(s.pairs) - 1; last >= 0 && strings.HasSuffix(s.pairs[last].read.Path, id) {
-			t.id = id
-			s.resources = append(s.resources, t)
-			return
-		}
-	}
-	if !strings.HasSuffix(t.id, "_sent") && !strings.HasSuffix(t.id, "_location") { // these placeholders exist even if nothing was created
+	last := len(s.pairs) - 1
+	read := slices.IndexFunc(ids, func(id string) bool { return last >= 0 && strings.HasSuffix(s.pairs[last].read.Path, id) })
+	t := resourceType{name: resourceName(r.Path), creator: request, pathPrefix: withoutParameterNames(r.Path), id: ids[max(0, read)]}
+	if read >= 0 || !strings.HasSuffix(t.id, "_sent") && !strings.HasSuffix(t.id, "_location") { // these placeholders exist even if nothing was created
 		s.resources = append(s.resources, t)
 	}
 }

@@ -105,10 +105,8 @@ func (g *group) explore(pauses int) *Finding {
 
 // serialFailure returns the first crash or failed check among the serial outcomes, or nil.
 func (g *group) serialFailure() *Finding {
-	for _, o := range g.serial {
-		if o.violation != nil {
-			return g.confirm(o, g.rerun(o))
-		}
+	if i := slices.IndexFunc(g.serial, func(o *outcome) bool { return o.violation != nil }); i >= 0 {
+		return g.confirm(g.serial[i], g.rerun(g.serial[i]))
 	}
 	if g.delayed != nil {
 		return g.delayed.serialFailure()

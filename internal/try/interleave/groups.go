@@ -40,11 +40,9 @@ func (s *search) provider(step int, name string) int {
 // providers returns the steps whose responses step refers to.
 func (s *search) providers(step int) (all []int) {
 	for _, name := range placeholders(&s.Script[step]) {
-		if i := s.provider(step, name); i >= 0 {
-			all = union(all, []int{i})
-		}
+		all = append(all, s.provider(step, name))
 	}
-	return all
+	return without(union(all), -1)
 }
 
 // prerequisites returns the steps without which the given ones cannot be sent.
