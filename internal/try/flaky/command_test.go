@@ -153,8 +153,11 @@ func TestNativeRepetition(t *testing.T) {
 		"--- FLAKY: TestRareFailure  fails in some runs of go test\n", "rare failure\n    no cause found",
 		"--- FLAKY: TestRareCrash  fails in some runs of go test\n    panic: rare crash", "not tested in the simulator: skipped",
 		"--- FLAKY: TestRarePass  fails in some runs of go test, and in every simulated run",
-		"--- ok: TestOncePerProcess", "--- ok: TestOncePerComputer", "cannot be repeated natively",
-		"--- FLAKY: TestVictim  fails after TestFlakyPolluter", "7 tests: 2 ok, 5 FLAKY")
+		"--- FLAKY: TestRareInLoop  fails in some runs of go test\n",
+		"--- ok: TestRefusesCount  20 runs; starts no goroutine\n    fails with go test -count=2: ",
+		"--- ok: TestOncePerProcess  20 runs; starts no goroutine\n    fails with go test -count=2: ",
+		"--- ok: TestOncePerComputer", "cannot be repeated natively",
+		"--- FLAKY: TestVictim  fails after TestFlakyPolluter", "9 tests: 3 ok, 6 FLAKY")
 }
 
 func TestPackageThatBuildsOnlyNatively(t *testing.T) {

@@ -89,25 +89,34 @@ func (s *packageSearch) passesNativelyAlone(ctx context.Context, t *testReport) 
 }
 
 // searchNatively repeats the wanted tests that have no finding, to catch failures that the simulator cannot produce.
-func (s *packageSearch) searchNatively(ctx context.Context, limit time.Duration, wanted func(*testReport) bool) {
+func (s *packageSearch) searchNatively(ctx context.Context, r gotest.Repetition, wanted func(*testReport) bool) {
 	left := map[string]*testReport{}
 	for _, t := range s.result.Tests {
 		if t.Native == actionPass && !t.isFailure() && wanted(t) {
 			left[t.Test] = t
 		}
 	}
-	for end := time.Now().Add(limit); len(left) > 0 && !s.stopped && time.Now().Before(end); {
-		log, err := s.repeat(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: time.Until(end)}, slices.Sorted(maps.Keys(left))...)
+	for end := time.Now().Add(r.For); len(left) > 0 && !s.stopped && r.For > 0; r.For = time.Until(end) {
+		names := slices.Sorted(maps.Keys(left))
+		log, err := s.repeat(ctx, r, names...)
 		if err != nil || left[log.firstFailure()] == nil {
 			return
 		}
 		t := left[log.firstFailure()]
-		if delete(left, t.Test); s.passesNativelyAlone(ctx, t) {
-			t.setUnexplained(statusFlaky, "fails in some runs of go test", log.message(t.Test))
-		} else { // it needs a test that was left out, or cannot run twice on one computer
+		if delete(left, t.Test); !s.passesNativelyAlone(ctx, t) { // it needs another test, or cannot run twice on one computer
 			t.Notes = append(t.Notes, "cannot be repeated natively: "+log.message(t.Test))
+		} else if n := log.tests[t.Test].runs; r.Count > 1 && s.failsInIteration(ctx, n, names) {
+			t.Notes = append(t.Notes, fmt.Sprintf("fails with go test -count=%d: %s", max(n, 2), log.message(t.Test)))
+		} else {
+			t.setUnexplained(statusFlaky, "fails in some runs of go test", log.message(t.Test))
 		}
 	}
+}
+
+// failsInIteration reports whether a loop over the tests fails again in iteration n. A random failure rarely does.
+func (s *packageSearch) failsInIteration(ctx context.Context, n int, tests []string) bool {
+	log, err := s.repeat(ctx, gotest.Repetition{Runs: 3, Count: max(n, 2), UntilPass: true}, tests...)
+	return err != nil || slices.ContainsFunc(log.failedTests(), func(test string) bool { return log.tests[test].runs == n })
 }
 
 // failsOnlyInSimulator reports whether a test fails in most undisturbed runs without a confirmed delay, but

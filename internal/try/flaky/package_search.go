@@ -26,6 +26,7 @@ const (
 	sequentialSeeds, minSequentialSeeds = 3000, 30
 	// A native repetition gets nativeRuns runs, within 1/nativeShare of the time limit. A quick test fits quickRuns times.
 	nativeRuns, nativeShare, quickRuns = 500, 12, 50
+	loopRuns, runsPerProcess           = 5000, 64 // for repetitions within a process; more could exhaust ports or files
 )
 
 var minNativeTime = 2 * time.Second // for a native repetition, even after a short search; tests raise it
@@ -104,8 +105,11 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 	}
 	s.progress("%s: repeating the tests natively", s.pkg.ImportPath)
 	limit := min(s.limit/nativeShare, minNativeTime+time.Since(begin)/4)
-	s.searchNatively(ctx, limit, func(t *testReport) bool { return !t.wasTested() && s.nativeLog.elapsed(t.Test) < limit })
-	s.searchNatively(ctx, limit, func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns })
+	fresh := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: limit}
+	isQuick := func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns }
+	s.searchNatively(ctx, fresh, func(t *testReport) bool { return !t.wasTested() && s.nativeLog.elapsed(t.Test) < limit })
+	s.searchNatively(ctx, fresh, isQuick)
+	s.searchNatively(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, loopRuns), For: limit, Count: runsPerProcess}, isQuick)
 	for _, t := range unpublished {
 		s.publish(t)
 	}
@@ -208,7 +212,8 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 	var passingNames, failingNames []string
 	for _, t := range tests {
 		switch {
-		case t.Verdict == gotest.Passes, t.Finding != nil && t.Verdict == gotest.Fails && !t.outcome().Race && !t.outcome().Over:
+		case t.Verdict == gotest.Passes, t.Verdict == gotest.Untried && t.First.Verdict == gotest.Passes,
+			t.Finding != nil && t.Verdict == gotest.Fails && !t.outcome().Race && !t.outcome().Over:
 			passing = append(passing, t.Result)
 		case t.Verdict == gotest.Fails && !t.isFailure():
 			failingNames = append(failingNames, t.Test)
@@ -229,7 +234,7 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 	for _, t := range tests {
 		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.passesNativelyAlone(ctx, t))
 		if f := group.Findings[t.Test]; f != nil && !s.isRefutedNatively(context.WithoutCancel(ctx), f) {
-			t.Verdict, t.Finding = f.Outcome.Verdict, f
+			t.Verdict, t.Finding, t.Reason = f.Outcome.Verdict, f, ""
 		} else if group.TooSlow[t.Test] && !t.isFailure() {
 			t.Notes = append(t.Notes, "not searched together with the other tests, because those runs are too long")
 		}

@@ -217,7 +217,7 @@ func (t *testReport) details() string {
 	if f := t.Finding; f != nil && !f.Repeats {
 		text = append(text, "a replay did not repeat this failure")
 	}
-	for _, note := range t.Notes {
+	for _, note := range withoutDuplicates(t.Notes) {
 		text = append(text, output.Truncate(note))
 	}
 	if t.Again != "" && !(t.leaks() && t.SameAs != "") {

@@ -54,6 +54,7 @@ type loggedTest struct {
 	output  []string // its last lines
 	elapsed time.Duration
 	index   int // its position in the log
+	runs    int // how often it was started, up to its first failure
 }
 
 // maxLoggedLines limits the output kept for each test.
@@ -125,7 +126,9 @@ func (p *packageLog) add(e *event) {
 		}
 	case e.Action == "cont":
 		t.action = actionRun
-	case slices.Contains([]string{actionRun, actionPause, actionPass, actionFail, actionSkip}, e.Action):
+	case e.Action == actionRun:
+		t.action, t.output, t.runs = actionRun, nil, t.runs+1
+	case slices.Contains([]string{actionPause, actionPass, actionFail, actionSkip}, e.Action):
 		top := cmp.Or(p.tests[strings.Split(e.Test, "/")[0]], t) // its own time omits parallel subtests
 		t.action, top.elapsed = e.Action, top.elapsed+time.Duration(e.Elapsed*float64(time.Second))
 	}

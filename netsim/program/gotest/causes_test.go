@@ -5,7 +5,9 @@ package gotest
 import (
 	"cmp"
 	"context"
+	"maps"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -62,6 +64,33 @@ func TestParallelTestsAreDelayedTogether(t *testing.T) {
 	f := cmp.Or(found["TestCauseParallelA"], found["TestCauseParallelB"])
 	if err != nil || len(found) != 1 || f == nil || f.Cause != CauseDelay || len(f.Run.Tests) != 2 || !f.Order.Beside || !f.Repeats {
 		t.Errorf("got %v, %v, %+v; want one finding with a delay and two tests", found, err, f)
+	}
+}
+
+func TestAllVictimsAreFound(t *testing.T) {
+	suite := built(t)
+	all, err := suite.shuffledTests()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Choose orders in which TestCauseVictim never follows the polluter, but TestAlone does in the first.
+	precedes := func(seed int64, test string) bool {
+		order := shuffledOrder(all, seed)
+		return slices.Index(order, test) < slices.Index(order, "TestLeaves")
+	}
+	options := SearchOptions{Runs: ordersPerPackage}
+	for i := int64(0); i < ordersPerPackage; i++ {
+		if precedes(options.Shuffle, "TestAlone") || !precedes(options.Shuffle+i, "TestCauseVictim") {
+			options.Shuffle, i = options.Shuffle+1, -1
+		}
+	}
+	passing := []Result{{Test: "TestAlone"}, {Test: "TestCauseVictim"}, {Test: "TestLeaves"}, {Test: "TestHolds"}}
+	for fixed, want := range map[bool][]string{false: {"TestAlone", "TestCauseVictim"}, true: {"TestAlone"}} {
+		options.FixedOrder = fixed
+		result, err := suite.SearchTogether(t.Context(), passing, "", options)
+		if got := slices.Sorted(maps.Keys(result.Findings)); err != nil || !slices.Equal(got, want) {
+			t.Errorf("FixedOrder %v: found %q, %v; want %q", fixed, got, err, want)
+		}
 	}
 }
 

@@ -31,22 +31,38 @@ func BuildNative(ctx context.Context, p Package, dir string, flags ...string) (*
 	return b, nil
 }
 
+// quickProcess is a duration of a process above which its startup time does not matter.
+const quickProcess = 200 * time.Millisecond
+
 // Repetition specifies how often NativeBinary.Repeat runs the tests.
 type Repetition struct {
 	Runs      int           // the maximum number of runs
 	For       time.Duration // no run starts after this time, except the first, and with UntilPass ten within a minute
 	UntilPass bool          // stop after the first run that passes, instead of the first that fails
+	// Count, if above one, makes each process run the tests up to that many times, like go test -count -failfast. With
+	// UntilPass, that is one run. Otherwise each iteration is a run, and their number grows while processes end quickly.
+	Count int
 }
 
-// Repeat runs the binary with the given arguments, and returns the last run as events of go test -json. Unlike with
-// go test -count, each run has its own process, so that tests may leave global state behind.
+// Repeat runs the binary with the given arguments, and returns the output of the last process as events of
+// go test -json. By default each run has its own process, so that tests may leave global state behind.
 func (b *NativeBinary) Repeat(ctx context.Context, r Repetition, args ...string) ([]byte, error) {
+	count := max(1, r.Count)
+	if !r.UntilPass {
+		count = min(count, 2)
+	}
 	for runs, begin := 1, time.Now(); ; runs++ {
-		cmd := exec.CommandContext(ctx, b.path, append([]string{"-test.v=test2json", "-test.paniconexit0"}, args...)...)
+		flags := []string{"-test.v=test2json", "-test.paniconexit0", fmt.Sprint("-test.count=", count), fmt.Sprint("-test.failfast=", count > 1)}
+		cmd, started := exec.CommandContext(ctx, b.path, append(flags, args...)...), time.Now()
 		cmd.Dir, cmd.WaitDelay = b.pkg.Dir, time.Second
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState == nil {
 			return nil, err
+		}
+		if count > 1 && !r.UntilPass {
+			if runs += count - 1; time.Since(started) < quickProcess {
+				count = min(2*count, r.Count, r.Runs-runs)
+			}
 		}
 		passed := cmd.ProcessState.Success()
 		hasTime := time.Since(begin) < r.For || r.UntilPass && runs < 10 && time.Since(begin) < time.Minute

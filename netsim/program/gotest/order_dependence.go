@@ -24,6 +24,7 @@ const (
 	ordersPerPackage = 6    // runs of all tests together: source order, -shuffle=1 and so on
 	seedsPerPackage  = 1000 // runs together, including those of only the quick tests
 	maxShuffleSeeds  = 1000 // -shuffle values tried to reproduce a minimal order
+	expensiveCost    = 10   // a test is expensive if one run of it counts as more runs than this
 )
 
 // groupSearch runs tests that pass alone together in one process.
@@ -110,7 +111,9 @@ func (g *groupSearch) tryOrders() {
 		case o.failed() && !g.isUnreported(g.culprit(&o, run.Tests)):
 		case o.failed():
 			spent := g.spent
-			g.explainOrder(run, o)
+			if f := g.explainOrder(run, o); f.Cause == CauseOrder && !f.Order.Beside && !o.Race {
+				g.findOtherVictims(f)
+			}
 			g.spent = spent
 			i-- // other tests may fail in the same order
 		case o.Verdict == Unable && g.ctx.Err() == nil:
@@ -140,14 +143,14 @@ func (g *groupSearch) omitSlowest(tests []string) {
 	}
 }
 
-// explainOrder determines whether a failure needs other tests, and which.
-func (g *groupSearch) explainOrder(run Run, o Outcome) {
+// explainOrder determines whether a failure needs other tests, and which. It records and returns the finding.
+func (g *groupSearch) explainOrder(run Run, o Outcome) *Finding {
 	test := g.culprit(&o, run.Tests)
 	f, seeds := &Finding{Run: run, Outcome: o, Cause: CauseOrder}, uint64(1)
 	if !g.recurs(&o, func(i int) Run { return Run{Seed: run.Seed + uint64(i), Tests: run.Tests} }) {
 		if alone := g.searchSubset([]string{test}, g.budget); alone != nil && alone.Outcome.isSameFailure(&o) {
 			g.record(test, alone)
-			return
+			return alone
 		}
 		f.Cause, seeds = CauseSchedule, uint64(affordable(&o, 2, 20))
 	}
@@ -159,6 +162,28 @@ func (g *groupSearch) explainOrder(run Run, o Outcome) {
 		}
 	})
 	g.record(test, f)
+	return f
+}
+
+// findOtherVictims runs each remaining test after the tests that have caused f. State that breaks one test often breaks
+// several, and this is much cheaper than minimizing a run of all tests for each of them.
+func (g *groupSearch) findOtherVictims(f *Finding) {
+	polluters := f.Order.After
+	order := g.remaining(g.options.Shuffle, func(*Result) bool { return true })
+	if g.options.FixedOrder {
+		order = order[slices.Index(order, polluters[len(polluters)-1])+1:]
+	}
+	for _, test := range order {
+		if g.ctx.Err() != nil || !g.isUnreported(test) || slices.Contains(polluters, test) {
+			continue
+		}
+		run := Run{Seed: f.Run.Seed, Tests: append(slices.Clone(polluters), test)}
+		g.cancel = g.ctx.Done()
+		o := g.try(run, false)
+		if g.cancel, g.stalled = nil, ""; o.failed() && g.culprit(&o, run.Tests) == test {
+			g.explainOrder(run, o)
+		}
+	}
 }
 
 // delayParallelTests searches for a delay that fails one of the parallel tests, and reports whether it found one.
@@ -227,6 +252,11 @@ func (g *groupSearch) culprit(o *Outcome, tests []string) string {
 // minimizeTests removes other tests from f.Run.Tests, first in large groups and then one by one. attempt updates f if
 // the failure also occurs with the given tests.
 func (g *groupSearch) minimizeTests(test string, f *Finding, attempt func(tests []string)) {
+	// Without the expensive tests, all further attempts are quick.
+	cheap := slices.DeleteFunc(slices.Clone(f.Run.Tests), func(name string) bool { return name != test && g.passing[name].First.cost > expensiveCost })
+	if len(cheap) < len(f.Run.Tests) && g.ctx.Err() == nil {
+		attempt(cheap)
+	}
 	for size := len(f.Run.Tests); size > 0; size /= 2 {
 		for end := len(f.Run.Tests); end > 0 && g.ctx.Err() == nil; end -= size {
 			group := f.Run.Tests[max(0, end-size):end]

@@ -1,6 +1,7 @@
 package repeated
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -50,6 +51,24 @@ var runs int
 func TestOncePerProcess(t *testing.T) {
 	if runs++; runs > 1 {
 		t.Error("already registered")
+	}
+}
+
+var iteration int
+
+// TestRareInLoop first fails in the fifth iteration of a process, and from then on in the fourth.
+func TestRareInLoop(t *testing.T) {
+	marker := filepath.Join(os.Getenv("REPEATED_DIR"), t.Name())
+	_, err := os.Stat(marker)
+	if iteration++; iteration == 5 || iteration == 4 && err == nil {
+		t.Error("rare iteration", os.WriteFile(marker, nil, 0o600))
+	}
+}
+
+// TestRefusesCount rejects -count in its first iteration, as Ginkgo does.
+func TestRefusesCount(t *testing.T) {
+	if flag.Lookup("test.count").Value.String() != "1" {
+		t.Error("-count is not allowed")
 	}
 }
 

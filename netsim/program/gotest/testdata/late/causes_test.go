@@ -223,3 +223,6 @@ func claim(t *testing.T) {
 func TestCauseParallelA(t *testing.T) { claim(t) }
 func TestCauseParallelB(t *testing.T) { claim(t) }
 func TestCauseParallelC(t *testing.T) { t.Parallel() }
+
+// TestCauseVictim fails after TestLeaves, like TestAlone.
+func TestCauseVictim(t *testing.T) { TestAlone(t) }
