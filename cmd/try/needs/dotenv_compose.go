@@ -23,9 +23,7 @@ var (
 const literalDollar = "\x00"
 
 // parseDotenv parses lines of the form NAME=VALUE and ignores all others. The last assignment to a name wins.
-func parseDotenv(text, from string) []Setting {
-	var all []Setting
-	index := map[string]int{}
+func parseDotenv(text, from string) (all []Setting) {
 	for text != "" {
 		line, rest, _ := strings.Cut(text, "\n")
 		if m := dotenvAssignment.FindStringSubmatch(line); m != nil {
@@ -34,11 +32,7 @@ func parseDotenv(text, from string) []Setting {
 				s.Value = strings.NewReplacer(`\n`, "\n", `\"`, `"`, `\\`, `\`, `\$`, literalDollar).Replace(q[1]) + strings.ReplaceAll(q[2], "$", literalDollar)
 				rest = text[len(m[0])+len(q[0]):]
 			}
-			if i, again := index[s.Name]; again {
-				all[i] = s
-			} else {
-				index[s.Name], all = len(all), append(all, s)
-			}
+			all = append(slices.DeleteFunc(all, func(earlier Setting) bool { return earlier.Name == s.Name }), s)
 		}
 		text = rest
 	}

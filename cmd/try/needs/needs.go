@@ -111,7 +111,7 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements,
 		return nil, err
 	}
 	f := &requirementsFinder{src: src, tree: listFiles(src.root), vars: map[string]envVar{}}
-	f.Files = map[string]string{}
+	f.Files, f.Schema = map[string]string{}, map[ServerKind][]SQLScript{}
 	f.findEnvVars()
 	f.findServers()
 	f.GRPC = src.findImport("google.golang.org/grpc") != ""
@@ -126,7 +126,6 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements,
 	f.adaptConfigFiles()
 	f.findCandidateArgs()
 	f.findServerPorts()
-	f.Schema = map[ServerKind][]SQLScript{}
 	for _, s := range f.Servers {
 		if dialects[s.Kind] != nil {
 			f.Schema[s.Kind] = f.findSchema(s.Kind)

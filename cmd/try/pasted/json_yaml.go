@@ -140,11 +140,8 @@ func asList(v any) []any {
 
 // asStringOrJSON returns a string unchanged, "" for nil, and the JSON encoding of anything else.
 func asStringOrJSON(v any) string {
-	switch v := v.(type) {
-	case nil:
-		return ""
-	case string:
-		return v
+	if text, ok := v.(string); ok || v == nil {
+		return text
 	}
 	return asJSON(v)
 }

@@ -56,17 +56,15 @@ func (d *rawRequest) setDefaultHeader(name, value string) {
 }
 
 func (d *rawRequest) setHeader(name, value string) {
-	d.setDefaultHeader(name, value)
+	if d.headerIndex(name) < 0 {
+		d.addHeader(name, "")
+	}
 	d.headers[d.headerIndex(name)].value = value
 }
 
 // addCookie appends a cookie to the Cookie header. HTTP/1.1 requires all cookies to be in one header.
 func (d *rawRequest) addCookie(cookie string) {
-	if at := d.headerIndex("Cookie"); at >= 0 {
-		d.headers[at].value += "; " + cookie
-	} else {
-		d.addHeader("Cookie", cookie)
-	}
+	d.setHeader("Cookie", strings.TrimPrefix(d.headerValue("Cookie")+"; "+strings.TrimSpace(cookie), "; "))
 }
 
 func (d *rawRequest) addQuery(query string) {

@@ -36,13 +36,11 @@ func scalarFromConstant(c constant.Value) abstractValue {
 }
 
 func (w *interpreter) evalByNodeType(e ast.Expr) abstractValue {
-	switch e := e.(type) {
+	switch e := ast.Unparen(e).(type) {
 	case *ast.BasicLit:
 		return scalarFromConstant(constant.MakeFromLiteral(e.Value, e.Kind, 0))
 	case *ast.Ident:
 		return w.evalIdentifier(e)
-	case *ast.ParenExpr:
-		return w.eval(e.X)
 	case *ast.StarExpr:
 		return w.eval(e.X)
 	case *ast.TypeAssertExpr:

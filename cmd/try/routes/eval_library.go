@@ -57,10 +57,7 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	if isOneOf(f.name, "String", "StringP") && len(args) >= 3 { // the default of a flag
 		return asUncertain(args[len(args)-2])
 	}
-	router, _ := recv.(*externalValue)
-	if router != nil {
-		router = router.owningRouter()
-	}
+	router := owningRouter(recv)
 	if v, ok := w.evalRouterCall(f, router, args, e); ok {
 		return v
 	}
@@ -82,13 +79,13 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	return made
 }
 
-// owningRouter returns the router of which f is a field, such as the gin.Engine for Engine.RouterGroup. It returns f
-// itself if f is not a field.
-func (f *externalValue) owningRouter() *externalValue {
-	if outer, ok := f.recv.(*externalValue); ok {
-		return outer.owningRouter()
+// owningRouter returns the router of which v is a field, such as the gin.Engine for Engine.RouterGroup. It returns v
+// itself if v is not a field, and nil if v is not from a library.
+func owningRouter(v abstractValue) (router *externalValue) {
+	for f, ok := v.(*externalValue); ok; f, ok = f.recv.(*externalValue) {
+		router = f
 	}
-	return f
+	return router
 }
 
 func firstOfType[T any](values []abstractValue) (found T) {

@@ -36,8 +36,8 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 	case token.EQL, token.NEQ:
 		return w.evalComparison(e.Op, x, y)
 	default:
+		return nil
 	}
-	return nil
 }
 
 // evalLogical evaluates x && y or x || y, depending on op.

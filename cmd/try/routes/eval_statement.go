@@ -110,9 +110,6 @@ func (w *interpreter) walkIf(s *ast.IfStmt) controlFlow {
 		return w.walkStatement(s.Else)
 	}
 	then := w.walkUncertainBranch(func() controlFlow { return w.walkBlock(s.Body.List) })
-	if s.Else == nil {
-		return fallsThrough
-	}
 	if then != fallsThrough { // the else branch is equivalent to code after the if
 		return min(then, w.walkStatement(s.Else))
 	}

@@ -64,16 +64,13 @@ func (w *interpreter) parseRegistration(name string, args []abstractValue, where
 	return r
 }
 
-func httpMethodsIn(v abstractValue) (found []string) {
+func httpMethodsIn(v abstractValue) []string {
+	s, _ := stringOf(v)
 	if l, ok := v.(*listValue); ok {
 		for _, item := range l.items {
-			if s, _ := stringOf(item); isHTTPMethod(strings.ToUpper(s)) {
-				found = append(found, strings.ToUpper(s))
-			}
+			s += "," + strings.ToUpper(formatValue(item))
 		}
-		return found
 	}
-	s, _ := stringOf(v)
 	return slices.DeleteFunc(strings.Split(s, ","), func(m string) bool { return !isHTTPMethod(m) })
 }
 
@@ -169,11 +166,8 @@ func (w *interpreter) isLikelyRegistration(name string, r *routeRegistration, ro
 	if slices.ContainsFunc(r.handlers, w.isHandler) {
 		return isRouteRegistrationFuncName(name) || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
 	}
-	if !isRouteRegistrationFuncName(name) {
-		return false
-	}
-	return r.mount || strings.HasPrefix(name, "Handle") || router.rootRouter().routes > 0 ||
-		isOneOf(router.rootRouter().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isA[*closure])
+	isRouter := router.rootRouter().routes > 0 || isOneOf(router.rootRouter().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter")
+	return isRouteRegistrationFuncName(name) && (isRouter || r.mount || strings.HasPrefix(name, "Handle") || slices.ContainsFunc(r.handlers, isA[*closure]))
 }
 
 // evalGroupCall interprets a call that creates or modifies a route group. It returns nil for any other call.

@@ -78,14 +78,12 @@ func (w *interpreter) evalRequestPartCall(p requestPart, name string, args []abs
 	switch {
 	case p == partResponse:
 		v.responded = v.responded || name != "Header"
-	case name == "" && len(args) == 0:
+	case len(args) == 0 && (name == "" || p == partBinder):
 		return p
 	case p == partURL && name == "Query":
 		return partQuery
 	case p == partDecoder && name == "Decode":
 		w.recordBodyDecoding(valueAt(args, 0), JSON)
-	case p == partBinder && len(args) == 0:
-		return partBinder
 	case p == partBinder:
 		w.evalBindMethodCall(name, args)
 	case p == partBody && !isOneOf(name, "Close", "Len"):
