@@ -670,3 +670,36 @@ func BenchmarkCommit(b *testing.B) {
 		b.Fatalf("%d of %d committed", done, n)
 	}
 }
+
+// TestRollbackOfUncommittedEntries covers a follower that has lost entries which it acknowledged, but which are not
+// committed. Heartbeats do not reveal that loss, and the leader never sends entries that were acknowledged.
+func TestRollbackOfUncommittedEntries(t *testing.T) {
+	w := newCluster(t, 5, 100)
+	w.forgetful = true
+	leader := w.leader()
+	w.mustCommit("op 1")
+	w.runFor(election)
+	others := w.others(leader)
+	liar := others[0]
+	old, had := maps.Clone(liar.disk), liar.durable
+	for _, n := range others[1:] {
+		w.stop(n)
+	}
+	w.propose(leader, "lost")
+	w.runFor(election / 10)
+	w.stop(liar)
+	liar.disk, liar.durable = old, had
+	w.boot(liar)
+	w.propose(leader, "op 2")
+
+	// The network duplicates every message, which turns an endless exchange into a storm.
+	for range 16 {
+		w.inFlight = append(w.inFlight, w.inFlight...)
+		if w.runFor(time.Millisecond); len(w.inFlight) > 100 {
+			t.Fatalf("%d messages are in flight at %v", len(w.inFlight), w.now)
+		}
+	}
+	if !leader.log.IsLeader() {
+		t.Fatal("the leader stepped down too early for this test")
+	}
+}

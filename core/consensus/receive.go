@@ -1,6 +1,10 @@
 package consensus
 
-import pb "go.etcd.io/raft/v3/raftpb"
+import (
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
 
 // StepResult says what Log.Step did with a message from a peer.
 type StepResult uint8
@@ -74,12 +78,24 @@ func (l *Log) filterMessage(m *pb.Message) StepResult {
 			return Rollback
 		}
 	case pb.MsgAppResp:
-		if !m.GetReject() && m.GetIndex() > l.storage.lastIndex() {
+		// A rejection of an acknowledged entry is outdated, or the follower's disk has lost the entry. Raft would respond
+		// at once with the same message, and be rejected again without end.
+		if m.GetReject() && m.GetIndex() <= l.acknowledgedIndex(ID(m.GetFrom())) || !m.GetReject() && m.GetIndex() > l.storage.lastIndex() {
 			return Ignored
 		}
 	default:
 	}
 	return Stepped
+}
+
+// acknowledgedIndex returns the highest index that a member has acknowledged to this node as its leader, or zero.
+func (l *Log) acknowledgedIndex(member ID) (index uint64) {
+	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
+		if ID(id) == member {
+			index = progress.Match
+		}
+	})
+	return index
 }
 
 // filterHeartbeat checks the commit index in a leader's heartbeat. The leader believes that this node has all entries
