@@ -168,6 +168,9 @@ func (m *Machine) updateRestoreWait() {
 
 // RestoringMember returns the address of a member that is known to be importing a backup, or "" if there is none.
 func (m *Machine) RestoringMember() string {
+	if m.configuration == nil {
+		return ""
+	}
 	for i := range m.peers {
 		if m.configuration.Members[i].Restoring || m.peers[i].restoring || i == m.self && m.imports.inProgress {
 			return m.addressOf(i)

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -35,5 +36,22 @@ func TestShardLogStats(t *testing.T) {
 	c.advance(5 * time.Second)
 	if n3 := leader.UnconfirmedWriteCount(2); n3 != 0 {
 		t.Errorf("n3 is still %d writes behind", n3)
+	}
+}
+
+// A shell may inspect a node in any state, for example to serve its status or to reject a backup.
+func TestDeletedNodeCanBeInspected(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	c.do("n1", core.Request{Op: wire.OpRemove, Member: "n3"})
+	c.advance(10 * time.Second)
+	m := reflect.ValueOf(c.nodes["n3"].machine)
+	if c.nodes["n3"].machine.Configuration() != nil {
+		t.Fatal("n3 is still a member")
+	}
+	for _, method := range m.Methods() {
+		if method.Type().NumIn() == 0 {
+			method.Call(nil) // must not panic
+		}
 	}
 }

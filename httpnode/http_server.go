@@ -2,9 +2,11 @@ package httpnode
 
 import (
 	"context"
+	"log"
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
@@ -32,6 +34,18 @@ type httpServer struct {
 	cancelRequests context.CancelFunc // cancels the contexts of all requests
 }
 
+// serverLog receives the messages of net/http. Most are about misbehaving clients, but a handler's panic is an error.
+type serverLog struct{ logger *slog.Logger }
+
+func (l serverLog) Write(p []byte) (int, error) {
+	message, level := strings.TrimSuffix(string(p), "\n"), slog.LevelDebug
+	if strings.HasPrefix(message, "http: panic serving") || strings.HasPrefix(message, "http2: panic serving") {
+		level = slog.LevelError
+	}
+	l.logger.Log(context.Background(), level, message)
+	return len(p), nil
+}
+
 func (n *Node) newServer() httpServer {
 	ctx, cancel := context.WithCancel(context.Background())
 	protocols := new(http.Protocols)
@@ -53,7 +67,7 @@ func (n *Node) newServer() httpServer {
 			},
 			BaseContext: func(net.Listener) context.Context { return ctx },
 			ConnContext: n.connContext(),
-			ErrorLog:    slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug),
+			ErrorLog:    log.New(serverLog{n.logger}, "", 0),
 		},
 		cancelRequests: cancel,
 	}
