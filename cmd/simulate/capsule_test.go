@@ -262,3 +262,13 @@ func TestLinearizability(t *testing.T) {
 		t.Errorf("exit code %d for a single node:\n%s", code, stdout)
 	}
 }
+
+func TestExplainOfLongTrace(t *testing.T) {
+	dir := t.TempDir()
+	start(t, binary, "run", "--seed", "3", "--linearizability", "--capsules", dir)
+	stdout, stderr, code := start(t, binary, "explain", filepath.Join(dir, "seed-3.capsule"))
+	if code != command.ExitHolds {
+		t.Fatalf("exit code %d: %s", code, stderr)
+	}
+	expect(t, stdout, `^seed 3: the history of k\d is not linearizable`, `The trace has \d+ entries, too many to print\. Shrink`, `diagram .*seed-3\.html`)
+}

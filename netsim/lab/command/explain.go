@@ -46,7 +46,9 @@ Shrink the capsule first: a full run has thousands of irrelevant events.`,
 					return err
 				}
 			}
-			result.Story = lab.WithInevitablePoint(result.Story, lab.FindInevitablePoint(&capsule, runtime.GOMAXPROCS(0)))
+			if len(result.Story) <= maxTraceLines { // the search takes hundreds of runs
+				result.Story = lab.WithInevitablePoint(result.Story, lab.FindInevitablePoint(&capsule, runtime.GOMAXPROCS(0)))
+			}
 			return c.printExplanation(&result, files.html, files.shiviz, files.perfetto)
 		},
 	}
@@ -81,6 +83,8 @@ func (c *commandState) printExplanation(r *lab.Result, files ...string) error {
 	fmt.Fprintf(&b, "seed %d: %s\n", r.Seed, headline)
 	if len(r.Story) <= maxTraceLines {
 		writeTrace(&b, r.Story)
+	} else {
+		fmt.Fprintf(&b, "  The trace has %d entries, too many to print. Shrink the capsule first.\n", len(r.Story))
 	}
 	for _, file := range files {
 		if file != "" {
