@@ -59,6 +59,16 @@ func (s Scenario) regionOf(node int) int {
 	return node * s.Regions / s.Nodes
 }
 
+// zoneOf returns the zone of a node, if the run has zones. Each region has two. Without regions, each initial shard
+// has one node in each zone, so that the zones do not change the shards that shardSizes describes.
+func (s Scenario) zoneOf(node int) int {
+	if s.Regions > 0 {
+		return node % 2
+	}
+	first := (node*s.Shards/s.Nodes*s.Nodes + s.Shards - 1) / s.Shards
+	return node - first
+}
+
 // hostOf returns the node that stands for a node in faults: itself if possible, or else another one of its region.
 func (s Scenario) hostOf(node int) netsim.NodeID {
 	const shared = netsim.MaxNodes - unsharedHosts

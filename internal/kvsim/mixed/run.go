@@ -123,6 +123,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	const milli = netsim.Millisecond
 	seed := netsim.Seed(c.Seed)
 	config, draw := r.settings(seed), seed.Stream("hardware")
+	hasZones := r.Nodes > 6 && c.Seed%2 == 0
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
 	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases}
 	return netsim.Config[shell.Packet]{
@@ -137,6 +138,9 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 			}
 			if r.Regions > 0 {
 				config.Location.Region = fmt.Sprint(r.regionOf(int(b.ID)))
+			}
+			if hasZones {
+				config.Location.Zone = fmt.Sprint(r.zoneOf(int(b.ID)))
 			}
 			return shell.Boot(b, config, func(n *shell.Node) { r.afterStep(int(b.ID), n) })
 		},
