@@ -73,9 +73,9 @@ func (m *Machine) isInHelloRound(index int) bool {
 	if m.wasMember || m.stage == stageDeleted || len(m.discovery.joinTargets) > 0 {
 		return true
 	}
-	peers, most := m.bootstrapper.Peers(), m.config.Limits.FullMesh
+	peers := m.bootstrapper.Peers()
 	self, _ := slices.BinarySearch(peers, m.identity.Address)
-	return (self+index+m.helloRounds)%((len(peers)+most-1)/most) == 0
+	return m.isInRound(self+index+m.helloRounds, len(peers))
 }
 
 // castBootstrapVote chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes

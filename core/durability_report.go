@@ -14,7 +14,8 @@ func (c *tombstoneCollector) updateAllMembersAllowCollection() {
 }
 
 // broadcastDurabilityReport sends this node's durability report to all members, while any member has tombstones. The
-// reports determine the watermark, the time up to which tombstones may be dropped.
+// reports determine the watermark, the time up to which tombstones may be dropped. It cannot advance while a member is
+// down, so distant members then get no reports.
 func (c *tombstoneCollector) broadcastDurabilityReport() {
 	if c.hasTombstones() {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
@@ -26,8 +27,11 @@ func (c *tombstoneCollector) broadcastDurabilityReport() {
 	}
 	c.updateAllMembersAllowCollection()
 	report := c.newDurabilityReport(false)
+	blocked := slices.ContainsFunc(c.others, func(i int) bool { return !c.detector.Up(i) })
 	for _, i := range c.others {
-		c.sendToMember(i, c.latestPosition(), report)
+		if !blocked || !c.isDistant(i) {
+			c.sendToMember(i, c.latestPosition(), report)
+		}
 	}
 	c.advanceWatermark()
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 func newLargeCluster(t *testing.T, nodes int) *cluster {
@@ -25,7 +26,7 @@ func TestTrafficOfLargeCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped in short mode: runs 96 nodes")
 	}
-	var bootstrap, idle [2]float64
+	var bootstrap, idle, blocked, outage [2]float64
 	for i, nodes := range []int{12, 96} {
 		c := newLargeCluster(t, nodes)
 		bootstrap[i] = c.messagesPerNode(10*time.Second) / float64(nodes-1)
@@ -33,9 +34,38 @@ func TestTrafficOfLargeCluster(t *testing.T) {
 		idle[i] = c.messagesPerNode(8*time.Second) / 8
 		t.Logf("%d nodes: %.1f messages per node and peer to start, then %.1f per node and second", nodes, bootstrap[i], idle[i])
 		c.wantDown(c.names)
+
+		// A tombstone cannot be collected while a member is down, and must not keep all members busy.
+		tombstones := func() (n uint64) {
+			for _, name := range c.names {
+				n += c.nodes[name].machine.Stats().Tombstones
+			}
+			return n
+		}
+		c.crash("n5")
+		c.advance(7 * time.Second)
+		c.put("n1", "k", "1", "")
+		c.do("n1", core.Request{Op: wire.OpDelete, Key: "k"})
+		c.advance(3 * time.Second)
+		blocked[i] = c.messagesPerNode(4*time.Second) / 4
+		t.Logf("%d nodes: %.1f per node and second with a member down and a tombstone", nodes, blocked[i])
+		c.restart("n5")
+		if tombstones() == 0 {
+			t.Fatal("the tombstone was collected while a member was down")
+		}
+		if c.advance(5 * time.Second); tombstones() != 0 {
+			t.Errorf("%d tombstones remain after the member has returned", tombstones())
+		}
+
+		for _, name := range c.names[2*nodes/3:] {
+			c.crash(name)
+		}
+		c.advance(7 * time.Second)
+		outage[i] = c.messagesPerNode(4*time.Second) / 4
 	}
-	if bootstrap[1] > bootstrap[0] || idle[1] > idle[0] {
-		t.Errorf("the traffic grows with the cluster: %v per peer to start, %v when idle", bootstrap, idle)
+	if bootstrap[1] > bootstrap[0] || idle[1] > idle[0] || blocked[1] > blocked[0] || outage[1] > outage[0] {
+		t.Errorf("the traffic grows with the cluster: %v per peer to start, %v when idle, %v with a member down, %v with a third down",
+			bootstrap, idle, blocked, outage)
 	}
 }
 

@@ -35,7 +35,8 @@ func (pl *placement) isDistant(member int) bool {
 }
 
 // sendSparseHeartbeats sends the heartbeats and pings of one interval. While this node or the cluster is in an unusual
-// state, all members get heartbeats.
+// state, all members get heartbeats. Distant members that are down take turns: they may only be overloaded, and must
+// not get more messages the more of them are late.
 func (m *Machine) sendSparseHeartbeats() {
 	d, heartbeat := &m.distant, m.currentHeartbeat()
 	unusual := heartbeat.Full || heartbeat.Restoring || m.stopping || !m.configuration.AllReplicasServing()
@@ -56,12 +57,23 @@ func (m *Machine) sendSparseHeartbeats() {
 			m.sendNotice(i, p.estimatePeerClockAt(m.mono), !p.isCurrentClockKnown())
 		}
 		p.awaited = p.awaited || hasTurn || rollCall || !m.canPeerAcceptWrites(i) || p.restoring || !p.restoreStateKnown || p.epoch < m.configuration.Epoch
-		if p.awaited {
-			m.sendToMember(i, 0, &wire.Ping{})
-		} else {
+		switch {
+		case !p.awaited:
 			m.detector.MarkHeardFrom(i, m.mono)
+		case m.detector.Up(i) || m.isInRound(m.self+at+d.turn, len(m.others)):
+			m.sendToMember(i, 0, &wire.Ping{})
+		}
+		if hasTurn && !m.detector.Up(i) {
+			m.sendToAddress(m.addressOf(i), 0, m.adoptedAt, m.discovery.newHello())
 		}
 	}
+}
+
+// isInRound selects at most Limits.FullMesh of any count consecutive positions. A caller that advances all positions by
+// one in each heartbeat interval reaches each of them regularly.
+func (m *Machine) isInRound(position, count int) bool {
+	most := m.config.Limits.FullMesh
+	return position%((count+most-1)/most) == 0
 }
 
 // reportSilentNeighbor makes all members check each other, because the neighbor may be only one of many nodes behind a

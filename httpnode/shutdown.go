@@ -86,7 +86,8 @@ func (e *engine) waitUnlessHalted(done <-chan struct{}, timeout time.Duration) {
 // signalLifecycleChanges closes the channel e.ready when the node first becomes ready, and the channel e.exitAllowed
 // when a node that is shutting down may exit.
 func (e *engine) signalLifecycleChanges() {
-	if !e.wasReady && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
+	// Without a configuration, NotReadyReason would list all missing members after every step.
+	if !e.wasReady && e.machine.Configuration() != nil && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
 		close(e.ready)
 	}
