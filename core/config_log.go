@@ -236,7 +236,8 @@ func (l *configLog) reconcileVoters() {
 	status := l.Status()
 	for i := range members {
 		life := members[i].Life
-		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) && !l.mayBeRestoringBackup(life) {
+		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) &&
+			!l.mayBeRestoringBackup(life) && !l.mayHaveUnfinishedWrites(life) {
 			l.proposeEntry(view.VoterRemoved{Life: life})
 			l.nextUnseat = l.mono + l.config.HeartbeatInterval/2
 		}
@@ -296,6 +297,7 @@ func (l *configLog) proposeProgressReportIfNeeded(writesUnfinished bool) {
 	l.nextReport = l.mono + l.config.HeartbeatInterval/8
 	have := l.store.Applied()
 	wanted := l.configuration.ReportsAwaitedFrom(l.identity.Life, have)
+	wanted.Report = wanted.Report || l.owesLeavingReport(l.self)
 	r := view.Report{Life: l.identity.Life, Epoch: l.configuration.Epoch}
 	for _, replica := range wanted.Seal {
 		slot, _ := l.configuration.Assignment(replica).Slots.First()
@@ -307,7 +309,7 @@ func (l *configLog) proposeProgressReportIfNeeded(writesUnfinished bool) {
 		}
 	}
 	l.reportAwaited = wanted.Report || len(wanted.Seal) > 0 || len(wanted.Copy) > 0
-	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || len(r.Sealed) > 0 && writesUnfinished {
+	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || writesUnfinished {
 		return
 	}
 	r.Have = have.Clone()

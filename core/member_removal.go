@@ -22,6 +22,21 @@ func (m *Machine) hasUnfinishedWrites() bool {
 		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.isImport() })
 }
 
+// owesLeavingReport reports whether a member is leaving and has yet to report its progress in the current epoch. It
+// sends no report while it has unfinished writes, and it accepts no new ones, so a report proves that none are left.
+func (l *configLog) owesLeavingReport(member int) bool {
+	c := l.configuration
+	m := &c.Members[member]
+	return m.Leaving && !m.Unseated && c.LastReportEpoch(m.Life) < c.Epoch
+}
+
+// mayHaveUnfinishedWrites reports whether the removal of a leaving member must wait for its report. A member that is
+// down or whose disk is full cannot send one, and release 0.4.0 sends none unless it has a shard to hand over.
+func (l *configLog) mayHaveUnfinishedWrites(leaver view.IncarnationID) bool {
+	i := l.configuration.MemberOf(leaver)
+	return l.owesLeavingReport(i) && l.configuration.HasShardLogs() && l.detector.Up(i) && !l.peers[i].diskFull
+}
+
 // downMembersBlockingRemoval returns the members that must confirm that they have the data of leaver before it can be
 // removed, if all of them have been down for ForwardTimeout. Otherwise it returns nil: either no member is blocking the
 // removal, or one will confirm soon.

@@ -90,11 +90,3 @@ var (
 		description: "A page, a conditional write or a forwarded write may time out if the syncs that it waits for take longer than its timeout.",
 	})
 )
-
-// Exemptions for defects of the store. Each should go when its defect is fixed.
-var (
-	removedWithoutShard = defineExemption(exemption{
-		name: "deleted-without-shard", condition: "the removal of a member that has no shard", holds: always,
-		description: "A removed member without a shard stops at once, so the writes that it has forwarded have an unknown outcome.",
-	})
-)

@@ -85,27 +85,13 @@ func (r *run) anyServerHas(w *writeRecord, among func(s *server) bool) bool {
 
 // restartObligations records which requests had to be served during a rolling restart.
 type restartObligations struct {
-	mustServe map[int32]bool       // by operation: its node was ready when the request arrived
-	shardless []view.IncarnationID // members that were removed while they had no shard
-}
-
-// recordShardlessRemovals records the members without a shard whose removal has just begun.
-func recordShardlessRemovals(r *run, o *observation) {
-	c, known := r.oracle.newest, runState[restartObligations](r)
-	for m := range pointersTo(o.before.Members) {
-		at := c.MemberOf(m.Life)
-		open := func(a *view.Assignment) bool { return a.Stage != view.Closed }
-		if m.Life != 0 && !m.Leaving && (at < 0 || c.Members[at].Leaving) && !slices.ContainsFunc(o.before.AssignmentsOf(m.Life), open) {
-			known.shardless = append(known.shardless, m.Life)
-		}
-	}
+	mustServe map[int32]bool // by operation: its node was ready when the request arrived
 }
 
 var _ = stopsRules.define(rule{
 	name: "stop.disturbs_nobody", spec: 26, scenario: "rolling-three", at: atOperationEnd, severity: severityMinor,
 	description: "During a rolling restart, a ready node serves all plain reads and writes, and no node leaves a write with an unknown outcome.",
 	updates: stateUpdates{
-		atNewestConfig: recordShardlessRemovals,
 		atRequest: func(r *run, o *observation) {
 			if r.rolling.orderly && r.isReady(o.server) && (r.rolling.begun || r.allReadyExcept(o.server)) {
 				setMapEntry(&runState[restartObligations](r).mustServe, o.number, true)
@@ -135,8 +121,7 @@ func (r *run) mayFailDuringRestart(o *observation) bool {
 	decided := plan.If != unconditional
 	switch member := c.MemberOf(f.life); {
 	case f.outcome == unknown:
-		return s.adopted == nil && slices.Contains(runState[restartObligations](r).shardless, f.life) && r.exempt(removedWithoutShard, f.invoked) ||
-			r.mayHaveIgnoredForward(f.invoked) ||
+		return r.mayHaveIgnoredForward(f.invoked) ||
 			decided && (r.scenario.VariesSettings && r.exempt(lowLimits, f.invoked) || r.exempt(slowDisk, f.invoked))
 	case decided || plan.Op == wire.OpList || plan.TTL != 0 && o.status() == wire.StatusUnsatisfied,
 		f.outcome == timedOut && plan.Copies != core.CopiesOne:
