@@ -42,7 +42,11 @@ func (p *peer) waitToFillBatch(closing <-chan struct{}) {
 // idleWaitTime is how long an HTTP request to a peer stays open when there are no more messages to send.
 const idleWaitTime = 100 * time.Millisecond
 
-// waitWhileIdle blocks the sender goroutine while it has nothing to send, and keeps its HTTP request open. It
+// promptResponseTime is the time from the start of a request within which a working link delivers the response. Until
+// then the sender watches for new messages while it waits, or they would be delayed by up to a round trip.
+const promptResponseTime = maxRequestAge + time.Second
+
+// waitWhileIdle blocks the sender goroutine while it has nothing to send, and leaves its HTTP requests as they are. It
 // returns when a message is queued, a response arrives, the idle timer expires or the transport closes, and reports
 // whether the sender has more to do. While it waits, it unlocks linkMu so that other goroutines can write to the
 // connection directly.

@@ -1,6 +1,12 @@
 package peers
 
 import (
+	"bufio"
+	"context"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,5 +102,46 @@ func TestGatherEnds(t *testing.T) {
 		wantPause(batchWaitInterval)
 		time.AfterFunc(time.Millisecond, func() { close(closing) })
 		wantPause(time.Millisecond)
+	})
+}
+
+// pipeDialer passes the far end of each connection to a channel.
+type pipeDialer chan net.Conn
+
+func (d pipeDialer) DialContext(context.Context, string, string) (net.Conn, error) {
+	near, far := net.Pipe()
+	d <- far
+	return near, nil
+}
+
+// On a link with a long round trip, the next message often follows an idle request before that has its response.
+func TestMessageDoesNotWaitForResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dialer := make(pipeDialer, 2)
+		transport := NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, dialer)
+		defer transport.Close(time.Second)
+		transport.send("a:1", heartbeat(1))
+		conn := <-dialer
+		defer conn.Close()
+		requests := bufio.NewReader(conn)
+		for epoch := range uint64(2) {
+			sent := time.Now()
+			request, err := http.ReadRequest(requests)
+			if err != nil || time.Since(sent) > 0 {
+				t.Fatalf("request %d began after %v: %v", epoch+1, time.Since(sent), err)
+			}
+			if _, err := io.Copy(io.Discard, request.Body); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(150 * time.Millisecond)
+			if epoch == 0 {
+				transport.send("a:1", heartbeat(2))
+			}
+		}
+		// Without any response, the sender still gives up.
+		time.Sleep(promptResponseTime + deliverTimeout)
+		if stats := transport.Stats()[0]; stats.Dropped != 2 {
+			t.Errorf("got %+v, want 2 dropped messages", stats)
+		}
 	})
 }

@@ -126,6 +126,15 @@ func (l *peerLink) encodeChunk(body []byte, messages int) []byte {
 	return l.buf
 }
 
+// endIdleRequest ends the open request without waiting for its response. It returns the same errors as prepareToSend.
+func (l *peerLink) endIdleRequest(timeout time.Duration) error {
+	err := l.endRequest(timeout)
+	if err != nil {
+		l.close()
+	}
+	return err
+}
+
 // finishRequests ends the last request and waits up to timeout for each outstanding response. It returns the same
 // errors as prepareToSend.
 func (l *peerLink) finishRequests(timeout time.Duration) (err error) {

@@ -237,6 +237,10 @@ func (t *Transport) runSender(p *peer) {
 			p.releaseBuffers()
 		case p.link.open && p.waitWhileIdle(t.closing):
 			continue
+		case p.link.open:
+			err = p.link.endIdleRequest(deliverTimeout)
+		case len(p.link.pending) > 0 && time.Since(p.link.begun) < promptResponseTime && !isClosed(t.closing):
+			p.waitWhileIdle(t.closing)
 		case len(p.link.pending) > 0:
 			err = p.link.finishRequests(deliverTimeout)
 		case p.stopSenderIfQueueEmpty():
