@@ -90,7 +90,7 @@ func (i *backupImporter) startImportBatch() {
 	i.waitFor = i.latestPosition()
 	if i.remainingCount() == 0 && !i.awaited {
 		i.addRecord(recordImport, nil, nil)
-		i.log("restore complete: the cluster has all %d keys of the backup, or newer versions of them", i.total)
+		i.log("restore complete: the cluster has all %d keys that this node restored, or newer versions of them", i.total)
 		i.inProgress, i.total, i.pending, i.failed = false, 0, nil, nil
 	}
 }

@@ -19,7 +19,7 @@ func (m *Machine) NotReadyReason() string {
 		return m.restoreWait
 	case m.isCopyingOwnShard():
 		return "This node is copying its shard from other nodes"
-	case m.diskHangs:
+	case m.diskHangs, m.readOnly && m.catchingUp: // it cannot catch up until it can write
 		return m.describeOutOfSpace(m.self)
 	case !m.clocks.confirmed:
 		return "This node is comparing its clock with the clocks of other nodes"

@@ -60,6 +60,8 @@ func (n *Node) notReadyReason() (text string) {
 // and the reason. A node that has reached its memory limit still counts as ready, but the response mentions the limit.
 func (n *Node) serveReadiness(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	switch unready := n.notReadyReason(); {
+	case unready != "" && n.engine.isMemoryFull():
+		writeUnavailable(w, r, unready+". This node has reached its memory limit (--max-memory)")
 	case unready != "":
 		writeUnavailable(w, r, unready)
 	case n.engine.isMemoryFull():

@@ -1,6 +1,7 @@
 package httpnode
 
 import (
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -105,6 +106,8 @@ func TestMemory(t *testing.T) {
 // TestMemoryShort checks that a node with full memory rejects values, and reports that in /readyz, its metrics and
 // its status.
 func TestMemoryShort(t *testing.T) {
+	runtime.GC() // the live heap is unknown before the first collection
+
 	n, _ := serveNode(t, nil, Config{MaxMemory: 1 << 20}) // less than any process needs
 	for _, test := range []struct {
 		method, path, body string
@@ -122,5 +125,9 @@ func TestMemoryShort(t *testing.T) {
 	}
 	if s := n.Status(); !s.Short || s.Live <= s.Most {
 		t.Errorf("%+v", s)
+	}
+	n.leaving.Store(true) // any reason for not being ready
+	if w := do(n.Handler(), "GET", readyPath, ""); w.Code != 503 || !strings.Contains(w.Body.String(), "reached its memory limit") {
+		t.Errorf("when not ready: %d %s", w.Code, w.Body)
 	}
 }

@@ -29,7 +29,7 @@ paths:
         required: true
         description: >-
           The rest of the path, URL-decoded once. A key may contain any bytes, by default up to 1,024.
-          The prefix `%FF%00%FE%01sq%00%FF` is reserved, and is rejected with 400.
+          The prefix `%FF%00%FE%01sq%00%FF` is reserved: keys of 11 bytes or more that have it get 400.
           Many clients resolve `.` and `..` in a path, so encode the slashes next to them as `%2F`.
         schema: {type: string, minLength: 1}
       - $ref: "#/components/parameters/TokenHeader"
