@@ -30,6 +30,7 @@ type mixedCluster struct {
 	restarting []sync.RWMutex // by node; clients hold a read lock during a request
 	token      string
 	written    int
+	zones      int // if not zero, nodes start in that many zones
 }
 
 // newMixedCluster returns a cluster whose nodes are not started yet.
@@ -61,6 +62,7 @@ func skipUnlessRollingUpgrade(t *testing.T) {
 func TestRollingUpgradeFromTheRelease(t *testing.T) {
 	skipUnlessRollingUpgrade(t)
 	m := newOldCluster(t, 6)
+	m.zones = 3 // release 0.4.0 cannot decode them, so they must stay hidden until the upgrade is complete
 	load := newUpgradeLoad(t, m)
 	load.startPlainClient()
 	load.startQuorumClients()
@@ -77,6 +79,9 @@ func TestRollingUpgradeFromTheRelease(t *testing.T) {
 	})
 	m.replace(t, 3, false)
 	m.awaitUpgrade(t)
+	m.awaitStatus(t, 0, func(s httpnode.Status) bool {
+		return !slices.ContainsFunc(s.Members, func(member httpnode.MemberStatus) bool { return member.Zone == "" })
+	})
 	load.finish()
 	m.use(t, true)
 	for i := range m.addresses {
@@ -237,7 +242,11 @@ func (m *mixedCluster) run(t *testing.T, i int, old bool) {
 	if m.launch = nil; old {
 		m.launch = m.released
 	}
-	m.start(t, i)
+	if m.zones > 0 {
+		m.start(t, i, fmt.Sprint("ZONE=", i%m.zones))
+	} else {
+		m.start(t, i)
+	}
 }
 
 // stop stops a node, and checks that no peer rejected its messages.
