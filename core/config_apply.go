@@ -69,6 +69,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		}
 		m.transfers.abortAllTransfers() // a state transfer is valid only within one epoch
 		m.collector.next, m.collector.ready = causal.Context{}, false
+		m.raft.epochSince = m.mono
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
 		m.transfers.copied, m.transfers.toCopy, m.transfers.abandoned = 0, 0, 0

@@ -34,6 +34,7 @@ type configLogState struct {
 	reportAwaited bool          // the configuration needs a progress report from this node
 	nextReport    time.Duration // earliest time of the next report
 	proposer      int           // the member last asked to propose an entry
+	epochSince    time.Duration // when this node adopted the current epoch
 	nextUnseat    time.Duration // earliest time to propose view.VoterRemoved again
 }
 

@@ -145,8 +145,8 @@ func (d *peerDiscovery) scheduleRegularHeartbeatIfDue() bool {
 // sendHelloToSilentMembers sends Hello to the members that are down. They may be ignoring this incarnation because it
 // was removed, and it has no other way to find out. A node that has heard from no member sends Hello to all of VIEW;
 // see wrongClusterMessage. After a restart or pause the node sends Hello to all members at once: if it was deleted
-// meanwhile, it must learn that while its first writes are still waiting. Otherwise, distant members take turns; see
-// sendSparseHeartbeats.
+// meanwhile, it must learn that while its first writes are still waiting. Otherwise, distant members that have
+// joined take turns; see sendSparseHeartbeats.
 func (d *peerDiscovery) sendHelloToSilentMembers() {
 	hello := d.newHello()
 	alone := !d.reached
@@ -157,7 +157,7 @@ func (d *peerDiscovery) sendHelloToSilentMembers() {
 		if d.detector.Up(i) {
 			alone = false // up, or not yet suspected
 		}
-		if !d.detector.Up(i) && !d.isDistant(i) || d.peers[i].unverified || d.wasAway {
+		if !d.detector.Up(i) && (d.incarnationOf(i) == 0 || !d.isDistant(i)) || d.peers[i].unverified || d.wasAway {
 			d.sendToAddress(d.addressOf(i), 0, d.adoptedAt, hello)
 		}
 	}

@@ -14,9 +14,9 @@ func (c *tombstoneCollector) updateAllMembersAllowCollection() {
 }
 
 // broadcastDurabilityReport sends this node's durability report to all members, while any member has tombstones. The
-// reports determine the watermark, the time up to which tombstones may be dropped. It cannot advance while a member is
-// down, so distant members then get no reports.
-func (c *tombstoneCollector) broadcastDurabilityReport() {
+// reports determine the watermark, the time up to which tombstones may be dropped. While a member is down, distant
+// members take turns: they can still use a report if only its link to this node has failed.
+func (c *tombstoneCollector) broadcastDurabilityReport(turn int) {
 	if c.hasTombstones() {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
 	} else {
@@ -28,8 +28,8 @@ func (c *tombstoneCollector) broadcastDurabilityReport() {
 	c.updateAllMembersAllowCollection()
 	report := c.newDurabilityReport(false)
 	blocked := slices.ContainsFunc(c.others, func(i int) bool { return !c.detector.Up(i) })
-	for _, i := range c.others {
-		if !blocked || !c.isDistant(i) {
+	for at, i := range c.others {
+		if !blocked || !c.isDistant(i) || c.hasTurn(at, turn) {
 			c.sendToMember(i, c.latestPosition(), report)
 		}
 	}

@@ -35,7 +35,7 @@ func (m *Machine) sendHeartbeats() {
 	if m.readOnly {
 		return
 	}
-	m.collector.broadcastDurabilityReport()
+	m.collector.broadcastDurabilityReport(m.distant.turn)
 	m.confirmVerdictsBeforeUpgrade()
 	m.recoverer.look()
 	usual := m.discovery.scheduleRegularHeartbeatIfDue()

@@ -36,12 +36,6 @@ func TestTrafficOfLargeCluster(t *testing.T) {
 		c.wantDown(c.names)
 
 		// A tombstone cannot be collected while a member is down, and must not keep all members busy.
-		tombstones := func() (n uint64) {
-			for _, name := range c.names {
-				n += c.nodes[name].machine.Stats().Tombstones
-			}
-			return n
-		}
 		c.crash("n5")
 		c.advance(7 * time.Second)
 		c.put("n1", "k", "1", "")
@@ -50,11 +44,11 @@ func TestTrafficOfLargeCluster(t *testing.T) {
 		blocked[i] = c.messagesPerNode(4*time.Second) / 4
 		t.Logf("%d nodes: %.1f per node and second with a member down and a tombstone", nodes, blocked[i])
 		c.restart("n5")
-		if tombstones() == 0 {
+		if c.countTombstones() == 0 {
 			t.Fatal("the tombstone was collected while a member was down")
 		}
-		if c.advance(5 * time.Second); tombstones() != 0 {
-			t.Errorf("%d tombstones remain after the member has returned", tombstones())
+		if c.advance(5 * time.Second); c.countTombstones() != 0 {
+			t.Errorf("%d tombstones remain after the member has returned", c.countTombstones())
 		}
 
 		for _, name := range c.names[2*nodes/3:] {
@@ -123,6 +117,47 @@ func TestLargeClusterDetectsFailures(t *testing.T) {
 	}
 	c.advance(2500 * time.Millisecond)
 	c.wantDown(names[:1], names[9])
+}
+
+func TestLargeClusterFindsInvitedNode(t *testing.T) {
+	c := newLargeCluster(t, 18)
+	c.advance(10 * time.Second)
+	config := core.Config{Address: "n99", View: []string{"n99", "gone"}}
+	config.Entropy[2] = 99
+	c.names, c.nodes["n99"] = append(c.names, "n99"), &node{name: "n99", config: config}
+	c.boot("n99", nil, 0)
+	c.do("n1", core.Request{Op: wire.OpInvite, Member: "n99"})
+	c.advance(10 * time.Second)
+	c.wantDown(c.names)
+}
+
+// Two nodes that consider each other down must not keep the rest from collecting tombstones.
+func TestLargeClusterCollectsDespiteBrokenLink(t *testing.T) {
+	c := newLargeCluster(t, 18)
+	deleteAndCollect := func(within time.Duration) {
+		t.Helper()
+		c.put("n1", "k", "1", "")
+		c.do("n1", core.Request{Op: wire.OpDelete, Key: "k"})
+		if c.advance(time.Millisecond); c.countTombstones() == 0 {
+			t.Fatal("the deletion left no tombstone")
+		}
+		if c.advance(within); c.countTombstones() > 0 {
+			t.Errorf("%d tombstones remain after %v", c.countTombstones(), within)
+		}
+	}
+	c.advance(5 * time.Second)
+	deleteAndCollect(5 * time.Second) // the members also learn that all of them allow collection
+	c.cut["n11->n16"], c.cut["n16->n11"] = true, true
+	c.advance(15 * time.Second)
+	c.wantDown([]string{"n11"}, "n16")
+	deleteAndCollect(40 * time.Second)
+}
+
+func (c *cluster) countTombstones() (n uint64) {
+	for _, name := range c.names {
+		n += c.nodes[name].machine.Stats().Tombstones
+	}
+	return n
 }
 
 func TestBootstrapWithSlowResponses(t *testing.T) {

@@ -31,10 +31,12 @@ func (l *configLog) owesLeavingReport(member int) bool {
 }
 
 // mayHaveUnfinishedWrites reports whether the removal of a leaving member must wait for its report. A member that is
-// down or whose disk is full cannot send one, and release 0.4.0 sends none unless it has a shard to hand over.
+// down or whose disk is full cannot send one, and release 0.4.0 sends none unless it has a shard to hand over. The wait
+// lasts only as long as a forwarded write can, since the member may not be receiving any messages.
 func (l *configLog) mayHaveUnfinishedWrites(leaver view.IncarnationID) bool {
 	i := l.configuration.MemberOf(leaver)
-	return l.owesLeavingReport(i) && l.configuration.HasShardLogs() && l.detector.Up(i) && !l.peers[i].diskFull
+	return l.owesLeavingReport(i) && l.configuration.HasShardLogs() && l.detector.Up(i) && !l.peers[i].diskFull &&
+		l.mono-l.epochSince < l.config.DependencyWait+l.config.ForwardTimeout
 }
 
 // downMembersBlockingRemoval returns the members that must confirm that they have the data of leaver before it can be

@@ -52,7 +52,7 @@ func (m *Machine) sendSparseHeartbeats() {
 		if !distant {
 			continue
 		}
-		hasTurn := at == (m.self+d.turn)%len(m.others)
+		hasTurn := m.hasTurn(at, d.turn)
 		if hasTurn {
 			m.sendNotice(i, p.estimatePeerClockAt(m.mono), !p.isCurrentClockKnown())
 		}
@@ -63,11 +63,14 @@ func (m *Machine) sendSparseHeartbeats() {
 		case m.detector.Up(i) || m.isInRound(m.self+at+d.turn, len(m.others)):
 			m.sendToMember(i, 0, &wire.Ping{})
 		}
-		if hasTurn && !m.detector.Up(i) {
+		if hasTurn && !m.detector.Up(i) && !m.stopping && !m.readOnly {
 			m.sendToAddress(m.addressOf(i), 0, m.adoptedAt, m.discovery.newHello())
 		}
 	}
 }
+
+// hasTurn reports whether others[at] is the one member that is contacted without a reason in the given interval.
+func (pl *placement) hasTurn(at, turn int) bool { return at == (pl.self+turn)%len(pl.others) }
 
 // isInRound selects at most Limits.FullMesh of any count consecutive positions. A caller that advances all positions by
 // one in each heartbeat interval reaches each of them regularly.

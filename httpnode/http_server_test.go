@@ -1,27 +1,33 @@
 package httpnode
 
 import (
-	"log"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestHandlerPanicIsLoggedAsError(t *testing.T) {
 	for _, http2 := range []bool{false, true} {
-		lines := make(lineWriter, 1)
+		lines := make(lineWriter, 100)
+		n := realNode(t, Config{Logger: slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelError}))})
 		server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("broken handler") }))
-		server.EnableHTTP2, server.Config.ErrorLog = http2, log.New(serverLog{slog.New(slog.NewTextHandler(lines, nil))}, "", 0)
+		server.EnableHTTP2, server.Config.ErrorLog = http2, n.newServer().ErrorLog
 		server.StartTLS()
 		server.Config.ErrorLog.Print("http: TLS handshake error")
 		if response, err := server.Client().Get(server.URL); err == nil {
 			response.Body.Close()
 			t.Error("the request succeeded")
 		}
-		if line := <-lines; !strings.Contains(line, "level=ERROR") || !strings.Contains(line, "broken handler") {
-			t.Errorf("HTTP/2 %t: logged %q", http2, line)
+		select {
+		case line := <-lines:
+			if !strings.Contains(line, "broken handler") {
+				t.Errorf("HTTP/2 %t: logged %q", http2, line)
+			}
+		case <-time.After(time.Minute):
+			t.Errorf("HTTP/2 %t: no error was logged", http2)
 		}
 		server.Close()
 	}

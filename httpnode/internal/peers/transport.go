@@ -29,7 +29,7 @@ const (
 
 const (
 	dialTimeout     = time.Second
-	deliverTimeout  = 3 * time.Second  // time limit for a write, and for each response
+	deliverTimeout  = 3 * time.Second  // time limit for a write, and for each blocking wait for a response
 	warningInterval = time.Minute      // minimum time between loss warnings for one peer
 	localErrorGrace = 10 * time.Second // log local dial errors only after this; DNS names often appear late
 	idleTimeout     = 90 * time.Second // an idle connection is closed after this time
