@@ -99,13 +99,27 @@ func (s *clusterStatus) upgradeWarnings() (warnings []string) {
 
 // placementAdvice returns lines that explain how to remove the placement risks, if there are any.
 func (s *clusterStatus) placementAdvice() string {
+	const minZones = 3
+	locations := map[view.Location]bool{}
+	var hasZone, lacksZone bool
+	for _, n := range s.Nodes {
+		if n.State != "invited" {
+			locations[view.Location{Region: n.Region, Zone: n.Zone}] = true
+			hasZone, lacksZone = hasZone || n.Zone != "", lacksZone || n.Zone == ""
+		}
+	}
 	switch {
 	case len(s.PlacementRisks) == 0:
 		return ""
+	case hasZone && lacksZone:
+		return "The nodes without a zone count as one zone. Set ZONE on each of them.\n"
 	case s.canReshardSpreadMembers():
 		return fmt.Sprintf("To spread the members evenly, reshard with the current count:\n  PUT /key-value-store-shard/reshard {\"shard-count\":%d}\n", s.Shards)
+	case len(locations) >= minZones && len(s.Nodes) < minZones*s.Shards:
+		return "To survive such a loss, each shard needs three replicas. Add nodes and reshard, or reshard to fewer shards.\n"
 	default:
-		return "To survive such a loss, each shard needs replicas in three zones or regions. Add nodes where they are missing.\n"
+		return "To survive such a loss, use three zones or regions of equal size, and three replicas per shard or at least five.\n" +
+			"Add nodes where they are missing, and then reshard.\n"
 	}
 }
 

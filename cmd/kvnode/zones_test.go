@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -69,19 +70,27 @@ func TestZones(t *testing.T) {
 	}
 }
 
-func TestReshardAdvice(t *testing.T) {
-	// Each member is a zone and a shard.
-	for members, want := range map[string]bool{
-		"a1 a1 a2 a2": false, "a1 a1 a1 a1 a2 a2 a": false, "a1 b1 a2 b2": false, "a1 a1 b1 a2 b2 b2": false,
-		"a1 a1 b2 b2": true, "a1 b1 a2 b2 c c": true,
+func TestPlacementAdvice(t *testing.T) {
+	const reshard, addNodes, fewerShards, setZone = "/reshard", "Add nodes", "fewer shards", "Set ZONE"
+	// Each member is a zone, or - for none, and a shard.
+	for members, want := range map[string][]string{
+		"a1 a1 a2 a2": {addNodes}, "a1 a1 a1 a1 a2 a2 a": {addNodes}, "a1 b1 a2 b2": {addNodes}, "a1 a1 b1 a2 b2 b2": {addNodes},
+		"a1 a1 b2 b2": {reshard}, "a1 b1 a2 b2 c c": {reshard},
+		"a1 b1 a2 c2":       {addNodes, fewerShards},
+		"a1 -1 -1 -2 -2 -2": {setZone}, "a1 a1 -2 -2": {setZone},
 	} {
 		s := &clusterStatus{Cluster: "1", Shards: 2, PlacementRisks: []string{"a risk"}}
 		for member := range strings.FieldsSeq(members) {
-			s.Nodes = append(s.Nodes, nodeStatus{Zone: member[:1], Shard: member[1:]})
+			s.Nodes = append(s.Nodes, nodeStatus{Zone: strings.Trim(member[:1], "-"), Shard: member[1:]})
 		}
 		var out strings.Builder
-		if err := printStatus(&out, s, false); err != nil || strings.Contains(out.String(), "/reshard") != want {
-			t.Errorf("%s: want advice to reshard: %v; got %v\n%s", members, want, err, &out)
+		if err := printStatus(&out, s, false); err != nil {
+			t.Fatal(err)
+		}
+		for _, advice := range []string{reshard, addNodes, fewerShards, setZone} {
+			if strings.Contains(out.String(), advice) != slices.Contains(want, advice) {
+				t.Errorf("%s: want the advice %q; got\n%s", members, want, &out)
+			}
 		}
 	}
 }
