@@ -34,7 +34,7 @@ before the backup began. Use kvnode restore to restore it.
 Without --cluster, backup copies only the keys that the node at ADDRESS has on disk, which are those of its shard. That
 works in any state of the cluster, but the backups of two shards are not consistent with each other.
 
-ADDRESS defaults to --endpoints, which must list exactly one node unless --cluster is given.
+ADDRESS defaults to --endpoints. With --cluster it may list several nodes, and each retry uses the next one.
 
 The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
 the first one is running.
@@ -42,19 +42,19 @@ the first one is running.
 If FILE is -, the backup goes to standard output, and is validated as it is written. If the exit code is not 0, the
 output is not a valid backup, and kvnode restore rejects it.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			args, err := completeBackupArgs(settingSource{cmd, env.getenv}, args, cluster)
+			nodes, file, err := parseBackupArgs(settingSource{cmd, env.getenv}, args, cluster)
 			if err != nil {
 				return err
 			}
-			source, err := newBackupSource(cmd, env, args, cluster, allowStale)
+			source, err := newBackupSource(cmd, env, nodes, cluster, allowStale)
 			if err != nil {
 				return err
 			}
 			save, messages := backupToFile, env.stdout
-			if args[1] == stdioName {
+			if file == stdioName {
 				save, messages = backupToStdout, env.stderr
 			} else {
-				release, err := lockBackupPath(args[1], overwrite)
+				release, err := lockBackupPath(file, overwrite)
 				if err != nil {
 					return err
 				}
@@ -62,7 +62,7 @@ output is not a valid backup, and kvnode restore rejects it.`,
 			}
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
-			report, err := save(ctx, env, source, args[1])
+			report, err := save(ctx, env, source, file)
 			if err != nil {
 				return err
 			}
@@ -77,50 +77,55 @@ output is not a valid backup, and kvnode restore rejects it.`,
 	command.Flags().BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
 	command.Flags().BoolVar(&cluster, "cluster", false, "back up all shards as one consistent snapshot")
 	command.Flags().BoolVar(&allowStale, "allow-stale", false, "with --cluster: proceed without a quorum, although recent writes may be missing")
-	addSettingFlags(command, []setting{{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of nodes, used if ADDRESS is omitted"}})
+	addSettingFlags(command, []setting{fallbackEndpoints})
 	addClientFlags(command)
 	return command
 }
 
-// completeBackupArgs returns the arguments ADDRESS and FILE. If args has only the file, the address is an endpoint.
-func completeBackupArgs(s settingSource, args []string, cluster bool) ([]string, error) {
+// parseBackupArgs returns the nodes to contact and the file to write. If args has only the file, the nodes are the
+// endpoints. There are several only if cluster is set.
+func parseBackupArgs(s settingSource, args []string, cluster bool) (nodes []string, file string, err error) {
 	list, name := s.lookup(endpointsFlag)
 	if len(args) != 1 || list == "" {
-		return args, exactArgs(2, "backup requires a node address (or --endpoints) and a file name")(s.cmd, args)
+		if err := exactArgs(2, "backup requires a node address (or --endpoints) and a file name")(s.cmd, args); err != nil {
+			return nil, "", err
+		}
+		return args[:1], args[1], nil
 	}
-	file := args[0]
+	file = args[0]
 	if _, err := new(nodeClient).parseAddress(file); err == nil {
-		return nil, usagef("backup requires a file name after the address %s", file)
+		return nil, "", usagef("backup requires a file name after the address %s", file)
 	}
 	if !strings.Contains(list, ",") {
-		return []string{list, file}, nil
+		return []string{list}, file, nil
 	}
 	if !cluster {
-		return nil, usagef("%s lists several nodes; pass --cluster, or the address of the node to back up", name)
+		return nil, "", usagef("%s lists several nodes; pass --cluster, or the address of the node to back up", name)
 	}
 	nc, urls, err := endpointURLs(s)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	k := keyClient{timeout: backupIdleTimeout}
-	_, responding, err := k.findCluster(s.cmd.Context(), nc.newHTTPClient(&http.Transport{DisableKeepAlives: true}), urls)
-	if err != nil {
-		return nil, err
-	}
-	return []string{responding[0], file}, nil
+	_, nodes, err = k.findCluster(s.cmd.Context(), nc.newHTTPClient(&http.Transport{DisableKeepAlives: true}), urls)
+	return nodes, file, err
 }
 
 // backupSource writes a backup to file, and returns its header and summary.
 type backupSource func(ctx context.Context, file io.Writer) (*backupFileReport, error)
 
-func newBackupSource(cmd *cobra.Command, env environment, args []string, cluster, allowStale bool) (backupSource, error) {
-	nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args[:1])
+func newBackupSource(cmd *cobra.Command, env environment, nodes []string, cluster, allowStale bool) (backupSource, error) {
+	nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, nodes[:1])
 	switch {
 	case err != nil:
 		return nil, err
 	case cluster:
 		client := &retryingClient{baseURL: nc.baseURL(address), client: nc.newHTTPClient(new(http.Transport))}
 		request := snapshotRequest{env: env, client: client, allowStale: allowStale, fallback: "omit --cluster, and back up one node of each shard"}
+		if len(nodes) > 1 {
+			request.nodes = nodes
+			client.hasResponded.Store(true) // parseBackupArgs has reached all of them
+		}
 		return request.writeBackup, nil
 	case allowStale:
 		return nil, usagef("--allow-stale requires --cluster")

@@ -363,25 +363,31 @@ func testOddNames(t *testing.T, address, good string) {
 	}
 }
 
-// TestURLsAndEndpoints checks that commands accept a URL as the address, and that backup falls back to ENDPOINTS.
+// TestURLsAndEndpoints checks that commands accept a URL as the address, and that backup and status fall back to
+// ENDPOINTS.
 func TestURLsAndEndpoints(t *testing.T) {
 	t.Parallel()
 	c, certs := newClusterIn(t, t.TempDir(), 1), t.TempDir()
 	command(t, exitOK, "status", c.url(0)+"/")
 	command(t, exitOK, "certs", certs, "node1")
 	command(t, exitUsage, "status", c.url(0), "--certs-dir", certs)
-	several := loopbackAddresses(t, 1)[0] + "," + c.url(0)
+	down := loopbackAddresses(t, 1)[0]
+	several := down + "," + c.url(0)
 	for _, test := range []struct {
 		endpoints, args string
 		want            int
 	}{
-		{c.addresses[0], "-", exitOK},
-		{several, "--cluster -", exitOK},
-		{several, c.url(0) + " -", exitOK},
-		{several, "-", exitUsage},
-		{c.url(0), c.addresses[0], exitUsage},
+		{c.addresses[0], "backup -", exitOK},
+		{several, "backup --cluster -", exitOK},
+		{several, "backup " + c.url(0) + " -", exitOK},
+		{several, "backup -", exitUsage},
+		{c.url(0), "backup " + c.addresses[0], exitUsage},
+		{several, "status", exitOK},
+		{several, "status " + down, exitFailed},
+		{down, "status", exitFailed},
+		{c.url(0) + ",nonsense", "status", exitUsage},
 	} {
-		if code, _, stderr := execute(t.Context(), []string{"ENDPOINTS=" + test.endpoints}, strings.Fields("backup "+test.args)...); code != test.want {
+		if code, _, stderr := execute(t.Context(), []string{"ENDPOINTS=" + test.endpoints}, strings.Fields(test.args)...); code != test.want {
 			t.Errorf("%+v: exit code %d: %s", test, code, stderr)
 		}
 	}

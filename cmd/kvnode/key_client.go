@@ -24,6 +24,9 @@ const (
 	sessionDirFlag = "session-dir"
 )
 
+// fallbackEndpoints is the setting --endpoints of the commands that also take an address as their argument.
+var fallbackEndpoints = setting{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of nodes, used if ADDRESS is omitted"}
+
 // slowEndpointWait is how long a command waits for the other endpoints once one has responded.
 const slowEndpointWait = 200 * time.Millisecond
 

@@ -13,11 +13,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // restoreReport is the result of kvnode restore.
 type restoreReport struct {
 	Directory string              `json:"directory,omitempty"` // empty with --check
+	Part      string              `json:"part,omitempty"`      // I/N; empty for the whole backup
 	Entries   uint64              `json:"entries"`
 	Files     []*backupFileReport `json:"files"`
 }
@@ -84,6 +86,10 @@ func (r *restoreReport) print(to io.Writer) error {
 	if r.Directory != "" {
 		end = r.Directory + " is ready; a node started there imports these keys into the cluster that it bootstraps or joins"
 	}
+	if r.Part != "" {
+		end = fmt.Sprintf("%s has only part %s, with %s; restore each other part into the directory of another node",
+			r.Directory, r.Part, words.Counted(r.Entries, "key"))
+	}
 	_, err := fmt.Fprintln(to, end)
 	return err
 }
@@ -142,6 +148,9 @@ func restoreToDir(ctx context.Context, env environment, files []string, part res
 		return nil, err
 	}
 	report.Directory = dir
+	if part.count > 1 {
+		report.Part = part.String()
+	}
 	filling, err := disk.NewRestoreWriter(dir, disk.Options{})
 	if err != nil {
 		return nil, classifyDiskError(err)

@@ -22,6 +22,7 @@ var errInterrupted = errors.New("interrupted")
 type snapshotRequest struct {
 	env        environment
 	client     *retryingClient
+	nodes      []string // if set, the attempts use these base URLs in turn, instead of the client's
 	prefix     string
 	fallback   string // advice for a node that is too old to serve snapshots
 	allowStale bool   // accept a snapshot that may lack acknowledged writes
@@ -29,9 +30,13 @@ type snapshotRequest struct {
 
 // download passes the snapshot to sink as it arrives. After a temporary failure it starts over.
 func (r snapshotRequest) download(ctx context.Context, sink entrySink) error {
-	deadline, reported := time.Now().Add(bulkRetryTimeout), ""
+	deadline, reported := time.Now().Add(bulkRetryTimeout), map[string]string{} // the last message about each node
 	for attempt := 1; ; attempt++ {
-		err := r.downloadOnce(ctx, sink)
+		node := r.client.baseURL
+		if len(r.nodes) > 0 {
+			node = r.nodes[(attempt-1)%len(r.nodes)]
+		}
+		err := r.downloadOnce(ctx, node, sink)
 		switch {
 		case err == nil:
 			return nil
@@ -39,9 +44,9 @@ func (r snapshotRequest) download(ctx context.Context, sink entrySink) error {
 			return errInterrupted
 		case isPermanentError(err), !r.client.hasResponded.Load(), attempt >= minSnapshotAttempts && time.Now().After(deadline):
 			return err
-		case attempt > 1 && err.Error() != reported: // a single failure is routine
-			reported = err.Error()
-			fmt.Fprintf(r.env.stderr, "retrying: %s\n", reported)
+		case attempt > 1 && err.Error() != reported[node]: // a single failure is routine
+			reported[node] = err.Error()
+			fmt.Fprintf(r.env.stderr, "retrying: %s\n", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -50,12 +55,12 @@ func (r snapshotRequest) download(ctx context.Context, sink entrySink) error {
 	}
 }
 
-func (r snapshotRequest) downloadOnce(ctx context.Context, sink entrySink) error {
+func (r snapshotRequest) downloadOnce(ctx context.Context, node string, sink entrySink) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	idle := time.AfterFunc(backupIdleTimeout, cancel)
 	defer idle.Stop()
-	node, start := r.client.baseURL, time.Now()
+	start := time.Now()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node+"/sequitur/snapshot?prefix="+url.QueryEscape(r.prefix), nil)
 	if err != nil {
 		return invalidRequestError{err}

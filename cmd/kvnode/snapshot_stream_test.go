@@ -67,6 +67,39 @@ func TestClusterBackupStreams(t *testing.T) {
 	}
 }
 
+// TestClusterBackupFailsOver checks that a backup continues at another endpoint if the first one that it tries dies.
+func TestClusterBackupFailsOver(t *testing.T) {
+	t.Parallel()
+	var dead atomic.Pointer[string]
+	handler := http.HandlerFunc(func(response http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/sequitur/nodes" {
+			_, _ = io.WriteString(response, `{"cluster":"1"}`)
+			return
+		}
+		if dead.CompareAndSwap(nil, &r.Host); *dead.Load() == r.Host {
+			panic(http.ErrAbortHandler)
+		}
+		if w, err := backup.NewWriter(response, backup.Header{Scope: backup.ScopeCluster}); err != nil || w.Close() != nil {
+			t.Error("cannot write a backup:", err)
+		}
+	})
+	a, b := httptest.NewServer(handler), httptest.NewServer(handler)
+	defer a.Close()
+	defer b.Close()
+	command(t, exitOK, "backup", "--cluster", "--endpoints", a.URL+","+b.URL, "-")
+}
+
+// TestRestoreNamesItsPart checks that the output of a partial restore does not suggest that it has the whole backup.
+func TestRestoreNamesItsPart(t *testing.T) {
+	path := emptyBackup(t, backup.Header{Scope: backup.ScopeCluster})
+	for args, want := range map[string]string{"--part=2/3": "only part 2/3", "--part=2/3 --json": `"part": "2/3"`, "--part=1/1": "is ready"} {
+		out, _ := command(t, exitOK, append(strings.Fields("restore "+args), path, "--data-dir", t.TempDir())...)
+		if !strings.Contains(out, want) || strings.Contains(out, "part 1/1") {
+			t.Errorf("%s: got %q, want %q", args, out, want)
+		}
+	}
+}
+
 func awaitFileSize(path string, size int64) error {
 	for begin := time.Now(); time.Since(begin) < 20*time.Second; time.Sleep(5 * time.Millisecond) {
 		if info, err := os.Stat(path); err == nil && info.Size() >= size {

@@ -33,8 +33,8 @@ func newStatusCommand(env environment) *cobra.Command {
 		Use:   "status [ADDRESS]",
 		Short: "Show the status of all nodes; exit with 1 if any is not ready",
 		Long: `status gets the list of members from the node at ADDRESS, requests the status of each member, and prints a table.
-Without ADDRESS, it uses the local node that the environment configures. It exits with 1 if any node is down, does not
-respond, is not serving, or does not yet have its share of the data.
+Without ADDRESS, it uses the first of --endpoints that responds, or else the local node that the environment configures.
+It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data.
 
 Columns:
   keys             the number of keys that the node holds
@@ -44,11 +44,7 @@ Columns:
   release          the node's release, or "earlier" for a release before 0.4.0`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args)
-			if err != nil {
-				return err
-			}
-			report, err := fetchClusterStatus(cmd.Context(), v, address)
+			report, err := fetchFirstClusterStatus(cmd.Context(), settingSource{cmd, env.getenv}, args)
 			if err != nil {
 				return err
 			}
@@ -64,8 +60,35 @@ Columns:
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	addSettingFlags(command, []setting{fallbackEndpoints})
 	addClientFlags(command)
 	return command
+}
+
+// fetchFirstClusterStatus returns the status according to the node in args. Without one, it tries each endpoint in
+// turn, or the local node if there are none.
+func fetchFirstClusterStatus(ctx context.Context, settings settingSource, args []string) (*clusterStatus, error) {
+	targets := [][]string{args}
+	if list, _ := settings.lookup(endpointsFlag); len(args) == 0 && list != "" {
+		_, urls, err := endpointURLs(settings)
+		if err != nil {
+			return nil, err
+		}
+		targets = slices.Collect(slices.Chunk(urls, 1))
+	}
+	var failures error
+	for _, target := range targets {
+		nc, address, err := clientAndTargetAddress(settings, target)
+		if err != nil {
+			return nil, err
+		}
+		report, err := fetchClusterStatus(ctx, nc, address)
+		if err == nil {
+			return report, nil
+		}
+		failures = errors.Join(failures, err)
+	}
+	return nil, failures
 }
 
 // clusterStatus holds the cluster's status as reported by the first node contacted, together with the status that each
