@@ -145,10 +145,8 @@ func (s *schemaSampler) sampleObject(schema jsonObject, depth int) jsonObject {
 	required := asStrings(schema["required"])
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		needed := slices.Contains(required, name)
-		if !needed && (depth >= maxOptionalDepth || s.creates && depth == 0 && strings.EqualFold(name, "id")) {
-			continue
-		}
-		if s.flattenSchema(properties[name], depth+1)["readOnly"] == true {
+		unwanted := depth >= maxOptionalDepth || s.creates && depth == 0 && strings.EqualFold(name, "id")
+		if !needed && unwanted || s.flattenSchema(properties[name], depth+1)["readOnly"] == true {
 			continue
 		}
 		if value := s.sampleValue(properties[name], name, depth+1); value != nil || needed {

@@ -165,14 +165,13 @@ func packageOfType(t types.Type) *types.Package {
 func (w *interpreter) promotedMember(owner abstractValue, t types.Type, name string) abstractValue {
 	if s, ok := underlyingType(t).(*types.Struct); ok {
 		for field := range s.Fields() {
-			if !field.Embedded() || !isTypeFromUnloadedPackage(field.Type()) || strings.HasPrefix(nameOfType(field.Type()), "sync.") {
-				continue
+			if field.Embedded() && isTypeFromUnloadedPackage(field.Type()) && !strings.HasPrefix(nameOfType(field.Type()), "sync.") {
+				inner := w.evalMember(owner, t, field.Name())
+				if inner == nil && w.isInHandler() {
+					inner = requestPartForType(field.Type())
+				}
+				return w.evalMember(inner, nil, name)
 			}
-			inner := w.evalMember(owner, t, field.Name())
-			if inner == nil && w.isInHandler() {
-				inner = requestPartForType(field.Type())
-			}
-			return w.evalMember(inner, nil, name)
 		}
 	}
 	return &externalValue{name: name, isMember: true, recv: owner}

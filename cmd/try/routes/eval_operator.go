@@ -73,10 +73,7 @@ func scalarDerivedFrom(result any, from ...abstractValue) abstractValue {
 		d.guess, d.fromMethod = d.guess || s.guess, d.fromMethod || s.fromMethod
 	}
 	s, isText := result.(string)
-	if len(s) > 1000 {
-		return nil
-	}
-	if d.guess = d.guess || strings.Contains(s, unknownText); d.guess && !isText {
+	if d.guess = d.guess || strings.Contains(s, unknownText); d.guess && !isText || len(s) > 1000 {
 		return nil
 	}
 	return d

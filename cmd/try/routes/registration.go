@@ -50,10 +50,7 @@ func (w *interpreter) parseRegistration(name string, args []abstractValue, where
 			r.handlers = append(r.handlers, a)
 		}
 	}
-	if !hasPath || len(r.handlers) == 0 {
-		return nil
-	}
-	if !isPath(r.pattern) && (strings.ContainsAny(r.pattern, " \n") || !slices.ContainsFunc(r.handlers, w.isHandler)) {
+	if len(r.handlers) == 0 || !isPath(r.pattern) && (strings.ContainsAny(r.pattern, " \n") || !slices.ContainsFunc(r.handlers, w.isHandler)) {
 		return nil
 	}
 	if method, rest, ok := strings.Cut(r.pattern, " "); ok {

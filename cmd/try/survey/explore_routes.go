@@ -140,19 +140,16 @@ var (
 // come before lists.
 func (s *surveyor) candidateReads(w *routes.Route, ids []string) web.Requests {
 	const maxRoutes = 8
-	var gets []*routes.Route
-	for i := range s.Routes {
-		if r := &s.Routes[i]; (r.Method == http.MethodGet || r.Method == "") && !harmfulPath.MatchString(r.Path) {
-			gets = append(gets, r)
-		}
-	}
-	slices.SortStableFunc(gets, func(a, b *routes.Route) int { return pathSimilarity(w.Path, b.Path) - pathSimilarity(w.Path, a.Path) })
+	gets := slices.DeleteFunc(slices.Clone(s.Routes), func(r routes.Route) bool {
+		return cmp.Or(r.Method, http.MethodGet) != http.MethodGet || harmfulPath.MatchString(r.Path)
+	})
+	slices.SortStableFunc(gets, func(a, b routes.Route) int { return pathSimilarity(w.Path, b.Path) - pathSimilarity(w.Path, a.Path) })
 	if w.Method != http.MethodPost {
 		ids = nil
 	}
 	var ones, lists web.Requests
-	add := func(to *web.Requests, r *routes.Route, path string) {
-		read := web.Request{Method: http.MethodGet, Path: path, Header: mergeHeaders(identityHeaders(s.headersForRoute(r)), s.header)}
+	add := func(to *web.Requests, r routes.Route, path string) {
+		read := web.Request{Method: http.MethodGet, Path: path, Header: mergeHeaders(identityHeaders(s.headersForRoute(&r)), s.header)}
 		if !slices.Contains(*to, read) {
 			*to = append(*to, read)
 		}
@@ -169,7 +166,7 @@ func (s *surveyor) candidateReads(w *routes.Route, ids []string) web.Requests {
 		if w.Method != http.MethodPost && withoutParameterNames(r.Path) == withoutParameterNames(w.Path) {
 			to = &ones
 		}
-		for _, query := range s.listQueries(r) {
+		for _, query := range s.listQueries(&r) {
 			add(to, r, path+query)
 		}
 	}
