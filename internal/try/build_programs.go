@@ -99,9 +99,8 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 		}
 	}
 	first := t.machines[0].program
-	first.Env = []string{cheapHashesEnv}
-	for _, v := range t.needs.Env {
-		first.Env = append(first.Env, v.Name+"="+v.Value)
+	for i, v := range t.needs.Env { // the first entry for a name wins
+		first.Env = slices.Insert(first.Env, i, v.Name+"="+v.Value)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 		_, err := io.WriteString(c.out, version.FormatVersionLine("try"))
 		return err
 	}
-	t := serviceCommand{console: c}
+	t := serviceCommand{console: c, report: serviceReport{Answers: map[string]int{}, Reached: map[string]int{}}}
 	if len(args) > 0 && args[0] == "init" {
 		t.drafting, args = true, args[1:]
 	}

@@ -44,7 +44,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			names = append(names, strings.TrimSpace(r.Method+" "+r.Path))
 		}
 	}
-	for _, tried := range slices.Concat(t.survey.Skipped, t.report.Requests) {
+	for _, tried := range slices.Concat(t.survey.Skipped, t.report.Requests, t.validated) {
 		words := strings.Fields(tried.Request)
 		if name := t.routeName(web.Request{Method: words[0], Path: words[1]}); statuses[name] == 0 || statuses[name] >= http.StatusBadRequest {
 			statuses[name] = tried.Status
@@ -66,9 +66,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 		case c.Races || c.ReadBack:
 			t.report.CheckedRoutes++
 		case statuses[name] >= http.StatusBadRequest:
-			if c.Skipped = fmt.Sprint("rejected with status ", statuses[name]); slices.Contains(named, name) && t.requestsFile == "" {
-				why = "the service rejected every request to " + name + "; --verbose prints the responses, and --login or --header supplies credentials"
-			}
+			c.Skipped = fmt.Sprint("rejected with status ", statuses[name])
 		case slices.Contains(t.writeRouteNames(t.unchanged), name):
 			c.Skipped = "succeeded, but changed no data"
 		case slices.Contains(t.writeRouteNames(t.script), name):
@@ -85,6 +83,12 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			if namedRoutes++; c.Skipped == "" || hasInvariants {
 				namedChecked++
 			}
+		}
+	}
+	for _, r := range t.named {
+		name := t.routeName(r)
+		if status, sent := statuses[name]; sent && (status == 0 || status >= http.StatusBadRequest) && !r.Opens && !slices.Contains(raced, name) && t.requestsFile == "" {
+			why = "no request to " + name + " succeeded; --verbose prints the responses"
 		}
 	}
 	if why == "" && t.seed == 0 && 2*namedChecked < namedRoutes {

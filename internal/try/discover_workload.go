@@ -29,10 +29,6 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 	both.Wait()
 	if t.needs = found; err != nil {
 		t.needs = &needs.Requirements{Files: map[string]string{}}
-		for _, v := range slices.Backward(t.env) {
-			name, value, _ := strings.Cut(v, "=")
-			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})
-		}
 		t.warn("cannot read the service's settings: " + strings.TrimPrefix(err.Error(), "needs: "))
 		return ctx.Err()
 	}
@@ -64,8 +60,7 @@ func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 		s, port, err := t.startProgram(ctx)
 		if err != nil {
 			step.end()
-			t.printSettings()
-			t.printServers()
+			t.printEnvironment()
 			return err
 		}
 		found, again, err := t.probeRoutes(ctx, step, s, port)
@@ -75,8 +70,7 @@ func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 		step.end()
 		t.crash = s.crash
 		t.closeServers(func(one *server) bool { return one.real != nil && !s.reached[one] && one.mode != realOnly })
-		t.printSettings()
-		t.printServers()
+		t.printEnvironment()
 		if port == 0 {
 			return t.handleNonHTTPProgram(s)
 		}
@@ -103,13 +97,10 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 		m.program.Restart = netsim.Second // as a supervisor would
 	}
 	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.apiKeys(), Clients: clientCount, Queued: t.hasServer(needs.Kafka, needs.NATS),
-		Discover: t.scenario.Discover, LastChange: func() netsim.Time { return s.lastChange },
+		Header: strings.Join(slices.Concat(t.headers, []string{""}), "\n"), Discover: t.scenario.Discover, LastChange: func() netsim.Time { return s.lastChange },
 		Progress: func(what string, done, all int) {
 			step.setText("trying its %s, %d of %d", what, done, all)
 		}}
-	for _, line := range t.headers {
-		options.Header += line + "\n"
-	}
 	if len(t.routes) == 0 { // fall back to catch-all routes
 		options.Routes = []routes.Route{{Path: "/", Body: routes.Unknown}, {Path: "/{rest}", Body: routes.Unknown}}
 	}
@@ -153,9 +144,7 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 	for _, route := range found.Skipped {
 		t.report.Skipped = append(t.report.Skipped, route.Request)
 	}
-	for _, text := range found.Warnings {
-		t.warn(text)
-	}
+	t.warn(found.Warnings...)
 	if found.Limited {
 		t.pace = netsim.Second
 	}

@@ -23,7 +23,7 @@ func (t *serviceCommand) dryRun(ctx context.Context) {
 	for range len(t.workload) {
 		result, history := t.simulateOneClientWithoutFaults()
 		if result.Failure == nil {
-			t.warnIfNondeterministic(&result, history)
+			t.warnIfNondeterministic(history)
 			return
 		}
 		i := slices.IndexFunc(history.Calls, func(c lab.Call) bool { return c.Operation == result.Failure.Operation })
@@ -80,36 +80,22 @@ func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
 }
 
-// warnIfNondeterministic repeats a simulation run, whose result is passed as first, with the same seed, and warns if
-// any response differs. That can happen with real servers, which run outside the simulation.
-func (t *serviceCommand) warnIfNondeterministic(first *lab.Result, before *lab.History) {
+// warnIfNondeterministic repeats the run that had the history before, with the same seed, and warns if any
+// response differs. That can happen with real servers, which run outside the simulation.
+func (t *serviceCommand) warnIfNondeterministic(before *lab.History) {
 	if t.targetNodes(realServerNodes) == 0 {
 		return
 	}
-	second, after := t.simulateOneClientWithoutFaults()
-	if second.Digest == first.Digest {
-		return
-	}
+	_, after := t.simulateOneClientWithoutFaults()
 	for i := range min(len(before.Calls), len(after.Calls)) {
 		a, _ := before.Calls[i].Answer.(program.Message)
 		b, _ := after.Calls[i].Answer.(program.Message)
 		if a.Status != b.Status || a.Body != b.Body {
 			request := before.Calls[i].Request.(program.Message)
-			a.Body, b.Body = t.secrets.Mask(a.Body), t.secrets.Mask(b.Body) // an excerpt may start inside a secret
-			t.warn(fmt.Sprintf("the real server responds differently in each run, so a seed may not reproduce a failure: %s %s got %s",
-				request.Method, request.Path, describeDifference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
+			a.Body, b.Body = t.secrets.Mask(a.Body), t.secrets.Mask(b.Body) // truncation may split a secret
+			t.warn(fmt.Sprintf("the real server responds differently in each run, so a seed may not reproduce a failure: %s %s got %s, and then %s",
+				request.Method, request.Path, formatResponse(a), formatResponse(b)))
 			return
 		}
 	}
-}
-
-// describeDifference quotes a and b around the first byte at which they differ.
-func describeDifference(a, b string) string {
-	const around = 30
-	at := 0
-	for at < min(len(a), len(b)) && a[at] == b[at] {
-		at++
-	}
-	from := max(0, at-around)
-	return fmt.Sprintf("%q, and then %q", a[from:min(len(a), at+around)], b[from:min(len(b), at+around)])
 }

@@ -24,9 +24,7 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 	})
 	step.end()
 	t.raced, t.unchanged = found.Checked, found.Unchanged
-	for _, text := range found.Warnings {
-		t.warn(text)
-	}
+	t.warn(found.Warnings...)
 	result := faultResult{Faults: racesGroup, Runs: uint64(found.Runs), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
 	for _, f := range found.Findings {
 		for _, m := range f.Messages {

@@ -134,6 +134,43 @@ func TestVariantsOfGames(t *testing.T) {
 		tryExpecting(t, output.ExitOK, "--faults", "races", "./games", "fixed")
 	}
 	races(output.ExitOK, "PUT /user", "GET /users")
+	contains(t, races(output.ExitFailed, "POST /carts", "POST /toggle"), "/carts leave data", "repeated IDs in table items: [cart]", "/toggle can fail and leave a row in ledger")
+}
+
+// TestVariantsOfTeams checks that two members of a team compete to leave it, if each request names a new team, and if
+// the setup has a spare member.
+func TestVariantsOfTeams(t *testing.T) {
+	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	t.Chdir("testdata/shop")
+	for _, body := range []string{`{"name":"$value","team":"$value"}`, `{"name":"$value","team":"a","new":true}`} {
+		out := tryExpecting(t, output.ExitFailed, "--faults", "races", "-r", "POST /staff "+body, "-r", "DELETE /staff/$id", "./games")
+		contains(t, out, "table staff: no such row")
+	}
+	check := []string{"--faults", "races", "-r", `POST /staff {"name":"$value"}`, "--check"}
+	contains(t, tryExpecting(t, output.ExitError, append(check, "select count(*) from staff", "./games")...), "returns rows before any request")
+	contains(t, tryExpecting(t, output.ExitFailed, append(check, "select * from staff", "./games")...), "does not need concurrency")
+}
+
+// TestVariantsOfReplicas checks that a mutex does not pass for a fix if the service runs on several nodes.
+func TestVariantsOfReplicas(t *testing.T) {
+	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	t.Chdir("testdata/shop")
+	out := tryExpecting(t, output.ExitFailed, "--faults", "races", "--machines", "2", "-r", "POST /badges", "./games", "fixed")
+	contains(t, out, "B: POST /badges (on the second node)")
+	if !regexp.MustCompile(`\| \S*main.go:\d+: select label`).MatchString(out) {
+		t.Errorf("the second column does not show the read of the second node:\n%s", out)
+	}
+}
+
+// TestVariantsOfServers checks that the scenario from "try init" reveals races in MySQL and in Redis.
+func TestVariantsOfServers(t *testing.T) {
+	withServers(t)
+	draft := filepath.Join(t.TempDir(), "try.hurl")
+	if code, out, stderr := try(t, "init", "--scenario", draft, "./others"); code != output.ExitOK {
+		t.Fatalf("try init: exit code %d:\n%s%s", code, out, stderr)
+	}
+	out := tryExpecting(t, output.ExitFailed, "--scenario", draft, "--faults", "races", "./others")
+	contains(t, out, "/visits get responses", "/welcome leave data", "[welcome]", "4 of 4 write routes checked")
 }
 
 func TestUnreliableRead(t *testing.T) {
@@ -170,20 +207,26 @@ func TestScenarioExpectations(t *testing.T) {
 
 func TestCoverage(t *testing.T) {
 	pay, ship := web.Request{Method: "POST", Path: "/orders/$id/pay"}, web.Request{Method: "POST", Path: "/orders/1/ship"}
+	typo, hang, cart := web.Request{Method: "GET", Path: "/odrers"}, web.Request{Method: "GET", Path: "/slow"}, web.Request{Method: "GET", Path: "/cart"}
 	for _, test := range []struct {
 		named web.Requests
 		want  string
 	}{
 		{nil, "undecided  fewer than half"},
-		{web.Requests{pay}, "holds"},
-		{web.Requests{pay, ship}, "undecided  the service rejected every request to POST /orders/{id}/ship"},
+		{web.Requests{pay}, "; 2 write routes skipped"},
+		{web.Requests{pay, ship}, "undecided  no request to POST /orders/{id}/ship succeeded"},
+		{web.Requests{pay, typo}, "undecided  no request to GET /odrers succeeded"},
+		{web.Requests{pay, hang}, "undecided  no request to GET /slow succeeded"},
+		{web.Requests{pay, cart}, "holds"},
 	} {
 		var out strings.Builder
 		c := serviceCommand{
 			console: newConsole(&out, &out), named: test.named, script: web.Requests{pay}, raced: web.Requests{pay},
-			survey: survey.Result{Skipped: []survey.Trait{{Request: ship.String(), Status: 403}}},
-			routes: []routes.Route{{Method: "DELETE", Path: "/orders/{id}"}, {Method: "POST", Path: "/orders/{id}/pay"}, {Method: "POST", Path: "/orders/{id}/ship"}},
+			survey:    survey.Result{Skipped: []survey.Trait{{Request: ship.String(), Status: 403}, {Request: typo.String(), Status: 404}}},
+			validated: []survey.Trait{{Request: hang.String()}, {Request: cart.String(), Status: 200}},
+			routes:    []routes.Route{{Method: "DELETE", Path: "/orders/{id}"}, {Method: "POST", Path: "/orders/{id}/pay"}, {Method: "POST", Path: "/orders/{id}/ship"}},
 		}
+		c.report.Requests = []survey.Trait{{Request: cart.String(), Status: 404}}
 		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
 		_ = c.printVerdict(false)
 		contains(t, out.String(), "1 of 3 write routes checked", "DELETE /orders/{id}: ", "/ship: rejected with status 403", test.want)

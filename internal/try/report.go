@@ -69,9 +69,6 @@ type traceEvent struct {
 
 // addSweepCounts adds the response and probe counts of a sweep to r.
 func (r *serviceReport) addSweepCounts(s *lab.SweepResult) {
-	if r.Answers == nil {
-		r.Answers, r.Reached = map[string]int{}, map[string]int{}
-	}
 	for _, p := range s.Probes {
 		r.Reached[p.Name] += int(p.Count)
 	}

@@ -65,6 +65,7 @@ type serviceCommand struct {
 	raced          web.Requests   // the writes that were checked for races
 	unchanged      web.Requests   // writes that succeeded in the search for races, but changed no data
 	survey         survey.Result  // the findings of the trial requests
+	validated      []survey.Trait // the statuses of the scenario, run from top to bottom
 	crash          *failureReport // a crash during the trial requests
 	pace           netsim.Time    // the delay between requests that avoids the service's rate limit
 	noHTTP         bool           // the program does not serve HTTP
@@ -169,10 +170,12 @@ func (t *serviceCommand) parseFlags() (err error) {
 	return err
 }
 
-// warn adds a warning to the report, unless it is already there.
-func (t *serviceCommand) warn(text string) {
-	if !slices.Contains(t.report.Warnings, text) {
-		t.report.Warnings = append(t.report.Warnings, text)
+// warn adds warnings to the report, except those that it already has.
+func (t *serviceCommand) warn(texts ...string) {
+	for _, text := range texts {
+		if !slices.Contains(t.report.Warnings, text) {
+			t.report.Warnings = append(t.report.Warnings, text)
+		}
 	}
 }
 

@@ -153,8 +153,8 @@ func (st *startupAttempts) prepareNextAttempt(s *probeSimulation) bool {
 	return true
 }
 
-// printSettings prints the settings, files and arguments that the try command supplied to make the program start.
-func (t *serviceCommand) printSettings() {
+// printEnvironment prints the settings, files, arguments and servers that try supplied to make the program start.
+func (t *serviceCommand) printEnvironment() {
 	var parts []string
 	names := map[string][]string{}
 	for _, v := range t.needs.Env {
@@ -178,6 +178,7 @@ func (t *serviceCommand) printSettings() {
 	if t.report.Settings = strings.Join(parts, "; "); len(parts) > 0 {
 		t.printLine("settings", "%s", t.report.Settings)
 	}
+	t.printServers()
 }
 
 // findHTTPPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the first

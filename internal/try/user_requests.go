@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/internal/try/scenario"
@@ -75,6 +76,8 @@ func (t *serviceCommand) validateScenario(ctx context.Context) error {
 	for _, query := range t.checks() {
 		if check, ok := errors.AsType[*outside.CheckError](outside.NoRows(query)(s.World)); ok && check.Err != nil {
 			return check
+		} else if ok {
+			return fmt.Errorf("the check %q returns rows before any request; it must select only the rows that violate a rule", query)
 		}
 	}
 	var known web.Responses
@@ -89,6 +92,7 @@ func (t *serviceCommand) validateScenario(ctx context.Context) error {
 			return fmt.Errorf("%s:%d: want status %d, got %s", t.scenarioPath(), e.Line, e.Status, formatResponse(response))
 		}
 		known.Record(r, value, response)
+		t.validated = append(t.validated, survey.Trait{Request: r.String(), Status: web.Status(response)})
 		for line := range strings.Lines(r.Captures) {
 			if name, _, _ := strings.Cut(line, "="); known.Unresolved("$"+name) != "" {
 				return fmt.Errorf("%s:%d: cannot capture %s from the response: %s", t.scenarioPath(), e.Line, name, formatResponse(response))

@@ -43,6 +43,9 @@ func (t *serviceCommand) printVerdict(interrupted bool) error {
 	} else {
 		uncovered = t.measureCoverage()
 	}
+	if skipped := len(t.report.Routes) - t.report.CheckedRoutes; skipped > 0 {
+		text += "; " + words.Counted(skipped, "write route") + " skipped (see above), which you can describe in try.hurl"
+	}
 	t.report.Verdict = lab.Holds.String()
 	var failed []string
 	for _, tried := range t.report.Tried {
@@ -118,7 +121,7 @@ func (t *serviceCommand) suggestFlags() string {
 	case len(t.writeRouteNames(t.script)) == 0:
 		return "; no request writes data; add one with --request 'PUT /path $value'"
 	case t.report.Acknowledged == 0:
-		return "; specify requests with --request and the login with --login, or both in try.hurl; --verbose prints the responses"
+		return "; --verbose prints the responses, which may show that the requests need a login, a setup or other values"
 	}
 	return "; add a read that returns the written values with --request 'GET /path'"
 }

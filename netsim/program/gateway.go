@@ -211,7 +211,7 @@ func (g *Gateway) forwardResponses() (ended bool) {
 		}
 		g.traceServerOperations(r.Steps)
 		if len(r.Statements) > 0 && g.observe != nil {
-			g.observe(ServerResponse{r.Statements, l})
+			g.observe(ServerResponse{r.Statements, l.conn.peer, g.host.id, l})
 		}
 		if l.held && !r.Ended {
 			l.delayed = append(l.delayed, r.Data...)

@@ -20,8 +20,9 @@ type Statement struct {
 
 // ServerResponse is a response of a real server that the client has not received yet.
 type ServerResponse struct {
-	Statements []Statement
-	conn       *proxiedConn
+	Statements      []Statement
+	Client, Gateway netsim.NodeID
+	conn            *proxiedConn
 }
 
 // Observe makes the gateway call f before it forwards each response that completes a statement.
@@ -41,7 +42,7 @@ func (r ServerResponse) Release() {
 // Stack returns the stack trace of the goroutine that is waiting for the response, or "" if there is none. It takes no
 // simulated time, but it changes the digest of the run.
 func (r ServerResponse) Stack(w *netsim.World[Message]) string {
-	n, isProgram := w.Node(r.conn.conn.peer).(*Node)
+	n, isProgram := w.Node(r.Client).(*Node)
 	if !isProgram {
 		return ""
 	}

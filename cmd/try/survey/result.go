@@ -29,7 +29,7 @@ func (s *surveyor) buildResult() {
 	left := s.result.Traits
 	s.result.Traits = nil
 	for _, r := range s.loginRequests {
-		s.addToWorkload(r, "logs in")
+		s.addToWorkload(r, "login or setup")
 	}
 	for _, p := range s.pairs {
 		private := slices.ContainsFunc(s.pairs, func(other *writeReadPair) bool { return other.write.About() == p.write.About() && other.write.Private })
@@ -60,10 +60,8 @@ func (s *surveyor) buildResult() {
 	for _, r := range s.others {
 		if r.Reads() {
 			r.Key = "the read " + r.Path
-			s.addToWorkload(r, "")
-		} else {
-			s.addToWorkload(r, "no read returns its value")
 		}
+		s.addToWorkload(r, "not used to detect lost writes")
 	}
 	s.distinguishByHeaders()
 	for _, t := range left {

@@ -3,6 +3,7 @@ package interleave
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -138,9 +139,7 @@ func (g *group) confirm(first, rerun *outcome) *Finding {
 // catchesUp reports whether the tables of o are wrong only until background work, such as an outbox, has finished.
 // It does not wait if the tables are correct, because a stale cache is a race even if it expires.
 func (g *group) catchesUp(o *outcome) bool {
-	if slices.ContainsFunc(g.serial, func(s *outcome) bool {
-		return o.isCoveredBy(s.order) && g.volatile.format("", o.tables) == g.volatile.format("", s.tables)
-	}) {
+	if g.hasSerialTables(o, "") {
 		return false
 	}
 	if g.delayed == nil {
@@ -246,9 +245,7 @@ func (o *outcome) mayLoseUpdate(table, column string) bool {
 }
 
 func (o *outcome) hasDeadlock() bool {
-	return slices.ContainsFunc(o.events, func(e event) bool {
-		return slices.ContainsFunc(e.statements, func(s program.Statement) bool { return s.Failed && mentions(s.Result, "deadlock") })
-	})
+	return slices.ContainsFunc(o.steps(""), func(s Step) bool { return s.Failed && mentions(s.Result, "deadlock") })
 }
 
 // isCoveredBy reports whether order includes all calls that succeeded. A service may reject a call because of a
@@ -299,12 +296,37 @@ func (g *group) formatResponse(o *outcome, call int) string {
 	return g.volatile.format(g.responsePath(call), normalizeResponse(o.responses[call]))
 }
 
+// hasSerialTables reports whether a serial order leaves the tables of o, except for additional rows in one of them.
+func (g *group) hasSerialTables(o *outcome, extended string) bool {
+	return slices.ContainsFunc(g.serial, func(s *outcome) bool {
+		return o.isCoveredBy(s.order) && every(slices.Collect(maps.Keys(o.tables)), func(name string) bool {
+			got, want := g.volatile.formatItems("."+name, o.tables[name]), g.volatile.formatItems("."+name, s.tables[name])
+			isExtended := strings.EqualFold(name[strings.LastIndexAny(name, " .")+1:], extended)
+			return slices.Equal(got, want) || isExtended && (!strings.HasPrefix(name, "table ") || len(without(want, got...)) == 0)
+		})
+	})
+}
+
+// rejectionLog returns the table that a rejected call changed with its last statement, such as an audit log, or "".
+func (o *outcome) rejectionLog() (table string) {
+	for _, s := range o.steps("") {
+		if !o.succeeded(s.Request) && !strings.HasPrefix(s.Text, "responds ") && !strings.EqualFold(s.Text, "commit") {
+			table = cmp.Or(tablesIn([]program.Statement{s.Statement}, true)...)
+		}
+	}
+	return table
+}
+
 // classify handles an outcome that no serial order explains. If only the responses are unexplained, it is a failure
 // only if several calls won something that just one should get. Other causes are common in correct services: a handler
 // reads its row again after its commit, a list and its count are two queries, two calls delete the same row, or
 // two upserts both report that they created it.
 func (g *group) classify(o *outcome) (rule, text string) {
 	if !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) }) {
+		if table := o.rejectionLog(); table != "" && g.hasSerialTables(o, table) {
+			g.warn(fmt.Sprintf("one of the %s can fail and leave a row in %s, which try takes for a record of the failure", g, table))
+			return "", ""
+		}
 		return RaceRule, fmt.Sprintf("race: %s leave data that no serial order produces", g)
 	}
 	competes := !slices.ContainsFunc(g.racing, func(c call) bool { return c.request.Reads() || c.request.Method == http.MethodDelete })

@@ -50,6 +50,29 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+func TestRecordOfRejection(t *testing.T) {
+	write := func(text string) program.Statement { return program.Statement{Text: text, Changed: true} }
+	insert, conflict, commit := write("insert into app.log"), program.Statement{Text: "update stock"}, program.Statement{Text: "COMMIT"}
+	for name, test := range map[string]struct {
+		statements       []program.Statement
+		log, stock, rule string
+	}{
+		"audit entry":         {[]program.Statement{conflict, insert, commit}, `["ok","failed"]`, "[9]", ""},
+		"missing rollback":    {[]program.Statement{insert, conflict}, `["ok","ok"]`, "[9]", RaceRule},
+		"other effect":        {[]program.Statement{conflict, insert}, `["ok","failed"]`, "[8]", RaceRule},
+		"other table":         {[]program.Statement{conflict, insert}, `["ok","failed"]`, "[9,1]", RaceRule},
+		"faulty compensation": {[]program.Statement{conflict, write("update app.log")}, `["failed"]`, "[9]", RaceRule},
+	} {
+		alone, o := parseOutcome("200||", 0), parseOutcome("200|409|", 0, 1)
+		alone.tables = map[string]any{"table app.log": normalize(`["ok"]`), "table stock": normalize("[9]")}
+		o.tables = map[string]any{"table app.log": normalize(test.log), "table stock": normalize(test.stock)}
+		alone.state, o.state, o.events = alone.tables, o.tables, []event{{call: 1, statements: test.statements}, {statements: []program.Statement{insert}}}
+		if rule, _ := groupWithSerial(alone).check(o); rule != test.rule {
+			t.Errorf("%s: got %q, want %q", name, rule, test.rule)
+		}
+	}
+}
+
 func TestVolatileFields(t *testing.T) {
 	v := volatileFields{}
 	v.learn("", normalize(`[{"id":1,"sum":5,"tags":["x"]}]`), normalize(`[{"id":38,"sum":5,"tags":["y"]}]`))

@@ -45,8 +45,11 @@ func (g *group) newFinding(o *outcome, rule, text string) *Finding {
 	for _, e := range o.setup {
 		f.Setup, f.Messages = append(f.Setup, fmt.Sprint(describe(e.sent), " → ", e.response.Status)), append(f.Messages, e.sent, e.response)
 	}
-	for _, m := range o.sent {
+	for i, m := range o.sent {
 		text := describe(m)
+		if i == 1 && g.replica > 0 {
+			text += " (on the second node)"
+		}
 		for line := range strings.Lines(m.Header) {
 			if name, _, _ := strings.Cut(line, ":"); m.Get(name) != o.sent[0].Get(name) {
 				text += " (with another " + name + ")"
@@ -56,6 +59,8 @@ func (g *group) newFinding(o *outcome, rule, text string) *Finding {
 	}
 	if rule == RaceRule {
 		f.Outcomes = g.describeOutcomes(o)
+	} else if o.pauses == nil {
+		f.Outcomes = []string{"These requests ran one after the other, so the failure does not need concurrency."}
 	}
 	return f
 }
@@ -71,15 +76,16 @@ func (o *outcome) steps(module string) (all []Step) {
 	owners, unhandled := map[string]int{}, o.order
 	for _, e := range o.events {
 		if ids := goroutineID.FindAllString(e.stack, 2); ids != nil {
-			if owner, known := owners[ids[0]]; known {
+			self, parent := fmt.Sprint(e.node, ids[0]), fmt.Sprint(e.node, ids[len(ids)-1])
+			if owner, known := owners[self]; known {
 				e.call = owner
-			} else if owner, known := owners[ids[len(ids)-1]]; known {
+			} else if owner, known := owners[parent]; known {
 				e.call = owner
 			} else if strings.Contains(e.stack, "net/http.(*conn).serve(") && len(unhandled) > 0 {
 				e.call = unhandled[max(0, slices.Index(unhandled, e.call))]
 				unhandled = without(unhandled, e.call)
 			}
-			owners[ids[0]] = e.call
+			owners[self] = e.call
 		}
 		for _, s := range e.statements {
 			all = append(all, Step{e.call, s, o.sourceLine(e, module)})

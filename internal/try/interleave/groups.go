@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -64,8 +65,8 @@ func union(sets ...[]int) []int {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(sets...))))
 }
 
-func without(set []int, unwanted ...int) []int {
-	return filter(set, func(i int) bool { return !slices.Contains(unwanted, i) })
+func without[T comparable](set []T, unwanted ...T) []T {
+	return filter(set, func(item T) bool { return !slices.Contains(unwanted, item) })
 }
 
 func filter[T any](all []T, keep func(T) bool) []T {
@@ -170,7 +171,7 @@ func (s *search) rehearseWrite(step int, setup []int) exchange {
 func (s *search) planTasks(writes []int) (shallow, deep []task) {
 	var basic, limits, varied, mixed, triples []task
 	add := func(to *[]task, group func() *group, steps ...int) {
-		*to = append(*to, task{steps, 1, sync.OnceValue(group)})
+		*to = append(*to, task{steps, sync.OnceValue(group)})
 	}
 	for _, i := range writes {
 		p := &s.profiles[i]
@@ -200,19 +201,15 @@ func (s *search) planTasks(writes []int) (shallow, deep []task) {
 		}
 	}
 	shallow = slices.Concat(basic, varied, limits, mixed)
-	deep = slices.Concat(shallow, triples)
-	for i := range deep {
-		deep[i].pauses = 2
-	}
-	return append(shallow, s.crashes...), deep
+	return slices.Concat(shallow, s.crashes), slices.Concat(shallow, triples)
 }
 
 var tableName = regexp.MustCompile("(?i)\\b(?:from|join|into|update)\\s+(?:only\\s+)?(?:\\S+\\.)?[\"`]?(\\w+)")
 
-// tables returns the tables that the request uses, or only those that it changes. The name "" stands for Redis, and
+// tablesIn returns the tables that statements use, or only those that they change. The name "" stands for Redis, and
 // for anything else that a statement changes without naming a table.
-func (p *profile) tables(onlyChanged bool) (names []string) {
-	for _, s := range p.statements {
+func tablesIn(statements []program.Statement, onlyChanged bool) (names []string) {
+	for _, s := range statements {
 		found := tableName.FindAllStringSubmatch(s.Text, -1)
 		if found == nil {
 			found = [][]string{{"", ""}}
@@ -228,7 +225,7 @@ func (p *profile) tables(onlyChanged bool) (names []string) {
 
 // affects reports whether the request changes a table that the other one uses.
 func (p *profile) affects(other *profile) bool {
-	return slices.ContainsFunc(p.tables(true), func(name string) bool { return slices.Contains(other.tables(false), name) })
+	return slices.ContainsFunc(tablesIn(p.statements, true), func(name string) bool { return slices.Contains(tablesIn(other.statements, false), name) })
 }
 
 // conflicts reports whether one request affects the other, and they have statements to interleave.
@@ -254,7 +251,7 @@ func (s *search) pair(i, j int) (best *group) {
 
 // repeat returns a group of count calls of one request. Its setup includes the calls that precede number first.
 func (s *search) repeat(step int, v variation, first, count int) *group {
-	setup, racing := s.calls(s.profiles[step].setup, 0), []call{}
+	setup, racing := s.calls(without(s.profiles[step].setup, v.omitted...), 0), []call{}
 	for n := range first + count {
 		prepare, c := v.nth(n)
 		if setup = append(setup, prepare...); n < first {
@@ -274,7 +271,7 @@ func (s *search) repeatAtLimit(step int, v variation) *group {
 	}
 	r := s.start(0)
 	defer r.sim.Close()
-	r.sendAll(s.calls(s.profiles[step].setup, 0))
+	r.sendAll(s.calls(without(s.profiles[step].setup, v.omitted...), 0))
 	for n := range v.repeats {
 		prepare, c := v.nth(n)
 		if e := r.sendAll(append(prepare, c))[len(prepare)]; e.tookEffect() && !r.hasCrashed() {

@@ -78,7 +78,7 @@ func (s *search) rehearse(step int, calls []call) []exchange {
 	exchanges := r.sendAll(calls)
 	if last := len(calls) - 1; r.hasCrashed() {
 		repeat := func() *group { return s.newGroup(calls[:last], []call{calls[last], calls[last]}, true, settleTime) }
-		s.crashes = append(s.crashes, task{[]int{step}, 1, repeat})
+		s.crashes = append(s.crashes, task{[]int{step}, repeat})
 	}
 	return exchanges
 }
@@ -108,7 +108,7 @@ func (r *run) sendAll(calls []call) []exchange {
 		e := exchange{call: c}
 		e.sent, _ = r.message(c)
 		r.sim.OnStatements = func(response program.ServerResponse) { e.statements = append(e.statements, response.Statements...) }
-		id := r.sim.Send(e.sent)
+		id := r.sim.Send(0, e.sent)
 		r.wait(responseTimeout, func() bool { return r.sim.Response(id).Status != 0 })
 		e.response, r.sim.OnStatements = r.sim.Response(id), nil
 		e.statements = filter(e.statements, usesData)
@@ -146,6 +146,7 @@ type outcome struct {
 type event struct {
 	call       int // the call that was started or resumed last
 	statements []program.Statement
+	node       netsim.NodeID
 	stack      string
 }
 
@@ -186,7 +187,7 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 	ids, held := map[int]int{}, map[int]*program.ServerResponse{}
 	var current, seen, pauseAt int
 	r.sim.OnStatements = func(response program.ServerResponse) {
-		e := event{call: current, statements: response.Statements}
+		e := event{call: current, statements: response.Statements, node: response.Client}
 		o.changed = o.changed || changesData(response.Statements)
 		if o.traced {
 			e.stack = response.Stack(r.sim.World)
@@ -210,7 +211,7 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		if current, seen, pauseAt = i, 0, 0; position < len(o.pauses) {
 			pauseAt = o.pauses[position]
 		}
-		ids[i] = r.sim.Send(o.sent[i])
+		ids[i] = r.sim.Send(r.replica*netsim.NodeID(i%2), o.sent[i])
 		if r.wait(blockedAfter, stopped); position == 0 {
 			o.points = seen
 		}
@@ -231,17 +232,25 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 	r.sim.OnStatements = nil
 }
 
-// readTables returns the normalized rows of each table.
+// readTables returns the normalized rows of each table. Because generated IDs are ignored, it also lists a column
+// whenever it repeats an ID. That reveals two rows that belong to the same parent by mistake.
 func (r *run) readTables() map[string]any {
 	tables, err := outside.Snapshot(r.sim.World)
 	r.fail(err)
 	state := map[string]any{}
 	for name, rows := range tables {
-		list := make([]any, len(rows))
+		list, seen, repeated := make([]any, len(rows)), map[string]int{}, []string{}
 		for i, row := range rows {
 			list[i] = row
+			for column, value := range row {
+				key := fmt.Sprint(column, "=", value)
+				if seen[key]++; seen[key] > 1 && (identifierName.MatchString("."+column) || tables[column+"s"] != nil) {
+					repeated = append(repeated, column)
+				}
+			}
 		}
-		state["table "+name] = normalize(list)
+		slices.Sort(repeated)
+		state["table "+name], state["repeated IDs in table "+name] = normalize(list), fmt.Sprint(repeated)
 	}
 	return state
 }

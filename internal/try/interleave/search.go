@@ -33,12 +33,12 @@ import (
 
 // Options describes a service and limits the search.
 type Options struct {
-	Machines []lab.Machines[program.Message]
-	Startup  netsim.Time  // when the service is ready
-	Pace     netsim.Time  // the delay between setup requests, for a service with a rate limit
-	Script   web.Requests // each request follows those whose responses it refers to
-	Checks   []string     // queries that must return no rows
-	Module   string       // the import path of the service's module
+	Machines []lab.Machines[program.Message] // the service comes first
+	Startup  netsim.Time                     // when the service is ready
+	Pace     netsim.Time                     // the delay between setup requests, for a service with a rate limit
+	Script   web.Requests                    // each request follows those whose responses it refers to
+	Checks   []string                        // queries that must return no rows
+	Module   string                          // the import path of the service's module
 
 	Workers   int
 	TimeLimit time.Duration // for each write in Script but at least six times, and once for all schedules with two pauses
@@ -62,8 +62,9 @@ type Result struct {
 type search struct {
 	Options
 	ctx      context.Context
-	profiles []profile // by index in Script
-	crashes  []task    // repeat the rehearsals in which the service crashed
+	profiles []profile     // by index in Script
+	crashes  []task        // repeat the rehearsals in which the service crashed
+	replica  netsim.NodeID // the node that gets the second call of a group
 	runs     atomic.Int64
 
 	mutex  sync.Mutex
@@ -73,9 +74,8 @@ type search struct {
 
 // A task explores the schedules of one group.
 type task struct {
-	steps  []int         // the group's requests, as indexes in Script
-	pauses int           // in each schedule
-	group  func() *group // returns nil if there is nothing to explore
+	steps []int         // the group's requests, as indexes in Script
+	group func() *group // returns nil if there is nothing to explore
 }
 
 // Search looks for races. After an error, the result holds the findings so far.
@@ -83,10 +83,12 @@ func Search(ctx context.Context, options Options) (Result, error) {
 	s := &search{Options: options, ctx: ctx}
 	s.Script = withNegations(s.Script)
 	writes := s.profileScript()
-	shallow, deep := s.planTasks(writes)
-	s.result.Unexplored = s.runTasks(shallow, time.Duration(max(6, len(writes)))*s.TimeLimit)
-	if len(s.result.Findings) == 0 {
-		s.runTasks(deep, s.TimeLimit)
+	for s.replica = range netsim.NodeID(min(2, s.Machines[0].Count)) { // a mutex protects only one process
+		shallow, deep := s.planTasks(writes)
+		s.result.Unexplored += s.runTasks(shallow, 1, time.Duration(max(6, len(writes)))*s.TimeLimit)
+		if len(s.result.Findings) == 0 {
+			s.runTasks(deep, 2, s.TimeLimit)
+		}
 	}
 	found := slices.SortedFunc(slices.Values(s.result.Findings), func(a, b *Finding) int { return a.task - b.task })
 	s.result.Findings = nil
@@ -99,8 +101,8 @@ func Search(ctx context.Context, options Options) (Result, error) {
 	return s.result, s.err
 }
 
-// runTasks runs tasks, and returns how many did not start within the time limit.
-func (s *search) runTasks(tasks []task, limit time.Duration) (late int) {
+// runTasks explores the schedules with a number of pauses, and returns how many tasks did not start in time.
+func (s *search) runTasks(tasks []task, pauses int, limit time.Duration) (late int) {
 	var workers sync.WaitGroup
 	slots, deadline := make(chan struct{}, s.Workers), time.Now().Add(limit)
 	for i, t := range tasks {
@@ -113,7 +115,7 @@ func (s *search) runTasks(tasks []task, limit time.Duration) (late int) {
 		}
 		workers.Go(func() {
 			if !skip {
-				s.runTask(t, i)
+				s.runTask(t, i, pauses)
 			}
 			<-slots
 		})
@@ -122,12 +124,12 @@ func (s *search) runTasks(tasks []task, limit time.Duration) (late int) {
 	return late
 }
 
-func (s *search) runTask(t task, number int) {
+func (s *search) runTask(t task, number, pauses int) {
 	g := t.group()
 	if g == nil {
 		return
 	}
-	f := g.explore(t.pauses)
+	f := g.explore(pauses)
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.err != nil { // the outcomes may be incomplete

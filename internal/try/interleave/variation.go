@@ -9,17 +9,21 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
 // A variation generates calls of one request that differ in one respect, and share everything else.
 type variation struct {
 	nth     func(n int) (prepare []call, c call)
-	repeats int // how many calls to send in search of a limit
+	repeats int   // how many calls to send in search of a limit
+	omitted []int // from the request's setup
 }
 
 // These numbers of calls reach a limit of 100, or of 10 if each call is expensive.
 const manyRepeats, fewRepeats = 101, 11
+
+const maxFields = 4 // of a request, for each kind of variation
 
 var (
 	generated = regexp.MustCompile(`\$(value|number|newid)`)
@@ -38,7 +42,7 @@ func withText(r web.Request, text string) web.Request {
 
 // edited returns a variation with new generated values, in which call n has the text that edit returns.
 func (s *search) edited(step int, edit func(n int) string) variation {
-	v := variation{func(n int) ([]call, call) { return nil, call{withText(s.Script[step], edit(n)), 0, racingValues + n} }, manyRepeats}
+	v := variation{func(n int) ([]call, call) { return nil, call{withText(s.Script[step], edit(n)), 0, racingValues + n} }, manyRepeats, nil}
 	if mentions(s.Script[step].Body, "passw") { // hashing is slow
 		v.repeats = fewRepeats
 	}
@@ -50,18 +54,25 @@ func (s *search) newValues(step int) variation {
 	return s.edited(step, func(int) string { return joined(&s.Script[step]) })
 }
 
-// variations returns the variations of a request other than newValues.
-func (s *search) variations(step int) (all []variation) {
-	const maxFields = 4
-	text := joined(&s.Script[step])
-	// The calls share all generated values, like a double click, or one of them, like two users who pick one name.
+// withFixedValues returns copies of text with all generated placeholders, or a single one, expanded for value.
+func withFixedValues(text string, value int) (all []string) {
 	shared := generated.FindAllStringIndex(text, maxFields)
 	if len(shared) > 1 {
 		shared = slices.Insert(shared, 0, []int{0, len(text)})
 	}
 	for _, at := range shared {
-		fixed := generated.ReplaceAllStringFunc(text[at[0]:at[1]], func(name string) string { return (&web.Request{Body: name}).With(racingValues).Body })
-		all = append(all, s.edited(step, func(int) string { return text[:at[0]] + fixed + text[at[1]:] }))
+		fixed := generated.ReplaceAllStringFunc(text[at[0]:at[1]], func(name string) string { return (&web.Request{Body: name}).With(value).Body })
+		all = append(all, text[:at[0]]+fixed+text[at[1]:])
+	}
+	return all
+}
+
+// variations returns the variations of a request other than newValues.
+func (s *search) variations(step int) (all []variation) {
+	text := joined(&s.Script[step])
+	// The calls share all generated values, like a double click, or one of them, like two users who pick one name.
+	for _, fixed := range withFixedValues(text, racingValues) {
+		all = append(all, s.edited(step, func(int) string { return fixed }))
 		all[len(all)-1].repeats = fewRepeats
 	}
 	// The calls refer to neighboring rows that the schema has inserted.
@@ -71,29 +82,43 @@ func (s *search) variations(step int) (all []variation) {
 		all = append(all, s.edited(step, func(n int) string { return fmt.Sprint(text[:from], id+n, text[to:]) }))
 	}
 	for _, provider := range s.providers(step) {
-		all = append(all, s.siblings(step, provider))
+		all = append(all, s.siblings(step, provider)...)
 	}
 	return append(all, s.reversed(step)...)
 }
 
-// siblings returns a variation in which each call has its own instance of what provider creates, such as a user or a
-// cart. The setup steps that use that instance are repeated for it, unless they create something else to share.
-func (s *search) siblings(step, provider int) variation {
+// siblings returns the variations in which each call has its own instance of provider's resource, such as a user or a
+// cart. The setup steps that use that instance are repeated for it, unless they create something else to share. A rule
+// such as "one doctor per ward stays on call" needs instances that share a value, and no spare one in the setup.
+func (s *search) siblings(step, provider int) (all []variation) {
+	p, original, value := &s.profiles[step], s.Script[provider], setupValues+provider
 	var own []int
-	for _, i := range s.profiles[step].setup {
-		isSignUp := i < provider && s.Script[i].Opens && s.Script[provider].Opens && strings.Contains(joined(&s.Script[provider]), "$client")
-		usesOwn := slices.ContainsFunc(s.providers(i), func(p int) bool { return slices.Contains(own, p) })
-		isShared := slices.ContainsFunc(append([]int{step}, s.profiles[step].setup...), func(user int) bool { return slices.Contains(s.providers(user), i) })
+	for _, i := range p.setup {
+		isSignUp := i < provider && s.Script[i].Opens && original.Opens && strings.Contains(joined(&original), "$client")
+		usesOwn := slices.ContainsFunc(s.providers(i), func(j int) bool { return slices.Contains(own, j) })
+		isShared := slices.ContainsFunc(append([]int{step}, p.setup...), func(user int) bool { return slices.Contains(s.providers(user), i) })
 		if i == provider || isSignUp || usesOwn && !isShared {
 			own = append(own, i)
 		}
 	}
-	return variation{func(n int) (prepare []call, _ call) {
-		if n > 0 {
-			prepare = s.calls(own, n)
-		}
-		return prepare, call{s.Script[step], n, racingValues + n}
-	}, fewRepeats}
+	creators := []string{joined(&original)}
+	looksUpValue := func(s program.Statement) bool {
+		return !s.Changed && mentions(fmt.Sprint(s.Text, s.Parameters), strconv.Itoa(value))
+	}
+	if !p.succeeded() || slices.ContainsFunc(p.statements, looksUpValue) {
+		creators = append(creators, withFixedValues(creators[0], value)...)
+	}
+	spares := filter(without(p.setup, s.prerequisites(union(p.setup, []int{step})...)...), func(i int) bool { return p.succeeded() && s.seed(i) == s.seed(provider) })
+	for _, creator := range creators {
+		all = append(all, variation{func(n int) (prepare []call, _ call) {
+			if n > 0 {
+				prepare = s.calls(own, n)
+				prepare[slices.Index(own, provider)].request = withText(original, creator)
+			}
+			return prepare, call{s.Script[step], n, racingValues + n}
+		}, fewRepeats, spares[:min(1, len(spares))]})
+	}
+	return all
 }
 
 // reversed returns a variation in which the second call swaps two resources of the same kind, like a transfer in the
@@ -131,12 +156,11 @@ var boolean = regexp.MustCompile(`(?:":\s*|=)(true|false)\b`)
 // withNegations returns the script, followed by copies of its writes in which one boolean is negated. Often only one of
 // the two values is guarded, like going off call.
 func withNegations(script web.Requests) web.Requests {
-	const maxBooleans = 3
 	all := slices.Clone(script)
 	for _, r := range filter(script, func(r web.Request) bool { return !r.Opens && !r.Reads() }) {
 		text := joined(&r)
 		r.As, r.Captures = "", ""
-		for _, at := range boolean.FindAllStringSubmatchIndex(text, maxBooleans) {
+		for _, at := range boolean.FindAllStringSubmatchIndex(text, maxFields) {
 			negated := withText(r, text[:at[2]]+strconv.FormatBool(text[at[2]:at[3]] == "false")+text[at[3]:])
 			if !slices.ContainsFunc(all, func(other web.Request) bool { return other.String() == negated.String() }) {
 				all = append(all, negated)

@@ -77,8 +77,8 @@ func Parse(data []byte, lookup func(name string) (string, bool)) (Scenario, erro
 			return Scenario{}, fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
-	if p.part == inFence {
-		return Scenario{}, errors.New("the last body has no closing ```")
+	if p.part == inFence || p.part == inBody {
+		return Scenario{}, errors.New("the last body has no closing bracket or ```")
 	}
 	for i := range p.Entries {
 		p.Entries[i].Request = pasted.WithJSONContentType(p.Entries[i].Request)
@@ -98,6 +98,8 @@ func (p *parser) parseLine(raw string, number int) (err error) {
 		return errors.New(`want a colon after "# try"`)
 	case line == "" || line[0] == '#':
 		return nil
+	case p.part == inBody && (m != nil || statusLine.MatchString(line)):
+		return errors.New("the body above has no closing bracket")
 	case m != nil:
 		p.section, p.part = cmp.Or(p.section, "test"), inHeader
 		e := Entry{Request: web.Request{Method: m[1], Opens: p.section != "test"}, Line: number, Login: p.section == "login"}

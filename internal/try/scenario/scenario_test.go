@@ -59,6 +59,8 @@ func TestParseErrors(t *testing.T) {
 		"GET /a\n# try: login":                    "must precede",
 		"# try check select 1":                    "want a colon",
 		"# try: chek select 1":                    "want login, setup",
+		"POST /a\n{\"b\": 1\nGET /a":              "line 3: the body above has no closing",
+		"POST /a\n[1,":                            "no closing",
 		"POST /a\n```\nb":                         "no closing",
 	} {
 		if _, err := parse(text); !strings.Contains(fmt.Sprint(err), want) {

@@ -15,16 +15,15 @@ import (
 // ErrInterrupted is returned once the context of a Simulation is canceled.
 var ErrInterrupted = errors.New("interrupted")
 
-// A Simulation contains the programs, their servers and one client. The first node receives the requests.
+// A Simulation contains the programs, their servers and one client.
 type Simulation struct {
 	*netsim.World[program.Message]
 	// OnStatements, if not nil, is called before a program receives the response of a real server.
 	OnStatements func(program.ServerResponse)
 
-	ctx      context.Context
-	client   client
-	gateways []netsim.NodeID
-	lastID   int
+	ctx    context.Context
+	client client
+	lastID int
 }
 
 // New starts a simulation in which each message takes the given latency. The caller must close it.
@@ -37,7 +36,7 @@ func New(ctx context.Context, machines []lab.Machines[program.Message], seed net
 			names, boots = append(names, fmt.Sprint(m.Prefix, i+1)), append(boots, m.Boot)
 		}
 	}
-	s = &Simulation{ctx: ctx, client: client{responses: map[int]program.Message{}}}
+	s = &Simulation{ctx: ctx, client: client{queue: make([][]program.Message, len(names)), responses: map[int]program.Message{}}}
 	s.World, err = netsim.New(netsim.Config[program.Message]{
 		Seed: seed, Names: append(names, "scout"), ChaosEnd: long, End: 2 * long,
 		Network: netsim.Network{Latency: netsim.Range{Min: latency, Max: latency}},
@@ -48,7 +47,6 @@ func New(ctx context.Context, machines []lab.Machines[program.Message], seed net
 			}
 			n := boots[b.ID](b)
 			if g, ok := n.(*program.Gateway); ok {
-				s.gateways = append(s.gateways, b.ID)
 				g.Observe(func(r program.ServerResponse) {
 					if s.OnStatements != nil {
 						s.OnStatements(r)
@@ -61,23 +59,23 @@ func New(ctx context.Context, machines []lab.Machines[program.Message], seed net
 	return s, err
 }
 
-// Service returns the node that receives the requests.
+// Service returns the first node of the service.
 func (s *Simulation) Service() *program.Node { return s.Node(0).(*program.Node) }
 
-// Send queues a request, and returns its ID.
-func (s *Simulation) Send(m program.Message) int {
+// Send queues a request to a node, and returns its ID.
+func (s *Simulation) Send(to netsim.NodeID, m program.Message) int {
 	s.lastID++
 	m.ID = s.lastID
-	s.client.requests = append(s.client.requests, m)
+	s.client.queue[to] = append(s.client.queue[to], m)
 	return m.ID
 }
 
 // Response returns the response to a request. Its status is 0 if it has not arrived.
 func (s *Simulation) Response(id int) program.Message { return s.client.responses[id] }
 
-// RoundTrip sends a request and waits for the response. Its status is 0 after the timeout.
+// RoundTrip sends a request to the first node and waits for the response. Its status is 0 after the timeout.
 func (s *Simulation) RoundTrip(m program.Message, timeout netsim.Time) (program.Message, error) {
-	id := s.Send(m)
+	id := s.Send(0, m)
 	defer delete(s.client.responses, id)
 	err := s.WaitFor(timeout, func() bool { return s.Response(id).Status != 0 })
 	return s.Response(id), err
@@ -86,7 +84,7 @@ func (s *Simulation) RoundTrip(m program.Message, timeout netsim.Time) (program.
 // Release delivers a response that OnStatements has held.
 func (s *Simulation) Release(r program.ServerResponse) {
 	r.Release()
-	s.client.wake = s.gateways
+	s.Send(r.Gateway, program.Message{})
 }
 
 // Wait advances the simulation by d.
@@ -107,21 +105,19 @@ func (s *Simulation) WaitFor(limit netsim.Time, done func() bool) error {
 
 // client is a netsim.Node that sends its queued messages every millisecond.
 type client struct {
-	requests  []program.Message
-	wake      []netsim.NodeID // gateways that have a released response to send
+	queue     [][]program.Message // by destination
 	responses map[int]program.Message
 }
 
 func (c *client) Start(now netsim.Clock, out *netsim.Outbox[program.Message]) { c.Wake(now, out) }
 
 func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
-	for _, m := range c.requests {
-		out.Send(0, m, 0)
+	for to, messages := range c.queue {
+		for _, m := range messages {
+			out.Send(netsim.NodeID(to), m, 0)
+		}
 	}
-	for _, id := range c.wake {
-		out.Send(id, program.Message{}, 0)
-	}
-	c.requests, c.wake = nil, nil
+	clear(c.queue)
 	out.WakeAt(now.Mono + netsim.Millisecond)
 }
 

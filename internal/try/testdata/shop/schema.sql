@@ -5,5 +5,8 @@ create table events (id serial primary key, title varchar(99), seats int);
 create table tickets (id serial, event int, holder int, unique (event, holder));
 create table vouchers (code varchar(99), used bool);
 create table guards (id int, on_duty bool);
+create table carts (id serial);
+create table items (cart int);
+create table staff (id serial, name varchar(99) unique, team varchar(99));
 insert into vouchers values ('SPRING', false);
 insert into guards values (1, true), (2, true), (3, true);

@@ -1,5 +1,5 @@
 // Command others keeps notes in MySQL, and tags in a list of Redis. The client of Redis repeats a command whose
-// connection broke, unless the argument is "once".
+// connection broke, unless the argument is "once". Two other routes have a race, one in each server.
 package main
 
 import (
@@ -44,6 +44,17 @@ func main() {
 	http.HandleFunc("GET /tags", func(w http.ResponseWriter, r *http.Request) {
 		all, err := tags.LRange(r.Context(), "tags", 0, -1).Result()
 		answer(w, all, err)
+	})
+	http.HandleFunc("POST /visits", func(w http.ResponseWriter, r *http.Request) {
+		visits, _ := tags.Get(r.Context(), "visits").Int()
+		answer(w, visits+1, tags.Set(r.Context(), "visits", visits+1, 0).Err())
+	})
+	http.HandleFunc("POST /welcome", func(w http.ResponseWriter, _ *http.Request) {
+		err := db.QueryRow("select id from notes where text = ?", "welcome").Scan(new(int))
+		if err == sql.ErrNoRows {
+			_, err = db.Exec("insert into notes(text) values('welcome')")
+		}
+		answer(w, "added", err)
 	})
 	log.Fatal(http.ListenAndServe(":8080", nil))
 }

@@ -1,4 +1,4 @@
-// Command games has three races that generated values or a boolean can hide, unless its argument is "fixed". Its other
+// Command games has five races that generated values or a boolean can hide, unless its argument is "fixed". Its other
 // routes and its background job are correct.
 package main
 
@@ -54,6 +54,28 @@ func main() {
 	http.HandleFunc("POST /badges", racy(func(http.ResponseWriter, *http.Request) {
 		get[int]("update wallets set label = right($1, 99) returning id", fmt.Sprint(get[string]("select label from wallets"), ",", rand.Int32()))
 	}))
+	http.HandleFunc("POST /carts", racy(func(http.ResponseWriter, *http.Request) {
+		get[int]("insert into carts default values returning id")
+		get[int]("insert into items(cart) select max(id) from carts returning cart")
+	}))
+	http.HandleFunc("POST /staff", func(w http.ResponseWriter, r *http.Request) {
+		var in struct{ Name, Team string }
+		json.NewDecoder(r.Body).Decode(&in)
+		fmt.Fprintf(w, `{"id":%d}`, get[int]("insert into staff(name, team) values($1, $2) returning id", in.Name, in.Team))
+	})
+	http.HandleFunc("DELETE /staff/{id}", racy(func(w http.ResponseWriter, r *http.Request) {
+		if get[int]("select count(*) from staff where team = (select team from staff where id = $1)", r.PathValue("id")) < 2 {
+			w.WriteHeader(http.StatusConflict)
+			return
+		}
+		get[int]("delete from staff where id = $1 returning id", r.PathValue("id"))
+	}))
+	http.HandleFunc("POST /toggle", func(w http.ResponseWriter, _ *http.Request) {
+		changed := get[int]("update vouchers set used = not used where used = $1 returning 1", get[bool]("select used from vouchers"))
+		if get[int]("insert into ledger(amount) values($1) returning id", changed); changed == 0 {
+			w.WriteHeader(http.StatusConflict)
+		}
+	})
 	http.HandleFunc("PUT /guards/{id}", racy(func(w http.ResponseWriter, r *http.Request) {
 		var in struct{ Active bool }
 		if json.NewDecoder(r.Body).Decode(&in) != nil || !in.Active && get[int]("select count(*) from guards where on_duty and id <> $1", r.PathValue("id")) < 2 {
