@@ -23,7 +23,7 @@ var findingKinds = []string{"flaky", "broken", "race", "blocked"}
 type acceptedFindings struct {
 	text    []string // all lines, including comments
 	added   []string // by -accept
-	entries map[string]bool
+	entries []string // those of the file
 }
 
 // findingKind classifies a finding. It is coarse, so that an entry survives edits of the code, but accepting a flaky
@@ -43,32 +43,31 @@ func (t *testReport) findingKind() string {
 // accepts reports whether a finding is accepted. If add is set, it accepts a new one too.
 func (a *acceptedFindings) accepts(pkg string, t *testReport, add bool) bool {
 	entry := pkg + " " + t.Test + " " + t.findingKind()
-	if add && !a.entries[entry] {
-		a.entries[entry], a.added = true, append(a.added, entry)
+	if add && !slices.Contains(a.entries, entry) {
+		a.added = append(a.added, entry)
 	}
-	return a.entries[entry]
+	return add || slices.Contains(a.entries, entry)
 }
 
 // readAccepted reads a file of accepted findings. If optional is set, the file need not exist.
 func readAccepted(name string, optional bool) (a acceptedFindings, err error) {
-	a.entries = map[string]bool{}
-	a.text, err = readRecords(name, func(fields []string) error {
+	a.text, err = readRecords(name, optional, func(fields []string) error {
 		if len(fields) != 3 || !slices.Contains(findingKinds, strings.ToLower(fields[2])) {
 			return fmt.Errorf("want a package, a test, and one of %s", strings.Join(findingKinds, ", "))
 		}
-		a.entries[fields[0]+" "+fields[1]+" "+strings.ToLower(fields[2])] = true
+		a.entries = append(a.entries, fields[0]+" "+fields[1]+" "+strings.ToLower(fields[2]))
 		return nil
 	})
-	if optional && errors.Is(err, fs.ErrNotExist) {
-		a.text, err = []string{acceptedHeader}, nil
+	if a.text == nil {
+		a.text = []string{acceptedHeader}
 	}
 	return a, err
 }
 
 // readRecords returns the lines of a file in UTF-8 or UTF-16, and calls parse with the fields of each. # starts a comment.
-func readRecords(name string, parse func(fields []string) error) (text []string, err error) {
+func readRecords(name string, optional bool, parse func(fields []string) error) (text []string, err error) {
 	data, err := os.ReadFile(name)
-	if err != nil {
+	if err != nil && !(optional && errors.Is(err, fs.ErrNotExist)) {
 		return nil, err
 	}
 	decoded, err := pasted.DecodeText(data)
@@ -88,7 +87,7 @@ func readRecords(name string, parse func(fields []string) error) (text []string,
 
 // writeAccepted implements -accept.
 func (c *command) writeAccepted() error {
-	added := slices.Sorted(slices.Values(c.accepted.added))
+	added := slices.Compact(slices.Sorted(slices.Values(c.accepted.added)))
 	if len(added) == 0 {
 		return nil
 	}

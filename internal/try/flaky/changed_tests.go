@@ -42,15 +42,12 @@ func commandOutput(ctx context.Context, dir, name string, args ...string) (strin
 
 // changesSince lists the changes since a commit, including uncommitted ones. listArgs select the packages for go list.
 func changesSince(ctx context.Context, commit string, listArgs []string) (*changeSet, error) {
-	if strings.HasPrefix(commit, "-") {
-		return nil, fmt.Errorf("%q is not a commit", commit)
-	}
 	top, err := commandOutput(ctx, "", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return nil, err
 	}
 	top = realPath(strings.TrimSpace(top))
-	tracked, diffErr := commandOutput(ctx, top, "git", "diff", "--name-only", "--no-renames", "-z", commit, "--")
+	tracked, diffErr := commandOutput(ctx, top, "git", "diff", "--name-only", "--no-renames", "-z", "--end-of-options", commit, "--")
 	untracked, filesErr := commandOutput(ctx, top, "git", "ls-files", "--others", "--exclude-standard", "-z")
 	listed, listErr := commandOutput(ctx, "", "go", append([]string{"list", "-e", "-deps", "-test", "-json=ImportPath,Dir,Standard,Deps,EmbedPatterns"}, listArgs...)...)
 	index, indexErr := commandOutput(ctx, top, "git", "ls-files", "--stage", "-z")

@@ -28,30 +28,26 @@ func (t *testReport) statusAndHeadline() string {
 	return fmt.Sprintf("%s: %s", t.Status, t.headline())
 }
 
-// resultEvents returns the events for the output and the result of a test or package. The output is not split into
-// lines, because a secret that spans several could then not be masked.
-func resultEvents(result event, texts ...string) (events []event) {
-	for _, text := range texts {
-		events = append(events, event{Action: actionOutput, Package: result.Package, Test: result.Test, Output: text})
+// testEvents returns the events of a test. Its details are not split into lines, because a secret that spans several
+// could then not be masked.
+func testEvents(t *testReport) []event {
+	return []event{
+		{Action: actionRun, Test: t.Test},
+		{Action: actionOutput, Test: t.Test, Output: "=== RUN   " + t.Test + "\n"},
+		{Action: actionOutput, Test: t.Test, Output: indented(t.statusAndHeadline()) + t.details()},
+		{Action: actionOutput, Test: t.Test, Output: fmt.Sprintf("--- %s: %s (0.00s)\n", strings.ToUpper(t.action()), t.Test)},
+		{Action: t.action(), Test: t.Test},
 	}
-	return append(events, result)
-}
-
-func testEvents(pkg string, t *testReport) []event {
-	return append([]event{{Action: actionRun, Package: pkg, Test: t.Test}}, resultEvents(event{Action: t.action(), Package: pkg, Test: t.Test},
-		"=== RUN   "+t.Test+"\n",
-		indented(t.statusAndHeadline())+t.details(),
-		fmt.Sprintf("--- %s: %s (0.00s)\n", strings.ToUpper(t.action()), t.Test))...)
 }
 
 func packageEvents(p *packageReport) []event {
 	label, style := p.label()
 	action := map[output.Style]string{output.Good: actionPass, output.Unsure: actionSkip, output.Bad: actionFail}[style]
-	return resultEvents(event{Action: action, Package: p.Package, Elapsed: p.Seconds}, label+"\t"+p.summary())
+	return []event{{Action: actionOutput, Output: label + "\t" + p.summary()}, {Action: action, Elapsed: p.Seconds}}
 }
 
 // printEvents implements -jsonfile.
-func (c *command) printEvents(events ...event) {
+func (c *command) printEvents(pkg string, events ...event) {
 	if c.jsonFile == "" {
 		return
 	}
@@ -60,8 +56,8 @@ func (c *command) printEvents(events ...event) {
 		to = output.NewWriter(&c.events, c.Secrets)
 	}
 	for _, e := range events {
-		e.Time, e.Output = time.Now(), c.sanitized(e.Output) // gotestsum prints the output unescaped
-		_ = to.WriteJSONLine(e)                              // a closed standard output cancels the command
+		e.Time, e.Package, e.Output = time.Now(), pkg, c.sanitized(e.Output) // gotestsum prints the output unescaped
+		_ = to.WriteJSONLine(e)                                              // a closed standard output cancels the command
 	}
 }
 

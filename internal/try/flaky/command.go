@@ -102,7 +102,7 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 	}
 	if c.from != "" {
 		if c.redJob, err = readTestLogFile(c.from); err != nil {
-			return nil, fmt.Errorf("-from: %w", err)
+			return nil, fmt.Errorf("-from %s: %w", c.from, err)
 		}
 		if len(c.patterns) == 0 {
 			if c.patterns = c.redJob.failedPackages(); len(c.patterns) == 0 {
@@ -113,11 +113,11 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 	if len(c.patterns) == 0 {
 		c.patterns = []string{"."}
 	}
-	listArgs := append(c.buildFlags(c.nativeRace), c.patterns...)
+	listArgs := slices.Concat(c.buildFlags(c.nativeRace), []string{"--"}, c.patterns) // a name in a log must not pass for a flag
 	if packages, err = gotest.ListPackages(ctx, "", listArgs...); err != nil {
 		return nil, err
 	}
-	if c.since != "" {
+	if c.since != "" && len(packages) > 0 {
 		if c.changes, err = changesSince(ctx, c.since, listArgs); err != nil {
 			return nil, fmt.Errorf("-since: %w", err)
 		}
@@ -146,7 +146,7 @@ func (c *command) exitCode() int {
 		return output.ExitFailed
 	case slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return p.Error != "" }):
 		return output.ExitError
-	case len(c.report.Packages) == 0 && c.since != "":
+	case len(c.report.Packages) == 0 && c.changes != nil:
 		return output.ExitOK
 	case !slices.ContainsFunc(tests, (*testReport).wasTested),
 		slices.ContainsFunc(tests, (*testReport).isUndecided):

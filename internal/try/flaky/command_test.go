@@ -3,6 +3,7 @@ package flaky
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -79,6 +80,9 @@ func TestFlags(t *testing.T) {
 	} {
 		contains(t, try(t, output.ExitError, args...), args[0])
 	}
+	log := filepath.Join(t.TempDir(), "log")
+	write(t, log, `{"Action":"fail","Package":"-tags=x"}`)
+	contains(t, try(t, output.ExitError, "-from", log), `malformed import path "-tags=x"`)
 }
 
 func TestVerdicts(t *testing.T) {
@@ -115,7 +119,7 @@ func TestVerdicts(t *testing.T) {
 		line, _, _ := strings.Cut(rest, "\n")
 		var text []byte
 		for i := 0; i < 3 && !bytes.Contains(text, []byte("FAIL")); i++ { // a busy machine can delay the test as well
-			text, _ = exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(line, "go test", "go test -vet=off", 1)).CombinedOutput()
+			text, _ = exec.CommandContext(t.Context(), "sh", "-c", line).CombinedOutput()
 		}
 		contains(t, string(text), "not started")
 	})
@@ -158,6 +162,55 @@ func TestNativeRepetition(t *testing.T) {
 		"--- ok: TestOncePerProcess  20 runs; starts no goroutine\n    fails with go test -count=2: ",
 		"--- ok: TestOncePerComputer", "cannot be repeated natively",
 		"--- FLAKY: TestVictim  fails after TestFlakyPolluter", "9 tests: 3 ok, 6 FLAKY")
+}
+
+// TestHiddenFailures checks failures that do not belong to the test under which go test reports them, or to any test.
+func TestHiddenFailures(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: compiles tests")
+	}
+	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
+	minNativeTime = time.Hour
+	accepted := filepath.Join(t.TempDir(), "accepted")
+	const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/hidden"
+	write(t, accepted, pkg+" TestKnown broken\n"+pkg+" TestVictim flaky\n")
+	for _, test := range []struct {
+		run  string
+		code int
+		want []string
+	}{
+		{"RareTeardown", output.ExitFailed, []string{"FLAKY: TestMain  fails in some runs of go test\n    teardown failed"}},
+		{"Known|BreaksTeardown", output.ExitFailed, []string{"FAIL (accepted): TestKnown", "FAIL: TestMain  go test fails outside of any test\n    teardown failed"}},
+		{"Known|Polluter", output.ExitOK, []string{"2 tests: 1 ok, 1 accepted"}},
+		{"Polluter|Victim", output.ExitFailed, []string{"FAIL: TestVictim  fails after TestPolluter"}},
+		{"Guilty|Innocent", output.ExitFailed, []string{"FLAKY: TestGuilty  failed with go test", "ok: TestInnocent"}},
+		{"Subtests", output.ExitOK, []string{"NOT TESTED: TestNoSubtests\n    go test passes 2 subtests, but the simulator only 0", "but the simulator only 1\n", "1 ok, 1 not tested"}},
+	} {
+		t.Setenv("HIDDEN_DIR", t.TempDir())
+		contains(t, try(t, test.code, "-v", "-count=10", "-for=24h", "-accepted", accepted, "-run", test.run, pkg), test.want...)
+	}
+}
+
+func TestRaceAndFailFast(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipped in short mode: compiles tests")
+	}
+	out := try(t, output.ExitFailed, "-json", "-race", "-native=false", "-failfast", "-count=10", "-run=Racy", "./testdata/hidden", "./testdata/verdicts")
+	var got report
+	if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Packages) != 1 || got.Packages[0].Tests[0].findingKind() != "race" {
+		t.Errorf("want a race in the first package, and no second one; got %v\n%s", err, out)
+	}
+	contains(t, out, `"verdict": "violated"`, `"compiled_in_seconds": `, `"test": "TestRacy"`, `"race": true`)
+}
+
+func TestMessagesAreNotMisread(t *testing.T) {
+	const quoted = "a_test.go:12: race detected during execution, and panic: test timed out after 1s"
+	if isRace(quoted) || isTimeout(quoted) || !isRace("x\ntesting.go:1712: race detected during execution of test") {
+		t.Error("a message of a test must not pass for one of package testing")
+	}
+	if mentionsFailure(quoted, &gotest.Outcome{Message: "a_test.go:1: x"}) || !mentionsFailure(quoted, &gotest.Outcome{Message: "a_test.go:12: x"}) {
+		t.Error("line 12 must match only line 12")
+	}
 }
 
 func TestPackageThatBuildsOnlyNatively(t *testing.T) {
@@ -255,7 +308,6 @@ func TestSince(t *testing.T) {
 	p := gotest.Package{ImportPath: "m/a", Dir: filepath.Join(link, "a"), Files: []string{"a_test.go", "new_test.go"}}
 	for _, change := range [][2]string{
 		{"echo >>a/unused/u.go; echo package b >b/b_test.go; echo >README.md", "false"},
-		{"sed 's/TestTwo(t/TestTwo(_/' a/a_test.go >x; mv x a/a_test.go", "true"},
 		{"echo var x int >>a/a_test.go", "true"},
 		{"echo package a >a/new_test.go", "true"},
 		{"echo >>a/testdata/in.bin", "true"},
@@ -276,6 +328,10 @@ func TestSince(t *testing.T) {
 		}
 	}
 	contains(t, try(t, output.ExitError, "-since", "nothing", "./a"), "-since: ")
+	contains(t, try(t, output.ExitError, "-since=--output=x", "./a"), "-since: ")
+	shell("git reset -q --hard; git clean -qfd")
+	contains(t, try(t, output.ExitOK, "-since", "HEAD", "./a"), "no test has changed")
+	contains(t, try(t, output.ExitUndecided, "-since", "HEAD", "./c/..."), "no test ran")
 }
 
 // TestFailureIsKept checks that a saved failure fails again, and passes once it is fixed.

@@ -59,6 +59,7 @@ type options struct {
 	timeoutDelay    time.Duration // see gotest.SearchOptions.Timeouts
 	leaks, native   bool
 	real, schemas   []string
+	serverFlags     []string // -real and -schema, with their values
 	since, from     string
 	again           *gotest.Run
 	keep, kept      bool
@@ -71,8 +72,11 @@ type options struct {
 
 func (o *options) flagSet() *flag.FlagSet {
 	flags := flag.NewFlagSet("try test", flag.ContinueOnError)
-	appendTo := func(list *[]string) func(string) error {
-		return func(value string) error { *list = append(*list, value); return nil }
+	appendTo := func(list *[]string, name string) func(string) error {
+		return func(value string) error {
+			*list, o.serverFlags = append(*list, value), append(o.serverFlags, name, value)
+			return nil
+		}
 	}
 	flags.StringVar(&o.run, "run", "", "run only the tests that match `REGEXP`")
 	flags.StringVar(&o.skip, "skip", "", "do not run the tests that match `REGEXP`")
@@ -91,8 +95,8 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.DurationVar(&o.maxDelay, "late", defaultDelay, "maximum `TIME` by which a goroutine is delayed; if not set, 85ms unless the test sleeps meanwhile, and 1.1s with -from")
 	flags.BoolVar(&o.leaks, "leaks", false, "fail a test that leaks a goroutine, instead of only reporting it")
 	flags.BoolVar(&o.native, "native", true, "compare with a run of go test; off by default with -real")
-	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real))
-	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas))
+	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real, "-real"))
+	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas, "-schema"))
 	flags.StringVar(&o.since, "since", "", "test only the packages that the changes since `COMMIT` can affect")
 	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test -json")
 	flags.Func("again", "replay a failing `RUN` from a report; if it passes, search for other failures",

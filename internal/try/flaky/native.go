@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os/exec"
 	"slices"
 	"strings"
@@ -29,7 +28,7 @@ func (c *command) goTest(ctx context.Context, pkg, pattern string, flags ...stri
 	if p := log.of(pkg); p.buildFailed || p.result("") == "" {
 		return nil, errors.New(cmp.Or(log.of("").message(""), strings.TrimSpace(stderr.String()), fmt.Sprint("go test: ", runErr)))
 	}
-	return log.of(pkg), nil
+	return log.of(pkg).blameByStacks(), nil
 }
 
 // runNatively runs the named tests with go test. If the test binary crashes, it continues with the remaining tests.
@@ -60,11 +59,11 @@ func (s *packageSearch) runNatively(ctx context.Context, names []string) error {
 	return nil
 }
 
-// repeat runs tests natively, and returns the log of the last run.
+// repeat runs tests natively, and returns the log of the last run. After an error, that log is empty.
 func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests ...string) (*packageLog, error) {
 	binary, err := s.binary()
 	if err != nil {
-		return nil, err
+		return testLog{}.of(""), err
 	}
 	timeout := time.Minute // a rare hang should not take the ten minutes of go test
 	for _, test := range tests {
@@ -79,51 +78,62 @@ func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests .
 	}
 	events, runErr := binary.Repeat(ctx, r, append(args, s.args...)...)
 	log, err := readTestLog(bytes.NewReader(events))
-	return log.of(s.pkg.ImportPath), cmp.Or(runErr, err)
+	return log.of(s.pkg.ImportPath).blameByStacks(), cmp.Or(runErr, err)
 }
 
-// passesNativelyAlone reports whether a test that has failed can pass natively, when it runs on its own.
-func (s *packageSearch) passesNativelyAlone(ctx context.Context, t *testReport) bool {
-	log, err := s.repeat(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: minNativeTime + 5*s.nativeLog.elapsed(t.Test), UntilPass: true}, t.Test)
-	return err == nil && log.result(t.Test) == actionPass
+// canPassNatively reports whether a test that has failed can pass natively, together with only the given others. The
+// test "" is the package as a whole.
+func (s *packageSearch) canPassNatively(ctx context.Context, test string, others ...string) bool {
+	r := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: minNativeTime + 5*s.nativeLog.elapsed(test), UntilPass: true}
+	log, err := s.repeat(ctx, r, append([]string{test}, others...)...)
+	return err == nil && log.result(test) == actionPass
+}
+
+// passingNatively returns the names of the wanted tests that passed with go test and have no finding.
+func (s *packageSearch) passingNatively(wanted func(*testReport) bool) (names []string) {
+	for _, t := range s.result.Tests {
+		if t.Native == actionPass && !t.isFailure() && wanted(t) {
+			names = append(names, t.Test)
+		}
+	}
+	return names
 }
 
 // searchNatively repeats the wanted tests that have no finding, to catch failures that the simulator cannot produce.
-func (s *packageSearch) searchNatively(ctx context.Context, r gotest.Repetition, wanted func(*testReport) bool) {
-	left := map[string]*testReport{}
-	for _, t := range s.result.Tests {
-		if t.Native == actionPass && !t.isFailure() && wanted(t) {
-			left[t.Test] = t
-		}
-	}
+func (s *packageSearch) searchNatively(ctx context.Context, r gotest.Repetition, wanted func(*testReport) bool) error {
+	left := s.passingNatively(wanted)
 	for end := time.Now().Add(r.For); len(left) > 0 && !s.stopped && r.For > 0; r.For = time.Until(end) {
-		names := slices.Sorted(maps.Keys(left))
-		log, err := s.repeat(ctx, r, names...)
-		if err != nil || left[log.firstFailure()] == nil {
-			return
+		log, err := s.repeat(ctx, r, left...)
+		if err != nil || !log.failed() {
+			return err
 		}
-		t := left[log.firstFailure()]
-		if delete(left, t.Test); !s.passesNativelyAlone(ctx, t) { // it needs another test, or cannot run twice on one computer
-			t.Notes = append(t.Notes, "cannot be repeated natively: "+log.message(t.Test))
-		} else if n := log.tests[t.Test].runs; r.Count > 1 && s.failsInIteration(ctx, n, names) {
-			t.Notes = append(t.Notes, fmt.Sprintf("fails with go test -count=%d: %s", max(n, 2), log.message(t.Test)))
+		failed, t, involved := log.firstFailure(left), s.testMain, left
+		if i := slices.IndexFunc(s.result.Tests, func(t *testReport) bool { return t.Test == failed }); i >= 0 {
+			t, involved = s.result.Tests[i], []string{failed}
+		}
+		if !s.canPassNatively(ctx, failed, involved...) { // it needs another test, or cannot run twice on one computer
+			t.Notes = append(t.Notes, "cannot be repeated natively: "+log.message(failed))
+		} else if r.Count > 1 && s.failsInIteration(ctx, log.iterations, left) {
+			t.Notes = append(t.Notes, fmt.Sprintf("fails with go test -count=%d: %s", max(log.iterations, 2), log.message(failed)))
 		} else {
-			t.setUnexplained(statusFlaky, "fails in some runs of go test", log.message(t.Test))
+			t.setFailure(statusFlaky, "fails in some runs of go test", log.message(failed))
 		}
+		left = slices.DeleteFunc(slices.Clone(left), func(name string) bool { return slices.Contains(involved, name) })
 	}
+	return nil
 }
 
 // failsInIteration reports whether a loop over the tests fails again in iteration n. A random failure rarely does.
 func (s *packageSearch) failsInIteration(ctx context.Context, n int, tests []string) bool {
 	log, err := s.repeat(ctx, gotest.Repetition{Runs: 3, Count: max(n, 2), UntilPass: true}, tests...)
-	return err != nil || slices.ContainsFunc(log.failedTests(), func(test string) bool { return log.tests[test].runs == n })
+	return err != nil || log.failed() && log.iterations == n
 }
 
 // failsOnlyInSimulator reports whether a test fails in most undisturbed runs without a confirmed delay, but
 // passes repeatedly with go test. It then depends on something that is not simulated, such as speed.
 func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport) bool {
 	f := t.Finding
-	if f == nil || t.Native != actionPass || f.Cause != gotest.CauseSeed || f.Order != nil || 2*f.Failures <= f.Seeds || escapesGoTest(&f.Outcome) {
+	if f == nil || t.Native != actionPass || f.Cause != gotest.CauseSeed || f.Order != nil || 2*f.Failures <= f.Seeds || f.Outcome.EscapesGoTest() {
 		return false
 	}
 	log, err := s.repeat(ctx, gotest.Repetition{Runs: 10, For: s.limit}, t.Test)

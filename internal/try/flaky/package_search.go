@@ -41,8 +41,7 @@ type packageSearch struct {
 	suite     *gotest.Suite
 	binary    func() (*gotest.NativeBinary, error) // builds it on first use
 	progress  func(format string, args ...any)
-	// timeoutMessage is the output of go test if it timed out during a test that passes alone.
-	timeoutMessage string
+	testMain  *testReport // for failures outside of any test
 
 	mutex   sync.Mutex // serializes publish
 	stopped bool       // by -failfast
@@ -56,6 +55,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 		return err
 	}
 	s := packageSearch{command: c, pkg: p, only: only, result: &packageReport{Package: p.ImportPath}, nativeLog: testLog{}.of("")}
+	s.testMain = &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Unable}}
 	dir, err := os.MkdirTemp("", "try-test-")
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 		return gotest.BuildNative(ctx, *p, dir, c.buildFlags(c.nativeRace)...)
 	})
 	c.report.Packages = append(c.report.Packages, s.result)
-	c.printEvents(event{Action: "start", Package: p.ImportPath})
+	c.printEvents(p.ImportPath, event{Action: "start"})
 	var endProgress func()
 	s.progress, endProgress = c.StartProgress("go test " + p.ImportPath)
 	if err := s.runStages(ctx); err != nil {
@@ -103,19 +103,33 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 			s.setStatus(ctx, t)
 		}
 	}
-	s.progress("%s: repeating the tests natively", s.pkg.ImportPath)
-	limit := min(s.limit/nativeShare, minNativeTime+time.Since(begin)/4)
-	fresh := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: limit}
-	isQuick := func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns }
-	s.searchNatively(ctx, fresh, func(t *testReport) bool { return !t.wasTested() && s.nativeLog.elapsed(t.Test) < limit })
-	s.searchNatively(ctx, fresh, isQuick)
-	s.searchNatively(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, loopRuns), For: limit, Count: runsPerProcess}, isQuick)
+	if nativeErr := s.repeatNatively(ctx, time.Since(begin)); ctx.Err() == nil {
+		err = cmp.Or(err, nativeErr)
+	}
 	for _, t := range unpublished {
 		s.publish(t)
 	}
-	s.reportFailureOutsideTests()
+	if s.checkFailureOutsideTests(ctx); !s.testMain.isFailure() {
+		s.testMain.Status, s.testMain.Reason = statusNotTested, strings.Join(s.testMain.Notes, "\n")
+	}
+	if s.testMain.Reason != "" {
+		s.result.Tests = append(s.result.Tests, s.testMain)
+		s.publish(s.testMain)
+	}
 	s.result.Seconds = time.Since(begin).Seconds()
 	return err
+}
+
+// repeatNatively runs the three native stages after a search of the given duration.
+func (s *packageSearch) repeatNatively(ctx context.Context, searched time.Duration) error {
+	s.progress("%s: repeating the tests natively", s.pkg.ImportPath)
+	limit := min(s.limit/nativeShare, minNativeTime+searched/4)
+	fresh := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: limit}
+	isQuick := func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns }
+	return cmp.Or(
+		s.searchNatively(ctx, fresh, func(t *testReport) bool { return !t.wasTested() && s.nativeLog.elapsed(t.Test) < limit }),
+		s.searchNatively(ctx, fresh, isQuick),
+		s.searchNatively(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, loopRuns), For: limit, Count: runsPerProcess}, isQuick))
 }
 
 // build compiles the package for the simulator, and returns the tests in the binary.
@@ -144,7 +158,7 @@ func (s *packageSearch) listTests(declared, simulated []string, buildErr error) 
 		case t.Native == actionSkip:
 			t.Verdict, t.Reason = gotest.Skipped, s.nativeLog.message(name)
 		case buildErr != nil:
-			t.Reason = "the package was not built for the simulator"
+			t.Reason = "the package does not build or start in the simulator"
 		case slices.Contains(simulated, name):
 			runnable = append(runnable, t)
 		case slices.Contains(declared, name):
@@ -176,7 +190,7 @@ func (s *packageSearch) search(unlimited context.Context, tests []*testReport, s
 		return err
 	}
 	s.progress("%s: running the tests together", s.pkg.ImportPath)
-	err := s.searchTogether(ctx, tests, simulated, options)
+	err := s.searchTogether(unlimited, ctx, tests, simulated, options)
 	s.result.Unfinished = !s.stopped && (ctx.Err() != nil || slices.ContainsFunc(tests, func(t *testReport) bool { return t.Unfinished }))
 	if ctx.Err() != nil {
 		return nil // the results so far stand
@@ -207,12 +221,12 @@ func (s *packageSearch) searchAlone(ctx, limited context.Context, tests []*testR
 }
 
 // searchTogether looks for tests that fail or pass only in the company of others.
-func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport, simulated []string, options gotest.SearchOptions) error {
+func (s *packageSearch) searchTogether(unlimited, ctx context.Context, tests []*testReport, simulated []string, options gotest.SearchOptions) error {
 	var passing []gotest.Result
 	var passingNames, failingNames []string
 	for _, t := range tests {
 		switch {
-		case t.Verdict == gotest.Passes, t.Verdict == gotest.Untried && t.First.Verdict == gotest.Passes,
+		case t.First.Verdict == gotest.Passes && t.Finding == nil && t.Verdict != gotest.Unable,
 			t.Finding != nil && t.Verdict == gotest.Fails && !t.outcome().Race && !t.outcome().Over:
 			passing = append(passing, t.Result)
 		case t.Verdict == gotest.Fails && !t.isFailure():
@@ -232,8 +246,8 @@ func (s *packageSearch) searchTogether(ctx context.Context, tests []*testReport,
 	}
 	dependent, err := s.suite.FindTestsThatNeedOthers(ctx, passingNames, failingNames)
 	for _, t := range tests {
-		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.passesNativelyAlone(ctx, t))
-		if f := group.Findings[t.Test]; f != nil && !s.isRefutedNatively(context.WithoutCancel(ctx), f) {
+		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.canPassNatively(unlimited, t.Test))
+		if f := group.Findings[t.Test]; f != nil && !s.isRefutedNatively(unlimited, f) {
 			t.Verdict, t.Finding, t.Reason = f.Outcome.Verdict, f, ""
 		} else if group.TooSlow[t.Test] && !t.isFailure() {
 			t.Notes = append(t.Notes, "not searched together with the other tests, because those runs are too long")

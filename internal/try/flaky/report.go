@@ -28,7 +28,7 @@ func (c *command) printf(format string, args ...any) {
 
 // printTest prints the result of a test. printPackage lists those that were not tested.
 func (c *command) printTest(pkg string, t *testReport) {
-	c.printEvents(testEvents(pkg, t)...)
+	c.printEvents(pkg, testEvents(t)...)
 	label, details := output.Good.Paint(string(t.Status)), t.details()
 	switch {
 	case t.Accepted:
@@ -47,7 +47,7 @@ func (c *command) printTest(pkg string, t *testReport) {
 
 // printPackage prints the tests that were not tested, grouped by reason, and the summary of the package.
 func (c *command) printPackage(p *packageReport) {
-	c.printEvents(packageEvents(p)...)
+	c.printEvents(p.Package, packageEvents(p)...)
 	var reasons []string
 	names := map[string][]string{}
 	for _, t := range p.Tests {
@@ -93,7 +93,7 @@ func (c *command) printSummary() {
 	case n > 1:
 		c.printf("\n%s, %s\n", words.Counted(n, "package"), countTests(c.allTests()))
 	case n == 1:
-	case c.since != "":
+	case c.changes != nil:
 		c.printf("%s  no test has changed since %s\n", output.Good.Paint(string(statusOK)), c.since)
 	case c.from != "":
 		c.printf("?  %s has no failed tests to explain\n", c.from)

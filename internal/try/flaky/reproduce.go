@@ -86,14 +86,7 @@ func (s *packageSearch) replayCommand(t *testReport, run *gotest.Run) string {
 	if s.leaks || t.leaks() {
 		args = append(args, "-leaks")
 	}
-	args = append(args, s.givenFlags("native")...)
-	for _, server := range s.real {
-		args = append(args, "-real", server)
-	}
-	for _, schema := range s.schemas {
-		args = append(args, "-schema", schema)
-	}
-	return s.commandLine(output.Self()+" test", args)
+	return s.commandLine(output.Self()+" test", slices.Concat(args, s.givenFlags("native"), s.serverFlags))
 }
 
 // nativeCommand returns a go test command that reproduces the finding of a test, or "" if there is none.

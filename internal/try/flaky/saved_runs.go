@@ -31,16 +31,13 @@ const (
 // readSavedRuns returns the runs that are saved in a package's directory, by test name.
 func readSavedRuns(dir string) (selection, error) {
 	runs := selection{}
-	_, err := readRecords(filepath.Join(dir, filepath.FromSlash(savedRunsFile)), func(fields []string) (err error) {
+	_, err := readRecords(filepath.Join(dir, filepath.FromSlash(savedRunsFile)), true, func(fields []string) (err error) {
 		if len(fields) != 2 {
 			return errors.New("want a test name and a run identifier")
 		}
 		runs[fields[0]], err = parseRun(fields[1])
 		return err
 	})
-	if errors.Is(err, fs.ErrNotExist) {
-		return runs, nil
-	}
 	return runs, err
 }
 
@@ -73,19 +70,13 @@ func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error 
 	if err != nil {
 		return err
 	}
-	err = output.CreateFile(filepath.Join(p.Dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, moduleVersion(), c.replayArgs()), c.Secrets)
+	args := []string{"run", output.CommandPackage + "@" + moduleVersion(), "test", "-kept"}
+	args = slices.Concat(args, c.testFlags(c.race), c.givenFlags("leaks", "native"), c.serverFlags, c.packageAndArgs("."))
+	err = output.CreateFile(filepath.Join(p.Dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, args), c.Secrets)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
 	return err
-}
-
-// replayArgs returns the remaining arguments of the generated test's command, as Go source.
-func (c *command) replayArgs() (source string) {
-	for _, arg := range slices.Concat(c.testFlags(c.race), c.givenFlags("leaks"), c.packageAndArgs(".")) {
-		source += fmt.Sprintf(", %q", arg)
-	}
-	return source
 }
 
 const replayTestTemplate = `//go:build !netsim
@@ -102,7 +93,7 @@ func TestLateRuns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped in short mode: compiles the tests for the simulator")
 	}
-	output, err := exec.Command("go", "run", "github.com/sequitur-kv/sequitur/cmd/try@%s", "test", "-kept"%s).CombinedOutput()
+	output, err := exec.Command("go", %#v...).CombinedOutput()
 	if err != nil {
 		t.Errorf("%%v\n%%s", err, output)
 	}

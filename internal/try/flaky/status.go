@@ -3,6 +3,7 @@ package flaky
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -62,25 +63,16 @@ func (t *testReport) outcome() *gotest.Outcome {
 	return &t.First
 }
 
-// lateLogPanic matches the panic of package testing when a goroutine uses a finished test.
-var lateLogPanic = regexp.MustCompile(`panic: Log in goroutine after \S+ has completed`)
-
-// escapesGoTest reports whether a failure is one that go test usually misses, because it does not wait for leftover
-// goroutines or sees another schedule. A passing native run does not contradict such a failure.
-func escapesGoTest(o *gotest.Outcome) bool {
-	return o.Race || o.Over && (o.Verdict == gotest.Hangs || lateLogPanic.MatchString(o.Message))
-}
-
 // isFinding reports whether a simulated failure is known to be a defect of the test, rather than of the simulator.
 func (t *testReport) isFinding() bool {
 	confirmed := t.Native == actionFail && (t.First.Verdict == gotest.Hangs || mentionsFailure(t.NativeMessage, &t.First))
-	return t.failsInSimulator() && (t.Finding != nil || escapesGoTest(&t.First) || confirmed)
+	return t.failsInSimulator() && (t.Finding != nil || t.First.EscapesGoTest() || confirmed)
 }
 
 // mentionsFailure reports whether the output of a native failure contains the position of a simulated one.
 func mentionsFailure(message string, o *gotest.Outcome) bool {
 	at, _, _ := strings.Cut(o.Position(), " ")
-	return at == "" || strings.Contains(message, path.Base(at))
+	return at == "" || regexp.MustCompile(regexp.QuoteMeta(path.Base(at))+`(\D|$)`).MatchString(message)
 }
 
 // setStatus decides the status of a test whose search is over.
@@ -91,11 +83,11 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 	switch t.Status = statusNotTested; {
 	case t.Finding != nil, t.Needs:
 		t.Status = statusFlaky
-	case t.isFinding() && !escapesGoTest(&t.First) && !isTimeout(t.NativeMessage) && s.passesNativelyAlone(ctx, t):
+	case t.isFinding() && !t.First.EscapesGoTest() && !isTimeout(t.NativeMessage) && s.canPassNatively(ctx, t.Test):
 		t.Status, t.Reason = statusFlaky, "fails in some runs of go test, and in every simulated run"
 	case t.isFinding(), t.failsInSimulator() && !s.native && t.First.Unsupported == "":
 		t.Status = statusFail
-	case t.failsInSimulator() && t.Native == actionPass && s.failsOnOneProcessor(ctx, t) && s.passesNativelyAlone(ctx, t):
+	case t.failsInSimulator() && t.Native == actionPass && s.failsOnOneProcessor(ctx, t) && s.canPassNatively(ctx, t.Test):
 		t.Status, t.Reason, t.NativeMessage = statusFlaky, "fails if its goroutines share one processor (GOMAXPROCS=1)", t.First.Message
 	case t.failsInSimulator():
 		t.Verdict = gotest.Unable
@@ -108,8 +100,7 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 		}
 		t.Reason += strings.Join(append([]string{t.First.Message}, t.First.Waiting...), "\n")
 	case t.Verdict == gotest.Passes:
-		t.Status = statusOK
-		s.noteGaps(t)
+		s.setPassed(t)
 	case t.Verdict == gotest.Skipped:
 		t.Reason = strings.TrimSuffix("skipped: "+t.Reason, ": ")
 	case t.Verdict == gotest.Untried && s.stopped:
@@ -123,11 +114,11 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 	}
 }
 
-// setUnexplained reports a failure that the simulator did not reproduce.
-func (t *testReport) setUnexplained(result status, reason, message string) {
-	if t.wasTested() {
+// setFailure reports a failure that the simulator did not reproduce.
+func (t *testReport) setFailure(result status, reason, message string) {
+	if t.Status == statusOK {
 		t.Notes = append(t.Notes, "no cause found in "+words.Counted(t.Runs, "simulated run"))
-	} else {
+	} else if t.Status == statusNotTested {
 		t.Notes = append(t.Notes, "not tested in the simulator: "+t.Reason)
 	}
 	t.Status, t.Verdict, t.Reason, t.NativeMessage = result, gotest.Fails, reason, message
@@ -141,25 +132,18 @@ func (s *packageSearch) applyNativeFailure(ctx context.Context, t *testReport) {
 			t.Notes = append(t.Notes, "go test also reports a data race: "+message)
 		}
 	case t.isFailure():
-		if t.broken = !s.passesNativelyAlone(ctx, t) && ctx.Err() == nil; t.broken {
+		f := t.Finding
+		inSourceOrder := f != nil && f.Cause == gotest.CauseOrder && !f.Order.Beside && f.Order.Shuffle == 0
+		if t.broken = inSourceOrder || !s.canPassNatively(ctx, t.Test) && ctx.Err() == nil; t.broken {
 			t.Status, t.Notes = statusFail, append(t.Notes, "fails in every run of go test: "+message)
 		}
-	case !s.passesNativelyAlone(ctx, t):
-		t.setUnexplained(statusFail, "fails with go test", message)
+	case !s.canPassNatively(ctx, t.Test):
+		t.setFailure(statusFail, "fails with go test", message)
 	case isTimeout(message): // the limit applies to all tests together
-		s.timeoutMessage = message
-	case !s.isCausedByOtherTest(message):
-		t.setUnexplained(statusFlaky, "failed with go test, and passed when it ran again alone", message)
+		s.testMain.setFailure(statusFail, "go test timed out, but the test that was running passes alone", message)
+	default:
+		t.setFailure(statusFlaky, "failed with go test, and passed when it ran again alone", message)
 	}
-}
-
-// isCausedByOtherTest reports whether a native failure is a race or a crash in a test that has its own finding. Go
-// reports those under whichever test is running.
-func (s *packageSearch) isCausedByOtherTest(message string) bool {
-	return (isCrash(message) || isRace(message)) &&
-		slices.ContainsFunc(s.result.Tests, func(other *testReport) bool {
-			return other.isFinding() && (strings.Contains(message, "."+other.Test+".") || strings.Contains(message, "."+other.Test+"("))
-		})
 }
 
 // applyLoggedFailure compares the result of a test with its failure in the log of -from.
@@ -172,43 +156,46 @@ func applyLoggedFailure(t *testReport, log *packageLog) {
 			t.Notes = append(t.Notes, "the failure in the log may be a different one: "+message)
 		}
 	case t.Status == statusOK, t.Native == actionPass:
-		t.setUnexplained(statusFlaky, "failed in the log, but passes here", message)
+		t.setFailure(statusFlaky, "failed in the log, but passes here", message)
 	}
 }
 
-// noteGaps notes what the search of a passing test did not cover.
-func (s *packageSearch) noteGaps(t *testReport) {
-	if t.DelayLimit > 0 {
+// setPassed sets the status of a test that has passed in the simulator, and notes what its search did not cover.
+func (s *packageSearch) setPassed(t *testReport) {
+	simulated := slices.DeleteFunc(slices.Clone(t.First.Tests), func(sub gotest.TestResult) bool { return sub.Result != "PASS" })
+	native := slices.DeleteFunc(slices.Collect(maps.Keys(s.nativeLog.tests)), func(name string) bool {
+		return topLevel(name) != t.Test || s.nativeLog.result(name) != actionPass
+	})
+	if len(native) > len(simulated) { // both include the test itself; the names of subtests can be random
+		gap := fmt.Sprintf("go test passes %s, but the simulator only %d", words.Counted(len(native)-1, "subtest"), len(simulated)-1)
+		if len(simulated) == 1 {
+			t.Verdict, t.Reason = gotest.Unable, gap
+			return
+		}
+		t.Notes = append(t.Notes, gap)
+	}
+	if t.Status = statusOK; t.DelayLimit > 0 {
 		t.Notes = append(t.Notes, "a fast ticker limited the delays to "+formatDelay(t.DelayLimit))
 	}
-	for _, sub := range t.First.Tests {
-		if sub.Result == "SKIP" && s.nativeLog.result(sub.Name) == actionPass {
-			t.Notes = append(t.Notes, sub.Name+" is not tested: it skips itself in the simulator")
-		}
-	}
 }
 
-// reportFailureOutsideTests adds a failure named TestMain if go test failed and no test accounts for that.
-func (s *packageSearch) reportFailureOutsideTests() {
+// checkFailureOutsideTests sets the status of s.testMain if go test failed and no new finding accounts for that.
+func (s *packageSearch) checkFailureOutsideTests(ctx context.Context) {
+	log := s.nativeLog
 	accountsForIt := func(t *testReport) bool {
-		return t.isFailure() && (t.Native == actionFail || !t.Accepted && (t.outcome().Over || t.outcome().Race))
+		return t.failsJob() && (t.Native == actionFail || t.outcome().Over || t.outcome().Race)
 	}
-	t := &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Fails}}
-	switch {
-	case s.timeoutMessage != "":
-		t.Status, t.Reason, t.NativeMessage = statusFail, "go test timed out, but the test that was running passes alone", s.timeoutMessage
-	case slices.ContainsFunc(s.result.Tests, accountsForIt):
-		return
-	case s.nativeLog.failed():
-		t.Status, t.Reason, t.NativeMessage = statusFail, "go test fails outside of any test", s.nativeLog.message("")
-	case s.redJob != nil && s.suite != nil && s.only == nil && !s.redJob.of(s.pkg.ImportPath).buildFailed:
-		t.Status, t.Reason = statusFlaky, "the package failed outside of any test in the log, but not here"
-		t.NativeMessage = s.redJob.of(s.pkg.ImportPath).message("")
-	default:
+	if s.testMain.isFailure() || slices.ContainsFunc(s.result.Tests, accountsForIt) {
 		return
 	}
-	s.result.Tests = append(s.result.Tests, t)
-	s.publish(t)
+	if others := s.passingNatively(func(*testReport) bool { return true }); len(log.failedTests()) > 0 && len(others) > 0 {
+		log, _ = s.repeat(ctx, gotest.Repetition{}, others...) // an accepted failure must not hide another one
+	}
+	if log.failed() && len(log.failedTests()) == 0 {
+		s.testMain.setFailure(statusFail, "go test fails outside of any test", log.message(""))
+	} else if s.redJob != nil && s.suite != nil && s.only == nil && !s.nativeLog.failed() && !s.redJob.of(s.pkg.ImportPath).buildFailed {
+		s.testMain.setFailure(statusFlaky, "the package failed outside of any test in the log, but not here", s.redJob.of(s.pkg.ImportPath).message(""))
+	}
 }
 
 // causeID identifies the cause of a finding, so that tests which share it are explained once. It may be empty.

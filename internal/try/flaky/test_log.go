@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
+	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // event is one line of go test -json; see "go doc test2json".
@@ -46,6 +46,7 @@ type testLog map[string]*packageLog
 type packageLog struct {
 	tests       map[string]*loggedTest // includes subtests; "" is the package itself
 	shuffle     int64                  // the seed of -shuffle, or 0
+	iterations  int                    // the highest number of runs of a test
 	buildFailed bool
 }
 
@@ -95,15 +96,7 @@ func readTestLogFile(name string) (testLog, error) {
 	if delete(log, ""); err == nil && len(log) == 0 {
 		err = errors.New("no test events found; create the log with go test -json")
 	}
-	for pkg := range log {
-		if strings.HasPrefix(pkg, "-") { // go list would take it for a flag
-			err = fmt.Errorf("invalid package name %q", pkg)
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return log, nil
+	return log, err
 }
 
 // statusLine matches the lines of package testing and of the go command.
@@ -127,9 +120,9 @@ func (p *packageLog) add(e *event) {
 	case e.Action == "cont":
 		t.action = actionRun
 	case e.Action == actionRun:
-		t.action, t.output, t.runs = actionRun, nil, t.runs+1
+		t.action, t.output, t.runs, p.iterations = actionRun, nil, t.runs+1, max(p.iterations, t.runs+1)
 	case slices.Contains([]string{actionPause, actionPass, actionFail, actionSkip}, e.Action):
-		top := cmp.Or(p.tests[strings.Split(e.Test, "/")[0]], t) // its own time omits parallel subtests
+		top := cmp.Or(p.tests[topLevel(e.Test)], t) // its own time omits parallel subtests
 		t.action, top.elapsed = e.Action, top.elapsed+time.Duration(e.Elapsed*float64(time.Second))
 	}
 }
@@ -146,12 +139,25 @@ func (t *loggedTest) addLine(line string) {
 	}
 }
 
-func isCrash(line string) bool {
-	return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
+var (
+	isCrash   = regexp.MustCompile(`^(panic|fatal error): `).MatchString
+	isRace    = regexp.MustCompile(`(?m)^\s*testing\.go:\d+: race detected during`).MatchString
+	isTimeout = regexp.MustCompile(`(?m)^panic: test timed out after`).MatchString
+)
+
+// blameByStacks moves each crash or race from the running test, which loses its result, to its cause. It returns p.
+func (p *packageLog) blameByStacks() *packageLog {
+	for _, test := range p.failedTests() {
+		message := p.message(test)
+		if blamed := gotest.BlamedTest(message, test, p.topLevelTests()); blamed != test && (isCrash(message) && !isTimeout(message) || isRace(message)) {
+			p.tests[blamed].action, p.tests[blamed].output = actionFail, strings.Split(message, "\n")
+			maps.DeleteFunc(p.tests, func(name string, _ *loggedTest) bool { return topLevel(name) == test })
+		}
+	}
+	return p
 }
 
-func isRace(message string) bool    { return strings.Contains(message, "race detected during") }
-func isTimeout(message string) bool { return strings.Contains(message, "panic: test timed out after") }
+func topLevel(test string) string { return strings.Split(test, "/")[0] }
 
 // result returns actionPass, actionFail or actionSkip for a test, or "" if it did not run. A test that was running when
 // the process ended has failed, unless another one crashed. In a package that passed, a failure belongs to a test that
@@ -172,9 +178,8 @@ func (p *packageLog) result(test string) string {
 
 // crashedElsewhere reports whether a failed test that is unrelated to the given one has crashed the process.
 func (p *packageLog) crashedElsewhere(test string) bool {
-	top, _, _ := strings.Cut(test, "/")
 	for name, t := range p.tests {
-		if other, _, _ := strings.Cut(name, "/"); other != "" && other != top && t.action == actionFail && len(t.output) > 0 && isCrash(t.output[0]) {
+		if name != "" && topLevel(name) != topLevel(test) && t.action == actionFail && len(t.output) > 0 && isCrash(t.output[0]) {
 			return true
 		}
 	}
@@ -183,17 +188,18 @@ func (p *packageLog) crashedElsewhere(test string) bool {
 
 func (p *packageLog) failed() bool { return p.result("") == actionFail || len(p.failedTests()) > 0 }
 
-// failedTests returns the failed top-level tests, sorted by name.
-func (p *packageLog) failedTests() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.tests)), func(name string) bool {
-		return name == "" || strings.Contains(name, "/") || p.result(name) != actionFail
-	})
+// topLevelTests returns the tests without their subtests, sorted by name.
+func (p *packageLog) topLevelTests() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.tests)), func(name string) bool { return name == "" || name != topLevel(name) })
 }
 
-// firstFailure returns the earliest test that has failed, or "". A crash ends all running tests, so it prefers one with output.
-func (p *packageLog) firstFailure() string {
-	failed := p.failedTests()
-	slices.SortFunc(failed, func(a, b string) int { return p.tests[a].index - p.tests[b].index })
+func (p *packageLog) failedTests() []string {
+	return slices.DeleteFunc(p.topLevelTests(), func(name string) bool { return p.result(name) != actionFail })
+}
+
+// firstFailure returns the first of the tests that has failed, or "". A crash ends several, so it prefers one with output.
+func (p *packageLog) firstFailure(tests []string) string {
+	failed := slices.DeleteFunc(slices.Clone(tests), func(test string) bool { return p.result(test) != actionFail })
 	return append(failed, "")[max(0, slices.IndexFunc(failed, func(test string) bool { return p.message(test) != "" }))]
 }
 

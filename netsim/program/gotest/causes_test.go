@@ -41,6 +41,9 @@ func TestCauses(t *testing.T) {
 		{"CallerNames", Passes, "", 0, 0},
 		{"Livelock", Hangs, CauseDelay, 1, 1},
 		{"Cleanup", Fails, CauseDelay, 1, 0},
+		{"SkippedSubtest", Fails, CauseDelay, 1, 0},
+		{"OnlySkips", Skipped, "", 0, 0},
+		{"Watchdog", Passes, "", 0, 0},
 	} {
 		r := searched(t, suite, "TestCause"+test.name, test.verdict)
 		f, blocked := cmp.Or(r.Finding, r.Leak, &Finding{Repeats: true}), 0
@@ -49,6 +52,37 @@ func TestCauses(t *testing.T) {
 		}
 		if r.Verdict != test.verdict || f.Cause != test.cause || len(f.Late) != test.delays || blocked != test.blocked || !f.Repeats || r.Places > r.Runs {
 			t.Errorf("want %+v, got %s %q after %d runs at %d places: %+v", test, r.Verdict, r.Reason, r.Runs, r.Places, f)
+		}
+	}
+}
+
+func TestLatePanicEscapesGoTest(t *testing.T) {
+	if r := searched(t, built(t), "TestCauseLatePanic", Fails); r.Verdict != Fails || !r.First.EscapesGoTest() {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestSearchOptionsDecideVerdict(t *testing.T) {
+	renumbered := &Run{Seed: 1, Holds: []GoroutineDelay{{Point: 1 << 20, For: 21 * netsim.Millisecond}}}
+	for _, test := range []struct {
+		name, pattern string
+		again         *Run
+		want          Verdict
+	}{
+		{"FuzzCauseNoSeeds", "", nil, Skipped},
+		{"TestOrder", "TestOrder/missing", nil, Skipped},
+		{"TestHolds", "TestOrder/missing|TestHolds", nil, Passes},
+		{"TestHangs", "", nil, Passes},
+		{"TestHangs", "", renumbered, Hangs},
+	} {
+		x, err := built(t).NewDelaySearch(test.name, test.pattern, SearchOptions{Runs: 80, Latest: 6 * netsim.Millisecond, Timeouts: 5 * netsim.Millisecond, Again: test.again})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for x.Step(t.Context()) {
+		}
+		if r := x.Result(); r.Verdict != test.want {
+			t.Errorf("%+v: got %s %s", test, r.Verdict, r.Reason)
 		}
 	}
 }

@@ -86,6 +86,9 @@ type DelaySearch struct {
 	finished            bool
 	elapsed             time.Duration // real time, measured by SearchAll
 
+	needsSubtest bool   // the test is a fuzz test, or the pattern selects only subtests
+	noSubtests   string // why the first run executed none of the subtests
+
 	first                        *Outcome
 	firstWork                    uint64
 	concurrent, startsGoroutines bool
@@ -118,7 +121,9 @@ func (s *Suite) NewDelaySearch(test, pattern string, options SearchOptions) (*De
 		return nil, err
 	}
 	r.test, r.leaksFail = test, options.Leaks
-	return newDelaySearch(r, options), nil
+	x := newDelaySearch(r, options)
+	x.needsSubtest = strings.HasPrefix(test, "Fuzz") || selectsOnlySubtests(pattern, test)
+	return x, nil
 }
 
 func newDelaySearch(r *testRunner, options SearchOptions) *DelaySearch {
@@ -161,6 +166,8 @@ func (x *DelaySearch) Result() Result {
 	case x.found != nil:
 		x.explainFailure(x.found)
 		r.Verdict, r.Finding = x.found.Outcome.Verdict, x.found
+	case x.noSubtests != "": // it was searched nevertheless, because it may have checks of its own
+		r.Verdict, r.Reason = Skipped, x.noSubtests
 	case !x.finished && x.round < 2:
 		r.Reason = errCanceled.Error()
 	case r.First.failed():
@@ -259,6 +266,7 @@ func (x *DelaySearch) runBaseline() {
 	}
 	if x.schedules[x.scheduleHash()] = true; first.Verdict == Passes {
 		x.learnFinishers()
+		x.noteMissingSubtests()
 	}
 	switch again := x.options.Again; {
 	case first.failed() && x.options.Runs != 1 && x.findPassingSeed():
@@ -267,9 +275,21 @@ func (x *DelaySearch) runBaseline() {
 		x.finished = true
 	case again != nil:
 		x.delayLimit = max(x.delayLimit, 2*again.maxDelay()) // an edit may have renumbered the points
+		if x.options.Timeouts != 0 && again.maxDelay() > x.options.Timeouts {
+			x.options.Timeouts = 0
+		}
 	}
 	if x.options.Again != nil && !x.finished {
 		x.replay(*x.options.Again)
+	}
+}
+
+// noteMissingSubtests sets noSubtests after the first run has passed.
+func (x *DelaySearch) noteMissingSubtests() {
+	if reason, skipped := x.output.allSubtestsSkipped(); skipped && x.test != "" {
+		x.noSubtests = cmp.Or(reason, "all of its subtests")
+	} else if x.needsSubtest && len(x.output.tests) == 1 {
+		x.noSubtests = "it has no matching subtest or fuzz seed"
 	}
 }
 

@@ -2,7 +2,10 @@
 
 package gotest
 
-import "context"
+import (
+	"context"
+	"maps"
+)
 
 // Options is the former name of SearchOptions.
 //
@@ -41,11 +44,18 @@ func (s *Suite) Search(test, pattern string, options SearchOptions) (*DelaySearc
 	return s.NewDelaySearch(test, pattern, options)
 }
 
-// Orders is the former name of FindOrderDependentFailures.
+// Orders runs the named tests, each of which passes alone, together in several orders. It returns a finding for each
+// test that then fails.
 //
-// Deprecated: use FindOrderDependentFailures.
+// Deprecated: use SearchTogether.
 func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding, error) {
-	return s.FindOrderDependentFailures(ctx, names)
+	passing := make([]Result, len(names))
+	for i, name := range names {
+		passing[i].Test = name
+	}
+	found, err := s.SearchTogether(ctx, passing, "", SearchOptions{Runs: ordersPerPackage})
+	maps.DeleteFunc(found.Findings, func(_ string, f *Finding) bool { return f.Order == nil })
+	return found.Findings, err
 }
 
 // Needs is the former name of FindTestsThatNeedOthers.

@@ -86,7 +86,7 @@ func TestSearch(t *testing.T) {
 	if o, err := suite.Run("^TestMany$", Run{Seed: 1}); err != nil || o.Verdict != Passes { // switching goroutines takes no simulated time
 		t.Errorf("TestMany: %+v, %v", o, err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "TestMany" || strings.HasPrefix(name, "TestCause") })
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "TestMany" || strings.Contains(name, "Cause") })
 	if len(names) != len(want) {
 		t.Errorf("the tests are %q", names)
 	}
@@ -126,7 +126,7 @@ func TestOrders(t *testing.T) {
 	if pass, err := suite.FindTestsThatNeedOthers(t.Context(), hold, []string{"TestNeeds", "TestBroken"}); err != nil || !slices.Equal(pass, []string{"TestNeeds"}) {
 		t.Errorf("%q need others, %v", pass, err)
 	}
-	found, err := suite.FindOrderDependentFailures(t.Context(), hold)
+	found, err := suite.Orders(t.Context(), hold)
 	if err != nil || len(found) != 2 || found["TestAlone"] == nil || found["TestÄhnlich"] == nil {
 		t.Fatalf("%v, %v", found, err)
 	}

@@ -3,8 +3,8 @@
 package gotest
 
 import (
+	"cmp"
 	"context"
-	"maps"
 	"math/rand" //nolint:depguard // go test -shuffle uses this generator
 	"slices"
 	"strings"
@@ -70,18 +70,6 @@ func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern st
 	for options.Latest > 0 && g.delayParallelTests() {
 	}
 	return GroupResult{g.findings, g.tooSlow, g.runs}, nil
-}
-
-// FindOrderDependentFailures finds tests that depend on the order of execution. It runs the named tests, each of which
-// passes alone, together in several orders, and returns a finding for each test that then fails.
-func (s *Suite) FindOrderDependentFailures(ctx context.Context, names []string) (map[string]*Finding, error) {
-	passing := make([]Result, len(names))
-	for i, name := range names {
-		passing[i].Test = name
-	}
-	found, err := s.SearchTogether(ctx, passing, "", SearchOptions{Runs: ordersPerPackage})
-	maps.DeleteFunc(found.Findings, func(_ string, f *Finding) bool { return f.Order == nil })
-	return found.Findings, err
 }
 
 // remaining returns the wanted tests that have not failed yet, in the order of go test -shuffle=seed.
@@ -228,16 +216,22 @@ func (g *groupSearch) searchSubset(tests []string, runs int) *Finding {
 	return x.found
 }
 
-// culprit returns the test to report a failure under. Go blames a race or a panic on whichever test is running, so a
-// test that the stacks name takes precedence. It must be called right after the failing run.
+// culprit returns the test to report a failure under. It must be called right after the failing run.
 func (g *groupSearch) culprit(o *Outcome, tests []string) string {
 	running, _, _ := strings.Cut(o.Test, "/")
 	stacks := o.Message
 	if !o.Race {
 		stacks = strings.Join(g.output.panicLines, "\n")
 	}
+	return cmp.Or(BlamedTest(stacks, running, tests), tests[len(tests)-1])
+}
+
+// BlamedTest returns the one of the tests that has caused a panic or a data race, or "". Go reports those under whichever
+// test is running, so a test that the stacks name takes precedence.
+func BlamedTest(stacks, running string, tests []string) string {
 	isNamed := func(test string) bool {
-		return strings.Contains(stacks, "."+test+".") || strings.Contains(stacks, "."+test+"(") || strings.Contains(stacks, " after "+test+" has")
+		return strings.Contains(stacks, "."+test+".") || strings.Contains(stacks, "."+test+"(") ||
+			strings.Contains(stacks, "."+test+" in goroutine ") || strings.Contains(stacks, " after "+test+" has")
 	}
 	selected := slices.Contains(tests, running)
 	if i := slices.IndexFunc(tests, isNamed); i >= 0 && !(selected && isNamed(running)) {
@@ -246,7 +240,7 @@ func (g *groupSearch) culprit(o *Outcome, tests []string) string {
 	if selected {
 		return running
 	}
-	return tests[len(tests)-1]
+	return ""
 }
 
 // minimizeTests removes other tests from f.Run.Tests, first in large groups and then one by one. attempt updates f if

@@ -24,7 +24,7 @@ const (
 	Hangs   Verdict = "hangs"   // the test blocks forever, or leaves goroutines in a deadlock
 	Unable  Verdict = "unable"  // the simulator cannot run the test
 	Untried Verdict = "untried" // the search ran out of time before it had finished its first round
-	Skipped Verdict = "skipped" // the test skipped itself, or all of its subtests
+	Skipped Verdict = "skipped" // the test skipped itself, or passed without running any of its subtests
 )
 
 // Outcome is the result of a run.
@@ -43,7 +43,8 @@ type Outcome struct {
 	// Unsupported is the last call that failed because the simulator does not support it.
 	Unsupported string `json:"unsupported,omitempty"`
 
-	cost int // the number of runs that this one counts as in a budget
+	cost      int  // the number of runs that this one counts as in a budget
+	latePanic bool // a leftover goroutine panicked, and a limit of the simulator is not the likely cause
 }
 
 const (
@@ -58,6 +59,10 @@ const (
 
 // failed reports whether a test failed or hung, as opposed to passing or being unable to run.
 func (o *Outcome) failed() bool { return o.Verdict == Fails || o.Verdict == Hangs }
+
+// EscapesGoTest reports whether a failure is one that go test usually misses, because it does not wait for leftover
+// goroutines or sees another schedule. A passing native run does not contradict such a failure.
+func (o *Outcome) EscapesGoTest() bool { return o.Race || o.latePanic || o.Over && o.Verdict == Hangs }
 
 // isSameFailure reports whether two runs fail at the same position.
 func (o *Outcome) isSameFailure(other *Outcome) bool {
@@ -125,25 +130,31 @@ func (r *testRunner) classify(run *Run, result *lab.Result) Outcome {
 		}
 	case r.abandoned != nil && o.Verdict == Passes:
 		o.Verdict, o.Message = Unable, r.abandoned.Error()
-	case t.InGracePeriod && (o.failed() || !r.crashedSoonAfterTests()):
+	case t.InGracePeriod && (o.failed() || !r.crashedSoonAfterTests(run)):
 	case result.Failure != nil:
 		r.classifyAbnormalEnd(&o, result.Failure)
 	case o.Verdict == Passes && run.Tests == nil:
 		r.classifyLeftovers(&o)
 	}
 	if o.Verdict == Passes && r.test != "" {
-		if reason, skipped := r.output.skipReason(r.test); skipped {
-			o.Verdict, o.Message = Skipped, reason
-		} else if i := r.output.index[r.test]; i == 0 || o.Tests[i-1].Result == "" {
+		if i := r.output.index[r.test]; i > 0 && o.Tests[i-1].Result == "SKIP" {
+			o.Verdict, o.Message = Skipped, lastLogEntry(o.Tests[i-1].lines)
+		} else if i == 0 || o.Tests[i-1].Result == "" {
 			o.Verdict, o.Message = Unable, "the test binary exited without a result for this test"
 		}
 	}
 	return o
 }
 
-func (r *testRunner) crashedSoonAfterTests() bool {
-	t := r.path.Test
-	return r.output.lastOutputAt <= max(t.EndedAt, t.DelayedUntil)+lateFailureWindow && r.node.ExitStatus() == panicStatus
+// crashedSoonAfterTests reports whether the process panicked within lateFailureWindow, not counting the time for which
+// goroutines were delayed after the tests.
+func (r *testRunner) crashedSoonAfterTests(run *Run) bool {
+	t, delayed := r.path.Test, netsim.Time(0)
+	for _, h := range run.Holds {
+		delayed += h.For
+	}
+	delayed = min(delayed, max(0, t.DelayedUntil-t.EndedAt))
+	return r.output.lastOutputAt <= t.EndedAt+delayed+lateFailureWindow && r.node.ExitStatus() == panicStatus
 }
 
 // classifyAbnormalEnd completes the outcome of a run whose process did not exit with status 0.
@@ -165,6 +176,8 @@ func (r *testRunner) classifyAbnormalEnd(o *Outcome, f *lab.Failure) {
 	case crash != "":
 		o.Verdict, o.Test, o.Message = Fails, max(o.Test, running), r.panicMessage(crash)
 		o.Over = o.Test == "" && len(o.Tests) > 0
+		usedFinishedTest := strings.Contains(r.output.panicLines[0], " in goroutine after ")
+		o.latePanic = o.Over && (usedFinishedTest || r.path.Test.InGracePeriod && o.Unsupported == "")
 	case o.failed():
 	case rule == "spins", rule == program.OutsideRule:
 		o.Verdict, o.Message = Unable, explanation(f)

@@ -130,14 +130,13 @@ func (w *testOutput) firstFailedTest(among ...string) (innermost *TestResult) {
 	return innermost
 }
 
-// skipReason reports whether a test or all of its subtests were skipped, and returns the message of the last one.
-func (w *testOutput) skipReason(test string) (reason string, skipped bool) {
+// allSubtestsSkipped reports whether the only test has subtests and skipped all the innermost ones. It returns the
+// message of the last.
+func (w *testOutput) allSubtestsSkipped() (reason string, skipped bool) {
 	for i := range w.tests {
 		switch t := &w.tests[i]; {
 		case t.Result == "SKIP":
-			if reason, skipped = lastLogEntry(t.lines), true; t.Name == test {
-				return reason, true
-			}
+			reason, skipped = lastLogEntry(t.lines), true
 		case !slices.ContainsFunc(w.tests[i:], func(sub TestResult) bool { return strings.HasPrefix(sub.Name, t.Name+"/") }):
 			return "", false
 		}

@@ -47,6 +47,12 @@ func matchingAlternatives(pattern, test string) [][]string {
 	})
 }
 
+// selectsOnlySubtests reports whether a pattern matches a top-level test only in order to reach some of its subtests.
+func selectsOnlySubtests(pattern, test string) bool {
+	alternatives := matchingAlternatives(pattern, test)
+	return len(alternatives) > 0 && !slices.ContainsFunc(alternatives, func(levels []string) bool { return len(levels) == 1 || levels[1] == "" })
+}
+
 // SelectTests returns those of the top-level tests that go test runs with the given values of -run and -skip.
 func SelectTests(names []string, run, skip string) ([]string, error) {
 	for _, option := range [][2]string{{"-run", run}, {"-skip", skip}} {

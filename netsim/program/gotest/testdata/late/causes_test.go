@@ -226,3 +226,30 @@ func TestCauseParallelC(t *testing.T) { t.Parallel() }
 
 // TestCauseVictim fails after TestLeaves, like TestAlone.
 func TestCauseVictim(t *testing.T) { TestAlone(t) }
+
+func TestCauseSkippedSubtest(t *testing.T) {
+	done := make(chan bool, 1)
+	go func() { done <- true }()
+	if time.Sleep(time.Millisecond); len(done) == 0 {
+		t.Error("not done")
+	}
+	TestCauseOnlySkips(t)
+}
+
+func TestCauseOnlySkips(t *testing.T) { t.Run("optional", func(t *testing.T) { t.Skip("no device") }) }
+
+func FuzzCauseNoSeeds(f *testing.F) { f.Fuzz(func(t *testing.T, _ int) { t.Error("always") }) }
+
+// TestCauseWatchdog logs long after go test has exited. No short delay changes that.
+func TestCauseWatchdog(t *testing.T) {
+	done := make(chan bool)
+	go close(done)
+	<-done
+	time.AfterFunc(time.Second, func() { t.Log("slow") })
+}
+
+func TestCauseLatePanic(*testing.T) {
+	c := make(chan bool, 1)
+	defer close(c)
+	go func() { time.Sleep(50 * time.Millisecond); c <- true }()
+}
