@@ -3,7 +3,10 @@
 package main
 
 import (
+	"io"
+	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,6 +19,16 @@ func TestBootstrap(t *testing.T) {
 	addresses := loopbackAddresses(t, 3)
 	c := &cluster{owner: t, addresses: addresses, processes: make([]*process, 3), client: newClient(t)}
 	c.variables = []string{"VIEW=" + strings.Join(addresses, ","), "LOG_LEVEL=debug"} // without SHARD_COUNT: one shard
+	loggedReady := make(chan struct{}, len(addresses))
+	c.launch = func(command *exec.Cmd) error {
+		log, report := "", sync.OnceFunc(func() { loggedReady <- struct{}{} })
+		command.Stderr = io.MultiWriter(command.Stderr, outputFunc(func(text string) {
+			if log += text; strings.Contains(log, `"msg":"node is ready"`) {
+				report()
+			}
+		}))
+		return command.Start()
+	}
 	c.start(t, 0)
 	c.start(t, 1)
 	forming := "Cluster is forming: 2 of 3 nodes seen; missing " + addresses[2]
@@ -28,6 +41,13 @@ func TestBootstrap(t *testing.T) {
 	for i := range addresses {
 		c.want(t, i, "GET", shardsPath+"shard-ids", "", 200, `{"message":"Shard IDs retrieved successfully","shard-ids":["1"]}`)
 	}
+	for range addresses { // a node serves before it is ready
+		select {
+		case <-loggedReady:
+		case <-time.After(time.Minute):
+			t.Fatal("a node has not logged that it is ready")
+		}
+	}
 	// SIGTERM right after a write: the acknowledged write must not be lost with the node.
 	for i := range 2 {
 		put := c.request(t, i, "PUT", keysPath+"last", `{"value":"of a node"}`)
@@ -37,7 +57,7 @@ func TestBootstrap(t *testing.T) {
 		}
 	}
 	for i := range 2 {
-		if log := c.processes[i].stderr.String(); !strings.Contains(log, `"msg":"node is ready"`) || !strings.Contains(log, `"msg":"request"`) {
+		if log := c.processes[i].stderr.String(); !strings.Contains(log, `"msg":"request"`) {
 			t.Errorf("log of node %d is not JSON with every request at level debug:\n%s", i+1, log)
 		}
 	}
