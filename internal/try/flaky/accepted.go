@@ -23,7 +23,7 @@ var findingKinds = []string{"flaky", "broken", "race", "blocked"}
 type acceptedFindings struct {
 	text    []string // all lines, including comments
 	added   []string // by -accept
-	entries []string // those of the file
+	entries []string // the findings in the file
 }
 
 // findingKind classifies a finding. It is coarse, so that an entry survives edits of the code, but accepting a flaky

@@ -75,7 +75,7 @@ func (c *command) selectTests(p *gotest.Package) (selection, error) {
 	return nil, nil
 }
 
-// filter returns those of the named tests that the flags and the selection include.
+// filter returns the named tests that the flags and the selection include.
 func (c *command) filter(names []string, only selection) []string {
 	names, _ = gotest.SelectTests(names, c.run, c.skip) // validate has checked the patterns
 	return slices.DeleteFunc(names, func(name string) bool {

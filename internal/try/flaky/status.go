@@ -160,7 +160,7 @@ func applyLoggedFailure(t *testReport, log *packageLog) {
 	}
 }
 
-// setPassed sets the status of a test that has passed in the simulator, and notes what its search did not cover.
+// setPassed sets the status of a test that has passed in the simulator, and notes the gaps in its search.
 func (s *packageSearch) setPassed(t *testReport) {
 	simulated := slices.DeleteFunc(slices.Clone(t.First.Tests), func(sub gotest.TestResult) bool { return sub.Result != "PASS" })
 	native := slices.DeleteFunc(slices.Collect(maps.Keys(s.nativeLog.tests)), func(name string) bool {
