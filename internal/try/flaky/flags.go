@@ -92,7 +92,7 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.IntVar(&o.workers, "p", runtime.GOMAXPROCS(0), "`NUMBER` of tests to search at the same time")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Minute, "`TIME` limit of go test and, up to 590s of simulated time, of each run")
 	flags.DurationVar(&o.limit, "for", 10*time.Minute, "`TIME` limit of the search in each package")
-	flags.DurationVar(&o.maxDelay, "late", defaultDelay, "maximum `TIME` by which a goroutine is delayed; if not set, 85ms unless the test sleeps meanwhile, and 1.1s with -from")
+	flags.DurationVar(&o.maxDelay, "late", defaultDelay, "maximum `TIME` by which a goroutine is delayed. The default applies while the test sleeps; otherwise it is 85ms, and 1.1s with -from")
 	flags.BoolVar(&o.leaks, "leaks", false, "fail a test that leaks a goroutine, instead of only reporting it")
 	flags.BoolVar(&o.native, "native", true, "compare with a run of go test; off by default with -real")
 	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real, "-real"))
