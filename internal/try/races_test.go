@@ -191,6 +191,7 @@ func TestUnreliableRead(t *testing.T) {
 func TestCrashes(t *testing.T) {
 	for path, want := range map[string][]string{
 		"/handler":   {"an HTTP handler of s1 panicked", "actions/main.go:"},
+		"/recovered": {"an HTTP handler of s1 panicked", "actions/main.go:"},
 		"/goroutine": {"s1 crashed with panic: planted", "actions/main.go:"},
 		"/later":     {"s1 exited unexpectedly with status 1", " sends to s1"},
 		"/exit":      {"s1 exited unexpectedly with status 0"},

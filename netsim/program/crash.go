@@ -40,8 +40,9 @@ func (n *Node) recordUnexpectedExit(p *process) {
 	}
 }
 
-// recoveredPanic matches the messages that net/http, Gin, Echo and chi log when they recover from a panic.
-var recoveredPanic = regexp.MustCompile(`http: panic serving |\[Recovery\] .*panic recovered|\[PANIC RECOVER\]|(?m)^ panic: `)
+// recoveredPanic matches the messages that net/http, Gin, Echo and chi log when they recover from a panic, and
+// any stack that was taken during a panic.
+var recoveredPanic = regexp.MustCompile(`http: panic serving |\[Recovery\] .*panic recovered|\[PANIC RECOVER\]|runtime/panic\.go:\d|(?m)^ panic: `)
 
 // recordRecoveredPanic records output for NoCrashes if it reports a panic. Loggers write the message and the stack in
 // one call.

@@ -4,8 +4,10 @@ package main
 
 import (
 	"io"
+	"log"
 	"net/http"
 	"os"
+	"runtime/debug"
 	"sync"
 )
 
@@ -22,6 +24,10 @@ func main() {
 		}
 	})
 	http.HandleFunc("POST /crash/handler", func(http.ResponseWriter, *http.Request) { panic("planted") })
+	http.HandleFunc("POST /crash/recovered", func(http.ResponseWriter, *http.Request) {
+		defer func() { log.Printf("%v: %s", recover(), debug.Stack()) }()
+		panic("planted")
+	})
 	http.HandleFunc("POST /crash/goroutine", func(http.ResponseWriter, *http.Request) { go func() { panic("planted") }() })
 	http.HandleFunc("POST /crash/exit", func(http.ResponseWriter, *http.Request) { os.Exit(0) })
 	http.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
