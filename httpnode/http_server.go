@@ -2,7 +2,6 @@ package httpnode
 
 import (
 	"context"
-	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -34,16 +33,18 @@ type httpServer struct {
 	cancelRequests context.CancelFunc // cancels the contexts of all requests
 }
 
-// serverLog receives the messages of net/http. Most are about misbehaving clients, but a handler's panic is an error.
-type serverLog struct{ logger *slog.Logger }
+// serverLog handles the errors that net/http logs. Most are about misbehaving clients, so it lowers them to the debug
+// level, except for the panic of a handler.
+type serverLog struct{ slog.Handler }
 
-func (l serverLog) Write(p []byte) (int, error) {
-	message, level := strings.TrimSuffix(string(p), "\n"), slog.LevelDebug
-	if strings.HasPrefix(message, "http: panic serving") || strings.HasPrefix(message, "http2: panic serving") {
-		level = slog.LevelError
+func (h serverLog) Handle(ctx context.Context, r slog.Record) error {
+	if !strings.HasPrefix(r.Message, "http: panic serving") && !strings.HasPrefix(r.Message, "http2: panic serving") {
+		r.Level = slog.LevelDebug
 	}
-	l.logger.Log(context.Background(), level, message)
-	return len(p), nil
+	if !h.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
 }
 
 func (n *Node) newServer() httpServer {
@@ -67,7 +68,7 @@ func (n *Node) newServer() httpServer {
 			},
 			BaseContext: func(net.Listener) context.Context { return ctx },
 			ConnContext: n.connContext(),
-			ErrorLog:    log.New(serverLog{n.logger}, "", 0),
+			ErrorLog:    slog.NewLogLogger(serverLog{n.logger.Handler()}, slog.LevelError),
 		},
 		cancelRequests: cancel,
 	}

@@ -116,10 +116,12 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 
 // setFailure reports a failure that the simulator did not reproduce.
 func (t *testReport) setFailure(result status, reason, message string) {
-	if t.Status == statusOK {
+	switch t.Status {
+	case statusOK:
 		t.Notes = append(t.Notes, "no cause found in "+words.Counted(t.Runs, "simulated run"))
-	} else if t.Status == statusNotTested {
+	case statusNotTested:
 		t.Notes = append(t.Notes, "not tested in the simulator: "+t.Reason)
+	default:
 	}
 	t.Status, t.Verdict, t.Reason, t.NativeMessage = result, gotest.Fails, reason, message
 }
