@@ -259,6 +259,7 @@ func (r *run) observeWrite(s *server, a *core.AcceptedWrite) {
 	}
 	if r.isImport(w.operation) {
 		w.order.clock, when = r.plan[w.operation].Time, atImport
+		r.oracle.clock = max(r.oracle.clock, w.order.clock.Millis()) // a clock of the earlier cluster has shown this time
 		if r.resurrectsKey(s, w) && r.oracle.revived[w.key] == 0 {
 			setMapEntry(&r.oracle.revived, w.key, r.world.Now())
 		}

@@ -197,12 +197,13 @@ var _ = expiryRules.define(rule{
 			if s == nil || s.life != a.Life || s.isWiped() || r.isDead(s.index) || r.oracle.newest.HasEnded(a.Life) || !r.willKeepSlot(s, gone.slot) {
 				continue
 			}
+			durable := s.ledger.durableVectorAt(core.Position(r.world.Durable(s.id()))) // a paused process may not know it yet
 			for _, dot := range r.oracle.byKey[r.keyIndex(gone.key)] {
 				if c.Assignment(dot.Replica) == nil {
 					continue // the replica id has retired, which retired.is_inherited checks
 				}
 				if w := r.oracle.lookupWrite(dot); w.order.compare(gone.order) <= 0 && !r.oracle.isWriteLost(dot) &&
-					!s.ledger.have.At(w.slot).Covers(dot) && !r.isWriteSafeOn(s, w, dot) {
+					!durable.At(w.slot).Covers(dot) && !r.isWriteSafeOn(s, w, dot) {
 					return fmt.Errorf("%s collected the tombstone %s of %s, although %s may lack %s",
 						r.names[o.server.index], gone.order.dot, gone.key, r.names[s.index], dot)
 				}

@@ -46,6 +46,9 @@ func (r *run) rollBackConfiguration(s *server) {
 		!r.exemptAt(configRolledBack, 0, netsim.Nodes(s.id())) {
 		return
 	}
+	for id := c.NextReplica; int(id) < len(g.replicas); id++ { // these ids will be assigned again
+		g.dropWritesAfter(id, g.replicas[id].shown)
+	}
 	g.newest, g.replicas = c, g.replicas[:min(len(g.replicas), int(c.NextReplica))]
 	log := runState[adminLog](r)
 	*log = slices.DeleteFunc(*log, func(d adminDecision) bool { return d.Index > c.Index })
@@ -115,8 +118,9 @@ func (r *run) countVoters() (lost, voters, dead int, open bool) {
 			continue
 		}
 		lost++
-		if r.isDead(g.serverOf(life)) && !g.newest.HasEnded(life) {
-			dead++ // the other members never learn of its death
+		knowsOfEnd := func(s *server) bool { return s != nil && !over(s.life) && s.adopted != nil && s.adopted.HasEnded(life) }
+		if r.isDead(g.serverOf(life)) && !slices.ContainsFunc(r.servers, knowsOfEnd) {
+			dead++ // the remaining members never learn of its death
 		}
 	}
 	return lost, len(status.Voters), dead, !status.Settled || status.Lost
