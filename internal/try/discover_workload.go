@@ -29,6 +29,10 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 	both.Wait()
 	if t.needs = found; err != nil {
 		t.needs = &needs.Requirements{Files: map[string]string{}}
+		for _, v := range slices.Backward(t.env) { // the last flag for a name wins
+			name, value, _ := strings.Cut(v, "=")
+			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})
+		}
 		t.warn("cannot read the service's settings: " + strings.TrimPrefix(err.Error(), "needs: "))
 		return ctx.Err()
 	}

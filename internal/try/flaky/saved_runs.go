@@ -1,6 +1,7 @@
 package flaky
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/parser"
@@ -71,7 +72,14 @@ func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error 
 		return err
 	}
 	args := []string{"run", output.CommandPackage + "@" + moduleVersion(), "test", "-kept"}
-	args = slices.Concat(args, c.testFlags(c.race), c.givenFlags("leaks", "native"), c.serverFlags, c.packageAndArgs("."))
+	servers := slices.Clone(c.serverFlags)
+	for i := 0; i < len(servers); i += 2 {
+		if abs, err := filepath.Abs(servers[i+1]); err == nil && servers[i] == "-schema" { // the test runs in p.Dir
+			relative, _ := filepath.Rel(p.Dir, abs)
+			servers[i+1] = filepath.ToSlash(cmp.Or(relative, abs))
+		}
+	}
+	args = slices.Concat(args, c.testFlags(c.race), c.givenFlags("leaks", "native"), servers, c.packageAndArgs("."))
 	err = output.CreateFile(filepath.Join(p.Dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, args), c.Secrets)
 	if errors.Is(err, fs.ErrExist) {
 		return nil

@@ -72,7 +72,7 @@ func (t *testReport) isFinding() bool {
 // mentionsFailure reports whether the output of a native failure contains the position of a simulated one.
 func mentionsFailure(message string, o *gotest.Outcome) bool {
 	at, _, _ := strings.Cut(o.Position(), " ")
-	return at == "" || regexp.MustCompile(regexp.QuoteMeta(path.Base(at))+`(\D|$)`).MatchString(message)
+	return at == "" || regexp.MustCompile(regexp.QuoteMeta(strings.ToValidUTF8(path.Base(at), "\uFFFD"))+`(\D|$)`).MatchString(message)
 }
 
 // setStatus decides the status of a test whose search is over.
@@ -191,7 +191,10 @@ func (s *packageSearch) checkFailureOutsideTests(ctx context.Context) {
 		return
 	}
 	if others := s.passingNatively(func(*testReport) bool { return true }); len(log.failedTests()) > 0 && len(others) > 0 {
-		log, _ = s.repeat(ctx, gotest.Repetition{}, others...) // an accepted failure must not hide another one
+		var err error // an accepted failure must not hide another one
+		if log, err = s.repeat(ctx, gotest.Repetition{}, others...); err != nil && ctx.Err() == nil {
+			s.testMain.setFailure(statusFail, "go test fails, and the passing tests could not be run alone", err.Error())
+		}
 	}
 	if log.failed() && len(log.failedTests()) == 0 {
 		s.testMain.setFailure(statusFail, "go test fails outside of any test", log.message(""))

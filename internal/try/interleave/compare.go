@@ -302,7 +302,9 @@ func (g *group) hasSerialTables(o *outcome, extended string) bool {
 		return o.isCoveredBy(s.order) && every(slices.Collect(maps.Keys(o.tables)), func(name string) bool {
 			got, want := g.volatile.formatItems("."+name, o.tables[name]), g.volatile.formatItems("."+name, s.tables[name])
 			isExtended := strings.EqualFold(name[strings.LastIndexAny(name, " .")+1:], extended)
-			return slices.Equal(got, want) || isExtended && (!strings.HasPrefix(name, "table ") || len(without(want, got...)) == 0)
+			copies := func(rows []string, row string) int { return len(rows) - len(without(rows, row)) }
+			isKept := func(row string) bool { return copies(got, row) >= copies(want, row) }
+			return slices.Equal(got, want) || isExtended && (!strings.HasPrefix(name, "table ") || every(want, isKept))
 		})
 	})
 }
@@ -323,7 +325,7 @@ func (o *outcome) rejectionLog() (table string) {
 // two upserts both report that they created it.
 func (g *group) classify(o *outcome) (rule, text string) {
 	if !slices.ContainsFunc(g.serial, func(s *outcome) bool { return g.sameState(o, s) }) {
-		if table := o.rejectionLog(); table != "" && g.hasSerialTables(o, table) {
+		if table := o.rejectionLog(); table != "" && !g.hasSerialTables(o, "") && g.hasSerialTables(o, table) {
 			g.warn(fmt.Sprintf("one of the %s can fail and leave a row in %s, which try takes for a record of the failure", g, table))
 			return "", ""
 		}

@@ -57,16 +57,21 @@ func TestRecordOfRejection(t *testing.T) {
 		statements       []program.Statement
 		log, stock, rule string
 	}{
-		"audit entry":         {[]program.Statement{conflict, insert, commit}, `["ok","failed"]`, "[9]", ""},
-		"missing rollback":    {[]program.Statement{insert, conflict}, `["ok","ok"]`, "[9]", RaceRule},
-		"other effect":        {[]program.Statement{conflict, insert}, `["ok","failed"]`, "[8]", RaceRule},
-		"other table":         {[]program.Statement{conflict, insert}, `["ok","failed"]`, "[9,1]", RaceRule},
-		"faulty compensation": {[]program.Statement{conflict, write("update app.log")}, `["failed"]`, "[9]", RaceRule},
+		"audit entry":               {[]program.Statement{conflict, insert, commit}, `["ok","ok","failed"]`, "[9]", ""},
+		"missing rollback":          {[]program.Statement{insert, conflict}, `["ok","ok","ok"]`, "[9]", RaceRule},
+		"other effect":              {[]program.Statement{conflict, insert}, `["ok","ok","failed"]`, "[8]", RaceRule},
+		"other table":               {[]program.Statement{conflict, insert}, `["ok","ok","failed"]`, "[9,1]", RaceRule},
+		"one of equal rows changed": {[]program.Statement{conflict, write("update app.log")}, `["ok","failed"]`, "[9]", RaceRule},
+		"stale cache":               {[]program.Statement{conflict, insert}, `["ok","ok"]`, "[9]", RaceRule},
+		"faulty compensation":       {[]program.Statement{conflict, write("update app.log")}, `["failed"]`, "[9]", RaceRule},
 	} {
 		alone, o := parseOutcome("200||", 0), parseOutcome("200|409|", 0, 1)
-		alone.tables = map[string]any{"table app.log": normalize(`["ok"]`), "table stock": normalize("[9]")}
+		alone.tables = map[string]any{"table app.log": normalize(`["ok","ok"]`), "table stock": normalize("[9]")}
 		o.tables = map[string]any{"table app.log": normalize(test.log), "table stock": normalize(test.stock)}
 		alone.state, o.state, o.events = alone.tables, o.tables, []event{{call: 1, statements: test.statements}, {statements: []program.Statement{insert}}}
+		if name == "stale cache" { // only the reads differ
+			o.state = map[string]any{"GET /stock": normalize("[10]")}
+		}
 		if rule, _ := groupWithSerial(alone).check(o); rule != test.rule {
 			t.Errorf("%s: got %q, want %q", name, rule, test.rule)
 		}

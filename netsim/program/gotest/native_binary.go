@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -55,12 +56,13 @@ func (b *NativeBinary) Repeat(ctx context.Context, r Repetition, args ...string)
 		flags := []string{"-test.v=test2json", "-test.paniconexit0", fmt.Sprint("-test.count=", count), fmt.Sprint("-test.failfast=", count > 1)}
 		cmd, started := exec.CommandContext(ctx, b.path, append(flags, args...)...), time.Now()
 		cmd.Dir, cmd.WaitDelay = b.pkg.Dir, time.Second
+		cmd.Env = append(cmd.Environ(), "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE")) // the default is a second per process
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState == nil {
 			return nil, err
 		}
 		if count > 1 && !r.UntilPass {
-			if runs += count - 1; time.Since(started) < quickProcess {
+			if runs += count - 1; time.Since(started) < max(quickProcess, r.For/50) {
 				count = min(2*count, r.Count, r.Runs-runs)
 			}
 		}
