@@ -328,7 +328,7 @@ func (e *engine) stepMachine(input core.Input) {
 	for _, line := range out.Logs {
 		e.logger.Info(line)
 	}
-	e.signalLifecycleChanges()
+	e.signalLifecycleChanges(input.Message != nil)
 	e.armTimer(input.Mono, out.WakeAt)
 	if e.space.log != nil && e.space.left < 0 {
 		e.setDiskFull(true)

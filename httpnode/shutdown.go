@@ -84,10 +84,11 @@ func (e *engine) waitUnlessHalted(done <-chan struct{}, timeout time.Duration) {
 }
 
 // signalLifecycleChanges closes the channel e.ready when the node first becomes ready, and the channel e.exitAllowed
-// when a node that is shutting down may exit.
-func (e *engine) signalLifecycleChanges() {
-	// Without a configuration, NotReadyReason would list all missing members after every step.
-	if !e.wasReady && e.machine.Configuration() != nil && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
+// when a node that is shutting down may exit. received is whether the latest step handled a peer's message.
+func (e *engine) signalLifecycleChanges(received bool) {
+	// NotReadyReason lists all missing members, which is too slow for each of the many messages of a bootstrap.
+	bootstrapping := !e.wasReady && received && e.machine.Configuration() == nil
+	if !e.wasReady && !bootstrapping && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
 		close(e.ready)
 	}

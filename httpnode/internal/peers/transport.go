@@ -243,6 +243,7 @@ func (t *Transport) runSender(p *peer) {
 			p.waitWhileIdle(t.closing)
 		case len(p.link.pending) > 0:
 			err = p.link.finishRequests(deliverTimeout)
+		case p.link.deliveryCounts != deliveryCounts{}: // prepareToSend has handled the last response
 		case p.stopSenderIfQueueEmpty():
 			return
 		}
