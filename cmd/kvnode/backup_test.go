@@ -80,7 +80,11 @@ func (c *cluster) restoreAll(t *testing.T, shards int, backups map[int][]string)
 		}
 	}
 	for i, files := range backups {
-		if out, _ := command(t, exitOK, append([]string{"restore", "--data-dir", c.dataDir(i)}, files...)...); !strings.Contains(out, c.dataDir(i)+" is ready") {
+		want := c.dataDir(i) + " is ready"
+		if part, ok := strings.CutPrefix(files[len(files)-1], "--part="); ok {
+			want = c.dataDir(i) + " has only part " + part
+		}
+		if out, _ := command(t, exitOK, append([]string{"restore", "--data-dir", c.dataDir(i)}, files...)...); !strings.Contains(out, want) {
 			t.Errorf("restore says %q", out)
 		}
 	}
