@@ -147,12 +147,14 @@ func (s *cluster) stop() (err error) {
 	return err
 }
 
-// signalAndWait sends a signal to node i and waits for it to exit.
+// signalAndWait sends a signal to node i and waits for it to exit. A graceful shutdown must succeed.
 func (s *cluster) signalAndWait(i int, signal os.Signal) error {
 	if err := s.nodes[i].Process.Signal(signal); err != nil {
 		return err
 	}
-	_ = s.nodes[i].Wait() // the error only reports the signal
+	if err := s.nodes[i].Wait(); err != nil && signal != os.Kill {
+		return fmt.Errorf("stopping node %d: %w", i+1, err)
+	}
 	return nil
 }
 

@@ -19,6 +19,10 @@ const (
 	soakSessions = 12
 )
 
+// maxFailedPercent limits the share of failed requests, since a cluster that rejects everything violates no guarantee.
+// One of the seven nodes is down for a small part of the time.
+const maxFailedPercent = 5
+
 // soakTest is a long-running test of a cluster under load and faults.
 type soakTest struct {
 	*cluster
@@ -32,14 +36,20 @@ type soakTest struct {
 	stream      *checker.Stream // checks the operations on keys that all sessions share
 	shared      int             // operations on shared keys
 	owned       int             // operations on keys private to a session
+	requests    int             // all requests of the sessions
 	unavailable int             // requests that were rejected or have an unknown outcome
 }
 
-func benchSoak(o options, w io.Writer) (err error) {
-	s := &soakTest{log: w, begin: time.Now(), stream: checker.NewStream(checker.Options{
+func newSoakTest(log io.Writer) *soakTest {
+	s := &soakTest{log: log, begin: time.Now(), stream: checker.NewStream(checker.Options{
 		Levels: []checker.Level{checker.CausalConvergence},
 	})}
 	s.stream.Exact = true // each value is written once, and shared keys are never deleted
+	return s
+}
+
+func benchSoak(o options, w io.Writer) (err error) {
+	s := newSoakTest(w)
 	if s.cluster, err = startCluster(o, soakNodes, soakShards); err != nil {
 		return err
 	}
@@ -82,13 +92,29 @@ func (s *soakTest) readSharedKeysAfterConvergence(sessions []*soakSession) error
 	if _, err := pollUntil(2*time.Minute, "the replicas have not converged", s.hasConverged); err != nil {
 		return err
 	}
-	for i, session := range sessions {
-		for key := range soakSharedKeys {
+	for key := range soakSharedKeys {
+		var reads []soakResponse
+		for i, session := range sessions {
 			session.node = (i + key) % soakNodes
-			session.readSharedKey(key)
+			reads = append(reads, session.readSharedKey(key))
 		}
+		s.checkFinalReads(key, reads)
 	}
 	return nil
+}
+
+// checkFinalReads checks that all reads of a shared key succeeded and returned the same value.
+func (s *soakTest) checkFinalReads(key int, reads []soakResponse) {
+	for _, read := range reads {
+		switch {
+		case read.outcome != checker.Acknowledged:
+			s.reportViolation("a final read of shared-%d failed with status %d", key, read.status)
+			return
+		case read.value != reads[0].value:
+			s.reportViolation("the final reads of shared-%d returned both %q and %q", key, reads[0].value, read.value)
+			return
+		}
+	}
 }
 
 // reportViolation records that a response violated a guarantee of the store. Only the first few violations are printed.
@@ -101,10 +127,10 @@ func (s *soakTest) reportViolation(format string, args ...any) {
 	}
 }
 
-// reportVerdict prints the result of the soak test. It returns an error if a consistency guarantee was violated or the
-// nodes' resource use grew over time.
+// reportVerdict prints the result of the soak test. It returns an error if a consistency guarantee was violated, an
+// administrative operation failed or too many requests did, and errTargetMissed if the nodes' resource use grew.
 func (s *soakTest) reportVerdict() error {
-	fmt.Fprintf(s.log, "%d operations on keys shared by all sessions, %d on keys private to one session; %d requests failed\n", s.shared, s.owned, s.unavailable)
+	fmt.Fprintf(s.log, "%d operations on keys shared by all sessions, %d on keys private to one session; %d of %d requests failed\n", s.shared, s.owned, s.unavailable, s.requests)
 	grown := s.reportResourceGrowth()
 	report, history, err := s.stream.Close()
 	switch {
@@ -117,6 +143,13 @@ func (s *soakTest) reportVerdict() error {
 		return fmt.Errorf("the history did not pass the check for causal convergence: the verdict is %v", report.Status())
 	case len(s.violations) > 0:
 		return fmt.Errorf("%d responses were incorrect", len(s.violations))
+	case 100*s.unavailable > maxFailedPercent*s.requests:
+		return fmt.Errorf("%d of %d requests failed, more than %d %%", s.unavailable, s.requests, maxFailedPercent)
+	}
+	for _, f := range s.faults {
+		if f.problem != "" {
+			return fmt.Errorf("the step %q at %v failed: %s", f.name, f.from.Round(time.Second), f.problem)
+		}
 	}
 	fmt.Fprintln(s.log, "no violation: the history is causally convergent, and every session read its own writes")
 	return errIfTargetMissed(grown)

@@ -161,8 +161,11 @@ func (s *soakTest) downloadBackup(i int) (err error) {
 // missing.
 func (s *soakTest) checkSharedKeyListing() error {
 	code, text, err := s.sendRequest(http.MethodGet, s.addresses[0], "/key-value-store-keys?limit=10000&prefix=shared-", "")
-	if err != nil || code != http.StatusOK {
-		return fmt.Errorf("%d %s: %w", code, text, err)
+	if err != nil {
+		return err
+	}
+	if code != http.StatusOK {
+		return fmt.Errorf("%d %s", code, text)
 	}
 	if keys := strings.Count(string(text), `"shared-`); keys != soakSharedKeys && time.Since(s.begin) > time.Minute {
 		s.reportViolation("a listing has %d of %d keys: %s", keys, soakSharedKeys, text)

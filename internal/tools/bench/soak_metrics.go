@@ -36,6 +36,7 @@ func (s *soakTest) recordRequest(write bool, took time.Duration, outcome checker
 		s.measured = append(s.measured, intervalMetrics{})
 	}
 	m := &s.measured[len(s.measured)-1]
+	s.requests++
 	switch {
 	case outcome != checker.Acknowledged:
 		m.failed++

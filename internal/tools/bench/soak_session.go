@@ -96,9 +96,10 @@ func (c *soakSession) writeSharedKey(key int) {
 	c.addToHistory(checker.Write, key, value, c.sendTimedRequest(http.MethodPut, fmt.Sprintf("shared-%d%s", key, query), fmt.Sprintf(`{"value":%q}`, value)))
 }
 
-func (c *soakSession) readSharedKey(key int) {
+func (c *soakSession) readSharedKey(key int) soakResponse {
 	a := c.sendTimedRequest(http.MethodGet, fmt.Sprintf("shared-%d", key), "")
 	c.addToHistory(checker.Read, key, a.value, a)
+	return a
 }
 
 // addToHistory passes a read or write of a shared key to the consistency checker, and prints a violation as soon as the
