@@ -46,6 +46,9 @@ type Choice struct {
 // and end of a fault, and each timer that is due before Config.ChaosEnd. The beginning of a scheduled fault is not
 // included; use InjectFault to inject a fault. If the result is empty, only Step can advance the simulation.
 func (w *World[M]) Choices(into []Choice) []Choice {
+	if len(w.nodes) > MaxNodes {
+		panic("netsim: the order of events cannot be chosen in a world with more than MaxNodes nodes")
+	}
 	first := len(into)
 	into = w.appendChoices(into)
 	if w.over {
@@ -69,9 +72,6 @@ func (w *World[M]) Choices(into []Choice) []Choice {
 // appendChoices appends a Choice for each queued event that a caller may run out of order. Unlike Choices, it includes
 // messages that are behind others on their link.
 func (w *World[M]) appendChoices(into []Choice) []Choice {
-	if len(w.nodes) > MaxNodes {
-		panic("netsim: the order of events cannot be chosen in a world with more than MaxNodes nodes")
-	}
 	first := len(into)
 	for _, e := range w.queue.all() {
 		if c, ok := w.choiceForEntry(e); ok {

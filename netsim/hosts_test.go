@@ -55,3 +55,13 @@ func TestInvalidHosts(t *testing.T) {
 		t.Errorf("a fault of n63: got the error %v", err)
 	}
 }
+
+func TestPendingEventsOfHostedNodes(t *testing.T) {
+	w, err := New(hostedRig(t, "").config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if events := w.DescribePendingEvents(); len(events) != w.Len() {
+		t.Errorf("got %q, want one start per node", events)
+	}
+}
