@@ -16,7 +16,8 @@ import (
 const numReruns, maxPassing = 20, 1
 
 // FindInevitablePoint finds the time from which the run of a capsule was bound to fail, and returns trace entries that
-// give this time and how certain the failure was. It returns nil if the run does not fail.
+// give this time and how certain the failure was. It returns nil if the run does not fail, or cannot be run and checked
+// to its end.
 //
 // It reruns the case from selected points in time. Up to that point, a rerun is identical to the original. After it,
 // clients send the same requests, no further faults begin, and random choices come from another seed. This takes about
@@ -27,6 +28,9 @@ func FindInevitablePoint(c *Capsule, workers int) []TraceEntry {
 		d.runners = append(d.runners, c.System.Runner())
 	}
 	if d.recordRerunPoints(); d.original.Failure == nil || d.original.Failure.Slow {
+		return nil
+	}
+	if len(d.original.Faults) != len(c.Faults) { // the run did not start, or a check panicked
 		return nil
 	}
 	at := d.firstInevitablePoint()

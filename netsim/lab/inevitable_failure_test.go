@@ -77,3 +77,26 @@ func TestDecidedByChance(t *testing.T) {
 		return
 	}
 }
+
+// TestPanicInCheck checks that a run whose check panics, and which therefore reports no faults, can be shrunk and
+// explained.
+func TestPanicInCheck(t *testing.T) {
+	p := sums(false)
+	p.Clients.Count, p.Clients.Requests, p.Clients.Insist = 1, 20, false
+	p.Script = "when add.tenth then crash met for 5s\nat 1s for 1s interrupt 1 s1"
+	p.History = JudgeFunc(func(h *History) error {
+		for _, c := range h.Calls {
+			_ = c.Answer.(note) // panics after a timeout
+		}
+		return nil
+	})
+	s := system(t, p)
+	r := s.Runner().Run(1)
+	shrunk, err := Shrink(NewCapsule(s, &r), ShrinkOptions{Events: 200_000})
+	if err != nil || shrunk.Result.Failure.Kind != KindPanic || len(shrunk.Capsule.Faults) != 1 {
+		t.Fatalf("got %+v and the error %v, want a panic with one fault", shrunk, err)
+	}
+	if entries := FindInevitablePoint(&shrunk.Capsule, 1); entries != nil {
+		t.Errorf("got the entries %+v, want none", entries)
+	}
+}

@@ -33,6 +33,9 @@ func (s *shrinker) dropInterrupts() {
 	}
 	s.step = "dropping interruptions"
 	result := s.runners[0].Replay(&s.best.Case, Options{})
+	if len(result.Faults) != len(s.best.Faults) { // the run did not start, or a check panicked
+		return
+	}
 	s.tryCandidate(func(c *Case) bool { // begin each interruption just before it fires, to minimize Fault.Points
 		kept := c.Faults[:0]
 		for i, f := range c.Faults {

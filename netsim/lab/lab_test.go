@@ -168,6 +168,21 @@ func TestFailureShrinks(t *testing.T) {
 	}
 }
 
+func TestShrinkNondeterministicFailure(t *testing.T) {
+	p, runs := sums(false), 0
+	p.Eventually = func(*netsim.World[note]) error {
+		if runs++; runs > 2 {
+			return nil
+		}
+		return errors.New("an early run")
+	}
+	s := system(t, p)
+	r := s.Runner().Run(1)
+	if _, err := Shrink(NewCapsule(s, &r), ShrinkOptions{Events: 1}); !errors.Is(err, ErrNothingToShrink) {
+		t.Errorf("got the error %v, want ErrNothingToShrink", err)
+	}
+}
+
 // TestWeakenShortens checks that an irrelevant fault is shortened as far as possible.
 func TestWeakenShortens(t *testing.T) {
 	s, found := hasty(t)

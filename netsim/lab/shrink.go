@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// ErrNothingToShrink is returned for a capsule that expects no violation, or whose run does not violate the expected
-// rule. The wrapping error gives the reason and a suggested fix.
+// ErrNothingToShrink is returned for a capsule that expects no violation, or whose run does not always violate the
+// expected rule. The wrapping error gives the reason and a suggested fix.
 var ErrNothingToShrink = errors.New("lab: nothing to shrink")
 
 // ShrinkOptions configures Shrink.
@@ -69,6 +69,9 @@ func Shrink(c Capsule, options ShrinkOptions) (ShrinkResult, error) {
 	s.roundTimes()
 	c = s.best
 	result := s.runners[0].Replay(&c.Case, Options{Tell: true})
+	if result.Failure == nil {
+		return ShrinkResult{}, fmt.Errorf("%w: the same run fails only sometimes, so the system is not deterministic", ErrNothingToShrink)
+	}
 	c.Expect(&result)
 	return ShrinkResult{Capsule: c, Result: result, Runs: s.runs, Complete: !s.isBudgetSpent()}, nil
 }
@@ -278,6 +281,9 @@ func (s *shrinker) replaceTriggersWithTimes() bool {
 	s.step = "replacing triggers with times"
 	was := s.best
 	result := s.runners[0].Replay(&s.best.Case, Options{})
+	if len(result.Faults) != len(s.best.Faults) { // the run did not start, or a check panicked
+		return false
+	}
 	s.acceptFirstFailing([]shrinkCandidate{func(c *Case) bool {
 		for i := range c.Faults {
 			if effect := result.Faults[i].Effect; effect.Kind != 0 {
