@@ -73,8 +73,10 @@ func (f *sweepStats) Lines() string {
 	share := func(n uint64) string { return formatPercent(n, s.Operations) }
 	fmt.Fprintf(b, "  operations   %s: %s succeeded, %s rejected, %s with unknown outcome, %s timed out\n",
 		words.Grouped(s.Operations), share(s.AtOnce+s.Waited+s.Proxied), share(s.Refused), share(s.Unknown), share(s.Unanswered))
-	fmt.Fprintf(b, "               %s waited for an earlier write, %s read from another replica, %s were forwarded to another node\n",
-		share(s.Waited), share(s.Proxied), share(s.Forwarded))
+	if s.Waited+s.Proxied+s.Forwarded > 0 { // the mixed scenarios do not count these
+		fmt.Fprintf(b, "               %s waited for an earlier write, %s read from another replica, %s were forwarded to another node\n",
+			share(s.Waited), share(s.Proxied), share(s.Forwarded))
+	}
 	if s.Admin > 0 {
 		share := func(n uint64) string { return formatPercent(n, s.Admin) }
 		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined by consensus, %s rejected before consensus, %s unknown or unfinished (%s more were not sent)\n",

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,7 +23,7 @@ led to the violation. The events can also be exported for ShiViz and Perfetto.
 
 Shrink the capsule first: a full run has thousands of irrelevant events.`,
 		Args: requireCapsuleArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			capsule, err := c.readCapsule(args[0])
 			if err != nil {
 				return err
@@ -47,7 +46,7 @@ Shrink the capsule first: a full run has thousands of irrelevant events.`,
 				}
 			}
 			if len(result.Story) <= maxTraceLines { // the search takes hundreds of runs
-				result.Story = lab.WithInevitablePoint(result.Story, lab.FindInevitablePoint(&capsule, runtime.GOMAXPROCS(0)))
+				result.Story = lab.WithInevitablePoint(result.Story, findInevitablePoint(cmd.Context(), &capsule))
 			}
 			return c.printExplanation(&result, files.html, files.shiviz, files.perfetto)
 		},

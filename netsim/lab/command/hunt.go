@@ -81,7 +81,7 @@ type huntResult struct {
 // the results.
 func runHunt(ctx context.Context, c *commandState, systems []lab.System, duration time.Duration, workers int) error {
 	begin := time.Now()
-	ctx, cancel := context.WithDeadline(ctx, begin.Add(duration))
+	timed, cancel := context.WithDeadline(ctx, begin.Add(duration))
 	defer cancel()
 	var all, plain, swarms []*huntResult
 	for _, s := range systems {
@@ -103,17 +103,17 @@ func runHunt(ctx context.Context, c *commandState, systems []lab.System, duratio
 		}
 	}
 	slice := min(huntTimeSlice, duration/time.Duration(len(round)))
-	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each scenario gets at least one time slice, however short
-		if err := round[i%len(round)].runTimeSlice(ctx, c, slice, workers); err != nil {
+	for i := 0; i < len(round) && ctx.Err() == nil || timed.Err() == nil; i++ { // each scenario gets at least one time slice, however short
+		if err := round[i%len(round)].runTimeSlice(timed, c, slice, workers); err != nil {
 			return err
 		}
 	}
-	return c.finishHunt(all, time.Since(begin))
+	return c.finishHunt(all, time.Since(begin), ctx.Err() != nil)
 }
 
 // finishHunt checks the summed counters of each scenario at the end of the hunt command, and prints the results.
-func (c *commandState) finishHunt(all []*huntResult, duration time.Duration) error {
-	var whole lab.SweepResult
+func (c *commandState) finishHunt(all []*huntResult, duration time.Duration, interrupted bool) error {
+	whole := lab.SweepResult{Interrupted: interrupted}
 	var reviews strings.Builder
 	for _, x := range all {
 		review, own := lab.ReviewOf(x.system, x.Seeds, x.Tally), lab.ReviewOf(x.system, x.unbiasedSeeds, x.unbiasedTally)

@@ -30,6 +30,11 @@ func (c *coin) Receive(netsim.Clock, netsim.NodeID, int, *netsim.Outbox[int]) {}
 // run runs the command line on the coin system. If bad is true, "coin.bad" is a failure.
 func run(t *testing.T, bad bool, args ...string) (stdout string, code int) {
 	t.Helper()
+	return runContext(t.Context(), t, bad, args...)
+}
+
+func runContext(ctx context.Context, t *testing.T, bad bool, args ...string) (stdout string, code int) {
+	t.Helper()
 	system, err := lab.New(lab.Plan[int]{
 		Name:  "coin",
 		Nodes: lab.Nodes("n", 1, func(b netsim.Boot[int]) *coin { return &coin{b.Random} }),
@@ -45,8 +50,29 @@ func run(t *testing.T, bad bool, args ...string) (stdout string, code int) {
 		t.Fatal(err)
 	}
 	var out, errs bytes.Buffer
-	code = Program{Name: "coins", Systems: []lab.System{system}}.Run(context.Background(), args, &out, &errs)
+	code = Program{Name: "coins", Systems: []lab.System{system}}.Run(ctx, args, &out, &errs)
 	return out.String() + errs.String(), code
+}
+
+// TestInterrupted checks that hunt and shrink stop when they are interrupted, and that shrink still writes a capsule.
+func TestInterrupted(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if output, code := runContext(ctx, t, false, "hunt"); code != ExitUndecided {
+		t.Errorf("hunt: exit code %d\n%s", code, output)
+	}
+	run(t, true, "sweep", "--seeds", "1..100")
+	files, err := filepath.Glob("*.capsule")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("the sweep wrote no capsule: %v", err)
+	}
+	if output, code := runContext(ctx, t, true, "shrink", files[0], "-o", "small"); code != ExitUndecided || !strings.Contains(output, " s, 0 runs") {
+		t.Errorf("shrink: exit code %d\n%s", code, output)
+	}
+	if output, code := run(t, true, "replay", "small"); code != ExitHolds {
+		t.Errorf("replay: exit code %d\n%s", code, output)
+	}
 }
 
 // TestUnsupportedCheck checks that requesting an extra check from a system that has none is a usage error.

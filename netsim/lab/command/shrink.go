@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"runtime"
@@ -24,9 +25,10 @@ func newShrinkCommand(c *commandState) *cobra.Command {
 		Short: "Minimize a failing capsule",
 		Long: `shrink removes, weakens and shortens the faults and operations of a capsule for as long as the run
 still violates the rule in its "expect" line. It writes the minimized capsule and prints its
-failure trace. The result is deterministic.`,
+failure trace. The result is deterministic. Ctrl-C stops it early and writes the smallest capsule
+so far.`,
 		Args: requireCapsuleArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			capsule, err := c.readCapsule(args[0])
 			if err != nil {
 				return err
@@ -36,7 +38,8 @@ failure trace. The result is deterministic.`,
 			}
 			line := newStatusLine(c)
 			begin := time.Now()
-			shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: workers, Progress: func(p lab.ShrinkProgress) {
+			interrupted := func() bool { return cmd.Context().Err() != nil }
+			shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: workers, Enough: interrupted, Progress: func(p lab.ShrinkProgress) {
 				line.show("%s: %s, %s left after %s", p.Step, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "operation"), words.Counted(p.Runs, "run"))
 			}})
 			line.clear()
@@ -51,7 +54,11 @@ failure trace. The result is deterministic.`,
 			if err != nil {
 				return err
 			}
-			return reportShrinkResult(c, output, &capsule, &shrunk, time.Since(begin))
+			err = reportShrinkResult(cmd.Context(), c, output, &capsule, &shrunk, time.Since(begin))
+			if err == nil && interrupted() {
+				return exitError{ExitUndecided}
+			}
+			return err
 		},
 	}
 	command.Flags().StringVarP(&output, "output", "o", "", "write the result to `FILE`, overwriting it (default: NAME.min.capsule, or the next unused name)")
@@ -59,7 +66,7 @@ failure trace. The result is deterministic.`,
 	return command
 }
 
-func reportShrinkResult(c *commandState, file string, from *lab.Capsule, s *lab.ShrinkResult, elapsed time.Duration) error {
+func reportShrinkResult(ctx context.Context, c *commandState, file string, from *lab.Capsule, s *lab.ShrinkResult, elapsed time.Duration) error {
 	to := &s.Capsule
 	if c.json {
 		err := writeJSON(c.stdout, shrinkResultJSON{
@@ -75,9 +82,9 @@ func reportShrinkResult(c *commandState, file string, from *lab.Capsule, s *lab.
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s, %s (from %d and %d), same violation\n\n", file, words.Counted(len(to.Faults), "fault"),
 		words.Counted(len(to.Operations), "operation"), len(from.Faults), len(from.Operations))
-	writeTrace(&b, lab.WithInevitablePoint(s.Result.Story, lab.FindInevitablePoint(to, runtime.GOMAXPROCS(0))))
+	writeTrace(&b, lab.WithInevitablePoint(s.Result.Story, findInevitablePoint(ctx, to)))
 	if !s.Complete {
-		b.WriteString("\nThe search budget ran out. Shrink the result again to reduce it further.\n")
+		b.WriteString("\nThe search stopped early. Shrink the result again to reduce it further.\n")
 	}
 	fmt.Fprintf(&b, "\n  replay      %s replay %s\n", c.Name, file)
 	fmt.Fprintf(&b, "  diagram     %s explain %s\n", c.Name, file)
@@ -86,6 +93,21 @@ func reportShrinkResult(c *commandState, file string, from *lab.Capsule, s *lab.
 		return fmt.Errorf("cannot write the result: %w", err)
 	}
 	return nil
+}
+
+// findInevitablePoint is like lab.FindInevitablePoint, but abandons the search and returns nil when ctx is done.
+func findInevitablePoint(ctx context.Context, capsule *lab.Capsule) []lab.TraceEntry {
+	if ctx.Err() != nil {
+		return nil
+	}
+	found := make(chan []lab.TraceEntry, 1)
+	go func() { found <- lab.FindInevitablePoint(capsule, runtime.GOMAXPROCS(0)) }()
+	select {
+	case entries := <-found:
+		return entries
+	case <-ctx.Done():
+		return nil
+	}
 }
 
 // writeTrace writes a failure trace as a numbered list.
