@@ -282,11 +282,17 @@ func saveCapsule(c *lab.Capsule, seed uint64) (file string, err error) {
 		return "", err
 	}
 	file = filepath.Join(capsuleDir, fmt.Sprintf("%s-%d.capsule", c.System.Name(), seed))
+	for i := 2; ; i++ { // keep the regression test for an earlier bug that the same seed found
+		if text, err := os.ReadFile(file); err != nil || string(text) == c.Format() {
+			break
+		}
+		file = filepath.Join(capsuleDir, fmt.Sprintf("%s-%d-%d.capsule", c.System.Name(), seed, i))
+	}
 	return filepath.ToSlash(file), os.WriteFile(file, []byte(c.Format()), 0o644)
 }
 
 // Fuzz uses go test -fuzz to search for a failing case. Each fault and each request is generated from its own eight
-// bytes of input.
+// bytes of input. The faults ignore Plan.Hit, Plan.Begins and Plan.Script.
 func Fuzz[M any](f *testing.F, plan lab.Plan[M]) {
 	f.Helper()
 	system := newSystem(f, plan).(lab.CaseComposer)

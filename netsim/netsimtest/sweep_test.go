@@ -117,6 +117,19 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	}
 }
 
+func TestSecondFailureOfSeedKeepsFirstCapsule(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c := lab.Capsule{System: newSystem(t, ticketPlan(true))}
+	for _, c.Rule = range []string{"first", "second", "second"} {
+		if _, err := saveCapsule(&c, 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if files, err := os.ReadDir(capsuleDir); err != nil || len(files) != 2 {
+		t.Errorf("got %v and the error %v, want two capsules", files, err)
+	}
+}
+
 // TestSweepReportsUntestedParts checks that Sweep reports missed probes and ineffective faults.
 func TestSweepReportsUntestedParts(t *testing.T) {
 	t.Chdir(t.TempDir())
