@@ -25,6 +25,7 @@ type jepsenInvocation struct {
 	f     string
 	time  int64
 	timed bool
+	keyed bool // it has a :key, and one operation
 	ops   []checker.Operation
 }
 
@@ -80,8 +81,10 @@ func (j *jepsenConverter) addEvent(e *jepsenEvent) error {
 		j.emitInvocationWithoutCompletion(session)
 	}
 	ops, err := j.eventOperations(e, false)
-	j.pending[session] = &jepsenInvocation{line: e.line, f: string(e.f.canonicalText()), time: now, timed: timed,
-		ops: ops}
+	j.pending[session] = &jepsenInvocation{
+		line: e.line, f: string(e.f.canonicalText()), time: now, timed: timed, ops: ops,
+		keyed: e.key != nil && len(ops) == 1,
+	}
 	if err != nil {
 		delete(j.pending, session)
 	}
@@ -123,20 +126,18 @@ func (j *jepsenConverter) convertPendingFromSeconds() {
 // completeInvocation matches the completion e with the pending invocation of its session, and emits their operations.
 func (j *jepsenConverter) completeInvocation(
 	e *jepsenEvent, session int, outcome checker.Outcome, now int64, timed bool,
-) (err error) {
+) error {
 	r := j.pending[session]
 	if r != nil && !strings.EqualFold(r.f, string(e.f.canonicalText())) {
 		return fmt.Errorf("process %s completes a %s operation, but the operation that it invoked in line %d is %.100s",
 			e.process, e.f, r.line, quoteWordIfNeeded(r.f))
 	}
-	var ops []checker.Operation
-	if r != nil && (outcome != checker.Acknowledged || e.value.isNil() && hasOnlyWrites(r.ops)) {
-		ops = r.ops // the value of such a completion may be an error, or missing
-	} else if ops, err = j.eventOperations(e, true); err != nil {
+	ops, err := j.completedOperations(r, e, outcome)
+	if err != nil {
 		return err
 	}
-	if r != nil && len(ops) == 1 && len(r.ops) == 1 && e.value.isNil() {
-		ops[0].Key = r.ops[0].Key // the value was nil instead of [key nil]
+	if !timed && outcome == checker.Indeterminate { // only the time of its invocation matters
+		now, timed = j.latest, true
 	}
 	if r != nil && r.timed && timed {
 		if now < r.time {
@@ -159,6 +160,26 @@ func (j *jepsenConverter) completeInvocation(
 	delete(j.pending, session)
 	j.emitTransaction(ops, session, outcome)
 	return nil
+}
+
+// completedOperations returns the operations of the completion e. It takes missing values and keys from the invocation
+// r, which may be nil.
+func (j *jepsenConverter) completedOperations(
+	r *jepsenInvocation, e *jepsenEvent, outcome checker.Outcome,
+) ([]checker.Operation, error) {
+	switch {
+	case r == nil:
+		return j.eventOperations(e, true)
+	case outcome != checker.Acknowledged || e.value.isNil() && hasOnlyWrites(r.ops):
+		return r.ops, nil // the value of such a completion may be an error, or missing
+	case r.keyed && e.key == nil:
+		e.key = &parsedValue{shape: atom, text: []byte(r.ops[0].Key)}
+	}
+	ops, err := j.eventOperations(e, true)
+	if len(ops) == 1 && len(r.ops) == 1 && (e.value.isNil() || ops[0].Key == defaultRegisterKey) {
+		ops[0].Key = r.ops[0].Key // the completion has a value instead of [key value]
+	}
+	return ops, err
 }
 
 func hasOnlyWrites(ops []checker.Operation) bool {

@@ -53,7 +53,8 @@ func (p *jsonLinesParser) parseNext() error {
 // parseHeader parses the header line {"sessions":[…],"exact":true}.
 func (p *jsonLinesParser) parseHeader(record *parsedValue) error {
 	sessions, exact := record.field("sessions"), record.field("exact")
-	if sessions != nil && !sessions.isSequence() || exact != nil && !exact.isBool() || record.field("session") != nil {
+	if sessions != nil && !sessions.isSequence() || exact != nil && !exact.isBool() ||
+		cmp.Or(record.field("session"), record.field("op"), record.field("ops")) != nil {
 		return fmt.Errorf(`%s is not a header such as {"sessions":["a","b"],"exact":false}`, record)
 	}
 	if p.begun && exact.isWord("true") != p.out.exact {

@@ -40,7 +40,7 @@ func (o *parserOutput) dropUnfinishedTransaction() { o.ops, o.held = o.ops[:len(
 
 // dropReadsWithoutWrites removes the reads whose writes may have been lost to truncation, since they would look like
 // reads of values that were never written. A read with a token still orders other operations, so it becomes a read of
-// an unused key instead.
+// an unused key instead. So does a read that may separate two transactions with the same number.
 func (o *parserOutput) dropReadsWithoutWrites() {
 	written := make(map[[2]string]bool) // by key and version, or by key and value
 	unusedKey := "(ignored)"
@@ -65,7 +65,7 @@ func (o *parserOutput) dropReadsWithoutWrites() {
 			o.addCountedWarning("read", remark)
 		}
 	}
-	kept := o.ops[:0]
+	kept, mayMerge := o.ops[:0], reusesTransactionNumbers(o.ops)
 	for _, op := range o.ops {
 		orphan := op.Kind == checker.Read && lost(op.Key, op.Version) && (op.Value == "" || !written[[2]string{op.Key, op.Value}])
 		for element := range op.List.All() {
@@ -73,7 +73,7 @@ func (o *parserOutput) dropReadsWithoutWrites() {
 		}
 		if orphan {
 			o.addCountedWarning("read", remark)
-			if op.Token == "" && op.After == "" {
+			if op.Token == "" && op.After == "" && !mayMerge {
 				continue
 			}
 			op.Kind, op.Key, op.Version, op.Value = checker.Read, unusedKey, "", ""
@@ -82,4 +82,20 @@ func (o *parserOutput) dropReadsWithoutWrites() {
 		kept = append(kept, op)
 	}
 	o.ops = kept
+}
+
+// reusesTransactionNumbers reports whether a session has two transactions with the same number, as JSON lines allow.
+func reusesTransactionNumbers(ops []checker.Operation) bool {
+	latest, seen := make(map[int]int), make(map[[2]int]bool)
+	for i := range ops {
+		op := &ops[i]
+		if id := [2]int{op.Session, op.Transaction}; op.Transaction != 0 && op.Transaction != latest[op.Session] {
+			if seen[id] {
+				return true
+			}
+			seen[id] = true
+		}
+		latest[op.Session] = op.Transaction
+	}
+	return false
 }

@@ -42,6 +42,15 @@ func TestExitCodeWithFlags(t *testing.T) {
 		{1, "--initial 0", "a write x 0 unknown; b read x 2"},
 		{1, "", "0 :invoke :write nil; 1 :invoke :read nil; 1 :ok :read 2"},
 		{1, "--stream", "0 :invoke :write nil; 1 :invoke :read nil; 1 :ok :read 2"},
+		{0, "--cut", `{"session":1,"txn":1,"ops":[{"op":"write","key":"x","value":1}]}; ` +
+			`{"session":1,"op":"read","key":"z","value":9}; {"session":1,"txn":1,"ops":[{"op":"delete","key":"x"}]}; ` +
+			`{"session":2,"op":"read","key":"x","value":1}`},
+		{2, "", `{"session":1,"op":"delete","key":"x"}; {"op":"read","key":"x","value":7,"exact":false}`},
+		{0, "", "0 :ok :write [1 6]; 0 :invoke :read [1 nil]; 0 :ok :read 6"},
+		{1, "", `{:type :invoke :f :put :key 1 :value "a"}; {:type :ok :f :put :value "a"}; {:type :ok :f :get :key 1}`},
+		{0, "", `{:type :invoke :f :get :key 1}; {:type :ok :f :get :value ""}`},
+		{1, "--level linearizable", "{:type :invoke :f :read :time 3}; {:type :ok :f :read :value 1 :time 4}; " +
+			"{:type :invoke :f :write :value 1 :process 1 :time 5}; {:type :info :f :write :process 1}"},
 	} {
 		write(t, "h", strings.ReplaceAll(c.history, "; ", "\n")+"\n")
 		if stdout, stderr, code := run(t.Context(), t, "", strings.Fields(c.flags+" h")...); code != c.want {
