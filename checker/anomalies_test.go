@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestStoriesKeepTextHarmless(t *testing.T) {
+func TestExplanationsEscapeText(t *testing.T) {
 	h := anomalyParse("A: a x 1 >t\nB: r x [] <t\nB: r x [1 2]")
 	const hostile = "\x1b[2J\n\u202e\xff"
 	h.Sessions = []string{hostile, hostile}

@@ -122,8 +122,8 @@ func TestAnomaliesAgainstAllExecutions(t *testing.T) {
 	t.Log(hits)
 }
 
-// TestAnomaliesThatAreSure makes the histories ambiguous by repeating elements and turning lists into registers.
-func TestAnomaliesThatAreSure(t *testing.T) {
+// TestAnomaliesOfAmbiguousHistories repeats elements and turns lists into registers.
+func TestAnomaliesOfAmbiguousHistories(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 49))
 	violated := 0
 	for range anomalyRuns(4_000) {

@@ -68,7 +68,7 @@ func compareWithOracle(h checker.History) (all checker.Report, found *disagreeme
 			found = &disagreement{"panic", fmt.Sprint(r)}
 		}
 	}()
-	c := comparison{history: h, held: oracle.DecideAll(h), untold: oracle.HasReadWithUnknownSource(h)}
+	c := comparison{history: h, held: oracle.DecideAll(h), unattributed: oracle.HasReadWithUnknownSource(h)}
 	if all, found = c.check("in one pass", oracle.Levels()); found != nil {
 		return all, found
 	}
@@ -101,10 +101,10 @@ func compareWithOracle(h checker.History) (all checker.Report, found *disagreeme
 }
 
 type comparison struct {
-	history   checker.History
-	held      oracle.LevelSet
-	untold    bool
-	confirmed []checker.Verdict // their witnesses need no second look
+	history      checker.History
+	held         oracle.LevelSet
+	unattributed bool
+	confirmed    []checker.Verdict // their witnesses need no second look
 }
 
 func (c *comparison) check(how string, levels []checker.Level) (checker.Report, *disagreement) {
@@ -150,7 +150,7 @@ func (c *comparison) stream() *disagreement {
 func (c *comparison) confirm(how string, level checker.Level, v checker.Verdict) *disagreement {
 	want := checker.Violated
 	if c.held.Has(level) {
-		if want = checker.Holds; c.untold {
+		if want = checker.Holds; c.unattributed {
 			want = checker.Undecided
 		}
 	}

@@ -30,8 +30,8 @@ func allocated(t *testing.T, h checker.History) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-// TestMemoryFollowsTheLiving would take gigabytes if each of the 2,000 sessions had a place in each clock.
-func TestMemoryFollowsTheLiving(t *testing.T) {
+// TestMemoryDependsOnActiveSessions would take gigabytes if each of the 2,000 sessions had a place in each clock.
+func TestMemoryDependsOnActiveSessions(t *testing.T) {
 	h := sample.History(sample.Options{Operations: 200_000, Sessions: 20, Timeouts: sample.Percent})
 	if bytes := allocated(t, h); bytes > 40<<20 {
 		t.Errorf("in the order of time: %d MiB", bytes>>20)

@@ -5,5 +5,5 @@ func (s *Stream) Shrink(reach, evictions int) {
 	s.maxLag, s.evictions.size, s.evictions.words = int64(reach), evictions, 64
 }
 
-// Forgot reports whether a stream has had to make room.
-func (s *Stream) Forgot() bool { return s.hasEvicted }
+// HasEvicted reports whether a stream has had to make room.
+func (s *Stream) HasEvicted() bool { return s.hasEvicted }

@@ -26,7 +26,7 @@ func (n narrow) check(t *testing.T, h checker.History, levels []checker.Level) (
 			s.CheckNow()
 		}
 	}
-	forgot := s.Forgot()
+	forgot := s.HasEvicted()
 	report, kept, err := s.Close()
 	if err == nil {
 		err = report.Explain(io.Discard, kept)

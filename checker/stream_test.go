@@ -41,7 +41,7 @@ func padded(text string, n int) checker.History {
 	return oracle.Parse(text)
 }
 
-func TestStreamAcrossWhatItForgot(t *testing.T) {
+func TestStreamAcrossEvictions(t *testing.T) {
 	const holds, violated, undecided = checker.Holds, checker.Violated, checker.Undecided
 	const unknown = "B write x 1 tx=1 indeterminate; B write y 1 tx=1 indeterminate;"
 	pause := strings.Repeat("A read h -;", 7) // two of them are out of reach
@@ -81,7 +81,7 @@ func TestStreamAcrossWhatItForgot(t *testing.T) {
 }
 
 // The verdict must not depend on when the caller calls CheckNow. The stream may have to evict before the deletion.
-func TestStreamLooksChangeNoVerdict(t *testing.T) {
+func TestCheckNowChangesNoVerdict(t *testing.T) {
 	for n := 60; n < 90; n++ {
 		h := padded(strings.Repeat("Y read y -;", n)+"A write x 1; A read x -; Y read y -; B delete x -; …", 200)
 		blind, _ := narrow{operations: 80, reach: 10, evictions: 1000}.check(t, h, nil)
@@ -138,7 +138,7 @@ func TestStreamPinsNoBuffer(t *testing.T) {
 	}
 }
 
-func TestStreamRefusesWhatIsMalformed(t *testing.T) {
+func TestStreamRejectsMalformedInput(t *testing.T) {
 	for text, want := range map[string]string{
 		"…; A write x -": "operation 200: acknowledged write",
 		"…; A write x 1 tx=1; A write y 1 tx=1 failed": "operation 201: the operation is failed",

@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
-// TestWrong checks the errors for invalid inputs.
-func TestWrong(t *testing.T) {
+// TestInvalidInput checks the errors for invalid inputs.
+func TestInvalidInput(t *testing.T) {
 	const (
 		text   = "alice write photo p1\n"
 		json   = `{"session":"a","op":"write","key":"x","value":1}` + "\n"

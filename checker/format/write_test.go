@@ -154,8 +154,8 @@ func TestSameVerdict(t *testing.T) {
 	}
 }
 
-// TestUnsayable checks the errors for features that a format cannot represent.
-func TestUnsayable(t *testing.T) {
+// TestUnrepresentable checks the errors for features that a format cannot represent.
+func TestUnrepresentable(t *testing.T) {
 	for _, test := range []struct {
 		format        Format
 		content, want string

@@ -163,7 +163,7 @@ at that time x could only have held "3" or "2"`
 	}
 }
 
-func TestTextStaysText(t *testing.T) {
+func TestExplanationsEscapeText(t *testing.T) {
 	nasty := "\x1b[2J\n\u202e\xff" + strings.Repeat("long", 1000)
 	h := parse("A 1 2 write x 1\nA 2 3 list x\nA 3 4 read x")
 	h.Sessions = []string{nasty}
@@ -241,7 +241,7 @@ func TestAnOldCause(t *testing.T) {
 	}
 }
 
-func TestThinning(t *testing.T) {
+func TestPruneBoundaryStates(t *testing.T) {
 	for _, c := range []struct {
 		width             int
 		generous, blurred bool

@@ -82,8 +82,8 @@ func (r *referee) run(ops []checker.Operation, before map[string]cell) (map[stri
 		c := store[op.Key]
 		switch op.Kind {
 		case checker.Read:
-			value, untold := r.match(op.Key, op.Version, op.Value)
-			if outcome == checker.Acknowledged && !untold && !r.shows(c, op.Key, op.Version, value) {
+			value, unattributed := r.match(op.Key, op.Version, op.Value)
+			if outcome == checker.Acknowledged && !unattributed && !r.shows(c, op.Key, op.Version, value) {
 				return nil, false
 			}
 		case checker.ReadList:
@@ -91,8 +91,8 @@ func (r *referee) run(ops []checker.Operation, before map[string]cell) (map[stri
 				return nil, false
 			}
 		case checker.Swap:
-			value, untold := r.match(op.Key, op.Expected, "")
-			if (!untold || outcome == checker.Unmet) && !r.shows(c, op.Key, op.Expected, value) {
+			value, unattributed := r.match(op.Key, op.Expected, "")
+			if (!unattributed || outcome == checker.Unmet) && !r.shows(c, op.Key, op.Expected, value) {
 				return before, outcome == checker.Unmet
 			}
 			if outcome == checker.Unmet && op.Expected != "" && c.writes[0].Version == "" &&
@@ -148,7 +148,7 @@ func (r *referee) count(key, version, value string) (n int) {
 }
 
 // match returns the value of the matching unversioned writes, or whether the read cannot be attributed.
-func (r *referee) match(key, version, value string) (_ string, untold bool) {
+func (r *referee) match(key, version, value string) (_ string, unattributed bool) {
 	if r.Exact || version == "" || r.count(key, version, "") > 0 {
 		return "", false
 	}
@@ -183,15 +183,15 @@ func (r *referee) match(key, version, value string) (_ string, untold bool) {
 	return "", total >= max(1, len(all)) && (value == "" || writes[""] > 0)
 }
 
-// hasUntold reports whether hasOrder leaves out a read.
-func hasUntold(h checker.History) bool {
+// hasUnattributedRead reports whether hasOrder leaves out a read.
+func hasUnattributedRead(h checker.History) bool {
 	r := referee{History: h}
-	return slices.ContainsFunc(h.Operations, func(op checker.Operation) (untold bool) {
+	return slices.ContainsFunc(h.Operations, func(op checker.Operation) (unattributed bool) {
 		if op.Kind == checker.Read && op.Outcome == checker.Acknowledged {
-			_, untold = r.match(op.Key, op.Version, op.Value)
+			_, unattributed = r.match(op.Key, op.Version, op.Value)
 		} else if op.Kind == checker.Swap && op.Outcome <= checker.Indeterminate {
-			_, untold = r.match(op.Key, op.Expected, "")
+			_, unattributed = r.match(op.Key, op.Expected, "")
 		}
-		return untold
+		return unattributed
 	})
 }

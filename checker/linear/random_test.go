@@ -153,7 +153,7 @@ func TestAgainstAllOrders(t *testing.T) {
 			if !hasOrder(h) {
 				want = checker.Violated
 				violated++
-			} else if hasUntold(h) {
+			} else if hasUnattributedRead(h) {
 				want = checker.Undecided
 			}
 			limits := checker.Limits{Steps: int64(1 + seed%1000)}

@@ -120,8 +120,8 @@ func TestWitnesses(t *testing.T) {
 	}
 }
 
-// TestWhatTheKeyCouldHaveHeld puts each version in the place of the one that the culprit read.
-func TestWhatTheKeyCouldHaveHeld(t *testing.T) {
+// TestPossibleValues puts each version in the place of the one that the culprit read.
+func TestPossibleValues(t *testing.T) {
 	tried := 0
 	for seed := range histories(20_000) {
 		h, ok := plainHistory(seed)

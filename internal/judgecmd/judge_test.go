@@ -88,8 +88,8 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestPacked checks the magic numbers of compressed output.
-func TestPacked(t *testing.T) {
+// TestCompressedOutput checks the magic numbers of compressed output.
+func TestCompressedOutput(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "album.txt", album)
 	for name, magic := range map[string]string{"a.txt.gz": "\x1f\x8b", "a.JSONL.ZST": "\x28\xb5\x2f\xfd"} {
@@ -162,8 +162,8 @@ type fullDisk struct{}
 
 func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("the disk is full") }
 
-// TestUnwritten checks that a verdict that could not be printed does not determine the exit code.
-func TestUnwritten(t *testing.T) {
+// TestOutputError checks that a verdict that could not be printed does not determine the exit code.
+func TestOutputError(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "a.txt", "a write x 1\n")
 	for _, args := range []string{"a.txt", "a.txt --json", "a.txt a.txt", "convert --to text a.txt -"} {

@@ -3,6 +3,7 @@ package judgecmd
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"sync"
@@ -57,10 +58,9 @@ func TestStreamOfFiles(t *testing.T) {
 
 // piped is a run of judge --stream on a pipe that stays open until the test closes it.
 type piped struct {
-	input     *os.File
-	t         *testing.T
-	interrupt func()
-	code      chan int
+	input *os.File
+	t     *testing.T
+	code  chan int
 
 	mu      sync.Mutex
 	printed strings.Builder // both outputs
@@ -72,9 +72,8 @@ func pipe(t *testing.T, text string, flags ...string) *piped {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = writing.Close(), reading.Close() })
-	ctx, interrupt := context.WithCancel(t.Context())
-	p := &piped{input: writing, t: t, interrupt: interrupt, code: make(chan int, 1)}
-	go func() { p.code <- Run(ctx, "", append(flags, "--stream", "-"), reading, p, p) }()
+	p := &piped{input: writing, t: t, code: make(chan int, 1)}
+	go func() { p.code <- Run(t.Context(), "", append(flags, "--stream", "-"), reading, p, p) }()
 	_, _ = p.input.WriteString(text)
 	return p
 }
@@ -134,6 +133,18 @@ func TestStreamOfASlowPipeEndsAsTheFileDoes(t *testing.T) {
 	}
 }
 
+// interruptingReader interrupts the command that reads from it, and blocks until done is closed.
+type interruptingReader struct {
+	interrupt func()
+	done      <-chan struct{}
+}
+
+func (r interruptingReader) Read([]byte) (int, error) {
+	r.interrupt()
+	<-r.done
+	return 0, io.EOF
+}
+
 func TestInterruptedStreamGivesItsVerdict(t *testing.T) {
 	for name, test := range map[string]struct {
 		history, told string
@@ -146,9 +157,11 @@ func TestInterruptedStreamGivesItsVerdict(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := pipe(t, test.history)
-			time.Sleep(violationPollInterval)
-			p.interrupt()
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			input := io.MultiReader(strings.NewReader(test.history), interruptingReader{interrupt, t.Context().Done()})
+			p := &piped{t: t, code: make(chan int, 1)}
+			go func() { p.code <- Run(ctx, "", []string{"--stream", "-"}, input, p, p) }()
 			p.ends(test.code, test.told)
 		})
 	}

@@ -53,7 +53,7 @@ func isolated(n int, steps []Dependency) bool {
 	return true
 }
 
-func TestArrangeAgainstAllOrders(t *testing.T) {
+func TestFindOrderAgainstAllOrders(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	held, deep := 0, 0
 	for range 20_000 {
