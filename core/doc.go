@@ -55,7 +55,7 @@
 //	dependency_wait.go       waiting for causal dependencies, and resuming when they arrive
 //	request_lifecycle.go     the type call; responses, retries, timeouts and overload
 //	waiting_calls.go         the indexes of waiting calls
-//	cluster_query.go            queries about members and shards
+//	cluster_query.go         queries about members and shards
 //	forward.go               forwarding to an owner, retries, proxied reads, "outcome unknown"
 //	forward_dedup.go         at-most-once execution of forwarded writes
 //	counter_allocator.go     request numbers that stay unique across crashes

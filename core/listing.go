@@ -28,7 +28,7 @@ type keyLister struct {
 	clocks    *clockTracker
 
 	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
-	changed      uint64         // value of store.Arrived when the watchers were last polled
+	changed      uint64         // value of store.ArrivalCount when the watchers were last polled
 	mayLackKeys  bool           // replicated writes were dropped while out of space, and may still be missing
 	missed       causal.Context // writes that other nodes were known to have while out of space
 	spare        causal.Vector  // reusable buffer

@@ -121,7 +121,7 @@ func (m *Machine) findUndecidedIntent(c *call, key string) *store.Version {
 }
 
 // isInDoubt reports whether this node cannot yet determine the outcome of a decision for a reader. This applies to a
-// decision that release 0.4.0 left unconfirmed, and for one that has expired: a replica that still has its intent must
+// decision that release 0.4.0 left unconfirmed, and to one that has expired: a replica that still has its intent must
 // catch up.
 func (m *Machine) isInDoubt(key string, seen *causal.Context) bool {
 	d, v, _ := m.decisionAt(key)

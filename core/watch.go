@@ -156,7 +156,7 @@ func (l *keyLister) suspendUntilChange(c *call) bool {
 	}
 	wait := l.config.DependencyWait / 2
 	if c = l.host.suspendCall(c, callWatching, wait, wait); c == nil {
-		return true // rejected by suspend
+		return true // rejected by suspendCall
 	}
 	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
 	l.waiting.reschedule(c, c.deadline)

@@ -1,4 +1,4 @@
-// Package mandate implements the leader lease: the owners of a set of keys grant one of them at a time the right to
+// Package mandate implements the leader lease of release 0.4.0: the owners of a set of keys let one of them at a time
 // decide conditional writes. The holder makes a conditional write like any other write. It acknowledges the write
 // once a majority of the owners has it and confirms that it has not granted the lease to another replica since. This
 // is the vote of Paxos, with two differences:
@@ -53,7 +53,7 @@ func (v *Voter) Vote(b Ballot, until hlc.Time) (agrees, changed bool) {
 		return false, false
 	}
 	before := *v
-	if b.Replica != v.Ballot.Replica { // what a holder wrote itself, it knows
+	if b.Replica != v.Ballot.Replica { // a holder already has its own writes
 		v.Before = max(v.Before, v.Until)
 	}
 	v.Ballot, v.Until = b, max(v.Until, until)

@@ -10,82 +10,82 @@ import (
 	"github.com/sequitur-kv/sequitur/core/mandate"
 )
 
-// This is a key in the small. Two of three owners each have a client that wants to create it, if nobody has. Each takes the mandate, once
-// more if it likes, and everything can happen to them: questions and answers come late, again or never, clocks run as they like,
-// owners restart. The test finds every state, and in none of them two writes that succeeded.
+// This file model-checks the lease for one key. Two of its three owners each try to create the key if it is absent.
+// Requests and replies may be delayed, duplicated or lost, clocks are arbitrary, and owners may restart. The test
+// visits every reachable state, and checks that the two writes never both succeed.
 
 const (
 	owners  = 3
-	holders = 2 // the first of them, each with one write
-	writes  = 4 // one of each holder, and each of them made anew
-	lasts   = 2 // for how many of them the right is lent
+	holders = 2 // the first owners request the lease, and make one write each
+	writes  = 4 // one per holder, and one rewrite of each
+	lasts   = 2 // duration of a lease, in clock ticks
 )
 
-// rules are what keeps two writes from succeeding. Each can be left out.
+// rules selects the safety rules of the protocol. Each can be disabled.
 type rules struct {
-	order  bool // who has voted for a later ballot votes for no earlier one
-	ends   bool // a holder dates nothing after the time up to which it was lent the right
-	begins bool // nor before the end of those before it
-	learns bool // it begins with what more than half of the owners have
-	votes  bool // a write is done when more than half of the owners have it and vote for its ballot still
-	anew   bool // what a holder finds, it writes anew before it tells of it
+	order   bool // a voter rejects ballots earlier than its last vote
+	ends    bool // a holder uses no timestamp after the end of its lease
+	begins  bool // a holder uses no timestamp before the end of earlier leases
+	learns  bool // a holder first fetches the writes of a majority
+	votes   bool // a write succeeds once a majority has it and still votes for its ballot
+	rewrite bool // a holder rewrites an earlier holder's write before it returns the value
 }
 
 var all = rules{true, true, true, true, true, true}
 
-// owner is one of them. All of it survives a restart but what it holds.
+// owner is the state of one replica. All fields except held survive a restart.
 type owner struct {
 	mandate.Voter
 	clock hlc.Time
-	has   uint8 // writes that are here, by their holders
+	has   uint8 // bit set of the writes that it has received
 	held  held
 }
 
-// held is what a holder knows.
+// held is the volatile state of a leaseholder.
 type held struct {
-	ballot mandate.Ballot
-	until  hlc.Time         // lent by itself and another one
-	before [owners]hlc.Time // that each has said, and one more; zero: it has not voted
-	need   uint8            // writes that it must have before it decides
-	asked  uint8
-	reads  uint8 // the write that it is about to tell of
-	told   bool
+	ballot  mandate.Ballot
+	until   hlc.Time         // end of the lease that a majority has granted
+	before  [owners]hlc.Time // each voter's Before plus one, or zero if it has not voted
+	need    uint8            // writes that it must have before it decides
+	ballots uint8
+	reads   uint8 // the write that it is about to return to its client
+	hasRead bool
 }
 
-// after is when what the holder decides begins.
+// after returns the time that the holder's timestamps must exceed.
 func (h *held) after() hlc.Time {
 	var before [owners]hlc.Time
-	for i, said := range h.before {
-		if before[i] = said - 1; said == 0 {
+	for i, reported := range h.before {
+		if before[i] = reported - 1; reported == 0 {
 			before[i] = mandate.Unknown
 		}
 	}
 	return mandate.Begins(before[:])
 }
 
-// answer is one that is under way, for ever: it may come at any time, and again.
-type answer struct {
+// reply is a vote in flight. It is never removed, so it can arrive at any time, and repeatedly.
+type reply struct {
 	ballot        mandate.Ballot
 	until, before hlc.Time
 	has           uint8
 }
 
-// state is all of them. Answers are by voter and by holder, some of each.
+// state is the global state. Its replies are indexed by holder and by voter.
 type state struct {
 	owners  [owners]owner
-	written [writes]hlc.Time // when each write is dated; zero: it was not made
+	written [writes]hlc.Time // timestamp of each write, or zero if it has not been made
 	under   [writes]mandate.Ballot
-	done    uint8 // writes that a client knows to hold, as it has made them or was told of them
-	answers [holders][owners][2]answer
+	done    uint8 // bit set of the writes that were acknowledged or returned to a client
+	replies [holders][owners][2]reply
 }
 
 type search struct {
 	rules
-	times hlc.Time // that there are
-	seed  maphash.Seed
-	seen  map[uint64]struct{} // by a hash of the state
-	todo  []state
-	wrong string
+	times     hlc.Time // exclusive upper bound on timestamps
+	seed      maphash.Seed
+	seen      map[uint64]struct{} // by a hash of the state
+	todo      []state
+	violation string
 }
 
 func (x *search) reach(s state) {
@@ -96,11 +96,11 @@ func (x *search) reach(s state) {
 	}
 }
 
-// run finds all states, or one that is wrong.
+// run visits all reachable states, and stops at the first violation.
 func (x *search) run() {
 	x.seed, x.seen = maphash.MakeSeed(), make(map[uint64]struct{})
 	x.reach(state{})
-	for len(x.todo) > 0 && x.wrong == "" {
+	for len(x.todo) > 0 && x.violation == "" {
 		s := x.todo[len(x.todo)-1]
 		x.todo = x.todo[:len(x.todo)-1]
 		x.step(&s)
@@ -109,21 +109,21 @@ func (x *search) run() {
 
 func (x *search) step(s *state) {
 	for i := range holders {
-		x.ask(*s, i)
+		x.request(*s, i)
 		x.decide(*s, i)
 		x.read(*s, i)
 		if s.owners[i].held != (held{}) {
 			next := *s
-			next.owners[i].held = held{asked: s.owners[i].held.asked} // it restarts
+			next.owners[i].held = held{ballots: s.owners[i].held.ballots} // it restarts
 			x.reach(next)
 		}
 		for from := range owners {
-			for k := range s.answers[i][from] {
-				x.hear(*s, i, from, k)
+			for k := range s.replies[i][from] {
+				x.receive(*s, i, from, k)
 			}
 		}
 	}
-	for to := range owners { // a write spreads
+	for to := range owners { // replicate a write
 		for w := range writes {
 			if s.written[w] != 0 && s.owners[to].has&(1<<w) == 0 {
 				next := *s
@@ -135,17 +135,17 @@ func (x *search) step(s *state) {
 	}
 }
 
-// ask begins a mandate, or has it last longer: each other owner may vote at once, later or never. The question itself need not
-// wait: an owner that votes late does as one that is asked late.
-func (x *search) ask(s state, i int) {
+// request starts a ballot, or delivers its request to another owner. Requests in flight need no state, because a
+// delayed request is equivalent to one that is sent later.
+func (x *search) request(s state, i int) {
 	o := &s.owners[i]
 	if o.held.ballot == (mandate.Ballot{}) {
-		if int(o.held.asked) == holders-i || // the first asks twice
+		if int(o.held.ballots) == holders-i || // the first holder may start two ballots
 			max(o.clock, o.Ballot.Time)+1 >= x.times {
 			return
 		}
 		o.clock = max(o.clock, o.Ballot.Time) + 1
-		o.held.asked++
+		o.held.ballots++
 		o.held.ballot = mandate.Ballot{Time: o.clock, Replica: causal.ReplicaID(i + 1)}
 		until := o.clock + lasts
 		o.Vote(o.held.ballot, until)
@@ -160,7 +160,7 @@ func (x *search) ask(s state, i int) {
 	}
 }
 
-// vote has an owner answer the question of a holder.
+// vote delivers the request of holder i to an owner, which replies.
 func (x *search) vote(s state, i, to int) {
 	o, v := &s.owners[i], &s.owners[to]
 	before := v.Voter
@@ -171,25 +171,25 @@ func (x *search) vote(s state, i, to int) {
 		}
 		v.Voter = before
 	} else if v.held.ballot != (mandate.Ballot{}) {
-		v.held = held{asked: v.held.asked} // it does not vote for itself any more
+		v.held = held{ballots: v.held.ballots} // it gives up its own ballot
 	}
-	said := answer{o.held.ballot, v.Until, v.Before, v.has}
-	answers := &s.answers[i][to]
-	for k := range answers {
-		if answers[k] == said {
+	reported := reply{o.held.ballot, v.Until, v.Before, v.has}
+	replies := &s.replies[i][to]
+	for k := range replies {
+		if replies[k] == reported {
 			break
 		}
-		if answers[k] == (answer{}) {
-			answers[k] = said
+		if replies[k] == (reply{}) {
+			replies[k] = reported
 			break
 		}
 	}
 	x.reach(s)
 }
 
-// hear has a holder take an answer.
-func (x *search) hear(s state, i, from, k int) {
-	a := s.answers[i][from][k]
+// receive delivers a reply to holder i.
+func (x *search) receive(s state, i, from, k int) {
+	a := s.replies[i][from][k]
 	o := &s.owners[i]
 	if a.ballot == (mandate.Ballot{}) || a.ballot != o.held.ballot {
 		return
@@ -202,16 +202,16 @@ func (x *search) hear(s state, i, from, k int) {
 	if w := o.held.reads; w != 0 && a.has&w != 0 {
 		o.held.reads = 0
 		s.done |= w
-		x.judge(&s)
+		x.check(&s)
 	}
 	if w := uint8(1) << i; s.written[i] != 0 && o.has&w != 0 && (a.has&w != 0 && s.under[i] == a.ballot || !x.votes) {
 		s.done |= w
-		x.judge(&s)
+		x.check(&s)
 	}
 	x.reach(s)
 }
 
-// decide makes the write of a holder, if nobody has made one.
+// decide makes the write of holder i, if the key is absent there.
 func (x *search) decide(s state, i int) {
 	o := &s.owners[i]
 	if o.held.until == 0 || s.written[i] != 0 || x.learns && o.held.need&^o.has != 0 || o.has != 0 {
@@ -226,19 +226,19 @@ func (x *search) decide(s state, i int) {
 		next.written[i], next.under[i] = t, o.held.ballot
 		next.owners[i].has |= 1 << i
 		next.owners[i].clock = t
-		x.judge(&next)
+		x.check(&next)
 		x.reach(next)
 	}
 }
 
-// read has a holder find that somebody has made the write already, and tell its client so when others have voted.
+// read makes holder i find an existing write. It returns that write to its client once a majority has it.
 func (x *search) read(s state, i int) {
 	o := &s.owners[i]
-	if o.held.until == 0 || x.learns && o.held.need&^o.has != 0 || o.has == 0 || o.held.told {
+	if o.held.until == 0 || x.learns && o.held.need&^o.has != 0 || o.has == 0 || o.held.hasRead {
 		return
 	}
 	w := s.wins(o.has)
-	if s.written[w] <= o.held.after() && x.anew {
+	if s.written[w] <= o.held.after() && x.rewrite {
 		again, t := w|holders, max(o.clock, o.held.after())+1
 		if s.written[again] != 0 || t >= x.times || t > o.held.until {
 			return
@@ -246,13 +246,13 @@ func (x *search) read(s state, i int) {
 		w = again
 		o.has |= 1 << w
 		s.written[w], s.under[w], o.clock = t, o.held.ballot, t
-		x.judge(&s)
+		x.check(&s)
 	}
-	o.held.reads, o.held.told = 1<<w, true
+	o.held.reads, o.held.hasRead = 1<<w, true
 	x.reach(s)
 }
 
-// wins is the latest of some writes.
+// wins returns the latest write in a bit set.
 func (s *state) wins(of uint8) int {
 	last := -1
 	for w := range writes {
@@ -264,8 +264,8 @@ func (s *state) wins(of uint8) int {
 	return last
 }
 
-// judge looks for a write that holds, and does not win over another one that wanted the same.
-func (x *search) judge(s *state) {
+// check records a violation if a write that a client has observed loses to the other holder's write.
+func (x *search) check(s *state) {
 	made := uint8(0)
 	for w := range writes {
 		if s.written[w] != 0 {
@@ -275,7 +275,7 @@ func (x *search) judge(s *state) {
 	winner := s.wins(made)
 	for w := range writes {
 		if s.done&(1<<w) != 0 && w%holders != winner%holders {
-			x.wrong = fmt.Sprintf("write %d holds, and write %d takes its place: %+v", w, winner, *s)
+			x.violation = fmt.Sprintf("write %d was observed, but loses to write %d: %+v", w, winner, *s)
 		}
 	}
 }
@@ -286,35 +286,35 @@ func TestEveryStateInTheSmall(t *testing.T) {
 		x.times = 5
 	}
 	x.run()
-	if x.wrong != "" {
-		t.Fatal(x.wrong)
+	if x.violation != "" {
+		t.Fatal(x.violation)
 	}
 	t.Logf("%d states", len(x.seen))
 	if len(x.seen) < 10_000 {
-		t.Errorf("only %d states: the search sees little", len(x.seen))
+		t.Errorf("visited %d states, want at least 10,000", len(x.seen))
 	}
 }
 
 func TestEachRuleIsNeeded(t *testing.T) {
-	for name, leave := range map[string]func(r *rules){
-		"order":  func(r *rules) { r.order = false },
-		"ends":   func(r *rules) { r.ends = false },
-		"begins": func(r *rules) { r.begins = false },
-		"learns": func(r *rules) { r.learns = false },
-		"votes":  func(r *rules) { r.votes = false },
-		"anew":   func(r *rules) { r.anew = false },
+	for name, disable := range map[string]func(r *rules){
+		"order":   func(r *rules) { r.order = false },
+		"ends":    func(r *rules) { r.ends = false },
+		"begins":  func(r *rules) { r.begins = false },
+		"learns":  func(r *rules) { r.learns = false },
+		"votes":   func(r *rules) { r.votes = false },
+		"rewrite": func(r *rules) { r.rewrite = false },
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := search{rules: all, times: 6}
-			leave(&x.rules)
-			if x.run(); x.wrong == "" {
-				t.Errorf("nothing goes wrong without it, in %d states", len(x.seen))
+			disable(&x.rules)
+			if x.run(); x.violation == "" {
+				t.Errorf("no violation in %d states with the rule disabled", len(x.seen))
 			}
 		})
 	}
 }
 
-// TestLent: the right lasts as long as more than half of the owners have lent it, whatever the others say.
+// TestLent checks that a lease lasts until the latest time that a majority has granted.
 func TestLent(t *testing.T) {
 	for _, test := range []struct {
 		until []hlc.Time
@@ -333,7 +333,7 @@ func TestLent(t *testing.T) {
 	}
 }
 
-// TestBegins: a holder waits for the end of earlier mandates as more than half of the owners know it, whatever the others say.
+// TestBegins checks that a lease begins once the earlier leases that a majority reports have ended.
 func TestBegins(t *testing.T) {
 	for _, test := range []struct {
 		before []hlc.Time

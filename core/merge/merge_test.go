@@ -17,11 +17,11 @@ import (
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
-// change is what a model remembers of one change. A replica of the model is the set of the changes that it has.
+// change is one update in the model. A replica of the model is the set of changes that it has received.
 type change struct {
 	amount  int64
 	inserts string
-	removes []int // the changes whose insertions it takes back
+	removes []int // the changes whose insertions it removes
 }
 
 // replica is a state, and the changes that went into it, by number.
@@ -30,8 +30,8 @@ type replica struct {
 	has   map[int]bool
 }
 
-// again makes a state that shares no memory with another one.
-func again(t *rapid.T, s *merge.State) merge.State {
+// roundTrip copies s by encoding and decoding it, and checks that the copy is equal.
+func roundTrip(t *rapid.T, s *merge.State) merge.State {
 	data := merge.Append(nil, s)
 	r := codec.NewReader(data)
 	read := merge.Read(&r)
@@ -56,7 +56,7 @@ func elementsOf(changes []change, has map[int]bool) string {
 	return string(text)
 }
 
-// TestAgainstChanges has replicas change a value and hear of each other in any order. Each value must be what its changes say.
+// TestAgainstChanges updates and merges replicas in random order, and compares each value with the model.
 func TestAgainstChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		isSet := rapid.Bool().Draw(t, "set")
@@ -84,7 +84,7 @@ func TestAgainstChanges(t *testing.T) {
 				if !bytes.Equal(merge.Append(nil, &joined), merge.Append(nil, &reversed)) {
 					t.Fatalf("the order matters: %+v, %+v", joined, reversed)
 				}
-				r.state = again(t, &joined)
+				r.state = roundTrip(t, &joined)
 				maps.Copy(r.has, other.has)
 			case isSet:
 				name := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "element")
@@ -104,7 +104,7 @@ func TestAgainstChanges(t *testing.T) {
 				r.state.Add(mark, c.amount)
 			}
 			r.has[len(changes)], changes = true, append(changes, c)
-			sent = append(sent, replica{again(t, &r.state), maps.Clone(r.has)})
+			sent = append(sent, replica{roundTrip(t, &r.state), maps.Clone(r.has)})
 
 			want, sum := elementsOf(changes, r.has), int64(0)
 			for i := range changes {
@@ -171,7 +171,8 @@ func TestFound(t *testing.T) {
 	}
 }
 
-// TestMeets: a state on a dropped tombstone and one on that tombstone are the same counter. One from before the deletion is not.
+// TestMeets checks that a state based on a tombstone merges with one created after that tombstone was dropped, but not
+// with one from before the deletion.
 func TestMeets(t *testing.T) {
 	before, onTombstone, onNothing := merge.State{Since: 5}, merge.State{Floor: merge.Rank{Clock: 10}}, merge.State{Since: 20}
 	onValue := merge.State{Floor: merge.Rank{Clock: 15}, OnValue: true}

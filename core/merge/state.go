@@ -9,16 +9,16 @@
 // inserted it. A state that includes such an update but not the element has removed it.
 //
 // A plain write resets the key, and discards the updates that did not see it, with two exceptions:
-//
 //   - Insertions with a later timestamp are kept, and so are their removals. They apply to the array that was written,
 //     or to the empty set if the write left anything else.
-//
 //   - A counter with a later decision keeps the value of that decision, which replaces the written value.
 //
-//     state.go     the state, its updates and its value
-//     set.go       the elements of a set, which are compared by JSON value
-//     join.go      whether two states can be merged, and merging them
-//     encoding.go  the binary encoding
+// # Reading order
+//
+//	state.go     the state, its updates and its value
+//	set.go       the elements of a set, which are compared by JSON value
+//	join.go      whether two states can be merged, and merging them
+//	encoding.go  the binary encoding
 package merge
 
 import (

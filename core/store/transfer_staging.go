@@ -31,8 +31,8 @@ func (c *StagedTransfer) TargetCoverage() causal.Coverage { return c.to }
 // Len returns the number of versions received.
 func (c *StagedTransfer) Len() int { return c.count }
 
-// entryBytes is the size counted for a version besides its key and value. It exceeds the real overhead, but it
-// determines where a transfer is split and is fixed by SPEC §8.
+// entryBytes is the size counted for a version besides its key and value. It exceeds the real overhead, and
+// determines where a transfer is split.
 const entryBytes = 256
 
 // Bytes returns a high estimate of the memory that the received versions use.

@@ -1,7 +1,7 @@
 // Package wire defines the messages between nodes and their canonical encoding (SPEC §30).
 //
-// To add a message, define a type that implements Body and a new kind in wire.go. The body of a released kind never
-// changes. A node skips kinds that it does not know (ErrUnknownKind).
+// To add a message, define a type that implements Body and a new kind in wire.go. A node skips kinds that it does not
+// know (ErrUnknownKind). It rejects unknown fields, so new fields must wait until the cluster is upgraded.
 //
 // # Reading order
 //
