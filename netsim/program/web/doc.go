@@ -14,7 +14,7 @@
 //	})
 //
 // Each request writes a unique value in place of $value, so a response that contains a value identifies the write
-// that it observed. Command try discovers the requests automatically, and can generate such a test.
+// that it observed. Command try discovers the requests automatically.
 //
 // # Reading order
 //

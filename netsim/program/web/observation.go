@@ -38,7 +38,8 @@ func (r Requests) interpretCalls(h *lab.History) []observation {
 			known = &Responses{}
 		}
 		m := c.Request.(program.Message)
-		if request, value := r.templateAndValue(&m); request != nil && (request.Writes() || request.Reads()) {
+		request, value := r.templateAndValue(&m)
+		if request != nil && (request.Writes() || request.Reads()) && (value != 0 || !request.sendsValue()) {
 			s := observation{call: c, response: responseOf(c), request: request, value: value}
 			s.Access = lab.Access{
 				Key: r.keyOfCall(request, c, known), Write: request.Writes(), Unknown: !request.isConclusive(s.response),

@@ -87,8 +87,10 @@ func (r *Request) hasPlaceholder(name string) bool {
 
 // Writes reports whether the request writes or deletes a value.
 func (r *Request) Writes() bool {
-	return !r.Opens && (r.Method == http.MethodDelete || r.hasPlaceholder(valueVar) || r.hasPlaceholder(numberVar))
+	return !r.Opens && (r.Method == http.MethodDelete || r.sendsValue())
 }
+
+func (r *Request) sendsValue() bool { return r.hasPlaceholder(valueVar) || r.hasPlaceholder(numberVar) }
 
 // Reads reports whether the request is a read.
 func (r *Request) Reads() bool {
@@ -165,10 +167,18 @@ func (r Requests) templateAndValue(m *program.Message) (request *Request, value 
 		return request, 0
 	}
 	matches := func(n int) bool { return n%valuesPerClient == number%valuesPerClient }
-	for _, found := range find.FindAllStringSubmatch(m.Body+" "+m.Path+" "+m.Header, -1) {
+	text := m.Body + " " + m.Path + " " + m.Header
+	for _, found := range find.FindAllStringSubmatch(text, -1) {
 		if n, err := strconv.Atoi(found[1]); err == nil && matches(n) {
 			return request, n
 		}
+	}
+	switch value = number % retryStride; { // the value may be part of a word
+	case value < valuesPerClient:
+	case request.containsValue(text, value):
+		return request, value
+	case strings.Contains(text, strconv.Itoa(value)): // as in user$number, which cannot be recognized in a response
+		return request, 0
 	}
 	return nil, 0
 }

@@ -220,3 +220,27 @@ func TestSameID(t *testing.T) {
 		}
 	}
 }
+
+// TestValueWithinWord checks that a write is recognized if letters follow its value.
+func TestValueWithinWord(t *testing.T) {
+	for _, body := range []string{"$value_draft", "$numberkg"} {
+		r := Requests{{Method: "PUT", Path: "/value", Body: body}, {Path: "/value"}}
+		write := r.newMessage(0, 10001)
+		for read, rule := range map[string]string{write.Body: "", "": LostWrite} {
+			calls := []lab.Call{call(1, 0, 0, 200, ""), call(2, 0, 0, 200, read)}
+			calls[0].Request, calls[1].Request = write, r.newMessage(1, 10002)
+			if f := r.Judge(&lab.History{Calls: calls, Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}); f.Rule() != rule {
+				t.Errorf("%s, read as %q: got %q, want %q", body, read, f.Rule(), rule)
+			}
+		}
+	}
+}
+
+// TestCaptureOfUnreadableWrite checks that a request provides its placeholders even if no read can return its value.
+func TestCaptureOfUnreadableWrite(t *testing.T) {
+	r := Requests{{Method: "POST", Path: "/users", Body: "user$number", As: "user"}, {Path: "/users/$user_id"}}
+	created := lab.Call{Request: r.newMessage(0, 10001), Answer: program.Message{Status: 201, Body: `{"id":7}`}}
+	if got := r.prepareMessage(r.newMessage(1, 10002), []lab.Call{created}); got.Path != "/users/7" {
+		t.Errorf("got %s, want GET /users/7", got)
+	}
+}
