@@ -82,6 +82,8 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
 	}
 	tree = tree.WithFiles(t.needs.Files)
+	env := slices.Clone(t.env)
+	slices.Reverse(env) // the last flag for a name wins, but a program uses the first entry
 	for _, m := range t.machines {
 		if built[m.pkg] == nil {
 			if built[m.pkg], err = t.compilePackage(ctx, m.pkg); err != nil {
@@ -89,7 +91,7 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 			}
 		}
 		m.program = built[m.pkg].With(m.arguments...)
-		m.program.Env, m.program.Files, m.program.Tree = append(slices.Clone(t.env), cheapHashesEnv), files, tree
+		m.program.Env, m.program.Files, m.program.Tree = append(slices.Clone(env), cheapHashesEnv), files, tree
 		if t.verbose {
 			m.program.Prints = func(at netsim.Time, line string) {
 				if t.report.Requests == nil {

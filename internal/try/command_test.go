@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -116,6 +117,7 @@ func TestOrders(t *testing.T) {
 	if code != output.ExitOK || strings.Contains(out, "not read back") {
 		t.Errorf("exit code %d, or the request that creates orders was skipped:\n%s", code, out)
 	}
+	contains(t, tryExpecting(t, output.ExitUndecided, "--name", "c", "./testdata/orders"), "the node name c is reserved")
 	code, out, _ = try(t, "./testdata/orders", "closed")
 	if code != output.ExitUndecided {
 		t.Errorf("exit code %d", code)
@@ -312,5 +314,25 @@ func TestTraceOfOneValue(t *testing.T) {
 	f.removeUnrelatedEvents(1)
 	if !slices.EqualFunc(f.Story, want, func(s traceEvent, text string) bool { return s.Text == text }) || f.Omitted != 5 {
 		t.Errorf("%+v", f)
+	}
+}
+
+// TestLastEnvFlagWins checks that all programs get the same value, even if the service's source cannot be analyzed.
+func TestLastEnvFlagWins(t *testing.T) {
+	t.Chdir(t.TempDir())
+	build := buildProgram
+	defer func() { buildProgram = build }()
+	buildProgram = func(context.Context, *progressLine, string, []string) (*program.Program, error) {
+		return &program.Program{}, nil
+	}
+	var out strings.Builder
+	c := serviceCommand{console: newConsole(&out, &out), pkg: ".", env: []string{"A=1", "A=2"}, machines: []*machineGroup{{name: "s"}, {name: "back"}}}
+	if err := errors.Join(c.analyzeSource(t.Context()), c.buildPrograms(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range c.machines {
+		if m.program.Env[0] != "A=2" {
+			t.Errorf("%s has the environment %q, want A=2 first", m.name, m.program.Env)
+		}
 	}
 }

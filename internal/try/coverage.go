@@ -29,7 +29,8 @@ func (t *serviceCommand) routeName(r web.Request) string {
 
 func (t *serviceCommand) writeRouteNames(requests web.Requests) (names []string) {
 	for _, r := range requests {
-		if !r.Opens && (r.Method != http.MethodGet || r.Writes()) {
+		isSafe := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+		if !r.Opens && (!isSafe || r.Writes()) {
 			names = append(names, t.routeName(r))
 		}
 	}

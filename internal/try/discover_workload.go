@@ -94,6 +94,9 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 		return nil, false, nil
 	}
 	t.machines[0].program.Port, t.report.Port = port, port
+	if slices.Contains(s.Names(), "c1") {
+		return nil, false, errors.New("the node name c is reserved for the simulated clients; choose another in --name, --with or --real")
+	}
 	if err := t.checkStablePort(ctx, port); err != nil {
 		return nil, false, err
 	}

@@ -242,6 +242,22 @@ func TestCoverageOfNamedRoutes(t *testing.T) {
 	}
 }
 
+// TestCoverageOfCurlReads checks that a curl command without -X counts as a read, and that it must succeed.
+func TestCoverageOfCurlReads(t *testing.T) {
+	for status, want := range map[int]string{200: "", 404: "no request to GET /b succeeded; --verbose prints the responses"} {
+		var out strings.Builder
+		c := serviceCommand{console: newConsole(&out, &out), nodeName: "s", nodeCount: 1, seeds: 1}
+		c.requestFlags = []string{"POST /a", "curl localhost/a", "curl localhost/b", "curl -I localhost/a"}
+		if err := c.parseFlags(); err != nil {
+			t.Fatal(err)
+		}
+		c.raced, c.report.Requests = c.named[:1], []survey.Trait{{Request: "GET /b", Status: status}}
+		if got := c.measureCoverage(); got != want || len(c.report.Routes) != 1 {
+			t.Errorf("status %d: got %q and the write routes %v, want %q and only POST /a", status, got, c.report.Routes, want)
+		}
+	}
+}
+
 func TestSecretsInStatements(t *testing.T) {
 	const random = "q7Zk2Xw9Lp4Vb8Nc3Rt6Ym1D"
 	for want, s := range map[string]program.Statement{

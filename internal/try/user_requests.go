@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -134,7 +135,7 @@ func (t *serviceCommand) parseRequests() (all web.Requests, err error) {
 		return nil, fmt.Errorf("--requests %s: %w", t.requestsFile, err)
 	}
 	t.collectRequestSecrets(t.requestsFile, more)
-	return append(all, more...), nil
+	return append(all, withMethods(more)...), nil
 }
 
 func (t *serviceCommand) parseRequestFlag(flag string, values []string) (all web.Requests, err error) {
@@ -146,5 +147,13 @@ func (t *serviceCommand) parseRequestFlag(flag string, values []string) (all web
 		all = append(all, r)
 	}
 	t.collectRequestSecrets(flag, all)
-	return all, nil
+	return withMethods(all), nil
+}
+
+// withMethods sets the method of each request that has none, such as a plain curl command, to GET. It returns all.
+func withMethods(all web.Requests) web.Requests {
+	for i := range all {
+		all[i].Method = cmp.Or(all[i].Method, http.MethodGet)
+	}
+	return all
 }
