@@ -60,11 +60,8 @@ type Result struct {
 }
 
 const (
-	defaultRuns   = 2000
-	defaultSeeds  = 500
-	defaultRounds = 10
-	// The first round has few seeds, so that each test of a package soon has had one round.
-	firstSeeds, seedsPerRound = 4, 25
+	defaultRuns  = 2000
+	defaultSeeds = 500
 	// maxDelays is the maximum number of delays in one run.
 	maxDelays = 4
 	// commonDelay occurs on any busy computer, so it is simulated even if a fast ticker makes that expensive.
@@ -105,12 +102,6 @@ type DelaySearch struct {
 	sampled     map[string]*Finding // results of sampleSeeds, by Outcome.Position
 	hasLivelock bool                // one was confirmed
 	stalled     string              // why a run could not be completed
-}
-
-// attempt is a delay in a run whose undisturbed path has the given hash.
-type attempt struct {
-	schedule uint64
-	GoroutineDelay
 }
 
 // NewDelaySearch prepares a search for goroutine delays that make one test fail. Only the subtests that match pattern
@@ -325,92 +316,4 @@ func (x *DelaySearch) findPassingSeed() bool {
 		}
 	}
 	return false
-}
-
-// runSequentialRound searches a test with one goroutine, which only time and random numbers can fail, in two rounds.
-func (x *DelaySearch) runSequentialRound() {
-	if x.round == 1 {
-		if x.found == nil {
-			x.trySingleDelays(x.delayLimit)
-		}
-		x.trySeeds()
-		x.finished = x.found != nil
-		return
-	}
-	x.tryClocks()
-	if x.options.Runs == 0 && len(x.schedules) == 1 {
-		x.budget = min(x.budget, x.spent+cmp.Or(x.options.Seeds, defaultSeeds))
-	}
-	for x.found == nil && x.hasBudget() {
-		x.explore(x.nextSeed(), false)
-	}
-	x.finished = x.ctx.Err() == nil
-}
-
-// runConcurrentRound delays each goroutine of the base run at each of its positions, and then selects the next base.
-func (x *DelaySearch) runConcurrentRound() {
-	if x.round == 2 {
-		x.tryClocks()
-		x.tryLateStarts()
-	}
-	exhausted := x.trySingleDelays(x.roundDelay())
-	if x.round > 1 && x.found == nil && (exhausted || x.round%2 == 1) {
-		x.trySeveralDelays()
-	}
-	x.trySeeds()
-	if x.options.Runs == 0 && x.round == defaultRounds || x.found != nil && !x.options.Races && x.round > x.foundInRound+1 {
-		x.finished = true
-	}
-}
-
-// roundDelay returns the delay of this round. It varies, because a short delay can hit a window that a long one skips.
-func (x *DelaySearch) roundDelay() netsim.Time {
-	schedule := []netsim.Time{x.delayLimit, x.delayLimit, shortestDelay, x.delayLimit / 8, x.delayLimit, x.delayLimit / 64, x.delayLimit / 2}
-	if x.round <= len(schedule) {
-		return max(schedule[x.round-1], shortestDelay)
-	}
-	return x.randomDelay(x.delayLimit)
-}
-
-// randomDelay returns a delay up to limit, with a roughly uniform logarithm.
-func (x *DelaySearch) randomDelay(limit netsim.Time) netsim.Time {
-	upper := limit >> x.random.IntN(13)
-	return max(upper-netsim.Time(x.random.Int64N(int64(upper)/2+1)), min(limit, shortestDelay))
-}
-
-// trySeeds runs the test undisturbed. The first seed with a new schedule becomes the base, or else the last one.
-func (x *DelaySearch) trySeeds() {
-	isNew, seeds := false, seedsPerRound
-	if x.round == 1 {
-		seeds = firstSeeds
-	}
-	for i, until := 0, x.spent+4*seeds; i < seeds && x.spent < until && x.hasBudget(); i++ {
-		if run := x.nextSeed(); x.explore(run, !isNew) && !isNew {
-			hash := x.scheduleHash()
-			x.base, isNew, x.schedules[hash] = run, !x.schedules[hash], true
-		}
-	}
-}
-
-// trySingleDelays runs the base once for each candidate, and reports whether a round's share of the budget covered
-// them all. After a failure, it looks only for failures that need half the delay, and so are more likely.
-func (x *DelaySearch) trySingleDelays(delay netsim.Time) (exhausted bool) {
-	if !x.hasBudget() || !x.explore(x.base, true) {
-		return false
-	}
-	schedule, until := x.scheduleHash(), x.spent+x.budget/3
-	for _, c := range x.chooseCandidates() {
-		if delay = min(delay, x.delayLimit); x.found != nil && x.found.Cause == CauseDelay && !x.options.Races {
-			delay = min(delay, x.found.Least/2)
-		}
-		if !x.hasBudget() || x.spent > until {
-			return false
-		}
-		x.tried[c.delayTarget]++
-		if a := (attempt{schedule, GoroutineDelay{c.point, delay}}); !x.attempts[a] {
-			x.attempts[a] = true
-			x.explore(x.base.withDelay(c.point, delay), false)
-		}
-	}
-	return true
 }

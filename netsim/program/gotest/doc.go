@@ -22,7 +22,8 @@
 //	blocked_goroutines.go       deadlocks, leaks and idle workers
 //	livelock.go                 distinguishing an endless loop from a long computation
 //	source_files.go             the loops and synchronizing statements of the module
-//	delay_search.go             the search for one test: its rounds and its budget
+//	delay_search.go             the search for one test: its first run, its budget and its result
+//	search_rounds.go            the seeds and delays that each round tries
 //	share_time.go               sharing a time limit among the searches of a package
 //	delay_candidates.go         choosing where to delay a goroutine
 //	several_delays.go           runs with more than one delay
