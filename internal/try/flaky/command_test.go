@@ -3,6 +3,7 @@ package flaky
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"encoding/xml"
 	"errors"
@@ -20,6 +21,27 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
+
+// shareBuilds makes the commands of a test build its package only once. They must all use the same source and build
+// flags, and their simulated runs get the environment of the first command.
+func shareBuilds(t *testing.T) {
+	var suite *gotest.Suite
+	var binary *gotest.NativeBinary
+	dir := t.TempDir()
+	buildSuite = func(ctx context.Context, p gotest.Package, flags ...string) (_ *gotest.Suite, err error) {
+		if suite == nil {
+			suite, err = gotest.Build(ctx, p, flags...)
+		}
+		return suite, err
+	}
+	buildNative = func(ctx context.Context, p gotest.Package, _ string, flags ...string) (_ *gotest.NativeBinary, err error) {
+		if binary == nil {
+			binary, err = gotest.BuildNative(ctx, p, dir, flags...)
+		}
+		return binary, err
+	}
+	t.Cleanup(func() { buildSuite, buildNative = gotest.Build, gotest.BuildNative })
+}
 
 // try runs the command, checks its exit code, and returns its output, followed by its error.
 func try(t *testing.T, want int, args ...string) string {
@@ -89,6 +111,7 @@ func TestVerdicts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped in short mode: compiles tests")
 	}
+	shareBuilds(t)
 	t.Setenv("GOMAXPROCS", "2")
 	t.Setenv("VERDICTS_COLOR", "blue")
 	t.Setenv("VERDICTS_TODAY", time.Now().UTC().Format(time.DateOnly))
@@ -171,6 +194,7 @@ func TestHiddenFailures(t *testing.T) {
 	}
 	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
 	minNativeTime = time.Hour
+	shareBuilds(t)
 	accepted := filepath.Join(t.TempDir(), "accepted")
 	const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/hidden"
 	write(t, accepted, pkg+" TestKnown broken\n"+pkg+" TestVictim flaky\n")
@@ -211,6 +235,9 @@ func TestMessagesAreNotMisread(t *testing.T) {
 	if mentionsFailure(quoted, &gotest.Outcome{Message: "a_test.go:1: x"}) || !mentionsFailure(quoted, &gotest.Outcome{Message: "a_test.go:12: x"}) {
 		t.Error("line 12 must match only line 12")
 	}
+	if !mentionsFailure("got \uFFFD", &gotest.Outcome{Message: "\xff"}) {
+		t.Error("invalid UTF-8 must match its replacement in the log")
+	}
 }
 
 func TestPackageThatBuildsOnlyNatively(t *testing.T) {
@@ -221,7 +248,7 @@ func TestPackageThatBuildsOnlyNatively(t *testing.T) {
 	write(t, "go.mod", "module native\n\ngo 1.26\n")
 	write(t, "a.go", "package native\n\nimport \"runtime\"\n\nvar _ = map[string]int{runtime.GOARCH: 0, \"wasm\": 1}\n")
 	write(t, "a_test.go", "package native\n\nimport \"testing\"\n\nfunc TestA(*testing.T) {}\n")
-	contains(t, try(t, output.ExitError), "NOT TESTED: TestA", "duplicate key")
+	contains(t, try(t, output.ExitError, "-count=2"), "NOT TESTED: TestA", "duplicate key")
 }
 
 func TestExitCode(t *testing.T) {
@@ -351,4 +378,23 @@ func TestFailureIsKept(t *testing.T) {
 	}
 	write(t, "some_test.go", strings.Replace(late, check, "\t<-done\n", 1))
 	contains(t, try(t, output.ExitOK, "-kept", "-count=50"), "ok  late  1 test")
+}
+
+func TestKeptSchemaIsRelativeToPackage(t *testing.T) {
+	root := t.TempDir()
+	t.Chdir(root)
+	write(t, "store/a_test.go", "package store\n")
+	c := command{Host: Host{Secrets: &secret.Set{}}}
+	if err := c.parse([]string{"-json", "-real", "postgres", "-schema", "db/schema.sql"}, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	p := &gotest.Package{Dir: filepath.Join(root, "store"), Files: []string{"a_test.go"}}
+	if err := c.saveFailingRuns(p, []*testReport{{Result: gotest.Result{Test: "TestA", Finding: &gotest.Finding{}}}}); err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(filepath.Join(p.Dir, replayTestFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	contains(t, string(text), `"-real", "postgres", "-schema", "../db/schema.sql"`)
 }

@@ -31,6 +31,9 @@ const (
 
 var minNativeTime = 2 * time.Second // for a native repetition, even after a short search; tests raise it
 
+// These are variables so that tests can share builds.
+var buildSuite, buildNative = gotest.Build, gotest.BuildNative
+
 // packageSearch is the state of testing one package.
 type packageSearch struct {
 	*command
@@ -62,7 +65,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	s.binary = sync.OnceValues(func() (*gotest.NativeBinary, error) {
-		return gotest.BuildNative(ctx, *p, dir, c.buildFlags(c.nativeRace)...)
+		return buildNative(ctx, *p, dir, c.buildFlags(c.nativeRace)...)
 	})
 	c.report.Packages = append(c.report.Packages, s.result)
 	c.printEvents(p.ImportPath, event{Action: "start"})
@@ -134,7 +137,7 @@ func (s *packageSearch) repeatNatively(ctx context.Context, searched time.Durati
 
 // build compiles the package for the simulator, and returns the tests in the binary.
 func (s *packageSearch) build(ctx context.Context) ([]string, error) {
-	suite, err := gotest.Build(ctx, *s.pkg, s.buildFlags(s.race)...)
+	suite, err := buildSuite(ctx, *s.pkg, s.buildFlags(s.race)...)
 	if err != nil {
 		return nil, err
 	}

@@ -15,13 +15,14 @@ import (
 
 // NativeBinary is the tests of a package, compiled for this computer.
 type NativeBinary struct {
-	pkg  Package
-	path string
+	pkg       Package
+	path      string
+	test2json []string // the command that converts its output
 }
 
 // BuildNative compiles the tests of a package into dir. It accepts the flags of go build.
 func BuildNative(ctx context.Context, p Package, dir string, flags ...string) (*NativeBinary, error) {
-	b := &NativeBinary{p, filepath.Join(dir, filepath.Base(p.ImportPath)+".test")}
+	b := &NativeBinary{p, filepath.Join(dir, filepath.Base(p.ImportPath)+".test"), test2jsonCommand(ctx)}
 	if runtime.GOOS == "windows" {
 		b.path += ".exe"
 	}
@@ -30,6 +31,16 @@ func BuildNative(ctx context.Context, p Package, dir string, flags ...string) (*
 		return nil, fmt.Errorf("go test -c: %w\n%s", err, out)
 	}
 	return b, nil
+}
+
+// test2jsonCommand returns the command line of test2json. It bypasses the go command if possible, because that checks
+// the build of the tool on every call.
+func test2jsonCommand(ctx context.Context) []string {
+	out, _ := exec.CommandContext(ctx, "go", "tool", "-n", "test2json").Output() // after an error, the fallback reports it
+	if path, err := exec.LookPath(string(bytes.TrimSpace(out))); err == nil {
+		return []string{path}
+	}
+	return []string{"go", "tool", "test2json"}
 }
 
 // quickProcess is a duration of a process above which its startup time does not matter.
@@ -74,8 +85,8 @@ func (b *NativeBinary) Repeat(ctx context.Context, r Repetition, args ...string)
 		if !passed { // a crash prints no result, and TestMain can fail after printing PASS
 			out = append(out, framingByte+"FAIL\n"...)
 		}
-		convert := exec.CommandContext(ctx, "go", "tool", "test2json", "-p", b.pkg.ImportPath)
-		convert.Stdin = bytes.NewReader(out)
+		convert := exec.CommandContext(ctx, b.test2json[0], b.test2json[1:]...)
+		convert.Args, convert.Stdin = append(convert.Args, "-p", b.pkg.ImportPath), bytes.NewReader(out)
 		return convert.Output()
 	}
 }
