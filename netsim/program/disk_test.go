@@ -107,6 +107,23 @@ func TestLogIsTheDisk(t *testing.T) {
 	}
 }
 
+// TestAppendKeepsSyncedData checks that a power loss during an append cuts off only appended bytes.
+func TestAppendKeepsSyncedData(t *testing.T) {
+	for seed := range netsim.Seed(400) {
+		kind, draw := FileSystemModel(seed%2), seed.Stream("sizes")
+		d := newDisk(kind, nil, nil)
+		file, synced := d.create(d.root, "log", false, modeFile), bytes.Repeat([]byte("s"), int(draw.Below(2*pageSize)))
+		d.write(file, synced, 0)
+		log := append(d.sync(file), d.sync(d.root)...)
+		d.write(file, bytes.Repeat([]byte("a"), int(draw.Below(pageSize))), len(synced))
+		remains, _ := d.chooseChangesSurvivingCrash(seed.Stream("remains"))
+		left := newDisk(kind, nil, append(log, remains...)).root.entries["log"]
+		if !bytes.HasPrefix(left.readRange(0, left.length), synced) {
+			t.Fatalf("%s, seed %d: %d bytes were synced, and %d remain", kind, seed, len(synced), left.length)
+		}
+	}
+}
+
 // TestModeDurability checks that a file's mode and owner become durable when it is synced, and not before.
 func TestModeDurability(t *testing.T) {
 	for _, kind := range []FileSystemModel{Ext4, POSIX} {

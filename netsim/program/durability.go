@@ -291,10 +291,10 @@ func (d *disk) chooseSurvivingData(i *inode, draw *netsim.Stream) (records [][]b
 	if i.grownSize > i.journaledSize && draw.Below(2) == 0 { // the new length without the data
 		return [][]byte{encodeResize(i.number, i.grownSize)}, false
 	}
-	old, ends := i.journaledSize/pageSize, false
+	oldSize, ends := i.journaledSize, false
 	whole = true
 	overwritten, appended := d.flushDirtyPages(i, func(page int) bool {
-		if page >= old {
+		if page >= oldSize/pageSize {
 			ends = ends || draw.Below(4) == 0
 			whole = whole && !ends
 			return !ends
@@ -304,8 +304,8 @@ func (d *disk) chooseSurvivingData(i *inode, draw *netsim.Stream) (records [][]b
 		return there
 	})
 	records = append(overwritten, appended...)
-	if d.kind == POSIX && i.journaledSize > old*pageSize && draw.Below(2) == 0 { // cut at an arbitrary offset
-		end := old*pageSize + int(draw.Below(uint64(i.journaledSize-old*pageSize)))
+	if d.kind == POSIX && i.journaledSize > oldSize && draw.Below(2) == 0 { // cut the appended data at an arbitrary offset
+		end := oldSize + int(draw.Below(uint64(i.journaledSize-oldSize)))
 		return append(records, encodeResize(i.number, end)), false
 	}
 	return records, whole
