@@ -102,7 +102,7 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 		return rt.handle
 	}
 	return func(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-		if rt.path == listingPath && isWatchRequest(r) {
+		if rt.path == listingPath && rt.permission == auth.Read && isWatchRequest(r) {
 			r = withSecretFromCookie(r)
 		}
 		if rt.permission == auth.Write && len(r.Header[idempotencyKeyHeader]) > 0 {

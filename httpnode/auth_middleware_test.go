@@ -80,6 +80,9 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 			refused(http.StatusUnauthorized, "Authorization", "Bearer")
 			secret := cmp.Or(secrets[one.permission], secrets[auth.Read])
 			refused(http.StatusUnauthorized, "Authorization", secret)
+			if one.path != listingPath || one.method != http.MethodGet { // the cookie is valid only for watch streams
+				refused(http.StatusUnauthorized, "Cookie", secretCookie+"="+secret, "Accept", eventStreamType)
+			}
 			refused(http.StatusUnauthorized, "Authorization", "Bearer "+secret, "Authorization", "Bearer x")
 			for right, secret := range secrets {
 				if right != one.permission && one.permission != auth.ListNodes {
