@@ -172,6 +172,8 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		if outcome != fetchDone || w.lacking > 0 {
 			if outcome == fetchCompacted || len(w.known.Vector) == 0 {
 				w.resetToFullSnapshot()
+			} else if w.more { // a new fetch may lack the dependencies of the entries already sent
+				return false
 			}
 			if w.lacking == 0 {
 				sleepUnlessDone(ctx, watchRetryDelay)

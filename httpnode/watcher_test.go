@@ -13,6 +13,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // event is a decoded watch event.
@@ -242,6 +245,44 @@ func TestWatchIsCausallyComplete(t *testing.T) {
 		hangUp()
 		<-finished
 	}
+}
+
+// interruptedListing is a machine that fails one listing request, as if the keys had moved to another shard.
+type interruptedListing struct {
+	stateMachine
+	remaining int // listing requests up to and including the one that fails
+}
+
+func (m *interruptedListing) Step(input core.Input, out *core.Output) {
+	m.stateMachine.Step(input, out)
+	if input.Kind == core.InputRequest && input.Request.Op == wire.OpList {
+		if m.remaining--; m.remaining == 0 {
+			out.Replies[0].Status = wire.StatusMoved
+		}
+	}
+}
+
+// TestInterruptedCatchUp checks that a resumed stream ends if its fetch fails after a part of an event was sent.
+func TestInterruptedCatchUp(t *testing.T) {
+	withWatchers(t, func(s *watchScene) {
+		id := tokenOf(s.t, do(s.node.Handler(), "PUT", keyPathPrefix+"small", `{"value":1}`))
+		for i := range 4 {
+			s.put("large"+strconv.Itoa(i), sceneValue)
+		}
+		e := s.node.engine
+		e.mu.Lock()
+		e.machine = &interruptedListing{stateMachine: e.machine, remaining: 3}
+		e.mu.Unlock()
+		c := s.watch("large&last-event-id="+id, true)
+		time.Sleep(broadcasterShardTimeout)
+		c.mu.Lock()
+		text := c.Body.String()
+		c.mu.Unlock()
+		if !c.hasEnded() || !strings.HasSuffix(text, `"more":true}`+"\n\n") {
+			s.t.Errorf("ended: %t, after %q; want the stream to end within the event", c.hasEnded(), text[max(0, len(text)-100):])
+		}
+		s.wantKeys(s.watch("large&last-event-id="+id, true), 4)
+	})
 }
 
 // TestSeveralKeys checks that a multi-key read returns the keys that exist.
