@@ -194,7 +194,8 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		s.nodes.recordSlotOwnerAndLatency(r.slot, resp.Shard, time.Since(begin))
 	}
 	code := resp.errorCode(r)
-	if code == "" || code == codeNotFound && r.key != "" {
+	// A 404 without the field doesExist means that the path is unknown, for example because a proxy has changed it.
+	if code == "" || code == codeNotFound && r.key != "" && bytes.Contains(text, []byte(`"doesExist"`)) {
 		return attemptOutcome{node: n, response: resp}
 	}
 	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires, Value: string(resp.Value)}

@@ -50,6 +50,14 @@ func (m tokenIssuer) write(n, replicas int) string {
 	return m.token(c)
 }
 
+// TestStateWithLineEnding continues a session whose state was saved as a line of a file.
+func TestStateWithLineEnding(t *testing.T) {
+	state := newTokenIssuer(1).write(0, 3)
+	if got := client.SessionState(client.WithSession(t.Context(), state+"\r\n")); got != state {
+		t.Errorf("the session is %q, want %q", got, state)
+	}
+}
+
 // TestPruning checks that a session preserves the union of each cluster's tokens and keeps no redundant token.
 func TestPruning(t *testing.T) {
 	const opaque = "a-token-in-another-format"

@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -111,6 +114,21 @@ func TestTwoStores(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// TestProxyChangesPath checks that the 404 for an unknown path counts as neither a successful write nor a missing key.
+func TestProxyChangesPath(t *testing.T) {
+	t.Parallel()
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.Address, Path: "/kv"}))
+	defer proxy.Close()
+	store := open(t, client.Config{Nodes: []string{proxy.URL}})
+	if err := store.Put(t.Context(), "a", 1); !errors.Is(err, client.Invalid) {
+		t.Errorf("Put returned %v, want Invalid", err)
+	}
+	if _, err := store.Get(t.Context(), "a", nil); !errors.Is(err, client.Invalid) {
+		t.Errorf("Get returned %v, want Invalid", err)
 	}
 }
 
