@@ -91,13 +91,14 @@ func (u *utf16Reader) Read(p []byte) (n int, err error) {
 // decodeRune reads one UTF-16 character and appends it to the output as UTF-8.
 func (u *utf16Reader) decodeRune() {
 	r, err := u.readCodeUnit()
-	if err == nil && utf16.IsSurrogate(r) {
+	surrogate := err == nil && utf16.IsSurrogate(r)
+	if surrogate {
 		var low rune
 		low, err = u.readCodeUnit()
 		r = utf16.DecodeRune(r, low)
 	}
 	switch {
-	case errors.Is(err, io.ErrUnexpectedEOF) || err == nil && r == utf8.RuneError:
+	case errors.Is(err, io.ErrUnexpectedEOF) || err == nil && surrogate && r == utf8.RuneError:
 		u.out = append(u.out, 0xFF)
 	case err == nil:
 		u.out = utf8.AppendRune(u.out, r)

@@ -28,6 +28,23 @@ func TestLongLine(t *testing.T) {
 	}
 }
 
+// TestUTF16 checks that U+FFFD is an ordinary character, whereas an unpaired surrogate becomes an invalid byte.
+func TestUTF16(t *testing.T) {
+	for text, want := range map[string]string{
+		"a\x00\xfd\xff":         "a\ufffd",
+		"a\x00\x3d\xd8\x00\xde": "a\U0001f600",
+		"a\x00\x3d\xd8b\x00":    "a\xff",
+	} {
+		lines, err := NewScanner(strings.NewReader(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !lines.Scan() || lines.Text() != want {
+			t.Errorf("%q is read as %q, want %q", text, lines.Text(), want)
+		}
+	}
+}
+
 type letters struct{}
 
 func (letters) Read(b []byte) (int, error) {
