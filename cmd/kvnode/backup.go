@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,7 +35,7 @@ before the backup began. Use kvnode restore to restore it.
 Without --cluster, backup copies only the keys that the node at ADDRESS has on disk, which are those of its shard. That
 works in any state of the cluster, but the backups of two shards are not consistent with each other.
 
-ADDRESS defaults to --endpoints. With --cluster it may list several nodes, and each retry uses the next one.
+ADDRESS defaults to --endpoints. With --cluster, --endpoints may list several nodes, and each retry uses the next one.
 
 The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
 the first one is running.
@@ -252,6 +253,9 @@ func (w *countingWriter) Write(p []byte) (n int, err error) {
 }
 
 func syncDirectory(path string) error {
+	if runtime.GOOS == "windows" { // it cannot sync a read-only handle of a directory
+		return nil
+	}
 	d, err := os.Open(path)
 	if err != nil {
 		return err
