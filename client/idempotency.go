@@ -91,7 +91,7 @@ func (a *writeAttempt) adaptToNode(r *request, window time.Duration, oldRelease 
 	case oldRelease && (a.requireID || r.isUnsupportedByOldNodes()):
 		return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
 	case window == 0 && a.requireID:
-		return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable"
+		return "the node reports no idempotency window; check that /sequitur/nodes is reachable"
 	case window == 0 || a.id == "":
 		*a = writeAttempt{}
 	case a.singleReplica:

@@ -10,7 +10,7 @@ import (
 //
 // [TTL], [SlidingTTL], [AtLeast], [AtMost] and conditions such as [IfAbsent] and [IfMatch] apply to one key.
 // All other options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and
-// the second kind to Write itself.
+// the second kind to Write itself. A key has at most one condition: if its options have several, only the last applies.
 type Option struct {
 	applyKey   func(*keyChange)
 	applyWrite func(*writeBuilder)
@@ -28,7 +28,7 @@ func (o Option) addToWrite(w *writeBuilder) {
 }
 
 // TTL makes the key expire after the given duration, rounded up to whole seconds, unless a Put replaces it before
-// then.
+// then. A duration of zero counts as one second; for a key that does not expire, omit the option.
 //
 // A counter or set that already has an expiry time keeps it, so the first change starts a fixed window. Every change of
 // a counter or set that expires needs a quorum.

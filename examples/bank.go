@@ -27,7 +27,9 @@ func (b Bank) Open(ctx context.Context, balances Balances) error {
 
 // Transfer moves an amount atomically, and reports whether the source account had enough money.
 func (b Bank) Transfer(ctx context.Context, from, to string, amount int64) (covered bool, err error) {
-	_, err = b.Store.Write(ctx, client.Add(accountPrefix+from, -amount, client.AtLeast(0)), client.Add(accountPrefix+to, amount))
+	_, err = b.Store.Write(ctx,
+		client.Add(accountPrefix+from, -amount, client.AtLeast(0)),
+		client.Add(accountPrefix+to, amount, client.AtLeast(0))) // amount may be negative
 	if errors.Is(err, client.NotMet) {
 		return false, nil
 	}

@@ -143,7 +143,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 	want(http.StatusUnauthorized, listingPath, "unread", "Authorization", "Bearer "+auth.NewSecret())
 }
 
-// TestSettingsOfChanges checks that the repeat window and the set size limit reach the machine and the clients.
+// TestSettingsOfChanges checks that the idempotency window and the set size limit reach the machine and clients.
 func TestSettingsOfChanges(t *testing.T) {
 	if _, err := New(Config{Machine: core.Config{Address: testAddress, RepeatWindow: 59 * time.Second}}); err == nil || !strings.Contains(err.Error(), "at least one minute") {
 		t.Errorf("a window of 59 s: %v", err)

@@ -48,7 +48,7 @@ class RetryState:
         if node.old_release and (self._id_required or self._request.method == "POST" or self._request.quorum):
             return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
         if self._id_required and not (self._id and node.window):
-            return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable"
+            return "the node reports no idempotency window; check that /sequitur/nodes is reachable"
         return ""
 
     def attempt(self, node: Node, timeout: float) -> tuple[str, dict[str, str]]:

@@ -49,7 +49,7 @@ export class RetryState {
       return "the node runs a release before 0.4.0, which does not support this write; upgrade the node";
     }
     if (this.#idRequired && !(this.#id && node.window)) {
-      return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable";
+      return "the node reports no idempotency window; check that /sequitur/nodes is reachable";
     }
     return "";
   }
