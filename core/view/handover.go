@@ -64,6 +64,23 @@ func (c *Configuration) IsLeavingMemberReplicated(leaver IncarnationID, absent [
 	return true
 }
 
+// LacksReportedWrites reports whether a node has reported that it holds all writes of a closed replica id, although its
+// applied vector have lacks some of them. Their other holders may have left because of that report, so only the end of
+// the node's incarnation lets the cluster stop waiting for them.
+func (c *Configuration) LacksReportedWrites(incarnation IncarnationID, have causal.Coverage) bool {
+	r := c.lastReport(incarnation)
+	if r == nil {
+		return false
+	}
+	slots := c.retainedSlotsAsOf(incarnation, r.Epoch)
+	for a := range c.Writers {
+		if a.Stage == Closed && a.Fixed && a.allWritesIncludedIn(r.Have, &slots) && !a.allWritesIncludedIn(have, &slots) {
+			return true
+		}
+	}
+	return false
+}
+
 // AreSlotsServedWithout reports whether each slot of the leaving member leaver is served by a node that is not listed
 // in absent.
 func (c *Configuration) AreSlotsServedWithout(leaver IncarnationID, absent []IncarnationID) bool {

@@ -91,6 +91,14 @@ func TestLostWriteExemption(t *testing.T) {
 	}
 }
 
+// TestDiscardedDataIsReported makes a node discard its data, which it must not do while its disk is honest.
+func TestDiscardedDataIsReported(t *testing.T) {
+	r := replay(t, "at 2s for 3s false-sync n3\nat 4s for 1s crash n3", `at 3s A-0 n3 write n0 put 10000000000000 within 1s`)
+	if r.Failure == nil || !strings.Contains(r.Failure.Explanation, "n3 discarded its data") {
+		t.Errorf("got %v %+v, want a violation", r.Verdict, r.Failure)
+	}
+}
+
 // TestFiveOwners checks that the outage at the end of a run leaves a bare majority of a shard with five owners.
 func TestFiveOwners(t *testing.T) {
 	s, _ := find("mixed-five")

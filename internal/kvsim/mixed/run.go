@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
@@ -32,6 +33,7 @@ type run struct {
 	disks       []diskSummary        // by node
 	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when a transaction was sent
 	losses      []diskLoss
+	discarder   string // a node that has concluded that its disk lost synced data, which no generated fault causes
 }
 
 // timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
@@ -157,12 +159,18 @@ func (r *run) afterStep(node int, n *shell.Node) {
 			newest.adoptedAt[node] = r.world.Now()
 		}
 	}
+	if slices.Contains(n.Probes(), core.ProbeRollback) {
+		r.discarder = r.cast.Names[node]
+	}
 	r.disks[node].update(n)
 }
 
 func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
 	if limit := maxEvents * uint64(max(1, r.Nodes*max(6, r.Nodes/r.Shards)/54)); w.Events() > limit {
 		return fmt.Errorf("more than %d events: the nodes are in a message storm", limit)
+	}
+	if r.discarder != "" {
+		return fmt.Errorf("%s discarded its data, because it concluded that its disk had lost synced writes", r.discarder)
 	}
 	r.noteLosses()
 	r.noteDisksAtTransactions()

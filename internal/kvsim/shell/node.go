@@ -104,6 +104,9 @@ type Node struct {
 	pages    Pages
 }
 
+// Probes returns the coverage probes of the machine's latest step.
+func (n *Node) Probes() []core.Probe { return n.output.Probes }
+
 // completionTimeout is Pages.CompletionTimeout for a Node. It is shorter than in production, like the other timeouts of
 // nodes and clients.
 const completionTimeout = netsim.Second
