@@ -110,7 +110,7 @@ func (m *Machine) routeWriteWhileReadOnly(c *call) {
 // names member as the node whose disk is full.
 func (m *Machine) rejectWriteDiskFull(c *call, member int) {
 	m.probe(ProbeFullRefused)
-	m.respond(c, callResult{status: wire.StatusFull, reason: m.describeOutOfSpace(member) + "; nothing was written. Writes go on by themselves once there is room"})
+	m.respond(c, callResult{status: wire.StatusFull, reason: m.describeOutOfSpace(member) + "; nothing was written. Writes resume once there is free space"})
 }
 
 // rejectWriteLowMemory rejects a PUT because memory is short. If a member delays the removal of tombstones, the message

@@ -172,7 +172,7 @@ func (m *Machine) abandonWaitingRequests() {
 // unfinished backup imports carry over.
 func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	if !m.stage.hasEnded() {
-		m.refusal = fmt.Sprintf("%s starts over with an empty memory: try again", m.identity.Address)
+		m.refusal = fmt.Sprintf("%s has discarded its data and is rejoining: try again", m.identity.Address)
 	}
 	m.abandonWaitingRequests()
 	m.config.addToView(memberAddresses(c))

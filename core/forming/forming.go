@@ -215,7 +215,7 @@ func (f *Bootstrapper) JoinStatusMessage() string {
 		case p.hasQuorum:
 			return joining
 		case p.missingVoters != "":
-			text, named = joining+"; that takes a majority of its voting members, of which are missing "+p.missingVoters, true
+			text, named = joining+"; that takes a majority of its voting members; missing: "+p.missingVoters, true
 		case !named:
 			text = fmt.Sprintf("%s; that takes a majority of its voting members, and %s does not know the voters yet", joining, address)
 		}
