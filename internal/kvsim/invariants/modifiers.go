@@ -93,8 +93,6 @@ var modifiers = []Modifier{
 	}},
 	{"limits", "each node has its own timeouts and very low limits, and its shell reuses buffers and merges messages", false, 2, func(s *Scenario) {
 		s.VariesSettings, s.MaxEvents = true, 2*s.MaxEvents
-		// On slow disks, such limits allow only about five imports, or one entry of the configuration log, per second.
-		s.Settled, s.End = s.Settled+40*second, s.End+40*second
 		s.requireProbes(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
 	}},
 	{"haste", "runs are less than half as long: 70 faults of less than a second, and a failure detection timeout of 300 ms", false, 2, func(s *Scenario) {

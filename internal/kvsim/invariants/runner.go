@@ -1,6 +1,8 @@
 package invariants
 
 import (
+	"cmp"
+
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -48,9 +50,8 @@ func (r *Runner) Replay(c *lab.Case, o lab.Options) lab.Result {
 // RunWith runs one seed with options. The caller owns the result, including its failure.
 func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 	s, run := &r.scenario, r.run
-	if s.Phases = r.phases; options.Phases != (lab.Phases{}) {
-		s.Phases = options.Phases
-	}
+	s.Phases = r.phases // the previous run may have replaced them
+	s.Phases = cmp.Or(options.Phases, s.choosePhases(netsim.Seed(seed)))
 	result := lab.RunSimulation(lab.Setup[Packet]{
 		Config: func() netsim.Config[Packet] {
 			schedule := options.Schedule

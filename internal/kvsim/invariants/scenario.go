@@ -211,3 +211,16 @@ func (s *Scenario) chooseDiskModel(seed netsim.Seed) netsim.DiskModel {
 	}
 	return s.Disk
 }
+
+// throttledSyncs is the number of additional sequential syncs that a cluster may need to settle if low limits let each
+// sync cover only one entry of the configuration log, or two imported keys.
+const throttledSyncs = 50
+
+// choosePhases returns the phases of a seed. They are those of the scenario, unless low limits meet the slowest disks.
+func (s *Scenario) choosePhases(seed netsim.Seed) lab.Phases {
+	p := s.Phases
+	if sync := s.chooseDiskModel(seed).Sync.Max; s.VariesSettings && sync > longSync {
+		p.Settled, p.End = p.Settled+throttledSyncs*sync, p.End+throttledSyncs*sync
+	}
+	return p
+}

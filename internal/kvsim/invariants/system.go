@@ -53,7 +53,7 @@ func (s scenarioSystem) Cast() lab.Cast {
 
 // Draw implements lab.System.
 func (s scenarioSystem) Draw(seed uint64) lab.Case {
-	c := lab.Case{Seed: seed, Phases: s.Phases, Faults: s.Schedule(netsim.Seed(seed))}
+	c := lab.Case{Seed: seed, Phases: s.choosePhases(netsim.Seed(seed)), Faults: s.Schedule(netsim.Seed(seed))}
 	for _, o := range s.Plan(netsim.Seed(seed), nil) {
 		c.Operations = append(c.Operations, o.toLabOperation())
 	}
