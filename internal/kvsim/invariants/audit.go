@@ -136,11 +136,11 @@ func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 // sequence number, and the owner must persist the write. Each may wait for the sync in progress and for the next one.
 const forwardSyncs = 4
 
-// timedOutOnSlowSyncs reports whether a forwarded write ended with an unknown outcome because the disks are so slow
-// that its syncs alone could exceed the forwarding timeout.
+// timedOutOnSlowSyncs reports whether a forwarded request timed out because the disks are so slow that its syncs alone
+// could exceed the forwarding timeout. A read waits for syncs too, since nodes reveal only what is durable.
 func (r *run) timedOutOnSlowSyncs(o *observation) bool {
 	f := &r.opStates[o.number]
-	if o.status() != wire.StatusUnknown || !f.forwarded {
+	if o.status() != wire.StatusUnknown && o.status() != wire.StatusNoAnswer || !f.forwarded {
 		return false
 	}
 	timeout := netsim.Time(f.process.settings.ForwardTimeout)

@@ -82,11 +82,11 @@ var (
 		name: "low-limits", condition: "the modifier limits, or a low limit on waiting requests",
 		holds: func(r *run) bool { return r.scenario.VariesSettings || r.machineConfig().MaxWaiting != 0 },
 		description: "With lowered limits, a request may be rejected as overloaded, a write that waits for other nodes may time out, " +
-			"and an import or a new voter may be late.",
+			"and a new voter may be late.",
 	})
 	slowDisk = defineExemption(exemption{
 		name: "slow-disk", faults: kinds{netsim.SlowSync}, grace: milli,
 		condition: "disks that may take more than 100 ms to sync", holds: func(r *run) bool { return r.disk.Sync.Max > 100*milli },
-		description: "A page, a conditional write or a forwarded write may time out if the syncs that it waits for take longer than its timeout.",
+		description: "A page, a conditional write or a forwarded request may time out if the syncs that it waits for take longer than its timeout.",
 	})
 )

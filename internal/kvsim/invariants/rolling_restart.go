@@ -38,6 +38,7 @@ type shutdownState struct {
 	readyAt netsim.Time // when it first became ready; zero if not yet
 	asked   bool        // shutdown was requested
 	since   netsim.Time // time of that request
+	endedAt netsim.Time // when the process exited or was killed; it may restart much later
 	others  []*server   // the other processes that were ready at that time
 }
 
@@ -52,6 +53,9 @@ func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.run.rolling.begun = true
 	s.step(now, core.Input{Kind: core.InputStop}, out)
 }
+
+// End implements netsim.ProcessEndHandler.
+func (s *server) End() { s.stopping.endedAt = s.run.world.Now() }
 
 // advanceRestart reports the readiness probes, and exits a stopping process once it may end.
 func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {

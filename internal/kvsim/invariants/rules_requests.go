@@ -18,7 +18,7 @@ const requestsRules ruleGroup = "requests"
 
 var _ = requestsRules.define(rule{
 	name: "reply.answers_an_open_request", spec: 30, at: atReply, severity: severityGuard,
-	description: "Each request gets at most one response, from the process that received it.",
+	description: "Each request gets at most one response, from the node that received it.",
 	check: func(r *run, o *observation) error {
 		number := int(o.response.ID) - 1
 		if number < 0 || number >= len(r.plan) {
@@ -35,8 +35,7 @@ var _ = requestsRules.define(rule{
 var _ = requestsRules.define(rule{
 	name: "answer.needs_nobody_else", spec: 2, at: atWait,
 	description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
-		"after a restart or a pause, while the disk is full, or until all members are known to support its " +
-		"time to live.",
+		"after a restart or a pause, or while the disk is full.",
 	check: func(r *run, o *observation) error {
 		s, plan, need := o.server, &r.plan[o.number], &r.opStates[o.number].need
 		c, slot := s.machine.Configuration(), shard.SlotOf(plan.Key)
@@ -148,7 +147,7 @@ var _ = requestsRules.define(rule{
 			return fmt.Errorf("%s did not respond to the request for %s within %s, although all faults have ended", node, describeQuery(plan), formatSeconds(waited))
 		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.oracle.newest.Shards), plan.Op.Writes() && r.mayAuditWriteFail(plan, status):
 			return nil
-		case r.timedOutOnSlowSyncs(o):
+		case plan.Op.Writes() && r.timedOutOnSlowSyncs(o):
 			return nil
 		}
 		return fmt.Errorf("%s responded with \"%s\" to the request for %s, although all faults have ended%s", node, status, describeQuery(plan), reasonSuffix(o.response.Reason))

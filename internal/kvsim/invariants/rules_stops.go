@@ -120,6 +120,8 @@ func (r *run) mayFailDuringRestart(o *observation) bool {
 	s, f, plan, c := o.server, &r.opStates[o.number], &r.plan[o.number], r.oracle.newest
 	decided := plan.If != unconditional
 	switch member := c.MemberOf(f.life); {
+	case r.timedOutOnSlowSyncs(o):
+		return true
 	case f.outcome == unknown:
 		return r.mayHaveIgnoredForward(f.invoked) ||
 			decided && (r.scenario.VariesSettings && r.exempt(lowLimits, f.invoked) || r.exempt(slowDisk, f.invoked))
@@ -255,7 +257,7 @@ var _ = stopsRules.define(rule{
 	description: "A process exits within 10 s of the request to stop, unless a fault disturbs it.",
 	check: func(r *run, o *observation) error {
 		stop := &o.server.stopping
-		if took := r.world.Now() - stop.since; r.rolling.orderly && stop.asked && took >= maxShutdownTime && !r.wasDisturbedSince(stop.since) {
+		if took := stop.endedAt - stop.since; r.rolling.orderly && stop.asked && took >= maxShutdownTime && !r.wasDisturbedSince(stop.since) {
 			return fmt.Errorf("%s had not exited %s after the request to stop, and was killed", r.names[o.server.index], formatSeconds(took))
 		}
 		return nil

@@ -100,5 +100,5 @@ func TestOrder(t *testing.T) {
 }
 
 var _ = injectAfterRun("stop.ends_in_time", func(_ *testing.T, r *run) {
-	r.servers[0].stopping = shutdownState{asked: true, since: r.world.Now() - maxShutdownTime}
+	r.servers[0].stopping = shutdownState{asked: true, since: r.world.Now() - maxShutdownTime, endedAt: r.world.Now()}
 })
