@@ -28,6 +28,7 @@ const (
 	timePrefix        = "time "   // prefix of geometric means, which a few long waits do not dominate
 	stepsMetric       = "steps per operation"
 	perOperation      = " per operation"
+	waitingRequests   = "of a request that waits"
 	minSeedsForEffort = 30 // minimum sweep size for checking any metric
 	logUnit           = 64 // fixed-point units per doubling
 )
@@ -150,6 +151,11 @@ func (r *run) tallyEffort(result *lab.Result) {
 		t.Count(effortPrefix+timePrefix+what, e.times.At(what, 0), e.times.At(what, 1))
 	}
 	for what := range slow {
+		if what == waitingRequests {
+			// The store determines how many requests wait, so a share of those would rise when it avoids short waits.
+			t.Count(effortPrefix+"slow waits without a fault"+perOperation, slow.At(what, 0))
+			continue
+		}
 		t.Count(effortPrefix+"share of slow ones without a fault, "+what, slow.At(what, 0), slow.At(what, 1))
 	}
 	if e.heartbeats > 0 {
@@ -198,7 +204,7 @@ func latencyMetricName(o *Operation, state *opState) string {
 	case o.Copies != core.CopiesOne:
 		return "of a write with w="
 	case state.waited:
-		return "of a request that waits"
+		return waitingRequests
 	case o.TTL != 0:
 		return "of a write that expires"
 	case o.Op.Writes():

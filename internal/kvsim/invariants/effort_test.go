@@ -28,21 +28,24 @@ func TestWriteEffort(t *testing.T) {
 		"# Written by: go test ./internal/kvsim/invariants -run TestWriteEffort -effort RELEASE\nrelease " + *effortOf + "\n"
 	for _, row := range rows {
 		if row.Seeds > 0 {
-			text += measured(scenarioNamed(row.Name).System(), 150)
+			text += measured(t, scenarioNamed(row.Name).System(), 150)
 		}
 	}
-	if err := os.WriteFile("effort.txt", []byte(text+measured(plainSwarm(), 1000)), 0o600); err != nil {
+	if err := os.WriteFile("effort.txt", []byte(text+measured(t, plainSwarm(), 1000)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // measured returns the section of effort.txt for a system. A metric is checked from the number of seeds at which
 // twice its value is eight standard errors away, and is omitted if that number is impractically large.
-func measured(system lab.System, seeds uint64) string {
+func measured(t *testing.T, system lab.System, seeds uint64) string {
 	var runs []lab.Tally
 	swept := lab.Sweep(context.Background(), system, lab.SweepOptions{
 		First: 1, Last: seeds, Workers: runtime.GOMAXPROCS(0), Each: func(r *lab.Result) { runs = append(runs, r.Tally) },
 	})
+	if swept.Failed > 0 {
+		t.Fatalf("%d seeds of %s failed", swept.Failed, system.Name())
+	}
 	text, figures := "\nscenario "+system.Name()+"\n", metricsOf(swept.Tally)
 	for _, name := range slices.Sorted(maps.Keys(figures)) {
 		samples := float64(sampleCountOf(swept.Tally, name))
