@@ -208,7 +208,7 @@ func FuzzCapsule(f *testing.F) {
 		if err != nil {
 			t.Fatalf("what was written does not read back: %v\n%s", err, written)
 		}
-		if diff := cmp.Diff(c, again); diff != "" {
+		if diff := cmp.Diff(c, again, sameFaultGenerator); diff != "" {
 			t.Fatalf("it reads back differently: %s\n%s", diff, written)
 		}
 	})

@@ -26,8 +26,7 @@ reply.is_for_clients reply.is_passed_on reshard.is_refused_rightly reshard.leave
 restore.comes_before_leaving serving.holds_what_retired session.keeps_its_additions set.loses_no_change
 settled.coverage_is_tidy settled.deeds_agree settled.every_operation_ended settled.memory_is_freed settled.nodes_sleep
 settled.nothing_is_open settled.nothing_waits settled.vectors_are_complete shard.is_down_when_it_says_so
-shard_log.commit_has_quorum shard_log.commit_is_final shard_log.has_one_leader shard_log.id_is_unique
-shard_log.seal_is_last situation.is_true slot.begins_anew slot.begins_with_all_that_is_left stop.answers_its_clients
+situation.is_true slot.begins_anew slot.begins_with_all_that_is_left stop.answers_its_clients
 stop.hands_over stop.is_agreed suspicion.has_a_cause token.is_refused_when_forged tombstone.outlives_its_key
 transactions.are_causal transfer.keeps_the_sum unready.has_a_cause value.is_replaced_once view.follows_what_is_heard
 view.lists_who_is_up vote.is_of_who_has_everything vote.waits_for_retirement wait.is_bounded wait.is_not_cut_short

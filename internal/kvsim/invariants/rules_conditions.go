@@ -15,7 +15,7 @@ const conditionsRules ruleGroup = "conditions"
 
 var _ = conditionsRules.define(rule{
 	name: "linearizability", spec: 22, scenario: "contended", at: atEnd,
-	description: "A key that receives only conditional writes is a linearizable register, as checked by Porcupine. " +
+	description: "A key that receives only conditional writes and never expires is a linearizable register, as checked by Porcupine. " +
 		"So is every key in the scenario single, and with --linearizability.",
 	check: func(r *run, _ *observation) error {
 		switch {

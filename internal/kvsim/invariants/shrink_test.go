@@ -3,6 +3,7 @@ package invariants
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -104,6 +105,31 @@ func TestStory(t *testing.T) {
 	}
 	if plain := NewRunner(Standard()).Run(1); plain.Story != nil {
 		t.Error("a story that nobody asked for")
+	}
+}
+
+// TestTraceOfConditionalWrites checks that a trace does not show a failed condition as a successful write.
+func TestTraceOfConditionalWrites(t *testing.T) {
+	c, err := parseCapsule(`capsule 1
+scenario contended
+seed 1
+expect holds
+faults
+operations
+at 5s A-0 n1 put k0 "a" within 3s if-none
+at 6s B-0 n2 put k0 "b" within 3s if-none
+`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var trace string
+	for _, entry := range c.System.Runner().Replay(&c.Case, lab.Options{Tell: true}).Story {
+		trace += fmt.Sprintln(entry.Text, entry.Why)
+	}
+	for _, want := range []string{"if it holds", "a quorum has committed", `condition failed, found "a"`} {
+		if !strings.Contains(trace, want) {
+			t.Errorf("the trace lacks %q: %s", want, trace)
+		}
 	}
 }
 

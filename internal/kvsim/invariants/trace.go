@@ -109,7 +109,7 @@ func (r *run) describeOperation(opIndex int32) string {
 	if plan.Sends != lastToken {
 		node += " (tokens: " + tokenModeNames[plan.Sends] + ")"
 	}
-	if plan.If != unconditional && r.scenario.Workload.Variety {
+	if plan.If != unconditional {
 		node += " if it holds " + f.expects.String()
 	}
 	switch plan.Op {
@@ -193,7 +193,7 @@ func (r *run) describeWrite(opIndex int32) string {
 		text = ": " + describeOutcome(f)
 	} else if f.status == wire.StatusNotFound {
 		return ": not found"
-	} else if f.status == wire.StatusUnmet && r.scenario.Workload.Variety {
+	} else if f.status == wire.StatusUnmet {
 		return ": condition failed, found " + cmp.Or(f.observed, "nothing")
 	}
 	dot := r.oracle.dotOf[opIndex]

@@ -125,6 +125,8 @@ func (s *server) explainSend(to string, m *wire.Message) {
 		case b.Final:
 			s.explainWait(number)
 			r.addReason(number, "%s also forwards the request to %s, which may have that write", name, to)
+		case r.plan[number].If != unconditional:
+			r.addReason(number, "%s does not lead the shard of %s, so it forwards the request to %s", name, b.Key, to)
 		default:
 			r.addReason(number, "%s does not own %s, so it forwards the request to %s", name, b.Key, to)
 		}
@@ -154,6 +156,8 @@ func (s *server) explainResponse(opIndex int32, status wire.Status, why string) 
 		r.addReason(opIndex, "%s responds: %s", name, cmp.Or(why, status.String()))
 	case !plan.Op.Writes():
 		r.addReason(opIndex, "%s has %s and returns it", name, s.describeKey(plan.Key))
+	case plan.If != unconditional:
+		r.addReason(opIndex, "%s responds, because a quorum has committed the write", name)
 	case plan.Copies != core.CopiesOne:
 		r.addReason(opIndex, "%s responds, because enough replicas have acknowledged the write", name)
 	default:

@@ -10,7 +10,7 @@ import (
 )
 
 func generated(seeds int) (all []Request) {
-	shape := Shape{Nodes: 6, From: netsim.Second, To: 11 * netsim.Second, Round: netsim.Second, Probe: 16 * netsim.Second}
+	shape := Shape{Nodes: 6, Failing: 1, Local: true, From: netsim.Second, To: 11 * netsim.Second, Round: netsim.Second, Probe: 16 * netsim.Second}
 	for seed := range netsim.Seed(seeds) {
 		for _, o := range Generate(seed, shape) {
 			all = append(all, o.Request.(Request))
