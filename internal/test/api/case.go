@@ -89,7 +89,7 @@ func NodeVariables(addresses []string, i int) map[string]string {
 	quoted := func(list []string) string { return `"` + strings.Join(list, `","`) + `"` }
 	shard := 1 + i/half
 	return map[string]string{
-		"node": strconv.Itoa(i + 1), "self": addresses[i], "view": strings.Join(addresses, ","), "stranger": "10.9.9.9:8085",
+		"node": strconv.Itoa(i + 1), "self": addresses[i], "view": strings.Join(addresses, ","), "stranger": "127.9.9.9:1",
 		"shard": strconv.Itoa(shard), "othershard": strconv.Itoa(3 - shard),
 		"members1": quoted(addresses[:half]), "members2": quoted(addresses[half:]),
 	}

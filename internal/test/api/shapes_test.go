@@ -32,7 +32,7 @@ import (
 )
 
 // TestSimulatedClientsCoverRowShapes runs the rows against real nodes, and checks that the simulator also generates
-// every shape of request that reached a machine. Add a missing shape to kvsim/variety.go.
+// every shape of request that reached a machine. Add a missing shape to kvsim/invariants/variety.go.
 func TestSimulatedClientsCoverRowShapes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow test")
