@@ -58,7 +58,7 @@ type operationJSON struct {
 
 func (r *checkResult) asJSON(explanation string) resultJSON {
 	out := resultJSON{
-		Verdict: r.report.Status().String(), Operations: r.operations, Sessions: r.sessions,
+		Verdict: r.status().String(), Operations: r.operations, Sessions: r.sessions,
 		Explanation: explanation, File: r.path, Format: string(r.format), Remarks: r.remarks,
 		Levels: []levelJSON{}, Strongest: []string{}, Anomalies: []anomalyJSON{},
 	}

@@ -87,10 +87,15 @@ func (j *judgeCommand) checkSingleHistory(path string) (int, error) {
 			return 0, fmt.Errorf("--picture %s: %w", quoteIfUnprintable(j.picture), err)
 		}
 	}
+	return exitCode(r.status()), nil
+}
+
+// status returns the verdict on the whole history, which cannot hold if a part of it was not read.
+func (r *checkResult) status() checker.Status {
 	if r.unfinished && r.report.Status() == checker.Holds {
-		return ExitUndecided, nil
+		return checker.Undecided
 	}
-	return exitCode(r.report.Status()), nil
+	return r.report.Status()
 }
 
 // checkHistory reads and checks a history. Its errors do not include the path.

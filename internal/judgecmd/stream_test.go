@@ -154,6 +154,7 @@ func TestInterruptedStreamGivesItsVerdict(t *testing.T) {
 		"holding":  {"a write x 1\na read x 1\n", "holds: 2 operations", ExitUndecided},
 		"waiting":  {"a write x 1\na read x 2\n", "may still arrive", ExitUndecided},
 		"silent":   {"", "interrupted", ExitUndecided},
+		"json":     {"a write x 1\na read x 1\n", `"verdict": "undecided"`, ExitUndecided},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -161,7 +162,8 @@ func TestInterruptedStreamGivesItsVerdict(t *testing.T) {
 			defer interrupt()
 			input := io.MultiReader(strings.NewReader(test.history), interruptingReader{interrupt, t.Context().Done()})
 			p := &piped{t: t, code: make(chan int, 1)}
-			go func() { p.code <- Run(ctx, "", []string{"--stream", "-"}, input, p, p) }()
+			args := []string{"--stream", fmt.Sprint("--json=", name == "json"), "-"}
+			go func() { p.code <- Run(ctx, "", args, input, p, p) }()
 			p.ends(test.code, test.told)
 		})
 	}
