@@ -86,9 +86,13 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			}
 		}
 	}
-	for _, r := range t.named {
+	required := t.named
+	if t.requestsFile != "" { // a recording or an API description often has requests that cannot succeed
+		required = t.named[:len(t.requestFlags)]
+	}
+	for _, r := range required {
 		name := t.routeName(r)
-		if status, sent := statuses[name]; sent && (status == 0 || status >= http.StatusBadRequest) && !r.Opens && !slices.Contains(raced, name) && t.requestsFile == "" {
+		if status, sent := statuses[name]; sent && (status == 0 || status >= http.StatusBadRequest) && !r.Opens && !slices.Contains(raced, name) {
 			why = "no request to " + name + " succeeded; --verbose prints the responses"
 		}
 	}

@@ -242,6 +242,18 @@ func TestCoverageOfNamedRoutes(t *testing.T) {
 	}
 }
 
+// TestFailingRequestBesideFile checks that a --request must succeed, unlike the requests of a file.
+func TestFailingRequestBesideFile(t *testing.T) {
+	for failing, want := range map[string]bool{"GET /flag": true, "GET /file": false} {
+		c := serviceCommand{requestFlags: []string{"GET /flag"}, requestsFile: "api.har"}
+		c.named = web.Requests{{Method: "GET", Path: "/flag"}, {Method: "GET", Path: "/file"}}
+		c.report.Requests = []survey.Trait{{Request: failing, Status: 404}}
+		if why := c.measureCoverage(); (why != "") != want {
+			t.Errorf("%s fails: got %q, want undecided = %t", failing, why, want)
+		}
+	}
+}
+
 // TestCoverageOfCurlReads checks that a curl command without -X counts as a read, and that it must succeed.
 func TestCoverageOfCurlReads(t *testing.T) {
 	for status, want := range map[int]string{200: "", 404: "no request to GET /b succeeded; --verbose prints the responses"} {

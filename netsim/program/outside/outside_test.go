@@ -193,8 +193,10 @@ func TestRedis(t *testing.T) {
 	defer s.Close()
 	defer other.Close()
 	a, b := connected(Redis, s), connected(Redis, s)
-	if r, _ := a.query("SET lock 1 EX 100"); !r.Committed {
-		t.Errorf("a write: %+v", r)
+	for _, write := range []string{"SET lock 1 EX 100", "HINCRBYFLOAT wallet ada 1.5", "SETBIT seats 7 1"} {
+		if r, _ := a.query(write); !r.Committed {
+			t.Errorf("%s does not count as a write: %+v", write, r)
+		}
 	}
 	wantIn(t, connected(Redis, other).replyText("EXISTS lock"), ":0")
 	if _, waits := b.query("BLPOP jobs 0"); !waits {
