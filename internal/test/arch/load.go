@@ -52,7 +52,7 @@ type importDecl struct {
 var builds = []struct {
 	env  []string
 	tags string
-}{{}, {env: []string{"GOOS=js", "GOARCH=wasm"}}, {env: []string{"GOOS=wasip1", "GOARCH=wasm"}}, {tags: "docker,planted"}}
+}{{}, {env: []string{"GOOS=js", "GOARCH=wasm"}}, {env: []string{"GOOS=wasip1", "GOARCH=wasm"}}, {tags: "docker"}}
 
 // loadTree reads the packages below dir, whose import path is path.
 func loadTree(dir, path string) (*sourceTree, error) {

@@ -124,7 +124,9 @@ func TestLab(t *testing.T) {
 	b.clickOn("#run")
 	b.until(`document.querySelector('#headline').textContent.includes('invalid operation')`)
 
-	b.measureLab()
+	if testing.Verbose() {
+		b.measureLab()
+	}
 	if pageErrors := b.errorLog(); pageErrors != "" {
 		t.Error(pageErrors)
 	}

@@ -193,7 +193,9 @@ func TestPictureOfTenThousandEvents(t *testing.T) {
 		t.Errorf("the panel says %q", got)
 	}
 	b.screenshot("opened")
-	b.measure()
+	if testing.Verbose() {
+		b.measure()
+	}
 	b.press("f")
 	b.settled()
 	b.printed()

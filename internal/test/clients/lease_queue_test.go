@@ -115,7 +115,11 @@ func testTimedOutWaiter(t *testing.T, d *driver) {
 	if response := recordResponse(site.node, first); response.Code != http.StatusOK {
 		t.Fatalf("the first waiter got %d %s", response.Code, response.Body)
 	}
-	c.do("acquire", "lease", "second", 600, 3)
+	if o := c.do("acquire", "lease", "second", 600, 3); d.isGo() {
+		o.fails("unavailable") // as for any call whose context ends
+	} else {
+		o.fails("not-met")
+	}
 	c.do("read", list{"lease"}).returns(object{})
 }
 

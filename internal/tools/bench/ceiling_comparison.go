@@ -48,6 +48,9 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 			results = append(results, workloadResult{workload: w})
 		}
 	}
+	if len(results) == 0 {
+		return nil, fmt.Errorf("-only: there is no workload named %q", o.only)
+	}
 	for round := -1; round < o.rounds; round++ { // round -1 is the warm-up
 		for i := range results {
 			r := &results[i]

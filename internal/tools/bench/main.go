@@ -177,7 +177,7 @@ func main() {
 	switch {
 	case len(o.rows) > 0 && name != tableCommand:
 		exit(fmt.Errorf("unexpected argument %q", o.rows[0]))
-	case name == tableCommand && (o.rounds < 1 || o.roundTime <= 0 || o.keys < 1):
+	case flags.Lookup("rounds") != nil && o.rounds < 1, name == tableCommand && (o.roundTime <= 0 || o.keys < 1):
 		exit(errors.New("-rounds, -turn and -keys must be positive"))
 	}
 	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // active until the process exits

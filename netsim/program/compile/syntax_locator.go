@@ -204,11 +204,6 @@ func (l nodeLocator) ifWithConditionOn(name string) nodeLocator {
 	return selectDescendants(l, "if on "+name, func(s *ast.IfStmt) ast.Node { return nodeOrNil(containsReference(s.Cond, name), s) })
 }
 
-// loopWithConditionOn selects the for statements whose condition refers to name.
-func (l nodeLocator) loopWithConditionOn(name string) nodeLocator {
-	return selectDescendants(l, "loop on "+name, func(s *ast.ForStmt) ast.Node { return nodeOrNil(s.Cond != nil && containsReference(s.Cond, name), s) })
-}
-
 // caseOf selects the switch cases that list name.
 func (l nodeLocator) caseOf(name string) nodeLocator {
 	return selectDescendants(l, "case of "+name, func(c *ast.CaseClause) ast.Node { return nodeOrNil(anyRefersTo(c.List, name), c) })
@@ -296,17 +291,6 @@ func (l nodeLocator) enclosingStatement() nodeLocator {
 			n = parentNode(file, n)
 		}
 		return []ast.Node{n}
-	})
-}
-
-// nextStatement selects the statement after the selected one.
-func (l nodeLocator) nextStatement() nodeLocator {
-	return l.addStep("next statement", func(file *ast.File, n ast.Node) []ast.Node {
-		list := siblingStatements(file, n)
-		if i := slices.Index(list, n); i >= 0 && i+1 < len(list) {
-			return list[i+1 : i+2]
-		}
-		return nil
 	})
 }
 
