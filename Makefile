@@ -44,7 +44,7 @@ demo: ## start a local cluster, tour its API, then run the simulator
 test: ## run the quick tests
 	./scripts/test quick $(TESTFLAGS)
 
-test-all: ## run all tests, with many more random runs
+test-all: ## run the quick, slow and long tests, with many more random runs
 	go test -timeout 30m -vet=off ./...
 
 check: lint test ## run the linter and the quick and slow tests; do this before a commit
@@ -117,7 +117,7 @@ cover: ## write a test coverage report to cover.html
 	go tool cover -func=cover.out | tail -n 1
 
 clean: ## remove generated files
-	rm -rf bin cover.out cover.html found
+	rm -rf bin cover.out cover.html soak.html found
 
 # Most of its linters are not enabled, so optimizing them would only slow down the build.
 $(GOLANGCI):

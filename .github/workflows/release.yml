@@ -36,4 +36,5 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           awk '/^## / { section++; next } section == 1' CHANGELOG.md |
+            sed "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" |
             gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file - bin/release/*
