@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -43,21 +44,21 @@ func (s *Store) discoverMembersIfDue() {
 func (s *Store) discoverMembers() {
 	known := s.nodes.nodesByPreference(-1)
 	found := s.fetchStatuses(known)
-	var cluster, firstNode string
+	cluster, conflict := s.nodes.updateCluster(known, found)
+	if conflict != "" {
+		s.nodes.setConfigError(conflict)
+		return
+	}
 	members, reached := map[string]clusterMember{}, map[string]bool{} // by address
 	var others []*node
-	for i, n := range known {
-		st := found[i]
+	for i, st := range slices.Backward(found) {
 		switch {
 		case st == nil:
-			continue
-		case cluster == "":
-			cluster, firstNode = st.Cluster, n.baseURL
-		case st.Cluster != cluster:
-			s.nodes.setConfigError(fmt.Sprintf("%s and %s belong to different clusters; list only the nodes of one cluster", firstNode, n.baseURL))
-			return
+		case st.Cluster == cluster:
+			reached[st.Address] = true
+		default: // another cluster has taken over the address of a discovered node
+			known, found = slices.Delete(known, i, i+1), slices.Delete(found, i, i+1)
 		}
-		reached[st.Address] = true
 	}
 	for i, n := range known {
 		if found[i] == nil {
@@ -77,6 +78,24 @@ func (s *Store) discoverMembers() {
 		}
 	}
 	s.nodes.updateFromMemberLists(known, found, members)
+}
+
+// updateCluster records and returns the id of the cluster that the configured nodes report, or the previous id if none
+// of them has a status. If they disagree, conflict is the error message.
+func (s *nodeSet) updateCluster(nodes []*node, statuses []*clusterStatus) (cluster, conflict string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	firstNode := ""
+	for i, n := range nodes {
+		switch st := statuses[i]; {
+		case st == nil || !n.configured:
+		case firstNode == "":
+			s.cluster, firstNode = st.Cluster, n.baseURL
+		case st.Cluster != s.cluster:
+			return "", fmt.Sprintf("%s and %s belong to different clusters; list only the nodes of one cluster", firstNode, n.baseURL)
+		}
+	}
+	return s.cluster, ""
 }
 
 // fetchStatuses fetches the status of all nodes concurrently. The element for a node that returns no status is nil.

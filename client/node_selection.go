@@ -47,6 +47,7 @@ type nodeSet struct {
 	here          location // of the client
 	mu            sync.Mutex
 	all           []*node
+	cluster       string              // the cluster id that the configured nodes last reported
 	shards        [shard.Slots]string // the shard of each slot, learned from responses
 	avgLatency    time.Duration       // moving average of the response time
 	lastDiscovery time.Time

@@ -76,6 +76,7 @@ class Nodes:
         self._last_discovery = -math.inf
         self._discovery_thread: threading.Thread | None = None
         self._config_error = ""
+        self._cluster = ""  # the cluster id that the configured nodes last reported
 
     def order(self, key: str = "") -> list[Node]:
         """Return the nodes in order of preference: responsive, same region, a replica of the key, same zone, fast."""
@@ -144,10 +145,14 @@ class Nodes:
         """Discover the members that are reachable at their own address, and measure their latency."""
         known = self._all
         found = self._fetch_statuses(known)
-        clusters = {status["cluster"] for status in found.values()}
+        clusters = {status["cluster"] for node, status in found.items() if node.configured}
         if len(clusters) > 1:
             self._config_error = "the nodes belong to different clusters; list only the nodes of one cluster"
             return
+        self._cluster = next(iter(clusters), self._cluster)
+        # Another cluster may have taken over the address of a discovered node.
+        known = [node for node in known if node not in found or found[node]["cluster"] == self._cluster]
+        found = {node: status for node, status in found.items() if status["cluster"] == self._cluster}
         members = {
             member["address"]: (node.base.partition(":")[0], member)
             for node, status in found.items()
@@ -156,7 +161,7 @@ class Nodes:
         reached = {status["address"] for status in found.values()}
         bases = {f"{scheme}://{at}" for at, (scheme, _) in members.items() if at not in reached}
         others = [Node(base) for base in bases - {node.base for node in known} if self._discover]
-        found.update((n, s) for n, s in self._fetch_statuses(others).items() if s["cluster"] in clusters)
+        found.update((n, s) for n, s in self._fetch_statuses(others).items() if s["cluster"] == self._cluster)
         for node, status in found.items():
             member = members.get(status["address"], ("", {}))[1]
             node.shard = member.get("shard-id", "")

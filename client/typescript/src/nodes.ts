@@ -88,6 +88,7 @@ export class Nodes {
   readonly #fetch: typeof fetch;
   #lastDiscovery = -Infinity; // Infinity while a discovery is running
   #configError = "";
+  #cluster = ""; // the cluster id that the configured nodes last reported
 
   constructor(
     bases: string[], secret: string, private readonly config: Location & { discover?: boolean }, send: typeof fetch,
@@ -175,12 +176,19 @@ export class Nodes {
 
   /** Discovers the members that are reachable at their own address, and measures their latency. */
   async #runDiscovery(): Promise<void> {
-    const known = this.#all;
+    let known = this.#all;
     const found = await this.#fetchStatuses(known);
-    const clusters = new Set([...found.values()].map((status) => status.cluster));
+    const clusters = new Set([...found].filter(([node]) => node.configured).map(([, status]) => status.cluster));
     if (clusters.size > 1) {
       this.#configError = "the nodes belong to different clusters; list only the nodes of one cluster";
       return;
+    }
+    this.#cluster = [...clusters][0] ?? this.#cluster;
+    for (const [node, status] of found) {
+      if (status.cluster === this.#cluster) continue;
+      // Another cluster has taken over the address of a discovered node.
+      known = known.filter((other) => other !== node);
+      found.delete(node);
     }
     const reached = new Set([...found.values()].map((status) => status.address));
     const members = new Map<string, Member>();
@@ -195,7 +203,7 @@ export class Nodes {
       }
     }
     for (const [node, status] of await this.#fetchStatuses(others)) {
-      if (clusters.has(status.cluster)) found.set(node, status);
+      if (status.cluster === this.#cluster) found.set(node, status);
     }
     for (const [node, status] of found) node.member = members.get(status.address);
     // If no node reported members, keep all nodes: any of them may be the first to come back.

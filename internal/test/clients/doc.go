@@ -15,6 +15,7 @@
 //	strict_proxy_test.go  a proxy with nginx's limits, which records tokens
 //	go_driver_test.go     the driver for the Go client; go_commands_test.go has its commands
 //	faults_test.go        cases: node failures and lost responses
+//	discovery_test.go     cases: nodes of other clusters
 //	idempotency_test.go   cases: idempotency keys and retry limits
 //	transactions_test.go  cases: counters, sets, transactions, leases
 //	watch_test.go         cases: watches

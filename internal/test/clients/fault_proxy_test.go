@@ -24,6 +24,7 @@ type faultProxy struct {
 	url    string
 	handle atomic.Pointer[interceptor]
 	window atomic.Pointer[string] // if set, replaces the repeat window that the node reports
+	status atomic.Pointer[object] // if set, replaces the whole status
 
 	mu       sync.Mutex
 	requests []request // the requests on keys since the last call of set
@@ -47,6 +48,8 @@ func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 			n := len(f.requests)
 			f.mu.Unlock()
 			(*f.handle.Load())(int64(n), w, r)
+		case strings.HasPrefix(r.URL.Path, "/sequitur/") && f.status.Load() != nil:
+			_ = json.NewEncoder(w).Encode(f.status.Load()) // the client may be gone
 		case r.URL.Path == "/sequitur/nodes" && window != nil:
 			var status object
 			if json.Unmarshal(recordResponse(node, r).Body.Bytes(), &status) != nil {
