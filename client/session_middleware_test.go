@@ -18,7 +18,7 @@ import (
 // The two services have separate clients at different nodes, and neither handles tokens itself.
 func TestServices(t *testing.T) {
 	nodes := storetest.Start(t, 6, 1).Nodes
-	writes, reads := open(t, client.Config{Nodes: []string{nodes[0].Address}}), open(t, client.Config{Nodes: []string{nodes[5].Address}})
+	writes, reads := nodes[0].Client(), nodes[5].Client()
 	back := httptest.NewServer(client.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := writes.Put(r.Context(), "order", json.RawMessage(r.URL.Query().Get("n"))); err != nil {
 			t.Error(err)

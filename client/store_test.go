@@ -88,7 +88,7 @@ func TestStore(t *testing.T) {
 // continues the writer's session, so it must never miss the value.
 func TestSessions(t *testing.T) {
 	nodes := storetest.Start(t, 6, 2).Nodes
-	writer, reader := open(t, client.Config{Nodes: []string{nodes[0].Address}}), open(t, client.Config{Nodes: []string{nodes[5].Address}})
+	writer, reader := nodes[0].Client(), nodes[5].Client()
 	for i := range 300 {
 		key := "news/" + strconv.Itoa(i%7)
 		writing := client.WithSession(t.Context())
@@ -106,14 +106,13 @@ func TestSessions(t *testing.T) {
 func TestTwoStores(t *testing.T) {
 	one, other := storetest.Start(t, 1, 1).Nodes, storetest.Start(t, 1, 1).Nodes
 	store := open(t, client.Config{Nodes: []string{one[0].Address, other[0].Address}})
-	for {
-		_, err := store.Get(t.Context(), "x", nil)
-		if errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "different clusters") {
-			return
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	var err error
+	eventually(t, "a call to fail", func() bool {
+		_, err = store.Get(t.Context(), "x", nil)
+		return err != nil
+	})
+	if !errors.Is(err, client.Invalid) || !strings.Contains(err.Error(), "different clusters") {
+		t.Error(err)
 	}
 }
 

@@ -56,6 +56,10 @@ func TestUpdate(t *testing.T) {
 					t.Errorf("%d clients hold the lock", inside)
 				}
 				mu.Unlock()
+				var holder string
+				if _, err := store.Get(ctx, "lock", &holder); holder != name || err != nil {
+					t.Errorf("%s has acquired the lock, but its value is %q: %v", name, holder, err)
+				}
 				mu.Lock()
 				inside--
 				mu.Unlock()

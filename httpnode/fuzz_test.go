@@ -133,7 +133,7 @@ func FuzzPeer(f *testing.F) {
 		f.Add(append(frame, frame[:len(frame)-1]...))
 	}
 	f.Add([]byte("\x7f\xff\xff\xff"))
-	n := realNode(f, Config{})
+	n := realNode(f, Config{Dialer: noNetwork{}})
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r := httptest.NewRequest("POST", peers.Path, bytes.NewReader(body))
 		w := httptest.NewRecorder()
@@ -148,7 +148,7 @@ func FuzzPeer(f *testing.F) {
 	})
 }
 
-// noNetwork keeps a node from dialing the addresses that the fuzzer adds to the view.
+// noNetwork keeps a node from dialing the addresses that the fuzzer adds to the view or puts into a Hello.
 type noNetwork struct{}
 
 func (noNetwork) DialContext(context.Context, string, string) (net.Conn, error) {

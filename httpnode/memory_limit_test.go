@@ -30,7 +30,7 @@ func TestMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20
 		var state atomic.Uint64 // a core.MemoryPressure
-		m := &fakeMachine{}
+		m, value := &fakeMachine{}, make([]byte, size)
 		m.onStep = func(input core.Input, out *core.Output) {
 			state.Store(uint64(input.Memory))
 			if input.Kind == core.InputRequest {
@@ -38,7 +38,7 @@ func TestMemory(t *testing.T) {
 				out.Replies = append(out.Replies, core.Response{ID: input.Request.ID, Status: wire.StatusCreated})
 			}
 			if input.Kind == core.InputRequest && input.Request.Op == wire.OpPut {
-				out.Records = append(out.Records, core.Record{Key: []byte("key"), Value: make([]byte, size)}, core.Record{Key: []byte("s"), Value: make([]byte, size)})
+				out.Records = append(out.Records, core.Record{Key: []byte("key"), Value: value}, core.Record{Key: []byte("s"), Value: value})
 			}
 		}
 		config := Config{}

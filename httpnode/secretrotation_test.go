@@ -3,8 +3,10 @@ package httpnode
 import (
 	"context"
 	"log/slog"
+	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,7 +26,8 @@ func TestRollingSecretRotation(t *testing.T) {
 	var logged lockedBuffer
 	logger := slog.New(slog.NewTextHandler(&logged, nil))
 	listeners, config := newListeners(t, 6)
-	config.Machine.ShardCount = 2
+	dialer := new(recordingDialer)
+	config.Machine.ShardCount, config.Dialer = 2, dialer
 	var nodes []*Node
 	file := func(i int) string { return filepath.Base(listeners[i].Addr().String()) }
 	for i := range listeners {
@@ -45,13 +48,39 @@ func TestRollingSecretRotation(t *testing.T) {
 			load.waitForMore(t)
 		}
 	}
-	time.Sleep(auth.ConnLifetime + time.Second) // every connection is re-established
+	old := dialer.connections()
+	waitFor(t, "every connection to be replaced", func() bool { return len(old) > 0 && !slices.ContainsFunc(old, isOpen) })
 	load.waitForMore(t)
 	load.stop()
 	if text := logged.String(); strings.Contains(text, "rejects") || strings.Contains(text, "peer authentication failed") || strings.Contains(text, "is down") {
 		t.Errorf("the log says\n%s", text)
 	}
 }
+
+// recordingDialer records the connections that it makes.
+type recordingDialer struct {
+	mu    sync.Mutex
+	conns []*net.TCPConn
+}
+
+func (d *recordingDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err == nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.conns = append(d.conns, conn.(*net.TCPConn))
+	}
+	return conn, err
+}
+
+func (d *recordingDialer) connections() []*net.TCPConn {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.conns)
+}
+
+// isOpen reports whether this end of conn is still open, by setting an option to its default.
+func isOpen(conn *net.TCPConn) bool { return conn.SetNoDelay(true) == nil }
 
 // clientLoad is background client traffic in which every request must succeed.
 type clientLoad struct {
@@ -84,7 +113,7 @@ func startLoad(t *testing.T, nodes []*Node) *clientLoad {
 					return
 				}
 				l.done.Add(1)
-				time.Sleep(2 * time.Millisecond)
+				time.Sleep(10 * time.Millisecond)
 			}
 		})
 	}

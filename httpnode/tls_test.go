@@ -91,6 +91,7 @@ func TestCertificateReloads(t *testing.T) {
 					return
 				}
 				served.Add(1)
+				time.Sleep(20 * time.Millisecond) // handshakes would otherwise saturate the CPU until the files are reloaded
 			}
 		})
 	}

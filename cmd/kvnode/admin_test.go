@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -136,8 +137,9 @@ func (c *cluster) wantShards(t *testing.T, nodes []int, shards int) (members [][
 // nodes. Every request must succeed, and every read must return the client's last write.
 type load struct {
 	c       *cluster
-	name    string // prefix of its keys
-	lossy   bool   // a node will be killed, so retry writes with an unknown outcome
+	name    string      // prefix of its keys
+	lossy   bool        // a node will be killed, so retry writes with an unknown outcome
+	slow    atomic.Bool // pause between requests
 	nodes   []int
 	stop    chan struct{}
 	clients sync.WaitGroup
@@ -166,6 +168,9 @@ func (l *load) run(t *testing.T, client int) {
 		case <-l.stop:
 			return
 		default:
+		}
+		if l.slow.Load() {
+			pause(20 * time.Millisecond)
 		}
 		path := fmt.Sprintf("%s%s-%d-%d", keysPath, l.name, client, n%loadKeys)
 		node := l.nodes[(n+client)%len(l.nodes)]
@@ -380,6 +385,7 @@ func TestReshardStalls(t *testing.T) {
 	l := c.load(t, "stalled", true, left...)
 	stall(503, api.ErrorBody("*", "PUT"), func() {
 		c.untilView(t, asked, c.viewWithout(frozen))
+		l.slow.Store(true) // nothing changes until the reshard times out
 	})
 	l.end(t)
 	c.until(t, time.Second, asked, shardsPath+"reshard", phase("idle"))

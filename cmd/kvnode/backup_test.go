@@ -107,7 +107,7 @@ func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Back
 	}
 	for i := range c.addresses {
 		total, counts := 0, make([]int, shards)
-		for deadline := time.Now().Add(20 * time.Second); total != live && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(20 * time.Second); total != live && time.Now().Before(deadline); pause(5 * time.Millisecond) {
 			total = 0
 			for shard := range shards {
 				n, _ := c.request(t, i, "GET", fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard+1), "").Members["shard-id-key-count"].(float64)

@@ -272,19 +272,17 @@ func TestListingDuringReshard(t *testing.T) {
 			return len(keys) == standardKeys
 		})
 	}
-	stop := make(chan struct{})
+	faultsDone := make(chan struct{})
 	var listing sync.WaitGroup
 	for _, node := range []int{0, 4} {
 		listing.Go(func() {
-			exports := 0
-			for ; ; exports++ {
+			for afterFaults := 0; afterFaults < 5; {
 				select {
-				case <-stop:
-					t.Logf("%d exports of node %d", exports, node+1)
-					return
+				case <-faultsDone:
+					afterFaults++
 				default:
-					wantExport(t, c, node)
 				}
+				wantExport(t, c, node)
 			}
 		})
 	}
@@ -296,10 +294,9 @@ func TestListingDuringReshard(t *testing.T) {
 	c.administer(t, 0, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 200, success("Resharding done successfully"))
 	c.processes[2].kill()
 	c.untilView(t, 0, c.viewWithout(2))
-	time.Sleep(2 * time.Second)
-	l.end(t)
-	close(stop)
+	close(faultsDone)
 	listing.Wait()
+	l.end(t)
 }
 
 func wantExport(t *testing.T, c *cluster, node int) {

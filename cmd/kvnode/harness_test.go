@@ -182,7 +182,13 @@ func newClusterIn(t *testing.T, data string, nodes int, variables ...string) *cl
 }
 
 func newClient(t *testing.T) api.Client {
-	transport := &http.Transport{}
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			pause(5 * time.Millisecond) // so that retry loops do not spin while nodes are down
+		}
+		return conn, err
+	}}
 	t.Cleanup(transport.CloseIdleConnections)
 	return api.NewClient(context.Background(), transport)
 }

@@ -33,7 +33,7 @@ func allowFiles(t *testing.T, count uint64) {
 	}
 }
 
-// metrics returns the unlabeled metrics of node i, by name.
+// metrics returns the metrics of node i, by name and labels.
 func (c *cluster) metrics(t *testing.T, i int) map[string]float64 {
 	t.Helper()
 	conn, err := net.Dial("tcp", c.addresses[i])
@@ -149,5 +149,6 @@ func TestIdleConnections(t *testing.T) {
 			t.Fatalf("after they were closed the node still has %v connections and %v goroutines, %v before",
 				after["sequitur_connections"], after["go_goroutines"], before["go_goroutines"])
 		}
+		pause(20 * time.Millisecond)
 	}
 }

@@ -50,7 +50,7 @@ func TestStatus(t *testing.T) {
 	store, addresses := startLocalCluster(t, 4, 2)
 	var code int
 	var stdout, stderr string
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(stdout, ", leader ") && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(stdout, ", leader ") && time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		code, stdout, stderr = execute(context.Background(), nil, "status", addresses[1]) // the leader is elected after bootstrap
 	}
 	lines := strings.Split(strings.TrimSuffix(stdout, "\n"), "\n")
@@ -70,7 +70,7 @@ func TestStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 	var report clusterStatus
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(20 * time.Millisecond) {
 		code, stdout, stderr = execute(context.Background(), nil, "status", "--json", addresses[0])
 		if err := json.Unmarshal([]byte(stdout), &report); err != nil {
 			t.Fatalf("%v: %s", err, stdout)

@@ -62,12 +62,17 @@ func TestTombstonesAreDropped(t *testing.T) {
 	c.processes[3].kill()
 	ask(0, http.MethodPut, 7, 201)
 	ask(1, http.MethodDelete, 7, 200)
+	kept := false
 	waits := func(a api.Response) bool {
 		s := statusOf(t, a)
+		kept = kept || s.KeptFor == c.addresses[3] && s.KeptWhy == "is down"
 		return s.Tombstones == 0 || s.KeptFor == c.addresses[3] && s.KeptWhy == "is down"
 	}
 	for i := range 3 {
 		c.until(t, 30*time.Second, i, "/sequitur/status", waits)
+	}
+	if !kept {
+		t.Error("no node keeps the tombstone for the member that is down")
 	}
 	c.start(t, 3)
 	noTombstones(0, 1, 2, 3)

@@ -158,8 +158,7 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 		}
 	}
 	hasRecovered := func(i int) bool {
-		metrics, _ := m.try(i, "GET", "/metrics", "") // ignore the error: the body is not JSON
-		return strings.Contains(metrics.Text, string(core.ProbeJointRecovered))
+		return m.metrics(t, i)[fmt.Sprintf("sequitur_situations_total{name=%q}", core.ProbeJointRecovered)] > 0
 	}
 	if inTime && !slices.ContainsFunc([]int{3, 4, 5}, hasRecovered) {
 		t.Error("no node of shard 2 has recovered an intent")

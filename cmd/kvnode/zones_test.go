@@ -57,6 +57,7 @@ func TestZones(t *testing.T) {
 		for key, deadline := 0, time.Now().Add(limit); key < 30; {
 			r := c.request(t, survivor, "POST", fmt.Sprint(api.KeysPath, key), `{"add":1}`, "Idempotency-Key", fmt.Sprint(zone))
 			if r.Status == 503 && time.Now().Before(deadline) {
+				pause(20 * time.Millisecond)
 				continue
 			}
 			if key++; fmt.Sprint(r.Members["value"]) != fmt.Sprint(zone+1) {

@@ -32,6 +32,8 @@ func toFill() (records []core.Record, want map[string]string) {
 
 // fill runs a complete restore.
 func fill(fs vfs.FS, records []core.Record) error {
+	fs, exit := untilExit(fs)
+	defer exit()
 	f, err := NewRestoreWriter(dir, Options{FS: fs})
 	if err != nil {
 		return err

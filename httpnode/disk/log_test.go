@@ -203,6 +203,18 @@ func onWrites(fs vfs.FS, f func(op errorfs.Op) error) vfs.FS {
 	}))
 }
 
+// untilExit returns a file system whose modifications block forever after exit is called, as if the process had ended.
+// A database that is abandoned after a fatal error would otherwise retry its flush during all remaining tests.
+func untilExit(fs vfs.FS) (_ vfs.FS, exit func()) {
+	var exited atomic.Bool
+	return onWrites(fs, func(errorfs.Op) error {
+		if exited.Load() {
+			select {}
+		}
+		return nil
+	}), func() { exited.Store(true) }
+}
+
 // inParallel calls f concurrently for each number below n, because each failing store takes time to give up.
 func inParallel(n int64, f func(i int64)) {
 	var all sync.WaitGroup
@@ -246,6 +258,8 @@ func TestFailureBetweenFiles(t *testing.T) {
 // appendUntilFailure opens a log and appends values of the given size until the log fails.
 func appendUntilFailure(t *testing.T, fs vfs.FS, size int) (durable core.Position, err error) {
 	t.Helper()
+	fs, exit := untilExit(fs)
+	defer exit()
 	log, err := Open(dir, Options{FS: fs})
 	if err != nil {
 		return 0, err

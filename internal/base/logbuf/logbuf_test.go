@@ -31,8 +31,9 @@ func (r *reader) Write(line []byte) (int, error) {
 // messages returns the logged lines without time and level.
 func (r *reader) messages() []string {
 	var all []string
+	omitted := regexp.MustCompile(`^time=\S+ level=\S+ msg=|\n`)
 	for line := range strings.Lines(r.text.String()) {
-		all = append(all, regexp.MustCompile(`^time=\S+ level=\S+ msg=|\n`).ReplaceAllString(line, ""))
+		all = append(all, omitted.ReplaceAllString(line, ""))
 	}
 	return all
 }
