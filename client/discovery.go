@@ -81,14 +81,15 @@ func (s *Store) discoverMembers() {
 }
 
 // updateCluster records and returns the id of the cluster that the configured nodes report, or the previous id if none
-// of them has a status. If they disagree, conflict is the error message.
+// of them has a status. If they disagree with each other, or with a node that still has the previous id, conflict is
+// the error message.
 func (s *nodeSet) updateCluster(nodes []*node, statuses []*clusterStatus) (cluster, conflict string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	firstNode := ""
+	firstNode, previous := "", s.cluster
 	for i, n := range nodes {
 		switch st := statuses[i]; {
-		case st == nil || !n.configured:
+		case st == nil || !n.configured && st.Cluster != previous:
 		case firstNode == "":
 			s.cluster, firstNode = st.Cluster, n.baseURL
 		case st.Cluster != s.cluster:

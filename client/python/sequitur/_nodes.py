@@ -145,7 +145,7 @@ class Nodes:
         """Discover the members that are reachable at their own address, and measure their latency."""
         known = self._all
         found = self._fetch_statuses(known)
-        clusters = {status["cluster"] for node, status in found.items() if node.configured}
+        clusters = {s["cluster"] for n, s in found.items() if n.configured or s["cluster"] == self._cluster}
         if len(clusters) > 1:
             self._config_error = "the nodes belong to different clusters; list only the nodes of one cluster"
             return

@@ -178,7 +178,8 @@ export class Nodes {
   async #runDiscovery(): Promise<void> {
     let known = this.#all;
     const found = await this.#fetchStatuses(known);
-    const clusters = new Set([...found].filter(([node]) => node.configured).map(([, status]) => status.cluster));
+    const trusted = [...found].filter(([node, status]) => node.configured || status.cluster === this.#cluster);
+    const clusters = new Set(trusted.map(([, status]) => status.cluster));
     if (clusters.size > 1) {
       this.#configError = "the nodes belong to different clusters; list only the nodes of one cluster";
       return;

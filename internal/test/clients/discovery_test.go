@@ -19,17 +19,18 @@ func (f *faultProxy) reportCluster(id string, members ...*faultProxy) {
 }
 
 // testReusedAddress gives the address of a discovered node to another cluster. The client must drop that node, even if
-// the configured node reports no cluster at the time.
+// the configured node reports no cluster at the time. If the configured node changes its cluster instead, the client
+// must fail rather than follow it.
 func testReusedAddress(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	for name, reported := range map[string]string{"serving": "ours", "starting": ""} {
+	for name, reported := range map[string]string{"serving": "ours", "starting": "", "taken over": "theirs"} {
 		configured, discovered := newFaultProxy(t, node), newFaultProxy(t, node)
 		configured.reportCluster("ours", configured, discovered)
 		discovered.reportCluster("ours", configured, discovered)
 		c := d.open(name, object{}, configured.url)
 
 		// A rejection makes the client try its other node, if it has one, and repeat the discovery soon.
-		usesDiscovered := func() bool {
+		rejectNext := func() {
 			var rejected atomic.Bool
 			rejectOnce := func(_ int64, w http.ResponseWriter, r *http.Request) {
 				if rejected.Swap(true) {
@@ -40,11 +41,19 @@ func testReusedAddress(t *testing.T, d *driver) {
 			}
 			configured.set(rejectOnce)
 			discovered.set(rejectOnce)
+		}
+		usesDiscovered := func() bool {
+			rejectNext()
 			c.do("put", "k", 1).succeeds()
 			return len(discovered.attempts()) > 0
 		}
 		await(t, "the client uses the discovered node", usesDiscovered)
 		configured.reportCluster(reported, configured, discovered)
+		if reported == "theirs" {
+			await(t, "a call fails", func() bool { rejectNext(); return c.do("put", "k", 1).Error != "" })
+			c.do("get", "k").fails("invalid").wantMessage("different clusters")
+			continue
+		}
 		discovered.reportCluster("theirs", discovered)
 		await(t, "the client drops the discovered node", func() bool { return !usesDiscovered() })
 	}
