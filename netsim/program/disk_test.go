@@ -235,6 +235,7 @@ func TestLikeUnix(t *testing.T) {
 		"write f: file too large",
 		"<nil> resource temporarily unavailable",
 		"<nil> 1s",
+		"after a sync: <nil>",
 		"listen tcp 10.0.0.77:80: bind: cannot assign requested address",
 		"<nil>")
 }

@@ -51,7 +51,7 @@ func TestRacesOfPatterns(t *testing.T) {
 			t.Logf("%s is not reported", name)
 		}
 	}
-	if missed*20 > len(racy) {
+	if len(racy) == 0 || missed*20 > len(racy) {
 		t.Errorf("%d of %d races are missed", missed, len(racy))
 	}
 	for seed := range netsim.Seed(15) {

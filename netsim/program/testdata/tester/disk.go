@@ -128,10 +128,30 @@ func likeUnix() {
 	time.AfterFunc(time.Second, func() { check(read.Close()) })
 	start := time.Now()
 	fmt.Println(syscall.Flock(int(write.Fd()), syscall.LOCK_EX), time.Since(start).Round(time.Second))
+	_, err = write.WriteString("x")
+	check(err)
+	go func() { check(errors.Join(write.Sync(), write.Close())) }() // the holder of the lock waits for the disk
+	read, err = os.Open("f")
+	check(err)
+	fmt.Println("after a sync:", syscall.Flock(int(read.Fd()), syscall.LOCK_EX))
 	_, err = net.Listen("tcp", "10.0.0.77:80")
 	fmt.Println(err)
 	_, err = os.Stat("/dev/null")
 	fmt.Println(err)
+	unmapNeighbors()
+}
+
+// unmapNeighbors checks that unmapping a small mapping leaves the adjacent ones alone.
+func unmapNeighbors() {
+	mappings := make([][]byte, 64)
+	for i := range mappings {
+		var err error
+		mappings[i], err = syscall.Mmap(-1, 0, 100, syscall.PROT_READ, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+		check(err)
+	}
+	for i := len(mappings) - 1; i >= 0; i-- {
+		check(syscall.Munmap(mappings[i]))
+	}
 }
 
 // mapped writes to a memory-mapped file. After a restart it prints the surviving content.
