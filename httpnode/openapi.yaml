@@ -9,7 +9,7 @@ info:
     - Send the `causal-metadata` of your last response with your next request, to any node. You then
       never read data that is older than data you have already seen.
     - The `code` of an error indicates whether the request took effect.
-    - HEAD works wherever GET does, except for backups. OPTIONS returns 204 and an unsupported method
+    - HEAD works wherever GET does, except for backups and snapshots. OPTIONS returns 204 and an unsupported method
       405, both with `Allow`. An unknown path returns 404.
     - A response echoes the request's `X-Request-Id`, except for operations with the tag `node`.
     - Later releases may add fields to responses.

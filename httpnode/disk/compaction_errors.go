@@ -104,9 +104,13 @@ func (s *pebbleStore) throttleRetry() {
 	if wait <= 0 {
 		return
 	}
+	ending := s.ending
+	if s.stuck.Load() {
+		ending = nil // an abandoned database is never closed, so it would retry at full speed forever
+	}
 	select {
 	case <-time.After(wait):
-	case <-s.ending:
+	case <-ending:
 	}
 }
 
