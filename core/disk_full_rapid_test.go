@@ -12,8 +12,8 @@ import (
 )
 
 // TestNoRecordsWhileFull fills disks at random, amid requests of all kinds, lost and late messages, membership
-// changes and data loss. cluster.step checks that a full node writes no records. This test also checks that the node
-// serves again afterwards.
+// changes and data loss. cluster.step checks that a full node writes no records. This test also checks that no
+// request is left waiting.
 func TestNoRecordsWhileFull(t *testing.T) {
 	full, refused := 0, 0
 	rapid.Check(t, func(rt *rapid.T) {

@@ -95,7 +95,7 @@ func (s *script) cmdReverse(d directive) {
 	s.inflight = append(s.inflight, picked...)
 }
 
-// change LINK [KIND…] [nth=N] counter=N|slots=none|to=NODE: corrupts messages in flight, as only a faulty peer would.
+// change LINK [KIND…] [nth=N] counter=N|slots=none|key=KEY: corrupts messages in flight, as only a faulty peer would.
 func (s *script) cmdChange(d directive) {
 	for _, e := range s.pick(d) {
 		m, err := wire.Decode(e.data)

@@ -150,6 +150,9 @@ func (w *world) adopt(p *process, c *view.Configuration) {
 		}
 		return
 	}
+	if c.LacksReportedWrites(p.life, p.have) {
+		w.t.Fatalf("%s would discard its data, although it has lost none", lifeName(p.life))
+	}
 	since := c.Epoch
 	if p.applied != nil {
 		since = p.applied.Epoch
