@@ -61,10 +61,16 @@ func TestModifiersCombine(t *testing.T) {
 	all := "standard"
 	for i, first := range modifiers {
 		all += "+" + first.Name
-		alone := NewRunner(scenarioNamed("standard+" + first.Name))
+		runner, digests := NewRunner(scenarioNamed("standard+"+first.Name)), map[uint64]uint64{}
+		alone := func(seed uint64) uint64 {
+			if digests[seed] == 0 {
+				digests[seed] = runner.Run(seed).Digest
+			}
+			return digests[seed]
+		}
 		for _, second := range modifiers[i+1:] {
 			name := "standard+" + first.Name + "+" + second.Name
-			for seed := uint64(1); holdsAsMix(t, name, seed) == alone.Run(seed).Digest; seed++ {
+			for seed := uint64(1); holdsAsMix(t, name, seed) == alone(seed); seed++ {
 				if seed == 12 {
 					t.Errorf("%s: %s adds nothing", name, second.Name)
 					break
