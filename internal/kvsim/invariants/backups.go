@@ -44,10 +44,6 @@ type importState struct {
 	recorded map[causal.Dot]bool
 }
 
-// maxThrottledImports is the size of the largest backup under low limits. It is four times their largest import window.
-// They may also allow only one import per round trip, and more keys would then not fit into the time to settle.
-const maxThrottledImports = 64
-
 // planImports appends the imports of each node. No import is newer than the start of its node.
 func (r *run) planImports(plan []Operation) []Operation {
 	s, b := r.scenario, &r.backups
@@ -73,9 +69,6 @@ func (r *run) planImports(plan []Operation) []Operation {
 		count := 1 + draw.Below(12)
 		if draw.Below(3) == 0 {
 			count *= 20 // more than a node imports at a time
-		}
-		if s.VariesSettings {
-			count = min(count, maxThrottledImports)
 		}
 		for number := range count {
 			o := s.generateBackupWrite(r.seed, int(draw.Below(numBackupWrites)), keys)

@@ -212,15 +212,16 @@ func (s *Scenario) chooseDiskModel(seed netsim.Seed) netsim.DiskModel {
 	return s.Disk
 }
 
-// throttledSyncs is the number of additional sequential syncs that a cluster may need to settle if low limits let each
-// sync cover only one entry of the configuration log, or two imported keys.
-const throttledSyncs = 50
+// throttledTime is the additional time to settle for work that low limits make sequential: one import per round trip,
+// or one entry of the configuration log per sync. It suffices for the largest backup, or for 50 of the slowest syncs.
+const throttledTime = 20 * second
 
-// choosePhases returns the phases of a seed. They are those of the scenario, unless low limits meet the slowest disks.
+// choosePhases returns the phases of a seed. They are those of the scenario, unless low limits meet a backup or the
+// slowest disks.
 func (s *Scenario) choosePhases(seed netsim.Seed) lab.Phases {
 	p := s.Phases
-	if sync := s.chooseDiskModel(seed).Sync.Max; s.VariesSettings && sync > longSync {
-		p.Settled, p.End = p.Settled+throttledSyncs*sync, p.End+throttledSyncs*sync
+	if s.VariesSettings && (s.Restores.Num > 0 || s.chooseDiskModel(seed).Sync.Max > longSync) {
+		p.Settled, p.End = p.Settled+throttledTime, p.End+throttledTime
 	}
 	return p
 }
