@@ -37,7 +37,7 @@ var _ = expiryRules.define(rule{
 // recorded write with the response's dot. A node whose disk has lied may use that dot again, for a write with another
 // timestamp. The oracle has no record of that write, so the expiry time in the response applies.
 func (r *run) expiryTimeInResponse(w *writeRecord, response *core.Response) hlc.Time {
-	if r.impact.diskLied && response.Status == wire.StatusFound && w.order.clock != response.Clock {
+	if r.impact.diskLied && equivalentReadStatus(response.Status, response.Value) == wire.StatusFound && w.order.clock != response.Clock {
 		return response.Expires
 	}
 	return r.expiryTime(w)
