@@ -6,7 +6,7 @@ COPY . .
 # There is no "go mod download" step, because it would also fetch the modules of
 # tests and tools. Inlining is disabled in packages whose speed does not matter,
 # and functions get less padding, which keeps the image below 22 MB.
-RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w -funcalign=8" \
+RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=8" -gcflags=all=-dwarf=false \
 	-gcflags='google.golang.org/protobuf/...=-l' -gcflags='github.com/gogo/protobuf/...=-l' \
 	-gcflags='github.com/spf13/...=-l' -gcflags='github.com/prometheus/...=-l' -gcflags='github.com/vbauerster/...=-l' \
 	-gcflags='github.com/getsentry/...=-l' -gcflags='go.etcd.io/...=-l' -gcflags='./client=-l' -gcflags='./cmd/kvnode=-l' \

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +21,7 @@ import (
 // Program.HasOpenedFileForWriting is shared too: a test of a service that keeps nothing needs a program that never
 // writes a file.
 func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // as in cmd/try
 	build, built := buildProgram, map[string]*program.Program{}
 	buildProgram = func(ctx context.Context, step *progressLine, pkg string, flags []string) (*program.Program, error) {
 		dir, err := filepath.Abs(pkg)
