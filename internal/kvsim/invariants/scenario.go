@@ -213,7 +213,7 @@ func (s *Scenario) chooseDiskModel(seed netsim.Seed) netsim.DiskModel {
 }
 
 // throttledTime is the additional time to settle for work that low limits make sequential: one import per round trip,
-// or one entry of the configuration log per sync. It suffices for the largest backup, or for 50 of the slowest syncs.
+// or one entry of the configuration log per sync. It equals 50 of the slowest syncs.
 const throttledTime = 20 * second
 
 // choosePhases returns the phases of a seed. They are those of the scenario, unless low limits meet a backup or the
