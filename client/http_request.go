@@ -249,32 +249,3 @@ func (a *nodeResponse) errorCode(r *request) Code {
 		return Unavailable
 	}
 }
-
-// While a write or a stream is waiting for a node, the client checks the node's health periodically. If a check
-// fails, the response may never arrive, and the request is aborted.
-const (
-	healthCheckAfter   = time.Second
-	healthCheckTimeout = time.Second
-)
-
-// unresponsiveError is the cause with which a request is aborted when its node stops responding.
-type unresponsiveError struct{}
-
-func (unresponsiveError) Error() string { return "the node stopped responding" }
-
-// monitorHealth checks the health of n periodically until ctx ends. If a check fails, it calls abort.
-func (s *Store) monitorHealth(ctx context.Context, n *node, abort context.CancelCauseFunc) {
-	for ctx.Err() == nil {
-		checkCtx, cancel := context.WithTimeout(ctx, healthCheckTimeout)
-		response, err := s.sendHTTP(checkCtx, http.MethodGet, n.baseURL+"/healthz", nil, nil)
-		if err == nil {
-			response.Body.Close()
-			<-checkCtx.Done() // the node is healthy; wait out the interval before the next check
-		}
-		cancel()
-		if err != nil && ctx.Err() == nil {
-			abort(unresponsiveError{})
-			return
-		}
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -38,6 +39,8 @@ type node struct {
 	window       time.Duration // how long it keeps idempotency keys; 0 if it did not report that
 	oldRelease   bool          // it predates 0.4.0: its status does not mention idempotency keys
 	rank         uint32        // a random tie-breaker that spreads clients over equally near nodes
+
+	healthCheck atomic.Pointer[healthCheck] // the check in flight, or nil; nodeSet.mu does not guard it
 }
 
 // nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, is in

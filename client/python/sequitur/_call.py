@@ -189,12 +189,12 @@ class Call:
 
     def _wait_check(self, node: Node, request: Request) -> WaitCheck:
         """Return the wait policy: a write waits while its node is healthy, but a read soon fails over."""
-        in_time, monitor_health = until(time.monotonic() + self._remaining()), self._nodes.monitor_health(node)
+        in_time = until(time.monotonic() + self._remaining())
 
         def wait_check(silent: float) -> None:
             in_time(silent)
             if request.writes:
-                monitor_health(silent - self._retry.upload)  # a check would queue behind the body
+                self._nodes.monitor_health(node, silent - self._retry.upload)  # a check would queue behind the body
             elif silent > self._read_timeout:
                 self._read_timeout *= 2
                 raise TimeoutError("timed out")

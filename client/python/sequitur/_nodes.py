@@ -16,7 +16,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ._errors import Invalid
-from ._http import NETWORK_ERRORS, Transport, WaitCheck, until
+from ._http import NETWORK_ERRORS, Transport, until
 from ._upload import UploadTimer
 
 DISCOVERY_INTERVAL = 30.0  # seconds between discoveries, while there are calls
@@ -38,6 +38,8 @@ class Node:
     latency: float = math.inf  # measured in the last discovery
     avoid_until: float = -math.inf  # other nodes are preferred until then
     unresponsive: bool = False  # its last response did not arrive
+    last_check: float = -math.inf  # the start of its latest health check
+    last_failed_check: float = -math.inf  # the start of the latest one that failed
     window: float | None = None  # how long it keeps idempotency keys; 0: not reported; None: not yet requested
     old_release: bool = False  # it runs a release before 0.4.0
     clock_offset: float | None = None  # a lower bound on its time minus time.monotonic(); Date has whole seconds
@@ -118,20 +120,25 @@ class Nodes:
             node.window = status.get("repeat-window-seconds", 0)
         return status
 
-    def monitor_health(self, node: Node) -> WaitCheck:
-        """Return a WaitCheck that waits while the node passes health checks.
+    def monitor_health(self, node: Node, silent: float) -> None:
+        """Raise OSError if a node has failed a health check while a request has waited for silent seconds.
 
-        A healthy node may delay a request until it has the session's causal dependencies.
+        A healthy node may delay a request until it has the session's causal dependencies. All waiting requests share
+        the checks, so that they do not burden a slow node with more connections.
         """
-        last_check = -math.inf
-
-        def wait_check(silent: float) -> None:
-            nonlocal last_check
-            if silent > HEALTH_CHECK_TIME and time.monotonic() > last_check + HEALTH_CHECK_TIME:
-                last_check = time.monotonic()
+        if silent <= HEALTH_CHECK_TIME:
+            return
+        now = time.monotonic()
+        with self._lock:
+            if due := now > node.last_check + HEALTH_CHECK_TIME:
+                node.last_check = now
+        if due:
+            try:
                 self.fetch_path(node, "/healthz", HEALTH_CHECK_TIME)
-
-        return wait_check
+            except NETWORK_ERRORS:  # NotSent must not escape, because the waiting request was sent
+                node.last_failed_check = now
+        if node.last_failed_check > now - silent:
+            raise TimeoutError("the node stopped responding")
 
     def discover_if_due(self) -> None:
         with self._lock:

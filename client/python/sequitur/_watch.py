@@ -101,14 +101,14 @@ class Watch:
 
     def _listen(self, node: Node) -> Generator[Step, None, Reply]:
         """Yield the steps from one node, and return the reason why the stream ended."""
-        before, monitor_health = self._as_of, self._nodes.monitor_health(node)
+        before = self._as_of
 
         def wait_check(silent: float) -> None:
             has_heartbeat = self._as_of != before
             if self._has_ended() or silent > (HEARTBEAT_TIMEOUT if has_heartbeat else FIRST_EVENT_TIMEOUT):
                 raise TimeoutError("timed out")
             if not has_heartbeat:
-                monitor_health(silent)
+                self._nodes.monitor_health(node, silent)
 
         headers = {"Accept": "text/event-stream", **PREFER_TAGS}
         if self._last_event_id:

@@ -15,6 +15,7 @@ export class Node {
   latency = Infinity; // measured in the last discovery
   avoidUntil = -Infinity; // other nodes are preferred until then
   unresponsive = false; // its last response did not arrive
+  healthCheck?: Promise<unknown>; // the check that is in flight
   window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
   oldRelease = false; // it runs a release before 0.4.0
   clockOffset?: number; // a lower bound on its time minus now(); Date has whole seconds
@@ -154,13 +155,15 @@ export class Nodes {
 
   /**
    * Aborts a request if its node fails a health check. A healthy node may delay the request until it has
-   * the session's causal dependencies.
+   * the session's causal dependencies. All waiting requests share a check, so that they do not burden a slow
+   * node with more connections.
    */
   async monitorHealth(node: Node, request: Scope, isNeeded = () => true, initialDelay = 0): Promise<void> {
     for (let delay = initialDelay; ; delay = 0) {
       await sleep(delay + HEALTH_CHECK_TIME, request.signal);
       if (request.signal.aborted || !isNeeded()) return;
-      await this.fetchPath(node, "/healthz", HEALTH_CHECK_TIME, request.signal).catch(() => {
+      node.healthCheck ??= this.fetchPath(node, "/healthz", HEALTH_CHECK_TIME).finally(() => delete node.healthCheck);
+      await node.healthCheck.catch(() => {
         if (isNeeded()) request.end(new Error("the node stopped responding"));
       });
     }

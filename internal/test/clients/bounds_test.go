@@ -1,13 +1,16 @@
 package clients
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -68,6 +71,35 @@ func testQueue(t *testing.T, d *driver) {
 		puts = append(puts, list{"put", fmt.Sprint("app/", i), i})
 	}
 	c.do(puts...).succeeds()
+}
+
+// testSharedHealthCheck holds many writes until the node has passed a slow health check. A check for each write would
+// double the connections to a node that is already slow, and could time out for that reason alone.
+func testSharedHealthCheck(t *testing.T, d *driver) {
+	var checking atomic.Int64
+	checked, release := context.WithCancel(t.Context())
+	defer release()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		switch {
+		case r.URL.Path == "/healthz":
+			if checking.Add(1) == 2 {
+				t.Error("two health checks are in flight")
+			}
+			time.Sleep(200 * time.Millisecond) // the other writes become due for a check
+			checking.Add(-1)
+			release()
+		case r.Method == http.MethodPut:
+			<-checked.Done()
+			fmt.Fprintf(w, `{"message":"ok","causal-metadata":%q}`, opaque)
+		}
+	}))
+	t.Cleanup(server.Close)
+	puts := list{"together"}
+	for i := range 10 {
+		puts = append(puts, list{"put", fmt.Sprint("app/", i), i})
+	}
+	d.openPinned("a", 50, server.URL).do(puts...).succeeds()
 }
 
 // testQueueBehindRetries checks that calls that are retrying let queued calls start. The node rejects each write until it

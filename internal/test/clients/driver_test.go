@@ -34,7 +34,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"examples": testExamples, "arrival order": testArrivalOrder, "waiter fails over": testWaiterFailsOver,
 	"timed-out waiter": testTimedOutWaiter, "late lease with changes": testLateLeaseWithChanges,
 	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
-	"reused address": testReusedAddress, "two clusters": testTwoClusters,
+	"reused address": testReusedAddress, "two clusters": testTwoClusters, "refused health check": testRefusedHealthCheck,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.

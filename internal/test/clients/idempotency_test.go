@@ -2,7 +2,9 @@ package clients
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -102,6 +104,23 @@ func testHangAfterWrite(t *testing.T, d *driver) {
 	c.do("write", list{object{"key": "x", "add": 1}, object{"key": "y", "add": -1}}).
 		returns(list{result("x", false, 1), result("y", false, -1)})
 	c.do("read", list{"x", "y"}).returns(object{"x": 1, "y": -1})
+}
+
+// testRefusedHealthCheck makes a node refuse connections after it has received a write. Although the health check is
+// never sent, the write was, so its outcome is unknown.
+func testRefusedHealthCheck(t *testing.T, d *driver) {
+	server := httptest.NewUnstartedServer(nil)
+	server.Config.SetKeepAlivesEnabled(false)
+	server.Config.Handler = http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			_, _ = io.Copy(io.Discard, r.Body) // so that the server notices when the client leaves
+			server.Listener.Close()
+			<-r.Context().Done()
+		}
+	})
+	server.Start()
+	t.Cleanup(server.Close)
+	d.openPinned("a", 10, server.URL).do("put", "k", 1, object{"id": false}).fails("unknown")
 }
 
 // testStaysUnknown rejects the retries of a write that was applied. The outcome must remain unknown.

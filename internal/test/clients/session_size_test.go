@@ -45,6 +45,7 @@ var sizeCases = map[string]func(*testing.T, *driver){
 	"merging in a partition":    testMergingInPartition,
 	"queue":                     testQueue,
 	"queue behind retries":      testQueueBehindRetries,
+	"shared health check":       testSharedHealthCheck,
 	"watch keeps the clock":     testWatchKeepsClock,
 	"watch, opaque tokens":      testWatchOpaqueTokens,
 }
