@@ -15,6 +15,15 @@ var interpretedFlags = []string{"tags", "mod", "modfile", "overlay", "race"}
 // goFlagsField matches one flag in GOFLAGS. A flag that contains spaces is quoted as a whole.
 var goFlagsField = regexp.MustCompile(`"[^"]*"|'[^']*'|\S+`)
 
+// splitGoFlags returns the flags in goFlags, the value of GOFLAGS, without their quotes.
+func splitGoFlags(goFlags string) []string {
+	flags := goFlagsField.FindAllString(goFlags, -1)
+	for i, field := range flags {
+		flags[i] = strings.Trim(field, `"'`)
+	}
+	return flags
+}
+
 // moveGoFlagsToArguments moves the interpretedFlags from goFlags, the value of GOFLAGS, to the front of arguments. As
 // with the go command, the last occurrence of a flag wins, and arguments take precedence.
 func moveGoFlagsToArguments(goFlags string, arguments []string) (remaining string, extended []string) {

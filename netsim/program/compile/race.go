@@ -51,11 +51,12 @@ func cutRaceFlag(arguments []string) (race bool, others []string) {
 }
 
 // raceFlags returns the go command's flags for a race build, and the remaining arguments. It adds -race to the user's
-// -gcflags.
+// -gcflags, including those in GOFLAGS, which the command line would otherwise override.
 func (g *buildEnv) raceFlags(arguments []string) (flags, others []string) {
 	flags = []string{"-toolexec", "'" + g.compiler + "'", "-gcflags=all=-race"}
+	inherited, _ := cutFlag("gcflags", splitGoFlags(g.goFlags))
 	given, others := cutFlag("gcflags", arguments)
-	for _, f := range given {
+	for _, f := range slices.Concat(inherited, given) {
 		flags = append(flags, "-gcflags="+f+" -race")
 	}
 	return flags, others

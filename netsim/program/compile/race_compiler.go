@@ -146,7 +146,12 @@ func (g *buildEnv) raceCompiler(ctx context.Context, cache string) (string, erro
 	}
 	fmt.Fprintf(os.Stderr, "compile: first use of -race: building a compiler from the source of %s, which takes about 30 s\n", g.Version)
 	fresh := fmt.Sprintf("%s-%x", name, rand.Uint64()) // unique, since builds may run concurrently
-	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), "build", "-overlay", overlay, "-o", fresh, "-pgo=off", "-ldflags=-s -w", "cmd/compile")
+	// Omit debug information, but keep the flags with which the user's build cache has the standard library.
+	noDWARF := "-gcflags=all=-dwarf=false"
+	if !slices.Contains(splitGoFlags(g.goFlags), noDWARF) {
+		noDWARF = "-gcflags=cmd=-dwarf=false"
+	}
+	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), "build", noDWARF, "-overlay", overlay, "-o", fresh, "-pgo=off", "-ldflags=-s -w", "cmd/compile")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "CGO_ENABLED=0", "GOFLAGS=", "GOGC=400", "GOWORK=off", "GOTOOLCHAIN=local", "GOROOT="+g.Root)
 	if goOutput, err := cmd.CombinedOutput(); err != nil {

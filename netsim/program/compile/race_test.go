@@ -42,9 +42,9 @@ func TestRaceFlags(t *testing.T) {
 			t.Errorf("%s: %t, others %q", test.arguments, race, others)
 		}
 	}
-	g := buildEnv{compiler: "/a b/compile"}
+	g := buildEnv{compiler: "/a b/compile", goFlags: "-x '-gcflags=all=-N -l'"}
 	flags, others := g.raceFlags(strings.Fields("-v -gcflags=-N -gcflags a/...=-l ."))
-	want := []string{"-toolexec", "'/a b/compile'", "-gcflags=all=-race", "-gcflags=-N -race", "-gcflags=a/...=-l -race"}
+	want := []string{"-toolexec", "'/a b/compile'", "-gcflags=all=-race", "-gcflags=all=-N -l -race", "-gcflags=-N -race", "-gcflags=a/...=-l -race"}
 	if !slices.Equal(flags, want) || !slices.Equal(others, []string{"-v", "."}) {
 		t.Errorf("%q, others %q", flags, others)
 	}
