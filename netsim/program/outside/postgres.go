@@ -28,6 +28,7 @@ type postgresDriver struct {
 	startedLocally bool           // this package started the server
 	role           *pgconn.Config // the role's name is also the template's name
 	usesClock      bool           // the template reads the clock
+	copyStrategy   string         // the STRATEGY clause of CREATE DATABASE; may be empty
 }
 
 func startPostgres(ctx context.Context) (server *Server, err error) {
@@ -101,6 +102,12 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 		return nil, err
 	}
 	release, _, _ := strings.Cut(p.admin.ParameterStatus("server_version"), " ")
+	// Since version 15, the default is to copy a template block by block. Copying its files is faster, but forces
+	// checkpoints, which would slow down other users of a shared server.
+	major, _, _ := strings.Cut(release, ".")
+	if n, _ := strconv.Atoi(major); own && n >= 15 {
+		p.copyStrategy = " strategy file_copy"
+	}
 	return &Server{Version: "PostgreSQL " + release, driver: p}, nil
 }
 
@@ -187,7 +194,7 @@ func (p *postgresDriver) dropDatabase(ctx context.Context, name string) error {
 
 func (p *postgresDriver) openDatabase(ctx context.Context, s *runSession) (perRunDatabase, error) {
 	d := &postgresDatabase{server: p, session: s, name: newRandomName(), usesClock: p.usesClock, types: pgtype.NewMap()}
-	if err := p.execAsAdmin(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
+	if err := p.execAsAdmin(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User+p.copyStrategy); err != nil {
 		return nil, err
 	}
 	var err error
