@@ -131,6 +131,22 @@ func TestTablesFail(t *testing.T) {
 	}
 }
 
+// TestThrottleAfterClose checks that retries do not delay closing, but stay slow in a database that was abandoned.
+func TestThrottleAfterClose(t *testing.T) {
+	for stuck, want := range map[bool]time.Duration{false: 0, true: retryInterval} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &pebbleStore{ending: make(chan struct{})}
+			s.background.err, s.background.last = syscall.EIO, time.Now()
+			s.stuck.Store(stuck)
+			close(s.ending)
+			s.throttleRetry()
+			if waited := time.Since(s.background.last); waited != want {
+				t.Errorf("abandoned: %t: waited %v, want %v", stuck, waited, want)
+			}
+		})
+	}
+}
+
 // TestSlowDisk checks that a slow sync is logged exactly once.
 func TestSlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

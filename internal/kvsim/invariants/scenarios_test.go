@@ -108,3 +108,9 @@ func holdsAsMix(t *testing.T, name string, seed uint64) uint64 {
 	}
 	return result.Digest
 }
+
+// TestThrottledImports reruns a seed in which low limits allow only one import at a time. Its backup of 187 keys takes
+// longer than the scenario's own time to settle.
+func TestThrottledImports(t *testing.T) {
+	holdsAsMix(t, "disks+administration+conditions+expiry+listings+backups+limits+haste+wrong-clock+echoes+stops", 4400008517)
+}

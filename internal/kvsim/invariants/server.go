@@ -71,10 +71,11 @@ type processTimes struct {
 }
 
 var (
-	_ netsim.Node[Packet]    = (*server)(nil)
-	_ netsim.Syncer[Packet]  = (*server)(nil)
-	_ netsim.Stopper[Packet] = (*server)(nil)
-	_ netsim.StateEncoder    = (*server)(nil)
+	_ netsim.Node[Packet]      = (*server)(nil)
+	_ netsim.Syncer[Packet]    = (*server)(nil)
+	_ netsim.Stopper[Packet]   = (*server)(nil)
+	_ netsim.StateEncoder      = (*server)(nil)
+	_ netsim.ProcessEndHandler = (*server)(nil)
 )
 
 // bootServer creates a node's process from the contents of its disk.

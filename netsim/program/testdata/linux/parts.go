@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -88,4 +89,7 @@ func parts() {
 		check(unlock(one, 0, 0))
 		say("waiting", <-waited)
 	}
+	check(second(two.WriteString("x")))
+	go func() { waited <- errors.Join(two.Sync(), unlock(two, 0, 0)) }()
+	say("waiting for a holder that syncs", lock(one, ofdWait, syscall.F_WRLCK, 0, 0), <-waited)
 }

@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // process queries the properties of the process and its host.
@@ -32,6 +34,9 @@ func process() {
 	zone, err := time.LoadLocation("Europe/Berlin")
 	check(err)
 	say("time zone", time.Unix(0, 0).In(zone).Format(time.DateTime))
+	var coarse unix.Timespec
+	err = unix.ClockGettime(unix.CLOCK_REALTIME_COARSE, &coarse)
+	say("coarse wall clock", err, time.Since(time.Unix(coarse.Unix())).Abs() < time.Minute)
 	reader, writer, err := os.Pipe()
 	say("pipe", err)
 	if err == nil {
