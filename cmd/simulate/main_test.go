@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -45,20 +46,21 @@ func build(dir string) error {
 		return err
 	}
 	binary = func(ctx context.Context, args ...string) *exec.Cmd { return exec.CommandContext(ctx, plain, args...) }
-	var bugs []planted.Bug
-	for _, name := range []string{"skip-read-check", "panic"} {
-		bug, err := planted.Read("planted/testdata/" + name + ".txt")
-		if err != nil {
-			return err
-		}
-		bugs = append(bugs, bug)
-	}
-	builder, err := planted.NewBuilder("../..", bugs, filepath.Join(dir, "planted"))
+	bugs, _, err := planted.List("planted/testdata")
 	if err != nil {
 		return err
 	}
-	with := func(bug *planted.Bug) program {
+	// With all bugs, the build is the same as for "make planted". It is lazy, so that -short does not depend on every bug.
+	newBuilder := sync.OnceValues(func() (*planted.Builder, error) {
+		return planted.NewBuilder("../..", bugs, filepath.Join(dir, "planted"))
+	})
+	with := func(name string) program {
+		bug := &bugs[slices.IndexFunc(bugs, func(b planted.Bug) bool { return b.Name == name })]
 		return func(ctx context.Context, args ...string) *exec.Cmd {
+			builder, err := newBuilder()
+			if err != nil {
+				panic(err)
+			}
 			command, err := builder.Simulate(ctx, bug, args...)
 			if err != nil {
 				panic(err)
@@ -66,7 +68,7 @@ func build(dir string) error {
 			return command
 		}
 	}
-	broken, crashing = with(&bugs[0]), with(&bugs[1])
+	broken, crashing = with("skip-read-check"), with("panic")
 	return nil
 }
 
