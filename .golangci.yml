@@ -152,10 +152,10 @@ linters:
 formatters:
   enable:
     - gofmt
-    - goimports
+    - gci
   settings:
-    goimports:
-      local-prefixes: [github.com/sequitur-kv/sequitur]
+    gci:
+      sections: [standard, default, prefix(github.com/sequitur-kv/sequitur)]
 
 issues:
   max-issues-per-linter: 0

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/cespare/xxhash/v2"
+	"pgregory.net/rapid"
 )
 
 // keysWhere returns n keys whose hashes satisfy wanted, as an attacker could find them.

@@ -5,11 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/netsim/lab"
-
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // TestCapsuleIsTheSeed checks that a capsule survives formatting and parsing, and reproduces the run of its seed.
