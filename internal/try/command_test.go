@@ -49,6 +49,13 @@ func try(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	return code, out.String(), progress.String()
 }
 
+// skipShrinking is for tests that check only verdicts, and no failure trace.
+func skipShrinking(t *testing.T) {
+	runs := shrinkRuns
+	shrinkRuns = 1
+	t.Cleanup(func() { shrinkRuns = runs })
+}
+
 func contains(t *testing.T, text string, want ...string) {
 	t.Helper()
 	for _, w := range want {
@@ -294,6 +301,7 @@ func TestTraceWithoutRepeats(t *testing.T) {
 func TestQueue(t *testing.T) {
 	skipUnless(t, "NETSIM_INSIDE", "make test-programs WHAT=queue")
 	t.Chdir("testdata/queued")
+	skipShrinking(t)
 	for variant, want := range map[string]string{"early": "answered and then lost", "twice": "carried out twice", "once": "power failures           holds"} {
 		_, out, _ := try(t, "--faults", "none,power", "--seeds", "20", "--with", "kafka", ".", variant)
 		contains(t, out, "kafka1: kfake", "adds, asynchronously", "no faults                holds", want)

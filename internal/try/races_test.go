@@ -78,8 +78,7 @@ GET /events/{{event}}
 func TestVariantsOfTopUp(t *testing.T) {
 	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
 	t.Chdir("testdata/shop")
-	defer func(runs uint64) { shrinkRuns = runs }(shrinkRuns)
-	shrinkRuns = 1
+	skipShrinking(t)
 	path := writeScenario(t, topUps)
 	out := tryExpecting(t, output.ExitFailed, "--scenario", writeScenario(t, sixRaces), "--faults", "races", ".")
 	contains(t, out, "/redeem get responses", "/topups leave data", "/tickets leave data", "/rest leave data", "GET /events/$event leave data", "deadlock: ")

@@ -45,11 +45,10 @@ func TestRetriedInsert(t *testing.T) {
 }
 
 // TestVariants checks that correct services pass and buggy ones fail. NETSIM_SEEDS sets the number of runs for the
-// correct ones. It checks no traces, so it leaves shrinking to TestRetriedInsert.
+// correct ones.
 func TestVariants(t *testing.T) {
 	withServers(t)
-	defer func(runs uint64) { shrinkRuns = runs }(shrinkRuns)
-	shrinkRuns = 1
+	skipShrinking(t)
 	seeds := cmp.Or(os.Getenv("NETSIM_SEEDS"), "10")
 	for _, test := range []struct{ pkg, variant, faults, want string }{
 		{".", "once", "connections,servers,network", ""},
