@@ -28,8 +28,9 @@ BUGS ?=
 TESTFLAGS ?=
 # No program needs cgo. One setting lets all targets share the build cache.
 export CGO_ENABLED ?= 0
-# The compiler and the linker are faster with less garbage collection. This does not affect the build cache.
-export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' $(shell go env GOFLAGS)
+# Builds are faster with less garbage collection and without debug information. Do not add -gcflags for single packages
+# here: each such pattern slows down every go command.
+export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(shell go env GOFLAGS)
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
@@ -54,7 +55,7 @@ fmt: $(GOLANGCI) ## format all Go files
 	$(GOLANGCI) fmt
 
 lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
-	GOGC=800 $(GOLANGCI) run
+	GOGC=200 $(GOLANGCI) run
 
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
 	./scripts/lint-clients
@@ -122,6 +123,7 @@ clean: ## remove generated files
 # Most of its linters are not enabled, so optimizing them would only slow down the build.
 $(GOLANGCI):
 	GOBIN="$(CURDIR)/bin" go install -ldflags='-s -w' -gcflags='github.com/...=-N -l -dwarf=false' \
+		-gcflags='honnef.co/...=-l -dwarf=false' \
 		github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	mv bin/golangci-lint $@
 

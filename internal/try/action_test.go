@@ -60,8 +60,15 @@ func runAction(t *testing.T, temp, try, test string, env ...string) (code int, o
 	return cmd.ProcessState.ExitCode(), string(printed), string(summaryText)
 }
 
+// cachingGo is a go command that keeps the test's GOFLAGS, which the action resets. It finds the packages of try in the
+// build cache.
+const cachingGo = `#!/bin/sh
+GOFLAGS="$REAL_GOFLAGS $GOFLAGS" exec "$REAL_GO" "$@"
+`
+
 func TestAction(t *testing.T) {
-	code, out, summary := runAction(t, t.TempDir(), `--for 1h --seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "")
+	code, out, summary := runAction(t, t.TempDir(), `--for 1h --seeds 10 --faults power --request "PUT /value $value" --request "GET /value" ./testdata/lossy`, "",
+		append(withGo(t, cachingGo), "GOFLAGS=")...)
 	if code != output.ExitFailed {
 		t.Errorf("exit code %d\n%s", code, out)
 	}
@@ -74,23 +81,28 @@ const otherGo = `#!/bin/sh
 case "$*" in
 "env GOVERSION") echo "$CLAIMED" ;;
 *./cmd/try) printf '#!/bin/sh\necho "built by %s, runs with $GOTOOLCHAIN"\nprintf "<%%s>" "$@"\n' "$GOTOOLCHAIN" >"$3" && chmod +x "$3" ;;
-*) GOTOOLCHAIN=$REAL_TOOLCHAIN exec "$REAL_GO" "$@" ;;
+*) GOTOOLCHAIN=$REAL_TOOLCHAIN GOFLAGS="$REAL_GOFLAGS $GOFLAGS" exec "$REAL_GO" "$@" ;;
 esac
 `
 
-// withOtherGo returns the environment in which the action finds otherGo.
-func withOtherGo(t *testing.T, version string) []string {
+// withGo returns the environment in which the action finds a script as its go command.
+func withGo(t *testing.T, script string) []string {
 	t.Helper()
 	installed, err := exec.LookPath("go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	bin := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(otherGo), 0o700); err != nil {
+	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	return []string{"PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH"), "CLAIMED=" + version,
-		"REAL_GO=" + installed, "REAL_TOOLCHAIN=" + os.Getenv("GOTOOLCHAIN"), "GOTOOLCHAIN=local", "GOFLAGS=-mod=vendor"}
+	return []string{"PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH"), "REAL_GO=" + installed, "REAL_GOFLAGS=" + os.Getenv("GOFLAGS")}
+}
+
+// withOtherGo returns the environment in which the action finds otherGo.
+func withOtherGo(t *testing.T, version string) []string {
+	t.Helper()
+	return append(withGo(t, otherGo), "CLAIMED="+version, "REAL_TOOLCHAIN="+os.Getenv("GOTOOLCHAIN"), "GOTOOLCHAIN=local", "GOFLAGS=-mod=vendor")
 }
 
 func TestActionWithOtherGo(t *testing.T) {

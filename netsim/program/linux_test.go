@@ -5,6 +5,7 @@ package program
 import (
 	_ "embed"
 	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -65,7 +66,9 @@ func TestNoRaces(t *testing.T) {
 func buildNative(t *testing.T, pkg string) func(dir string, args ...string) []string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "native")
-	if out, err := exec.Command("go", "build", "-o", name, pkg).CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-o", name, pkg)
+	build.Env = append(os.Environ(), "GOTOOLCHAIN=local") // Linux is the reference, so another version of Go would only fill the cache
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return func(dir string, args ...string) []string {

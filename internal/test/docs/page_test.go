@@ -67,9 +67,9 @@ func runPage(t *testing.T, page string, runs, failed int) {
 				}
 				body = rest
 			}
-			flags := "GOFLAGS="
+			flags := "GOFLAGS=" + os.Getenv("GOFLAGS")
 			if strings.Contains(body, "@latest") { // use this tree instead of the latest release
-				body, flags = strings.Replace(body, "@latest", "", 1), "GOFLAGS=-mod=mod"
+				body, flags = strings.Replace(body, "@latest", "", 1), flags+" -mod=mod"
 			}
 			command := exec.CommandContext(t.Context(), "go", strings.Fields(body)[2:]...)
 			command.Dir, command.Env = dir, append(os.Environ(), flags, "NETSIM_SEED=", "NETSIM_SEEDS=", "NETSIM_FOR=")
