@@ -67,6 +67,7 @@
 //	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival
 //	list.go, batch.go                    Keys, Entries, Pages, Snapshot and ETags; PutAll and GetAll
 //	failover.go, http_request.go         retries, failover and hedged reads; a single HTTP request
+//	health_check.go                      detects a node that hangs while requests wait for it
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
 //	upload_time.go                       the extra time that a large value needs on a slow link
 //	node_selection.go, discovery.go      node preference, hedging delay and write deadlines; member discovery

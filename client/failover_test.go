@@ -224,3 +224,20 @@ func TestConfig(t *testing.T) {
 		}
 	}
 }
+
+// TestCancelCauseKeepsOutcome cancels a write in flight with the error of another call, as an errgroup does.
+func TestCancelCauseKeepsOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, err := client.New(client.Config{Nodes: []string{"a:1"}, Transport: &scriptedTransport{lines: map[string][]string{"a": {"silence"}}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer store.Close()
+		ctx, cancel := context.WithCancelCause(t.Context())
+		time.AfterFunc(100*time.Millisecond, func() { cancel(&client.Error{Code: client.Unavailable}) })
+		err = store.Put(ctx, "k", 1, client.WithoutIdempotencyKey())
+		if !errors.Is(err, client.Unknown) || errors.Is(err, client.Unavailable) || !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v, want an error that matches Unknown and context.Canceled, but not Unavailable", err)
+		}
+	})
+}

@@ -211,6 +211,9 @@ func noResponseError(ctx context.Context, n *node, key string, err error) *Error
 	failure.Reason = "no response from the node: " + err.Error()
 	if cause := context.Cause(ctx); cause != nil {
 		failure.Reason, failure.Cause = cause.Error(), cause
+		if errors.As(cause, new(Code)) { // the error of another call, whose code must not match this one
+			failure.Cause = ctx.Err()
+		}
 	}
 	return failure
 }

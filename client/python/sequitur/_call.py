@@ -11,7 +11,7 @@ from ._cancel import sleep
 from ._compact import (
     COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, compact, count_fitting, fold, with_tokens,
 )
-from ._errors import Error, Unavailable
+from ._errors import Error, Invalid, Unavailable
 from ._escape import path_of
 from ._http import NETWORK_ERRORS, NotSent, WaitCheck, until
 from ._idempotency import RetryState
@@ -67,7 +67,7 @@ class Call:
         backoff = MIN_BACKOFF
         while True:
             untrusted = True
-            for node in self._nodes.order(self._request.key):
+            for node in self._order_nodes():
                 if self._remaining() <= 0:
                     self._give_up()
                 reply = self._try_node(node)
@@ -81,6 +81,14 @@ class Call:
             self._end_turn()  # retries for an unavailable shard must not hold up calls for the others
             sleep(min(backoff, self._remaining()))
             backoff = min(2 * backoff, MAX_BACKOFF)
+
+    def _order_nodes(self) -> list[Node]:
+        try:
+            return self._nodes.order(self._request.key)
+        except Invalid:
+            if self._retry.maybe_applied:  # Invalid would claim that the write was not applied
+                self._give_up()
+            raise
 
     def _is_final(self, node: Node, reply: Reply) -> bool:
         """Return whether reply is the result of the call. Raise if the call must not be retried."""

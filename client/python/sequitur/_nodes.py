@@ -129,16 +129,16 @@ class Nodes:
         if silent <= HEALTH_CHECK_TIME:
             return
         now = time.monotonic()
-        with self._lock:
-            if due := now > node.last_check + HEALTH_CHECK_TIME:
+        if node.last_failed_check <= now - silent:
+            with self._lock:
+                if now <= node.last_check + HEALTH_CHECK_TIME:
+                    return
                 node.last_check = now
-        if due:
-            try:
+            with suppress(*NETWORK_ERRORS):  # NotSent must not escape, because the waiting request was sent
                 self.fetch_path(node, "/healthz", HEALTH_CHECK_TIME)
-            except NETWORK_ERRORS:  # NotSent must not escape, because the waiting request was sent
-                node.last_failed_check = now
-        if node.last_failed_check > now - silent:
-            raise TimeoutError("the node stopped responding")
+                return
+            node.last_failed_check = now
+        raise TimeoutError("the node stopped responding")
 
     def discover_if_due(self) -> None:
         with self._lock:

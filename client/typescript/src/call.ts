@@ -69,7 +69,7 @@ export class Call {
   async #tryAllNodes(): Promise<Reply> {
     for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
       let untrusted = true;
-      for (const node of this.nodes.order(this.request.key)) {
+      for (const node of this.#orderNodes()) {
         if (this.signal.aborted || now() >= this.#retry.deadline) throw this.#failure;
         let reply = await this.#tryNode(node);
         if (this.#retry.retryWithoutId(reply)) reply = await this.#tryNode(node);
@@ -79,6 +79,14 @@ export class Call {
       if (untrusted || this.#retry.shouldGiveUp()) throw this.#failure; // retrying cannot help
       this.#endTurn(); // retries for an unavailable shard must not hold up calls for the others
       await sleep(backoff, this.#attempts.signal);
+    }
+  }
+
+  #orderNodes(): Node[] {
+    try {
+      return this.nodes.order(this.request.key);
+    } catch (error) {
+      throw this.#retry.maybeApplied ? this.#failure : error; // "invalid" would claim that the write was not applied
     }
   }
 
@@ -196,7 +204,8 @@ export class Call {
       return reply;
     } catch (error) {
       if (scope.timedOut) this.#readTimeout *= 2;
-      return noReply(error, writes && sent && !isUnsent(error));
+      // The reason for an abort may be the error of another request.
+      return noReply(error, writes && sent && (scope.signal.aborted || !isUnsent(error)));
     } finally {
       if (writes && sent) this.#retry.recordUpload(succeeded);
       scope.end();

@@ -86,7 +86,7 @@ func testSharedHealthCheck(t *testing.T, d *driver) {
 			if checking.Add(1) == 2 {
 				t.Error("two health checks are in flight")
 			}
-			time.Sleep(200 * time.Millisecond) // the other writes become due for a check
+			time.Sleep(100 * time.Millisecond) // the other writes become due for a check
 			checking.Add(-1)
 			release()
 		case r.Method == http.MethodPut:

@@ -65,3 +65,22 @@ func testTwoClusters(t *testing.T, d *driver) {
 	await(t, "a call fails", func() bool { return c.do("get", "k").Error != "" })
 	c.do("get", "k").fails("invalid").wantMessage("different clusters")
 }
+
+// testOtherClusterAfterWrite lets another cluster take over a node while a write is being retried. The write may have been
+// applied, so it must not fail as invalid.
+func testOtherClusterAfterWrite(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	one, two := newFaultProxy(t, node), newFaultProxy(t, node)
+	for _, f := range []*faultProxy{one, two} {
+		f.reportCluster("ours", one, two)
+	}
+	c := d.open("a", object{"timeout": 5}, one.url, two.url)
+	c.do("put", "k", 1).succeeds()
+	for _, f := range []*faultProxy{one, two} {
+		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+			two.reportCluster("theirs", two)
+			cutOff(node, -1)(w, r)
+		})
+	}
+	c.do("add", "n", 1).fails("unknown")
+}

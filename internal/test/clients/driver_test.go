@@ -34,7 +34,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"examples": testExamples, "arrival order": testArrivalOrder, "waiter fails over": testWaiterFailsOver,
 	"timed-out waiter": testTimedOutWaiter, "late lease with changes": testLateLeaseWithChanges,
 	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
-	"reused address": testReusedAddress, "two clusters": testTwoClusters, "refused health check": testRefusedHealthCheck,
+	"reused address": testReusedAddress, "two clusters": testTwoClusters,
+	"refused health check": testRefusedHealthCheck, "other cluster after a write": testOtherClusterAfterWrite,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.
@@ -70,7 +71,7 @@ func TestTypeScript(t *testing.T) {
 	command := typeScript(t)
 	runCases(t, cases, command)
 	runCases(t, scriptCases, command)
-	runCases(t, map[string]func(*testing.T, *driver){"unknown condition": testUnknownCondition}, command)
+	runCases(t, map[string]func(*testing.T, *driver){"unknown condition": testUnknownCondition, "abort reason": testAbortReason}, command)
 }
 
 // python returns the command that runs a script in testdata.

@@ -123,6 +123,11 @@ func testRefusedHealthCheck(t *testing.T, d *driver) {
 	d.openPinned("a", 10, server.URL).do("put", "k", 1, object{"id": false}).fails("unknown")
 }
 
+// testAbortReason aborts a write in flight, with the error of another request that could not connect.
+func testAbortReason(t *testing.T, d *driver) {
+	remote{d, "a"}.do("abort put", "k").fails("unknown")
+}
+
 // testStaysUnknown rejects the retries of a write that was applied. The outcome must remain unknown.
 func testStaysUnknown(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]

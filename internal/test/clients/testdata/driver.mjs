@@ -65,6 +65,15 @@ const commands = {
   entry: async (n, key) => shown(await stores[n].getEntry(key)),
   tag: async (n, key) => (await stores[n].getEntry(key)).tag,
   put: async (n, key, value, options) => Boolean(await stores[n].put(key, value, options)),
+  "abort put"(_, key) {
+    const end = new AbortController();
+    const send = async (url, { method }) => {
+      if (method !== "PUT") return new Response("{}");
+      end.abort(new TypeError("fetch failed", { cause: { syscall: "connect" } }));
+      return new Promise(() => {});
+    };
+    return new Store("node.invalid:1", { discover: false, fetch: send }).put(key, 1, { id: false, signal: end.signal });
+  },
   "put NaN": (n, key) => stores[n].put(key, [NaN]),
   delete: (n, key, options) => stores[n].delete(key, options),
   update: (n, key, more) => stores[n].update(key, (old = 0) => old + more),
