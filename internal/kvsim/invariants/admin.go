@@ -1,6 +1,8 @@
 package invariants
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -91,6 +93,33 @@ func (r *run) planRepairs(plan []Operation) []Operation {
 	return plan
 }
 
+// adminDeadline returns the time at which the operator stops waiting for a request that is sent now. An earlier request
+// must not delay the repairs, or the cluster would have no time to settle after them.
+func (r *run) adminDeadline(opIndex int32, now netsim.Time) netsim.Time {
+	deadline := now + r.plan[opIndex].Timeout
+	if opIndex < r.repairs && r.repairs < r.audits && hasFault(r.impact.schedule, netsim.Kill) {
+		return min(deadline, r.plan[r.repairs].At)
+	}
+	return deadline
+}
+
+// addSurvivorIfViewIsEmptied returns the VIEW setting of a starting node. If all nodes in view have lost their data, it
+// adds a surviving member, as the manual instructs operators to do. The nodes would otherwise bootstrap a new cluster.
+func (r *run) addSurvivorIfViewIsEmptied(boot *netsim.Boot[Packet], view []string) []string {
+	if boot.Wiped {
+		r.impact.emptied |= netsim.Nodes(boot.ID)
+	}
+	if slices.ContainsFunc(view, func(address string) bool { return !r.impact.emptied.Has(r.serverAt(address)) }) {
+		return view
+	}
+	for i, s := range r.servers {
+		if r.isMember(i) && !s.isWiped() && !r.impact.emptied.Has(s.id()) {
+			return append(slices.Clone(view), r.names[i])
+		}
+	}
+	return view
+}
+
 // firstRepairNumber is the number of the first repair. It exceeds the number of any other operation.
 const firstRepairNumber = 1 << 20
 
@@ -101,12 +130,16 @@ func (r *run) adminSubjectAddress(o *Operation) (address string, ok bool) {
 		return "", true
 	}
 	if o.Member == deadNode {
+		var dead []string
 		for i := range r.servers {
 			if r.isDead(i) && r.oracle.newest != nil && r.oracle.newest.MemberAt(r.names[i]) >= 0 {
-				return r.names[i], true
+				dead = append(dead, r.names[i])
 			}
 		}
-		return "", false
+		if len(dead) == 0 {
+			return "", false
+		}
+		return dead[(o.Number-firstRepairNumber)%len(dead)], true // in turns, since the cluster may decline to remove one
 	}
 	if o.Op == wire.OpRemove && !r.canRemoveServer(o.Member) {
 		return "", false

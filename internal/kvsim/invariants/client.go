@@ -190,7 +190,7 @@ func (c *client) sendAdminRequest(now netsim.Clock, opIndex int32, out *netsim.O
 		r.removing[r.serverAt(address)] = true
 	}
 	f.sent, f.invoked, f.since = true, now.Mono, r.oracle.newestConfigIndex()
-	c.waiting, c.deadline = true, now.Mono+plan.Timeout
+	c.waiting, c.deadline = true, r.adminDeadline(opIndex, now.Mono)
 	r.requests[opIndex] = shell.Request{Request: core.Request{
 		ID: core.RequestID(opIndex + 1), Op: plan.Op, Member: address, Shard: plan.Shard, Count: plan.Count,
 	}}

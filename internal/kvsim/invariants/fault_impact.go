@@ -25,6 +25,7 @@ type faultImpact struct {
 	exemptions []exemptionUse
 
 	removed       netsim.NodeSet // the servers that were ever removed from the cluster
+	emptied       netsim.NodeSet // the servers that started on an empty disk after a loss, and have not joined since
 	voters        []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
 	votersChanged netsim.Time
 	tooOld        netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window

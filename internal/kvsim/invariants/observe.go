@@ -201,6 +201,7 @@ func (r *run) observeRecoveredState(s *server) {
 // observeAdoptedConfig records the configuration that a server has adopted.
 func (r *run) observeAdoptedConfig(s *server, outbox *netsim.Outbox[Packet]) {
 	g, c, before := &r.oracle, s.adopted, r.oracle.newest
+	r.impact.emptied &^= netsim.Nodes(s.id())
 	if s.former == nil {
 		s.waits.first, s.times.entered = s.input.Mono, r.world.Now()
 	}

@@ -193,10 +193,12 @@ var _ = configurationRules.define(rule{
 	},
 })
 
-// expectedView returns the addresses that a view must list: those of all members that are not lost.
+// expectedView returns the addresses that a view must list: those of all members that are not lost, and of the invited
+// nodes that are able to join.
 func (r *run) expectedView() (addresses []string) {
-	for i := range r.oracle.newest.Members {
-		if m := &r.oracle.newest.Members[i]; !r.isMemberLost(m) && (m.Life != 0 || !r.impact.stuck && !r.cannotFindCluster(r.servers[r.serverAt(m.Address)])) {
+	for m := range pointersTo(r.oracle.newest.Members) {
+		at := int(r.serverAt(m.Address))
+		if !r.isMemberLost(m) && (m.Life != 0 || !r.impact.stuck && !r.isDead(at) && !r.cannotFindCluster(r.servers[at])) {
 			addresses = append(addresses, m.Address)
 		}
 	}

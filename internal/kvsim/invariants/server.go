@@ -88,6 +88,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 			config.View = r.names[:r.scenario.numInitialMembers()]
 		}
 	}
+	config.View = r.addSurvivorIfViewIsEmptied(&boot, config.View)
 	if !r.rolling.awaitsReady { // see machineConfig
 		r.scenario.varyNodeSettings(r.seed, int(boot.ID), &config)
 	}
