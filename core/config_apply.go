@@ -89,10 +89,10 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 // the local disk has no trace. A node reports only what is durable, so the disk must have lost durable data. Heartbeats
 // cannot reveal such a loss once the replica ids of the lost writes have been dropped from version vectors.
 func (m *Machine) hasLostReportedState(old, next *view.Configuration) bool {
-	if next.LacksReportedWrites(m.identity.Life, m.store.Applied()) {
+	if next.LastReportEpoch(m.identity.Life) > m.raft.maxReportEpoch {
 		return true
 	}
-	return next.LastReportEpoch(m.identity.Life) > old.Epoch || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
+	return next.LacksReportedWrites(m.identity.Life, m.store.Applied()) || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
 		return a.Life == m.identity.Life && a.Claimed == old.Epoch && !m.complete.Contains(&a.Slots)
 	})
 }

@@ -36,6 +36,10 @@ type configLogState struct {
 	proposer      int           // the member last asked to propose an entry
 	epochSince    time.Duration // when this node adopted the current epoch
 	nextUnseat    time.Duration // earliest time to propose view.VoterRemoved again
+
+	// maxReportEpoch is the highest epoch in which this incarnation can have reported: that of the configuration on
+	// disk at boot, or of its last report since.
+	maxReportEpoch uint64
 }
 
 // open creates this node's copy of the Raft log. The log is restored from the disk records of an earlier run, or
@@ -313,7 +317,7 @@ func (l *configLog) proposeProgressReportIfNeeded(writesUnfinished bool) {
 	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || writesUnfinished {
 		return
 	}
-	r.Have = have.Clone()
+	r.Have, l.maxReportEpoch = have.Clone(), r.Epoch
 	l.nextReport = l.mono + l.config.HeartbeatInterval/2
 	if !l.proposeEntry(r) && !l.IsLeader() { // a leader rejects it only until a membership change completes
 		l.proposeViaPeer(r)

@@ -55,6 +55,7 @@ func (m *Machine) restoreFromRecords(records []Record) error {
 	if err := m.validateRestoredState(); err != nil || m.restored == nil {
 		return err
 	}
+	m.raft.maxReportEpoch = m.restored.Epoch
 	return m.raft.open(nil, log)
 }
 
