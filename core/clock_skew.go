@@ -45,11 +45,11 @@ type clockTracker struct {
 func clocksDisagree(a, b int64) bool { return max(a-b, b-a) >= maxClockSkew.Milliseconds() }
 
 // updateWallTime sets the wall time for this Step from a reading of the local clock. It follows the local clock as long
-// as that does not jump. A jump must be confirmed by other members, if any of their clocks is known.
+// as that does not jump. A jump must be confirmed by other members, unless none of them can do so.
 func (c *clockTracker) updateWallTime(wall int64) {
 	before := c.local
 	c.local = wall - c.mono.Milliseconds()
-	if !c.begun || c.isLocalClockWrong() && !c.isAnyPeerClockKnown() {
+	if !c.begun || c.isLocalClockWrong() && !c.canPeersCheckClock() {
 		c.agreed, c.begun = c.local, true
 	}
 	c.useLocalClockIfClose()
@@ -70,9 +70,10 @@ func (c *clockTracker) useLocalClockIfClose() {
 // isLocalClockWrong reports whether this node uses the time agreed with other members instead of its own wall clock.
 func (c *clockTracker) isLocalClockWrong() bool { return c.agreed != c.local }
 
-// isAnyPeerClockKnown reports whether the clock of any other member is known.
-func (c *clockTracker) isAnyPeerClockKnown() bool {
-	return c.configuration != nil && slices.ContainsFunc(c.peers, func(p peerState) bool { return p.clockKnown })
+// canPeersCheckClock reports whether the clock of any other member is known, or is still to be learned from a member that
+// is up. On a slow link, that can take long.
+func (c *clockTracker) canPeersCheckClock() bool {
+	return c.configuration != nil && slices.ContainsFunc(c.others, func(i int) bool { return c.peers[i].clockKnown || c.detector.Up(i) })
 }
 
 // requireClockConfirmation schedules a request for the wall-clock time of the other members, and distrusts the local
