@@ -39,7 +39,7 @@ type Pages struct {
 	Step    func(now netsim.Clock, input core.Input, out *Outbox)
 	Respond func(r *Response, out *Outbox)
 
-	CompletionTimeout netsim.Time // how long a page waits for the writes that its values depend on
+	CompletionTimeout netsim.Time // how long a page waits for each response to a query for changes
 	EndsEarly         bool        // after PageTimeout, a page may cover less than the requested range
 
 	pending   []*pendingPage
@@ -51,16 +51,17 @@ type Pages struct {
 // pendingPage is a page that is being assembled.
 type pendingPage struct {
 	*page.Page
-	request   *Request
-	since     netsim.Time
-	requested []core.RequestID // by source, the request in flight, or zero
-	deadline  netsim.Time      // for causal completion; zero while still collecting keys
-	after     core.Position    // the parts so far depend on the log up to here
-	resumes   netsim.Time      // when the page restarts; zero if no restart is pending
-	failure   *core.Response
-	waits     []core.RequestID // by source, the requests for the next change; the page starts when one returns
-	changed   bool             // one of them has returned
-	snapshot  *snapshot        // if not nil, waits holds barriers instead, and all must return
+	request    *Request
+	since      netsim.Time
+	requested  []core.RequestID // by source, the request in flight, or zero
+	deadlines  []netsim.Time    // by source, the deadline of the request in flight if it is a query for changes, or zero
+	completing bool             // the page has queried a shard for changes
+	after      core.Position    // the parts so far depend on the log up to here
+	resumes    netsim.Time      // when the page restarts; zero if no restart is pending
+	failure    *core.Response
+	waits      []core.RequestID // by source, the requests for the next change; the page starts when one returns
+	changed    bool             // one of them has returned
+	snapshot   *snapshot        // if not nil, waits holds barriers instead, and all must return
 }
 
 // Len returns the number of pending pages.
@@ -100,7 +101,8 @@ func (ps *Pages) restart(p *pendingPage) {
 		c, q.Least = s.configuration, &s.start
 	}
 	p.Page = page.New(c, q, p.request.Tokens)
-	p.requested, p.deadline, p.resumes = make([]core.RequestID, len(p.Sources)), 0, 0
+	p.requested, p.deadlines = make([]core.RequestID, len(p.Sources)), make([]netsim.Time, len(p.Sources))
+	p.completing, p.resumes = false, 0
 }
 
 // Advance continues all pages as far as possible without waiting. durable is the position up to which the node's disk
@@ -127,8 +129,14 @@ func (ps *Pages) Advance(now netsim.Clock, durable core.Position, out *Outbox) b
 // WakeAt returns when Advance must be called again, or latest if that is earlier.
 func (ps *Pages) WakeAt(latest netsim.Time) netsim.Time {
 	for _, p := range ps.pending {
-		for _, at := range [...]netsim.Time{p.resumes, p.deadline} {
-			if at != 0 && p.after <= ps.durable { // otherwise it waits for a sync
+		if p.after > ps.durable { // it waits for a sync
+			continue
+		}
+		if p.resumes != 0 {
+			latest = min(latest, p.resumes)
+		}
+		for _, at := range p.deadlines {
+			if at != 0 {
 				latest = min(latest, at)
 			}
 		}
@@ -188,14 +196,12 @@ func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
 	watches := p.request.Watch != nil // watch events are all or nothing, and a real node proceeds after each part
 	for range maxPageIterations {
 		late := ps.EndsEarly && !watches && now.Mono >= p.since+PageTimeout && p.MayEndEarly()
-		if p.deadline != 0 && now.Mono >= p.deadline {
-			ps.abandonCompletion(now, p, out)
-		}
+		ps.cancelOverdueParts(now, p, out)
 		if p.after > ps.durable && p.failure == nil {
 			return false // this node's part must be durable before a request reveals it to another node
 		}
 		for i := range p.requested {
-			if p.resumes == 0 && p.failure == nil && p.requested[i] == 0 && p.Sources[i].NeedsQuery() && (!late || p.deadline != 0) {
+			if p.resumes == 0 && p.failure == nil && p.requested[i] == 0 && p.Sources[i].NeedsQuery() && (!late || p.completing) {
 				ps.requestPart(now, p, i, out)
 			}
 		}
@@ -214,26 +220,30 @@ func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
 	panic("a page keeps requesting parts, although each is returned at once")
 }
 
-// abandonCompletion stops waiting for the shards that have not returned the later changes on which the page's values
-// may depend.
-func (ps *Pages) abandonCompletion(now netsim.Clock, p *pendingPage, out *Outbox) {
-	for i, id := range p.requested {
-		if id != 0 {
-			ps.cancelParts(now, out, id)
-			p.MarkChangesUnavailable(&p.Sources[i])
-			p.requested[i] = 0
+// cancelOverdueParts stops waiting for the shards that have not responded to a query for changes in time. As in httpnode,
+// the timeout applies to each query, so a page may take any time while its shards keep responding.
+func (ps *Pages) cancelOverdueParts(now netsim.Clock, p *pendingPage, out *Outbox) {
+	for i, deadline := range p.deadlines {
+		if deadline == 0 || now.Mono < deadline {
+			continue
 		}
-	}
-	if p.request.Watch != nil {
-		p.failure = &core.Response{Status: wire.StatusNoAnswer}
+		ps.cancelParts(now, out, p.requested[i])
+		p.MarkChangesUnavailable(&p.Sources[i])
+		p.requested[i], p.deadlines[i] = 0, 0
+		if p.request.Watch != nil {
+			p.failure = &core.Response{Status: wire.StatusNoAnswer}
+		}
 	}
 }
 
 func (ps *Pages) requestPart(now netsim.Clock, p *pendingPage, source int, out *Outbox) {
 	query := p.NextQuery(&p.Sources[source])
-	if query.Since != nil && p.deadline == 0 {
-		p.deadline = now.Mono + ps.CompletionTimeout
-		out.Probe(ProbePageCloses)
+	if query.Since != nil {
+		p.deadlines[source] = now.Mono + ps.CompletionTimeout
+		if !p.completing {
+			p.completing = true
+			out.Probe(ProbePageCloses)
+		}
 	}
 	p.requested[source] = ps.nextPartID()
 	ps.Step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
@@ -254,7 +264,7 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 		if at < 0 {
 			continue
 		}
-		p.requested[at] = 0
+		p.requested[at], p.deadlines[at] = 0, 0
 		switch source := &p.Sources[at]; {
 		case r.Status == wire.StatusAnswered:
 			if err := source.AddResponse(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock); err != nil {
@@ -265,6 +275,7 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 		case (r.Status == wire.StatusMoved || r.Status == wire.StatusNoShard) && now.Mono < p.since+PageTimeout && p.snapshot == nil:
 			p.resumes = now.Mono + movedPause
 			clear(p.requested)
+			clear(p.deadlines)
 		case p.NextQuery(source).Since != nil && p.request.Watch == nil:
 			p.MarkChangesUnavailable(source)
 		default:
