@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
@@ -67,9 +68,13 @@ func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.Nod
 	return broken, up
 }
 
-// canRecordSeal reports whether a majority of all nodes is up and has its original disk or serves a shard again, so
-// that the configuration log should have a quorum. It ignores which nodes vote, because that is the store's choice.
+// canRecordSeal reports whether the configuration log should have a quorum. In a cluster of up to consensus.MaxVoters
+// members, every node that has its original disk or serves a shard again should vote, so a majority of them suffices.
+// In a larger cluster, a majority of the actual voters must be up.
 func (r *run) canRecordSeal(c *view.Configuration, broken netsim.NodeSet, at netsim.Time) bool {
+	if len(c.Members) > consensus.MaxVoters {
+		return r.isMajorityOfVotersUp(c, broken, at)
+	}
 	count := 0
 	for i, m := range c.Members {
 		serves := m.Shard != 0 && slices.Contains(c.Shard(m.Shard).Serving, i)
@@ -78,6 +83,26 @@ func (r *run) canRecordSeal(c *view.Configuration, broken netsim.NodeSet, at net
 		}
 	}
 	return 2*count > len(c.Members)
+}
+
+// isMajorityOfVotersUp reports whether a majority of the configuration log's voters was up at the given time. It uses
+// the newest voters known to a node that is not broken, since the other nodes cannot act on a later change.
+func (r *run) isMajorityOfVotersUp(c *view.Configuration, broken netsim.NodeSet, at netsim.Time) bool {
+	var newest timedVoters
+	for node, history := range r.voters {
+		for _, v := range history {
+			if v.since <= at && v.applied >= newest.applied && !broken.Has(r.hostOf(node)) {
+				newest = v
+			}
+		}
+	}
+	count := 0
+	for _, id := range newest.ids {
+		if member := c.MemberOf(view.IncarnationID(id)); member >= 0 && r.isMajorityUp([]int{member}, broken, at) {
+			count++
+		}
+	}
+	return 2*count > len(newest.ids)
 }
 
 // isDestroyed reports whether the disk of m had been destroyed by the given time.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -30,6 +31,7 @@ type run struct {
 	faults  []netsim.FaultReport // set when the run is over
 
 	layouts     []timedConfiguration // in time order
+	voters      [][]timedVoters      // by node, in time order
 	disks       []diskSummary        // by node
 	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when a transaction was sent
 	losses      []diskLoss
@@ -41,6 +43,13 @@ type timedConfiguration struct {
 	*view.Configuration
 	since     netsim.Time
 	adoptedAt map[int]netsim.Time // by node, if it adopted the configuration while that was the newest
+}
+
+// timedVoters is a set of voters of the configuration log, with the time at which a node learned of it.
+type timedVoters struct {
+	ids     []consensus.ID
+	since   netsim.Time
+	applied uint64 // the index that the node had applied then
 }
 
 // adopters returns the hosts of the nodes that had adopted a configuration by a time.
@@ -60,6 +69,7 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 		return lab.Result{Seed: c.Seed, Scenario: s.ID, Operations: len(c.Operations), Failure: failure}
 	}
 	r := &run{Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c), disks: make([]diskSummary, s.Nodes)}
+	r.voters = make([][]timedVoters, s.Nodes)
 	result := lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
 		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
@@ -158,6 +168,9 @@ func (r *run) afterStep(node int, n *shell.Node) {
 		if newest := &r.layouts[len(r.layouts)-1]; c.Index == newest.Index && newest.adoptedAt[node] == 0 {
 			newest.adoptedAt[node] = r.world.Now()
 		}
+	}
+	if log, known := n.Machine.LogStatus(), r.voters[node]; len(log.Voters) > 0 && (len(known) == 0 || !slices.Equal(known[len(known)-1].ids, log.Voters)) {
+		r.voters[node] = append(known, timedVoters{ids: slices.Clone(log.Voters), since: r.world.Now(), applied: log.Applied})
 	}
 	if slices.Contains(n.Probes(), core.ProbeRollback) {
 		r.discarder = r.cast.Names[node]
