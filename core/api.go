@@ -82,8 +82,8 @@ type Input struct {
 	// reads and informs its peers.
 	Full   bool
 	Memory MemoryPressure
-	// Snapshotting reports that the shell is reading a snapshot of the cluster, which must not miss a deletion. The node
-	// then delays the collection of tombstones at all members.
+	// Snapshotting reports that the shell is reading all keys for a snapshot or a watcher, and must not miss a deletion.
+	// The node then delays the collection of tombstones at all members.
 	Snapshotting bool
 
 	Request Request       // for InputRequest; InputCancel reads its ID

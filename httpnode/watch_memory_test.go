@@ -22,10 +22,14 @@ type watchClient struct {
 	ended   chan struct{} // closed when the handler returns
 	gone    <-chan struct{}
 	reads   bool
-	mu      sync.Mutex // guards the recorder's body
+	delay   time.Duration // how long a large write takes
+	mu      sync.Mutex    // guards the recorder's body
 }
 
 func (c *watchClient) Write(p []byte) (int, error) {
+	if len(p) > maxBufferedBytes {
+		time.Sleep(c.delay)
+	}
 	if c.reads || len(p) <= maxBufferedBytes { // small writes fit into the socket's buffer
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -60,6 +64,7 @@ type watchScene struct {
 	node    *Node
 	ctx     context.Context
 	clients sync.WaitGroup
+	delay   time.Duration // for new clients; see watchClient
 }
 
 const sceneValue = 1_000_000 // bytes
@@ -92,7 +97,7 @@ func (s *watchScene) put(key string, size int) {
 }
 
 func (s *watchScene) watch(prefix string, reads bool) *watchClient {
-	c := &watchClient{ResponseRecorder: httptest.NewRecorder(), expired: make(chan struct{}), ended: make(chan struct{}), gone: s.ctx.Done(), reads: reads}
+	c := &watchClient{ResponseRecorder: httptest.NewRecorder(), expired: make(chan struct{}), ended: make(chan struct{}), gone: s.ctx.Done(), reads: reads, delay: s.delay}
 	r := httptest.NewRequestWithContext(s.ctx, "GET", listingPath+"?prefix="+prefix, http.NoBody)
 	r.Header.Set("Accept", eventStreamType)
 	s.clients.Go(func() {

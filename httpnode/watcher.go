@@ -23,6 +23,7 @@ const (
 	maxJoinLag            = time.Second // if a catch-up takes longer, repeat it before joining the broadcaster
 	maxConcurrentCatchUps = 16          // further watchers wait, for at most catchUpWait
 	catchUpWait           = 10 * time.Second
+	maxPausedFetches      = 10              // a watcher that does not catch up lets the cluster collect tombstones after this many fetches
 	partitionGrace        = 3 * time.Second // how long a stream continues on a partitioned node
 )
 
@@ -134,6 +135,8 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 	defer w.releaseCatchUpSlot()
 	w.held, w.heldSize = nil, 0
 	w.releaseMemory()
+	pause := collectionPause{engine: w.handler.engine}
+	defer pause.end()
 	for wasted := time.Duration(0); wasted < broadcasterShardTimeout; {
 		if ctx.Err() != nil || w.handler.notServingReason() != "" || !w.awaitMemory(ctx) || !w.acquireCatchUpSlot(ctx) {
 			return false
@@ -169,6 +172,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		if w.err != nil || w.aborted {
 			return false
 		}
+		pause.update(outcome)
 		if outcome != fetchDone || w.lacking > 0 {
 			if outcome == fetchCompacted || len(w.known.Vector) == 0 {
 				w.resetToFullSnapshot()
@@ -177,7 +181,9 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 			}
 			if w.lacking == 0 {
 				sleepUnlessDone(ctx, watchRetryDelay)
-				wasted += time.Since(began)
+				if outcome != fetchCompacted || pause.wasSettledAt(began) {
+					wasted += time.Since(began)
+				}
 			}
 			continue
 		}
@@ -203,6 +209,39 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+// collectionPause pauses tombstone collection for a watcher that has missed deletions and must start again with all
+// keys. Otherwise it would miss deletions again whenever that takes longer than a few heartbeats.
+type collectionPause struct {
+	engine  *engine
+	resume  func() // nil if collection is not paused
+	since   time.Time
+	fetches int // successful fetches during the pause
+}
+
+// update begins or ends the pause after a fetch.
+func (p *collectionPause) update(outcome fetchResult) {
+	switch {
+	case outcome == fetchCompacted && p.resume == nil:
+		p.resume, p.since, p.fetches = p.engine.pauseTombstoneCollection(), time.Now(), 0
+	case outcome == fetchDone:
+		if p.fetches++; p.fetches == maxPausedFetches {
+			p.end()
+		}
+	}
+}
+
+// wasSettledAt reports whether the pause had stopped the watermark by the time t.
+func (p *collectionPause) wasSettledAt(t time.Time) bool {
+	return t.Sub(p.since) >= watermarkSettleTime
+}
+
+func (p *collectionPause) end() {
+	if p.resume != nil {
+		p.resume()
+		p.resume = nil
+	}
 }
 
 // takeEntries removes and returns the key-value entries that were fetched into the page p. published is the version

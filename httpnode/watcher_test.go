@@ -285,6 +285,30 @@ func TestInterruptedCatchUp(t *testing.T) {
 	})
 }
 
+// TestSlowCatchUpWithDeletions checks that a watcher catches up although its first event takes longer than tombstones
+// are normally kept, and that the tombstones are collected afterwards.
+func TestSlowCatchUpWithDeletions(t *testing.T) {
+	withWatchers(t, func(s *watchScene) {
+		s.put("large", sceneValue)
+		s.delay = 5 * time.Second / (sceneValue / maxWriteBytes)
+		c := s.watch("large", true)
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+			do(s.node.Handler(), "PUT", keyPathPrefix+"other", `{"value":1}`)
+			do(s.node.Handler(), "DELETE", keyPathPrefix+"other", "")
+		}
+		time.Sleep(30 * time.Second)
+		c.mu.Lock()
+		starts := strings.Count(c.Body.String(), `"all":true`)
+		c.mu.Unlock()
+		if starts == 0 || starts > 3 || c.hasEnded() {
+			s.t.Errorf("the stream began %d times, want 1 to 3; ended: %t", starts, c.hasEnded())
+		}
+		if left := s.node.engine.snapshotStats().Tombstones; left > 0 {
+			s.t.Errorf("%d tombstones remain after the catch-up", left)
+		}
+	})
+}
+
 // TestSeveralKeys checks that a multi-key read returns the keys that exist.
 func TestSeveralKeys(t *testing.T) {
 	var config Config

@@ -202,7 +202,7 @@ func (n *Node) receiveRequest(now netsim.Clock, from netsim.NodeID, r *Request, 
 func (n *Node) step(now netsim.Clock, input core.Input, out *Outbox) {
 	input.Wall, input.Mono = now.Wall/int64(netsim.Millisecond), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = n.durable, out.DiskFull(), MemoryOf(out)
-	input.Snapshotting = slices.ContainsFunc(n.pages.pending, func(p *pendingPage) bool { return p.snapshot != nil })
+	input.Snapshotting = n.pages.pausesCollection(now)
 	o := &n.output
 	n.Machine.Step(input, o)
 	if len(o.Records) > 0 {

@@ -18,6 +18,8 @@ const (
 	PageTimeout = 500 * netsim.Millisecond
 	// movedPause is the delay before a page restarts, to let the nodes agree on slot ownership.
 	movedPause = 25 * netsim.Millisecond
+	// restartGrace is how long tombstone collection stays paused for a watcher that has missed deletions to start again.
+	restartGrace = 250 * netsim.Millisecond
 	// maxPageIterations is far more than a page needs when all its parts are available at once.
 	maxPageIterations = 1000
 )
@@ -45,7 +47,8 @@ type Pages struct {
 	pending   []*pendingPage
 	parts     core.RequestID // number of parts requested so far
 	durable   core.Position
-	advancing bool // Advance is running
+	advancing bool        // Advance is running
+	graceEnds netsim.Time // see restartGrace
 }
 
 // pendingPage is a page that is being assembled.
@@ -61,6 +64,7 @@ type pendingPage struct {
 	failure    *core.Response
 	waits      []core.RequestID // by source, the requests for the next change; the page starts when one returns
 	changed    bool             // one of them has returned
+	restarted  bool             // it is for a watcher that starts again after missing deletions
 	snapshot   *snapshot        // if not nil, waits holds barriers instead, and all must return
 }
 
@@ -72,9 +76,15 @@ func (ps *Pages) DependsOnDisk(id core.RequestID) bool {
 	return slices.ContainsFunc(ps.pending, func(p *pendingPage) bool { return p.request.ID == id && p.after != 0 })
 }
 
+// pausesCollection reports whether the node must delay tombstone collection, for a snapshot or for a watcher that
+// starts again. A real node restarts a watcher within one stream, whereas here the client sends another request.
+func (ps *Pages) pausesCollection(now netsim.Clock) bool {
+	return now.Mono < ps.graceEnds || slices.ContainsFunc(ps.pending, func(p *pendingPage) bool { return p.snapshot != nil || p.restarted })
+}
+
 // Start adds the page for a request. The caller must then call Advance.
 func (ps *Pages) Start(now netsim.Clock, r *Request, out *Outbox) {
-	p := &pendingPage{request: r, since: now.Mono}
+	p := &pendingPage{request: r, since: now.Mono, restarted: r.Watch != nil && r.Watch.Token == "" && now.Mono < ps.graceEnds}
 	ps.restart(p)
 	ps.pending = append(ps.pending, p)
 	if r.Query.After != "" || r.Watch != nil {
@@ -117,7 +127,11 @@ func (ps *Pages) Advance(now netsim.Clock, durable core.Position, out *Outbox) b
 		for _, p := range slices.Clone(ps.pending) {
 			if ps.advance(now, p, out) {
 				ps.pending = slices.DeleteFunc(ps.pending, func(other *pendingPage) bool { return other == p })
-				ps.Respond(p.response(out), out)
+				r := p.response(out)
+				if r.Status == wire.StatusUncovered && p.request.Watch != nil && p.snapshot == nil {
+					ps.graceEnds = now.Mono + restartGrace
+				}
+				ps.Respond(r, out)
 			}
 		}
 		again = ps.parts != before
