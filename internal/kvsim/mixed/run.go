@@ -135,12 +135,16 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	const milli = netsim.Millisecond
 	seed := netsim.Seed(c.Seed)
 	config, draw := r.settings(seed), seed.Stream("hardware")
+	network := netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true}
+	if config.Limits.Changes != 0 {
+		config.Limits.Changes = max(config.Limits.Changes, r.minChanges(network))
+	}
 	hasZones := r.Nodes > 6 && c.Seed%2 == 0
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
 	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases}
 	return netsim.Config[shell.Packet]{
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
-		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
+		Network: network,
 		Links:   r.links(regionLatency), Hosts: r.hosts(),
 		Disk:   netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
 		Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,

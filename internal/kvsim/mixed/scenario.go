@@ -148,3 +148,17 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 	c.Limits.BriefWindow = millis(8000, 10_000) // clients retry for half of it, which covers workload.LongTimeout
 	return c
 }
+
+// minChanges returns the lowest Limits.Changes with which a watch or a snapshot can scan a shard before its client
+// gives up. The scan takes one round trip for each part, and includes hidden keys such as idempotency records.
+func (s Scenario) minChanges(network netsim.Network) int {
+	const (
+		versions = 200 // more than the workload leaves in one shard
+		attempt  = workload.LongTimeout / 2
+	)
+	roundTrip := 2 * (network.Latency.Max + network.Jitter)
+	if s.Regions > 0 {
+		roundTrip += 2 * regionLatency
+	}
+	return int((versions*roundTrip + attempt - 1) / attempt)
+}
