@@ -103,9 +103,10 @@ var _ = membersRules.define(rule{
 		if !slices.Contains(r.output.Probes, core.ProbeLeaverSilent) {
 			return nil
 		}
+		// Timers run before the input, so the message of this step may have ended the silence, or the membership of the
+		// silent node, after the decision.
 		longest := s.longestLeaverSilence(0)
-		// Timers run before the input, so the message of this step may have ended the silence after the decision.
-		if longest >= 0 && slices.Contains(r.output.Probes, core.ProbePeerReturned) {
+		if s.adopted != s.former || slices.Contains(r.output.Probes, core.ProbePeerReturned) {
 			longest = max(longest, s.leaverSilence)
 		}
 		if longest < 0 || longest >= s.settings.ForwardTimeout {
