@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -17,6 +18,9 @@ import (
 // replayConfigLog checks the log entries that took a server from configuration before to now. It stops if the server no
 // longer has one of them.
 func (r *run) replayConfigLog(s *server, before, now *view.Configuration) {
+	if r.impact.diskLied && !s.logLeadsFrom(before, now) && r.exempt(diskHasLied, 0) {
+		return // a false sync may have undone the entries that led to before
+	}
 	c := before
 	for index := before.Index + 1; index <= now.Index; index++ {
 		entry, ok := s.machine.LogEntry(index)
@@ -41,6 +45,21 @@ func (r *run) replayConfigLog(s *server, before, now *view.Configuration) {
 		}
 	}
 	r.fuzzLog(now)
+}
+
+// logLeadsFrom reports whether the entries in the server's log turn the configuration before into now.
+func (s *server) logLeadsFrom(before, now *view.Configuration) bool {
+	c := before
+	for index := before.Index + 1; index <= now.Index; index++ {
+		entry, ok := s.machine.LogEntry(index)
+		if !ok {
+			return false
+		}
+		if entry != nil {
+			c, _ = c.Apply(index, entry)
+		}
+	}
+	return bytes.Equal(view.AppendConfiguration(nil, c), view.AppendConfiguration(nil, now))
 }
 
 // redeliverRandomEntry applies a random earlier log entry again, as if it had been delayed, and returns the observation
