@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -23,7 +24,7 @@ const (
 	maxJoinLag            = time.Second // if a catch-up takes longer, repeat it before joining the broadcaster
 	maxConcurrentCatchUps = 16          // further watchers wait, for at most catchUpWait
 	catchUpWait           = 10 * time.Second
-	maxPausedFetches      = 10              // a watcher that does not catch up lets the cluster collect tombstones after this many fetches
+	maxCollectionPause    = time.Minute     // a watcher that does not catch up lets the cluster collect tombstones after this time
 	partitionGrace        = 3 * time.Second // how long a stream continues on a partitioned node
 )
 
@@ -172,7 +173,9 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		if w.err != nil || w.aborted {
 			return false
 		}
-		pause.update(outcome)
+		if outcome == fetchCompacted {
+			pause.begin()
+		}
 		if outcome != fetchDone || w.lacking > 0 {
 			if outcome == fetchCompacted || len(w.known.Vector) == 0 {
 				w.resetToFullSnapshot()
@@ -214,21 +217,21 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 // collectionPause pauses tombstone collection for a watcher that has missed deletions and must start again with all
 // keys. Otherwise it would miss deletions again whenever that takes longer than a few heartbeats.
 type collectionPause struct {
-	engine  *engine
-	resume  func() // nil if collection is not paused
-	since   time.Time
-	fetches int // successful fetches during the pause
+	engine *engine
+	resume func() // nil before the first pause
+	since  time.Time
 }
 
-// update begins or ends the pause after a fetch.
-func (p *collectionPause) update(outcome fetchResult) {
-	switch {
-	case outcome == fetchCompacted && p.resume == nil:
-		p.resume, p.since, p.fetches = p.engine.pauseTombstoneCollection(), time.Now(), 0
-	case outcome == fetchDone:
-		if p.fetches++; p.fetches == maxPausedFetches {
-			p.end()
-		}
+// begin pauses collection for at most maxCollectionPause, unless it is still paused.
+func (p *collectionPause) begin() {
+	if p.resume != nil && time.Since(p.since) < maxCollectionPause {
+		return
+	}
+	resume := sync.OnceFunc(p.engine.pauseTombstoneCollection())
+	timer := time.AfterFunc(maxCollectionPause, resume)
+	p.since, p.resume = time.Now(), func() {
+		timer.Stop()
+		resume()
 	}
 }
 
@@ -237,10 +240,10 @@ func (p *collectionPause) wasSettledAt(t time.Time) bool {
 	return t.Sub(p.since) >= watermarkSettleTime
 }
 
+// end resumes collection.
 func (p *collectionPause) end() {
 	if p.resume != nil {
 		p.resume()
-		p.resume = nil
 	}
 }
 

@@ -309,6 +309,24 @@ func TestSlowCatchUpWithDeletions(t *testing.T) {
 	})
 }
 
+// TestCollectionPauseEnds checks that a watcher which is still reading its first event does not keep tombstones for
+// longer than maxCollectionPause.
+func TestCollectionPauseEnds(t *testing.T) {
+	withWatchers(t, func(s *watchScene) {
+		pause := collectionPause{engine: s.node.engine}
+		defer pause.end()
+		pause.begin()
+		s.put("key", 1)
+		do(s.node.Handler(), "DELETE", keyPathPrefix+"key", "")
+		for _, want := range []bool{true, false} {
+			time.Sleep(maxCollectionPause * 3 / 4)
+			if kept := s.node.engine.snapshotStats().Tombstones > 0; kept != want {
+				s.t.Errorf("after %v: tombstone kept: %t, want %t", time.Since(pause.since), kept, want)
+			}
+		}
+	})
+}
+
 // TestSeveralKeys checks that a multi-key read returns the keys that exist.
 func TestSeveralKeys(t *testing.T) {
 	var config Config
