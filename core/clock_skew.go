@@ -73,7 +73,7 @@ func (c *clockTracker) isLocalClockWrong() bool { return c.agreed != c.local }
 // canPeersCheckClock reports whether the clock of any other member is known, or is still to be learned from a member that
 // is up. On a slow link, that can take long.
 func (c *clockTracker) canPeersCheckClock() bool {
-	return c.configuration != nil && slices.ContainsFunc(c.others, func(i int) bool { return c.peers[i].clockKnown || c.detector.Up(i) })
+	return c.configuration != nil && slices.ContainsFunc(c.others, func(i int) bool { return c.peers[i].wallKnown || c.detector.Up(i) })
 }
 
 // requireClockConfirmation schedules a request for the wall-clock time of the other members, and distrusts the local
@@ -89,7 +89,7 @@ func (c *clockTracker) agreeOnMedianTime() {
 	for _, i := range c.others {
 		switch p := &c.peers[i]; {
 		case !c.detector.Up(i):
-		case p.clockKnown:
+		case p.wallKnown:
 			known = append(known, p.clock)
 		default:
 			absent++

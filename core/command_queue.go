@@ -168,7 +168,7 @@ func (s *shardLogs) describeDelay() string {
 // describeHandover returns the reason why commands wait for the closed log l.
 func (s *shardLogs) describeHandover(l *view.ShardLog) string {
 	const needs = "The replicas of the key have changed, and the handover needs "
-	if hasMajority, missing := s.raft.majorityStatus(); !hasMajority && !l.Fixed { // no member can be deleted either
+	if hasMajority, missing := s.raft.majorityStatus(); !hasMajority && !l.Fixed { // deleting a voter would need that quorum too
 		return needs + "a quorum of the cluster's voters; unavailable: " + missing
 	}
 	if away := s.unavailableVoters(l); away != "" {

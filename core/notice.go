@@ -45,7 +45,7 @@ func (m *Machine) looksOutdated(p *peerState, n *wire.Notice) bool {
 }
 
 // receiveNotice handles the message in which a member reports its clock or announces its shutdown. The member's clock
-// is recorded only if the message arrived promptly.
+// is recorded only if the message arrived promptly enough.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
 	m.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
@@ -78,9 +78,15 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	if !overtaken && !n.Asked && n.Sent != 0 && m.wasInFlightTooLong(n.Sent) && p.allowClockResync(m.mono, m.config.HeartbeatInterval) {
 		m.sendNotice(from, n.Stamp, true)
 	}
-	if overtaken || n.Sent == 0 || m.wasInFlightTooLong(n.Sent) {
+	switch {
+	case overtaken || n.Sent == 0:
+		return
+	case !m.wasInFlightTooLong(n.Sent):
+		p.updateClockOffsets(n, m.mono)
+	case !p.clockKnown && m.isEchoedTimeAtOrAfter(n.Sent, max(0, m.mono-maxClockSkew/2)):
+		p.updateWallOffset(n, m.mono) // too slow for the send times of writes, but precise enough to detect a wrong clock
+	default:
 		return
 	}
-	p.updateClockOffsets(n, m.mono)
 	m.clocks.agreeOnMedianTime()
 }

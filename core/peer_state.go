@@ -42,6 +42,7 @@ type peerState struct {
 	ackedStop         bool          // it knows that this node is shutting down, and awaits no reply
 	knowsUs           bool          // it has received a notice from this process
 	clockKnown        bool          // clock and stamp are known
+	wallKnown         bool          // clock is known, perhaps only from a slow notice
 	clock             int64         // offset of its wall clock from the local monotonic clock, in milliseconds
 	stamp             wire.Stamp    // offset of its stamps from the local monotonic clock
 	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
@@ -158,8 +159,13 @@ func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration) {
 		return // a duplicate, which was in flight for longer
 	}
 	p.clockKnown, p.clockNoticeStamp = true, n.Stamp
-	p.clock = int64(min(n.Wall, 1<<48)) - now.Milliseconds()
 	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
+	p.updateWallOffset(n, now)
+}
+
+// updateWallOffset is like updateClockOffsets, but only for the peer's wall clock.
+func (p *peerState) updateWallOffset(n *wire.Notice, now time.Duration) {
+	p.wallKnown, p.clock = true, int64(min(n.Wall, 1<<48))-now.Milliseconds()
 }
 
 // siblingReplica is another member that holds some of the same slots as this node.
