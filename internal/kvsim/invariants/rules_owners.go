@@ -111,7 +111,8 @@ var _ = ownersRules.define(rule{
 	check: func(r *run, o *observation) error {
 		last := processState[reshardProgress](o.server)
 		s, now, heartbeat := o.server, r.world.Now(), netsim.Time(o.server.settings.HeartbeatInterval)
-		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || !s.leads ||
+		if s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || !s.leads ||
+			s.input.Full || s.machine.IsMemberDiskFull(s.adopted.MemberOf(s.life)) || // a hanging disk counts as full
 			slices.Contains(r.output.Probes, core.ProbeReshardGivenUp) {
 			*last = reshardProgress{since: now}
 			return nil
@@ -123,7 +124,7 @@ var _ = ownersRules.define(rule{
 			*last = seen
 			return nil
 		}
-		if most := netsim.Time(s.settings.ReshardPatience) + 3*heartbeat; now-seen.since > most && !s.machine.IsMemberDiskFull(c.MemberOf(s.life)) {
+		if most := netsim.Time(s.settings.ReshardPatience) + 3*heartbeat; now-seen.since > most {
 			return fmt.Errorf("the leader %s has seen no progress of a reshard for %s, but has not rolled it back", r.names[s.index], formatSeconds(now-seen.since))
 		}
 		return nil
