@@ -238,6 +238,8 @@ func commandCases() []testCase {
 		{name: "a retry is replayed", history: history(send(0, add("k", add1)).id("x").gives(add1), send(1, add("k", add1)).id("x").gives(add1).with(replayed))},
 		{name: "a retry is executed again", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x"), send(1, put("k", put1)).id("x"))},
 		{name: "an idempotency key is accepted for other changes", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x"), send(0, put("k", put2)).id("x"))},
+		{name: "a rejected write without a condition uses up its idempotency key", rule: ruleOnce,
+			history: history(send(0, put("k", put1)).id("x").ends(Rejected), send(0, put("l", put1)).id("x").ends(Reused))},
 		{name: "an unused idempotency key is rejected", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x").ends(Reused))},
 		{name: "a write with w=1 and its retry both take effect", history: history(
 			send(0, put("k", put1)).id("x").with(noQuorum).ends(Unknown), read(1, "k", put1), send(1, put("k", put2)), send(0, put("k", put1)).id("x"), read(1, "k", put1))},

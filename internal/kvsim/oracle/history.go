@@ -122,6 +122,9 @@ type Change struct {
 
 func (c *Change) isUpdate() bool { return c.Action == Add || c.Action == Insert || c.Action == Remove }
 
+// isConditional reports whether the change can fail because of the key's current value.
+func (c *Change) isConditional() bool { return c.If != Always || c.Max != 0 || c.Action == Acquire }
+
 // Condition is the precondition of a change.
 type Condition uint8
 
@@ -137,7 +140,7 @@ const (
 // NeedsQuorum reports whether a write with these changes must be decided by a quorum even if it has no idempotency key.
 func NeedsQuorum(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
-		return c.If != Always || c.Max != 0 || c.Action == Acquire || c.isUpdate() && (len(changes) > 1 || c.TTL != 0)
+		return c.isConditional() || c.isUpdate() && (len(changes) > 1 || c.TTL != 0)
 	})
 }
 

@@ -62,7 +62,9 @@ func (a *historyChecker) checkIdempotency() *Violation {
 	for i := range a.Calls {
 		c, e := &a.Calls[i], a.eventOf[i]
 		sharesID := func(other Call) bool {
-			return other.ID == c.ID && other.Invoked < c.Returned && other.Status != Rejected && canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
+			// A command that timed out after its condition had failed is rejected, but the failure may still be recorded.
+			mayBeRecorded := other.Status != Rejected || slices.ContainsFunc(other.Changes, func(c Change) bool { return c.isConditional() })
+			return other.ID == c.ID && other.Invoked < c.Returned && mayBeRecorded && canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
 		}
 		if c.Status == Reused && !slices.ContainsFunc(a.Calls, sharesID) {
 			return a.violation(ruleOnce, i, "was rejected for reusing its idempotency key, which no other write has")
