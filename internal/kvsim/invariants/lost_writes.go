@@ -177,26 +177,29 @@ func (r *run) revivesDeletedKey(dot causal.Dot, gone *writeRecord) bool {
 // attachTombstone fills in the deletion behind a "not found" response, as the executing server would have if it had
 // kept the tombstone.
 func (s *server) attachTombstone(response *core.Response) {
-	r := s.run
 	if equivalentReadStatus(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) {
 		return
 	}
-	if b, ok := receivedBody[*wire.Reply](r); ok && equivalentReadStatus(b.Status, b.Value) == wire.StatusNotFound {
-		if f := r.forwards[forwardID{s.life, b.Counter}]; f.request == uint64(response.ID) {
-			s.setTombstone(response, f.gone)
-			return
-		}
-	}
-	if gone := r.droppedTombstone(s, r.plan[response.ID-1].Key); gone != nil {
-		s.setTombstone(response, gone.order.dot)
-	}
-}
-
-func (s *server) setTombstone(response *core.Response, gone causal.Dot) {
+	gone := s.deletionBehindNotFound(uint64(response.ID))
 	if w := s.run.oracle.lookupWrite(gone); w != nil {
 		response.Dot, response.Clock = gone, w.order.clock
 		s.run.opStates[response.ID-1].tombstoneDropped = true
 	}
+}
+
+// deletionBehindNotFound returns the deletion whose tombstone the executing server had collected when it did not find
+// the key of a request, or the zero Dot. That server is s, unless s is relaying a reply.
+func (s *server) deletionBehindNotFound(request uint64) causal.Dot {
+	r := s.run
+	if b, ok := receivedBody[*wire.Reply](r); ok && equivalentReadStatus(b.Status, b.Value) == wire.StatusNotFound {
+		if f := r.forwards[forwardID{s.life, b.Counter}]; f.request == request {
+			return f.gone
+		}
+	}
+	if gone := r.droppedTombstone(s, r.plan[request-1].Key); gone != nil {
+		return gone.order.dot
+	}
+	return causal.Dot{}
 }
 
 // recordTombstoneOfReply is like attachTombstone, for a reply to another server.
@@ -210,8 +213,8 @@ func (s *server) recordTombstoneOfReply(m *wire.Message, b *wire.Reply) {
 	if f.request == 0 || f.request > uint64(len(r.plan)) {
 		return // an internal request, or a part of a page whose counter was reused after a disk lost data
 	}
-	if gone := r.droppedTombstone(s, r.plan[f.request-1].Key); gone != nil {
-		f.gone = gone.order.dot
+	if gone := s.deletionBehindNotFound(f.request); gone != (causal.Dot{}) {
+		f.gone = gone
 		r.forwards[at] = f
 	}
 }
