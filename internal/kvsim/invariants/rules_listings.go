@@ -197,8 +197,8 @@ var _ = listingsRules.define(rule{
 			return nil
 		}
 		for _, l := range r.pageEntries(o.number) {
-			if l.w == nil && r.impact.diskLied && r.exempt(diskHasLied, 0) {
-				continue // a crash has lost the write
+			if (l.w == nil || r.mayReplicasDisagree(l.key)) && r.impact.diskLied && r.exempt(diskHasLied, 0) {
+				continue // a crash has lost the write, and its dot may now name another one
 			}
 			if at := r.expiryTime(l.w); at != 0 && at <= o.response.Clock && !r.hasNewerWrite(l.key, l.w) && !r.oracle.isWriteLost(l.w.order.dot) {
 				return fmt.Errorf("a watcher was not notified that %s expired at %s, although it has received the expiries up to %s", l.key, at, hlc.Time(o.response.Clock))
