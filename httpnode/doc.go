@@ -59,6 +59,7 @@
 //	entry_json.go            the JSON form of one key and its value
 //	watch_stream.go          server-sent events: parameters, headers, event format and keep-alives
 //	watcher.go               one watcher: resuming from Last-Event-ID, catching up, ending the stream
+//	watch_gc_pause.go        keeping tombstones while a watcher starts again with all keys
 //	watch_memory.go          the memory budget for events; disconnecting watchers that hold memory and do not read
 //	watch_hub.go             recent updates, shared by all watchers of a node
 //	watch_topic.go           waking watchers by key prefix

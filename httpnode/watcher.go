@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -24,7 +23,6 @@ const (
 	maxJoinLag            = time.Second // if a catch-up takes longer, repeat it before joining the broadcaster
 	maxConcurrentCatchUps = 16          // further watchers wait, for at most catchUpWait
 	catchUpWait           = 10 * time.Second
-	maxCollectionPause    = time.Minute     // a watcher that does not catch up lets the cluster collect tombstones after this time
 	partitionGrace        = 3 * time.Second // how long a stream continues on a partitioned node
 )
 
@@ -143,16 +141,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 			return false
 		}
 		next, published, running := w.handler.broadcaster.streamPosition()
-		began, f := time.Now(), watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values, Since: &w.known}}
-		if running {
-			f.query.Least, w.asOf = &published.known.Context, published.asOf
-			// The fetch can skip a shard only if the watcher has all its published writes. If it has no others either, the
-			// broadcaster's open keys are its own.
-			if !w.known.OpenKnown && w.broadcasterHasCaughtUp(&published) {
-				f.query.Since = new(w.known)
-				f.query.Since.Open, f.query.Since.OpenKnown = published.known.Open, published.known.OpenKnown
-			}
-		}
+		began, f := time.Now(), w.prepareFetch(&published, running)
 		w.newest = make(map[string]wire.Entry)
 		p, outcome := f.fetchWrites(ctx, w.tokens, func(p *page.Page) bool {
 			fits := w.reservePageMemory(p, minCatchUpMemory)
@@ -214,37 +203,21 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 	return false
 }
 
-// collectionPause pauses tombstone collection for a watcher that has missed deletions and must start again with all
-// keys. Otherwise it would miss deletions again whenever that takes longer than a few heartbeats.
-type collectionPause struct {
-	engine *engine
-	resume func() // nil before the first pause
-	since  time.Time
-}
-
-// begin pauses collection for at most maxCollectionPause, unless it is still paused.
-func (p *collectionPause) begin() {
-	if p.resume != nil && time.Since(p.since) < maxCollectionPause {
-		return
+// prepareFetch returns the fetcher for the writes that the client has missed. If the watchBroadcaster is running, the
+// fetch includes at least the writes that it has published.
+func (w *watcher) prepareFetch(published *watchUpdate, running bool) watchFetcher {
+	f := watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values, Since: &w.known}}
+	if !running {
+		return f
 	}
-	resume := sync.OnceFunc(p.engine.pauseTombstoneCollection())
-	timer := time.AfterFunc(maxCollectionPause, resume)
-	p.since, p.resume = time.Now(), func() {
-		timer.Stop()
-		resume()
+	f.query.Least, w.asOf = &published.known.Context, published.asOf
+	// The fetch can skip a shard only if the watcher has all its published writes. If it has no others either, the
+	// broadcaster's open keys are its own.
+	if !w.known.OpenKnown && w.broadcasterHasCaughtUp(published) {
+		f.query.Since = new(w.known)
+		f.query.Since.Open, f.query.Since.OpenKnown = published.known.Open, published.known.OpenKnown
 	}
-}
-
-// wasSettledAt reports whether the pause had stopped the watermark by the time t.
-func (p *collectionPause) wasSettledAt(t time.Time) bool {
-	return t.Sub(p.since) >= watermarkSettleTime
-}
-
-// end resumes collection.
-func (p *collectionPause) end() {
-	if p.resume != nil {
-		p.resume()
-	}
+	return f
 }
 
 // takeEntries removes and returns the key-value entries that were fetched into the page p. published is the version
