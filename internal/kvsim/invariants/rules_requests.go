@@ -68,10 +68,12 @@ var _ = requestsRules.define(rule{
 			if r.plan[request.number].Copies != core.CopiesOne {
 				limit += o.server.settings.ForwardTimeout
 			}
-			end := request.since + limit + w.slept - request.slept
+			// The timeout of a page applies to each query for changes, since their number depends on the data.
+			since := max(request.since, o.server.pages.ProgressedAt(core.RequestID(request.number+1)).Duration())
+			end := since + limit + w.slept - request.slept
 			if bounded && (w.now > end || w.wake > end) && !r.pageWaitsForDisk(o.server, request.number) {
 				return fmt.Errorf("%s waits at %s for %s without a response, but the limit is %s", r.plan[request.number].name(),
-					r.names[o.server.index], formatSeconds(netsim.Time(max(w.now, w.wake)-request.since)), formatSeconds(netsim.Time(limit)))
+					r.names[o.server.index], formatSeconds(netsim.Time(max(w.now, w.wake)-since)), formatSeconds(netsim.Time(limit)))
 			}
 		}
 		return nil

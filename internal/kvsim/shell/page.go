@@ -58,6 +58,7 @@ type pendingPage struct {
 	since      netsim.Time
 	requested  []core.RequestID // by source, the request in flight, or zero
 	deadlines  []netsim.Time    // by source, the deadline of the request in flight if it is a query for changes, or zero
+	progressed netsim.Time      // when a shard last returned changes, or zero
 	completing bool             // the page has queried a shard for changes
 	after      core.Position    // the parts so far depend on the log up to here
 	resumes    netsim.Time      // when the page restarts; zero if no restart is pending
@@ -74,6 +75,16 @@ func (ps *Pages) Len() int { return len(ps.pending) }
 // DependsOnDisk reports whether a request is for a pending page of which a part had to be durable first.
 func (ps *Pages) DependsOnDisk(id core.RequestID) bool {
 	return slices.ContainsFunc(ps.pending, func(p *pendingPage) bool { return p.request.ID == id && p.after != 0 })
+}
+
+// ProgressedAt returns when a shard last returned changes for the page of a request, or zero if none has.
+func (ps *Pages) ProgressedAt(id core.RequestID) netsim.Time {
+	for _, p := range ps.pending {
+		if p.request.ID == id {
+			return p.progressed
+		}
+	}
+	return 0
 }
 
 // pausesCollection reports whether the node must delay tombstone collection, for a snapshot or for a watcher that
@@ -277,6 +288,9 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 		at := slices.Index(p.requested, r.ID)
 		if at < 0 {
 			continue
+		}
+		if p.deadlines[at] != 0 && r.Status == wire.StatusAnswered {
+			p.progressed = now.Mono
 		}
 		p.requested[at], p.deadlines[at] = 0, 0
 		switch source := &p.Sources[at]; {
