@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -69,7 +70,7 @@ var _ = requestsRules.define(rule{
 				limit += o.server.settings.ForwardTimeout
 			}
 			// The timeout of a page applies to each query for changes, since their number depends on the data.
-			since := max(request.since, o.server.pages.ProgressedAt(core.RequestID(request.number+1)).Duration())
+			since := cmp.Or(o.server.pages.ProgressedAt(core.RequestID(request.number+1)).Duration(), request.since)
 			end := since + limit + w.slept - request.slept
 			if bounded && (w.now > end || w.wake > end) && !r.pageWaitsForDisk(o.server, request.number) {
 				return fmt.Errorf("%s waits at %s for %s without a response, but the limit is %s", r.plan[request.number].name(),
