@@ -148,7 +148,7 @@ func (s *shardLogs) obstacle() string {
 const (
 	bringBack            = ": bring each such node back, or delete it"
 	reasonOwnersChanging = "The replicas of the key are changing"
-	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0"
+	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0 or later"
 )
 
 // describeDelay returns the reason why a command has timed out.

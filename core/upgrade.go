@@ -16,6 +16,10 @@ import (
 // leader of the configuration log proposes that entry once all members run 0.5.0 or later. Until then any member may be
 // rolled back, so the leader requests the members' releases on every heartbeat, and counts only the latest responses.
 
+// protocolRelease is the release that a node announces in these responses: the latest one that changed the protocol.
+// Unlike release.Current, it keeps the machine's outputs, and so recordings and digests, the same in later releases.
+const protocolRelease = release.V050
+
 // awaitsUpgrade reports whether this node leads the configuration log of a cluster without shard logs.
 func (l *configLog) awaitsUpgrade() bool { return !l.configuration.HasShardLogs() && l.IsLeader() }
 
@@ -24,7 +28,7 @@ func (l *configLog) requestReleases() {
 	for _, i := range l.others {
 		l.peers[i].release = 0
 		if l.awaitsUpgrade() {
-			l.sendToMember(i, 0, &wire.Release{Number: release.Current, Asked: true})
+			l.sendToMember(i, 0, &wire.Release{Number: protocolRelease, Asked: true})
 		}
 	}
 	l.proposeUpgradeIfReady()
@@ -34,7 +38,7 @@ func (l *configLog) requestReleases() {
 func (l *configLog) receiveRelease(from int, announced *wire.Release) {
 	l.peers[from].release = announced.Number
 	if announced.Asked {
-		l.sendToMember(from, 0, &wire.Release{Number: release.Current})
+		l.sendToMember(from, 0, &wire.Release{Number: protocolRelease})
 	}
 	l.proposeUpgradeIfReady()
 }

@@ -27,6 +27,9 @@ type upgradeLoad struct {
 
 	pairs                    [6]accountPair
 	plain, added, conditions atomic.Int64
+
+	mu      sync.Mutex
+	longest time.Duration // of the calls of retry
 }
 
 // accountPair is the state of one client that makes transfers.
@@ -64,11 +67,19 @@ func (l *upgradeLoad) send(method, path, body string, header ...string) (api.Res
 func (l *upgradeLoad) retry(method, path, body string, header ...string) api.Response {
 	ctx, cancel := context.WithTimeout(l.t.Context(), 3*time.Minute)
 	defer cancel()
+	defer l.measure(time.Now())
 	for pace := time.Tick(20 * time.Millisecond); ; <-pace {
 		if a, err := l.send(method, path, body, header...); err == nil && a.Status != 503 || ctx.Err() != nil {
 			return a
 		}
 	}
+}
+
+// measure records the duration of a request, including its retries.
+func (l *upgradeLoad) measure(start time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.longest = max(l.longest, time.Since(start))
 }
 
 // repeat starts a client that calls operation until it fails, and counts the calls that succeed.

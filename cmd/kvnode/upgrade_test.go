@@ -51,16 +51,50 @@ func newOldCluster(t *testing.T, nodes int) *mixedCluster {
 	return m
 }
 
-func skipUnlessRollingUpgrade(t *testing.T) {
-	if releasedNumber() < release.V040 {
-		t.Skip("rolling upgrades start from 0.4.0")
+// hasSameProtocol reports whether the earlier release has the peer protocol and the record format of this tree.
+func hasSameProtocol() bool { return releasedNumber() >= release.V050 }
+
+func skipUnlessLeaseRelease(t *testing.T) {
+	if releasedNumber() != release.V040 {
+		t.Skip("needs release 0.4.0, whose leases give way to shard logs; make test-releases builds it")
+	}
+}
+
+// TestNoOutageBesideTheRelease upgrades one node after the other under load, and then downgrades them all. Conditional
+// writes, idempotent writes and transactions must complete while each node is down, and with each mix of releases.
+func TestNoOutageBesideTheRelease(t *testing.T) {
+	if !hasSameProtocol() {
+		t.Skip("needs a release from 0.5.0 on; make test-releases builds one")
+	}
+	m := newOldCluster(t, 6)
+	load := newUpgradeLoad(t, m)
+	load.startPlainClient()
+	load.startQuorumClients()
+	for _, old := range []bool{false, true} {
+		for _, i := range []int{0, 3, 1, 4, 2, 5} {
+			m.replaceAfter(t, i, old, load.awaitQuorumClients)
+			load.awaitQuorumClients()
+			load.awaitProgress(&load.plain)
+		}
+		m.use(t, true)
+		if !old {
+			m.awaitUpgrade(t)
+		}
+	}
+	load.finish()
+	const maxDelay = 10 * time.Second // a change of leader takes about 100 ms, but much longer on a busy machine
+	if load.longest > maxDelay {
+		t.Errorf("a command took %v, want at most %v", load.longest, maxDelay)
+	}
+	for i := range m.addresses {
+		m.stop(t, i)
 	}
 }
 
 // TestRollingUpgradeFromTheRelease replaces one node after the other under load, and rolls one back on the way. The
 // first node of each shard comes last: it holds the lease of release 0.4.0, and loses its quorum during transactions.
 func TestRollingUpgradeFromTheRelease(t *testing.T) {
-	skipUnlessRollingUpgrade(t)
+	skipUnlessLeaseRelease(t)
 	m := newOldCluster(t, 6)
 	m.zones = 3 // release 0.4.0 cannot decode them, so they must stay hidden until the upgrade is complete
 	load := newUpgradeLoad(t, m)
@@ -92,7 +126,9 @@ func TestRollingUpgradeFromTheRelease(t *testing.T) {
 // TestCrashOfTheRelease kills all nodes under load, which leaves transactions at arbitrary stages, and starts them with
 // the current version.
 func TestCrashOfTheRelease(t *testing.T) {
-	skipUnlessRollingUpgrade(t)
+	if releasedNumber() < release.V040 {
+		t.Skip("needs a release with transactions; make test-releases builds one")
+	}
 	m := newOldCluster(t, 6)
 	load := newUpgradeLoad(t, m)
 	load.startQuorumClients()
@@ -110,7 +146,7 @@ func TestCrashOfTheRelease(t *testing.T) {
 // TestOpenIntentOfTheRelease kills the coordinator of a transfer that has locked its key in shard 2. The decision
 // belongs to shard 1, where the earlier release has lost its quorum, so the intent stays open until the upgrade.
 func TestOpenIntentOfTheRelease(t *testing.T) {
-	skipUnlessRollingUpgrade(t)
+	skipUnlessLeaseRelease(t)
 	m := newOldCluster(t, 6)
 	load := newUpgradeLoad(t, m)
 	from, to := load.pairs[0].keys[0], load.pairs[0].keys[1]
@@ -165,8 +201,8 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 	}
 }
 
-// TestRestartAfterTheRelease upgrades from any release by stopping all nodes. Afterwards a node of that release can
-// neither open its data directory nor join with an empty one.
+// TestRestartAfterTheRelease upgrades from any release by stopping all nodes. Afterwards a node of a release before
+// 0.5.0 can neither open its data directory nor join with an empty one. A later release can take over again.
 func TestRestartAfterTheRelease(t *testing.T) {
 	m := newOldCluster(t, 4)
 	m.use(t, false)
@@ -180,6 +216,18 @@ func TestRestartAfterTheRelease(t *testing.T) {
 	m.use(t, true)
 	m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*")
 
+	if hasSameProtocol() {
+		for i := range m.addresses {
+			m.stop(t, i)
+		}
+		for i := range m.addresses {
+			m.run(t, i, true)
+		}
+		m.waitServing(t)
+		m.use(t, true)
+		m.do(t, 1, "PUT", keysPath+"once", `"value":2,`, 412, "If-None-Match", "*")
+		return
+	}
 	m.stop(t, 3)
 	m.launch = m.released
 	m.wantStartFailure(t, 3, exitFailed, "written in format 6")
@@ -191,16 +239,24 @@ func TestRestartAfterTheRelease(t *testing.T) {
 	m.use(t, true)
 }
 
-// TestBootstrapBesideTheRelease checks that nodes of different releases form no cluster until all are upgraded.
+// TestBootstrapBesideTheRelease checks that nodes of different releases form a cluster if they have the same protocol,
+// and otherwise only once all are upgraded.
 func TestBootstrapBesideTheRelease(t *testing.T) {
 	m := newMixedCluster(t, 2)
 	m.variables = append(m.variables, "SHARD_COUNT=1")
 	m.run(t, 0, false)
 	m.run(t, 1, true)
-	if releasedNumber() < release.V040 {
+	switch {
+	case hasSameProtocol():
+		m.waitServing(t)
+		m.use(t, true)
+		m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*") // its quorum is both nodes
+		m.do(t, 1, "PUT", keysPath+"once", `"value":2,`, 412, "If-None-Match", "*")
+		m.stop(t, 1)
+	case releasedNumber() < release.V040:
 		m.wantRejected(t, 1, 0)
 		m.run(t, 0, false)
-	} else {
+	default:
 		m.awaitStatus(t, 0, func(s httpnode.Status) bool {
 			return strings.Contains(s.Obstacle, m.addresses[1]+" runs a release before 0.5.0")
 		})
@@ -260,9 +316,16 @@ func (m *mixedCluster) stop(t *testing.T, i int) {
 // replace restarts a node with the earlier release or the current version, and waits until it is ready.
 func (m *mixedCluster) replace(t *testing.T, i int, old bool) {
 	t.Helper()
+	m.replaceAfter(t, i, old, func() {})
+}
+
+// replaceAfter is like replace, but calls whileDown before it starts the node again.
+func (m *mixedCluster) replaceAfter(t *testing.T, i int, old bool, whileDown func()) {
+	t.Helper()
 	m.restarting[i].Lock()
 	defer m.restarting[i].Unlock()
 	m.stop(t, i)
+	whileDown()
 	m.run(t, i, old)
 	m.until(t, time.Minute, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 }

@@ -19,9 +19,11 @@ const (
 	V030 Number = 3_000
 	V040 Number = 4_000
 	V050 Number = 5_000
+	V060 Number = 6_000
 
-	// Current is the release number of this source tree.
-	Current = V050
+	// Current is the release number of this source tree. It changes with every release, so a format or a protocol
+	// must name the release that introduced it instead.
+	Current = V060
 )
 
 // Release describes one release of Sequitur: its number, its git commit and its date.
@@ -39,7 +41,8 @@ func All() []Release {
 		{V020, "8fa7afb", "2026-12-20"},
 		{V030, "1a87b9e", "2026-12-21"},
 		{V040, "6188110", "2026-12-26"},
-		{V050, "", "unreleased"},
+		{V050, "109f8ed3", "2026-12-29"},
+		{V060, "", "unreleased"},
 	}
 }
 

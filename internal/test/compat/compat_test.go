@@ -3,6 +3,9 @@
 package compat
 
 import (
+	"cmp"
+	"flag"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,6 +18,8 @@ const (
 	module = "github.com/sequitur-kv/sequitur"
 	today  = "../../.."
 )
+
+var write = flag.Bool("write", false, "record what testdata lacks, by building and running the programs of the releases")
 
 // releases returns the commits to compare with, by name. After adding a release, run go test -write.
 func releases() map[string]string {
@@ -45,4 +50,36 @@ func tree(t *testing.T, commit string) string {
 	run(t, today, "git", "archive", "-o", filepath.Join(dir, "tar"), commit)
 	run(t, dir, "tar", "-xf", "tar")
 	return dir
+}
+
+// built holds the directories that programs has filled during this run.
+var built = map[string]bool{}
+
+// programs builds the programs of a commit, or of this tree if commit is empty, and returns their directory. They are
+// kept under bin/, because a release takes minutes to build and never changes.
+func programs(t *testing.T, commit string) string {
+	t.Helper()
+	bin, err := filepath.Abs(filepath.Join(today, "bin", "compat", cmp.Or(commit, "today")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if built[bin] {
+		return bin
+	}
+	source := today
+	if commit != "" {
+		source = tree(t, commit)
+	}
+	dirs, err := os.ReadDir(filepath.Join(source, "cmd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range dirs {
+		program := filepath.Join(bin, dir.Name())
+		if _, err := os.Stat(program); err != nil || commit == "" {
+			run(t, source, "go", "build", "-o", program, "./cmd/"+dir.Name())
+		}
+	}
+	built[bin] = true
+	return bin
 }

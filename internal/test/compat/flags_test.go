@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,18 +10,16 @@ import (
 	"testing"
 )
 
-var write = flag.Bool("write", false, "build each release that has no file in testdata yet, and list its commands and flags there")
-
 // TestFlags checks that every command, flag and environment variable in a release's help text still exists:
 // either the help lists it, or it lists the current name and the released one works as a hidden alias. The releases'
 // lists are stored in testdata, because they never change and take minutes to build.
 func TestFlags(t *testing.T) {
-	bin := t.TempDir()
-	now := understood(t, today, bin)
+	bin := programs(t, "")
+	now := understood(t, bin)
 	for name, commit := range releases() {
 		file := filepath.Join("testdata", name+".txt")
 		if _, err := os.Stat(file); *write && err != nil {
-			if err := os.WriteFile(file, []byte(strings.Join(understood(t, tree(t, commit), t.TempDir()), "\n")+"\n"), 0o644); err != nil {
+			if err := os.WriteFile(file, []byte(strings.Join(understood(t, programs(t, commit)), "\n")+"\n"), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -44,16 +41,14 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// understood builds the programs of a tree into bin, and lists their commands, flags and variables, in the form
-// "kvnode status --json".
-func understood(t *testing.T, dir, bin string) (all []string) {
+// understood lists the commands, flags and variables of the programs in bin, in the form "kvnode status --json".
+func understood(t *testing.T, bin string) (all []string) {
 	t.Helper()
-	programs, err := os.ReadDir(filepath.Join(dir, "cmd"))
+	files, err := os.ReadDir(bin)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range programs {
-		run(t, dir, "go", "build", "-o", bin, "./cmd/"+p.Name())
+	for _, p := range files {
 		all = append(all, helped(bin, p.Name())...)
 	}
 	slices.Sort(all)
