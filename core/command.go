@@ -177,6 +177,7 @@ func (cmd *command) applyChange() {
 	r := cmd.resultForLookup(statusOfEffect(&effect), current, 0)
 	if c.step.ID != (hidden.ID{}) {
 		cmd.writes = append(cmd.writes, commandWrite{Version: newReceipt(c, cmd.time, effect, cmd.recordWindow(c.step.Brief))})
+		cmd.noteSender()
 	}
 	if written := cmd.appendWrites(); len(written) > 0 {
 		r = resultForVersion(r.status, &written[0], 0)
@@ -188,7 +189,7 @@ func (cmd *command) applyChange() {
 // replayReceipt responds to a command whose idempotency key has been used, and reports whether it has.
 func (cmd *command) replayReceipt() bool {
 	c := cmd.call
-	key := hidden.ReceiptKey(c.slot, c.step.ID)
+	key := hidden.ReceiptKey(c.slot, recordID(c.step, cmd.lookup))
 	if d, _ := cmd.findDecision(hidden.KeyOfKind(store.KindDecision, key)); d.Verdict != hidden.Undecided {
 		cmd.submit(callResult{status: wire.StatusReused, reason: reused})
 		return true

@@ -64,7 +64,7 @@ func secondsOf(d time.Duration) uint32 {
 // none. current is the version of the written key, or nil. A receipt from before the upgrade does not name its client,
 // so it applies to all clients.
 func (m *Machine) findReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (receipt hidden.Receipt, kept *store.Version) {
-	if v := lookup(hidden.ReceiptKey(c.slot, c.step.ID)); v != nil && !v.Deleted {
+	if v := lookup(hidden.ReceiptKey(c.slot, recordID(c.step, lookup))); v != nil && !v.Deleted {
 		receipt, kept = hidden.ReadReceipt(v.Value), v
 	} else if c.step.OldID != (hidden.ID{}) {
 		if v := lookup(hidden.ReceiptKey(c.slot, c.step.OldID)); v != nil && !v.Deleted && hidden.ReadReceipt(v.Value).Digest == (hidden.Digest{}) {

@@ -118,8 +118,8 @@ func withTransactionID(v store.Version, nonce uint64) store.Version {
 // transact runs a whole transaction whose keys are in this shard.
 func (cmd *command) transact() {
 	step := cmd.call.step
-	hasID := step.ID != hidden.ID{}
-	if hasID && (cmd.replayDecision(step.Attempt.Decision) || cmd.rejectIfUsedBySingleWrite(step.Attempt.Decision) || cmd.rejectIfOutdated()) {
+	hasID, earlier := step.ID != hidden.ID{}, cmd.decisionKeyToReplay(step.Attempt.Decision)
+	if hasID && (cmd.replayDecision(earlier) || cmd.rejectIfUsedBySingleWrite(earlier) || cmd.rejectIfOutdated()) {
 		return
 	}
 	next, outcome, ok := cmd.evaluateAll()
@@ -138,6 +138,7 @@ func (cmd *command) transact() {
 	}
 	if hasID {
 		cmd.keepOutcome(withoutLargeValue(d))
+		cmd.noteSender()
 	}
 	cmd.submitDecision(&d)
 }
@@ -204,14 +205,14 @@ func (cmd *command) replayDecision(key string) bool {
 // proposal without a verdict aborts its attempt. A commit also resolves the intents in this shard.
 func (cmd *command) decideInLog() {
 	c := cmd.call
-	d := c.step.Proposal
+	d, earlier := c.step.Proposal, cmd.decisionKeyToReplay(c.key)
 	// The verdict of another attempt releases the intents of this one, which must then stay aborted when that verdict
 	// expires.
-	if other, _ := cmd.findDecision(c.key); other.Verdict != hidden.Undecided && other.Attempt.Nonce != d.Attempt.Nonce &&
+	if other, _ := cmd.findDecision(earlier); other.Verdict != hidden.Undecided && other.Attempt.Nonce != d.Attempt.Nonce &&
 		d.Verdict != hidden.Failed && d.Attempt.Time > cmd.table(c.slot).Floor {
 		cmd.changeTable(c.key).Floor = d.Attempt.Time
 	}
-	if cmd.replayDecision(c.key) {
+	if cmd.replayDecision(earlier) {
 		return
 	}
 	d.Final = true
@@ -220,7 +221,7 @@ func (cmd *command) decideInLog() {
 		d = hidden.Decision{Final: true, Fence: floor, Context: cmd.context}
 	case d.Verdict == hidden.Undecided:
 		cmd.changeTable(c.key).Floor, d.Fence = d.Attempt.Time, d.Attempt.Time
-	case cmd.rejectIfUsedBySingleWrite(c.key):
+	case cmd.rejectIfUsedBySingleWrite(earlier):
 		return
 	default:
 		d.Context = cmd.contextAt(cmd.time, cmd.log.nextSeq)
@@ -237,6 +238,7 @@ func (cmd *command) decideInLog() {
 			t := cmd.changeTable(c.key)
 			t.Open = append(t.Open, store.Version{Key: c.key, Dot: cmd.firstDot(), Context: causal.Pack(d.Context), Value: hidden.AppendDecision(nil, &d)})
 		}
+		cmd.noteSender()
 	}
 	cmd.submitDecision(&d)
 }

@@ -137,8 +137,8 @@ func (j *joint) complete(d *hidden.Decision, commit, response callResult) {
 }
 
 // decide requests the decision on a proposal. then gets nil if the response has none.
-func (e *internalTask) decide(proposal *hidden.Decision, context causal.Context, then func(*hidden.Decision, callResult)) {
-	step := &hidden.Step{Kind: hidden.Decide, Proposal: *proposal}
+func (e *internalTask) decide(proposal *hidden.Decision, sender hidden.Sender, context causal.Context, then func(*hidden.Decision, callResult)) {
+	step := &hidden.Step{Kind: hidden.Decide, Proposal: *proposal, Sender: sender}
 	e.sendRequest(internalRequest{key: proposal.Attempt.Decision, step: step, context: context, decided: proposal.Attempt.NeedsQuorum()}, func(r callResult) {
 		if !r.status.Succeeded() {
 			then(nil, r)

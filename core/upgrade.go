@@ -12,23 +12,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A cluster that release 0.4.0 created has no shard logs until the entry view.Upgrade raises its minimum release. The
-// leader of the configuration log proposes that entry once all members run 0.5.0 or later. Until then any member may be
-// rolled back, so the leader requests the members' releases on every heartbeat, and counts only the latest responses.
+// A cluster uses the formats of a release only after the entry view.Upgrade has raised its minimum release: shard logs
+// need 0.5.0, and hidden.Sender needs 0.6.0. The leader of the configuration log proposes that entry once all members
+// run a later release than the minimum. Until then any member may be rolled back, so the leader requests the members'
+// releases on every heartbeat, and counts only the latest responses.
 
-// protocolRelease is the release that a node announces in these responses: the latest one that changed the protocol.
-// Unlike release.Current, it keeps the machine's outputs, and so recordings and digests, the same in later releases.
-const protocolRelease = release.V050
-
-// awaitsUpgrade reports whether this node leads the configuration log of a cluster without shard logs.
-func (l *configLog) awaitsUpgrade() bool { return !l.configuration.HasShardLogs() && l.IsLeader() }
+// awaitsUpgrade reports whether this node leads the configuration log of a cluster that cannot use all formats yet.
+func (l *configLog) awaitsUpgrade() bool {
+	return l.configuration.MinRelease < release.Formats && l.IsLeader()
+}
 
 // requestReleases forgets the releases that the members have announced, and requests them again.
 func (l *configLog) requestReleases() {
 	for _, i := range l.others {
 		l.peers[i].release = 0
 		if l.awaitsUpgrade() {
-			l.sendToMember(i, 0, &wire.Release{Number: protocolRelease, Asked: true})
+			l.sendToMember(i, 0, &wire.Release{Number: release.Formats, Asked: true})
 		}
 	}
 	l.proposeUpgradeIfReady()
@@ -38,23 +37,26 @@ func (l *configLog) requestReleases() {
 func (l *configLog) receiveRelease(from int, announced *wire.Release) {
 	l.peers[from].release = announced.Number
 	if announced.Asked {
-		l.sendToMember(from, 0, &wire.Release{Number: protocolRelease})
+		l.sendToMember(from, 0, &wire.Release{Number: release.Formats})
 	}
 	l.proposeUpgradeIfReady()
 }
 
-// proposeUpgradeIfReady proposes view.Upgrade if every member that has joined is up, and runs 0.5.0 or later. A node
-// that is shutting down does not count, since it may return with an older release.
+// proposeUpgradeIfReady proposes view.Upgrade if every member that has joined is up, and knows formats that the
+// cluster does not use yet. A node that is shutting down does not count, since it may return with an older release.
 func (l *configLog) proposeUpgradeIfReady() {
 	if !l.awaitsUpgrade() || l.stopRequested || l.readOnly || !l.configuration.AllReplicasServing() {
 		return
 	}
+	oldest := release.Formats
 	for _, i := range l.others {
-		if !l.isPeerAvailable(i) || l.peers[i].release < release.V050 {
+		if oldest = min(oldest, l.peers[i].release); !l.isPeerAvailable(i) {
 			return
 		}
 	}
-	l.proposeEntry(view.Upgrade{Release: release.V050, Epoch: l.configuration.Epoch, Time: hlc.At(l.wall)})
+	if oldest > max(l.configuration.MinRelease, release.V040) {
+		l.proposeEntry(view.Upgrade{Release: oldest, Epoch: l.configuration.Epoch, Time: hlc.At(l.wall)})
+	}
 }
 
 // isKnownToAllOwners reports whether v, the local version of a key, is also the version that every other owner had at

@@ -16,9 +16,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// newClusterWithOldVotes returns three crashed nodes of one shard. Their disks hold the bootstrap vote that release
-// 0.4.0 would have cast, which is returned too.
-func newClusterWithOldVotes(t *testing.T) (c *cluster, vote view.BootstrapProposal) {
+// newClusterWithOldVotes returns three crashed nodes of one shard. Their disks hold a bootstrap vote for an
+// earlier minimum release, which is returned too. Release 0.4.0 votes for zero.
+func newClusterWithOldVotes(t *testing.T, minRelease release.Number) (c *cluster, vote view.BootstrapProposal) {
 	c = newCluster(t, 3, 1, nil)
 	c.cut["*->* vote"] = true
 	c.advance(time.Second)
@@ -29,7 +29,7 @@ func newClusterWithOldVotes(t *testing.T) (c *cluster, vote view.BootstrapPropos
 				if string(unit[k].Key) == "p" {
 					r := codec.NewReader(unit[k].Value)
 					vote = view.ReadBootstrapProposal(&r)
-					vote.MinRelease = 0
+					vote.MinRelease = minRelease
 					c.nodes[name].log[i][k].Value = view.AppendBootstrapProposal(nil, vote)
 				}
 			}
@@ -44,7 +44,7 @@ func newClusterWithOldVotes(t *testing.T) (c *cluster, vote view.BootstrapPropos
 // newOldCluster returns a cluster that release 0.4.0 has bootstrapped. Announcements of releases are dropped, so it is
 // not upgraded until c.cut is cleared.
 func newOldCluster(t *testing.T) *cluster {
-	c, vote := newClusterWithOldVotes(t)
+	c, vote := newClusterWithOldVotes(t, 0)
 	c.cut["*->* release"] = true
 	first := view.InitialConfiguration(vote)
 	for _, name := range c.names {
@@ -57,6 +57,28 @@ func newOldCluster(t *testing.T) *cluster {
 	c.advance(10 * time.Second)
 	c.wantUpgraded(false)
 	return c
+}
+
+// newClusterOfRelease is like newOldCluster, for a release from 0.5.0 on.
+func newClusterOfRelease(t *testing.T, minRelease release.Number) *cluster {
+	c, _ := newClusterWithOldVotes(t, minRelease)
+	clear(c.cut)
+	c.cut["*->* release"] = true
+	for _, name := range c.names {
+		c.restart(name)
+	}
+	c.advance(10 * time.Second)
+	c.wantMinRelease(minRelease)
+	return c
+}
+
+func (c *cluster) wantMinRelease(want release.Number) {
+	c.t.Helper()
+	for _, name := range c.names {
+		if configuration := c.nodes[name].machine.Configuration(); configuration == nil || configuration.MinRelease != want {
+			c.t.Fatalf("%s has the configuration %+v; want the minimum release %v", name, configuration, want)
+		}
+	}
 }
 
 func (c *cluster) wantUpgraded(want bool) {
@@ -88,7 +110,7 @@ func (c *cluster) inherit(versions ...store.Version) {
 }
 
 func TestBootstrapWithVotesOfOldRelease(t *testing.T) {
-	c, vote := newClusterWithOldVotes(t)
+	c, vote := newClusterWithOldVotes(t, 0)
 	for _, name := range c.names {
 		c.restart(name)
 	}
@@ -100,6 +122,26 @@ func TestBootstrapWithVotesOfOldRelease(t *testing.T) {
 	clear(c.cut)
 	c.advance(2 * time.Second)
 	c.wantUpgraded(true)
+}
+
+// The minimum release rises only to that of the oldest member.
+func TestUpgradeFollowsOldestMember(t *testing.T) {
+	c := newOldCluster(t)
+	leader := c.nodes[c.nodes["n1"].machine.Stats().Leader]
+	for _, round := range [][2]release.Number{{release.V050, release.V060}, {release.V060, release.V050}, {release.V060 + 1000, release.V060 + 1000}} {
+		m, numbers := leader.machine, round[:]
+		for _, name := range c.names {
+			if from := c.nodes[name]; from != leader {
+				c.step(m.Stats().Leader, core.Input{Kind: core.InputMessage, Message: &wire.Message{
+					Cluster: m.Configuration().Cluster, Epoch: m.Configuration().Epoch, From: from.machine.Incarnation(), To: m.Incarnation(),
+					Body: &wire.Release{Number: numbers[0]},
+				}})
+				numbers = numbers[1:]
+			}
+		}
+		c.advance(5 * time.Second)
+		c.wantMinRelease(min(round[0], round[1], release.Formats))
+	}
 }
 
 func TestUpgradeWaitsForAllMembers(t *testing.T) {

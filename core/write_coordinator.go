@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -130,15 +131,18 @@ func (w *coordinatedWrite) sendSingleKeyWrite() {
 	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: w.decided, copies: w.copies}, w.handleSingleKeyResult)
 }
 
-// identify sets the fields of step that the write's record needs. home is the write's smallest key. Until the cluster
-// is upgraded, they are those of release 0.4.0.
+// identify sets the fields of step that the write's record needs. home is the write's smallest key. It sets only
+// those that the cluster's minimum release knows.
 func (w *coordinatedWrite) identify(step *hidden.Step, home string) {
-	client := ""
-	if c := w.changer.configuration; c != nil && c.HasShardLogs() {
+	c, client := w.changer.configuration, ""
+	if c != nil && c.HasShardLogs() {
 		client, step.Digest, step.Brief = w.Client, w.digest, w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
 	}
 	if w.ID != "" {
 		step.ID, step.Print = hidden.ClientIDOf(client, home, w.ID), w.print
+	}
+	if w.ID != "" && w.Credential != 0 && c != nil && c.MinRelease >= release.V060 {
+		step.Sender = hidden.Sender{Credential: w.Credential, Name: client, Home: home, Key: w.ID}
 	}
 }
 

@@ -68,6 +68,7 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	}
 	if hasID {
 		versions = append(versions, newReceipt(c, m.minTimestamp(c), effect, min(m.config.RepeatWindow, aloneWindow)))
+		versions = m.appendSenderName(versions, c)
 	}
 	if len(versions) > 0 {
 		m.writeInOneBatch(func() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // replayedHeader is the HTTP header that marks a response as the stored result of an earlier request with the same
@@ -22,7 +23,10 @@ var replayedHeaderValue = []string{"true"}
 func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *keyRequest) (c *machineCall, outcome wire.Outcome) {
 	begin := time.Now()
 	req.Client, _ = r.Context().Value(clientNameKey{}).(string)
-	text := make([]byte, 0, 32+len(req.ID)+len(req.Client)+len(req.request.Key)+changesSize(req.Changes))
+	if req.ID != "" {
+		req.Credential = auth.Credential(r.Header)
+	}
+	text := make([]byte, 0, 40+len(req.ID)+len(req.Client)+len(req.request.Key)+changesSize(req.Changes))
 	c = k.engine.pool.newCall()
 	k.engine.submit(r.Context(), c, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(text, &req.Write), Tokens: req.request.Tokens, Copies: req.request.Copies})
 	response := &c.response

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
@@ -30,5 +31,34 @@ func TestIdempotencyKeysAreScopedByClient(t *testing.T) {
 				t.Errorf("attempt %d of %s: %d %s, want replayed: %t", i, request, w.Code, w.Body, attempt.replayed)
 			}
 		}
+	}
+}
+
+// A retry finds its record although the node has begun or ceased to authenticate clients since the first attempt.
+func TestRetryAcrossChangeOfAuthentication(t *testing.T) {
+	ada, bo, dir := auth.NewSecret(), auth.NewSecret(), t.TempDir()
+	list := fmt.Sprintf("ada %s read,write\nbo %s read,write\n", auth.HashSecret(ada), auth.HashSecret(bo))
+	secured := Security{ClientsFile: writeTestFile(t, t.TempDir(), "clients", []byte(list))}
+	for round, security := range []Security{{}, secured, {}} {
+		t.Run(fmt.Sprint("start ", round), func(t *testing.T) {
+			log, err := disk.Open(dir, disk.Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			h := realNode(t, Config{Log: log, Doors: security}).Handler()
+			add := func(secret string, id int, replayed bool) {
+				t.Helper()
+				w := do(h, http.MethodPost, keyX, `{"add":1}`, idempotencyKeyHeader, fmt.Sprint(id), "Authorization", "Bearer "+secret)
+				if w.Code >= 300 || (w.Header().Get(replayedHeader) != "") != replayed {
+					t.Errorf("write %d: %d %s, want replayed: %t", id, w.Code, w.Body, replayed)
+				}
+			}
+			for id := range round + 1 {
+				add(ada, id, id < round)
+			}
+			if security.ClientsFile != "" {
+				add(bo, 0, false)
+			}
+		})
 	}
 }

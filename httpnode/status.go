@@ -120,7 +120,7 @@ func (n *Node) Status() Status {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
 		status.Members[i].Zone, status.Members[i].Region = m.Location.Zone, m.Location.Region
 		status.Members[i].Release = n.memberSoftwareVersion(m.Address)
-		if s.MinRelease < release.V050 && m.Life != 0 && (!m.up || release.Parse(status.Members[i].Release) < release.V050) {
+		if s.MinRelease < release.Formats && m.Life != 0 && (!m.up || release.Parse(status.Members[i].Release) <= s.MinRelease) {
 			status.UpgradeWaitsFor = append(status.UpgradeWaitsFor, m.Address)
 		}
 		if m.Shard != 0 {

@@ -86,8 +86,12 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 // upgradeWarnings names the members that have to be upgraded.
 func (s *clusterStatus) upgradeWarnings() (warnings []string) {
 	if len(s.UpgradeWaitsFor) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the upgrade is incomplete, so writes that need a quorum can fail; start %s with release %v",
-			strings.Join(s.UpgradeWaitsFor, ", "), release.Current))
+		consequence := ""
+		if release.Parse(s.MinRelease) < release.V050 {
+			consequence = ", so writes that need a quorum can fail"
+		}
+		warnings = append(warnings, fmt.Sprintf("the upgrade is incomplete%s; start %s with release %v",
+			consequence, strings.Join(s.UpgradeWaitsFor, ", "), release.Current))
 	}
 	for _, n := range s.Nodes {
 		if n.Status != nil && release.Parse(n.Release) < release.Parse(s.MinRelease) {

@@ -155,9 +155,13 @@ func (f *Bootstrapper) Vote() (proposal view.BootstrapProposal, fresh, replaced,
 	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
 		return view.BootstrapProposal{}, false, false, false
 	}
-	proposal = view.BootstrapProposal{MinRelease: release.V050, ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
+	proposal = view.BootstrapProposal{MinRelease: release.Formats, ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
 	for i := range f.peers {
 		proposal.Founders[i] = f.peers[i].member
+		// An earlier release cannot vote for a later one. This node's own vote counts too, so it never returns to one.
+		if earlier := f.peers[i].vote.MinRelease; earlier >= release.V050 {
+			proposal.MinRelease = min(proposal.MinRelease, earlier)
+		}
 	}
 	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]

@@ -21,6 +21,7 @@ func (m Mask) Version(v store.Version) store.Version {
 		v.Value = m(v.Value)
 	case kind == store.KindReceipt:
 		v.Value = m.receipts(v.Value)
+	case kind == store.KindNames: // it has no values
 	case kind == store.KindIntent:
 		intent := IntentOf(&v)
 		intent.Next = m.Version(intent.Next)

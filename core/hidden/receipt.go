@@ -4,6 +4,7 @@
 //
 //	receipt.go      idempotency records: the first response to a write with an idempotency key
 //	fingerprint.go  the hashes that identify such a write and its changes
+//	sender.go       the names under which a client's secret has written
 //	intent.go       a transaction's provisional write to one key
 //	decision.go     the record of whether a transaction commits
 //	step.go         the requests that a coordinating node sends to owners

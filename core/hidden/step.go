@@ -37,6 +37,7 @@ type Step struct {
 	Digest Digest // Apply, Transact
 	Brief  bool   // Apply, Transact: the record is kept for a short time, since no application has chosen its ID
 	OldID  ID     // Apply, with a Digest: the ID that release 0.4.0 gives the write, if that differs
+	Sender Sender // Apply, Transact, Decide: with an idempotency key, once the cluster's minimum release is 0.6.0
 
 	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
 	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
@@ -46,9 +47,16 @@ type Step struct {
 	Proposal Decision // Decide. The verdict Undecided requests a fence that aborts its attempt
 }
 
+// hasSender is added to the kind in the encoding of a Step if its Sender follows.
+const hasSender = 0x80
+
 // Encode returns the value of the OpStep.
 func (s *Step) Encode() []byte {
 	buf := append(make([]byte, 0, 96+len(s.Change.Key)+len(s.Change.Value)), byte(s.Kind))
+	if s.Sender.Credential != 0 {
+		buf[0] |= hasSender
+		buf = appendSender(buf, &s.Sender)
+	}
 	switch s.Kind {
 	case Apply:
 		buf = appendFingerprint(append(wire.AppendChangeOfKey(buf, &s.Change), s.ID[:]...), s.Print, s.Digest, s.Brief)
@@ -80,7 +88,11 @@ func (s *Step) Encode() []byte {
 // ReadStep decodes the output of Encode; the values alias data. The error is codec.ErrMalformed.
 func ReadStep(data []byte) (*Step, error) {
 	r := codec.NewReader(data)
-	s := &Step{Kind: Kind(r.Byte())}
+	first := r.Byte()
+	s := &Step{Kind: Kind(first &^ hasSender)}
+	if first&hasSender != 0 {
+		s.Sender = readSender(&r)
+	}
 	switch s.Kind {
 	case Apply:
 		s.Change = wire.ReadChangeOfKey(&r)

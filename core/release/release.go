@@ -24,6 +24,8 @@ const (
 	// Current is the release number of this source tree. It changes with every release, so a format or a protocol
 	// must name the release that introduced it instead.
 	Current = V060
+	// Formats is the latest release that has added a format which a cluster may use only once all members know it.
+	Formats = V060
 )
 
 // Release describes one release of Sequitur: its number, its git commit and its date.

@@ -15,6 +15,7 @@ import (
 // The first byte of a system key's name is its kind. Package hidden defines the rest of the name.
 const (
 	KindReceipt  = 'r' // an idempotency record; leaves no tombstone, since any version that it replaced has expired too
+	KindNames    = 'n' // the names under which a client's secret has written idempotency records
 	KindIntent   = 'i'
 	KindDecision = 'd'
 	KindTable    = 't' // a TransactionTable

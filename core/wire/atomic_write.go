@@ -17,6 +17,9 @@ type Write struct {
 	ID string
 	// Client is the name of the authenticated client, or "". Each client has its own idempotency keys.
 	Client string
+	// Credential is a hash of the secret that the client has sent, or zero. Unlike Client, it does not depend on the
+	// node's settings. Writes that have the same Client or the same nonzero Credential share their idempotency keys.
+	Credential uint64
 	// Alone makes one replica apply the write without a quorum, even if one is available. It must be false if
 	// NeedsQuorum reports true.
 	Alone bool
@@ -148,8 +151,11 @@ func AppendWrite(buf []byte, w *Write) []byte {
 	for i := range w.Changes {
 		buf = AppendChangeOfKey(buf, &w.Changes[i])
 	}
-	if w.Client != "" {
+	if w.Client != "" || w.Credential != 0 {
 		buf = codec.AppendString(buf, w.Client)
+	}
+	if w.Credential != 0 {
+		buf = codec.AppendFixed64(buf, w.Credential)
 	}
 	return buf
 }
@@ -164,7 +170,12 @@ func ReadWrite(data []byte) (w Write, err error) {
 		w.Changes[i] = ReadChangeOfKey(&r)
 	}
 	if r.Remaining() > 0 {
-		if w.Client = r.String(); w.Client == "" {
+		if w.Client = r.String(); w.Client == "" && r.Remaining() == 0 {
+			r.Fail()
+		}
+	}
+	if r.Remaining() > 0 {
+		if w.Credential = r.Fixed64(); w.Credential == 0 {
 			r.Fail()
 		}
 	}

@@ -3,6 +3,8 @@ package auth
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"net/http"
 	"slices"
@@ -91,6 +93,17 @@ func (g *Guard) ContextWhileAuthorized(r *http.Request, permission Permission, p
 		}
 	}()
 	return ctx, cancel
+}
+
+// Credential returns a hash of the client secret in a request's header, or zero if it has none. It does not check the
+// secret, so it is the same at every node. It differs from the hash in the clients file.
+func Credential(header http.Header) uint64 {
+	secret, ok := parseBearerSecret(header.Get("Authorization"))
+	if !ok {
+		return 0
+	}
+	sum := sha256.Sum256([]byte("sequitur credential " + secret))
+	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
 // parseBearerSecret returns the secret of an Authorization header.

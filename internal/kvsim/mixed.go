@@ -21,6 +21,7 @@ var mixedRows = []struct {
 	{mixed.Scenario{ID: "mixed-five", Nodes: 5, Shards: 1}, 0, "the same on one shard of five nodes, where the leader and one follower are not a quorum"},
 	{mixed.Scenario{ID: "mixed-links", Nodes: 6, Shards: 2, CutsLinks: true}, 60, "the same as mixed, with single links failing in the middle of transactions"},
 	{mixed.Scenario{ID: "mixed-limited", Nodes: 6, Shards: 2, Limited: true}, 60, "the same as mixed, with low limits on log entries, terms and replication buffers"},
+	{mixed.Scenario{ID: "mixed-securing", Nodes: 6, Shards: 2, Securing: true}, 60, "the same as mixed, while the nodes disagree about the names of the clients"},
 	{mixed.Scenario{ID: "mixed-regions", Nodes: 9, Shards: 3, Regions: 3}, 60, "the same on three shards that span three distant regions, one of which fails"},
 	{mixed.Scenario{ID: "mixed-large", Nodes: 18, Shards: 6}, 10, "the same on six shards of three nodes, too many for heartbeats between all of them"},
 }

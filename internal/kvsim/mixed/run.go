@@ -83,6 +83,9 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 	for i := 0; s.Observe != nil && i < len(r.log.Attempts); i++ {
 		s.Observe(r.log.Attempts[i].Request)
 	}
+	if s.ObserveHistory != nil {
+		s.ObserveHistory(&r.log.History)
+	}
 	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
 	return result
 }
@@ -141,7 +144,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	}
 	hasZones := r.Nodes > 6 && c.Seed%2 == 0
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
-	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases}
+	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases, Securing: r.Securing}
 	return netsim.Config[shell.Packet]{
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: network,

@@ -18,6 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -34,8 +35,12 @@ type Scenario struct {
 	Limited bool
 	// CutsLinks replaces the random faults with failures of single links.
 	CutsLinks bool
+	// Securing gives the nodes different settings for authentication; see workload.Log.
+	Securing bool
 	// Observe, if not nil, is called after a run with each request that a client has sent.
 	Observe func(r *shell.Request)
+	// ObserveHistory, if not nil, is called after a run with its requests and responses.
+	ObserveHistory func(h *oracle.History)
 }
 
 // The phases of a run.

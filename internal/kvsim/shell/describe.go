@@ -148,6 +148,8 @@ func describeSystemKey(key string) string {
 		return "an intent on " + of
 	case store.KindDecision:
 		return fmt.Sprintf("decision %.4x", name)
+	case store.KindNames:
+		return "the names of a client"
 	default:
 		return fmt.Sprintf("idempotency record %.4x", name)
 	}

@@ -25,6 +25,9 @@ type Log struct {
 	Window      netsim.Time // how long the nodes keep idempotency keys
 	BriefWindow netsim.Time // the same for generated keys
 	Phases      lab.Phases  // operations that are due at Settled are final reads; all others must have ended by then
+	// Securing makes the clients send secrets. A third of the nodes ignore them, as while a cluster is being secured. The
+	// others authenticate them, but under two different names.
+	Securing bool
 
 	oracle.History
 	Attempts []Attempt // by call
@@ -145,7 +148,7 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		call.RequireQuorum = true
 	}
 	c.log.requests++
-	c.pending, c.wake = encode(&call, &t.Request), min(t.deadline, now.Mono+t.timeout)
+	c.pending, c.wake = encode(&call, &t.Request, c.identityAt(t)), min(t.deadline, now.Mono+t.timeout)
 	if c.pending.ID, c.pending.Tokens = c.log.requests, c.token; t.Changes != nil {
 		c.pending.Until = now.Wall + int64(maxWriteDelay)
 	}
@@ -162,6 +165,14 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		c.call, c.log.Calls, c.log.Attempts = len(c.log.Calls), append(c.log.Calls, call), append(c.log.Attempts, attempt)
 	}
 	out.Send(netsim.NodeID(t.node), shell.Packet{Request: c.pending}, 0)
+}
+
+// identityAt returns a write with only the fields that identify the client to the node that it is about to contact.
+func (c *Client) identityAt(t *task) (w wire.Write) {
+	if client := c.plan[t.operation].Client; c.log.Securing && t.id != "" {
+		w.Credential, w.Client = uint64(client+1), [...]string{"", ClientName(client), "renamed " + ClientName(client)}[t.node%3]
+	}
+	return w
 }
 
 // beginTask returns the task for an operation, or nil if the operation is skipped.

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
-// encode returns the request that httpnode would pass to the machine for a call.
-func encode(call *oracle.Call, planned *Request) *shell.Request {
+// encode returns the request that httpnode would pass to the machine for a call. write identifies the client.
+func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Request {
 	r := &shell.Request{}
 	r.Copies = map[string]core.WriteConcern{"local": core.CopiesLocal, "majority": core.CopiesMajority, "all": core.CopiesAll}[planned.Concern]
 	switch {
@@ -30,7 +30,7 @@ func encode(call *oracle.Call, planned *Request) *shell.Request {
 	case len(call.Keys) == 1:
 		r.Op, r.Key = wire.OpGet, call.Keys[0]
 	default:
-		write := wire.Write{ID: call.ID, Alone: call.NoQuorum, RequireQuorum: call.RequireQuorum}
+		write.ID, write.Alone, write.RequireQuorum = call.ID, call.NoQuorum, call.RequireQuorum
 		for i := range call.Changes {
 			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
 		}

@@ -29,7 +29,7 @@ var fixedNumbers = []struct {
 		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/shard_source.go boot",
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
-		"store/metadata.go expiresBytes",
+		"store/metadata.go expiresBytes", "hidden/step.go hasSender",
 	}},
 	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
