@@ -39,10 +39,12 @@ func main() {
 clock skew, and checks its invariants and the responses that clients received.
 
 A seed determines every random choice in a run, so it gives the same run on every computer. Without
-a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule, a text file that
-"simulate replay" reruns and "simulate shrink" minimizes.`,
+a command, simulate runs 1,000 random seeds of the scenario swarm, which covers every guarantee.
+"simulate --seed 7" runs one seed of the scenario standard, or of the one that --scenario names.
+A failing run is saved as a capsule, a text file that "simulate replay" reruns and "simulate shrink"
+minimizes.`,
 		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: ` (see "simulate scenarios")`,
-		ParameterScenario: "mixed", Parameters: []command.Parameter{
+		SweepScenario: invariants.SwarmName, ParameterScenario: "mixed", Parameters: []command.Parameter{
 			{Name: "nodes", Help: "run a mixed scenario (by default \"mixed\") on `N` nodes"},
 			{Name: "shards", Help: "run a mixed scenario on `N` shards (default: keep the size of its shards)"},
 			{Name: "regions", Help: "divide the nodes of a mixed scenario into `N` distant regions, one of which fails"},

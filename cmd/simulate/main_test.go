@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
@@ -139,7 +140,7 @@ func TestClusterFlags(t *testing.T) {
 }
 
 func TestSweepHolds(t *testing.T) {
-	stdout, stderr, code := start(t, binary, "sweep", "--seeds", "1..20", "--workers", "2")
+	stdout, stderr, code := start(t, binary, "sweep", "--scenario", "standard", "--seeds", "1..20", "--workers", "2")
 	if code != command.ExitHolds || stderr != "" {
 		t.Errorf("exit code %d; on what is no terminal there is no progress line: %q", code, stderr)
 	}
@@ -150,6 +151,32 @@ func TestSweepHolds(t *testing.T) {
 		`operations +6,000: \d+ % succeeded`, `coverage +\d+ of \d+ required probes`)
 	if strings.Contains(stdout, "\x1b") {
 		t.Error("escape codes on what is no terminal")
+	}
+}
+
+// A sweep without options must exercise every guarantee, including those of commands and transactions.
+func TestDefaultSweep(t *testing.T) {
+	stdout, _, code := start(t, binary, "sweep", "--seeds", "1..20", "--json")
+	if code != command.ExitHolds {
+		t.Errorf("exit code %d", code)
+	}
+	expect(t, stdout, `"scenario": "swarm"`)
+	for _, probe := range []core.Probe{core.ProbeParked, core.ProbeConfirming, core.ProbeConditionUnmet, core.ProbeWriteReplayed, core.ProbeKeyLocked, core.ProbeJointAgain} {
+		expect(t, stdout, `"`+string(probe)+`": [1-9]`)
+	}
+}
+
+// A command that names one seed runs the same scenario as in every release.
+func TestDefaultScenarios(t *testing.T) {
+	for args, want := range map[string]string{
+		"--seed 7": "standard", "run --seed 7": "standard", "sweep --seeds 7": "standard", "sweep --seeds 7..7": "standard",
+		"sweep --seeds 1..2 --linearizability": "standard", "--seed 7 --scenario mixed-three": "mixed-three",
+		"sweep --seeds 1..2 --nodes 3": "mixed+nodes=3", "--seed 7 --nodes 3": "mixed+nodes=3", "sweep --seeds 1..2 --part 0/2": "swarm",
+	} {
+		stdout, _, _ := start(t, binary, append(strings.Fields(args), "--json")...)
+		if !strings.Contains(stdout, `"scenario": "`+want+`"`) {
+			t.Errorf("simulate %s does not run %s:\n%s", args, want, stdout)
+		}
 	}
 }
 
@@ -185,7 +212,7 @@ func TestRunJSON(t *testing.T) {
 }
 
 func TestSweepJSON(t *testing.T) {
-	stdout, stderr, code := start(t, binary, "sweep", "--seeds", "1..20", "--json")
+	stdout, stderr, code := start(t, binary, "sweep", "--scenario", "standard", "--seeds", "1..20", "--json")
 	want := []string{
 		"events", "events_per_second", "failed", "failures", "first", "last", "missing", "passed", "probes", "reached", "scenario", "seeds",
 		"seeds_per_second", "tallied", "tally", "undecided", "verdict",
@@ -204,7 +231,7 @@ func TestViolation(t *testing.T) {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
 	}
 	expect(t, stdout, `^seed \d+: .*(causal consistency is violated|read.follows_its_token)`, `^60 seeds: \d+ failed, \d+ passed$`)
-	line := regexp.MustCompile(`reproduce +simulate (run --seed \d+)\n`).FindStringSubmatch(stdout)
+	line := regexp.MustCompile(`reproduce +simulate (run --seed \d+ --scenario swarm)\n`).FindStringSubmatch(stdout)
 	if line == nil {
 		t.Fatalf("no command reproduces it:\n%s", stdout)
 	}
@@ -221,7 +248,7 @@ func TestViolation(t *testing.T) {
 	if text, _, code = start(t, broken, "sweep", "--seeds", "1..60", "--json"); code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
 	}
-	expect(t, text, `"failed": [1-9]`, `"verdict": "violated"`, `"reproduce": "simulate run --seed \d+"`, `"explanation": ".+"`)
+	expect(t, text, `"failed": [1-9]`, `"verdict": "violated"`, `"reproduce": "simulate run --seed \d+ --scenario swarm"`, `"explanation": ".+"`)
 }
 
 func TestPanicIsViolation(t *testing.T) {
@@ -254,7 +281,7 @@ func TestBadUsage(t *testing.T) {
 		{"run", "--seed", "1", "--trace", filepath.Join(t.TempDir(), "no", "such", "folder")},
 		{"run", "--seed", "1", "--scenario", "none"}, {"--scenario", "none"},
 		{"sweep", "--seeds", "5..1"}, {"sweep", "--seeds", "1..x"}, {"sweep", "--seeds", ".."}, {"sweep", "--seeds", "0..18446744073709551615"},
-		{"sweep", "--workers", "0", "--seeds", "1..2"}, {"--workers", "-1"}, {"--workers", "many"}, {"sweep", "1..5"},
+		{"sweep", "--workers", "0", "--seeds", "1..2"}, {"--workers", "-1"}, {"--workers", "many"}, {"--seed", "x"}, {"sweep", "1..5"},
 	} {
 		stdout, stderr, code := start(t, binary, args...)
 		if code != command.ExitUsage || stdout != "" || !strings.HasPrefix(stderr, "simulate: ") || !strings.Contains(stderr, "--help") {

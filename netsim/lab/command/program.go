@@ -58,6 +58,9 @@ type Program struct {
 	Parameters []Parameter
 	// ParameterScenario, if set, replaces the default of --scenario when one of Parameters is given.
 	ParameterScenario string
+	// SweepScenario, if set, replaces the default of --scenario in a sweep of more than one seed, unless the flag Judge
+	// or one of Parameters is given.
+	SweepScenario string
 	// Explorable lists the systems for the explore command. Nil means those in Systems that support it.
 	Explorable []lab.Explorable
 	// ExploreFlag is the name of the explore command's flag that selects a system from Explorable. The default is

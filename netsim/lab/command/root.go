@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,12 @@ func (c *commandState) selectedSystem(command *cobra.Command) (lab.System, error
 		return nil, fmt.Errorf("scenario %q does not support --%s", s.Name(), c.Judge)
 	}
 	return judged.With(c.Judge)
+}
+
+// selectsSystem reports whether any flag of the command selects or adjusts the system.
+func (c *commandState) selectsSystem(command *cobra.Command) bool {
+	flags := command.Flags()
+	return flags.Changed("scenario") || c.judged || slices.ContainsFunc(c.Parameters, func(p Parameter) bool { return flags.Changed(p.Name) })
 }
 
 // maxListedScenarios is the number of scenario names in the help of --scenario.
@@ -135,7 +142,7 @@ const exitCodesHelp = `Exit codes:
 
 func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	c := &commandState{Program: p, stdout: stdout, stderr: stderr}
-	sweep := newSweepCommand(c)
+	run, sweep := newRunCommand(c), newSweepCommand(c)
 	root := &cobra.Command{
 		Use:           p.Name,
 		Short:         p.Short,
@@ -143,7 +150,12 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 		Args:          rejectUnknownCommand,
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		RunE:          sweep.RunE,
+		RunE: func(command *cobra.Command, args []string) error {
+			if command.Flags().Changed("seed") {
+				return run.RunE(command, args)
+			}
+			return sweep.RunE(command, args)
+		},
 		PersistentPreRunE: func(command *cobra.Command, _ []string) error {
 			if command.Flags().Lookup("capsules") == nil || c.capsules == "" {
 				return nil
@@ -163,8 +175,11 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	for _, parameter := range p.Parameters {
 		root.Flags().AddFlag(sweep.Flags().Lookup(parameter.Name))
 	}
+	seed := *run.Flags().Lookup("seed") // a copy, because it is optional here
+	seed.Annotations, seed.Usage = nil, "run only the seed `N`, like the command run"
+	root.Flags().AddFlag(&seed)
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.AddCommand(newRunCommand(c), sweep, newReplayCommand(c), newShrinkCommand(c), newHuntCommand(c), newExplainCommand(c), newInspectCommand(c), newMergeCommand(c))
+	root.AddCommand(run, sweep, newReplayCommand(c), newShrinkCommand(c), newHuntCommand(c), newExplainCommand(c), newInspectCommand(c), newMergeCommand(c))
 	root.AddCommand(p.More...)
 	if explorable := c.explorableSystems(); len(explorable) > 0 {
 		root.AddCommand(newExploreCommand(c, explorable))

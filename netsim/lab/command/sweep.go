@@ -29,15 +29,16 @@ To split a range across ten computers, run it with --json and --part 0/10 to --p
 combine the outputs with merge.`,
 		Args: rejectArgs("--seeds 1..1000"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			system, err := c.selectedSystem(cmd)
+			first, last, err := seedsToSweep(seeds)
 			if err != nil {
 				return err
 			}
-			first, last := randomSeedRange()
-			if seeds != "" {
-				if first, last, err = ParseSeeds(seeds); err != nil {
-					return err
-				}
+			if first != last && c.SweepScenario != "" && !c.selectsSystem(cmd) {
+				c.scenario = c.SweepScenario
+			}
+			system, err := c.selectedSystem(cmd)
+			if err != nil {
+				return err
 			}
 			var whole *seedRange
 			if part != "" {
@@ -70,6 +71,10 @@ combine the outputs with merge.`,
 		},
 	}
 	c.addRunFlags(command)
+	if c.SweepScenario != "" { // show it in the help
+		command.Flags().Lookup("scenario").DefValue = c.SweepScenario
+		command.Long += fmt.Sprintf("\n\nWithout --scenario, a range of seeds runs %q, and a single seed runs %q.", c.SweepScenario, c.Systems[0].Name())
+	}
 	c.addShowFlag(command)
 	command.Flags().BoolVar(&stop, "first-failure", false, "stop at the first failing seed")
 	command.Flags().StringVar(&seeds, "seeds", "", "inclusive range `A..B` of seeds (default: 1,000 random seeds)")
@@ -127,6 +132,15 @@ func selectSeedPart(text string, first, last uint64) (from, to uint64, err error
 
 func invalidPartError(text string) error {
 	return fmt.Errorf("invalid --part %q: expected I/N with I less than N, such as 0/10 for the first of ten parts", text)
+}
+
+// seedsToSweep parses the value of --seeds. If it is empty, it returns a random range.
+func seedsToSweep(text string) (first, last uint64, err error) {
+	if text != "" {
+		return ParseSeeds(text)
+	}
+	first, last = randomSeedRange()
+	return first, last, nil
 }
 
 // randomSeedRange returns a random range of seeds that has probably never been run.
