@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/sequitur-kv/sequitur/internal/test/seeded"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -19,7 +20,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 			t.Fatal(err)
 		}
 		runner := NewRunner(scenario)
-		for seed := range seeds(5) {
+		for seed := range seeded.Seeds(t, seeds(5)) {
 			result := runner.Run(seed)
 			recorded := lab.NewCapsule(scenario.System(), &result)
 			text := recorded.Format()

@@ -3,11 +3,13 @@ package invariants
 import (
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 func TestSameSeedSameRun(t *testing.T) {
 	one, other := NewRunner(Standard()), NewRunner(Standard())
-	for seed := range seeds(40) {
+	for seed := range seeded.Seeds(t, seeds(40)) {
 		first := one.Run(seed)
 		one.Run(seed + 1000) // an earlier run must not affect the next one
 		again, elsewhere := one.Run(seed), other.Run(seed)

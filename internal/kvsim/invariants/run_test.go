@@ -5,13 +5,14 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/seeded"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 func TestStandardHolds(t *testing.T) {
 	r := NewRunner(Standard())
-	for seed := range seeds(100) {
+	for seed := range seeded.Seeds(t, seeds(100)) {
 		if result := r.Run(seed); result.Verdict != lab.Holds {
 			t.Errorf("seed %d: %s\n%s", seed, result.Failure.Headline(), result.Failure.Explanation)
 		}
@@ -76,7 +77,7 @@ func TestNothingToFind(t *testing.T) {
 	}
 	for _, s := range scenarios {
 		runner := NewRunner(s)
-		for seed := range seeds(20) {
+		for seed := range seeded.Seeds(t, seeds(20)) {
 			if result := runner.Run(seed); result.Failure != nil {
 				t.Errorf("%s, seed %d: %s", s.Name, seed, result.Failure.Headline())
 			}
