@@ -34,7 +34,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
-	simulate-image release images bench soak seeds hunt planted scorecard mutants fuzz cover clean
+	kvnode-image simulate-image release images bench soak seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -46,7 +46,7 @@ test: ## run the quick tests
 	./scripts/test quick $(TESTFLAGS)
 
 test-all: ## run the quick, slow and long tests, with many more random runs
-	go test -timeout 30m -vet=off ./...
+	go test $(if $(FRESH),-count=1) -timeout 30m -vet=off ./...
 
 check: lint test ## run the linter and the quick and slow tests; do this before a commit
 	./scripts/test slow
@@ -76,6 +76,13 @@ test-programs: ## run third-party programs in the simulator: WHAT=libraries, ser
 
 test-found: ## reproduce the bugs found in other projects (WHAT=NAME for one; power cuts need root)
 	./scripts/test-found $(WHAT)
+
+# This is the last stage of the Dockerfile, on a binary from the local Go, so it needs no registry.
+kvnode-image: ## build the node's container image with the local Go, as KV_IMAGE=kv-img (needs Docker)
+	mkdir -p bin/kvnode-image/image/data bin/kvnode-image/image/doors
+	GOOS=linux go build -ldflags='-s -w' -o bin/kvnode-image/image/kvnode ./cmd/kvnode
+	sed -n 's/--from=build //; /^FROM scratch/,$$p' Dockerfile >bin/kvnode-image/Dockerfile
+	docker build -t $(or $(KV_IMAGE),kv-img) bin/kvnode-image
 
 simulate-image: ## build the simulator's container image, for deploy/simulate.yaml (needs Docker)
 	CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o bin/image/simulate ./cmd/simulate

@@ -188,7 +188,8 @@ var table = []packagePolicy{
 	},
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode"}},
 	{packages: "./internal/base/lines"},
-	{packages: "./internal/test/docs"},
+	{packages: "./internal/test/transcript"},
+	{packages: "./internal/test/docs", testAllow: []string{"./internal/test/transcript"}},
 	{packages: "./internal/base/logbuf"},
 	{
 		packages: "./netsim/example/...", pure: true, std: []string{"flag", "testing"},
@@ -339,7 +340,7 @@ var table = []packagePolicy{
 		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/token", "./examples", "./httpnode", "./internal/auth"},
 	},
 	{packages: "./examples", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./examples"}},
-	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api"}},
+	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api", "./internal/test/transcript"}},
 	{
 		packages:  "./internal/test/browser",
 		testAllow: []string{"./netsim", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./client/..."},
