@@ -24,6 +24,9 @@ BLIND ?=
 # For scorecard: the planted bugs to search for; empty means all.
 BUGS ?=
 
+# The packages that go.mod hides from "./...".
+HIDDEN := ./cmd/simulate/planted/mutants ./cmd/simulate/planted/mutants/on ./cmd/simulate/planted/scorecard ./cmd/tab/store
+
 # Extra "go test" flags for "make test".
 TESTFLAGS ?=
 # No program needs cgo. One setting lets all targets share the build cache.
@@ -55,7 +58,7 @@ fmt: $(GOLANGCI) ## format all Go files
 	$(GOLANGCI) fmt
 
 lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
-	GOGC=200 $(GOLANGCI) run
+	GOGC=200 $(GOLANGCI) run ./... $(HIDDEN)
 
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
 	./scripts/lint-clients

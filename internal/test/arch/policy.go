@@ -270,7 +270,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages: "./cmd/simulate/...",
-		allow:    append([]string{"./checker", "./internal/tools/checkout", "./internal/tools/gosource", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
+		allow:    append([]string{"./checker", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
 		never:    portable,
 	},
 	{
@@ -281,7 +281,9 @@ var table = []packagePolicy{
 		never:    portable,
 	},
 	{packages: "./cmd/judge", allow: []string{"./internal/judgecmd", "./internal/version"}, never: portable},
-	{packages: "./cmd/tab/store", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
+	{packages: "./internal/tools/scorecard", allow: []string{"./cmd/simulate/planted", "./core/release", "./internal/kvsim/...", "./internal/tools/checkout"}},
+	{packages: "./internal/tools/mutants/...", allow: []string{"./cmd/simulate/planted/...", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"}},
+	{packages: "./internal/tools/tutorial", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{packages: "./cmd/tab"},
 	{packages: "./cmd/try", allow: []string{"./internal/try"}}, // a separate program, because it runs WebAssembly
 	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},

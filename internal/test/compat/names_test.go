@@ -103,7 +103,11 @@ func load(t *testing.T, dir string) *apidiff.Module {
 	t.Helper()
 	t.Setenv("CGO_ENABLED", "0")
 	m, all, positions := &apidiff.Module{Path: module}, checked{"unsafe": types.Unsafe}, token.NewFileSet()
-	listed := json.NewDecoder(strings.NewReader(run(t, dir, "go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,DepOnly,Name", "./...")))
+	args := []string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,DepOnly,Name", "./..."}
+	if dir == today {
+		args = append(args, "./cmd/simulate/planted/mutants/on") // go.mod hides it from patterns
+	}
+	listed := json.NewDecoder(strings.NewReader(run(t, dir, "go", args...)))
 	for listed.More() { // in dependency order
 		var p struct {
 			ImportPath, Dir, Name string

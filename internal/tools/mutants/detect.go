@@ -1,4 +1,4 @@
-package main
+package mutants
 
 import (
 	"bufio"
@@ -29,7 +29,7 @@ type mutantDetector struct {
 	results *bufio.Scanner
 }
 
-const searchPackage = "cmd/simulate/planted/mutants/search"
+const searchPackage = "internal/tools/mutants/search"
 
 // buildBinary builds the search program, or the tests of a package, with all mutants compiled in.
 func (d *mutantDetector) buildBinary(ctx context.Context, pkgDir string) error {

@@ -1,4 +1,4 @@
-package main
+package mutants
 
 import (
 	"go/ast"
@@ -96,7 +96,7 @@ func checkTypes(t *testing.T, text string) (*token.FileSet, *ast.File, *types.In
 
 // TestHarmlessMutantsExist checks that harmless.txt is updated when files and functions are renamed.
 func TestHarmlessMutantsExist(t *testing.T) {
-	root, err := filepath.Abs("../../../..")
+	root, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package main
+package scorecard
 
 import (
 	"bytes"
@@ -65,7 +65,7 @@ func TestMeasure(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the tree twice")
 	}
-	t.Chdir("../../../..")
+	t.Chdir("../../..")
 	var out bytes.Buffer
 	ok, err := run(context.Background(), &out, filepath.Join("cmd", "simulate", "planted", "testdata"), []string{"skip-read-check"}, modeFlags{})
 	if err != nil || !ok {
