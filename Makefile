@@ -1,4 +1,4 @@
-# Targets need only Go and make, unless "make help" says otherwise; test-releases also needs the full git history.
+# Targets need only Go and make, unless "make help" says otherwise; test-releases also needs curl and the full git history.
 # Tools are built at pinned versions into bin/, which git ignores.
 
 GOLANGCI_VERSION := v2.15.0
@@ -11,7 +11,7 @@ WHAT ?=
 FUZZTIME ?= 30s
 BENCH ?= .
 BENCHTIME ?= 1s
-# For demo and the digests of test-with: a range A..B of seeds. For test-programs: their number.
+# For demo, sweep and the digests of test-with: a range A..B of seeds. For test-programs: their number.
 SEEDS ?=
 # A release number or a commit to compare with.
 BASE ?=
@@ -37,7 +37,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
-	kvnode-image simulate-image release images bench soak seeds hunt planted scorecard mutants fuzz cover clean
+	kvnode-image simulate-image release images bench soak sweep seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -66,9 +66,9 @@ lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes or histories
 	./scripts/test-with $(WHAT)
 
-test-releases: ## check compatibility with each release: WHAT=names (Go API, flags) or upgrade (clusters of real processes); default: both
+test-releases: ## check compatibility with each release: WHAT=names (Go API, flags, commands) or upgrade (clusters of real processes); default: both
 	$(if $(filter-out names upgrade,$(WHAT)),$(error WHAT is names or upgrade))
-	$(if $(filter names,$(or $(WHAT),names)),cd internal/test/compat && go test -count=1)
+	$(if $(filter names,$(or $(WHAT),names)),cd internal/test/compat && go test -count=1 -vet=off -timeout 30m)
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)
 
 test-shell: ## run the real kvnode with Pebble in the simulator, and crash it at arbitrary writes (NETSIM_FOR=1h for fresh seeds)
@@ -104,6 +104,9 @@ bench: ## print the benchmark table (seven minutes); WHAT=help lists the other b
 soak: ## run a real cluster under load and faults for MINUTES=10, check every response, and write charts to soak.html
 	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m)
 
+sweep: ## simulate fresh seeds, or SEEDS=A..B
+	go run ./cmd/simulate $(if $(SEEDS),sweep --seeds $(SEEDS))
+
 seeds: ## simulate a fixed set of seeds of every scenario
 	./scripts/seeds
 
@@ -129,6 +132,8 @@ cover: ## write a test coverage report to cover.html
 
 clean: ## remove generated files
 	rm -rf bin cover.out cover.html soak.html found
+
+include released.mk
 
 # Most of its linters are not enabled, so optimizing them would only slow down the build.
 $(GOLANGCI):
