@@ -19,7 +19,7 @@ const (
 	today  = "../../.."
 )
 
-var write = flag.Bool("write", false, "record what testdata lacks, by building and running the programs of the releases")
+var write = flag.Bool("write", false, "record the flags and results of the releases' programs in testdata")
 
 // releases returns the commits to compare with, by name. After adding a release, run go test -write.
 func releases() map[string]string {
@@ -59,10 +59,7 @@ var built = map[string]bool{}
 // kept under bin/, because a release takes minutes to build and never changes.
 func programs(t *testing.T, commit string) string {
 	t.Helper()
-	bin, err := filepath.Abs(filepath.Join(today, "bin", "compat", cmp.Or(commit, "today")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := absolute(t, filepath.Join(today, "bin", "compat", cmp.Or(commit, "today")))
 	if built[bin] {
 		return bin
 	}
@@ -71,9 +68,7 @@ func programs(t *testing.T, commit string) string {
 		source = tree(t, commit)
 	}
 	dirs, err := os.ReadDir(filepath.Join(source, "cmd"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, dir := range dirs {
 		program := filepath.Join(bin, dir.Name())
 		if _, err := os.Stat(program); err != nil || commit == "" {
@@ -82,4 +77,18 @@ func programs(t *testing.T, commit string) string {
 	}
 	built[bin] = true
 	return bin
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func absolute(t *testing.T, path string) string {
+	t.Helper()
+	path, err := filepath.Abs(path)
+	must(t, err)
+	return path
 }
