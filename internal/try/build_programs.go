@@ -26,7 +26,8 @@ type machineGroup struct {
 	count     int
 	pkg       string
 	arguments []string
-	program   *program.Program
+	built     *program.Program // with the user's settings only
+	program   *program.Program // also with the requirements in use
 }
 
 var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
@@ -78,10 +79,6 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading the current directory: %w", err)
 	}
-	for _, path := range t.files { // a generated file never replaces one of these
-		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
-	}
-	tree = tree.WithFiles(t.needs.Files)
 	env := slices.Clone(t.env)
 	slices.Reverse(env) // the last flag for a name wins, but a program uses the first entry
 	for _, m := range t.machines {
@@ -90,21 +87,38 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 				return err
 			}
 		}
-		m.program = built[m.pkg].With(m.arguments...)
-		m.program.Env, m.program.Files, m.program.Tree = append(slices.Clone(env), cheapHashesEnv), files, tree
+		m.built = built[m.pkg].With()
+		m.built.Env, m.built.Files, m.built.Tree = append(slices.Clone(env), cheapHashesEnv), files, tree
 		if t.verbose {
-			m.program.Prints = func(at netsim.Time, line string) {
+			m.built.Prints = func(at netsim.Time, line string) {
 				if t.report.Requests == nil {
 					fmt.Fprintf(t.progress, "    %8.3f s  %s prints: %s\n", at.Duration().Seconds(), m.name, oneLine(line))
 				}
 			}
 		}
 	}
+	t.configurePrograms()
+	return nil
+}
+
+// configurePrograms replaces t.machines with groups whose programs have the files and variables of t.needs.
+func (t *serviceCommand) configurePrograms() {
+	built := t.machines[0].built
+	for path := range built.Files { // a generated file never replaces one from --file
+		delete(t.needs.Files, path)
+	}
+	tree := built.Tree.WithFiles(t.needs.Files)
+	t.machines = slices.Clone(t.machines)
+	for i, m := range t.machines {
+		configured := *m
+		configured.program = m.built.With(m.arguments...)
+		configured.program.Env, configured.program.Tree = slices.Clone(m.built.Env), tree
+		t.machines[i] = &configured
+	}
 	first := t.machines[0].program
 	for i, v := range t.needs.Env { // the first entry for a name wins
 		first.Env = slices.Insert(first.Env, i, v.Name+"="+v.Value)
 	}
-	return nil
 }
 
 // cheapHashesEnv is the environment variable that makes bcrypt use its lowest cost. Otherwise logins would take most of

@@ -9,6 +9,7 @@
 //	build_programs.go     compiling the programs and setting up their simulated machines
 //	servers.go            --real, --with and --schema: the servers that a program depends on
 //	start_program.go      adding servers and settings until the program starts, and finding its port
+//	start_fallbacks.go    a second start with the guesses of package fallback, if the first cannot be tested
 //	survey_simulation.go  the simulation without faults in which trial requests are sent
 //	dryrun.go             a run with one client, to detect inapplicable checks and nondeterministic responses
 //	race_search.go        the search for races, which package interleave implements

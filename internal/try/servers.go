@@ -129,6 +129,23 @@ func (t *serviceCommand) parseServerFlags() (err error) {
 	return nil
 }
 
+// selectServers replaces t.servers with new ones, which are not running yet: those of the flags, and those without
+// which the program cannot start. Others are added when the program dials them.
+func (t *serviceCommand) selectServers() {
+	before := t.servers
+	t.servers = nil
+	for _, s := range before {
+		if s.mode != realOrSimulated { // from a flag
+			t.servers = append(t.servers, &server{kind: s.kind, name: s.name, address: s.address, mode: s.mode, ports: []int{defaultPort(s.kind)}})
+		}
+	}
+	for _, needed := range t.needs.Servers {
+		if !needed.Optional && realKinds[string(needed.Kind)] != "" || t.hasServer(needed.Kind) {
+			t.addServer(needed)
+		}
+	}
+}
+
 // addServer returns the server of the kind that the program needs, adding one to t.servers if there is none yet. It
 // returns nil if try cannot provide that kind.
 func (t *serviceCommand) addServer(needed needs.Server) *server {

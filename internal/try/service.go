@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -49,7 +50,11 @@ type serviceCommand struct {
 	testFile           string
 	json, verbose      bool
 
-	needs          *needs.Requirements
+	needs          *needs.Requirements // the requirements in use
+	fallbackNeeds  *needs.Requirements // those to try if the service cannot be tested with needs; may be nil
+	guessing       bool                // the fallbacks are in use
+	heldLines      *strings.Builder    // if not nil, it receives the lines of the report
+	portsInDoubt   bool                // the service serves several ports, or dials one that only a guess assigns to a server
 	routes         []routes.Route
 	machines       []*machineGroup
 	servers        []*server
@@ -81,6 +86,10 @@ func (t *serviceCommand) run(ctx context.Context) error {
 	if err := t.analyzeSource(ctx); err != nil {
 		return err
 	}
+	if all := t.needs.Alternatives; len(all) > 1 {
+		t.needs, t.fallbackNeeds = all[0], all[1]
+	}
+	t.selectServers()
 	t.collectSettingSecrets()
 	defer t.closeServers(func(*server) bool { return true })
 	started := make(chan error, 1)
@@ -104,7 +113,7 @@ func (t *serviceCommand) run(ctx context.Context) error {
 
 // testService tests the programs once they are built.
 func (t *serviceCommand) testService(ctx context.Context) error {
-	unusable := t.startAndDiscoverWorkload(ctx)
+	unusable := t.discoverWithFallbacks(ctx)
 	if t.drafting && len(t.script)+len(t.survey.Rejected) > 0 {
 		return t.writeDraft()
 	}
@@ -181,8 +190,12 @@ func (t *serviceCommand) warn(texts ...string) {
 
 // printLine prints a labeled line of the report, unless --json is set.
 func (t *serviceCommand) printLine(label, format string, args ...any) {
+	var to io.Writer = t.out
+	if t.heldLines != nil {
+		to = t.heldLines
+	}
 	if !t.json {
-		_, _ = fmt.Fprintf(t.out, "  %-10s %s\n", label, fmt.Sprintf(format, args...))
+		_, _ = fmt.Fprintf(to, "  %-10s %s\n", label, fmt.Sprintf(format, args...))
 	}
 }
 

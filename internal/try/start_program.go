@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
@@ -47,7 +48,7 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, 
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
 		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
-			again = st.prepareNextAttempt(s)
+			again = t.guessing && t.addMissingDir(s) || st.prepareNextAttempt(s)
 		}
 		if !again && failed == nil && err == nil {
 			return s, port, nil
@@ -114,6 +115,11 @@ func (t *serviceCommand) startServerForFailedDial(ctx context.Context, s *probeS
 			near := port - w.Ports[0]
 			return slices.Contains(w.Ports, port) || near > 0 && (near < 10 || near%1000 == 0) || port/10 == w.Ports[0]
 		})
+		if guess := slices.IndexFunc(known, func(w needs.Server) bool { return t.mayDialUnusedServer(s, port, w.Kind) }); i < 0 && guess >= 0 {
+			if t.portsInDoubt = true; t.guessing {
+				i = guess
+			}
+		}
 		switch {
 		case i < 0 || t.machines[0].program.Forward[port] != "":
 		case t.addServer(needs.Server{Kind: known[i].Kind, Ports: []int{port}}) != nil:
@@ -169,8 +175,12 @@ func (t *serviceCommand) printEnvironment() {
 		}
 		parts = append(parts, list+" "+from)
 	}
-	if len(t.needs.Files) > 0 {
-		parts = append(parts, "its own "+words.List(slices.Sorted(maps.Keys(t.needs.Files))))
+	if files := slices.Sorted(maps.Keys(t.needs.Files)); len(files) > 0 {
+		const limit = 8 // a container path can stand for hundreds of migrations
+		if len(files) > limit {
+			files = append(files[:limit-1], words.Counted(len(files)-limit+1, "more file"))
+		}
+		parts = append(parts, "its own "+strings.ReplaceAll(words.List(files), "/"+fallback.DirMarker, "/"))
 	}
 	if guessed := t.machines[0].program.Args; len(guessed) > len(t.arguments) {
 		parts = append(parts, "the arguments "+strings.Join(guessed, " "))
@@ -207,6 +217,7 @@ func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) 
 		return 0, err
 	}
 	if len(serving) > 1 {
+		t.portsInDoubt = true
 		t.warn(fmt.Sprintf("the service serves HTTP on the ports %d; try used %d, and --port selects another", serving, best))
 	}
 	return best, nil
@@ -215,6 +226,9 @@ func (t *serviceCommand) findHTTPPort(s *probeSimulation) (best int, err error) 
 // countRoutesOnPort returns how many of the routes without parameters exist on a port.
 func (t *serviceCommand) countRoutesOnPort(s *probeSimulation, port int) (count int) {
 	t.machines[0].program.Port = port
+	if t.guessing {
+		return t.countKnownPaths(s)
+	}
 	for _, r := range t.routes {
 		if read := cmp.Or(routes.Match(t.routes, http.MethodGet, r.Path), &r); !strings.Contains(read.Path, "{") {
 			if response, _ := s.roundTrip(program.Message{Path: r.Path}, netsim.Second); response.Status != 0 && response.Status != http.StatusNotFound { // the caller's next wait returns the error

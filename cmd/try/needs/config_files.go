@@ -3,32 +3,25 @@ package needs
 import (
 	"encoding/json"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-)
 
-var (
-	configPath    = regexp.MustCompile(`^[\w./-]*\w\.(ya?ml|json|toml|ini|conf|cfg)$`)
-	configWords   = "CONFIG CONFIGS CONF CFG SETTINGS SETTING APP APPLICATION LOCAL DEV DEVELOPMENT ETC ENV SERVER"
-	exampleAffix  = regexp.MustCompile(`[._-](example|sample|template|tmpl|tpl|dist|default)\b|^(example|sample|template|default)[._-]`)
-	sectionHeader = regexp.MustCompile(`^\s*\[+([\w. -]+)\]+\s*$`)
-	keyLine       = regexp.MustCompile(`^(\s*(?:- )?)"?([\w.-]+)"?\s*[:=][ \t]*("(?:[^"\\]|\\.)*"|'[^']*'|(?:[^\s#](?:.*?\S)??)?)\s*,?\s*(?:\s#.*)?$`)
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
-
-func baseWithoutExt(p string) string { return strings.TrimSuffix(path.Base(p), path.Ext(p)) }
 
 // findConfigFiles finds the configuration files near the working directory. An example stands in for a missing file.
 func (f *requirementsFinder) findConfigFiles() {
 	for _, p := range f.tree {
-		plain, w := path.Join(path.Dir(p), exampleAffix.ReplaceAllString(path.Base(p), "")), splitSettingName(p)
-		if !configPath.MatchString(plain) || !w.hasAnyOf(configWords) || w.hasAnyOf("TEST PROD PRODUCTION COMPOSE SWAGGER OPENAPI") || distanceFromWorkingDir(p) > 2 || p[0] == '.' {
+		plain, w := path.Join(path.Dir(p), project.ExampleAffix.ReplaceAllString(path.Base(p), "")), project.Words(p)
+		if !project.ConfigPath.MatchString(plain) || !w.HasAnyOf(project.ConfigWords) || w.HasAnyOf("TEST PROD PRODUCTION COMPOSE SWAGGER OPENAPI") || project.Distance(p) > 2 || p[0] == '.' {
 			continue
 		}
-		if text, err := readText(p); err == nil && len(text) <= 1<<18 && (plain == p || !pathExists(plain)) {
+		if text, err := project.ReadText(p); err == nil && len(text) <= 1<<18 && (plain == p || !project.Exists(plain)) {
 			f.Configs, f.configPaths = append(f.Configs, p), append(f.configPaths, plain)
-			f.configEntries = append(f.configEntries, parseSettingsFile(p, text).Settings...)
+			for _, s := range parseSettingsFile(p, text).Settings {
+				f.configEntries = append(f.configEntries, project.Setting(s))
+			}
 		}
 	}
 }
@@ -36,10 +29,10 @@ func (f *requirementsFinder) findConfigFiles() {
 // adaptConfigFiles adds to f.Files the configuration files that are missing, or whose values must be changed.
 func (f *requirementsFinder) adaptConfigFiles() {
 	for i, p := range f.configPaths {
-		text, _ := readText(f.Configs[i]) // findConfigFiles has read it
+		text, _ := project.ReadText(f.Configs[i]) // findConfigFiles has read it
 		edited := editConfig(text, func(name, value string) string {
-			if i := slices.IndexFunc(f.Env, func(s Setting) bool {
-				return s.From == Given && (s.Name == name || strings.Contains(name, "_") && strings.HasSuffix(s.Name, "_"+name))
+			if i := slices.IndexFunc(f.Env, func(s project.Setting) bool {
+				return s.From == project.Given && (s.Name == name || strings.Contains(name, "_") && strings.HasSuffix(s.Name, "_"+name))
 			}); i >= 0 {
 				return f.Env[i].Value
 			}
@@ -47,7 +40,7 @@ func (f *requirementsFinder) adaptConfigFiles() {
 				return generated
 			}
 			if strings.Contains(value, "${") {
-				return f.resolve(Setting{Name: name, Value: value}, f.Env, 1).Value
+				return f.resolve(project.Setting{Name: name, Value: value}, f.Env, 1).Value
 			}
 			return f.withoutTLS(name, value)
 		})
@@ -64,10 +57,10 @@ func editConfig(text string, edit func(name, value string) string) string {
 	var indents []int
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		if m := sectionHeader.FindStringSubmatch(line); m != nil {
+		if m := project.SectionHeader.FindStringSubmatch(line); m != nil {
 			keys, indents = []string{m[1]}, []int{-1}
 		}
-		m := keyLine.FindStringSubmatchIndex(line)
+		m := project.KeyLine.FindStringSubmatchIndex(line)
 		if m == nil {
 			continue
 		}
@@ -78,7 +71,7 @@ func editConfig(text string, edit func(name, value string) string) string {
 			continue
 		}
 		old := strings.Trim(raw, `"'`)
-		if value := edit(splitSettingName(strings.Join(keys, " ")).String(), old); value != old {
+		if value := edit(project.Words(strings.Join(keys, " ")).String(), old); value != old {
 			if raw != old || !json.Valid([]byte(value)) { // numbers and booleans remain unquoted
 				value = strconv.Quote(value)
 			}

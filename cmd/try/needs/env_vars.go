@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
 
 // envVar is an environment variable or a flag that the program reads.
@@ -28,21 +30,21 @@ var (
 // findEnvVars finds the variables that calls and struct tags name.
 func (f *requirementsFinder) findEnvVars() {
 	prefix := ""
-	f.src.inspectCalls(func(call *ast.CallExpr, stack []ast.Node) {
+	f.src.InspectCalls(func(call *ast.CallExpr, stack []ast.Node) {
 		switch name, callee := f.src.constantValue(call.Args[0]), calleeName(call); {
-		case name != "" && containsAny(callee, "envconfig.", "SetEnvPrefix"):
+		case name != "" && project.ContainsAny(callee, "envconfig.", "SetEnvPrefix"):
 			prefix = strings.ToUpper(name) + "_"
 		case upperCaseName.MatchString(name) && envReader.MatchString(callee), name != "" && callee == "os.Getenv":
 			f.addEnvVar(f.describeRead(name, call, stack))
 		}
 	})
 	nested := map[*ast.StructType]bool{}
-	f.src.inspect(func(n ast.Node, _ []ast.Node) {
+	f.src.Inspect(func(n ast.Node, _ []ast.Node) {
 		if field, ok := n.(*ast.Field); ok && field.Tag != nil {
 			nested[f.src.structType(field.Type)] = true
 		}
 	})
-	f.src.inspect(func(n ast.Node, _ []ast.Node) {
+	f.src.Inspect(func(n ast.Node, _ []ast.Node) {
 		if s, ok := n.(*ast.StructType); ok && !nested[s] {
 			f.addTaggedFields(s, prefix, 4)
 		}
@@ -61,7 +63,7 @@ func (f *requirementsFinder) addEnvVar(v envVar) {
 
 // describeRead describes the variable that call reads, from the uses of its value in the same function.
 func (f *requirementsFinder) describeRead(name string, call *ast.CallExpr, stack []ast.Node) envVar {
-	v := envVar{name: name, parsers: calleeName(call), required: splitSettingName(calleeName(call)).hasAnyOf("MUST REQUIRE REQUIRED")}
+	v := envVar{name: name, parsers: calleeName(call), required: project.Words(calleeName(call)).HasAnyOf("MUST REQUIRE REQUIRED")}
 	setDefault := func(e ast.Expr) {
 		v.fallback = f.src.constantValue(e)
 		_, isLiteral := e.(*ast.BasicLit)
@@ -107,9 +109,9 @@ func (f *requirementsFinder) addTaggedFields(s *ast.StructType, prefix string, d
 		tag := reflect.StructTag(f.src.constantValue(field.Tag))
 		name, _, _ := strings.Cut(cmp.Or(tag.Get("env"), strings.ToUpper(tag.Get("envconfig")), tag.Get("mapstructure")), ",")
 		if name == "" && len(field.Names) > 0 && tag.Get("split_words")+tag.Get("required") != "" {
-			name = splitSettingName(field.Names[0].Name).String()
+			name = project.Words(field.Names[0].Name).String()
 		}
-		v := envVar{name: prefix + name, parsers: lastIdentifier(field.Type), required: containsAny(string(tag), "required", "notEmpty")}
+		v := envVar{name: prefix + name, parsers: lastIdentifier(field.Type), required: project.ContainsAny(string(tag), "required", "notEmpty")}
 		if m := defaultInTag.FindStringSubmatch(string(tag)); m != nil {
 			v.optional, v.fallback = true, m[1]
 		}

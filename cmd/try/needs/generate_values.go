@@ -6,31 +6,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
-
-// settingNameWords is the name of a setting split into upper-case words, such as DB and URL for dbURL.
-type settingNameWords []string
-
-var (
-	wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])|([A-Z])([A-Z][a-z])`)
-	wordText  = regexp.MustCompile(`[A-Z0-9]+`)
-)
-
-// splitSettingName splits a name into upper-case words. DB_URL, db.url and dbURL all yield DB and URL.
-func splitSettingName(name string) settingNameWords {
-	return wordText.FindAllString(strings.ToUpper(wordStart.ReplaceAllString(name, "$1$3 $2$4")), -1)
-}
-
-// hasAnyOf reports whether any of the words is in the space-separated list.
-func (w settingNameWords) hasAnyOf(list string) bool {
-	return slices.ContainsFunc(w, func(word string) bool { return strings.Contains(" "+list+" ", " "+word+" ") })
-}
-
-func (w settingNameWords) String() string { return strings.Join(w, "_") }
 
 // nameMatches reports whether the name of a setting, in the form DB_URL, matches pattern.
 func nameMatches(name string, pattern *regexp.Regexp) bool {
-	return pattern.MatchString(splitSettingName(name).String())
+	return pattern.MatchString(project.Words(name).String())
 }
 
 var (
@@ -45,37 +27,37 @@ var (
 )
 
 // serverSettingValue returns a value for v if it holds a part of the address or credentials of server k, or else "".
-func (f *requirementsFinder) serverSettingValue(v envVar, k ServerKind) string {
-	words := splitSettingName(v.name)
+func (f *requirementsFinder) serverSettingValue(v envVar, k project.ServerKind) string {
+	words := project.Words(v.name)
 	last := words[max(0, len(words)-1):]
-	if k == sqlite && (nameMatches(v.name, urlName) || last.hasAnyOf("FILE PATH NAME")) {
+	if k == project.SQLite && (nameMatches(v.name, urlName) || last.HasAnyOf("FILE PATH NAME")) {
 		return "app.db"
 	}
-	if f.serverOfKind(k) == nil {
+	if f.ServerOfKind(k) == nil {
 		return ""
 	}
-	port := strconv.Itoa(k.serverInfo().port)
+	port := strconv.Itoa(k.Port())
 	at := "localhost:" + port
 	_, hasPort := f.vars[strings.TrimSuffix(v.name, last.String())+"PORT"]
 	switch isAddress := nameMatches(v.name, addressName); {
 	case nameMatches(v.name, portName):
 		return port
-	case last.hasAnyOf("HOST HOSTNAME PGHOST DBHOST"), isAddress && hasPort:
+	case last.HasAnyOf("HOST HOSTNAME PGHOST DBHOST"), isAddress && hasPort:
 		return "localhost"
-	case last.hasAnyOf("DRIVER DIALECT TYPE"):
+	case last.HasAnyOf("DRIVER DIALECT TYPE"):
 		return string(k)
-	case k == Redis && nameMatches(v.name, urlName) && f.src.calls("ParseURL", "DialURL", "ParseRedisURI"):
+	case k == project.Redis && nameMatches(v.name, urlName) && f.src.calls("ParseURL", "DialURL", "ParseRedisURI"):
 		return "redis://" + at
 	case isAddress, nameMatches(v.name, urlName), databaseOpener.MatchString(v.parsers):
-		return cmp.Or(map[ServerKind]string{
-			Postgres: "postgres://app:app@" + at + "/app?sslmode=disable", MySQL: "app:app@tcp(" + at + ")/app?parseTime=true",
-			S3: "http://" + at, NATS: "nats://" + at, "mongodb": "mongodb://" + at, "rabbitmq": "amqp://app:app@" + at + "/",
+		return cmp.Or(map[project.ServerKind]string{
+			project.Postgres: "postgres://app:app@" + at + "/app?sslmode=disable", project.MySQL: "app:app@tcp(" + at + ")/app?parseTime=true",
+			project.S3: "http://" + at, project.NATS: "nats://" + at, "mongodb": "mongodb://" + at, "rabbitmq": "amqp://app:app@" + at + "/",
 		}[k], at)
-	case words.hasAnyOf("SSLMODE PGSSLMODE"), words.hasAnyOf("SSL") && last.hasAnyOf("MODE"):
+	case words.HasAnyOf("SSLMODE PGSSLMODE"), words.HasAnyOf("SSL") && last.HasAnyOf("MODE"):
 		return "disable"
-	case k == Redis && last.hasAnyOf("DB DATABASE"):
+	case k == project.Redis && last.HasAnyOf("DB DATABASE"):
 		return "0"
-	case k != Redis && last.hasAnyOf("USER USERNAME DBUSER PASSWORD PASS PWD DBPASS NAME DB DATABASE DBNAME BUCKET KEY"):
+	case k != project.Redis && last.HasAnyOf("USER USERNAME DBUSER PASSWORD PASS PWD DBPASS NAME DB DATABASE DBNAME BUCKET KEY"):
 		return "app"
 	}
 	return ""
@@ -105,64 +87,46 @@ var valuesByName = []struct {
 
 // generateValue returns a value for v that the program is likely to accept, and reports whether it is likely to need one.
 func (f *requirementsFinder) generateValue(v envVar) (value string, needed bool) {
-	k := f.serverKindForSetting(v.name)
+	k := f.ServerKindForSetting(v.name)
 	if databaseOpener.MatchString(v.parsers) {
-		k = f.database
+		k = f.Database
 	}
 	switch value = f.serverSettingValue(v, k); {
 	case value != "":
-		return value, k == f.database || k != sqlite && !f.serverOfKind(k).Optional
-	case nameMatches(v.name, listenName) && nameMatches(v.name, portName) && !containsAny(v.parsers, ".Listen", ".Run", ".Start"):
+		return value, k == f.Database || k != project.SQLite && !f.ServerOfKind(k).Optional
+	case nameMatches(v.name, listenName) && nameMatches(v.name, portName) && !project.ContainsAny(v.parsers, ".Listen", ".Run", ".Start"):
 		return "8080", true
 	case nameMatches(v.name, listenName):
 		return ":8080", true
 	case nameMatches(v.name, migrateName):
 		return "true", true
-	case splitSettingName(v.name).hasAnyOf("CONFIG CONF CFG") && len(f.configPaths) > 0:
+	case project.Words(v.name).HasAnyOf("CONFIG CONF CFG") && len(f.configPaths) > 0:
 		return f.configPaths[0], v.required
 	}
-	needed = v.required || nameMatches(v.name, signingKeyName) || nameMatches(v.name, lifetimeName) || containsAny(v.parsers, "Atoi", "ParseInt", "ParseDuration")
+	needed = v.required || nameMatches(v.name, signingKeyName) || nameMatches(v.name, lifetimeName) || project.ContainsAny(v.parsers, "Atoi", "ParseInt", "ParseDuration")
 	for _, rule := range valuesByName {
-		if rule.pattern.MatchString(splitSettingName(v.name).String() + " " + splitSettingName(v.parsers).String()) {
+		if rule.pattern.MatchString(project.Words(v.name).String() + " " + project.Words(v.parsers).String()) {
 			return rule.value, needed
 		}
 	}
 	return "app", needed
 }
 
-var (
-	placeholderValue = regexp.MustCompile(`(?i)<[\w -]+>|:port$|^\[[a-z][\w -]*\]$|\[your|\{\{.*\}\}|^\{\w+\}$|(^|[^a-z])your[-_ ]|^your[a-z]|change[-_ ]?(me|this|it)|replace[-_ ]?(me|this|with)|[-_]here$|^(x{3,}|\*{3,}|\.{3}|\?+|todo|tbd|placeholder)$`)
-	invalidPortInDSN = regexp.MustCompile(`(@|@tcp\(|://)[\w.-]+:[A-Za-z_]+([/)]|$)|\bport=([A-Za-z_]|\s|$)|@:|://:?/|@tcp\(:?\)`)
-)
-
 // isPlaceholder reports whether the value of a setting is one that the reader of an example file has to replace.
 func isPlaceholder(name, value string) bool {
-	return placeholderValue.MatchString(value) || serverKindForAddress(value) != "" && invalidPortInDSN.MatchString(value) ||
+	return project.Placeholder.MatchString(value) || project.ServerKindForAddress(value) != "" && project.InvalidPortInDSN.MatchString(value) ||
 		nameMatches(name, portName) && !strings.ContainsAny(value, "123456789") && value != "true" && value != "false"
-}
-
-var tlsOptions = []struct {
-	on  *regexp.Regexp
-	off string
-}{
-	{regexp.MustCompile(`\bsslmode=(require|verify-ca|verify-full)`), "sslmode=disable"},
-	{regexp.MustCompile(`\bchannel_binding=require`), "channel_binding=disable"},
-	{regexp.MustCompile(`([?&])(tls|ssl)=[\w-]+`), "$1$2=false"},
-	{regexp.MustCompile(`&ssl(rootcert|cert|key)=[^&]*| ssl(rootcert|cert|key)=\S*`), ""},
-	{regexp.MustCompile(`^(redis|amqp)s://`), "$1://"},
 }
 
 // withoutTLS returns the value of a server's setting, changed if necessary so that the client does not use TLS.
 func (f *requirementsFinder) withoutTLS(name, value string) string {
-	switch w := splitSettingName(name); {
-	case w.hasAnyOf("SSL SSLMODE PGSSLMODE") && slices.Contains([]string{"require", "verify-ca", "verify-full"}, value):
+	switch w := project.Words(name); {
+	case w.HasAnyOf("SSL SSLMODE PGSSLMODE") && slices.Contains([]string{"require", "verify-ca", "verify-full"}, value):
 		return "disable"
-	case f.serverKindForSetting(name) != "" && w.hasAnyOf("SSL TLS SECURE") && !w.hasAnyOf("DISABLE DISABLED SKIP NO") && value == "true":
+	case f.ServerKindForSetting(name) != "" && w.HasAnyOf("SSL TLS SECURE") && !w.HasAnyOf("DISABLE DISABLED SKIP NO") && value == "true":
 		return "false"
-	case serverKindForAddress(value) != "":
-		for _, o := range tlsOptions {
-			value = o.on.ReplaceAllString(value, o.off)
-		}
+	case project.ServerKindForAddress(value) != "":
+		return project.AddressWithoutTLS(value)
 	}
 	return value
 }

@@ -4,7 +4,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
 
 // ServerKind identifies a type of server that a program may depend on, such as PostgreSQL or Redis.
@@ -80,58 +84,77 @@ type Requirements struct {
 
 	// GRPC is true if the program imports gRPC.
 	GRPC bool
-}
 
-// requirementsFinder holds the state of Find while it works out which servers, variables and files a program needs to
-// start.
-type requirementsFinder struct {
-	Requirements
-	src           *programSource
-	tree          fileList
-	vars          map[string]envVar
-	configPaths   []string // where the program looks for each of Configs
-	configEntries []Setting
-	database      ServerKind // the database that the program will use, if any
+	// Alternatives holds the result of each analysis that the other fields combine. The first relies on the files of the
+	// module and on the names of settings. The second, if any, guesses more. A caller that can start the program
+	// repeatedly should try them in this order, so that a wrong guess does no harm.
+	Alternatives []*Requirements
 }
 
 // Find analyzes the main package pkg, which is resolved as by the go command in the current directory. tags are
 // comma-separated build tags. given holds variables of the form NAME=VALUE, which override all other values,
 // including those in Files.
 func Find(ctx context.Context, pkg, tags string, given []string) (*Requirements, error) {
-	var settings []Setting
+	var settings []project.Setting
 	for i, g := range given {
 		name, value, ok := strings.Cut(g, "=")
 		if !ok || name == "" {
 			return nil, fmt.Errorf("needs: the environment variable at position %d is not of the form NAME=VALUE", i+1)
 		}
-		settings = append([]Setting{{name, value, Given}}, settings...) // the last value for a name wins
+		settings = slices.Insert(settings, 0, project.Setting{Name: name, Value: value, From: Given}) // the last value for a name wins
 	}
 	src, err := loadSource(ctx, pkg, tags)
 	if err != nil {
 		return nil, err
 	}
-	f := &requirementsFinder{src: src, tree: listFiles(src.root), vars: map[string]envVar{}}
-	f.Files, f.Schema = map[string]string{}, map[ServerKind][]SQLScript{}
+	tree := project.ListFiles(src.Root)
+	basic, err := findBasic(src, tree, settings)
+	if err != nil {
+		return nil, err
+	}
+	result, alternatives := basic, []*project.Requirements{basic}
+	if guessed, err := fallback.Startup(src.Source, tree, settings); err == nil { // a guess must not cause an error
+		result, alternatives = combine(basic, guessed), append(alternatives, guessed)
+	}
+	found := export(result, src)
+	for _, r := range alternatives {
+		found.Alternatives = append(found.Alternatives, export(r, src))
+	}
+	return found, nil
+}
+
+// requirementsFinder holds the state of the basic analysis.
+type requirementsFinder struct {
+	project.Requirements
+	src           *programSource
+	tree          project.FileList
+	vars          map[string]envVar
+	configPaths   []string // where the program looks for each of Configs
+	configEntries []project.Setting
+}
+
+// findBasic derives the requirements from the files of the module and from the names of the settings.
+func findBasic(src *programSource, tree project.FileList, given []project.Setting) (*project.Requirements, error) {
+	f := &requirementsFinder{src: src, tree: tree, vars: map[string]envVar{}}
+	f.Servers, f.Files, f.Schema = src.Servers(), map[string]string{}, map[project.ServerKind][]project.SQLScript{}
 	f.findEnvVars()
-	f.findServers()
-	f.GRPC = src.findImport("google.golang.org/grpc") != ""
 	f.findConfigFiles()
 	written, err := f.settingsFromFiles()
 	if err != nil {
 		return nil, err
 	}
-	settings = append(settings, written...)
+	settings := slices.Concat(given, written)
 	f.chooseDatabase(settings)
 	f.buildEnv(settings)
 	f.adaptConfigFiles()
 	f.findCandidateArgs()
 	f.findServerPorts()
-	for _, s := range f.Servers {
-		if dialects[s.Kind] != nil {
-			f.Schema[s.Kind] = f.findSchema(s.Kind)
+	for _, k := range []project.ServerKind{project.Postgres, project.MySQL} {
+		if f.ServerOfKind(k) != nil {
+			f.Schema[k] = f.findSchema(k)
 		}
 	}
-	maps.DeleteFunc(f.Schema, func(_ ServerKind, scripts []SQLScript) bool { return len(scripts) == 0 })
+	maps.DeleteFunc(f.Schema, func(_ project.ServerKind, scripts []project.SQLScript) bool { return len(scripts) == 0 })
 	f.Migrates = src.mayMigrate()
 	return &f.Requirements, nil
 }

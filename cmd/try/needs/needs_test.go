@@ -11,6 +11,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
 
 type files = map[string]string
@@ -49,6 +51,21 @@ func find(t *testing.T, tree files, given ...string) *Requirements {
 	return n
 }
 
+// findBasicOnly returns the result of the basic analysis.
+func findBasicOnly(t *testing.T, tree files, given ...string) *Requirements {
+	t.Helper()
+	return find(t, tree, given...).Alternatives[0]
+}
+
+// findEach calls check with the combined result, and with that of each analysis.
+func findEach(t *testing.T, tree files, given []string, check func(t *testing.T, n *Requirements)) {
+	t.Helper()
+	n := find(t, tree, given...)
+	for name, result := range map[string]*Requirements{"combined": n, "basic": n.Alternatives[0], "guessed": n.Alternatives[1]} {
+		t.Run(name, func(t *testing.T) { check(t, result) })
+	}
+}
+
 func byName(settings []Setting) map[string]string {
 	m := map[string]string{}
 	for _, s := range settings {
@@ -80,7 +97,7 @@ const (
 )
 
 func TestVariablesOfCalls(t *testing.T) {
-	n := find(t, files{"main.go": program(mysql+redis, `
+	n := findBasicOnly(t, files{"main.go": program(mysql+redis, `
 const cacheKey = "REDIS_ADDR"
 func get(key, fallback string) string { if v := os.Getenv(key); v != "" { return v }; return fallback }
 func mustEnv(key string) string { v, ok := os.LookupEnv(key); if !ok { panic(key) }; return v }
@@ -126,7 +143,7 @@ func TestVariablesOfTags(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.want["PGSSLMODE"] = "disable"
-			equal(t, "Env", byName(find(t, files{"main.go": program(pq+c.imports, c.code)}).Env), c.want)
+			equal(t, "Env", byName(findBasicOnly(t, files{"main.go": program(pq+c.imports, c.code)}).Env), c.want)
 		})
 	}
 }
@@ -146,23 +163,25 @@ LEVEL=info
 `
 	code := program(pq+redis+"github.com/joho/godotenv", `func main() { godotenv.Load() }`)
 	for name, text := range map[string]string{"plain": example, "mark and CRLF": "\ufeff" + strings.ReplaceAll(example, "\n", "\r\n"), "UTF-16": inUTF16(example)} {
-		t.Run(name, func(t *testing.T) {
-			n := find(t, files{"main.go": code, ".ENV.Example": text}, "LEVEL=warn", "LEVEL=debug")
+		check := func(t *testing.T, n *Requirements) {
 			want := map[string]string{
 				"DB_USER": "shop", "DB_PORT": "5432", "DB_PASSWORD": "app", "DATABASE_URL": "postgres://shop@db:6543/shop?sslmode=disable",
 				"REDIS_URL": "redis://cache:7001", "MOTTO": "it's $$5\na piece", "PORT": "8080", "LEVEL": "debug", "REDIS_ADDR": "localhost:6379", "PGSSLMODE": "disable",
 			}
 			equal(t, "Env", byName(n.Env), want)
-			written := byName(parseDotenv(n.Files[".env"], ""))
-			written["MOTTO"] = expandVariables(written["MOTTO"], nil)
+			written := byName(exportSettings(project.ParseDotenv(n.Files[".env"], "")))
+			written["MOTTO"] = project.ExpandVariables(written["MOTTO"], nil)
 			equal(t, ".env", written, want)
 			equal(t, "Servers", n.Servers, []Server{{Postgres, "github.com/lib/pq", []int{5432, 6543}, false}, {Redis, "github.com/redis/go-redis/v9", []int{6379, 7001}, false}})
+		}
+		t.Run(name, func(t *testing.T) {
+			findEach(t, files{"main.go": code, ".ENV.Example": text}, []string{"LEVEL=warn", "LEVEL=debug"}, check)
 		})
 	}
 }
 
 func TestSecretsOfTheUser(t *testing.T) {
-	n := find(t, files{
+	n := findBasicOnly(t, files{
 		"main.go":      program(pq, `func main() { flag.String("dsn", "", ""); os.Getenv("API_KEY") }`),
 		".env":         "DSN=postgres://me:hunter2@db/x\nMINE=hunter2\n",
 		"compose.yaml": "services:\n  db: {image: postgres, environment: {POSTGRES_DB: x}}\n  api:\n    build: .\n    environment: [\"API_KEY=${MINE}\", \"REGION=${REGION:-north}\"]\n",
@@ -174,14 +193,15 @@ func TestSecretsOfTheUser(t *testing.T) {
 func TestChoiceOfDatabase(t *testing.T) {
 	code := program(pq+mysql+"modernc.org/sqlite", `func main() { os.Getenv("DB_PORT") }`)
 	for setting, want := range map[string]string{"OTHER=1": "", "DB_DRIVER=mysql": "mysql 3306", "DB_URL=postgres://db/x": "postgres 5432"} {
-		n := find(t, files{"main.go": code}, setting)
-		got := ""
-		for _, s := range n.Servers {
-			if !s.Optional {
-				got += string(s.Kind) + " " + byName(n.Env)["DB_PORT"]
+		findEach(t, files{"main.go": code}, []string{setting}, func(t *testing.T, n *Requirements) {
+			got := ""
+			for _, s := range n.Servers {
+				if !s.Optional {
+					got += string(s.Kind) + " " + byName(n.Env)["DB_PORT"]
+				}
 			}
-		}
-		equal(t, setting, got, want)
+			equal(t, setting, got, want)
+		})
 	}
 }
 
@@ -211,7 +231,7 @@ func TestConfigFiles(t *testing.T) {
 		},
 		"usable as it is": {files{"main.go": program(pq, `func main() { os.Open("app.ini") }`), "app.ini": "[db]\r\nhost = db\r\n"}, files{}},
 	} {
-		t.Run(name, func(t *testing.T) { equal(t, "Files", find(t, c.tree, "DB_NAME=given").Files, c.want) })
+		t.Run(name, func(t *testing.T) { equal(t, "Files", findBasicOnly(t, c.tree, "DB_NAME=given").Files, c.want) })
 	}
 }
 
@@ -232,7 +252,7 @@ func TestArgsAndMigrates(t *testing.T) {
 		"switched on": {code: `func main() { migrate := os.Getenv("AUTO_MIGRATE") == "true"; if migrate { db.Exec("CREATE TABLE a (b int)") } }`, migrates: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := find(t, files{"main.go": program(pq, c.code)})
+			n := findBasicOnly(t, files{"main.go": program(pq, c.code)})
 			equal(t, "Args", n.Args, c.args)
 			equal(t, "Migrates", n.Migrates, c.migrates)
 		})
@@ -240,7 +260,7 @@ func TestArgsAndMigrates(t *testing.T) {
 }
 
 func TestChoiceOfSchema(t *testing.T) {
-	n := find(t, files{
+	findEach(t, files{
 		"main.go":                       program(pq+mysql, "func main() {}"),
 		"db/migrations/10_b.up.sql":     "ALTER TABLE a ADD c jsonb;",
 		"db/migrations/2_a.up.sql":      "CREATE TABLE a (id bigserial);",
@@ -250,14 +270,15 @@ func TestChoiceOfSchema(t *testing.T) {
 		"init/data.sql":                 "INSERT INTO `m` VALUES (1);",
 		"init/tables.sql":               "CREATE TABLE `m` (id int AUTO_INCREMENT);",
 		"store/testdata/migrations.sql": "CREATE TABLE t (id int);",
-	})
-	got := map[ServerKind][]string{}
-	for _, k := range slices.Sorted(maps.Keys(n.Schema)) {
-		for _, s := range n.Schema[k] {
-			got[k] = append(got[k], s.Path)
+	}, nil, func(t *testing.T, n *Requirements) {
+		got := map[ServerKind][]string{}
+		for _, k := range slices.Sorted(maps.Keys(n.Schema)) {
+			for _, s := range n.Schema[k] {
+				got[k] = append(got[k], s.Path)
+			}
 		}
-	}
-	equal(t, "Schema", got, map[ServerKind][]string{Postgres: {"db/migrations/2_a.up.sql", "db/migrations/10_b.up.sql"}, MySQL: {"init/tables.sql", "init/data.sql"}})
+		equal(t, "Schema", got, map[ServerKind][]string{Postgres: {"db/migrations/2_a.up.sql", "db/migrations/10_b.up.sql"}, MySQL: {"init/tables.sql", "init/data.sql"}})
+	})
 }
 
 func TestBadInput(t *testing.T) {

@@ -8,17 +8,14 @@ import (
 	"go/token"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/internal/source"
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
 
-// programSource holds the parsed Go source of the analyzed program, without its dependencies. Its paths are
-// slash-separated and relative to the working directory.
+// programSource indexes the source of the analyzed program by name.
 type programSource struct {
-	root, main     string // the directories of the module and of the main package
-	files          []*ast.File
-	imports        []string
+	project.Source
 	stringLiterals []string                 // distinct string literals
 	values         map[string]*ast.BasicLit // constants and package variables, by name
 	structs        map[string]*ast.StructType
@@ -29,12 +26,13 @@ func loadSource(ctx context.Context, pkg, tags string) (*programSource, error) {
 	if err != nil {
 		return nil, fmt.Errorf("needs: %w", err)
 	}
-	s := &programSource{root: ".", main: ".", values: map[string]*ast.BasicLit{}, structs: map[string]*ast.StructType{}}
+	s := &programSource{values: map[string]*ast.BasicLit{}, structs: map[string]*ast.StructType{}}
+	s.Root, s.Main = ".", "."
 	if main := all[len(all)-1]; main.Module.Main {
-		s.root, s.main = source.Relative(main.Module.Dir), source.Relative(main.Dir)
+		s.Root, s.Main = project.Relative(main.Module.Dir), project.Relative(main.Dir)
 	}
 	for _, p := range slices.Backward(all) {
-		s.files = append(s.files, p.Files...)
+		s.Files = append(s.Files, p.Files...)
 	}
 	s.buildIndex()
 	return s, nil
@@ -43,12 +41,12 @@ func loadSource(ctx context.Context, pkg, tags string) (*programSource, error) {
 // buildIndex records the imports, string literals, constants and struct types of the source.
 func (s *programSource) buildIndex() {
 	seen := map[string]bool{}
-	s.inspect(func(n ast.Node, stack []ast.Node) {
+	s.Inspect(func(n ast.Node, stack []ast.Node) {
 		switch n := n.(type) {
 		case *ast.BasicLit:
 			text, err := strconv.Unquote(n.Value)
 			if _, imported := stack[len(stack)-1].(*ast.ImportSpec); imported {
-				s.imports = append(s.imports, text)
+				s.Imports = append(s.Imports, text)
 			} else if err == nil && !seen[text] {
 				seen[text], s.stringLiterals = true, append(s.stringLiterals, text)
 			}
@@ -64,37 +62,11 @@ func (s *programSource) buildIndex() {
 	})
 }
 
-// inspect calls visit for every node of the program's syntax trees. stack holds the enclosing nodes, starting with the
-// file.
-func (s *programSource) inspect(visit func(n ast.Node, stack []ast.Node)) {
-	for _, file := range s.files {
-		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
-			visit(n, stack)
-			return true
-		})
-	}
-}
-
-// inspectCalls calls visit for every function call in the source that has arguments.
-func (s *programSource) inspectCalls(visit func(call *ast.CallExpr, stack []ast.Node)) {
-	s.inspect(func(n ast.Node, stack []ast.Node) {
-		if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 {
-			visit(call, stack)
-		}
-	})
-}
-
-// findImport returns the first import path that contains one of the substrings, or "".
-func (s *programSource) findImport(substrings ...string) string {
-	if i := slices.IndexFunc(s.imports, func(path string) bool { return containsAny(path, substrings...) }); i >= 0 {
-		return s.imports[i]
-	}
-	return ""
-}
-
 // calls reports whether the program calls a function whose name contains one of the substrings.
 func (s *programSource) calls(substrings ...string) (found bool) {
-	s.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) { found = found || containsAny(calleeName(call), substrings...) })
+	s.InspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
+		found = found || project.ContainsAny(calleeName(call), substrings...)
+	})
 	return found
 }
 
@@ -136,8 +108,4 @@ func calleeName(call *ast.CallExpr) string {
 		return lastIdentifier(sel.X) + "." + sel.Sel.Name
 	}
 	return lastIdentifier(call.Fun)
-}
-
-func containsAny(s string, parts ...string) bool {
-	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(s, part) })
 }

@@ -15,6 +15,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
 
 // A Package is an entry in the output of go list, with its parsed files.
@@ -85,9 +87,4 @@ func Load(ctx context.Context, fset *token.FileSet, pkg, tags string) ([]Package
 }
 
 // Relative returns a path relative to the working directory and with slashes, or "." if that is impossible.
-func Relative(path string) string {
-	here, _ := os.Getwd()
-	path, _ = filepath.Abs(path)
-	path, _ = filepath.Rel(here, path)
-	return cmp.Or(filepath.ToSlash(path), ".")
-}
+func Relative(path string) string { return project.Relative(path) }

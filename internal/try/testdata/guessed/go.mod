@@ -1,0 +1,3 @@
+module example.com/guessed
+
+go 1.26.0
