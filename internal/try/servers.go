@@ -129,8 +129,8 @@ func (t *serviceCommand) parseServerFlags() (err error) {
 	return nil
 }
 
-// selectServers replaces t.servers with new ones, which are not running yet: those of the flags, and those without
-// which the program cannot start. Others are added when the program dials them.
+// selectServers replaces t.servers with new servers, which are not running yet, for the flags and for the program's
+// required clients. Optional servers are added when the program dials them.
 func (t *serviceCommand) selectServers() {
 	before := t.servers
 	t.servers = nil

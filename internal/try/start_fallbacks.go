@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// A discoveryOutcome says how far the start and the trial requests got. A higher value is closer to a verdict.
+// A discoveryOutcome rates the result of the start and the trial requests. A higher value is closer to a verdict.
 type discoveryOutcome int
 
 const (

@@ -41,7 +41,7 @@ func combine(basic, guessed *project.Requirements) *project.Requirements {
 	return r
 }
 
-// union returns the elements of first, followed by those of second that equal none of them.
+// union returns the elements of first, followed by the new elements of second.
 func union[T any](first, second []T, equal func(a, b T) bool) []T {
 	all := slices.Clone(first)
 	for _, b := range second {

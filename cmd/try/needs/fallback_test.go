@@ -175,7 +175,7 @@ func TestExplicitSettingsOverrideGuesses(t *testing.T) {
 	})
 }
 
-// TestGuessesAddToBasicResult checks that the combined result keeps what only the basic analysis finds.
+// TestGuessesAddToBasicResult checks that the combined result keeps the findings of the basic analysis.
 func TestGuessesAddToBasicResult(t *testing.T) {
 	n := find(t, files{
 		"main.go":            program("flag", `func main() { flag.String("addr", "", ""); flag.Bool("public", false, "") }`),

@@ -57,7 +57,7 @@ func findBasicOnly(t *testing.T, tree files, given ...string) *Requirements {
 	return find(t, tree, given...).Alternatives[0]
 }
 
-// findEach calls check with the combined result, and with that of each analysis.
+// findEach calls check with the combined result, and with the result of each analysis.
 func findEach(t *testing.T, tree files, given []string, check func(t *testing.T, n *Requirements)) {
 	t.Helper()
 	n := find(t, tree, given...)

@@ -1,5 +1,5 @@
-// Package fallback guesses what try needs to know about a service when neither the user nor the plain contents of the
-// repository say it. Flags, arguments and the scenario file always override a guess.
+// Package fallback guesses how to start and call a service, for the cases that the basic analyses of try do not cover.
+// Flags, arguments and the scenario file always override a guess.
 //
 // The guesses for starting a service are riskier than the basic analysis of package needs, so try uses them only if
 // the service cannot be tested without them. The source is not type-checked: values are tracked by the names of the

@@ -27,7 +27,7 @@ const (
 	dsnText  // a data source name that opens the database
 )
 
-// settingUsage describes how the program uses the value of a setting: how it parses it, and what it does if it is empty.
+// settingUsage describes how the program parses the value of a setting, and how it handles an empty one.
 type settingUsage struct {
 	shape       settingSyntax
 	length      int      // minimum length

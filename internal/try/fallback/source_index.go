@@ -155,8 +155,8 @@ func baseIdentifier(e ast.Expr) string {
 	return ""
 }
 
-// qualifiedCallee returns the last two components of the called function's name, such as "os.Getenv", or the name itself if
-// it is unqualified.
+// qualifiedCallee returns the last two components of the called function's name, such as "os.Getenv", or the name
+// itself if it is unqualified.
 func qualifiedCallee(call *ast.CallExpr) string {
 	if sel, ok := call.Fun.(*ast.SelectorExpr); ok {
 		return baseIdentifier(sel.X) + "." + sel.Sel.Name

@@ -50,8 +50,8 @@ func Startup(source project.Source, module project.FileList, given []project.Set
 	return &f.Requirements, nil
 }
 
-// withRestOfRepository adds the other files of the repository to those of the module at root, if the repository starts
-// one or two levels above it. It omits other modules.
+// withRestOfRepository returns the files of the module at root, and the rest of the repository if it starts one or two
+// levels above root. It omits other modules.
 func withRestOfRepository(module project.FileList, root string) project.FileList {
 	ups := []string{".", "..", "../.."}
 	i := slices.IndexFunc(ups, func(up string) bool { return project.Exists(path.Join(root, up, ".git")) })

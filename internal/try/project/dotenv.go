@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Patterns for the paths of .env files, for the base names of their examples, and for those of other local variants.
+// Patterns for the paths of .env files, and for the base names of their examples and local variants.
 var (
 	DotenvPath    = regexp.MustCompile(`^[\w./-]*\.env(\.\w+)?$`)
 	DotenvExample = regexp.MustCompile(`^(\.?env|\w+\.env)([._-](local|dev|development))?[._-](example|sample|template|tmpl|dist|defaults?)$|^\.?(example|sample|template|default)[._-]env$`)

@@ -29,7 +29,7 @@ const (
 // ignoredDirs lists the directories that are skipped when searching the repository for configuration and schema files.
 var ignoredDirs = []string{".git", ".github", ".circleci", ".cache", ".venv", ".next", "node_modules", "vendor", "testdata", "third_party"}
 
-// ListFiles lists the files below root, except for those of other modules. Files near the working directory come first.
+// ListFiles lists the files below root, except in other modules. Files near the working directory come first.
 func ListFiles(root string) (files FileList) {
 	left := maxEntries
 	_ = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error { // skip unreadable entries

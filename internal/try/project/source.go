@@ -51,5 +51,6 @@ func ContainsAny(s string, parts ...string) bool {
 // ServeCommands lists the usual names of a subcommand that starts the server, most likely first.
 var ServeCommands = []string{"serve", "server", "start", "api", "http", "rest", "web", "run", "listen", "daemon", "serve-api", "api-server", "http-server", "runserver"}
 
-// FlagCall matches the functions of flag and pflag that declare a flag with a value. It captures the type, "Var" and "P".
+// FlagCall matches the functions of flag and pflag that declare a flag with a value. It captures the type, and the
+// suffixes "Var" and "P".
 var FlagCall = regexp.MustCompile(`^(String|Int|Uint)(Var)?(P)?$`)

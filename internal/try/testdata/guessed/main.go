@@ -13,6 +13,7 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -31,7 +32,7 @@ func main() {
 	config, variant, seal := Config{Listen: ":3000"}, os.Getenv("VARIANT"), os.Getenv("SEAL")
 	text, missing := os.ReadFile("config.json")
 	switch {
-	case variant == "":
+	case !slices.Contains([]string{"plain", "late", "panics", "metrics"}, variant):
 		config.Listen = ""
 		if err := json.Unmarshal(text, &config); err != nil {
 			log.Fatal(missing, err)
