@@ -94,6 +94,7 @@ func TestFileFlagOverridesGeneratedFile(t *testing.T) {
 // TestVariantsOfMonorepo moves the migrations of a service to the root of its repository.
 func TestVariantsOfMonorepo(t *testing.T) {
 	withServers(t)
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -buildvcs=false") // .git is empty
 	root := t.TempDir()
 	if err := os.CopyFS(filepath.Join(root, "backend"), os.DirFS(".")); err != nil {
 		t.Fatal(err)
