@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -16,7 +17,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old := m.configuration
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	if next != m.restored {
-		if next.HasShardLogs() {
+		if next.MinRelease >= release.V060 {
+			m.requireSchema(namesSchema)
+		} else if next.HasShardLogs() {
 			m.requireSchema(shardLogSchema)
 		}
 		m.adoptedAt = m.addRecord(recordConfiguration, nil, m.scratch)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -19,14 +20,29 @@ func (n *node) format() (format byte) {
 	return format
 }
 
-// A new cluster has shard logs from the start. Release 0.4.0 would misread its records, and so must reject them.
+// A new cluster uses all formats from the start, so earlier releases must reject its records.
 func TestFormatOfNewCluster(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(3 * time.Second)
 	for _, name := range c.names {
-		if got := c.nodes[name].format(); got != 6 {
-			t.Errorf("the records of %s have format %d, want 6", name, got)
+		if got := c.nodes[name].format(); got != 7 {
+			t.Errorf("the records of %s have format %d, want 7", name, got)
 		}
+	}
+}
+
+// A node of a cluster of release 0.5.0 can be rolled back until all members are upgraded.
+func TestFormatOfPreviousRelease(t *testing.T) {
+	c := newClusterOfRelease(t, release.V050)
+	c.wantReplayed(increment([]string{"n"}, "id", "ada"), false)
+	for _, want := range []byte{6, 7} {
+		for _, name := range c.names {
+			if got := c.nodes[name].format(); got != want {
+				t.Errorf("the records of %s have format %d, want %d", name, got, want)
+			}
+		}
+		clear(c.cut)
+		c.advance(5 * time.Second)
 	}
 }
 
@@ -62,5 +78,5 @@ func TestFormatsBeforeUpgrade(t *testing.T) {
 	c.do("n1", core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &add)})
 	want(5)
 	clear(c.cut)
-	want(6)
+	want(7)
 }

@@ -187,7 +187,7 @@ func TestFilesOfTheRelease(t *testing.T) {
 	}
 	c.launch = nil
 	c.start(t, 0)
-	c.until(t, time.Minute, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).MinRelease == "0.5.0" })
+	c.until(t, time.Minute, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).MinRelease == release.Formats.String() })
 	if a := c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("the retried transaction was not recognized: %v", a)
 	}

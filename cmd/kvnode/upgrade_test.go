@@ -51,8 +51,8 @@ func newOldCluster(t *testing.T, nodes int) *mixedCluster {
 	return m
 }
 
-// hasSameProtocol reports whether the earlier release has the peer protocol and the record format of this tree.
-func hasSameProtocol() bool { return releasedNumber() >= release.V050 }
+// hasShardLogs reports whether the earlier release has shard logs, and so can run commands together with this tree.
+func hasShardLogs() bool { return releasedNumber() >= release.V050 }
 
 func skipUnlessLeaseRelease(t *testing.T) {
 	if releasedNumber() != release.V040 {
@@ -60,27 +60,28 @@ func skipUnlessLeaseRelease(t *testing.T) {
 	}
 }
 
-// TestNoOutageBesideTheRelease upgrades one node after the other under load, and then downgrades them all. Conditional
-// writes, idempotent writes and transactions must complete while each node is down, and with each mix of releases.
+// TestNoOutageBesideTheRelease upgrades one node after the other under load, and rolls one back on the way.
+// Conditional writes, idempotent writes and transactions must complete while each node is down, with each mix of
+// releases, and while the cluster raises its minimum release.
 func TestNoOutageBesideTheRelease(t *testing.T) {
-	if !hasSameProtocol() {
+	if !hasShardLogs() {
 		t.Skip("needs a release from 0.5.0 on; make test-releases builds one")
 	}
 	m := newOldCluster(t, 6)
 	load := newUpgradeLoad(t, m)
 	load.startPlainClient()
 	load.startQuorumClients()
-	for _, old := range []bool{false, true} {
-		for _, i := range []int{0, 3, 1, 4, 2, 5} {
-			m.replaceAfter(t, i, old, load.awaitQuorumClients)
-			load.awaitQuorumClients()
-			load.awaitProgress(&load.plain)
-		}
-		m.use(t, true)
-		if !old {
-			m.awaitUpgrade(t)
-		}
+	for _, step := range []struct {
+		node int
+		old  bool
+	}{{0, false}, {3, false}, {0, true}, {1, false}, {4, false}, {2, false}, {0, false}, {5, false}} {
+		m.replaceAfter(t, step.node, step.old, load.awaitQuorumClients)
+		load.awaitQuorumClients()
+		load.awaitProgress(&load.plain)
 	}
+	m.awaitUpgrade(t)
+	load.awaitQuorumClients()
+	m.use(t, true)
 	load.finish()
 	const maxDelay = 10 * time.Second // a change of leader takes about 100 ms, but much longer on a busy machine
 	if load.longest > maxDelay {
@@ -201,8 +202,8 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 	}
 }
 
-// TestRestartAfterTheRelease upgrades from any release by stopping all nodes. Afterwards a node of a release before
-// 0.5.0 can neither open its data directory nor join with an empty one. A later release can take over again.
+// TestRestartAfterTheRelease upgrades from any release by stopping all nodes. Afterwards a node of that release can
+// neither open its data directory nor join with an empty one.
 func TestRestartAfterTheRelease(t *testing.T) {
 	m := newOldCluster(t, 4)
 	m.use(t, false)
@@ -216,21 +217,9 @@ func TestRestartAfterTheRelease(t *testing.T) {
 	m.use(t, true)
 	m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*")
 
-	if hasSameProtocol() {
-		for i := range m.addresses {
-			m.stop(t, i)
-		}
-		for i := range m.addresses {
-			m.run(t, i, true)
-		}
-		m.waitServing(t)
-		m.use(t, true)
-		m.do(t, 1, "PUT", keysPath+"once", `"value":2,`, 412, "If-None-Match", "*")
-		return
-	}
 	m.stop(t, 3)
 	m.launch = m.released
-	m.wantStartFailure(t, 3, exitFailed, "written in format 6")
+	m.wantStartFailure(t, 3, exitFailed, "written in format 7")
 	m.start(t, 3, "DATA_DIR="+t.TempDir())
 	m.wantRejected(t, 3, 0)
 	m.run(t, 3, false)
@@ -239,7 +228,7 @@ func TestRestartAfterTheRelease(t *testing.T) {
 	m.use(t, true)
 }
 
-// TestBootstrapBesideTheRelease checks that nodes of different releases form a cluster if they have the same protocol,
+// TestBootstrapBesideTheRelease checks that nodes of different releases form a cluster if both have shard logs,
 // and otherwise only once all are upgraded.
 func TestBootstrapBesideTheRelease(t *testing.T) {
 	m := newMixedCluster(t, 2)
@@ -247,7 +236,7 @@ func TestBootstrapBesideTheRelease(t *testing.T) {
 	m.run(t, 0, false)
 	m.run(t, 1, true)
 	switch {
-	case hasSameProtocol():
+	case hasShardLogs():
 		m.waitServing(t)
 		m.use(t, true)
 		m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*") // its quorum is both nodes
@@ -269,7 +258,7 @@ func TestBootstrapBesideTheRelease(t *testing.T) {
 // wantRejected waits until the node current logs upgrade instructions for the node old. It then kills both.
 func (m *mixedCluster) wantRejected(t *testing.T, old, current int) {
 	t.Helper()
-	advice := "start it with 0.5.0 or later"
+	advice := fmt.Sprintf("start it with %v or later", release.Formats)
 	if releasedNumber() < release.V040 {
 		advice = "stop all nodes"
 	}
@@ -343,7 +332,7 @@ func (m *mixedCluster) awaitUpgrade(t *testing.T) {
 	}
 	for i := range m.addresses {
 		m.awaitStatus(t, i, func(s httpnode.Status) bool {
-			return s.MinRelease == "0.5.0" && s.Unready == "" && len(s.UpgradeWaitsFor) == 0 && !slices.ContainsFunc(s.Members, isMissing)
+			return s.MinRelease == release.Formats.String() && s.Unready == "" && len(s.UpgradeWaitsFor) == 0 && !slices.ContainsFunc(s.Members, isMissing)
 		})
 	}
 }
