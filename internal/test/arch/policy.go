@@ -286,8 +286,9 @@ var table = []packagePolicy{
 	{packages: "./internal/tools/tutorial", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{packages: "./cmd/tab"},
 	{packages: "./cmd/try", allow: []string{"./internal/try"}}, // a separate program, because it runs WebAssembly
-	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/try/fallback", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
-	{packages: "./internal/try/fallback", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/base/...", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
+	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/try/fallback", "./internal/try/project", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
+	{packages: "./internal/try/project", allow: []string{"./internal/base/lines"}},
+	{packages: "./internal/try/fallback", allow: []string{"./internal/try/project", "go.yaml.in/yaml/v3"}},
 	{
 		packages: "./internal/try/...",
 		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/lines", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
