@@ -89,14 +89,18 @@ var (
 // memberNameBytes is the memory that the JSON scanner needs for each member name in order to detect duplicates.
 const memberNameBytes = 16
 
-// estimateBody returns an upper bound for the memory needed to decode the JSON body text, without parsing it. Colons
-// and commas inside strings inflate the bound, so callers shrink their reservation after parsing.
+// nestingBytes is the memory that scanning a JSON value, or comparing it with another, needs for each level of nesting.
+const nestingBytes = 64
+
+// estimateBody returns an upper bound for the memory needed to decode the JSON body text, without parsing it.
+// Punctuation inside strings inflates the bound, so callers shrink their reservation after parsing.
 func (estimator memoryEstimator) estimateBody(text []byte) int64 {
 	if len(text) <= connectionMemory/(changeEstimator.perByte+changeEstimator.perElement) {
 		return 0
 	}
 	size := int64(estimator.perByte)*int64(len(text)) + memberNameBytes*int64(bytes.Count(text, []byte(":")))
 	size += int64(estimator.perElement) * int64(bytes.Count(text, []byte(",")))
+	size += nestingBytes * int64(min(maxNesting, bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{"))))
 	return bytesToReserve(int(min(size, math.MaxInt)))
 }
 

@@ -71,6 +71,24 @@ func TestLargeWritesWait(t *testing.T) {
 	})
 }
 
+// TestNestingBudget checks that a short body needs the budget if it is deeply nested.
+func TestNestingBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := realNode(t, Config{})
+		put := func(value string) int { return do(n.Handler(), "PUT", keyX, `{"value":`+value+`}`).Code }
+		nested := strings.Repeat("[", 5000) + strings.Repeat("]", 5000)
+		var held int64
+		n.clients.decoded.TryAcquire(&held, n.clients.decoded.Limit)
+		if flat, deep := put(strings.Repeat("1", len(nested))), put(nested); flat != 201 || deep != 503 {
+			t.Errorf("with a full budget, a flat value got %d and a nested one %d, want 201 and 503", flat, deep)
+		}
+		if n.clients.decoded.ReleaseReserved(&held); put(nested) != 200 {
+			t.Error("a nested value was rejected with a free budget")
+		}
+		wantNothingReserved(t, n)
+	})
+}
+
 // TestResponseBudget checks that an exhausted budget rejects only the responses that need it.
 func TestResponseBudget(t *testing.T) {
 	n := realNode(t, Config{})

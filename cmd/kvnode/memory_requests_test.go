@@ -25,6 +25,7 @@ func TestRequestsWithinMaxMemory(t *testing.T) {
 		numbers.WriteString(strconv.Itoa(i) + ",")
 	}
 	distinct := "[" + numbers.String() + "0]"
+	nested := strings.Repeat(`{"a":`, 9990) + "1" + strings.Repeat("}", 9990)
 	for _, burst := range []struct {
 		name               string
 		clients            int
@@ -37,6 +38,10 @@ func TestRequestsWithinMaxMemory(t *testing.T) {
 		{"oversized set", 8, "POST", keysPath + "set", `{"insert":` + distinct + `}`, 409},
 		{"removals", 16, "POST", keysPath + "set", `{"remove":` + distinct + `}`, 200},
 		{"nesting", 64, "PUT", keysPath + "deep", `{"value":` + strings.Repeat(`{"":`, 10_000), 400},
+		{"nested value", 64, "PUT", keysPath + "deep", `{"value":` + nested + `}`, 200},
+		{"nested condition", 64, "POST", several, `{"changes":[{"key":"deep","if-value":` + nested + `}]}`, 200},
+		{"condition on a nested value", 64, "POST", several, `{"changes":[{"key":"deep","if-value":1}]}`, 412},
+		{"nested element", 64, "POST", keysPath + "deep-set", `{"insert":[` + nested + `]}`, 200},
 		{"large values", 32, "PUT", keysPath + "large", `{"value":"` + strings.Repeat("x", 1_000_000) + `"}`, 200},
 		{"large responses", 32, "GET", several + "?key=large", "", 200},
 	} {

@@ -15,62 +15,132 @@ import (
 )
 
 // Key returns a byte string that is the same for two JSON texts exactly if their values are equal. It may return text
-// itself. The result for invalid JSON is unspecified.
+// itself. The result for invalid JSON is unspecified. Hashes of keys are stored and sent to peers, so the key of a
+// value must never change.
+//
+// Key does not recurse: a deeply nested value would grow the stack of each calling goroutine to megabytes.
 func Key(text []byte) []byte {
 	if n := len(text); n > 0 && text[0] == '"' && text[n-1] == '"' && bytes.IndexByte(text, '\\') < 0 {
 		return text
 	}
-	key, _ := appendValue(make([]byte, 0, len(text)+1), skip(text))
-	return key
+	e := encoder{text: skip(text), key: make([]byte, 0, len(text)+1)}
+	for e.encodeToken(); len(e.open) > 0; {
+		if e.nextValue() {
+			e.encodeToken()
+		}
+	}
+	return e.key
 }
+
+// encoder builds the key of a JSON text.
+type encoder struct {
+	text    []byte // the rest of the input
+	key     []byte
+	open    []container // outermost first
+	members []member    // of all open objects
+	sorted  []byte      // a buffer for closeObject
+}
+
+// container is an array or an object whose end has not been read yet.
+type container struct {
+	members int32 // index of an object's first member in encoder.members
+	after   position
+}
+
+// position is the part of a container that was read last.
+type position uint8
+
+const (
+	afterBracket position = iota
+	afterElement
+	afterBrace
+	afterName
+	afterMember
+)
+
+// member holds the offsets of an object member in encoder.key.
+type member struct{ name, value, end int32 }
 
 // skip removes the leading white space and separators.
 func skip(text []byte) []byte { return bytes.TrimLeft(text, " \t\r\n,:") }
 
-// appendValue appends the key of the value at the start of text, and returns the text after that value.
-func appendValue(key, text []byte) (_, rest []byte) {
-	if len(text) == 0 {
-		return key, nil
+// push is like append, but doubles the capacity of long slices too, which leaves less garbage.
+func push[T any](list []T, item T) []T {
+	if len(list) == cap(list) {
+		list = slices.Grow(list, max(4, len(list)))
 	}
-	switch text[0] {
-	case '"':
-		return appendString(key, text[1:])
-	case '{':
-		return appendObject(key, text[1:])
-	case '[':
-		key = append(key, '[')
-		for text = skip(text[1:]); len(text) > 0 && text[0] != ']'; text = skip(text) {
-			key, text = appendValue(key, text)
-			key = append(key, ',')
-		}
-		return append(key, ']'), text[min(1, len(text)):]
-	}
-	end := 1 + bytes.IndexAny(text[1:], " \t\r\n,]}")
-	if end == 0 {
-		end = len(text)
-	}
-	if text[0] > '9' { // true, false or null
-		return append(key, text[:end]...), text[end:]
-	}
-	return appendNumber(key, text[:end]), text[end:]
+	return append(list, item)
 }
 
-// appendObject appends the sorted members, or their hash if that is shorter, so that nested objects are not copied once
-// per level.
-func appendObject(key, text []byte) (_, rest []byte) {
-	type member struct{ name, value, end int32 } // offsets in key
-	var members []member
-	start := len(key)
-	for text = skip(text); len(text) > 0 && text[0] != '}'; text = skip(text) {
-		name := len(key)
-		key, text = appendValue(key, text)
-		value := len(key)
-		key, text = appendValue(key, skip(text))
-		members = append(members, member{int32(name), int32(value), int32(len(key))})
+// encodeToken encodes a string, a number or a literal, or opens a container.
+func (e *encoder) encodeToken() {
+	if len(e.text) == 0 {
+		return
+	}
+	switch e.text[0] {
+	case '"':
+		e.key, e.text = appendString(e.key, e.text[1:])
+	case '{':
+		e.open, e.text = push(e.open, container{members: int32(len(e.members)), after: afterBrace}), e.text[1:]
+	case '[':
+		e.open, e.text = push(e.open, container{after: afterBracket}), e.text[1:]
+		e.key = append(e.key, '[')
+	default:
+		end := 1 + bytes.IndexAny(e.text[1:], " \t\r\n,]}")
+		if end == 0 {
+			end = len(e.text)
+		}
+		if e.text[0] > '9' { // true, false or null
+			e.key = append(e.key, e.text[:end]...)
+		} else {
+			e.key = appendNumber(e.key, e.text[:end])
+		}
+		e.text = e.text[end:]
+	}
+}
+
+// nextValue moves to the next element, member name or member value of the innermost container. If there is none, it
+// closes the container and returns false.
+func (e *encoder) nextValue() bool {
+	c := &e.open[len(e.open)-1]
+	switch e.text = skip(e.text); c.after {
+	case afterElement:
+		e.key = append(e.key, ',')
+		fallthrough
+	case afterBracket:
+		if len(e.text) > 0 && e.text[0] != ']' {
+			c.after = afterElement
+			return true
+		}
+		e.key = append(e.key, ']')
+	case afterName:
+		e.members[len(e.members)-1].value, c.after = int32(len(e.key)), afterMember
+		return true
+	case afterMember:
+		e.members[len(e.members)-1].end = int32(len(e.key))
+		fallthrough
+	case afterBrace:
+		if len(e.text) > 0 && e.text[0] != '}' {
+			e.members, c.after = push(e.members, member{name: int32(len(e.key))}), afterName
+			return true
+		}
+		e.closeObject(e.members[c.members:])
+		e.members = e.members[:c.members]
+	}
+	e.open, e.text = e.open[:len(e.open)-1], e.text[min(1, len(e.text)):]
+	return false
+}
+
+// closeObject replaces the members at the end of the key by the sorted members, or by their hash if that is shorter, so
+// that nested objects are not copied once per level.
+func (e *encoder) closeObject(members []member) {
+	key, start := e.key, len(e.key)
+	if len(members) > 0 {
+		start = int(members[0].name)
 	}
 	compareNames := func(a, b member) int { return bytes.Compare(key[a.name:a.value], key[b.name:b.value]) }
 	slices.SortStableFunc(members, compareNames)
-	sorted := append(make([]byte, 0, len(key)-start+len("{}")), '{')
+	sorted := append(slices.Grow(e.sorted[:0], len(key)-start+len("{}")), '{')
 	for i, m := range members {
 		if i+1 == len(members) || compareNames(m, members[i+1]) != 0 {
 			sorted = append(sorted, key[m.name:m.end]...)
@@ -80,7 +150,7 @@ func appendObject(key, text []byte) (_, rest []byte) {
 		sum := sha256.Sum256(sorted)
 		sorted = append(append(sorted[:0], '#'), sum[:]...)
 	}
-	return append(key[:start], sorted...), text[min(1, len(text)):]
+	e.key, e.sorted = append(key[:start], sorted...), sorted
 }
 
 // appendString decodes all escapes, except for quotes, backslashes and unpaired surrogates.

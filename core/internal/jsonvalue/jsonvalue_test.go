@@ -2,9 +2,11 @@ package jsonvalue
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"math/big"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -61,6 +63,36 @@ func TestKey(t *testing.T) {
 			if string(Key([]byte(text))) != key {
 				t.Errorf("%s differs from %s", text, row[0])
 			}
+		}
+	}
+}
+
+// TestKeyIsStable checks the keys that release 0.5.0 computes, whose hashes are in its logs and messages.
+func TestKeyIsStable(t *testing.T) {
+	sum := sha256.Sum256([]byte(`{"a"[{},]"name""long enough to be hashed"}`))
+	for text, want := range map[string]string{
+		`[1.50, [], [true, "\u0061"]]`:                      `[15e-1,[],[true,"a",],]`,
+		`{"b": {"d": null, "c": 10}, "a": 1, "a": []}`:      `{"a"[]"b"{"c"1e1"d"null}}`,
+		`[{"name": "long enough to be hashed", "a": [{}]}]`: "[#" + string(sum[:]) + ",]",
+	} {
+		if got := Key([]byte(text)); string(got) != want {
+			t.Errorf("Key(%s) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+// TestKeyOfNestedValue checks the memory for each level of nesting, on the stack and on the heap.
+func TestKeyOfNestedValue(t *testing.T) {
+	const depth, bytesPerLevel = 10_000, 100
+	for _, level := range [][2]string{{`{"a":`, "}"}, {"[", "]"}} {
+		text := []byte(strings.Repeat(level[0], depth) + "1" + strings.Repeat(level[1], depth))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		Key(text)
+		runtime.ReadMemStats(&after)
+		stack, heap := int64(after.StackInuse-before.StackInuse), after.TotalAlloc-before.TotalAlloc
+		if stack > 256<<10 || heap > depth*bytesPerLevel {
+			t.Errorf("%d times %s took %d bytes of stack and %d of heap", depth, level[0], stack, heap)
 		}
 	}
 }
