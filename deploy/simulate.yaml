@@ -34,10 +34,14 @@ spec:
             - name: PART
               valueFrom:
                 fieldRef: {fieldPath: "metadata.annotations['batch.kubernetes.io/job-completion-index']"}
+            # A sweep collects garbage rarely, so its heap can grow to nine times the live data.
+            - {name: GOMEMLIMIT, value: 400MiB}
           args: [sweep, --scenario=standard, --seeds=1..1000000, --part=$(PART)/100, --capsules=, --exit-code=false, --json]
+          # The CPU limit sets the number of workers, and so bounds the memory. Without it, a pod starts one worker for
+          # each processor of its host. Raise both limits and GOMEMLIMIT together.
           resources:
             requests: {cpu: "1", memory: 256Mi}
-            limits: {memory: 512Mi}
+            limits: {cpu: "1", memory: 512Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -9,6 +9,7 @@ import (
 
 	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"sigs.k8s.io/yaml"
 )
 
@@ -36,6 +37,17 @@ func TestSeeds(t *testing.T) {
 	}
 	if pod.RestartPolicy != core.RestartPolicyNever || !slices.Contains(container.Args, "--exit-code=false") || !slices.Contains(container.Args, "--json") {
 		t.Errorf("%s, %v", pod.RestartPolicy, container.Args)
+	}
+	// Go runs at least two threads under any CPU limit, and a sweep has one worker for each.
+	const memoryPerWorker = 256 << 20
+	if limits := container.Resources.Limits; limits.Cpu().IsZero() || max(2, limits.Cpu().Value())*memoryPerWorker > limits.Memory().Value() {
+		t.Errorf("a CPU limit of %v allows more workers than fit into %v", limits.Cpu(), limits.Memory())
+	}
+	if !slices.ContainsFunc(container.Env, func(v core.EnvVar) bool {
+		heap, err := resource.ParseQuantity(strings.TrimSuffix(v.Value, "B"))
+		return v.Name == "GOMEMLIMIT" && err == nil && heap.Cmp(*container.Resources.Limits.Memory()) < 0
+	}) {
+		t.Errorf("GOMEMLIMIT is not below the memory limit: %v", container.Env)
 	}
 	if !*pod.SecurityContext.RunAsNonRoot || *container.SecurityContext.AllowPrivilegeEscalation {
 		t.Error("pods have privileges")
