@@ -31,3 +31,20 @@ func TestDashboard(t *testing.T) {
 		}
 	}
 }
+
+// TestDashboardShowsOnlyNodes checks the queries of metrics that other programs export too.
+func TestDashboardShowsOnlyNodes(t *testing.T) {
+	text, err := os.ReadFile("../deploy/grafana-dashboard.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	queries := regexp.MustCompile(`"expr": "(.*\b(?:process|go)_.*)"`).FindAllStringSubmatch(string(text), -1)
+	if len(queries) == 0 {
+		t.Error("the dashboard shows no metrics of the process")
+	}
+	for _, query := range queries {
+		if !strings.HasSuffix(query[1], " and on (job, instance) sequitur_serving") {
+			t.Errorf("%s can select other processes than nodes", query[1])
+		}
+	}
+}
