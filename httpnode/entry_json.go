@@ -52,12 +52,33 @@ func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry, withTag bool) []
 // prefersTags reports whether r has the header "Prefer: tags" (RFC 7240). It is not a query parameter because release
 // 0.4.0 rejects unknown ones, and not the default because it costs a hash of each value for each watcher.
 func prefersTags(r *http.Request) bool {
-	for preference := range strings.SplitSeq(strings.Join(r.Header["Prefer"], ","), ",") {
-		if strings.EqualFold(strings.TrimSpace(preference), "tags") {
-			return true
+	for _, list := range r.Header["Prefer"] {
+		for list != "" {
+			var preference string
+			preference, list = cutListElement(list)
+			preference, _, _ = strings.Cut(preference, ";") // parameters are ignored
+			name, value, _ := strings.Cut(preference, "=")
+			if value = strings.TrimSpace(value); strings.EqualFold(strings.TrimSpace(name), "tags") && (value == "" || value == `""`) {
+				return true
+			}
 		}
 	}
 	return false
+}
+
+// cutListElement cuts the value of a header at its first comma outside of a quoted string.
+func cutListElement(list string) (element, rest string) {
+	for i, quoted := 0, false; i < len(list); i++ {
+		switch c := list[i]; {
+		case c == '"':
+			quoted = !quoted
+		case c == '\\' && quoted:
+			i++
+		case c == ',' && !quoted:
+			return list[:i], list[i+1:]
+		}
+	}
+	return list, ""
 }
 
 // appendExpires appends the "expires" field.
