@@ -62,6 +62,9 @@ type engine struct {
 	requests requestStats // not guarded by the mutex
 	debug    bool         // log each accepted write, with the request that caused it
 
+	// hidesCounts omits numbers of keys and records from errors and probes, which need no observe permission.
+	hidesCounts bool
+
 	timer   *time.Timer
 	armed   time.Duration // monotonic time at which the timer fires; 0: not armed
 	started bool
@@ -248,7 +251,7 @@ func (e *engine) errLocked() error {
 
 // notStartedError returns errNotStarted, with the number of records loaded from disk so far if the log reports it.
 func (e *engine) notStartedError() error {
-	if log, ok := e.log.(interface{ Restored() uint64 }); ok {
+	if log, ok := e.log.(interface{ Restored() uint64 }); ok && !e.hidesCounts {
 		if n := log.Restored(); n > 0 {
 			return fmt.Errorf("%w: %s records loaded", errNotStarted, words.Grouped(n))
 		}

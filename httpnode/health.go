@@ -41,15 +41,15 @@ func (n *Node) serveStartup(w http.ResponseWriter, r *http.Request, params httpr
 
 // notReadyReason returns the reason why the node is not ready, or "" if it is. A node is not ready if it is not
 // serving, has not yet copied the data from the other replicas of its shard, is still restoring a backup, is rejected
-// by its peers or is stopping.
-func (n *Node) notReadyReason() (text string) {
+// by its peers or is stopping. The reason includes numbers of keys only if withCounts is set.
+func (n *Node) notReadyReason(withCounts bool) (text string) {
 	if err := n.engine.err(); err != nil {
 		return notRunningMessage(err)
 	}
 	if n.leaving.Load() {
 		return errorTextForClient(errClosed)
 	}
-	progress := n.restoreProgressMessage()
+	progress := n.restoreProgressMessage(withCounts)
 	n.engine.inspectMachine(func(m stateMachine) {
 		text = cmp.Or(n.engine.rejectedByPeers(m), m.NotServingReason(), progress, m.NotReadyReason())
 	})
@@ -59,7 +59,7 @@ func (n *Node) notReadyReason() (text string) {
 // serveReadiness serves the readiness probe, /readyz. It responds with 200 if the node is ready, and otherwise with 503
 // and the reason. A node that has reached its memory limit still counts as ready, but the response mentions the limit.
 func (n *Node) serveReadiness(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	switch unready := n.notReadyReason(); {
+	switch unready := n.notReadyReason(!n.engine.hidesCounts); {
 	case unready != "" && n.engine.isMemoryFull():
 		writeUnavailable(w, r, unready+". This node has reached its memory limit (--max-memory)")
 	case unready != "":
@@ -72,10 +72,13 @@ func (n *Node) serveReadiness(w http.ResponseWriter, r *http.Request, _ httprout
 }
 
 // restoreProgressMessage describes the progress of a restore, or returns "" if none is running.
-func (n *Node) restoreProgressMessage() (text string) {
+func (n *Node) restoreProgressMessage(withCounts bool) (text string) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if f := m.Stats(); f.ToRestore > 0 {
-			text = fmt.Sprintf("Node is restoring: %s of %s keys are in the store", words.Grouped(f.Restored), words.Grouped(f.ToRestore))
+			text = "Node is restoring: kvnode status shows the progress"
+			if withCounts {
+				text = fmt.Sprintf("Node is restoring: %s of %s keys are in the store", words.Grouped(f.Restored), words.Grouped(f.ToRestore))
+			}
 			if f.RestoreError != "" {
 				text += ". It retries the others: " + f.RestoreError
 			}

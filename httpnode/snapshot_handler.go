@@ -72,7 +72,11 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true,
 	}
 	stats := e.snapshotStats()
-	if header.Expected = stats.Keys * uint64(len(c.Shards)); header.Expected > largeSnapshotKeys && stats.Tombstones > 0 {
+	keys := stats.Keys * uint64(len(c.Shards))
+	if prefix == "" { // a client that may read only a prefix must not learn the number of other keys
+		header.Expected = keys
+	}
+	if keys > largeSnapshotKeys && stats.Tombstones > 0 {
 		sleepUnlessDone(ctx, watermarkSettleTime)
 	}
 	snapshot := clusterSnapshot{engine: e, configuration: c, prefix: prefix}

@@ -95,7 +95,7 @@ func (n *Node) Status() Status {
 	s := n.engine.snapshotStats()
 	status := Status{
 		Message: "Status retrieved successfully", Address: n.Address(), Release: n.memberSoftwareVersion(n.Address()), Uptime: time.Since(n.created).Seconds(),
-		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(), Volatile: n.config.Machine.Volatile,
+		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(true), Volatile: n.config.Machine.Volatile,
 		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,

@@ -26,21 +26,21 @@ const (
 	progressLineInterval = 10 * time.Second
 )
 
-// newProgressBar shows progress on standard error. keys is an estimate of the total.
+// newProgressBar shows progress on standard error. keys is an estimate of the total, or 0 if there is none.
 func newProgressBar(env environment, what string, keys uint64) *progressBar {
 	b := &progressBar{out: env.stderr, what: what, total: keys, nextLine: time.Now().Add(progressLineInterval)}
 	if !isTerminal(env.stderr) {
 		return b
 	}
 	b.container = mpb.New(mpb.WithOutput(env.stderr), mpb.WithWidth(24), mpb.WithRefreshRate(150*time.Millisecond))
+	count := decor.Any(func(s decor.Statistics) string { return fmt.Sprintf("   %s keys", words.Grouped(uint64(s.Current))) })
+	style, figures := mpb.NopStyle(), []decor.Decorator{count}
+	if keys > 0 {
+		style = mpb.BarStyle().Lbound("").Filler("━").Tip("━").Padding(" ").Rbound("")
+		figures = []decor.Decorator{decor.Percentage(decor.WCSyncSpace), count}
+	}
 	// With an initial total, the bar would end as soon as it reaches the estimate.
-	b.bar = b.container.New(0, mpb.BarStyle().Lbound("").Filler("━").Tip("━").Padding(" ").Rbound(""),
-		mpb.BarRemoveOnComplete(),
-		mpb.PrependDecorators(decor.Name(what+"  ")),
-		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Any(func(s decor.Statistics) string {
-			return fmt.Sprintf("   %s keys", words.Grouped(uint64(s.Current)))
-		})),
-	)
+	b.bar = b.container.New(0, style, mpb.BarRemoveOnComplete(), mpb.PrependDecorators(decor.Name(what+"  ")), mpb.AppendDecorators(figures...))
 	return b
 }
 

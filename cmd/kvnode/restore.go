@@ -35,8 +35,9 @@ directory of the node that the environment configures. It does not contact any c
 the files and writes nothing; FILE may then be - for standard input.
 
 A node started in that directory is a new node. It bootstraps a cluster with the other nodes in its VIEW, or joins
-their cluster, and imports each key into the shard that owns it. Newer values in the cluster are kept. GET /readyz
-reports the progress until all keys are imported. A new cluster serves no keys until it has all of a --cluster backup.
+their cluster, and imports each key into the shard that owns it. Newer values in the cluster are kept. The node is
+not ready until all keys are imported, and kvnode status shows the progress. A new cluster serves no keys until it has
+all of a --cluster backup.
 
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
 ones. The node holds the backup in memory until it is imported. To spread a large backup over N nodes, restore it into

@@ -57,7 +57,7 @@ type Header struct {
 	Epoch    uint64    `json:"epoch"`        // version of the node's cluster configuration
 	Position uint64    `json:"log-position"` // the log position of the snapshot
 	Time     time.Time `json:"time"`         // start of the backup, by the node's clock
-	Expected uint64    `json:"expected"`     // approximate number of entries
+	Expected uint64    `json:"expected"`     // approximate number of entries; 0 if unknown
 	Expiring bool      `json:"-"`            // entries may expire; encoded in the format number
 
 	Scope Scope  `json:"scope,omitempty"`
