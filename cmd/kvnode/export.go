@@ -65,8 +65,8 @@ func exportKeys(ctx context.Context, env environment, client *retryingClient, w 
 	if err := request.download(ctx, s); err != nil {
 		return fmt.Errorf("no keys were exported: %w", err)
 	}
-	progress := env
-	if isTerminal(w) { // a bar would overwrite the keys
+	progress, terminal := env, isTerminal(w)
+	if terminal { // a bar would overwrite the keys
 		progress.stderr = io.Discard
 	}
 	out, keys := bufio.NewWriterSize(w, 64<<10), 0
@@ -79,7 +79,11 @@ func exportKeys(ctx context.Context, env environment, client *retryingClient, w 
 			entry.Expires = time.Unix(e.Time.Millis()/1000+int64(e.TTL), 0)
 		}
 		keys++
-		_, err := out.Write(append(httpnode.AppendEntry(out.AvailableBuffer(), &entry), '\n'))
+		line := httpnode.AppendEntry(out.AvailableBuffer(), &entry)
+		if terminal { // a file needs the exact text, because a value's ETag depends on it
+			line = words.EscapeJSONControls(line)
+		}
+		_, err := out.Write(append(line, '\n'))
 		return err
 	})
 	if err = cmp.Or(err, out.Flush()); err != nil {

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // keyPrinter prints keys and values. out keeps the first write error until it is flushed.
@@ -61,7 +61,7 @@ func (p *keyPrinter) printChanges(changes []client.Change) {
 
 // entryMembers returns the JSON object of e without its braces. If e has only a key, so has the result.
 func entryMembers(e client.Entry) []byte {
-	text := httpnode.AppendEntry(nil, &httpnode.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires})
+	text := words.EscapeJSONControls(httpnode.AppendEntry(nil, &httpnode.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires}))
 	return bytes.TrimSuffix(text[1:len(text)-1], []byte(`,"value":`))
 }
 
@@ -77,8 +77,7 @@ func (p *keyPrinter) valueText(value json.RawMessage) string {
 
 // printableText quotes text if it could break a line, control a terminal, or be mistaken for quoted text.
 func printableText(text string) string {
-	unsafe := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) }
-	if !utf8.ValidString(text) || strings.HasPrefix(text, `"`) || strings.ContainsFunc(text, unsafe) {
+	if !utf8.ValidString(text) || strings.HasPrefix(text, `"`) || strings.ContainsFunc(text, words.IsControl) {
 		return strconv.Quote(text)
 	}
 	return text

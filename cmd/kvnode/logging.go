@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // outputTimeout is how long to wait for a write to standard output or standard error, which can block if the process
@@ -45,7 +46,7 @@ func (s settingSource) newLogger(o *nodeOptions, w io.Writer, level slog.Level) 
 	case strings.EqualFold(text, "text") || text == "" && isTerminal(w):
 		return logbuf.NonBlocking(slog.New(slog.NewTextHandler(w, options))), nil
 	case strings.EqualFold(text, "json") || text == "":
-		return logbuf.NonBlocking(slog.New(slog.NewJSONHandler(w, options))), nil
+		return logbuf.NonBlocking(slog.New(slog.NewJSONHandler(words.JSONEscaper{To: w}, options))), nil
 	default:
 		return nil, s.invalidValueError(logFormat, "text or json is expected")
 	}
