@@ -78,9 +78,11 @@ Exit codes:
 	return c
 }
 
-// trimPackagePrefixes removes the prefixes "recording: " and "core: " from the message of err.
+// trimPackagePrefixes removes the prefixes "recording: " and "core: " from the message of err and of the errors that
+// it wraps. A message may also end with one of these words.
 func trimPackagePrefixes(err error) error {
-	return errors.New(strings.ReplaceAll(strings.ReplaceAll(err.Error(), "recording: ", ""), "core: ", ""))
+	parts := slices.DeleteFunc(strings.Split(err.Error(), ": "), func(part string) bool { return part == "recording" || part == "core" })
+	return errors.New(strings.Join(parts, ": "))
 }
 
 // newestRecording returns the recording file to replay. If path is a file, that is path itself. In a directory, it is
@@ -285,7 +287,7 @@ func (r *nodeReplay) recordIfAmongSlowest(a *requestTrace) {
 
 func (r *nodeReplay) printResult(w io.Writer, asJSON bool) error {
 	if asJSON {
-		encoder := json.NewEncoder(w)
+		encoder := json.NewEncoder(words.JSONEscaper{To: w})
 		encoder.SetEscapeHTML(false)
 		encoder.SetIndent("", "  ")
 		return encoder.Encode(r)

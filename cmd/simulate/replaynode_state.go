@@ -157,5 +157,5 @@ func valueOrDeleted(value string) string {
 	if value == "" {
 		return "deleted"
 	}
-	return value
+	return string(words.EscapeJSONControls([]byte(value)))
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -182,6 +183,44 @@ func TestReplayNode(t *testing.T) {
 	var result struct{ Told []struct{ Answer string } }
 	if err := json.Unmarshal([]byte(text), &result); err != nil || len(result.Told) != 6 || result.Told[0].Answer != "found" {
 		t.Errorf("%v: %s", err, text)
+	}
+}
+
+// TestReplayNodeErrors checks the complete messages about a replay that differs, and about files that cannot be used.
+func TestReplayNodeErrors(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	// The replay gets an input that the node did not.
+	p.file.RecordInput(&core.Input{Kind: core.InputRequest, Mono: p.now + 1, Request: core.Request{ID: 1, Op: wire.OpPut, Key: "k", Value: []byte("1")}})
+	p.advance(2 * time.Second)
+	unusable, err := recording.Create(t.TempDir(), 1<<20, recording.Header{Time: time.Now()}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	empty := filepath.Join(t.TempDir(), "empty")
+	if err := errors.Join(p.file.Close(), unusable.Close(), os.WriteFile(empty, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]string{
+		p.file.Path():   "REPLAY DIFFERS: the replay diverges from the recording: the outputs differ before input ",
+		unusable.Path(): unusable.Path() + ": Config.Address must not be empty",
+		empty:           empty + ": the file is damaged: it is empty or all zeros;",
+	} {
+		if text, code := simulate(t, "replay-node", path); code == 0 || !strings.Contains(text, want) {
+			t.Errorf("got exit code %d and %q, want a failure with %q", code, text, want)
+		}
+	}
+}
+
+func TestReplayNodeEscapesValues(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 1, Op: wire.OpPut, Key: "k", Value: []byte("\"\u009b2J\"")}})
+	if err := p.file.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for _, format := range []string{"--json=false", "--json"} {
+		if text, _ := simulate(t, "replay-node", p.file.Path(), "--key=k", "--until=1h", format); !strings.Contains(text, `\u009b2J`) {
+			t.Errorf("%s: the value is not escaped in %q", format, text)
+		}
 	}
 }
 

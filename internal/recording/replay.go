@@ -53,7 +53,7 @@ func NewReplayer(r io.Reader) (*Replayer, error) {
 	for range header.Records {
 		kind, payload, err := p.items.next()
 		if err != nil || kind != recordItem {
-			return nil, fmt.Errorf("%w: the recording ends before its first input", ErrDamaged)
+			return nil, fmt.Errorf("%w: it ends before its first input", ErrDamaged)
 		}
 		r := codec.NewReader(bytes.Clone(payload))
 		record := core.Record{Key: r.Bytes(), Value: r.Bytes()}
@@ -71,7 +71,7 @@ func readHeader(r io.Reader) (itemReader, Header, error) {
 	begin := make([]byte, len(magic))
 	if _, err := io.ReadFull(r, begin); err != nil || string(begin) != magic {
 		if len(bytes.Trim(begin, "\x00")) == 0 {
-			return itemReader{}, Header{}, fmt.Errorf("%w: the file is empty or all zeros; the process ended or the host lost power before any data reached the disk", ErrDamaged)
+			return itemReader{}, Header{}, fmt.Errorf("%w: it is empty or all zeros; the process ended or the host lost power before any data reached the disk", ErrDamaged)
 		}
 		return itemReader{}, Header{}, ErrNotRecording
 	}
@@ -80,7 +80,7 @@ func readHeader(r io.Reader) (itemReader, Header, error) {
 	items := itemReader{reader: bufio.NewReaderSize(s2.NewReader(source), 64<<10), source: source}
 	kind, payload, err := items.next()
 	if err != nil || kind != headerItem || json.Unmarshal(payload, &header) != nil {
-		return items, header, fmt.Errorf("%w: the recording's header is missing", ErrDamaged)
+		return items, header, fmt.Errorf("%w: its header is missing", ErrDamaged)
 	}
 	return items, header, nil
 }
@@ -115,7 +115,7 @@ func (p *Replayer) Next() (err error) {
 		case digestItem:
 			r := codec.NewReader(payload)
 			if r.Fixed64() != p.digest.hashWithVersionVectors(p.Machine.Applied()) {
-				return fmt.Errorf("%w: the outputs differ before input %d; the file was recorded by %s, so replay it with that version", ErrDiverged, p.Number+1, p.Header.Program)
+				return p.divergedError()
 			}
 			p.Digests++
 		case inputItem:
@@ -126,6 +126,15 @@ func (p *Replayer) Next() (err error) {
 			return nil
 		}
 	}
+}
+
+// divergedError returns the error for a digest that does not match, with its likely causes.
+func (p *Replayer) divergedError() error {
+	advice := fmt.Sprintf("the file was recorded by %s, so replay it with that version", p.Header.Program)
+	if p.Header.Hidden {
+		advice += ". Its values are redacted, which can also change the outputs"
+	}
+	return fmt.Errorf("%w: the outputs differ before input %d; %s", ErrDiverged, p.Number+1, advice)
 }
 
 // Step passes p.Input to the state machine. If the state machine panics, Step returns a *PanicError; it returns no
