@@ -1,12 +1,12 @@
 package disk
 
 import (
-	"errors"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
 // Pebble flushes and compacts in the background. When that fails, it retries immediately and forever, and it stalls
@@ -57,7 +57,7 @@ func (s *pebbleStore) onBackgroundError(err error) {
 		c.since = now
 	}
 	c.err, c.last = err, now
-	if !s.ready.Load() || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !isNoSpace(err)) {
+	if !s.ready.Load() || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
 		s.fail(err)
 		return
 	}
@@ -78,17 +78,12 @@ func (s *pebbleStore) onBackgroundDone(err error) {
 	c.err = nil
 }
 
-// isNoSpace reports whether freeing disk space would fix err.
-func isNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
 // isOutOfSpace reports whether background work is failing for lack of space. That can happen while the file system
 // reports free space, because of a quota or a lack of inodes.
 func (s *pebbleStore) isOutOfSpace() bool {
 	s.background.mu.Lock()
 	defer s.background.mu.Unlock()
-	return isNoSpace(s.background.err)
+	return errno.Is(s.background.err, errno.NoSpace)
 }
 
 // throttleRetry slows down Pebble's retries of a failed flush or compaction, by sleeping until retryInterval has passed

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
 // Names of the files and subdirectories in a data directory.
@@ -64,9 +66,8 @@ func (l *Log) lockDirectory() (err error) {
 		}
 	}
 	if l.lock, err = l.fs.Lock(l.path(lockName)); err != nil {
-		// If another process holds the lock, the error is EAGAIN. If this process holds it, the error is not a
-		// syscall.Errno. Any other error is an IO failure.
-		if reason := syscall.Errno(0); errors.As(err, &reason) && reason != syscall.EAGAIN {
+		// If this process holds the lock, the error need not be a syscall.Errno.
+		if errors.As(err, new(syscall.Errno)) && !errno.Is(err, errno.Locked) {
 			return l.dirError("cannot be written", err)
 		}
 		return fmt.Errorf("%w: %s; each node needs a directory of its own (%w)", ErrInUse, l.dir, err)
@@ -100,7 +101,7 @@ func syncAncestors(fs vfs.FS, dir string) error {
 			return nil
 		}
 		switch err := syncDirectory(fs, parent); {
-		case err == nil, errors.Is(err, os.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EINVAL), errors.Is(err, syscall.ENOTSUP):
+		case err == nil, errors.Is(err, os.ErrPermission), errno.Is(err, errno.CannotSync):
 		default:
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
 // Sizes of Pebble's in-memory structures, in bytes. The block cache is small because a node serves reads from its own
@@ -226,13 +227,13 @@ func (l *Log) wrapErrorForOperator(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrCorrupt):
 		return err
-	case errors.Is(err, syscall.ENOSPC) && l.filling:
+	case errno.Is(err, errno.NoSpace) && l.filling:
 		return fmt.Errorf("disk: no space left for the data directory %s: free some space (%w)", l.dir, err)
-	case errors.Is(err, syscall.ENOSPC):
+	case errno.Is(err, errno.NoSpace):
 		return fmt.Errorf("disk: no space left for the data directory %s: free some space and restart the node; no acknowledged write is lost (%w)", l.dir, err)
 	case errors.Is(err, os.ErrPermission):
 		return l.dirError("cannot be written", err)
-	case l.filling, errors.As(err, new(syscall.Errno)) && !errors.Is(err, syscall.ENOENT):
+	case l.filling, errors.As(err, new(syscall.Errno)) && !errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf("disk: the data directory %s: %w", l.dir, err)
 	default: // any error that is not from the operating system indicates corrupt data
 		return fmt.Errorf("%w: %s cannot be used; start with --replace-corrupt to move its data aside, rejoin as an empty node and copy the data from other replicas (%w)", ErrCorrupt, l.dir, err)

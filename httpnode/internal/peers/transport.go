@@ -9,12 +9,12 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
 // The path and headers of requests between peers.
@@ -313,7 +313,7 @@ func (t *Transport) logFailure(p *peer, err error) {
 func isLocalDialError(err error) bool {
 	dial := (*net.OpError)(nil)
 	return errors.As(err, &dial) && dial.Op == "dial" && !dial.Timeout() && !errors.Is(err, context.Canceled) &&
-		!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.EHOSTUNREACH) && !errors.Is(err, syscall.ECONNRESET)
+		!errno.Is(err, errno.ConnectionRefused, errno.HostUnreachable, errno.ConnectionReset)
 }
 
 // sleepBeforeRetry sleeps for pause, or until reachable is closed because the peer was heard from again. It does not
