@@ -389,9 +389,9 @@ func TestURLsAndEndpoints(t *testing.T) {
 		{several, "status", exitOK},
 		{several, "status " + down, exitFailed},
 		{down, "status", exitFailed},
-		{c.url(0) + ",nonsense", "status", exitUsage},
+		{"", "status --endpoints=" + c.url(0) + ",nonsense", exitUsage},
 	} {
-		if code, _, stderr := execute(t.Context(), []string{"ENDPOINTS=" + test.endpoints}, strings.Fields(test.args)...); code != test.want {
+		if code, _, stderr := execute(t.Context(), []string{"ENDPOINTS=" + test.endpoints, "SOCKET_ADDRESS=" + down}, strings.Fields(test.args)...); code != test.want {
 			t.Errorf("%+v: exit code %d: %s", test, code, stderr)
 		}
 	}

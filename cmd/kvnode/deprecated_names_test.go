@@ -3,6 +3,8 @@
 package main
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -59,6 +61,7 @@ func parseVariables(text string) map[string]string {
 // TestAliasConflicts checks that different values under the two names of a flag or variable are a usage error.
 func TestAliasConflicts(t *testing.T) {
 	t.Chdir(t.TempDir())
+	command(t, exitOK, "certs", "a", "node1")
 	for _, test := range []struct{ args, variables, want string }{
 		{"--certs-dir a --doors b", "", `--certs-dir is "a", but its older name --doors is "b"; remove --doors`},
 		{"status --certs-dir a --doors=", "", `--certs-dir is "a", but its older name --doors is ""`},
@@ -70,6 +73,32 @@ func TestAliasConflicts(t *testing.T) {
 		if code, _, stderr := runWithEnv(t, parseVariables(test.variables), strings.Fields(test.args)...); code != exitUsage || !strings.Contains(stderr, test.want) {
 			t.Errorf("%s kvnode %s: exit code %d, %q; want %d, %q", test.variables, test.args, code, stderr, exitUsage, test.want)
 		}
+	}
+}
+
+// TestCertsDirOfAnotherProgram checks that the variable is ignored only if `DOORS` is set.
+func TestCertsDirOfAnotherProgram(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "Bearer from-doors" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	defer node.Close()
+	doors, foreign := filepath.Dir(file(t, clientSecretName, "from-doors")), filepath.Dir(file(t, caName, "another CA"))
+	missing := filepath.Join(foreign, "missing")
+	for _, dir := range []string{foreign, missing} {
+		if code, _, stderr := runWithEnv(t, map[string]string{"DOORS": doors, "CERTS_DIR": dir}, "healthcheck", node.URL); code != exitOK {
+			t.Errorf("CERTS_DIR=%s with DOORS: exit code %d: %s", dir, code, stderr)
+		}
+	}
+	variables := map[string]string{"CERTS_DIR": missing, "CLIENT_SECRET": "from-doors", "SOCKET_ADDRESS": node.Listener.Addr().String()}
+	for _, args := range []string{"healthcheck", "--in-memory"} {
+		if code, _, stderr := runWithEnv(t, variables, args); code != exitUsage || !strings.Contains(stderr, "pass --certs-dir= to ignore it") {
+			t.Errorf("%s without DOORS: exit code %d: %s", args, code, stderr)
+		}
+	}
+	if code, _, stderr := runWithEnv(t, variables, "healthcheck", "--certs-dir="); code != exitOK {
+		t.Errorf("with an empty flag: exit code %d: %s", code, stderr)
 	}
 }
 

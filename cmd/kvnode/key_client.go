@@ -30,6 +30,10 @@ var fallbackEndpoints = setting{flag: endpointsFlag, usage: "comma-separated `AD
 // slowEndpointWait is how long a command waits for the other endpoints once one has responded.
 const slowEndpointWait = 200 * time.Millisecond
 
+// unknownCluster stands for the id of every cluster that does not reveal it. These clusters share one saved
+// session, in which the client finds the tokens of each.
+const unknownCluster = 0
+
 // keyClient is the state of one run of kvnode get, put, delete, list or watch.
 type keyClient struct {
 	keyPrinter
@@ -59,7 +63,11 @@ func (k *keyClient) newKeyCommand(command *cobra.Command, action func(ctx contex
 			k.saveSession(ctx)
 			return k.env.stdout.Write(p)
 		}), 64<<10)
-		return cmp.Or(action(ctx, args), k.out.Flush())
+		err = cmp.Or(action(ctx, args), k.out.Flush())
+		if denied := (*client.Error)(nil); errors.As(err, &denied) && requiresSecret(denied.Reason) {
+			denied.Reason = errNoSecret.Error()
+		}
+		return err
 	}
 	command.Flags().BoolVar(&k.asJSON, "json", false, "print JSON, one object per line")
 	command.Flags().BoolVar(&k.noSession, "no-session", false, "neither use nor update the saved session")
@@ -122,6 +130,9 @@ func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err er
 
 // findCluster returns the URLs that respond as members of a cluster, and the id of that cluster. The client needs all
 // of them to fail over if the members' own addresses are unreachable, as with containers.
+//
+// A secured node returns the id only to a client with a secret, but anonymous clients may have access to some keys. If
+// all nodes that respond require a secret, findCluster returns them with the id unknownCluster.
 func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []string) (cluster uint64, responding []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
@@ -137,8 +148,12 @@ func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []st
 			results <- result{cluster, url, err}
 		}()
 	}
+	var secured []string
 	for range urls {
 		switch r := <-results; {
+		case r.err != nil && requiresSecret(r.err.Error()):
+			secured = append(secured, r.url)
+			time.AfterFunc(slowEndpointWait, cancel)
 		case r.err != nil:
 			err = errors.Join(err, r.err)
 		case responding == nil:
@@ -150,10 +165,13 @@ func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []st
 			responding = append(responding, r.url)
 		}
 	}
-	if responding == nil {
-		return 0, nil, err
+	switch {
+	case responding != nil:
+		return cluster, responding, nil
+	case secured != nil:
+		return unknownCluster, secured, nil
 	}
-	return cluster, responding, nil
+	return 0, nil, err
 }
 
 func fetchClusterID(ctx context.Context, node *retryingClient) (uint64, error) {

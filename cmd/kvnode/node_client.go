@@ -47,7 +47,7 @@ func addClientFlags(command *cobra.Command) {
 func (s settingSource) newNodeClient() (*nodeClient, error) {
 	if dir, name := s.lookup(certsDir); dir != "" {
 		if _, err := os.Stat(dir); err != nil {
-			return nil, usageError{fmt.Errorf("cannot access the directory given by %s: %w", name, err)}
+			return nil, usageError{fmt.Errorf("cannot access the directory given by %s: %w%s", name, err, foreignCertsDirHint(name))}
 		}
 	}
 	v := new(nodeClient)
@@ -237,6 +237,14 @@ var accessHints = map[string]string{
 	"This node speaks TLS":             "specify its CA certificate with --certs-dir DIR or --tls-ca FILE",
 	"Authentication required":          secretHint,
 	"Clients have to say who they are": secretHint, // the wording of releases up to 0.4.0
+}
+
+var errNoSecret = errors.New("Authentication required: " + secretHint) //nolint:staticcheck // it quotes a node
+
+// requiresSecret reports whether message is a node's rejection of a client that has sent no secret.
+func requiresSecret(message string) bool {
+	summary, _, _ := strings.Cut(message, ":")
+	return accessHints[summary] == secretHint
 }
 
 // explainAccessDenial reports whether a response denies the client access, so that any other request would fail too. It

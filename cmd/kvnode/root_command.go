@@ -12,6 +12,7 @@ import (
 func newRootCommand(env environment) *cobra.Command {
 	var local localClusterOptions
 	var version bool
+	env.getenv = withoutForeignCertsDir(env.getenv)
 	root := &cobra.Command{
 		Use:   "kvnode",
 		Short: "Run a node of a sharded, causally consistent key-value store",

@@ -19,6 +19,33 @@ const (
 	clientSecretName  = "client-secret"
 )
 
+// withoutForeignCertsDir returns a getenv that hides CERTS_DIR if it is meant for another program. That is assumed only
+// if the older variable `DOORS` is set too, and CERTS_DIR has none of the files that only kvnode uses.
+// Ignoring it in any other case could turn TLS off because of a typo or a missing volume.
+func withoutForeignCertsDir(getenv func(string) string) func(string) string {
+	return func(name string) string {
+		value := getenv(name)
+		if name != envVarName(certsDir) || trimQuotesAndSpace(getenv(envVarName(deprecatedFlagNames[certsDir]))) == "" {
+			return value
+		}
+		for _, file := range []string{clusterSecretName, clientsName, clientSecretName} {
+			if _, err := os.Stat(filepath.Join(trimQuotesAndSpace(value), file)); err == nil {
+				return value
+			}
+		}
+		return ""
+	}
+}
+
+// foreignCertsDirHint returns the end of the error message for an unusable security directory. name is the flag or
+// variable that gave it.
+func foreignCertsDirHint(name string) string {
+	if name != envVarName(certsDir) {
+		return ""
+	}
+	return " (if " + name + " is meant for another program, pass --" + certsDir + "= to ignore it)"
+}
+
 // securityFilePath returns the path given by flag. If the flag is not set, it returns the path of the named file in the
 // security directory, or "" if there is no such file.
 func (s settingSource) securityFilePath(flag, name string) (string, error) {
@@ -55,7 +82,7 @@ func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 		}
 	}
 	if _, name := s.lookup(certsDir); o.securityDir != "" && d.IsDisabled() {
-		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode certs %[2]s HOST...", name, o.securityDir)
+		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode certs %[2]s HOST...%s", name, o.securityDir, foreignCertsDirHint(name))
 	}
 	switch o.openPaths {
 	case "":

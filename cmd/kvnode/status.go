@@ -14,12 +14,13 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/base/errno"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // statusTimeout is how long to wait for each node to respond to a status request.
@@ -34,6 +35,9 @@ func newStatusCommand(env environment) *cobra.Command {
 		Short: "Show the status of all nodes; exit with 1 if any is not ready",
 		Long: `status gets the list of members from the node at ADDRESS, requests the status of each member, and prints a table.
 Without ADDRESS, it uses the first of --endpoints that responds, or else the local node that the environment configures.
+If the variable ENDPOINTS names no node that responds, it may be meant for another program, so status tries the local
+node too.
+
 It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data.
 
 Columns:
@@ -44,7 +48,7 @@ Columns:
   release          the node's release, or "earlier" for a release before 0.4.0`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			report, err := fetchFirstClusterStatus(cmd.Context(), settingSource{cmd, env.getenv}, args)
+			report, err := findClusterStatus(cmd.Context(), settingSource{cmd, env.getenv}, args, env.stderr)
 			if err != nil {
 				return err
 			}
@@ -63,32 +67,6 @@ Columns:
 	addSettingFlags(command, []setting{fallbackEndpoints})
 	addClientFlags(command)
 	return command
-}
-
-// fetchFirstClusterStatus returns the status according to the node in args. Without one, it tries each endpoint in
-// turn, or the local node if there are none.
-func fetchFirstClusterStatus(ctx context.Context, settings settingSource, args []string) (*clusterStatus, error) {
-	targets := [][]string{args}
-	if list, _ := settings.lookup(endpointsFlag); len(args) == 0 && list != "" {
-		_, urls, err := endpointURLs(settings)
-		if err != nil {
-			return nil, err
-		}
-		targets = slices.Collect(slices.Chunk(urls, 1))
-	}
-	var failures error
-	for _, target := range targets {
-		nc, address, err := clientAndTargetAddress(settings, target)
-		if err != nil {
-			return nil, err
-		}
-		report, err := fetchClusterStatus(ctx, nc, address)
-		if err == nil {
-			return report, nil
-		}
-		failures = errors.Join(failures, err)
-	}
-	return nil, failures
 }
 
 // clusterStatus holds the cluster's status as reported by the first node contacted, together with the status that each
@@ -203,6 +181,8 @@ func fetchNodeStatus(ctx context.Context, nc *nodeClient, address string) (*http
 	switch {
 	case err != nil:
 		return nil, err
+	case requiresSecret(reason):
+		return nil, fmt.Errorf("%s rejected the request: %w", address, errNoSecret)
 	case code/100 == 4 && code != http.StatusNotFound && reason != "":
 		reason, _ = explainAccessDenial(code, reason)
 		return nil, fmt.Errorf("%s rejected the request: %s", address, reason)
@@ -220,15 +200,15 @@ func describeNetworkError(err error, elapsed time.Duration) string {
 	switch {
 	case errors.As(err, &unknownCA):
 		return "its certificate is signed by an unknown CA; specify the CA with --certs-dir DIR or --tls-ca FILE"
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errno.Is(err, errno.ConnectionRefused):
 		return "connection refused; check that the node is running"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
 		return fmt.Sprintf("timed out after %.1f s", elapsed.Seconds())
 	case errors.As(err, &name):
 		return "unknown host " + name.Name
-	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+	case errno.Is(err, errno.HostUnreachable, errno.NetworkUnreachable):
 		return "no route to host"
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errno.Is(err, errno.ConnectionReset):
 		return "connection closed by the server"
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
@@ -240,7 +220,7 @@ func describeNetworkError(err error, elapsed time.Duration) string {
 }
 
 func printJSON(w io.Writer, report any) error {
-	encoder := json.NewEncoder(w)
+	encoder := json.NewEncoder(words.JSONEscaper{To: w})
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(report)
 }
