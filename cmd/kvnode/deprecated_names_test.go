@@ -76,7 +76,7 @@ func TestAliasConflicts(t *testing.T) {
 	}
 }
 
-// TestCertsDirOfAnotherProgram checks that the variable is ignored only if `DOORS` is set.
+// TestCertsDirOfAnotherProgram checks that the variable is ignored only if its older name is set too.
 func TestCertsDirOfAnotherProgram(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer from-doors" {

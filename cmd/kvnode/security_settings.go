@@ -20,7 +20,7 @@ const (
 )
 
 // withoutForeignCertsDir returns a getenv that hides CERTS_DIR if it is meant for another program. That is assumed only
-// if the older variable `DOORS` is set too, and CERTS_DIR has none of the files that only kvnode uses.
+// if the variable's older name is set too, and the directory has none of kvnode's own files.
 // Ignoring it in any other case could turn TLS off because of a typo or a missing volume.
 func withoutForeignCertsDir(getenv func(string) string) func(string) string {
 	return func(name string) string {

@@ -16,7 +16,7 @@ import (
 	"unsafe"
 )
 
-// openTerminal returns a pseudoterminal, and a reader of what it displays.
+// openTerminal returns a pseudoterminal, and a reader of its output.
 func openTerminal(t *testing.T) (terminal *os.File, screen *bufio.Reader) {
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {

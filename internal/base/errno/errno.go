@@ -12,7 +12,7 @@ import (
 // A Class is a set of error numbers with the same meaning.
 type Class struct{ posix, windows []syscall.Errno }
 
-// The Windows error codes. They are numbers, and not those of x/sys/windows, so that tests can run on any system.
+// The Windows error codes. Unlike the constants of x/sys/windows, these can be tested on any system.
 const (
 	errorInvalidFunction    = 1
 	errorWriteProtect       = 19

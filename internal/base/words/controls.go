@@ -34,7 +34,7 @@ func EscapeJSONControls(text []byte) []byte {
 	return escaped
 }
 
-// JSONEscaper applies [EscapeJSONControls] to all that it writes to To. A write must not end within a character.
+// JSONEscaper applies [EscapeJSONControls] to each write. A write must not end within a character.
 type JSONEscaper struct{ To io.Writer }
 
 func (e JSONEscaper) Write(text []byte) (int, error) {
