@@ -39,7 +39,7 @@ func TestPrefixReaderLearnsNoKeyCount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer loading.Close()
+	defer func() { _ = loading.Close() }() // it has never started
 	restoring := fakeNode(t, &fakeMachine{configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), figures: core.Stats{Restored: 7, ToRestore: 9}}, Config{Doors: security})
 	for n, paths := range map[*Node][]string{
 		loading:   {readyPath, startupPath, keyPathPrefix + "public/a", listingPath + "?prefix=public/", snapshotPath + "?prefix=public/"},
