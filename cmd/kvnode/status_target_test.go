@@ -50,7 +50,8 @@ func TestStatusWithEndpointsOfAnotherProgram(t *testing.T) {
 		variables := []string{"ENDPOINTS=" + test.endpoints, "SOCKET_ADDRESS=" + test.own, "CLIENT_SECRET=secret"}
 		code, stdout, stderr := execute(t.Context(), variables, strings.Fields("status --json "+test.flag)...)
 		warns := test.endpoints != "" && test.cluster == "local"
-		if code != test.code || code == exitOK && !strings.Contains(stdout, `"cluster": "`+test.cluster) || strings.Contains(stderr, "warning:") != warns {
+		if code != test.code || code == exitOK && !strings.Contains(stdout, `"cluster": "`+test.cluster) || strings.Contains(stderr, "warning:") != warns ||
+			strings.Contains(stderr, "httpnode:") {
 			t.Errorf("%+v: exit code %d\n%s%s", test, code, stdout, stderr)
 		}
 	}
