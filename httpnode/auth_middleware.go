@@ -122,7 +122,7 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 		}
 		if rt.audited && client != nil {
 			a := &auditWriter{ResponseWriter: w, status: http.StatusOK}
-			defer n.writeAuditEntry(r, client, a)
+			defer n.writeAuditEntry(r, client, prefix, a)
 			n.handleOrDeny(a, r, params, rt, denied)
 			a.completed = true
 			return
@@ -222,9 +222,11 @@ func (a *auditWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // writeAuditEntry writes the client's name, the request and the response status to the audit log. Status 0 means that
 // the response was aborted.
-func (n *Node) writeAuditEntry(r *http.Request, client *auth.Client, a *auditWriter) {
+func (n *Node) writeAuditEntry(r *http.Request, client *auth.Client, prefix string, a *auditWriter) {
 	if !a.completed {
 		a.status = 0
 	}
-	n.guard.WriteAuditEntry(n.logger, n.Address(), &auth.AuditEntry{Client: client.Name, Method: r.Method, Path: truncateForLog(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})
+	n.guard.WriteAuditEntry(n.logger, n.Address(), &auth.AuditEntry{
+		Client: client.Name, Method: r.Method, Path: truncateForLog(r.URL.Path), Prefix: truncateForLog(prefix), Status: a.status, Remote: r.RemoteAddr,
+	})
 }

@@ -134,6 +134,7 @@ func TestPrefixes(t *testing.T) {
 		{"GET", listingPath + "?prefix=ap", secret, 403},
 		{"GET", listingPath + "?prefix=ap&prefix=app/", secret, 403},
 		{"GET", backupPath, secret, 403},
+		{"GET", snapshotPath + "?prefix=private/", secret, 403},
 		{"GET", healthPath, "", 200},
 		{"GET", metricsPath, "", 401},
 		{"PUT", "/key-value-store-view", secret, 403},
@@ -148,7 +149,7 @@ func TestPrefixes(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"client=app method=GET path=/sequitur/backup status=403", "client=app method=PUT path=/key-value-store-view status=403",
-		"client=ann method=PUT path=/key-value-store-view status=400"} {
+		"client=ann method=PUT path=/key-value-store-view status=400", "path=/sequitur/snapshot status=403 remote=192.0.2.1:1234 prefix=private/"} {
 		waitFor(t, line, func() bool { return strings.Contains(logged.String(), line) })
 	}
 }

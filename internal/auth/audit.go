@@ -11,7 +11,8 @@ import (
 // AuditEntry is an audit log entry: a client's request and its result.
 type AuditEntry struct {
 	Client, Method, Path, Remote string
-	Status                       int // of the response; 0 if it was aborted
+	Prefix                       string // of the requested keys; "" for all keys, or none
+	Status                       int    // of the response; 0 if it was aborted
 }
 
 // auditFile always writes to the file that is currently at path, so that the log can be rotated without signaling the
@@ -67,6 +68,9 @@ func (a *auditFile) close() {
 func (g *Guard) WriteAuditEntry(logger *slog.Logger, node string, e *AuditEntry) {
 	attributes := []slog.Attr{
 		slog.String("client", e.Client), slog.String("method", e.Method), slog.String("path", e.Path), slog.Int("status", e.Status), slog.String("remote", e.Remote),
+	}
+	if e.Prefix != "" {
+		attributes = append(attributes, slog.String("prefix", e.Prefix))
 	}
 	if g.audit != nil {
 		record := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)

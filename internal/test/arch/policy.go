@@ -177,10 +177,11 @@ var table = []packagePolicy{
 	{packages: "./internal/version/...", allow: []string{"./core/release"}},
 	{packages: "./internal/auth"},
 	{packages: "./internal/base/cookie"},
+	{packages: "./internal/base/errno"},
 	{packages: "./httpnode/internal/budget"},
 	{packages: "./httpnode/internal/fastpath"},
 	{packages: "./httpnode/internal/socket", allow: []string{"golang.org/x/sys/unix"}},
-	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./httpnode/internal/socket"}},
+	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./internal/base/errno", "./httpnode/internal/socket"}},
 	{
 		packages:  "./client",
 		allow:     []string{"./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
@@ -314,11 +315,11 @@ var table = []packagePolicy{
 	},
 	{
 		packages: "./httpnode/disk",
-		allow:    []string{"./core", "./internal/base/logbuf", pebble, xxhash},
+		allow:    []string{"./core", "./internal/base/errno", "./internal/base/logbuf", pebble, xxhash},
 	},
 	{
 		packages:  "./cmd/kvnode/...",
-		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/lines", "./internal/base/logbuf", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording"},
 	},
 	{
