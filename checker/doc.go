@@ -111,6 +111,7 @@
 //	isolation.go                  deciding the isolation levels; isolation_witness.go minimizes their witnesses
 //	explain.go                    explaining a verdict; explain_report.go for a report
 //	explain_operations.go         formatting operations; explain_transactions.go for transactions
+//	explain_name.go               recognizing a non-repeatable read in the witness of any level
 //	stream.go                     Stream, the incremental check
 //	stream_window.go              the operations that a stream retains
 //	stream_proof.go               the proof that a stream is consistent; stream_proof_order.go orders its writes

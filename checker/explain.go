@@ -26,10 +26,11 @@ func (v Verdict) Explain(w io.Writer, h History) error {
 		b.WriteString(subject + " holds: " + h.formatOperationCount() + "\n")
 	case Violated:
 		b.WriteString(subject + " is violated")
+		name := ""
 		if v.Guarantee != 0 && v.Guarantee.String() != subject {
-			b.WriteString(": " + v.Guarantee.String())
+			name = v.Guarantee.String()
 		}
-		b.WriteString("\n\n")
+		b.WriteString(v.nameSuffix(name, h) + "\n\n")
 		v.explainViolation(&b, h)
 	case Undecided:
 		b.WriteString(subject + " is undecided: " + cmp.Or(v.Reason, "nothing was checked") + "\n")

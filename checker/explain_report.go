@@ -31,7 +31,7 @@ func (r Report) Explain(w io.Writer, h History) error {
 		}
 		told = append(told, v)
 	}
-	r.explainAnomalies(&b, told)
+	r.explainAnomalies(&b, h, told)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -56,19 +56,18 @@ func (r Report) writeLevelTable(b *strings.Builder, h History) {
 		width = max(width, len(v.Level.String()))
 	}
 	for _, v := range r.Verdicts {
-		status := v.Status.String()
+		status, name := v.Status.String(), ""
 		switch {
 		case v.Status == Undecided:
 			status += ": " + v.Reason
 		case v.Rule == NotLinearizable:
-			status += ": no real-time order"
+			name = "no real-time order"
 		case v.Rule == Anomalous:
-			name, _, _ := strings.Cut(v.Story, ":")
-			status += ": " + name
+			name, _, _ = strings.Cut(v.Story, ":")
 		case v.Status == Violated && v.Guarantee != 0 && v.Guarantee.String() != v.Level.String():
-			status += ": " + v.Guarantee.String()
+			name = v.Guarantee.String()
 		}
-		fmt.Fprintf(b, "%-*s  %s\n", width, v.Level, status)
+		fmt.Fprintf(b, "%-*s  %s%s\n", width, v.Level, status, v.nameSuffix(name, h))
 	}
 	for _, v := range r.Skipped {
 		fmt.Fprintf(b, "%-*s  skipped: %s\n", width, v.Level, v.Reason)
@@ -89,7 +88,7 @@ func (r Report) writeLevelTable(b *strings.Builder, h History) {
 
 // explainAnomalies explains the further anomalies that violate the levels in told, which have been explained. It only
 // names the others.
-func (r Report) explainAnomalies(b *strings.Builder, told []Verdict) {
+func (r Report) explainAnomalies(b *strings.Builder, h History, told []Verdict) {
 	var others []string
 	for _, a := range r.Anomalies {
 		switch {
@@ -99,6 +98,8 @@ func (r Report) explainAnomalies(b *strings.Builder, told []Verdict) {
 			if a.Count > 1 {
 				b.WriteString("  The history has " + formatInt(int64(a.Count-1)) + " more of this kind.\n")
 			}
+		case a.Name == "internal" && h.hasNonRepeatableRead(a.Witness, 2):
+			others = append(others, a.Name+" ("+formatInt(int64(a.Count))+", including "+NonRepeatableRead.String()+")")
 		default:
 			others = append(others, a.Name+" ("+formatInt(int64(a.Count))+")")
 		}

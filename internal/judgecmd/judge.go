@@ -267,28 +267,6 @@ func (j *judgeCommand) addPossibleWriteRetries(h checker.History) (checker.Histo
 	return record.WithPossibleRetries(h, int(j.attempts.value)), nil
 }
 
-// levelsFor returns the consistency levels to check for a history. A nil result means all levels that apply.
-func (j *judgeCommand) levelsFor(t historyFeatures) []checker.Level {
-	if j.levels.isSet() {
-		return j.levels.named
-	}
-	if t.lists {
-		return nil
-	}
-	return []checker.Level{checker.CausalConvergence}
-}
-
-// levelsWeakerThanCausalConvergence returns the consistency levels that are weaker than causal convergence. They are
-// cheap to check, because none requires searching for an order of the operations. Read committed and read atomic are
-// included only if the history has transactions.
-func levelsWeakerThanCausalConvergence(h checker.History) []checker.Level {
-	transactions := anyOperation(h, func(op *checker.Operation) bool { return op.Transaction != 0 })
-	return slices.DeleteFunc(checker.Levels(), func(l checker.Level) bool {
-		return l == checker.CausalConvergence || l == checker.ReadUncommitted || !checker.CausalConvergence.Implies(l) ||
-			!transactions && checker.ReadAtomic.Implies(l)
-	})
-}
-
 func anyOperation(h checker.History, matches func(*checker.Operation) bool) bool {
 	for i := range h.Operations {
 		if matches(&h.Operations[i]) {
@@ -317,7 +295,9 @@ func (j *judgeCommand) printResult(r *checkResult) error {
 	if r.weaker != nil {
 		text += "\n" + weakerLevelsSummary(*r.weaker) + "\n"
 	}
-	_, err = io.WriteString(j.out, text)
+	if _, err = io.WriteString(j.out, text); err == nil && j.passedOnlyDefaultLevel(r) {
+		j.warnOfStrongerLevels()
+	}
 	return err
 }
 
@@ -328,33 +308,6 @@ func (r *checkResult) explanation() (string, error) {
 	var text strings.Builder
 	err := r.report.Explain(&text, r.history)
 	return text.String(), err
-}
-
-// weakerLevelsSummary returns the line, printed after a violation, that lists the weaker consistency levels that the
-// history still satisfies.
-func weakerLevelsSummary(weaker checker.Report) string {
-	text := "no weaker level holds"
-	undecided := levelNamesWithStatus(weaker, checker.Undecided, checker.Level.String)
-	if holding := levelNamesWithStatus(weaker, checker.Holds, checker.Level.String); len(holding) > 0 {
-		text = "levels that still hold: " + words.List(holding)
-	} else if len(undecided) > 0 {
-		text = "no weaker level is known to hold"
-	}
-	if len(undecided) > 0 {
-		text += "; undecided: " + words.List(undecided)
-	}
-	return text + " (--level all checks every level)"
-}
-
-// levelNamesWithStatus returns the names of the consistency levels whose verdict in report has the given status.
-func levelNamesWithStatus(report checker.Report, status checker.Status, name func(checker.Level) string) []string {
-	var names []string
-	for _, v := range report.Verdicts {
-		if v.Status == status {
-			names = append(names, name(v.Level))
-		}
-	}
-	return names
 }
 
 // weakestViolation returns the verdict on the weakest level that is violated, and whether there is one.

@@ -19,6 +19,8 @@ type batchSummary struct {
 	Undecided int          `json:"undecided"`
 	Errors    int          `json:"errors"`
 	Histories []resultJSON `json:"histories"`
+
+	passedDefaultLevel bool // some history holds, and was not checked at stronger levels
 }
 
 // checkMultipleHistories checks the histories one after another, and continues past those that it cannot read.
@@ -41,6 +43,9 @@ func (j *judgeCommand) checkMultipleHistories(paths []string) (int, error) {
 	} else if err == nil {
 		_, err = fmt.Fprintf(j.out, "\nhistories checked: %d (%d passed, %d violated, %d undecided); unreadable: %d\n",
 			s.Holds+s.Violated+s.Undecided, s.Holds, s.Violated, s.Undecided, s.Errors)
+		if err == nil && s.passedDefaultLevel {
+			j.warnOfStrongerLevels()
+		}
 	}
 	switch {
 	case err != nil:
@@ -72,6 +77,7 @@ func (j *judgeCommand) checkAndAddToSummary(s *batchSummary, path string) error 
 	switch r.report.Status() {
 	case checker.Holds:
 		s.Holds++
+		s.passedDefaultLevel = s.passedDefaultLevel || j.passedOnlyDefaultLevel(r)
 	case checker.Violated:
 		s.Violated++
 	case checker.Undecided:
