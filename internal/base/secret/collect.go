@@ -108,6 +108,10 @@ func (s *Set) AddText(origin, text string) {
 	s.scanText(secretSource{kind: userInput, origin: origin}, text)
 }
 
+// AddOutput collects the secrets that a program's output identifies, as Mask does. Call it before the text is truncated
+// or split, because a part may lack what identifies them.
+func (s *Set) AddOutput(text string) { s.scanText(secretSource{kind: printedOutput}, text) }
+
 // AddRequest collects secrets from an HTTP request that the user supplied. The header has lines of the form "Name:
 // value".
 func (s *Set) AddRequest(origin, path, header, body string) {

@@ -10,7 +10,7 @@ const Placeholder = "SECRET"
 // Mask returns text with Placeholder in place of each secret. It first collects the secrets that the text itself
 // identifies, such as the password of a URL.
 func (s *Set) Mask(text string) string {
-	s.scanText(secretSource{kind: printedOutput}, text)
+	s.AddOutput(text)
 	var b strings.Builder
 	at := 0
 	for _, m := range s.findMatches(text, func(*pattern) bool { return true }) {

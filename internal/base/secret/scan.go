@@ -51,6 +51,7 @@ func (s *Set) scanText(from secretSource, text string) {
 	for _, m := range privateKey.FindAllStringSubmatch(text, -1) {
 		s.addWithDecodedForms(from, "private_key", candidate{value: m[1]}, true)
 	}
+	s.scanFragments(text)
 	for _, m := range headerLine.FindAllStringSubmatch(text, -1) {
 		if value := strings.TrimRight(m[2], `\^ `); from.isUserSupplied() {
 			s.collectHeader(from, m[1], value)

@@ -6,11 +6,12 @@
 //
 // # Reading order
 //
-//	set.go       Set, and the encodings of a value
-//	mask.go      finding the values in a text
-//	collect.go   the sources: settings, arguments, headers, requests and responses
-//	scan.go      finding secrets in unstructured text
-//	classify.go  which names and values are secret
+//	set.go        Set, and the encodings of a value
+//	mask.go       finding the values in a text
+//	collect.go    the sources: settings, arguments, headers, requests and responses
+//	scan.go       finding secrets in unstructured text
+//	fragments.go  finding secrets in text that was cut
+//	classify.go   which names and values are secret
 package secret
 
 import (

@@ -31,6 +31,8 @@ type Writer struct {
 	mutex   sync.Mutex
 	to      io.Writer
 	pending []byte
+	key     string // the lines so far of a private key that has begun and not ended
+	quiet   bool   // see OmitStatusLines
 }
 
 // NewWriter returns a Writer that masks the secrets of a set, including those that are added later.
@@ -59,9 +61,12 @@ func (w *Writer) writePending(n int) error {
 	if n == 0 {
 		return nil
 	}
-	text := w.sanitize(string(w.pending[:n]))
-	w.pending = w.pending[n:]
-	_, err := io.WriteString(w.to, text)
+	text := string(w.pending[:n])
+	if w.pending = w.pending[n:]; w.key != "" {
+		w.secrets.AddOutput(w.key + text)
+	}
+	w.key = secret.UnfinishedKey(w.key + text)
+	_, err := io.WriteString(w.to, w.sanitize(text))
 	return err
 }
 
@@ -82,6 +87,13 @@ func (w *Writer) sanitize(text string) string {
 // IsTerminal reports whether w writes to a terminal, where ShowStatus redraws its line in place.
 func (w *Writer) IsTerminal() bool { return w.terminal }
 
+// OmitStatusLines makes ShowStatus print nothing, unless w writes to a terminal.
+func (w *Writer) OmitStatusLines() {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.quiet = true
+}
+
 // ShowStatus shows a progress line. On a terminal it replaces the previous one, and "" erases it. Otherwise it prints a
 // new line.
 func (w *Writer) ShowStatus(line string) {
@@ -90,6 +102,8 @@ func (w *Writer) ShowStatus(line string) {
 	switch line = strings.ReplaceAll(w.sanitize(line), "\n", " "); {
 	case w.terminal:
 		line = "\r\x1b[K" + line
+	case w.quiet:
+		return
 	case line != "":
 		line += "\n"
 	}

@@ -97,3 +97,16 @@ func TestFiles(t *testing.T) {
 		t.Errorf("the file has %q, %v", text, err)
 	}
 }
+
+func TestKeyIsMaskedLineByLine(t *testing.T) {
+	const begin, end, other = "-----BEGIN PRIVATE KEY-----\n", "-----END PRIVATE KEY-----\n", "anOrdinaryIdentifierAfterIt\n"
+	w, got := newWriter()
+	for _, line := range []string{begin, "k3Zq7Xw4Vk9Jm2Rt5Ny8+Qa1\n", "p0Lm/Xc8Bv2Nd6Fg4Hs7Jt9w\n", end, other} {
+		if _, err := io.WriteString(w, line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := begin + "SECRET\nSECRET\n" + end + other; got.String() != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -49,8 +49,9 @@ func (t *transactionTracer) recordNoOpenTransaction() {
 // addTraceEntry records an operation of the server for the failure trace, truncated to one short line.
 func (l *link) addTraceEntry(step string) {
 	const longest = 70
-	if step = strings.Join(strings.Fields(step[:min(len(step), 8*longest)]), " "); len(step) > longest {
-		step = strings.ToValidUTF8(step[:longest], "") + "…"
+	cut := len(step) > 8*longest
+	if step = strings.Join(strings.Fields(step[:min(len(step), 8*longest)]), " "); cut || len(step) > longest {
+		step = strings.ToValidUTF8(step[:min(len(step), longest)], "") + "…" // the ellipsis lets a cut secret be masked
 	}
 	l.reply.Steps = append(l.reply.Steps, step)
 }
