@@ -43,6 +43,24 @@ const raceLine = "=================="
 // framingByte starts the lines that package testing prints with -test.v=test2json.
 const framingByte = "\x16"
 
+// withoutMarkers removes the other control bytes of package testing. Since Go 1.27, it encloses an error in ^O and ^N,
+// and writes ^[ before each ^N, ^O, ^V and ^[ that belongs to a message.
+var withoutMarkers = strings.NewReplacer(
+	"\x1b\x0e", "\x0e", "\x1b\x0f", "\x0f", "\x1b\x16", "\x16", "\x1b\x1b", "\x1b", "\x0e", "", "\x0f", "").Replace
+
+// cutFrame cuts a line at its first framingByte that is not escaped, and removes the markers from both parts.
+func cutFrame(line string) (before, frame string, found bool) {
+	for i := 0; i < len(line); i++ {
+		switch line[i] {
+		case '\x1b':
+			i++
+		case framingByte[0]:
+			return withoutMarkers(line[:i]), withoutMarkers(line[i+1:]), true
+		}
+	}
+	return withoutMarkers(line), "", false
+}
+
 var (
 	statusLine = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME|FAIL) +(.*)$`)
 	resultLine = regexp.MustCompile(`^ *--- (PASS|FAIL|SKIP): (.+) \([0-9.]+s\)$`)
@@ -50,11 +68,12 @@ var (
 
 func (w *testOutput) parseLine(at netsim.Time, line string) {
 	w.lastOutputAt = at
-	if before, rest, marked := strings.Cut(line, framingByte); marked {
-		if before != "" {
-			w.appendLine(before)
+	line, frame, marked := cutFrame(line)
+	if marked {
+		if line != "" {
+			w.appendLine(line)
 		}
-		line = rest
+		line = frame
 		if m := statusLine.FindStringSubmatch(line); m != nil {
 			if w.current, w.other = w.findOrAddTest(m[2]), nil; w.current == 0 {
 				return
