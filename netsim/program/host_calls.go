@@ -66,6 +66,7 @@ func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...ap
 		}
 	}
 	isPolling, clock := pollingCalls[c.name], c.name == "clock_time_get"
+	changedFiles := filesChangedBy[c.name]
 	do := func(ctx context.Context, mod api.Module, a []uint64) {
 		p := ctx.Value(processContextKey{}).(*process)
 		for i, t := range params {
@@ -76,6 +77,9 @@ func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...ap
 		p.callHash = netsim.Seed(p.callHash.At(a[:len(params)]...))
 		p.testRun().countWork(1)
 		p.advanceClockForHostCall(isPolling, !clock || a[0] != 0)
+		if changedFiles != nil {
+			p.effects().changeFiles(p, mod.Memory(), changedFiles(a))
+		}
 		result := c.handler(p, mod.Memory(), a)
 		if len(results) > 0 {
 			a[0] = uint64(result)
@@ -164,10 +168,13 @@ var netsimCalls = []hostCall{
 		if err != ok {
 			return negErrno(err)
 		}
+		p.effects().bind(endpoint{network: "tcp", port: l.at.port})
 		return errno(p.addDescriptor(l))
 	}},
 	{"dial", "ii", func(p *process, _ api.Memory, a []uint64) errno {
-		c, err := p.node.stack.dial(socketAddr{uint32(a[0]), uint16(a[1])})
+		to := socketAddr{uint32(a[0]), uint16(a[1])}
+		p.effects().reach(p.node.stack.endpointOf("tcp", to))
+		c, err := p.node.stack.dial(to)
 		if err != ok {
 			return negErrno(err)
 		}
@@ -180,7 +187,9 @@ var netsimCalls = []hostCall{
 		return eBadf
 	}},
 	{"datagram", "iiiii", func(p *process, m api.Memory, a []uint64) errno {
-		return p.node.stack.sendDatagram(uint16(a[0]), socketAddr{uint32(a[1]), uint16(a[2])}, readString(m, a[3], a[4]))
+		to := socketAddr{uint32(a[1]), uint16(a[2])}
+		p.effects().reach(p.node.stack.endpointOf("udp", to))
+		return p.node.stack.sendDatagram(uint16(a[0]), to, readString(m, a[3], a[4]))
 	}},
 	{"datagrams", "", func(p *process, _ api.Memory, _ []uint64) errno {
 		p.node.stack.datagrams = &udpReceiver{}
@@ -199,6 +208,7 @@ var netsimCalls = []hostCall{
 		p.unsupportedCall = readString(m, a[0], a[1])
 		if t := p.testRun(); t != nil {
 			t.Unsupported = p.unsupportedCall
+			t.effects.add("uses " + p.unsupportedCall + ", which is not simulated")
 		}
 		return ok
 	}},

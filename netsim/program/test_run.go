@@ -42,6 +42,7 @@ type TestRun struct {
 	// Work estimates the processor time used, in loop iterations. It does not depend on the speed of the computer.
 	Work uint64
 
+	effects       externalEffects
 	fuel          api.Global
 	hostCalls     uint64
 	shortSleeps   int         // the sleeps shorter than timerResolution, counted from the start of the latest delay
@@ -203,6 +204,9 @@ func exportTestCalls(builder wazero.HostModuleBuilder) {
 		} else {
 			p.points.path.Places[a[0]] = at
 		}
+	})
+	export("test_touch", []api.ValueType{i32, i32, i32, i32}, nil, func(p *process, m api.Memory, a []uint64) {
+		p.effects().report(uint32(a[0]), readString(m, a[1], a[2]), uint16(a[3]))
 	})
 	export("test_grace", nil, []api.ValueType{i64}, func(p *process, _ api.Memory, a []uint64) {
 		p.points.reportPassedPoints(p.node.out)

@@ -43,6 +43,9 @@ func (t *testReport) findingKind() string {
 // accepts reports whether a finding is accepted. If add is set, it accepts a new one too.
 func (a *acceptedFindings) accepts(pkg string, t *testReport, add bool) bool {
 	entry := pkg + " " + t.Test + " " + t.findingKind()
+	if t.findingKind() == "broken" && t.Reason != "" && t.NotRepeated != "" && slices.Contains(a.entries, pkg+" "+t.Test+" flaky") {
+		return true // it failed only in its one native run, which cannot tell a broken test from a flaky one
+	}
 	if add && !slices.Contains(a.entries, entry) {
 		a.added = append(a.added, entry)
 	}

@@ -69,6 +69,9 @@ func Run(ctx context.Context, args []string, host Host) (int, error) {
 	} else if err != nil {
 		return output.ExitError, fmt.Errorf("test: %w", err)
 	}
+	if c.jsonFile == standardOutput { // gotestsum counts each line on standard error as an error
+		c.Stderr.OmitStatusLines()
+	}
 	c.nativeRace = c.race && (cgo == "1" || runtime.GOOS == "darwin")
 	c.Secrets.AddArguments("the command line", slices.Concat(c.real, c.args))
 	packages, err := c.prepare(ctx)

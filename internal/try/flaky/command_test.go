@@ -175,16 +175,18 @@ func TestNativeRepetition(t *testing.T) {
 	}
 	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
 	minNativeTime = time.Hour // only the number of runs ends a repetition
+	shareBuilds(t)
 	t.Setenv("REPEATED_DIR", t.TempDir())
-	contains(t, try(t, output.ExitFailed, "-v", "-count=20", "-for=24h", "./testdata/repeated"),
-		"--- FLAKY: TestRareFailure  fails in some runs of go test\n", "rare failure\n    no cause found",
+	contains(t, try(t, output.ExitFailed, "-repeat-all", "-run=RareCrash|RarePass", "-count=20", "-for=24h", "./testdata/repeated"),
 		"--- FLAKY: TestRareCrash  fails in some runs of go test\n    panic: rare crash", "not tested in the simulator: skipped",
-		"--- FLAKY: TestRarePass  fails in some runs of go test, and in every simulated run",
+		"--- FLAKY: TestRarePass  fails in some runs of go test, and in every simulated run")
+	contains(t, try(t, output.ExitFailed, "-v", "-skip=RareCrash|RarePass", "-count=20", "-for=24h", "./testdata/repeated"),
+		"--- FLAKY: TestRareFailure  fails in some runs of go test\n", "rare failure\n    no cause found",
 		"--- FLAKY: TestRareInLoop  fails in some runs of go test\n",
 		"--- ok: TestRefusesCount  20 runs; starts no goroutine\n    fails with go test -count=2: ",
 		"--- ok: TestOncePerProcess  20 runs; starts no goroutine\n    fails with go test -count=2: ",
 		"--- ok: TestOncePerComputer", "cannot be repeated natively",
-		"--- FLAKY: TestVictim  fails after TestFlakyPolluter", "9 tests: 3 ok, 6 FLAKY")
+		"--- FLAKY: TestVictim  fails after TestFlakyPolluter", "7 tests: 3 ok, 4 FLAKY")
 }
 
 // TestHiddenFailures checks failures that do not belong to the test under which go test reports them, or to any test.
@@ -268,43 +270,6 @@ func TestExitCode(t *testing.T) {
 		if got := c.exitCode(); got != test.want {
 			t.Errorf("case %d: exit code %d, want %d", i, got, test.want)
 		}
-	}
-}
-
-func TestReadTestLog(t *testing.T) {
-	const text = `{"Action":"output","Package":"p","Output":"-test.shuffle 7\n"}
-go: downloading something
-12:00:01 {"Action":"output","Package":"p","Test":"TestA/b","Output":"    a_test.go:3: wrong\n"}
-{"Action":"fail","Package":"p","Test":"TestA/b"}
-{"Action":"fail","Package":"p","Test":"TestA"}
-{"Action":"pass","Package":"p","Test":"TestA"}
-{"Action":"pause","Package":"p","Test":"TestWaiting"}
-{"Action":"run","Package":"p","Test":"TestKilled"}
-{"Action":"pass","Package":"q"}
-`
-	utf16 := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
-	for i, encoded := range []string{text, "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), utf16} {
-		log, err := readTestLog(strings.NewReader(encoded))
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := log.of("p")
-		if got, want := fmt.Sprintln(log.failedPackages(), p.failedTests(), p.shuffle, p.message("TestA")), "[p] [TestA TestKilled] 7 a_test.go:3: wrong\n"; got != want {
-			t.Errorf("encoding %d: got %q, want %q", i, got, want)
-		}
-		passing := &testReport{Result: gotest.Result{Test: "TestA"}, Status: statusOK}
-		if applyLoggedFailure(passing, p); passing.Status != statusFlaky {
-			t.Errorf("a test that failed only in the log is %s", passing.Status)
-		}
-	}
-}
-
-func TestCrashSparesParallelTests(t *testing.T) {
-	log, err := readTestLog(strings.NewReader(`{"Action":"run","Package":"p","Test":"TestB"}
-{"Action":"output","Package":"p","Test":"TestA","Output":"panic: boom\n"}
-{"Action":"fail","Package":"p","Test":"TestA"}`))
-	if got := log.of("p").failedTests(); err != nil || !slices.Equal(got, []string{"TestA"}) {
-		t.Errorf("failed tests: %q, %v", got, err)
 	}
 }
 

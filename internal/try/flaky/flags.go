@@ -19,7 +19,8 @@ const usage = `usage: try test [packages] [flags] [-args ARGUMENTS]
 
 try test finds flaky tests and explains them. It runs each package once with go test, and then many times in a simulator
 that delays goroutines and varies random numbers, the clock and the order of the tests. It then repeats the quick tests
-natively. Each test is reported as ok, FAIL, FLAKY or not tested.
+natively, if they touched nothing outside their process in the simulator. Each test is reported as ok, FAIL, FLAKY or
+not tested.
 
 Examples:
   try test ./...
@@ -58,6 +59,7 @@ type options struct {
 	limit, maxDelay time.Duration
 	timeoutDelay    time.Duration // see gotest.SearchOptions.Timeouts
 	leaks, native   bool
+	repeatAll       bool
 	real, schemas   []string
 	serverFlags     []string // -real and -schema, with their values
 	since, from     string
@@ -95,6 +97,7 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.DurationVar(&o.maxDelay, "late", defaultDelay, "maximum `TIME` by which a goroutine is delayed. The default applies while the test sleeps; otherwise it is 85ms, and 1.1s with -from")
 	flags.BoolVar(&o.leaks, "leaks", false, "fail a test that leaks a goroutine, instead of only reporting it")
 	flags.BoolVar(&o.native, "native", true, "compare with a run of go test; off by default with -real")
+	flags.BoolVar(&o.repeatAll, "repeat-all", false, "also repeat tests natively that may have side effects, up to thousands of times")
 	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real, "-real"))
 	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas, "-schema"))
 	flags.StringVar(&o.since, "since", "", "test only the packages that the changes since `COMMIT` can affect")

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
 	"slices"
 	"strings"
@@ -31,36 +32,69 @@ func (c *command) goTest(ctx context.Context, pkg, pattern string, flags ...stri
 	return log.of(pkg).blameByStacks(), nil
 }
 
-// runNatively runs the named tests with go test. If the test binary crashes, it continues with the remaining tests.
-func (s *packageSearch) runNatively(ctx context.Context, names []string) error {
+// goTestAgain is like goTest, for tests that may have run already.
+func (s *packageSearch) goTestAgain(ctx context.Context, tests []string, flags ...string) (*packageLog, error) {
+	if !s.guard.allows(tests...) {
+		return nil, errNotRepeated
+	}
+	return s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, tests...), flags...)
+}
+
+// runNatively runs those of the package's tests with go test that are in wanted. It returns the tests that are left
+// without a result because the test binary crashed, unless another attempt would be futile.
+func (s *packageSearch) runNatively(ctx context.Context, declared, wanted []string) (left []string, err error) {
 	flags := slices.DeleteFunc(s.givenFlags("shuffle"), func(flag string) bool { return flag == "-shuffle=on" })
 	if s.isSet("count") {
 		flags = append(flags, "-count=1")
 	}
-	left, pattern := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == replayTestName }), s.run
-	for len(left) > 0 {
-		if len(left) < len(names) || s.only != nil {
-			pattern = gotest.NarrowPattern(s.run, left...)
-		}
-		log, err := s.goTest(ctx, s.pkg.ImportPath, pattern, flags...)
-		if err != nil {
-			return err
-		}
-		for name, t := range log.tests {
-			if s.nativeLog.result(name) == "" {
-				s.nativeLog.tests[name] = t
-			}
-		}
-		before := len(left)
-		if left = slices.DeleteFunc(left, func(name string) bool { return log.result(name) != "" }); len(left) == before || !log.failed() {
-			break
+	wanted, pattern := slices.DeleteFunc(slices.Clone(wanted), func(name string) bool { return name == replayTestName }), s.run
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+	if len(wanted) < len(declared) || s.only != nil {
+		pattern = gotest.NarrowPattern(s.run, wanted...)
+	}
+	log, err := s.goTest(ctx, s.pkg.ImportPath, pattern, flags...)
+	if err != nil {
+		return nil, err
+	}
+	for name, t := range log.tests {
+		if s.nativeLog.result(name) == "" {
+			s.nativeLog.tests[name] = t
 		}
 	}
-	return nil
+	maps.Copy(s.nativeLog.started, log.started)
+	left = slices.DeleteFunc(slices.Clone(wanted), func(name string) bool { return log.result(name) != "" })
+	if len(left) == len(wanted) || !log.failed() {
+		return nil, nil
+	}
+	return left, nil
+}
+
+// resumeNatively runs the tests that a crash has left without a result. That repeats TestMain, and the tests that had
+// already started.
+func (s *packageSearch) resumeNatively(ctx context.Context, declared, left []string) (err error) {
+	for len(left) > 0 && err == nil {
+		left = slices.DeleteFunc(left, func(test string) bool {
+			if !s.nativeLog.started[test] && s.guard.allows("") {
+				return false
+			}
+			if s.suite != nil && s.guard.allows("") && !s.repeatAll {
+				_, footprint := s.simulateOnce(test)
+				s.guard.setRisk(test, riskOf(test, footprint, s.nativeLog))
+			}
+			return !s.guard.allows(test)
+		})
+		left, err = s.runNatively(ctx, declared, left)
+	}
+	return err
 }
 
 // repeat runs tests natively, and returns the log of the last run. After an error, that log is empty.
 func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests ...string) (*packageLog, error) {
+	if !s.guard.allows(tests...) {
+		return testLog{}.of(""), errNotRepeated
+	}
 	binary, err := s.binary()
 	if err != nil {
 		return testLog{}.of(""), err
@@ -82,7 +116,7 @@ func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests .
 }
 
 // canPassNatively reports whether a test that has failed can pass natively, together with only the given others. The
-// test "" is the package as a whole.
+// test "" is the package as a whole. It returns false if the tests may not run again.
 func (s *packageSearch) canPassNatively(ctx context.Context, test string, others ...string) bool {
 	r := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: minNativeTime + 5*s.nativeLog.elapsed(test), UntilPass: true}
 	log, err := s.repeat(ctx, r, append([]string{test}, others...)...)
@@ -101,7 +135,7 @@ func (s *packageSearch) passingNatively(wanted func(*testReport) bool) (names []
 
 // searchNatively repeats the wanted tests that have no finding, to catch failures that the simulator cannot produce.
 func (s *packageSearch) searchNatively(ctx context.Context, r gotest.Repetition, wanted func(*testReport) bool) error {
-	left := s.passingNatively(wanted)
+	left := s.guard.repeatable(s.passingNatively(wanted))
 	for end := time.Now().Add(r.For); len(left) > 0 && !s.stopped && r.For > 0; r.For = time.Until(end) {
 		log, err := s.repeat(ctx, r, left...)
 		if err != nil || !log.failed() {
@@ -142,7 +176,7 @@ func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport)
 
 // failsOnOneProcessor reports whether go test repeats a simulated failure if it has one processor, like the simulator.
 func (s *packageSearch) failsOnOneProcessor(ctx context.Context, t *testReport) bool {
-	log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, t.Test), "-exec=env GOMAXPROCS=1", "-timeout=10s")
+	log, err := s.goTestAgain(ctx, []string{t.Test}, "-exec=env GOMAXPROCS=1", "-timeout=10s")
 	return err == nil && log.failed() && !isTimeout(log.message(t.Test)) && mentionsFailure(log.message(t.Test), &t.First)
 }
 
@@ -152,7 +186,10 @@ func (s *packageSearch) isRefutedNatively(ctx context.Context, f *gotest.Finding
 	if !s.native || f.Cause != gotest.CauseOrder || f.Order.Beside || f.Order.Shuffle < 0 || f.Outcome.Race {
 		return false
 	}
-	log, err := s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, f.Run.Tests...), shuffleFlag(f.Order))
+	if f.Outcome.Effect != "" && !s.repeatAll { // it may occur only in this order
+		return false
+	}
+	log, err := s.goTestAgain(ctx, f.Run.Tests, shuffleFlag(f.Order))
 	if err != nil || log.failed() || slices.ContainsFunc(f.Run.Tests, func(test string) bool { return log.tests[test] == nil }) {
 		return false
 	}

@@ -41,6 +41,7 @@ type packageSearch struct {
 	only      selection
 	result    *packageReport
 	nativeLog *packageLog // empty with -native=false
+	guard     *repeatGuard
 	suite     *gotest.Suite
 	binary    func() (*gotest.NativeBinary, error) // builds it on first use
 	progress  func(format string, args ...any)
@@ -58,6 +59,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 		return err
 	}
 	s := packageSearch{command: c, pkg: p, only: only, result: &packageReport{Package: p.ImportPath}, nativeLog: testLog{}.of("")}
+	s.guard = newRepeatGuard(c.repeatAll)
 	s.testMain = &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Unable}}
 	dir, err := os.MkdirTemp("", "try-test-")
 	if err != nil {
@@ -73,6 +75,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 	s.progress, endProgress = c.StartProgress("go test " + p.ImportPath)
 	if err := s.runStages(ctx); err != nil {
 		s.result.Error = strings.TrimSpace(strings.TrimPrefix(err.Error(), "compile: "))
+		c.Secrets.AddOutput(s.result.Error) // the report truncates it
 	}
 	endProgress()
 	c.printPackage(s.result)
@@ -87,16 +90,20 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 // runStages reports each selected test, even if it returns an error.
 func (s *packageSearch) runStages(ctx context.Context) error {
 	declared, err := declaredTests(s.pkg)
+	var interrupted, simulated []string
 	if declared = s.filter(declared, s.only); s.native && err == nil {
-		err = s.runNatively(ctx, declared)
+		interrupted, err = s.runNatively(ctx, declared, declared)
 	}
-	var simulated []string
 	begin := time.Now()
 	if err == nil {
 		s.progress("compiling the tests of %s", s.pkg.ImportPath)
 		simulated, err = s.build(ctx)
 	}
-	s.result.Compiled, begin = time.Since(begin).Seconds(), time.Now()
+	s.result.Compiled = time.Since(begin).Seconds()
+	if s.native && err == nil {
+		s.guard.setRisk("", s.startupRisk())
+	}
+	err, begin = cmp.Or(err, s.resumeNatively(ctx, declared, interrupted)), time.Now()
 	if runnable := s.listTests(declared, simulated, err); len(runnable) > 0 {
 		err = s.search(ctx, runnable, simulated)
 	}
@@ -126,6 +133,7 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 // repeatNatively runs the three native stages after a search of the given duration.
 func (s *packageSearch) repeatNatively(ctx context.Context, searched time.Duration) error {
 	s.progress("%s: repeating the tests natively", s.pkg.ImportPath)
+	s.checkJointEffects(ctx)
 	limit := min(s.limit/nativeShare, minNativeTime+searched/4)
 	fresh := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: limit}
 	isQuick := func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns }
@@ -156,6 +164,9 @@ func (s *packageSearch) listTests(declared, simulated []string, buildErr error) 
 		t := &testReport{Result: gotest.Result{Test: name, Verdict: gotest.Unable}, Native: s.nativeLog.result(name)}
 		if s.Secrets.MarkPublic(name); t.Native == actionFail {
 			t.NativeMessage = s.nativeLog.message(name)
+		}
+		if t.Native == "" && s.guard.refusal(name) != "" {
+			t.Notes = append(t.Notes, "go test crashed before this test had ended")
 		}
 		switch {
 		case t.Native == actionSkip:
@@ -213,6 +224,7 @@ func (s *packageSearch) searchAlone(ctx, limited context.Context, tests []*testR
 	s.progress("%s: searching %s", s.pkg.ImportPath, words.Counted(len(tests), "test"))
 	var done atomic.Int64
 	gotest.SearchAll(limited, searches, s.workers, func(i int, result gotest.Result) {
+		s.guard.setRisk(result.Test, riskOf(result.Test, result.Footprint, s.nativeLog))
 		if tests[i].Result = result; tests[i].isFinding() {
 			if s.setStatus(ctx, tests[i]); tests[i].isFailure() {
 				s.publish(tests[i])
@@ -268,7 +280,8 @@ func (s *packageSearch) companions(ctx context.Context, simulated []string) (pas
 		if _, selected := s.only[name]; selected || ctx.Err() != nil {
 			continue
 		}
-		if o, err := s.suite.Run(gotest.NarrowPattern(s.run, name), gotest.Run{Seed: 1}); err == nil && o.Verdict == gotest.Passes {
+		if o, footprint := s.simulateOnce(name); o.Verdict == gotest.Passes {
+			s.guard.setRisk(name, riskOf(name, footprint, s.nativeLog))
 			passing = append(passing, gotest.Result{Test: name, First: o})
 		}
 	}
@@ -278,6 +291,12 @@ func (s *packageSearch) companions(ctx context.Context, simulated []string) (pas
 // publish completes the report of a test that has its status, and prints it.
 func (s *packageSearch) publish(t *testReport) {
 	s.addCommands(t)
+	if s.native {
+		t.NotRepeated = s.guard.refusal(t.Test)
+	}
+	for _, text := range append([]string{t.Reason, t.NativeMessage, t.outcome().Message}, t.Notes...) {
+		s.Secrets.AddOutput(text) // the report truncates it
+	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	t.Accepted = t.isFailure() && s.accepted.accepts(s.pkg.ImportPath, t, s.accept)

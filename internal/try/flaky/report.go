@@ -45,24 +45,34 @@ func (c *command) printTest(pkg string, t *testReport) {
 	c.printf("--- %s: %s  %s\n%s", label, t.Test, t.headline(), details)
 }
 
-// printPackage prints the tests that were not tested, grouped by reason, and the summary of the package.
+// printPackage prints the tests that were not tested or not repeated, and the summary of the package.
 func (c *command) printPackage(p *packageReport) {
 	c.printEvents(p.Package, packageEvents(p)...)
+	c.printByReason("NOT TESTED", p.Tests, func(t *testReport) (string, bool) { return t.Reason, !t.wasTested() })
+	ranOnce := func(t *testReport) (string, bool) { return t.NotRepeated, t.NotRepeated != "" && !t.isFailure() }
+	if c.printByReason("NOT REPEATED NATIVELY", p.Tests, ranOnce) {
+		c.printf("%s", indented("-repeat-all repeats these tests, with any side effects"))
+	}
+	label, style := p.label()
+	c.printf("%s  %s", style.Paint(label), p.summary())
+}
+
+// printByReason lists the tests for which reasonOf returns true, grouped by reason, and reports whether there are any.
+func (c *command) printByReason(label string, tests []*testReport, reasonOf func(*testReport) (string, bool)) bool {
 	var reasons []string
 	names := map[string][]string{}
-	for _, t := range p.Tests {
-		if !t.wasTested() {
-			reasons, names[t.Reason] = append(reasons, t.Reason), append(names[t.Reason], t.Test)
+	for _, t := range tests {
+		if reason, listed := reasonOf(t); listed {
+			reasons, names[reason] = append(reasons, reason), append(names[reason], t.Test)
 		}
 	}
 	for _, reason := range withoutDuplicates(reasons) {
 		for some := range slices.Chunk(names[reason], namesPerLine) {
-			c.printf("--- %s: %s\n", output.Unsure.Paint("NOT TESTED"), strings.Join(some, ", "))
+			c.printf("--- %s: %s\n", output.Unsure.Paint(label), strings.Join(some, ", "))
 		}
 		c.printf("%s", indented(output.Truncate(reason)))
 	}
-	label, style := p.label()
-	c.printf("%s  %s", style.Paint(label), p.summary())
+	return len(reasons) > 0
 }
 
 func (p *packageReport) label() (string, output.Style) {
@@ -219,6 +229,9 @@ func (t *testReport) details() string {
 	}
 	for _, note := range withoutDuplicates(t.Notes) {
 		text = append(text, output.Truncate(note))
+	}
+	if t.NotRepeated != "" {
+		text = append(text, "not repeated natively, because "+t.NotRepeated+"; -repeat-all repeats it, with any side effects")
 	}
 	if t.Again != "" && !(t.leaks() && t.SameAs != "") {
 		text = append(text, "again: "+t.Again)

@@ -86,7 +86,7 @@ func (s *packageSearch) replayCommand(t *testReport, run *gotest.Run) string {
 	if s.leaks || t.leaks() {
 		args = append(args, "-leaks")
 	}
-	return s.commandLine(output.Self()+" test", slices.Concat(args, s.givenFlags("native"), s.serverFlags))
+	return s.commandLine(output.Self()+" test", slices.Concat(args, s.givenFlags("native", "repeat-all"), s.serverFlags))
 }
 
 // nativeCommand returns a go test command that reproduces the finding of a test, or "" if there is none.

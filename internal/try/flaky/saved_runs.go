@@ -79,7 +79,7 @@ func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error 
 			servers[i+1] = filepath.ToSlash(cmp.Or(relative, abs))
 		}
 	}
-	args = slices.Concat(args, c.testFlags(c.race), c.givenFlags("leaks", "native"), servers, c.packageAndArgs("."))
+	args = slices.Concat(args, c.testFlags(c.race), c.givenFlags("leaks", "native", "repeat-all"), servers, c.packageAndArgs("."))
 	err = output.CreateFile(filepath.Join(p.Dir, replayTestFile), fmt.Sprintf(replayTestTemplate, beside.Name.Name, args), c.Secrets)
 	if errors.Is(err, fs.ErrExist) {
 		return nil

@@ -29,6 +29,7 @@ type testReport struct {
 	Status        status   `json:"status"`
 	Native        string   `json:"native,omitempty"`         // the result of go test: pass, fail or skip
 	NativeMessage string   `json:"native_message,omitempty"` // the output of a failure with go test
+	NotRepeated   string   `json:"not_repeated,omitempty"`   // why it ran natively only once
 	Notes         []string `json:"notes,omitempty"`
 	SameAs        string   `json:"same_as,omitempty"` // an earlier test with the same cause
 	Accepted      bool     `json:"accepted,omitempty"`
@@ -136,7 +137,11 @@ func (s *packageSearch) applyNativeFailure(ctx context.Context, t *testReport) {
 	case t.isFailure():
 		f := t.Finding
 		inSourceOrder := f != nil && f.Cause == gotest.CauseOrder && !f.Order.Beside && f.Order.Shuffle == 0
-		if t.broken = inSourceOrder || !s.canPassNatively(ctx, t.Test) && ctx.Err() == nil; t.broken {
+		if !inSourceOrder && !s.guard.allows(t.Test) {
+			if t.broken = !mentionsFailure(message, t.outcome()); t.broken {
+				t.Status, t.Notes = statusFail, append(t.Notes, "fails in another way with go test: "+message)
+			}
+		} else if t.broken = inSourceOrder || !s.canPassNatively(ctx, t.Test) && ctx.Err() == nil; t.broken {
 			t.Status, t.Notes = statusFail, append(t.Notes, "fails in every run of go test: "+message)
 		}
 	case !s.canPassNatively(ctx, t.Test):
@@ -190,7 +195,8 @@ func (s *packageSearch) checkFailureOutsideTests(ctx context.Context) {
 	if s.testMain.isFailure() || slices.ContainsFunc(s.result.Tests, accountsForIt) {
 		return
 	}
-	if others := s.passingNatively(func(*testReport) bool { return true }); len(log.failedTests()) > 0 && len(others) > 0 {
+	others := s.guard.repeatable(s.passingNatively(func(*testReport) bool { return true }))
+	if len(log.failedTests()) > 0 && len(others) > 0 {
 		var err error // an accepted failure must not hide another one
 		if log, err = s.repeat(ctx, gotest.Repetition{}, others...); err != nil && ctx.Err() == nil {
 			s.testMain.setFailure(statusFail, "go test fails, and the passing tests could not be run alone", err.Error())

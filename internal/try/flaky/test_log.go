@@ -45,6 +45,7 @@ type testLog map[string]*packageLog
 
 type packageLog struct {
 	tests       map[string]*loggedTest // includes subtests; "" is the package itself
+	started     map[string]bool        // the tests that began to run, even if blameByStacks has removed them
 	shuffle     int64                  // the seed of -shuffle, or 0
 	iterations  int                    // the highest number of runs of a test
 	buildFailed bool
@@ -53,6 +54,7 @@ type packageLog struct {
 type loggedTest struct {
 	action  string   // its latest state, or actionFail if any repetition has failed
 	output  []string // its last lines
+	partial []byte   // the start of the next line
 	elapsed time.Duration
 	index   int // its position in the log
 	runs    int // how often it was started, up to its first failure
@@ -64,7 +66,7 @@ const maxLoggedLines = 200
 // of returns the log of a package, which is empty if the package did not run.
 func (l testLog) of(pkg string) *packageLog {
 	if l[pkg] == nil {
-		l[pkg] = &packageLog{tests: map[string]*loggedTest{}}
+		l[pkg] = &packageLog{tests: map[string]*loggedTest{}, started: map[string]bool{}}
 	}
 	return l[pkg]
 }
@@ -81,6 +83,11 @@ func readTestLog(r io.Reader) (testLog, error) {
 		line := scanner.Bytes()
 		if at := bytes.Index(line, []byte(`{"`)); at >= 0 && json.Unmarshal(line[at:], &e) == nil && e.Action != "" {
 			log.of(e.Package).add(&e)
+		}
+	}
+	for _, p := range log {
+		for _, t := range p.tests {
+			t.endLine()
 		}
 	}
 	return log, scanner.Err()
@@ -109,14 +116,15 @@ func (p *packageLog) add(e *event) {
 		p.tests[e.Test] = t
 	}
 	p.buildFailed = p.buildFailed || e.FailedBuild != ""
+	if p.started[e.Test] = true; e.Output == "" {
+		t.endLine()
+	}
 	switch seed, isSeed := strings.CutPrefix(e.Output, "-test.shuffle "); {
 	case isSeed && e.Test == "":
 		p.shuffle, _ = strconv.ParseInt(strings.TrimSpace(seed), 10, 64) // 0 is the source order
 	case t.action == actionFail:
 	case e.Output != "":
-		if !statusLine.MatchString(e.Output) {
-			t.addLine(strings.TrimSuffix(strings.TrimPrefix(e.Output, "    "), "\n"))
-		}
+		t.addOutput(e.Output)
 	case e.Action == "cont":
 		t.action = actionRun
 	case e.Action == actionRun:
@@ -125,6 +133,24 @@ func (p *packageLog) add(e *event) {
 		top := cmp.Or(p.tests[topLevel(e.Test)], t) // its own time omits parallel subtests
 		t.action, top.elapsed = e.Action, top.elapsed+time.Duration(e.Elapsed*float64(time.Second))
 	}
+}
+
+// addOutput adds the text of an event. test2json splits a long line into several events, which must be joined before a
+// secret in it can be masked.
+func (t *loggedTest) addOutput(text string) {
+	if statusLine.MatchString(text) { // it can follow output that lacks a newline
+		t.endLine()
+	}
+	if t.partial = append(t.partial, text...); strings.HasSuffix(text, "\n") {
+		t.endLine()
+	}
+}
+
+func (t *loggedTest) endLine() {
+	if line := string(t.partial); line != "" && !statusLine.MatchString(line) {
+		t.addLine(strings.TrimSuffix(strings.TrimPrefix(line, "    "), "\n"))
+	}
+	t.partial = nil
 }
 
 // addLine keeps the last lines of the output, or the first lines of a crash.

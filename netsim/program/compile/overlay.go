@@ -30,6 +30,7 @@ var stdlibAdditions = map[string]string{
 	"internal/poll/world_wasip1.go":      "std/poll.go.txt",
 	"syscall/world_wasip1.go":            "std/syscall.go.txt",
 	"syscall/world_errors_wasip1.go":     "std/errors.go.txt",
+	"syscall/world_effects_wasip1.go":    "std/effects.go.txt",
 	"syscall/world_kill_wasip1.go":       "std/kill.go.txt",
 	"syscall/world_inotify_wasip1.go":    "std/inotify.go.txt",
 	"syscall/world_attributes_wasip1.go": "std/attributes.go.txt",

@@ -57,6 +57,8 @@ type Result struct {
 	Reason     string   `json:"reason,omitempty"`     // explains the verdicts Unable, Untried and Skipped
 	// DelayLimit is set if a fast ticker made the search use shorter delays than SearchOptions.Latest.
 	DelayLimit netsim.Time `json:"delay_limit_ns,omitempty"`
+	// Footprint is what the runs have shown about the effects of the test.
+	Footprint Footprint `json:"-"`
 }
 
 const (
@@ -178,6 +180,7 @@ func (x *DelaySearch) Result() Result {
 	if x.leak != nil {
 		x.explainFailure(x.leak)
 	}
+	r.Footprint = x.footprint
 	return r
 }
 
@@ -263,7 +266,9 @@ func (x *DelaySearch) runBaseline() {
 	case first.failed() && x.options.Runs != 1 && x.findPassingSeed():
 		x.investigate(Run{Seed: 1, Tests: x.base.Tests}, first)
 	case first.Verdict != Passes:
-		x.finished = true
+		if x.finished = true; first.Verdict == Fails && x.test != "" && x.footprint.Effect == "" {
+			x.traceWithProcessors()
+		}
 	case again != nil:
 		x.delayLimit = max(x.delayLimit, 2*again.maxDelay()) // an edit may have renumbered the points
 		if x.options.Timeouts != 0 && again.maxDelay() > x.options.Timeouts {

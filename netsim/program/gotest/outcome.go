@@ -42,6 +42,8 @@ type Outcome struct {
 	Blocked []BlockedGoroutine `json:"blocked,omitempty"`
 	// Unsupported is the last call that failed because the simulator does not support it.
 	Unsupported string `json:"unsupported,omitempty"`
+	// Effect describes something outside its process that the run tried to touch; see program.TestRun.ExternalEffect.
+	Effect string `json:"-"`
 
 	cost      int  // the number of runs that this one counts as in a budget
 	latePanic bool // a leftover goroutine panicked, and a limit of the simulator is not the likely cause
@@ -114,6 +116,7 @@ func accessPosition(stack string) string {
 func (r *testRunner) classify(run *Run, result *lab.Result) Outcome {
 	t, work := r.path.Test, int(r.path.Test.Work/workPerRun)
 	o := Outcome{Verdict: Passes, Took: cmp.Or(t.EndedAt, r.output.lastOutputAt), Digest: result.Digest, Tests: r.output.tests, Unsupported: t.Unsupported}
+	o.Effect = t.ExternalEffect()
 	o.cost = 1 + min(work, 10+work/4) // the discount leaves slow tests a useful number of runs
 	selected := run.Tests
 	if selected == nil && r.test != "" {
@@ -192,7 +195,9 @@ func (r *testRunner) classifyAbnormalEnd(o *Outcome, f *lab.Failure) {
 // simulatorAdvice matches the parts of a failure that do not apply to tests, and the status lines of package testing.
 var simulatorAdvice = regexp.MustCompile(`^t1 |; set Program.Restart to restart it|\n` + framingByte + `.*`)
 
-func explanation(f *lab.Failure) string { return simulatorAdvice.ReplaceAllString(f.Explanation, "") }
+func explanation(f *lab.Failure) string {
+	return withoutMarkers(simulatorAdvice.ReplaceAllString(f.Explanation, ""))
+}
 
 // panicMessage returns the message of a panic, with its position in the module.
 func (r *testRunner) panicMessage(crash string) string {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -77,13 +78,14 @@ type testRunner struct {
 	system  lab.Runner
 	draw    func(seed uint64) lab.Case
 
-	test      string          // the only test selected, or ""
-	leaksFail bool            // see SearchOptions.Leaks
-	finishers map[string]bool // the go statements whose goroutines did not get stuck in the first run
-	cancel    <-chan struct{} // abandons the run
-	slice     time.Duration   // if not zero, abandons a run after this much real time
-	workLimit uint64          // if not zero, abandons a run that exceeds it during a delay
-	spinLimit uint64          // see program.TestRun.SpinLimit
+	test       string          // the only test selected, or ""
+	leaksFail  bool            // see SearchOptions.Leaks
+	finishers  map[string]bool // the go statements whose goroutines did not get stuck in the first run
+	cancel     <-chan struct{} // abandons the run
+	slice      time.Duration   // if not zero, abandons a run after this much real time
+	workLimit  uint64          // if not zero, abandons a run that exceeds it during a delay
+	spinLimit  uint64          // see program.TestRun.SpinLimit
+	processors bool            // runtime.GOMAXPROCS returns the value of this computer instead of 1
 
 	// The state of the current or latest run.
 	output    testOutput
@@ -91,6 +93,8 @@ type testRunner struct {
 	node      *testNode
 	deadline  time.Time // by the clock of nowMinusCompileTime
 	abandoned error
+
+	footprint Footprint // of all runs
 }
 
 // testNode is the node that runs the tests. It captures the goroutine stacks when the run ends or is stopped for
@@ -190,7 +194,9 @@ func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Re
 	if record {
 		r.path.Most = maxVisits
 	}
-	r.program.Env = r.suite.environment(run)
+	if r.program.Env = r.suite.environment(run); r.processors {
+		r.program.Env = append(r.program.Env, fmt.Sprint("NETSIM_PROCESSORS=", runtime.GOMAXPROCS(0)))
+	}
 	r.deadline, r.abandoned = r.nowMinusCompileTime().Add(cmp.Or(r.slice, runTimeout)), nil
 	c := r.draw(run.Seed)
 	c.Faults = nil
@@ -204,7 +210,9 @@ func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Re
 // runOnce executes a run and classifies its result.
 func (r *testRunner) runOnce(run Run, record bool) Outcome {
 	result := r.simulate(&run, record, lab.Options{})
-	return r.classify(&run, &result)
+	o := r.classify(&run, &result)
+	r.footprint.Add(&o)
+	return o
 }
 
 // goroutineStacksAt runs the tests up to the given time, and returns the stacks of all goroutines.

@@ -1,0 +1,30 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import "cmp"
+
+// Footprint is what simulated runs have shown about the effects of a test outside its process. The zero value shows
+// nothing.
+type Footprint struct {
+	// Effect is the first such effect of any run, including those of TestMain and of init functions.
+	Effect string
+	// Completed lists the tests and subtests of the first run that passed. A test that failed or was skipped did not
+	// execute all of its code, so an empty Effect says nothing about it.
+	Completed []TestResult
+}
+
+// Add adds the outcome of a run.
+func (f *Footprint) Add(o *Outcome) {
+	if f.Effect = cmp.Or(f.Effect, o.Effect); f.Completed == nil && o.Verdict == Passes {
+		f.Completed = o.Tests
+	}
+}
+
+// traceWithProcessors extends the footprint of a test that may have failed only because it requires several processors.
+// It runs the test once more, with the GOMAXPROCS that it would see natively. The run has no other consequence.
+func (x *DelaySearch) traceWithProcessors() {
+	x.processors, x.cancel = true, x.ctx.Done()
+	x.runOnce(x.base, false)
+	x.processors, x.cancel = false, nil
+}
