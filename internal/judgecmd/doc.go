@@ -10,7 +10,7 @@
 //	available_memory.go  the default of that limit
 //	initial_values.go    --initial
 //	judge.go             checking one history, and its picture
-//	levels.go            the default level, and what is said about the others
+//	levels.go            the default level, and the remarks on weaker and stronger levels
 //	warnings.go          warnings about likely mistakes in a history
 //	stream.go            --stream: checking a history as it arrives
 //	messages.go          rewriting the checker's messages in terms of flags

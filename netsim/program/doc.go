@@ -79,7 +79,7 @@
 //	interruption_points.go            counting the points between statements, and delaying a goroutine at one
 //	execution_path.go                 recording the interruption points that a process passes
 //	test_run.go                       test binaries: delays, busy loops, and goroutines that can never continue
-//	external_effects.go               test binaries: what they would touch outside their process
+//	external_effects.go               test binaries: their effects outside the process
 //	races.go                          -race: passes memory accesses to package races
 //	file_trace.go, process_status.go  for failure traces: file operations; why a program does not respond
 //	crash.go                          the invariant that no process panics or exits unexpectedly

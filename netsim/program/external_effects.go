@@ -24,7 +24,7 @@ func (t *TestRun) ExternalEffect() string {
 	return e.first
 }
 
-// externalEffects records what a test binary touches. Its methods do nothing if it is nil.
+// externalEffects records the effects of a test binary. Its methods do nothing if it is nil.
 type externalEffects struct {
 	first     string
 	temporary map[string]bool // paths of the form /tmp/NAME
@@ -143,7 +143,7 @@ type pathArg struct {
 
 func firstPathArg(a []uint64) []pathArg { return []pathArg{{a[0], a[1], a[2], false}} }
 
-// filesChangedBy returns, by host call, the files that its arguments ask to change. The calls that write through a
+// filesChangedBy maps a host call to a function that returns the files to be changed. The calls that write through a
 // descriptor are covered by path_open.
 var filesChangedBy = map[string]func(a []uint64) []pathArg{
 	"path_open": func(a []uint64) []pathArg {

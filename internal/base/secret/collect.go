@@ -109,7 +109,7 @@ func (s *Set) AddText(origin, text string) {
 }
 
 // AddOutput collects the secrets that a program's output identifies, as Mask does. Call it before the text is truncated
-// or split, because a part may lack what identifies them.
+// or split, because a part may lack the context that identifies them.
 func (s *Set) AddOutput(text string) { s.scanText(secretSource{kind: printedOutput}, text) }
 
 // AddRequest collects secrets from an HTTP request that the user supplied. The header has lines of the form "Name:

@@ -44,7 +44,7 @@ func (t *testReport) findingKind() string {
 func (a *acceptedFindings) accepts(pkg string, t *testReport, add bool) bool {
 	entry := pkg + " " + t.Test + " " + t.findingKind()
 	if t.findingKind() == "broken" && t.Reason != "" && t.NotRepeated != "" && slices.Contains(a.entries, pkg+" "+t.Test+" flaky") {
-		return true // it failed only in its one native run, which cannot tell a broken test from a flaky one
+		return true // its one native failure does not distinguish a broken test from a flaky one
 	}
 	if add && !slices.Contains(a.entries, entry) {
 		a.added = append(a.added, entry)

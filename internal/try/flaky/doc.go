@@ -7,7 +7,7 @@
 //	select_tests.go       the tests that a package declares, and those that the flags select
 //	changed_tests.go      -since: the tests that a change can affect
 //	native.go             running go test, and repeating tests natively
-//	side_effects.go       which tests may run natively more than once
+//	side_effects.go       deciding whether a test may run natively again
 //	test_log.go           reading the events of go test -json, also for -from
 //	package_search.go     the stages of testing one package
 //	status.go             ok, FAIL, FLAKY or not tested

@@ -40,8 +40,8 @@ func (s *packageSearch) goTestAgain(ctx context.Context, tests []string, flags .
 	return s.goTest(ctx, s.pkg.ImportPath, gotest.NarrowPattern(s.run, tests...), flags...)
 }
 
-// runNatively runs those of the package's tests with go test that are in wanted. It returns the tests that are left
-// without a result because the test binary crashed, unless another attempt would be futile.
+// runNatively runs the wanted tests with go test. It returns the tests that a crash has left without a result, unless
+// no test got one.
 func (s *packageSearch) runNatively(ctx context.Context, declared, wanted []string) (left []string, err error) {
 	flags := slices.DeleteFunc(s.givenFlags("shuffle"), func(flag string) bool { return flag == "-shuffle=on" })
 	if s.isSet("count") {

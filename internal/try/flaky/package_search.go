@@ -261,7 +261,7 @@ func (s *packageSearch) searchTogether(unlimited, ctx context.Context, tests []*
 	}
 	dependent, err := s.suite.FindTestsThatNeedOthers(ctx, passingNames, failingNames)
 	for _, t := range tests {
-		t.Needs = slices.Contains(dependent, t.Test) && !(s.native && s.canPassNatively(unlimited, t.Test))
+		t.Needs = slices.Contains(dependent, t.Test) && !t.First.Over && !(s.native && s.canPassNatively(unlimited, t.Test))
 		if f := group.Findings[t.Test]; f != nil && !s.isRefutedNatively(unlimited, f) {
 			t.Verdict, t.Finding, t.Reason = f.Outcome.Verdict, f, ""
 		} else if group.TooSlow[t.Test] && !t.isFailure() {

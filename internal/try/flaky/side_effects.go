@@ -22,8 +22,8 @@ const notShown = "it did not run to its end in the simulator"
 // errNotRepeated is returned in place of a native run that the repeatGuard has refused.
 var errNotRepeated = errors.New("the tests may have side effects")
 
-// repeatGuard decides whether tests may run natively again. A risk is the reason why they may not, or "". It is safe for
-// concurrent use.
+// repeatGuard decides whether tests may run natively again. A risk is the reason why they may not, or "". It is safe
+// for concurrent use.
 type repeatGuard struct {
 	mutex   sync.Mutex
 	off     bool              // by -repeat-all
@@ -69,7 +69,7 @@ func (g *repeatGuard) refusal(test string) string {
 	return g.refused[test]
 }
 
-// repeatable returns those of the tests that may run again.
+// repeatable returns the tests that may run again.
 func (g *repeatGuard) repeatable(tests []string) []string {
 	return slices.DeleteFunc(slices.Clone(tests), func(test string) bool { return !g.allows(test) })
 }

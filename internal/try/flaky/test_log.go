@@ -138,7 +138,7 @@ func (p *packageLog) add(e *event) {
 // addOutput adds the text of an event. test2json splits a long line into several events, which must be joined before a
 // secret in it can be masked.
 func (t *loggedTest) addOutput(text string) {
-	if statusLine.MatchString(text) { // it can follow output that lacks a newline
+	if statusLine.MatchString(text) { // it can follow output without a newline
 		t.endLine()
 	}
 	if t.partial = append(t.partial, text...); strings.HasSuffix(text, "\n") {

@@ -20,7 +20,7 @@
 //	stdlib_edits.go            the edits of the standard library. The code that they call is in std/:
 //	                           errors (Linux's messages), net, os, poll, runtime (scheduling), signal, testing, race
 //	machine_edits.go           the edits for signals, pipes, time zones and Unix sockets
-//	effect_edits.go            the edits that report what a test touches outside its process
+//	effect_edits.go            the edits that report the effects of a test outside its process
 //	overlay.go                 applies the edits to the installed Go, and caches the overlay
 //	linux.go, linux_stubs.go   finding the Linux declarations that a package lacks; generating constants and stubs
 //	linux_port.go              building a package from its Linux files

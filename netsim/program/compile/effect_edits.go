@@ -25,6 +25,6 @@ var effectEdits = slices.Concat(
 		locateFunc("socket").insertAtStart("worldTouchSocket(sotype, laddr, raddr)"),
 		locateFunc("socket").definitionOf("fd").insertAfter("defer worldTouchUDP(fd)"),
 		locateFunc("fakeNetFD.writeTo").callOf("sockets.Load").insertBefore("worldTouchUnix(syscall.WorldReachesUnix, raddr)")),
-	fileEditsWithReason("a test that requires several processors can show what it touches", "runtime/debug.go",
+	fileEditsWithReason("a test that requires several processors can run to its end", "runtime/debug.go",
 		locateFunc("GOMAXPROCS").insertAtStart("if worldProcessors > 0 { return worldProcessors }")),
 )

@@ -144,7 +144,9 @@ func (g *buildEnv) raceCompiler(ctx context.Context, cache string) (string, erro
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprintf(os.Stderr, "compile: first use of -race: building a compiler from the source of %s, which takes about 30 s\n", g.Version)
+	if info, err := os.Stderr.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 { // gotestsum would count an error
+		fmt.Fprintf(os.Stderr, "compile: first use of -race: building a compiler from the source of %s, which takes about 30 s\n", g.Version)
+	}
 	fresh := fmt.Sprintf("%s-%x", name, rand.Uint64()) // unique, since builds may run concurrently
 	// Omit debug information, but keep the flags with which the user's build cache has the standard library.
 	noDWARF := "-gcflags=all=-dwarf=false"

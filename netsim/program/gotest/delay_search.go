@@ -57,7 +57,7 @@ type Result struct {
 	Reason     string   `json:"reason,omitempty"`     // explains the verdicts Unable, Untried and Skipped
 	// DelayLimit is set if a fast ticker made the search use shorter delays than SearchOptions.Latest.
 	DelayLimit netsim.Time `json:"delay_limit_ns,omitempty"`
-	// Footprint is what the runs have shown about the effects of the test.
+	// Footprint records the effects of the test outside its process.
 	Footprint Footprint `json:"-"`
 }
 

@@ -32,7 +32,7 @@
 //	order_dependence.go         running tests together, in several orders and in parallel
 //	explain_failure.go          the delayed goroutine of a failing run, and the code that did not wait for it
 //	native_overlay.go           reproducing a delay with go test -overlay
-//	footprint.go                what the runs of a test have shown about its effects outside the process
+//	footprint.go                the effects of a test outside its process, over all of its runs
 //	native_binary.go            repeating tests outside the simulator
 //	deprecated.go               former names, kept for compatibility
 //

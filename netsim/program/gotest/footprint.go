@@ -4,19 +4,19 @@ package gotest
 
 import "cmp"
 
-// Footprint is what simulated runs have shown about the effects of a test outside its process. The zero value shows
-// nothing.
+// Footprint records the effects of a test outside its process, over all of its simulated runs. The zero value means that
+// they are unknown.
 type Footprint struct {
 	// Effect is the first such effect of any run, including those of TestMain and of init functions.
 	Effect string
-	// Completed lists the tests and subtests of the first run that passed. A test that failed or was skipped did not
-	// execute all of its code, so an empty Effect says nothing about it.
+	// Completed lists the tests and subtests of the first run that passed, or failed only after its tests. A test that
+	// failed or was skipped did not execute all of its code, so it may have effects even if Effect is empty.
 	Completed []TestResult
 }
 
 // Add adds the outcome of a run.
 func (f *Footprint) Add(o *Outcome) {
-	if f.Effect = cmp.Or(f.Effect, o.Effect); f.Completed == nil && o.Verdict == Passes {
+	if f.Effect = cmp.Or(f.Effect, o.Effect); f.Completed == nil && (o.Verdict == Passes || o.Over) {
 		f.Completed = o.Tests
 	}
 }
