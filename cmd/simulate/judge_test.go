@@ -49,7 +49,8 @@ func TestJudge(t *testing.T) {
 		code          int
 		want          string
 	}{
-		{"holds", strings.Replace(album, "-", "p1", 1), command.ExitHolds, "causal consistency holds: 4 operations\n"},
+		{"holds", strings.Replace(album, "-", "p1", 1), command.ExitHolds, "causal consistency holds: 4 operations\n" +
+			"simulate: stronger levels, such as serializable and linearizable, were not checked; --level all checks them\n"},
 		{"violated", album, command.ExitViolated, albumViolated},
 		{"a deletion is a version", "a write k 1\na delete k 2\nb read k 2\nb read k 1\n", command.ExitViolated, "violated: monotonic reads\n"},
 		{"an answer is missing: it happened", "a write k 1 unknown\nb read k 1\nb read k -\n", command.ExitViolated, "violated: monotonic reads\n"},
