@@ -7,16 +7,25 @@ import (
 )
 
 // abstractValue is what the interpreter knows about the value of an expression. It is nil if nothing is known, and
-// otherwise a scalarValue, tuple, *structValue, *listValue, *closure, *externalValue, requestPart
-// or *requestField. A pointer has the same value as its target.
+// otherwise a scalarValue, tuple, *structValue, *listValue, *closure, *externalValue, regexpValue, requestPart,
+// *requestField, requestFieldLength or fieldCondition. A pointer has the same value as its target.
 type abstractValue = any
 
 // scalarValue is the abstract value of a string, an int or a bool.
 type scalarValue struct {
-	is         any
-	guess      bool // the value may differ at run time, like a default, so it never decides a branch
-	fromMethod bool // the value is derived from the request's method
+	is     any
+	guess  bool // the value may differ at run time, like a default, so it never decides a branch
+	from   requestLineParts
+	counts bool // the value is the number of path segments
 }
+
+// requestLineParts is a bit set that records whether a value is derived from the request's method, its path, or both.
+type requestLineParts uint8
+
+const (
+	fromMethod requestLineParts = 1 << iota
+	fromPath
+)
 
 // unknownText is a marker in a string value that replaces a part whose content static analysis cannot determine.
 const unknownText = "\x00"
@@ -37,7 +46,8 @@ type structValue struct {
 type listValue struct {
 	typ         types.Type
 	keys, items []abstractValue
-	open        bool          // the list may have more items than those known
+	open        bool // the list may have more items than those known
+	from        requestLineParts
 	element     *requestField // the request field decoded into it
 }
 
@@ -70,6 +80,9 @@ type externalValue struct {
 	routes     int                // number of registrations on this router and its groups
 	mounts     []routerMount
 }
+
+// regexpValue is a compiled regular expression, represented by its source.
+type regexpValue string
 
 // scope holds the local variables of an interpreted function call, or of one loop iteration.
 type scope struct {

@@ -3,11 +3,14 @@ package routes
 import (
 	"cmp"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // routerMount records that a router is attached to an outer router, which forwards the requests under a path prefix to
@@ -27,7 +30,8 @@ type analyzedHandler struct {
 // collectRoutes analyzes the handler of every route registration, and returns the resulting routes.
 func (w *interpreter) collectRoutes() (routes []Route) {
 	var found []analyzedHandler
-	for _, r := range w.registrations {
+	rows := map[token.Pos]bool{} // handlers listed in route tables
+	for _, r := range w.deduplicatedRegistrations() {
 		base := joinPath(r.router.fullPrefix(), r.pattern)
 		if r.pattern == "/" && r.router.fullPrefix() != "" && isOneOf(r.router.rootRouter().pkg, "chi", "fiber") {
 			base = r.router.fullPrefix() // these routers accept the path with or without the slash
@@ -37,12 +41,17 @@ func (w *interpreter) collectRoutes() (routes []Route) {
 				v.delegate.recordMount(r, v, base)
 			} else if !v.static && (v.handler != "" || !r.listens && !r.mount) {
 				found = append(found, analyzedHandler{r, v})
+				if r.fromTable {
+					rows[v.where] = true
+				}
 			}
 		}
 	}
 	seen := map[string]bool{}
 	for _, f := range found {
-		if f.listens && !f.readsPath && len(found) > 1 {
+		isSpecific := f.method != "" && f.trace != "" && !strings.ContainsFunc(f.requestPath, fallback.IsUnknownSegment)
+		searchesTable := f.indirect && rows[f.handlerAnalysis.where] || len(rows) > 0 && !isSpecific && strings.HasSuffix(f.handler, "ServeHTTP")
+		if f.listens && (searchesTable || f.trace == "" && !f.slicedPath && len(found) > 1) {
 			continue
 		}
 		for _, m := range f.router.rootRouter().mountPoints(0) {
@@ -62,6 +71,8 @@ func (f *externalValue) recordMount(r *routeRegistration, v *handlerAnalysis, ba
 	m := routerMount{on: r.router.rootRouter(), prefix: v.stripped, headers: v.headers}
 	if r.mount || f.pkg == "chi" && r.router.rootRouter().pkg == "chi" {
 		m.prefix = strings.TrimSuffix(base, "*")
+	} else if removed, ok := strings.CutSuffix(v.paths.Path, v.path); ok && m.prefix == "" { // the handler may have shortened the path
+		m.prefix = removed
 	}
 	m.prefix = strings.TrimSuffix(m.prefix, "/")
 	if m.on != f && !slices.ContainsFunc(f.mounts, func(o routerMount) bool { return o.on == m.on && o.prefix == m.prefix }) {
@@ -93,8 +104,12 @@ func (w *interpreter) buildRoute(f analyzedHandler, m routerMount) Route {
 	if v.requestPath == "/" && m.prefix != "" && isOneOf(f.router.rootRouter().pkg, "chi", "fiber") {
 		r.Path = canonicalPattern(m.prefix)
 	}
-	if f.subtree && v.readsPath {
-		r.Path = joinPath(r.Path, "{rest}")
+	if v.below != "" {
+		r.Subtree = canonicalPattern(joinPath(m.prefix, v.below))
+	}
+	for _, name := range f.queries {
+		r.Query = slices.DeleteFunc(r.Query, func(q Field) bool { return q.Name == name })
+		r.Query = append(r.Query, Field{Name: name, Required: true})
 	}
 	if r.Method == "GET" {
 		r.Body, r.Fields, r.List = None, nil, false
@@ -120,7 +135,7 @@ func (w *interpreter) withUnresolvedWrites(found []Route) []Route {
 				r = w.describeRegistration(append([]ast.Expr{n.Type}, n.Elts...))
 			}
 			if r.Path != "" && !slices.ContainsFunc(found, func(known Route) bool {
-				return known.Method == r.Method && strings.HasSuffix(stem(known.Path), stem(r.Path))
+				return known.Method == r.Method && (strings.HasSuffix(stem(known.Path), stem(r.Path)) || strings.HasSuffix(stem(known.Subtree), stem(r.Path)))
 			}) {
 				r.Place = w.formatPosition(n.Pos())
 				found = append(found, r)

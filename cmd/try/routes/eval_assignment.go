@@ -4,6 +4,9 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"reflect"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 func (w *interpreter) walkAssignment(s *ast.AssignStmt) {
@@ -121,6 +124,8 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 			v = mergeValues(c.value, v)
 		}
 		c.value = v
+	case *ast.UnaryExpr:
+		w.assign(e.X, v)
 	case *ast.StarExpr:
 		w.assign(e.X, v)
 	case *ast.SelectorExpr:
@@ -128,9 +133,15 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 			w.assign(e.Sel, v)
 			return
 		}
-		w.setField(w.eval(e.X), e.Sel, v)
+		owner, t := w.eval(e.X), w.info.TypeOf(e.X)
+		if isA[*requestField](v) && owner == nil && isA[*types.Struct](underlyingType(t)) { // the handler is updating a record
+			owner = &structValue{typ: t, typeOnly: true}
+			w.assign(e.X, owner)
+		}
+		w.setField(owner, e.Sel, v)
 	case *ast.IndexExpr:
 		key := w.eval(e.Index)
+		w.request.recordPathSegmentAsKey(key)
 		if l, ok := w.eval(e.X).(*listValue); ok && !w.isInHandler() && v != nil && len(l.keys) == len(l.items) {
 			l.open = true
 			l.keys, l.items = append(l.keys, key), append(l.items, v) // evalIndex returns the last match
@@ -140,6 +151,11 @@ func (w *interpreter) assign(target ast.Expr, v abstractValue) {
 
 func (w *interpreter) setField(owner abstractValue, name *ast.Ident, v abstractValue) {
 	switch o := owner.(type) {
+	case requestPart:
+		if s, ok := stringOf(v); ok && name.Name == "Path" {
+			w.request.path = s
+		}
+		return
 	case *externalValue:
 		w.assignExternalField(name.Name, v)
 		return
@@ -160,11 +176,21 @@ func (w *interpreter) saveFallbackFieldValue(field types.Object, v abstractValue
 }
 
 // valueOfUnassignedField returns the value of a field that the interpreter has not seen assigned in this object.
-func (w *interpreter) valueOfUnassignedField(owner abstractValue, field *types.Var) abstractValue {
+func (w *interpreter) valueOfUnassignedField(owner abstractValue, t types.Type, field *types.Var) abstractValue {
 	o, known := owner.(*structValue)
 	known = known && !o.typeOnly
 	if v := w.fields[field]; v != nil && !known {
 		return v
+	}
+	if s, ok := underlyingType(t).(*types.Struct); ok {
+		for i := range s.NumFields() {
+			if s.Field(i) != field {
+				continue
+			}
+			if text, ok := fallback.PrefixInTags(reflect.StructTag(s.Tag(i))); ok {
+				return scalarValue{is: text, guess: true}
+			}
+		}
 	}
 	if _, pointer := field.Type().(*types.Pointer); pointer || !known {
 		return nil

@@ -43,13 +43,14 @@ func (w *interpreter) evalCall(e *ast.CallExpr) abstractValue {
 	switch f := callee.(type) {
 	case *closure:
 		if w.isInHandler() {
-			w.recordAsHandlerIfDelegated(f, args, w.isIndirectCall(e.Fun))
+			indirect := w.isIndirectCall(e.Fun)
+			if indirect && len(args) <= 2 && w.isHandler(f) && !slices.ContainsFunc(args, isA[scalarValue]) && w.request.checkAndMarkVisited(f) {
+				return nil
+			}
+			w.recordAsHandlerIfDelegated(f, args, indirect)
 			return w.invoke(f, args)
 		}
-		if v := w.invoke(f, args); v != nil || !slices.ContainsFunc(args, w.isHandler) {
-			return v
-		}
-		return w.unknownLibraryCallResult("", f.name, args) // a wrapper that was not understood
+		return w.invokeInStartupCode(f, args, e)
 	case *externalValue:
 		return w.evalLibraryCall(f, args, e)
 	case requestPart: // c.Request, for example, is a field in one framework and a method in another
@@ -112,14 +113,26 @@ func (w *interpreter) evalBuiltin(name string, e *ast.CallExpr) abstractValue {
 		return w.zeroValue(w.info.TypeOf(e.Args[0]))
 	}
 	args := w.evalArguments(e)
-	if name != "append" || len(args) == 0 {
-		return nil
-	}
-	if x, ok := args[0].(*listValue); ok && len(x.items) < 2000 {
-		return &listValue{typ: x.typ, items: slices.Concat(x.items, args[1:]), open: x.open}
-	}
-	if args[0] == nil {
-		return &listValue{items: args[1:], open: true}
+	switch x := valueAt(args, 0).(type) {
+	case *listValue:
+		if name == "append" && len(x.items) < 2000 {
+			return &listValue{typ: x.typ, items: slices.Concat(x.items, args[1:]), open: x.open, from: x.from}
+		}
+		if name == "len" && x.from != 0 {
+			return scalarValue{is: len(x.items), from: x.from, counts: true}
+		}
+	case scalarValue:
+		if s, ok := x.is.(string); ok && name == "len" {
+			return scalarDerivedFrom(len(s), x)
+		}
+	case *requestField:
+		if name == "len" {
+			return requestFieldLength{x}
+		}
+	case nil:
+		if name == "append" && len(args) > 0 {
+			return &listValue{items: args[1:], open: true}
+		}
 	}
 	return nil
 }
@@ -142,9 +155,24 @@ func (w *interpreter) closureForFunc(f *types.Func, recv abstractValue) *closure
 
 func (w *interpreter) bindTypeArguments(c *closure, parameters *types.TypeParamList, arguments *types.TypeList) {
 	for i := range min(arguments.Len(), parameters.Len()) {
-		c.scope = c.scope.child()
-		c.scope.cells[parameters.At(i).Obj()] = &variableCell{value: w.resolveTypeParam(arguments.At(i))}
+		w.bindTypeArgument(c, parameters.At(i), arguments.At(i))
 	}
+}
+
+func (w *interpreter) bindTypeArgument(c *closure, parameter *types.TypeParam, argument types.Type) {
+	c.scope = c.scope.child()
+	c.scope.cells[parameter.Obj()] = &variableCell{value: w.resolveTypeParam(argument)}
+}
+
+// instantiateGenericFunc binds the explicit type arguments of a generic function. The type checker does not record them
+// if they involve a stub.
+func (w *interpreter) instantiateGenericFunc(v abstractValue, arguments ...ast.Expr) abstractValue {
+	if c, ok := v.(*closure); ok {
+		for i, e := range arguments[:min(len(arguments), c.sig.TypeParams().Len())] {
+			w.bindTypeArgument(c, c.sig.TypeParams().At(i), w.info.TypeOf(e))
+		}
+	}
+	return v
 }
 
 // methodOf returns the method of the concrete type t with the given name, bound to the receiver recv, or nil if there

@@ -59,14 +59,16 @@ func (w *interpreter) evalByNodeType(e ast.Expr) abstractValue {
 		sig, _ := w.info.TypeOf(e).(*types.Signature)
 		return &closure{name: w.frame.name, syntax: e.Type, body: e.Body, sig: cmp.Or(sig, anyFunction), scope: w.scope}
 	case *ast.IndexListExpr:
-		return w.eval(e.X)
+		return w.instantiateGenericFunc(w.eval(e.X), e.Indices...)
 	case *ast.IndexExpr:
-		v, _ := w.evalIndex(w.eval(e.X), w.eval(e.Index))
+		x := w.eval(e.X)
+		if isA[*closure](x) {
+			return w.instantiateGenericFunc(x, e.Index)
+		}
+		v, _ := w.evalIndex(x, w.eval(e.Index))
 		return v
 	case *ast.SliceExpr:
-		if x := w.eval(e.X); !isA[scalarValue](x) { // the whole list approximates a part of it
-			return x
-		}
+		return w.evalSliceExpr(e)
 	}
 	return nil
 }
@@ -78,7 +80,12 @@ func (w *interpreter) evalIdentifier(e *ast.Ident) abstractValue {
 			w.bindTypeArguments(c, c.sig.TypeParams(), w.info.Instances[e].TypeArgs)
 			return c
 		}
-	case *types.Const, *types.Var:
+	case *types.Const:
+		if v := scalarFromConstant(o.Val()); v != nil {
+			return v
+		}
+		return w.variableCell(o).value
+	case *types.Var:
 		return w.variableCell(o).value
 	}
 	return nil
@@ -143,7 +150,7 @@ func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string)
 		return w.evalMember(w.evalMember(owner, t, embedded.Name()), embedded.Type(), name)
 	}
 	if field, ok := found.(*types.Var); ok {
-		return w.valueOfUnassignedField(owner, field)
+		return w.valueOfUnassignedField(owner, t, field)
 	}
 	if c := w.resolveMethod(found.(*types.Func), owner, t); c != nil {
 		return c
@@ -201,7 +208,7 @@ func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit) abstractValue {
 		}
 	}
 	if !w.isInHandler() {
-		w.findRoutesInStruct(o)
+		w.findRoutesInStruct(o, e.Pos())
 	}
 	return o
 }
@@ -220,14 +227,16 @@ func (w *interpreter) evalListLiteral(e *ast.CompositeLit, t types.Type) abstrac
 		}
 		l.items = append(l.items, firstResult(w.eval(element)))
 	}
+	if !w.isInHandler() {
+		w.findRoutesInMap(l, e.Pos())
+	}
 	return l
 }
 
 // evalIndex evaluates the index expression x[key]. For a map, found is the value of ok in v, ok := x[key].
 func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue) {
+	w.request.recordPathSegmentAsKey(key)
 	switch x := x.(type) {
-	case *closure: // evalIdentifier has bound the type arguments
-		return x, nil
 	case requestPart:
 		return w.evalRequestPartCall(x, "Get", []abstractValue{key}), nil
 	case *requestField:
@@ -251,14 +260,43 @@ func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue
 		}
 		for i, candidate := range x.keys {
 			if equal, _ := scalarOf[bool](w.evalComparison(token.EQL, key, candidate)); equal {
-				item, found = valueAt(x.items, i), scalarValue{is: true, fromMethod: k.fromMethod}
+				item, found = valueAt(x.items, i), scalarValue{is: true, from: k.from}
 			}
 		}
-		if found == nil && k.fromMethod {
-			found = scalarValue{is: false, fromMethod: k.fromMethod}
+		if found == nil && k.from != 0 {
+			found = scalarValue{is: false, from: k.from}
 		}
 	}
 	return item, found
+}
+
+func (w *interpreter) evalSliceExpr(e *ast.SliceExpr) abstractValue {
+	x := w.eval(e.X)
+	limits := func(n int) (low, high int, ok bool) {
+		low, high, ok = 0, n, true
+		if e.Low != nil {
+			low, ok = scalarOf[int](w.eval(e.Low))
+		}
+		if e.High != nil && ok {
+			high, ok = scalarOf[int](w.eval(e.High))
+		}
+		return low, high, ok && 0 <= low && low <= high && high <= n
+	}
+	switch x := x.(type) {
+	case scalarValue:
+		s, _ := x.is.(string)
+		w.request.slicedPath = w.request.slicedPath || x.from&fromPath != 0
+		if low, high, ok := limits(len(s)); ok {
+			x.is = s[low:high]
+			return x
+		}
+		return nil
+	case *listValue:
+		if low, high, ok := limits(len(x.items)); ok && x.keys == nil && x.element == nil {
+			return &listValue{typ: x.typ, items: x.items[low:high], open: x.open, from: x.from}
+		}
+	}
+	return x // the whole list approximates a part of it
 }
 
 // formatValue formats a scalar as fmt does, and returns unknownText for any other value.

@@ -2,11 +2,11 @@ package routes
 
 import (
 	"go/ast"
-	"go/token"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 var statusCodes = map[string]int{
@@ -48,14 +48,14 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	if !f.isMember && (f.pkg == "" || f.args != nil) { // a function that another call returned
 		recv, f = f, &externalValue{}
 	}
-	if v, ok := w.evalStringFunc(f, args); ok {
+	if v, ok := w.evalStringFunc(f, recv, args); ok {
 		return v
 	}
 	if w.isInHandler() {
-		return w.evalLibraryCallInHandler(f, recv, args)
+		return w.evalLibraryCallInHandler(f, recv, args, e)
 	}
-	if isOneOf(f.name, "String", "StringP") && len(args) >= 3 { // the default of a flag
-		return asUncertain(args[len(args)-2])
+	if v, ok := w.evalConfigDefault(f, args, e); ok {
+		return v
 	}
 	router := owningRouter(recv)
 	if v, ok := w.evalRouterCall(f, router, args, e); ok {
@@ -75,6 +75,8 @@ func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e 
 	made := w.unknownLibraryCallResult(f.pkg, f.name, args)
 	if router != nil {
 		made.pkg, made.parent = router.pkg, router
+	} else if f.role() == fallback.APIAdapter {
+		made.parent = firstOfType[*externalValue](args)
 	}
 	return made
 }
@@ -104,54 +106,24 @@ func (o *structValue) markFieldsUncertain(depth int) {
 	}
 }
 
-var formatVerb = regexp.MustCompile(`%[-+# 0-9.]*[a-zA-Z]`)
-
-// evalStringFunc evaluates the standard library functions that build paths. It reports whether f is one of them.
-func (w *interpreter) evalStringFunc(f *externalValue, args []abstractValue) (abstractValue, bool) {
-	s, known := stringOf(valueAt(args, 0))
-	switch name := f.pkg + "." + f.name; {
-	case name == "fmt.Sprintf" && known:
-		i := 0
-		return scalarDerivedFrom(formatVerb.ReplaceAllStringFunc(s, func(string) string { i++; return formatValue(valueAt(args, i)) }), args...), true
-	case isOneOf(name, "path.Join", "url.JoinPath", "filepath.Join"):
-		var pieces []string
-		for _, a := range args {
-			pieces = append(pieces, formatValue(a))
-		}
-		return scalarDerivedFrom(path.Join(pieces...), args...), true
-	case name == "slices.Contains" && len(args) == 2:
-		return w.evalSlicesContains(args[0], args[1]), true
-	case name == "strings.EqualFold":
-		return w.evalComparison(token.EQL, valueAt(args, 0), valueAt(args, 1)), true
-	case name == "strings.Cut" && known: // as in "GET /users"
-		before, after, _ := strings.Cut(s, formatValue(valueAt(args, 1)))
-		return tuple{scalarDerivedFrom(before, args...), scalarDerivedFrom(after, args...), nil}, true
-	case known && stringMappers[name] != nil:
-		return scalarDerivedFrom(stringMappers[name](s), args...), true
-	case known && stringTrimmers[name] != nil:
-		return scalarDerivedFrom(stringTrimmers[name](s, formatValue(valueAt(args, 1))), args...), true
+// evalConfigDefault interprets calls that set or read the default of a flag or a configuration key. It reports whether
+// f is such a call.
+func (w *interpreter) evalConfigDefault(f *externalValue, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
+	key, _ := stringOf(valueAt(args, 0))
+	switch fallback.ClassifyPrefixSource(f.pkg, f.name, len(args)) {
+	case fallback.PrefixFlagVar:
+		w.assign(e.Args[0], asUncertain(args[len(args)-2]))
+	case fallback.PrefixFlag:
+		w.settings[key] = asUncertain(args[len(args)-2])
+		return w.settings[key], true
+	case fallback.PrefixDefault:
+		w.settings[key] = asUncertain(args[1])
+	case fallback.PrefixLookup:
+		return w.settings[key], true
+	case fallback.PrefixFirstOfAll:
+		return asUncertain(valueAt(args, slices.IndexFunc(args, func(v abstractValue) bool { s, _ := stringOf(v); return s != "" }))), true
+	default:
+		return nil, false
 	}
-	return nil, false
+	return nil, true
 }
-
-func (w *interpreter) evalSlicesContains(in, v abstractValue) abstractValue {
-	l, ok := in.(*listValue)
-	if !ok || l.open || len(l.items) == 0 {
-		return nil
-	}
-	var found abstractValue = scalarValue{is: false}
-	for _, item := range l.items {
-		found = evalLogical(token.LOR, found, w.evalComparison(token.EQL, v, item))
-	}
-	return found
-}
-
-var (
-	stringMappers = map[string]func(string) string{
-		"strings.ToUpper": strings.ToUpper, "strings.ToLower": strings.ToLower, "strings.TrimSpace": strings.TrimSpace, "path.Clean": path.Clean,
-	}
-	stringTrimmers = map[string]func(string, string) string{
-		"strings.TrimPrefix": strings.TrimPrefix, "strings.TrimSuffix": strings.TrimSuffix,
-		"strings.Trim": strings.Trim, "strings.TrimLeft": strings.TrimLeft, "strings.TrimRight": strings.TrimRight,
-	}
-)

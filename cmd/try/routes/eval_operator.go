@@ -1,9 +1,9 @@
 package routes
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
-	"slices"
 	"strings"
 )
 
@@ -11,6 +11,9 @@ func evalUnary(op token.Token, v abstractValue) abstractValue {
 	if s, ok := v.(scalarValue); ok && op == token.NOT {
 		s.is = s.is == false
 		return s
+	}
+	if c, ok := v.(fieldCondition); ok && op == token.NOT {
+		return c.negated()
 	}
 	if op == token.AND {
 		return v
@@ -33,7 +36,13 @@ func (w *interpreter) evalBinary(e *ast.BinaryExpr) abstractValue {
 	switch e.Op {
 	case token.ADD:
 		return evalAdd(x, y)
-	case token.EQL, token.NEQ:
+	case token.SUB:
+		a, left := scalarOf[int](x)
+		if b, right := scalarOf[int](y); left && right {
+			return scalarDerivedFrom(a-b, x, y)
+		}
+		return nil
+	case token.EQL, token.NEQ, token.LSS, token.LEQ, token.GTR, token.GEQ:
 		return w.evalComparison(e.Op, x, y)
 	default:
 		return nil
@@ -49,13 +58,22 @@ func evalLogical(op token.Token, x, y abstractValue) abstractValue {
 	case a.is == decisive:
 		return a
 	case b.is == decisive, a.is != nil && b.is != nil:
-		b.fromMethod = b.fromMethod || a.fromMethod
+		b.from |= a.from
 		return b
+	case a.is != nil:
+		return y
+	case b.is != nil:
+		return x
 	}
-	return nil
+	return combineConditions(op, x, y)
 }
 
 func evalAdd(x, y abstractValue) abstractValue {
+	if a, ok := scalarOf[int](x); ok {
+		if b, ok := scalarOf[int](y); ok {
+			return scalarDerivedFrom(a+b, x, y)
+		}
+	}
 	_, left := stringOf(x)
 	_, right := stringOf(y)
 	if !left && !right {
@@ -65,12 +83,12 @@ func evalAdd(x, y abstractValue) abstractValue {
 }
 
 // scalarDerivedFrom returns the abstract value for result, which was computed from the operands in from. The result
-// depends on the request's method if any operand does, and is uncertain if any operand is.
+// depends on the request's method or path if any operand does, and is uncertain if any operand is.
 func scalarDerivedFrom(result any, from ...abstractValue) abstractValue {
 	d := scalarValue{is: result}
 	for _, v := range from {
 		s, _ := v.(scalarValue)
-		d.guess, d.fromMethod = d.guess || s.guess, d.fromMethod || s.fromMethod
+		d.guess, d.from = d.guess || s.guess, d.from|s.from
 	}
 	s, isText := result.(string)
 	if d.guess = d.guess || strings.Contains(s, unknownText); d.guess && !isText || len(s) > 1000 {
@@ -79,21 +97,55 @@ func scalarDerivedFrom(result any, from ...abstractValue) abstractValue {
 	return d
 }
 
-// evalComparison evaluates x == y or x != y, depending on op.
+var mirroredOperator = map[token.Token]token.Token{
+	token.EQL: token.EQL, token.NEQ: token.NEQ, token.LSS: token.GTR, token.GTR: token.LSS, token.LEQ: token.GEQ, token.GEQ: token.LEQ,
+}
+
+// evalComparison evaluates "x op y".
 func (w *interpreter) evalComparison(op token.Token, x, y abstractValue) abstractValue {
-	if a, ok := x.(scalarValue); ok && !a.fromMethod { // put the literal on the right
-		x, y = y, x
+	if a, ok := x.(scalarValue); ok && a.from == 0 { // put the literal on the right
+		x, y, op = y, x, mirroredOperator[op]
 	}
 	a, left := x.(scalarValue)
 	b, right := y.(scalarValue)
-	if in, ok := x.(*requestField); ok {
-		in.addAllowedValues(y)
-	}
 	if !left || !right {
-		return nil
+		return fieldComparisonCondition(op, x, y)
 	}
-	if method := strings.ToUpper(formatValue(b)); a.fromMethod && slices.Contains(reportedMethods, method) {
-		w.request.mentioned = appendUnique(w.request.mentioned, method)
+	order := 1
+	switch p := a.is.(type) {
+	case string:
+		q, _ := b.is.(string)
+		w.request.recordMethodOrPathComparison(a, q)
+		order = cmp.Compare(p, q)
+	case int:
+		q, _ := b.is.(int)
+		if a.counts {
+			w.request.paths.Counted(p, q)
+		}
+		order = cmp.Compare(p, q)
+	case bool:
+		if p == b.is {
+			order = 0
+		}
 	}
-	return scalarDerivedFrom((a.is == b.is) == (op == token.EQL), a, b)
+	return scalarDerivedFrom(comparisonHolds(op, order), a, b)
+}
+
+// comparisonHolds reports whether the comparison op is true for two operands x and y, where order is the result of
+// cmp.Compare(x, y).
+func comparisonHolds(op token.Token, order int) bool {
+	switch op {
+	case token.EQL:
+		return order == 0
+	case token.NEQ:
+		return order != 0
+	case token.LSS:
+		return order < 0
+	case token.LEQ:
+		return order <= 0
+	case token.GTR:
+		return order > 0
+	default:
+		return order >= 0
+	}
 }

@@ -62,9 +62,7 @@ func (w *interpreter) walkStatement(s ast.Stmt) controlFlow {
 	case *ast.SwitchStmt:
 		return w.walkSwitch(s)
 	case *ast.TypeSwitchStmt:
-		for _, c := range s.Body.List {
-			w.walkUncertainBranch(func() controlFlow { return w.walkBlock(c.(*ast.CaseClause).Body) })
-		}
+		w.walkTypeSwitch(s)
 	case *ast.SelectStmt:
 		for _, c := range s.Body.List {
 			c := c.(*ast.CommClause)
@@ -91,11 +89,11 @@ func (w *interpreter) walkUncertainBranch(walk func() controlFlow) controlFlow {
 }
 
 // conditionValueIfKnown returns the value of a condition, and whether it is known.
-func (w *interpreter) conditionValueIfKnown(v abstractValue) (truth, known bool) {
+func (w *interpreter) conditionValueIfKnown(v abstractValue, where token.Pos) (truth, known bool) {
 	s, _ := v.(scalarValue)
 	truth, known = s.is.(bool)
-	if known && s.fromMethod {
-		w.request.routed, w.request.dispatched = true, true
+	if known && s.from != 0 {
+		w.request.recordRoutingBranch(where, truth, s.from)
 	}
 	return truth, known
 }
@@ -103,12 +101,13 @@ func (w *interpreter) conditionValueIfKnown(v abstractValue) (truth, known bool)
 func (w *interpreter) walkIf(s *ast.IfStmt) controlFlow {
 	w.walkStatement(s.Init)
 	condition := w.eval(s.Cond)
-	if truth, known := w.conditionValueIfKnown(condition); known {
+	if truth, known := w.conditionValueIfKnown(condition, s.Pos()); known {
 		if truth {
 			return w.walkBlock(s.Body.List)
 		}
 		return w.walkStatement(s.Else)
 	}
+	inferConstraints(condition, s.Body.List)
 	then := w.walkUncertainBranch(func() controlFlow { return w.walkBlock(s.Body.List) })
 	if then != fallsThrough { // the else branch is equivalent to code after the if
 		return min(then, w.walkStatement(s.Else))
@@ -119,10 +118,15 @@ func (w *interpreter) walkIf(s *ast.IfStmt) controlFlow {
 
 func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 	w.walkStatement(s.Init)
-	tag, certain := w.eval(s.Tag), true
-	var chosen []ast.Stmt
-	for _, c := range s.Body.List {
+	tag := w.eval(s.Tag)
+	chosen := -1
+	var doubtful []int
+	for i, c := range s.Body.List {
 		c := c.(*ast.CaseClause)
+		if c.List == nil {
+			chosen = i
+			continue
+		}
 		var condition abstractValue = scalarValue{is: false}
 		for _, e := range c.List {
 			v := w.eval(e)
@@ -131,24 +135,56 @@ func (w *interpreter) walkSwitch(s *ast.SwitchStmt) controlFlow {
 			}
 			condition = evalLogical(token.LOR, condition, v)
 		}
-		truth, known := w.conditionValueIfKnown(condition)
-		if truth || c.List == nil {
-			chosen = c.Body
-		}
+		truth, known := w.conditionValueIfKnown(condition, c.Pos())
 		if truth {
+			chosen = i
 			break
 		}
 		if !known {
-			certain = false
-			w.walkUncertainBranch(func() controlFlow { return w.walkBlock(c.Body) })
+			inferConstraints(condition, c.Body)
+			doubtful = append(doubtful, i)
 		}
 	}
-	if !certain {
-		w.walkUncertainBranch(func() controlFlow { return w.walkBlock(chosen) })
-	} else if f := w.walkBlock(chosen); f != broke {
-		return f
+	routed := w.request.routed && len(doubtful) == 0
+	for _, i := range doubtful {
+		w.walkUncertainBranch(func() controlFlow { return w.walkCaseClause(s.Body.List[i:]) })
 	}
-	return fallsThrough
+	if chosen < 0 {
+		return fallsThrough
+	}
+	if len(doubtful) > 0 {
+		w.walkUncertainBranch(func() controlFlow { return w.walkCaseClause(s.Body.List[chosen:]) })
+		return fallsThrough
+	}
+	w.request.routed = routed
+	return w.walkCaseClause(s.Body.List[chosen:])
+}
+
+// walkCaseClause interprets the first of the given switch clauses, and any clauses that it falls through to.
+func (w *interpreter) walkCaseClause(clauses []ast.Stmt) controlFlow {
+	body := clauses[0].(*ast.CaseClause).Body
+	f := w.walkBlock(body)
+	if f == broke {
+		return fallsThrough
+	}
+	if f == fallsThrough && len(body) > 0 && len(clauses) > 1 {
+		if b, ok := body[len(body)-1].(*ast.BranchStmt); ok && b.Tok == token.FALLTHROUGH {
+			return w.walkCaseClause(clauses[1:])
+		}
+	}
+	return f
+}
+
+func (w *interpreter) walkTypeSwitch(s *ast.TypeSwitchStmt) {
+	w.walkStatement(s.Init)
+	var v abstractValue
+	if a, ok := s.Assign.(*ast.AssignStmt); ok {
+		v = w.eval(a.Rhs[0])
+	}
+	for _, c := range s.Body.List {
+		w.declareVariable(w.info.Implicits[c], v)
+		w.walkUncertainBranch(func() controlFlow { return w.walkBlock(c.(*ast.CaseClause).Body) })
+	}
 }
 
 // walkRange interprets a range loop. It interprets the body once per element if the elements are known, and otherwise
@@ -184,9 +220,29 @@ func (w *interpreter) walkRange(s *ast.RangeStmt) controlFlow {
 	return fallsThrough
 }
 
-// affectsRouting reports whether the list may determine how a request is routed, as a short list of handlers or HTTP
-// methods does. Longer lists would use up a handler's steps.
-func (l *listValue) affectsRouting() bool { return len(l.items) > 0 && len(l.items) < 20 }
+// affectsRouting reports whether the list may determine how a request is routed, as a list of handlers or HTTP methods
+// does. It returns false for a list of ordinary application data.
+func (l *listValue) affectsRouting() bool {
+	if l.from != 0 || len(l.items) == 0 {
+		return l.from != 0
+	}
+	switch item := l.items[0].(type) {
+	case *closure, *externalValue, *requestField:
+		return true
+	case *listValue:
+		return len(item.items) > 0 && !isA[scalarValue](item.items[0])
+	case scalarValue:
+		key, _ := stringOf(valueAt(l.keys, 0))
+		return l.keys == nil && len(l.items) < 20 || isHTTPMethod(key)
+	case *structValue:
+		for _, name := range item.names {
+			if _, ok := item.fields[name].(*closure); ok {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 func (w *interpreter) walkReturn(s *ast.ReturnStmt) {
 	var all tuple

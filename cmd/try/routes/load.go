@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/internal/source"
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // program holds the source of the program's own packages, with the type information that can be derived without their
@@ -28,6 +29,7 @@ type program struct {
 	enums     map[types.Type][]*types.Const
 	own       map[*types.Package]bool
 	imported  map[string]*types.Package // by import path, including stubs
+	modules   *fallback.LocalModules
 }
 
 // loadProgram type-checks the program's own packages, and creates stubs for all others.
@@ -37,22 +39,39 @@ func loadProgram(ctx context.Context, pkg, tags string) (*program, error) {
 		enums: map[types.Type][]*types.Const{}, own: map[*types.Package]bool{}, imported: map[string]*types.Package{},
 		info: &types.Info{
 			Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
-			Instances: map[*ast.Ident]types.Instance{},
+			Implicits: map[ast.Node]types.Object{}, Instances: map[*ast.Ident]types.Instance{},
 		},
 	}
-	listed, err := source.Load(ctx, p.fset, pkg, tags)
-	for _, own := range listed {
-		p.main = p.typeCheck(own.ImportPath, own.Files) // the main package comes last
-		p.imported[own.ImportPath] = p.main
+	dir := fallback.LocalPackageDir(pkg)
+	p.modules = fallback.FindLocalModules(dir, tags)
+	if dir == "" || p.modules.Partial { // otherwise the go command would only add downloads and ways to fail
+		listed, err := source.Load(ctx, p.fset, pkg, tags)
+		for _, own := range listed {
+			p.main = p.typeCheck(own.ImportPath, own.Files) // the main package comes last
+			p.imported[own.ImportPath] = p.main
+		}
+		if err == nil || dir == "" {
+			return p, err
+		}
+	}
+	files, err := p.modules.ParseDir(p.fset, dir)
+	if err = cmp.Or(ctx.Err(), err); err == nil {
+		p.main = p.typeCheck("main", files)
 	}
 	return p, err
 }
 
 // Import returns one of the program's own packages, or an empty stub for any other package.
 func (p *program) Import(path string) (*types.Package, error) {
-	if p.imported[path] == nil {
-		p.imported[path] = types.NewPackage(path, nameOfImport(path))
-		p.imported[path].MarkComplete()
+	if known := p.imported[path]; known != nil {
+		return known, nil
+	}
+	p.imported[path] = types.NewPackage(path, nameOfImport(path)) // also breaks import cycles
+	p.imported[path].MarkComplete()
+	if dir := p.modules.Dir(path); dir != "" {
+		if files, err := p.modules.ParseDir(p.fset, dir); err == nil {
+			p.imported[path] = p.typeCheck(path, files)
+		}
 	}
 	return p.imported[path], nil
 }

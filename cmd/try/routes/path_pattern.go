@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 var pathLike = regexp.MustCompile(`^(?:[A-Z]+\s+[\w.\x00-]*|\x00+)?/\S*$`)
@@ -43,6 +45,12 @@ func canonicalPattern(pattern string) string {
 	p = angledParameter.ReplaceAllString(p, "{$1}")
 	p = starParameter.ReplaceAllString(p, "{$1}")
 	p = strings.NewReplacer("*", unknownText, "/+", "/"+unknownText).Replace(p)
+	p = strings.Map(func(r rune) rune {
+		if fallback.IsUnknownSegment(r) {
+			return rune(unknownText[0])
+		}
+		return r
+	}, p)
 	p = strings.Replace(p, unknownText, "{rest}", 1)
 	for n := 2; strings.Contains(p, unknownText); n++ {
 		p = strings.Replace(p, unknownText, fmt.Sprintf("{rest%d}", n), 1)

@@ -7,6 +7,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // routeRegistration is a call that adds a handler to a router.
@@ -16,10 +18,12 @@ type routeRegistration struct {
 	pattern    string
 	handlers   []abstractValue // the last is the handler; the others are middleware
 	middleware []abstractValue // the router's middleware at the time of the call
+	queries    []string        // the query parameters that a request must have
 	where      token.Pos
 	subtree    bool // matches all paths below the pattern
 	mount      bool // the handler sees only the rest of the path
 	listens    bool // the handler is a server's root handler
+	fromTable  bool // a row of a route table; ignored if a call registers the same handler
 }
 
 // isRouteRegistrationFuncName reports whether a function with the given name may register an HTTP handler with a
@@ -122,6 +126,10 @@ func isOrContainsRequestType(t types.Type) bool {
 // and for an unknown receiver.
 func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
 	switch {
+	case f.role() == fallback.OperationRegistrar:
+		return nil, w.registerOperation(f.name, args, e.Pos())
+	case f.role() == fallback.OperationGroup:
+		router, args = firstOfType[*externalValue](args), args[min(1, len(args)):]
 	case isOneOf(f.name, "ListenAndServe", "ListenAndServeTLS", "Serve") && f.pkg != "" && len(args) >= 2:
 		w.registerRootHandler(args[len(args)-1], e.Pos())
 		return nil, true
@@ -135,7 +143,7 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	if group := w.evalGroupCall(f.name, router, args); group != nil {
 		return group, true
 	}
-	if isOneOf(f.name, "Handler", "HandlerFunc") && len(args) == 1 && router.partial {
+	if setsHandler(f.name) && len(args) == 1 && router.partial {
 		args = []abstractValue{scalarValue{is: ""}, args[0]}
 	}
 	if _, ok := stringOf(valueAt(args, 0)); !ok && len(args) > 1 && isHTTPMethod(strings.ToUpper(f.name)) && known && w.isHandler(args[1]) {
@@ -150,18 +158,28 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	} else if !r.mount && isOneOf(router.rootRouter().pkg, "chi", "mux", "gin", "httprouter") {
 		r.subtree = false
 	}
-	if router.rootRouter().pkg == "echo" { // echo takes middleware after the handler
+	if router.rootRouter().pkg == "echo" || hasParameterOfType(r.handlers[0], "echo.Context") { // echo takes middleware after the handler
 		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
 	}
 	w.addRegistration(r)
 	return &externalValue{pkg: router.pkg, name: f.name, parent: router, last: r, args: []abstractValue{}}, true
 }
 
+// setsHandler reports whether the named method completes a partial route with its handler.
+func setsHandler(name string) bool {
+	return isOneOf(name, "Handler", "HandlerFunc") || fallback.RoleInFramework(name) == fallback.HandlerSetter
+}
+
+func hasParameterOfType(v abstractValue, typeName string) bool {
+	c, ok := v.(*closure)
+	return ok && slices.ContainsFunc(slices.Collect(c.sig.Params().Variables()), func(p *types.Var) bool { return nameOfType(p.Type()) == typeName })
+}
+
 // isLikelyRegistration reports whether r is likely a route registration, rather than a call of an HTTP client or a
 // cache with similar arguments.
 func (w *interpreter) isLikelyRegistration(name string, r *routeRegistration, router *externalValue) bool {
 	if slices.ContainsFunc(r.handlers, w.isHandler) {
-		return isRouteRegistrationFuncName(name) || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
+		return isRouteRegistrationFuncName(name) || setsHandler(name) || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
 	}
 	isRouter := router.rootRouter().routes > 0 || isOneOf(router.rootRouter().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter")
 	return isRouteRegistrationFuncName(name) && (isRouter || r.mount || strings.HasPrefix(name, "Handle") || slices.ContainsFunc(r.handlers, isA[*closure]))
@@ -175,6 +193,9 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 	case isOneOf(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
 		if sub, ok := valueAt(args, 1).(*externalValue); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
 			w.addRegistration(&routeRegistration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
+		} else if hasPrefix {
+			limited := prefixMiddleware{joinPath(router.fullPrefix(), strings.TrimSuffix(prefix, "*")), args[1:]}
+			router.middleware = slices.Concat(router.middleware, []abstractValue{limited})
 		} else {
 			router.middleware = slices.Concat(router.middleware, args)
 		}
@@ -184,8 +205,18 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 		return router
 	case name == "Methods":
 		g.name, g.prefix, g.partial, g.methods = router.name, "", true, httpMethodsIn(&listValue{items: args})
-	case isOneOf(name, "Name", "Queries") && router.last != nil:
+	case name == "Queries" && router.last != nil:
+		for pair := range slices.Chunk(args, 2) {
+			router.last.queries = append(router.last.queries, formatValue(pair[0]))
+		}
 		return router
+	case name == "Queries", name == "Name" && router.last != nil:
+		return router
+	case name == "Path" && fallback.RoleInFramework(router.name) == fallback.PrefixedRouterType:
+		router.prefix = prefix
+		return router
+	case isHTTPMethod(name) && len(args) == 1 && hasPrefix:
+		g.partial, g.methods = true, []string{name}
 	case isOneOf(name, "Path", "PathPrefix") && len(args) == 1:
 		g.partial = true
 	case isOneOf(name, "Group", "Route", "With", "Party", "NewGroup", "PartyFunc", "Subrouter"):
@@ -196,12 +227,18 @@ func (w *interpreter) evalGroupCall(name string, router *externalValue, args []a
 				g.middleware = append(g.middleware, a)
 			}
 		}
-	case router.partial && !isOneOf(name, "Handler", "HandlerFunc") && !isRouteRegistrationFuncName(name):
+	case router.partial && !setsHandler(name) && !isRouteRegistrationFuncName(name):
 		return router
 	default:
 		return nil
 	}
 	return g
+}
+
+// prefixMiddleware is middleware that applies only to request paths that start with a given prefix.
+type prefixMiddleware struct {
+	prefix string
+	uses   []abstractValue
 }
 
 // unknownLibraryCallResult returns a placeholder value for the result of a library call that the interpreter does not

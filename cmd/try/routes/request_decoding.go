@@ -2,9 +2,12 @@ package routes
 
 import (
 	"cmp"
+	"go/ast"
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // evalBindMethodCall interprets a call of a framework method that fills a struct from the request, such as
@@ -83,9 +86,18 @@ func (w *interpreter) recordBodyDecoding(target abstractValue, encoding Encoding
 }
 
 // evalLibraryCallInHandler interprets a call into an external package from within a handler.
-func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractValue, args []abstractValue) abstractValue {
+func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractValue, args []abstractValue, e *ast.CallExpr) abstractValue {
 	v := w.request
 	has := func(p requestPart) bool { return slices.ContainsFunc(args, p.matches) }
+	w.trackBodyCopy(f, recv, args, e)
+	if fallback.TakesKey(f.pkg, f.name) {
+		v.recordPathSegmentAsKey(valueAt(args, 0))
+	}
+	for i, a := range e.Args {
+		if isA[*ast.SelectorExpr](a) && hasUnknownSegment(valueAt(args, i)) && fallback.IsLoggingFunc(f.pkg, f.name) {
+			v.pathUses--
+		}
+	}
 	if p, ok := recv.(requestPart); ok {
 		return w.evalRequestPartCall(p, f.name, args)
 	}
@@ -100,6 +112,8 @@ func (w *interpreter) evalLibraryCallInHandler(f *externalValue, recv abstractVa
 		v.rejected = v.rejected || v.routed
 	case has(partBody):
 		return w.evalBodyRead(f, args)
+	case has(partQuery) && f.role() == fallback.QueryParameterBinder:
+		w.recordQueryParameterBinding(args, e)
 	case (has(partForm) || has(partQuery)) && containsAny(f.name, "Decode", "Bind", "Unmarshal"):
 		if target := firstOfType[*structValue](args); target != nil && has(partQuery) {
 			w.recordQueryDecoding(target)
@@ -122,7 +136,7 @@ func (w *interpreter) evalUnrecognizedCall(f *externalValue, recv abstractValue,
 	if v, ok := inferFieldFromLibraryCall(f, recv, args); ok {
 		return v
 	}
-	if slices.ContainsFunc(args, w.isHandler) || isOneOf(f.name, "StripPrefix", "FileServer", "FileServerFS") {
+	if slices.ContainsFunc(args, w.isHandler) || isOneOf(f.name, "StripPrefix", "FileServer", "FileServerFS") || isOneOf(f.pkg, "validation", "is") {
 		return w.unknownLibraryCallResult(f.pkg, f.name, args)
 	}
 	for _, a := range args {
@@ -149,4 +163,18 @@ func (w *interpreter) evalBodyRead(f *externalValue, args []abstractValue) abstr
 		w.request.body = cmp.Or(w.request.body, Raw)
 	}
 	return partBody
+}
+
+// trackBodyCopy tracks the buffer into which a call copies the request body.
+func (w *interpreter) trackBodyCopy(f *externalValue, recv abstractValue, args []abstractValue, e *ast.CallExpr) {
+	method, ok := e.Fun.(*ast.SelectorExpr)
+	switch {
+	case len(e.Args) != len(args):
+	case f.name == "ReadFrom" && ok && partBody.matches(valueAt(args, 0)):
+		w.assign(method.X, partBody)
+	case f.name == "Read" && partBody.matches(recv) && len(args) == 1, f.name == "Copy" && partBody.matches(valueAt(args, 1)) && args[0] == nil:
+		w.assign(e.Args[0], partBody)
+	case f.name == "ReadFull" && partBody.matches(valueAt(args, 0)) && len(args) == 2:
+		w.assign(e.Args[1], partBody)
+	}
 }

@@ -2,10 +2,13 @@ package routes
 
 import (
 	"cmp"
+	"go/ast"
 	"go/types"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // requestField is a body field or a query parameter, with what has been inferred about it so far from the handler's
@@ -15,13 +18,16 @@ type requestField struct {
 	goName     string
 	members    []*requestField
 	tagged     bool // the name comes from a struct tag
+	optional   bool // the tags allow omitting it
+	pointer    bool // may be absent, regardless of constraints on its value
+	enforced   bool // the code rejects values outside OneOf
 	exhaustive bool // OneOf lists every valid value
 }
 
 func toExportedFields(inputs []*requestField) (fields []Field) {
 	for _, in := range inputs {
 		f := in.Field
-		if !in.exhaustive && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
+		if !in.exhaustive && !in.enforced && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
 			f.OneOf = nil // a comparison with one special value does not tell which values are valid
 		}
 		f.Fields = toExportedFields(in.members)
@@ -80,6 +86,9 @@ func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type)
 	if name == "pq.StringArray" {
 		t = types.NewSlice(types.Typ[types.String])
 	}
+	if w.inferFieldFromUnmarshaler(in, t) {
+		return in
+	}
 	switch u := underlyingType(t).(type) {
 	case *types.Basic:
 		in.Kind = fieldKindOfBasicType(u)
@@ -106,6 +115,37 @@ func (w *interpreter) fieldForType(t types.Type, tag string, outer []types.Type)
 		}
 	}
 	return in
+}
+
+// inferFieldFromUnmarshaler infers the kind, format and allowed values of the given request field from the
+// UnmarshalJSON or UnmarshalText method of its type t. It reports whether it succeeded.
+func (w *interpreter) inferFieldFromUnmarshaler(in *requestField, t types.Type) bool {
+	var syntax fallback.UnmarshalerSyntax
+	decode := w.methodOf(t, "UnmarshalJSON", nil)
+	if decode == nil {
+		decode, syntax.Quoted = w.methodOf(t, "UnmarshalText", nil), true
+	}
+	if fields, ok := underlyingType(t).(*types.Struct); decode == nil || ok && fields.NumFields() > 2 {
+		return false
+	}
+	text := func(e ast.Expr) string { s, _ := stringOf(w.eval(e)); return s }
+	syntax.Scan(w.info, decode.body, text)
+	switch basic, _ := underlyingType(t).(*types.Basic); {
+	case syntax.Layout == timeLayouts["RFC3339"]:
+		in.Kind = Time
+	case syntax.Layout != "":
+		in.Kind, in.Format = Text, syntax.Layout
+	case basic == nil || !syntax.Quoted || basic.Info()&types.IsInteger == 0 && !isTypeFromUnloadedPackage(t):
+		return false
+	default:
+		in.Kind, in.OneOf = Text, syntax.Accepted()
+		if encode := w.methodOf(t, "MarshalJSON", nil); encode != nil && in.OneOf == nil {
+			syntax.Scan(w.info, encode.body, text)
+			in.OneOf = syntax.Produced()
+		}
+		in.exhaustive = in.OneOf != nil
+	}
+	return true
 }
 
 func fieldKindOfBasicType(b *types.Basic) Kind {
@@ -163,6 +203,7 @@ func (w *interpreter) fieldsOfStruct(t types.Type, tag string, outer []types.Typ
 		}
 		in := w.fieldForType(f.Type(), tag, outer)
 		in.Name, in.goName, in.tagged = cmp.Or(name, f.Name()), f.Name(), name != ""
+		in.optional, in.pointer = strings.Contains(options, "omit") || tags.Get("required") == "false", isA[*types.Pointer](f.Type())
 		if slices.Contains(strings.Split(options, ","), "string") && in.Kind != Text {
 			in.Kind, in.Format = Text, "numeric"
 		}

@@ -5,6 +5,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // requestPart is the abstract value of the HTTP request, of a part of it such as its header, or of the response writer.
@@ -34,11 +36,12 @@ func (p requestPart) matches(v abstractValue) bool {
 }
 
 func requestPartForType(t types.Type) abstractValue {
-	switch nameOfType(t) {
-	case "http.Request", "gin.Context", "echo.Context", "fiber.Ctx", "fasthttp.RequestCtx", "iris.Context",
-		"app.RequestContext", "buffalo.Context", "bunrouter.Request", "rest.Request":
+	name := nameOfType(t)
+	switch role := fallback.RoleInFramework(name); {
+	case role == fallback.RequestType, isOneOf(name, "http.Request", "gin.Context", "echo.Context", "fiber.Ctx", "fasthttp.RequestCtx",
+		"iris.Context", "app.RequestContext", "buffalo.Context", "bunrouter.Request", "rest.Request"):
 		return partRequest
-	case "http.ResponseWriter", "rest.ResponseWriter":
+	case role == fallback.ResponseType, isOneOf(name, "http.ResponseWriter", "rest.ResponseWriter"):
 		return partResponse
 	}
 	return nil
@@ -55,10 +58,12 @@ func (w *interpreter) evalRequestPartField(p requestPart, name string) abstractV
 	v := w.request
 	switch {
 	case p == partRequest && name == "Method":
-		return scalarValue{is: v.method, fromMethod: true}
+		return scalarValue{is: v.method, from: fromMethod}
 	case (p == partRequest || p == partURL) && isOneOf(name, "Path", "RequestURI", "EscapedPath", "RawPath"):
-		v.readsPath = true
-		return nil
+		if v.pathUses++; v.opaque {
+			return nil
+		}
+		return scalarValue{is: v.path, from: fromPath}
 	case p == partForm && name == "File":
 		return partFiles
 	case p == partForm && name == "Value":
@@ -108,7 +113,7 @@ func (w *interpreter) evalRequestPartCall(p requestPart, name string, args []abs
 // is the call's first argument.
 func (w *interpreter) evalMethodCallOnRequest(name, key string, hasKey bool, args []abstractValue) abstractValue {
 	v := w.request
-	switch {
+	switch role := fallback.RoleInFramework(name); {
 	case isOneOf(name, "WithContext", "Clone", "Status"):
 		v.responded = v.responded || name == "Status"
 		return partRequest
@@ -118,12 +123,12 @@ func (w *interpreter) evalMethodCallOnRequest(name, key string, hasKey bool, arg
 		v.recordHeaderRead("Authorization")
 	case isOneOf(name, "ParseMultipartForm", "MultipartReader") && v.body != JSON:
 		v.body = Multipart
-	case containsAny(name, "Bind", "Parser", "ReadJSON", "DecodeJson"), isOneOf(name, "Read", "Decode", "ReadBody", "ReadForm", "ReadQuery"):
+	case role == fallback.BodyDecoder, containsAny(name, "Bind", "Parser", "ReadJSON", "DecodeJson"), isOneOf(name, "Read", "Decode", "ReadBody", "ReadForm", "ReadQuery"):
 		w.evalBindMethodCall(name, args)
 	case containsAny(name, "JSON", "String", "Send", "Redirect", "HTML", "Render", "NoContent", "Data", "Write"):
 		v.responded = true
 	case !hasKey:
-	case name == "GetHeader", name == "Get" && looksLikeHeaderName(key):
+	case role == fallback.HeaderGetter, name == "GetHeader", name == "Get" && looksLikeHeaderName(key):
 		v.recordHeaderRead(key)
 	case name == "FormFile":
 		v.recordFileRead(key)

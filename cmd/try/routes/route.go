@@ -13,7 +13,7 @@ type Route struct {
 	Method string // POST, PUT, PATCH, GET or DELETE; "" if the code does not specify one
 
 	// Path is the full path, including group prefixes. Each parameter is written {name}, as in /api/v1/users/{id}.
-	// Unnamed wildcards, and a remainder that the handler parses itself, are written {rest}, {rest2} and so on.
+	// Unnamed wildcards, and segments that the handler extracts itself, are written {rest}, {rest2} and so on.
 	Path string
 
 	Body    Encoding
@@ -23,6 +23,10 @@ type Route struct {
 	Headers []string // the request headers that the handler or its middleware reads
 	Handler string   // the handler's name, such as UserHandler.Login
 	Place   string   // file:line of the handler, or of the registration if the handler is not in the source
+
+	// Subtree is set if Path was inferred from a handler that inspects the request path. It is the path under which that
+	// handler is registered.
+	Subtree string
 }
 
 // Field is a field of a request body, or a query parameter.

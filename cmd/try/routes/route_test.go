@@ -84,9 +84,13 @@ GET /players/{rest} <player>`)
 
 func TestRoutersOfTheProgram(t *testing.T) {
 	expect(t, "./testdata/own", "", `
-POST /{rest} <server.ServeHTTP> json(Name)
-PUT /{rest} <server.ServeHTTP> json(Name)
-GET /{rest} <server.ServeHTTP>`)
+GET /posts/{rest} <server.show>
+POST /table/things <server.create> json(Name)
+GET /table/things/{id} <server.show>
+DELETE /tree/{id} <server.show>
+POST /users <server.create> json(Name)
+GET /users/{rest} <server.show>
+PUT /users/{rest}/friends <server.create> json(Name)`)
 }
 
 func TestFrameworks(t *testing.T) {
@@ -107,22 +111,24 @@ PATCH /unheard/users/{id} <> unknown()`)
 
 func TestGeneratedCode(t *testing.T) {
 	expect(t, "./testdata/generated", "", `
-POST /pets <Store.AddPet> json(name tag)
-GET /pets <Store.FindPets>
-POST /v1/pets <Store.AddPet> json(name tag)
-GET /v1/pets <Store.FindPets>`)
+PUT /huma/pets/{id} <put> json(name![2,0] tag) ?dry:bool Idempotency-Key
+POST /huma/v2/pets/{id} <put> json(name![2,0] tag) ?dry:bool Idempotency-Key
+POST /pets <Store.AddPet> json(name[2,0] tag)
+GET /pets <Store.FindPets> ?limit:integer!
+POST /v1/pets <Store.AddPet> json(name[2,0] tag)
+GET /v1/pets <Store.FindPets> ?limit:integer!`)
 }
 
 func TestBodies(t *testing.T) {
 	expect(t, "./testdata/bodies", "", `
-POST /buffer <main> raw()
-POST /checked <check> json(Name Mail~email Day~2006-01-02 Kind=in|out Title Count:integer)
-POST /generic <adapt> json(link)
+POST /buffer <main> json(link)
+POST /checked <check> json(Name![0,20] Mail~email Day~2006-01-02 Kind=in|out Title Count:integer![1,0])
+POST /generic <adapt> json(link!~url[5,99])
 PUT /kept/{rest} <main> raw()
 POST /keys <main> json(key value)
 POST /nothing <main>
 POST /tagged <main> json(id:uuid email!~email password[8,72] again==password size=s|x l tags:list[0,3]{:text~alpha} `+
-		`role=reader|writer parent:object Plain:float at:time)
+		`role=reader|writer length=100 mins parent:object Plain:float at:time)
 POST /upload <main> multipart(picture:file caption)`)
 }
 
@@ -149,13 +155,12 @@ func TestFilesOfTheBuild(t *testing.T) {
 	t.Setenv("GOWORK", "")
 	inModule(t, map[string]string{
 		"go.work":            "go 1.24\nuse (\n\t./app\n\t./shared\n)\n",
-		"app/go.mod":         "module app\r\nrequire example.com/lib v1.0.0\r\nreplace example.com/lib v1.0.0 => ../lib\r\n",
+		"app/go.mod":         "\ufeffmodule app\r\nreplace example.com/lib v1.0.0 => ../lib\r\n",
 		"app/main.go":        "\ufeffpackage main\r\nimport (_ \"example.com/lib\"; _ \"shared\")\r\nfunc main() {}\r\n",
 		"app/tagged.go":      "//go:build extra\n\npackage main" + serving("/tagged"),
 		"app/main_test.go":   "package main" + serving("/test"),
 		"app/a_windows.go":   "package main" + serving("/windows"),
 		"app/other/other.go": "package other" + serving("/other"),
-		"lib/go.mod":         "module example.com/lib\n",
 		"lib/lib.go":         "package lib" + serving("/lib"),
 		"shared/go.mod":      "module shared\n",
 		"shared/shared.go":   "package shared" + serving("/shared"),
@@ -171,14 +176,17 @@ func TestFilesOfTheBuild(t *testing.T) {
 	}
 }
 
-func TestInjectedRouter(t *testing.T) {
+func TestInjectedAndUnreachedRouters(t *testing.T) {
 	inModule(t, map[string]string{"go.mod": "module app\n", "main.go": `package main
-import ("github.com/gin-gonic/gin"; "go.uber.org/fx")
+import ("github.com/gin-gonic/gin"; "go.uber.org/fx"; "example.com/plugins")
 func group() *gin.RouterGroup { return gin.New().Group("/api") }
 func users(g *gin.RouterGroup) { g.GET("/users", func(*gin.Context) {}) }
-func main() { fx.New(fx.Provide(group), fx.Invoke(users)) }
+type plugin struct{}
+func (plugin) Start(e *gin.Engine) { orders(e.Group("/shop")) }
+func orders(g *gin.RouterGroup) { g.GET("/orders", func(*gin.Context) {}) }
+func main() { fx.New(fx.Provide(group), fx.Invoke(users)); plugins.Run(plugin{}) }
 `})
-	expect(t, ".", "", "\nGET /api/users <users>")
+	expect(t, ".", "", "\nGET /api/users <users>\nGET /shop/orders <orders>")
 }
 
 func TestWalkEnds(t *testing.T) {

@@ -6,13 +6,28 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // isFormStruct reports whether a struct is meant to be filled from a form: it has a file field, or more form tags than
 // json tags.
 func isFormStruct(t types.Type) bool {
 	s, ok := underlyingType(t).(*types.Struct)
-	return ok && (strings.Contains(s.String(), "multipart.FileHeader") || strings.Count(s.String(), "form:") > strings.Count(s.String(), "json:"))
+	more := 0
+	for i := 0; ok && i < s.NumFields(); i++ {
+		if strings.Contains(s.Field(i).Type().String(), "multipart.FileHeader") {
+			return true
+		}
+		tags := reflect.StructTag(s.Tag(i))
+		if name := tags.Get("form"); name != "" && name != "-" {
+			more++
+		}
+		if name := tags.Get("json"); name != "" && name != "-" {
+			more--
+		}
+	}
+	return more > 0
 }
 
 // applyValidationTags applies the validation rules in a field's tags.
@@ -29,6 +44,13 @@ func (in *requestField) applyValidationTags(tags reflect.StructTag) {
 		}
 	}
 	in.Format = cmp.Or(tags.Get("time_format"), in.Format)
+	in.applyRules(fallback.RulesOfSchemaTags(tags))
+}
+
+func (in *requestField) applyRules(rules []fallback.FieldRule) {
+	for _, rule := range rules {
+		in.applyValidationRule(rule.Name, rule.Argument)
+	}
 }
 
 func (in *requestField) applyValidationRule(name, argument string) {
@@ -75,7 +97,7 @@ func (in *requestField) applyValidationRule(name, argument string) {
 // field.
 func (in *requestField) addAllowedValues(literals ...abstractValue) {
 	for _, v := range literals {
-		if s, _ := v.(scalarValue); !in.exhaustive && !s.guess && !s.fromMethod {
+		if s, _ := v.(scalarValue); !in.exhaustive && !s.guess && s.from == 0 {
 			if text, _ := s.is.(string); strings.Trim(text, "./-*") != "" {
 				in.OneOf = appendUnique(in.OneOf, text)
 			}
@@ -98,7 +120,7 @@ func (in *requestField) inferKindFromParseFunc(function string) {
 	}
 }
 
-// inferFieldFromLibraryCall infers the kind or the format of a request field from a call into an external
+// inferFieldFromLibraryCall infers the kind, format or constraints of a request field from a call into an external
 // package. It reports whether the call received a request field.
 func inferFieldFromLibraryCall(f *externalValue, recv abstractValue, args []abstractValue) (abstractValue, bool) {
 	in := firstOfType[*requestField](args)
@@ -110,6 +132,12 @@ func inferFieldFromLibraryCall(f *externalValue, recv abstractValue, args []abst
 	switch name := f.pkg + "." + f.name; {
 	case isOneOf(name, "strings.TrimSpace", "strings.ToLower", "strings.ToUpper", "strings.Trim", "html.EscapeString"):
 		return in, true
+	case isOneOf(name, "validation.Field", "validation.Validate"):
+		for _, rule := range args[1:] {
+			in.applyOzzoRule(rule)
+		}
+	case name == "utf8.RuneCountInString":
+		return requestFieldLength{in}, true
 	case f.pkg == "strconv" && !strings.HasPrefix(f.name, "Format") && f.name != "Itoa":
 		in.inferKindFromParseFunc(f.name)
 		return in, true
@@ -124,4 +152,21 @@ func inferFieldFromLibraryCall(f *externalValue, recv abstractValue, args []abst
 		in.Format = "uuid"
 	}
 	return nil, true
+}
+
+// applyOzzoRule applies a rule of the ozzo-validation library.
+func (in *requestField) applyOzzoRule(v abstractValue) {
+	rule, ok := v.(*externalValue)
+	if !ok {
+		return
+	}
+	var args []string
+	for _, a := range rule.args {
+		if isA[scalarValue](a) {
+			args = append(args, formatValue(a))
+		} else if rule.name != "In" {
+			args = append(args, "")
+		}
+	}
+	in.applyRules(fallback.RulesOfOzzo(rule.name, args))
 }

@@ -1,23 +1,33 @@
 package routes
 
 import (
+	"go/ast"
 	"go/token"
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // handlerAnalysis holds what the interpreter learns while it follows one request through a handler and its middleware.
 type handlerAnalysis struct {
 	method      string
 	requestPath string // the path of the request
+	path        string // the path that the handler sees, after StripPrefix
+	opaque      bool   // the handler does not see the path
 	stripped    string // the prefix that StripPrefix removed from it
+	below       string // see Route.Subtree
 
 	// The following fields record how the handler used the request's method and path.
 	mentioned  []string // the HTTP methods that the handler compared the request's method with
-	readsPath  bool
-	routed     bool // the last branch depended on the method
-	dispatched bool // the next function that receives the request is the handler
+	paths      fallback.PathGuesser
+	trace      string // identifies the branches that depended on the path, and their outcomes
+	slicedPath bool   // the handler extracted a part of the path
+	pathUses   int    // how often the handler read the path, other than to log it
+	routed     bool   // the last branch depended on the method or the path
+	matched    bool   // the last such branch was taken
+	dispatched bool   // the next function that receives the request is the handler
 	rejected   bool
 	responded  bool           // the handler wrote a response
 	delegate   *externalValue // the router to which the handler passed the request
@@ -30,17 +40,21 @@ type handlerAnalysis struct {
 	query   []*requestField
 	headers []string
 
-	handler string
-	where   token.Pos
-	escaped bool // the request was passed to unknown code
+	entered  map[handlerCall]bool
+	handler  string
+	indirect bool // the handler was called through a variable
+	where    token.Pos
+	escaped  bool // the request was passed to unknown code
 }
 
 // isInHandler reports whether the interpreter is analyzing a request handler, rather than the program's startup code.
 func (w *interpreter) isInHandler() bool { return w.request.method != "" }
 
 // analyzeRequest interprets the middleware and the handler of the route r for a request with the given method and path.
-func (w *interpreter) analyzeRequest(r *routeRegistration, method, path string) *handlerAnalysis {
-	v := &handlerAnalysis{method: method, requestPath: path}
+// If opaque is true, the handler does not see the path, so no branch depends on it.
+func (w *interpreter) analyzeRequest(r *routeRegistration, method, path string, opaque bool) *handlerAnalysis {
+	start := handlerAnalysis{method: method, requestPath: path, path: path, paths: fallback.PathGuesser{Path: path}, where: r.where, opaque: opaque}
+	v := new(start)
 	w.request, w.branchDepth = v, 0
 	all := slices.Concat(r.middleware, r.handlers)
 	for f := r.router; f != nil; f = f.parent {
@@ -52,10 +66,10 @@ func (w *interpreter) analyzeRequest(r *routeRegistration, method, path string) 
 		w.limit = w.steps + handlerSteps
 		w.walkHandler(middleware, 0)
 	}
-	*v = handlerAnalysis{method: method, requestPath: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
-	if v.body != JSON {
-		v.body, v.fields = None, nil
+	if start.headers = v.headers; v.body == JSON {
+		start.body, start.fields = JSON, v.fields
 	}
+	*v = start
 	if w.ctx.Err() == nil {
 		w.limit = w.steps + handlerSteps
 	}
@@ -70,7 +84,16 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 		return
 	}
 	switch h := h.(type) {
+	case operationHandler:
+		w.walkOperationHandler(h)
+	case prefixMiddleware:
+		if strings.HasPrefix(w.request.requestPath, h.prefix) {
+			w.walkHandler(&listValue{items: h.uses}, depth+1)
+		}
 	case *closure:
+		if w.request.checkAndMarkVisited(h) {
+			return
+		}
 		var args []abstractValue
 		for p := range h.sig.Params().Variables() {
 			args = append(args, w.handlerArgument(p.Type()))
@@ -88,6 +111,30 @@ func (w *interpreter) walkHandler(h abstractValue, depth int) {
 	case *externalValue:
 		w.walkExternalHandler(h, depth)
 	}
+}
+
+// handlerCall identifies one call of an HTTP handler. It consists of the handler function and the request path that the
+// handler receives.
+type handlerCall struct {
+	body  *ast.BlockStmt
+	scope *scope
+	recv  *structValue
+	path  string
+}
+
+// checkAndMarkVisited reports whether the handler c has already been analyzed for the current request, and marks it as
+// analyzed. This avoids repeated work when middleware calls the next handler in several branches.
+func (v *handlerAnalysis) checkAndMarkVisited(c *closure) bool {
+	recv, _ := c.recv.(*structValue)
+	e := handlerCall{c.body, c.scope, recv, v.path}
+	if _, isFunc := c.recv.(*closure); isFunc || v.entered[e] {
+		return !isFunc
+	}
+	if v.entered == nil {
+		v.entered = map[handlerCall]bool{}
+	}
+	v.entered[e] = true
+	return false
 }
 
 func (w *interpreter) handlerArgument(t types.Type) abstractValue {
@@ -118,7 +165,8 @@ func (w *interpreter) walkExternalHandler(h *externalValue, depth int) {
 		return
 	case h.name == "StripPrefix":
 		prefix, _ := stringOf(valueAt(h.args, 0))
-		v.stripped += strings.TrimLeft(prefix, unknownText)
+		prefix = strings.TrimLeft(prefix, unknownText)
+		v.path, v.stripped = strings.TrimPrefix(v.path, prefix), v.stripped+prefix
 	case containsAny(name, "fileserver", "pprof", "swagger", "promhttp", "expvar", "profiler", "static", "filesystem", "http.notfound"):
 		v.static = true
 		return
@@ -141,7 +189,7 @@ func containsAny(s string, words ...string) bool {
 }
 
 // recordAsHandlerIfDelegated records the function c as the route's handler if the call appears to delegate the request
-// to it. That is assumed for a call through a variable, a call that depends on the request's method, and a call
+// to it. That is assumed for a call through a variable, a call that depends on the request's method or path, and a call
 // of a method with the same name as the current handler, as in generated wrappers.
 func (w *interpreter) recordAsHandlerIfDelegated(c *closure, args []abstractValue, indirect bool) {
 	v := w.request
@@ -157,13 +205,18 @@ func (w *interpreter) recordAsHandlerIfDelegated(c *closure, args []abstractValu
 	if !chosen && !indirect && last(c.name) != last(v.handler) {
 		return
 	}
-	if indirect && !v.routed { // the caller was middleware
-		v.mentioned, v.readsPath = nil, false
+	if indirect && v.trace == "" && !v.routed { // the caller was middleware
+		v.mentioned, v.pathUses = nil, 0
+	}
+	if len(v.headers) > 0 { // middleware takes a token from the query only if the header lacks it
+		for _, in := range v.query {
+			in.Required = false
+		}
 	}
 	if v.body == Raw {
 		v.body = None
 	}
-	v.handler, v.where = c.name, c.syntax.Pos()
+	v.handler, v.where, v.indirect = c.name, c.syntax.Pos(), indirect
 	v.dispatched, v.escaped, v.static = false, false, false
 }
 
@@ -173,9 +226,9 @@ func containsRequestData(v abstractValue) bool {
 	case requestPart, *requestField:
 		return true
 	case scalarValue:
-		return v.fromMethod
+		return v.from != 0
 	case *listValue:
-		return v.element != nil
+		return v.element != nil || v.from != 0
 	case *structValue:
 		return v.inputs != nil || v.typeOnly && isOrContainsRequestType(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
 			return isA[requestPart](v.fields[name]) || isA[*requestField](v.fields[name])
@@ -185,42 +238,10 @@ func containsRequestData(v abstractValue) bool {
 }
 
 // recordRejectionStatus marks the request as rejected if a call's arguments include a status code that rejects the
-// method.
+// method or the path.
 func (v *handlerAnalysis) recordRejectionStatus(args []abstractValue) {
 	v.rejected = v.rejected || v.routed && slices.ContainsFunc(args, func(a abstractValue) bool {
 		status, _ := scalarOf[int](a)
 		return slices.Contains([]int{301, 400, 404, 405, 500, 501}, status)
 	})
-}
-
-// findAcceptedRequests analyzes the handler of r once for each HTTP method that r is registered for. If r specifies no
-// methods, it uses those that the handler's code checks for.
-func (w *interpreter) findAcceptedRequests(r *routeRegistration, path string) (accepted []*handlerAnalysis) {
-	for _, m := range r.methods {
-		if slices.Contains(reportedMethods, m) {
-			accepted = append(accepted, w.analyzeRequest(r, m, path))
-		}
-	}
-	if len(r.methods) > 0 {
-		return accepted
-	}
-	other := w.analyzeRequest(r, "OTHER", path)
-	named := other.mentioned
-	if len(named) == 0 || other.delegate != nil {
-		other.method = ""
-		return []*handlerAnalysis{other}
-	}
-	for i := 0; i < len(named); i++ {
-		v := w.analyzeRequest(r, named[i], path)
-		named, accepted = appendUnique(named, v.mentioned...), append(accepted, v)
-	}
-	switch { // the default branch serves GET or POST, whichever is not mentioned
-	case !other.responded:
-	case !slices.Contains(named, "GET"):
-		other.method, accepted = "GET", append(accepted, other)
-	case !slices.ContainsFunc(named, isWriteMethod) && other.body != None:
-		other.method, accepted = "POST", append(accepted, other)
-	}
-	// A handler that reads the path may reject a method for some paths only.
-	return slices.DeleteFunc(accepted, func(v *handlerAnalysis) bool { return v.rejected && (v == other || !v.readsPath) })
 }

@@ -6,6 +6,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 )
 
 // interpreter is the abstract interpreter. It walks the program's syntax trees without running them, to find its
@@ -22,6 +24,7 @@ type interpreter struct {
 	request     *handlerAnalysis // the request being served; empty during setup
 
 	fields       map[types.Object]abstractValue // the last known value of each struct field, in any object
+	settings     map[string]abstractValue       // the defaults of flags and configuration keys
 	provided     map[string]abstractValue       // results of constructors that a library calls, by type
 	stats        map[*ast.BlockStmt]*callStats
 	implementing map[*types.Interface]int // an index in named, or -1
@@ -41,7 +44,7 @@ const (
 func newInterpreter(ctx context.Context, p *program) *interpreter {
 	w := &interpreter{
 		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &callFrame{}, request: &handlerAnalysis{},
-		fields: map[types.Object]abstractValue{}, provided: map[string]abstractValue{},
+		fields: map[types.Object]abstractValue{}, settings: map[string]abstractValue{}, provided: map[string]abstractValue{},
 		stats: map[*ast.BlockStmt]*callStats{}, implementing: map[*types.Interface]int{},
 		defaultMux: &externalValue{pkg: "http", name: "NewServeMux", args: []abstractValue{}},
 	}
@@ -58,7 +61,8 @@ func (w *interpreter) countStepAndCheckLimit() bool {
 	return w.steps > w.limit
 }
 
-// walkStartupCode interprets the program's init and main functions, and then the callbacks that they set.
+// walkStartupCode interprets the program's init and main functions, the callbacks that they set, and then any function
+// that registers routes but was not reached from them.
 func (w *interpreter) walkStartupCode() {
 	w.limit = setupSteps
 	for _, d := range w.functions {
@@ -67,6 +71,33 @@ func (w *interpreter) walkStartupCode() {
 		}
 	}
 	slices.SortStableFunc(w.deferred, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
+	w.walkPendingCallbacks()
+	unvisited := slices.DeleteFunc(slices.Clone(w.functions), func(d *ast.FuncDecl) bool { return w.stats[d.Body] != nil })
+	for _, d := range fallback.UnreachedRouteFuncs(w.info, unvisited, w.mayRegisterRoute, len(w.registrations) == 0) {
+		w.limit = w.steps + setupSteps/20
+		w.deferred = append(w.deferred, w.closureForFunc(w.info.Defs[d.Name].(*types.Func), nil))
+		w.walkPendingCallbacks()
+	}
+}
+
+// mayRegisterRoute reports whether a call has the name and the first argument of a route registration.
+func (w *interpreter) mayRegisterRoute(e *ast.CallExpr) bool {
+	s, ok := e.Fun.(*ast.SelectorExpr)
+	return ok && len(e.Args) >= 2 && isRouteRegistrationFuncName(s.Sel.Name) && w.mayBePath(e.Args[0])
+}
+
+func (w *interpreter) mayBePath(e ast.Expr) bool {
+	if b, ok := e.(*ast.BinaryExpr); ok {
+		return w.mayBePath(b.X) || w.mayBePath(b.Y)
+	}
+	if c := w.info.Types[e].Value; c != nil {
+		s, ok := stringOf(scalarFromConstant(c))
+		return ok && (s == "" || isPath(s))
+	}
+	return false
+}
+
+func (w *interpreter) walkPendingCallbacks() {
 	for ; len(w.deferred) > 0; w.deferred = w.deferred[1:] {
 		if c := w.deferred[0]; w.stats[c.body] == nil {
 			w.invokeAsCallback(c)
@@ -86,14 +117,5 @@ func (w *interpreter) invokeAsCallback(c *closure) {
 	}
 	if v := firstResult(w.invoke(c, args)); v != nil && c.sig.Results().Len() > 0 {
 		w.provided[c.sig.Results().At(0).Type().String()] = v
-	}
-}
-
-// findRoutesInStruct examines a new struct of a library, such as an HTTP server or a CLI command with a callback.
-func (w *interpreter) findRoutesInStruct(o *structValue) {
-	for _, name := range o.names {
-		if (o.typ == nil || isTypeFromUnloadedPackage(o.typ)) && (name != "Handler" || strings.HasSuffix(nameOfType(o.typ), ".Server")) {
-			w.assignExternalField(name, o.fields[name])
-		}
 	}
 }

@@ -9,9 +9,12 @@ import (
 	"io"
 	"net/http"
 	"net/mail"
+	"strconv"
 	"strings"
 	"time"
 
+	validation "github.com/go-ozzo/ozzo-validation/v4"
+	"github.com/go-ozzo/ozzo-validation/v4/is"
 	"github.com/google/uuid"
 )
 
@@ -26,6 +29,16 @@ type stamped struct {
 	At time.Time `json:"at"`
 }
 
+type minutes int
+
+func (m *minutes) UnmarshalJSON(data []byte) error {
+	text, _ := strconv.Unquote(string(data))
+	if parts := strings.Split(text, " "); parts[1] != "mins" {
+		return errors.New("no unit")
+	}
+	return nil
+}
+
 type tagged struct {
 	stamped
 	ID       uuid.UUID `json:"id"`
@@ -35,6 +48,7 @@ type tagged struct {
 	Size     string    `json:"size" validate:"oneof=s 'x l'"`
 	Tags     []string  `json:"tags" validate:"max=3,dive,alpha"`
 	Role     role      `json:"role"`
+	Length   minutes   `json:"length"`
 	Parent   *tagged   `json:"parent"`
 	Hidden   string    `json:"-"`
 	Plain    float64
@@ -89,7 +103,9 @@ func adapt[In any](f func(context.Context, In) error) http.HandlerFunc {
 	}
 }
 
-func shorten(context.Context, small) error { return nil }
+func shorten(_ context.Context, s small) error {
+	return validation.ValidateStruct(&s, validation.Field(&s.Link, validation.Required, validation.Length(5, 99), is.URL))
+}
 
 type failing func(http.ResponseWriter, *http.Request) error
 

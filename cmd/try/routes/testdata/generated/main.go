@@ -1,15 +1,19 @@
-// Command generated has the shapes of code that oapi-codegen writes.
+// Command generated has the shapes of code that oapi-codegen writes, and operations of huma.
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humachi"
+	"github.com/go-chi/chi/v5"
 	"github.com/oapi-codegen/runtime"
 )
 
 type Pet struct {
-	Name string  `json:"name"`
+	Name string  `json:"name" minLength:"2"`
 	Tag  *string `json:"tag,omitempty"`
 }
 
@@ -69,8 +73,21 @@ func (*Store) AddPet(w http.ResponseWriter, r *http.Request) {
 
 func (*Store) FindPets(http.ResponseWriter, *http.Request, *int) {}
 
+type input struct {
+	ID   string `path:"id"`
+	Dry  bool   `query:"dry"`
+	Key  string `header:"Idempotency-Key"`
+	Body Pet
+}
+
+func put(context.Context, *input) (*struct{}, error) { return nil, nil }
+
 func main() {
 	HandlerWithOptions(&Store{}, Options{BaseURL: "/v1"})
 	HandlerWithOptions(&Store{}, Options{})
-
+	chi.NewRouter().Route("/huma", func(r chi.Router) {
+		api := humachi.New(r, huma.DefaultConfig("Pets", "1"))
+		huma.Register(api, huma.Operation{Method: http.MethodPut, Path: "/pets/{id}"}, put)
+		huma.Post(huma.NewGroup(api, "/v2"), "/pets/{id}", put)
+	})
 }

@@ -41,7 +41,38 @@ func (s *server) create(w http.ResponseWriter, r *http.Request) {
 
 func (s *server) show(w http.ResponseWriter, r *http.Request) { w.Write(nil) }
 
+type row struct {
+	method, pattern string
+	handler         http.HandlerFunc
+}
+
+type table struct{ rows []row }
+
+func (t *table) add(method, pattern string, h http.HandlerFunc) {
+	t.rows = append(t.rows, row{method, "/table" + pattern, h})
+}
+
+func (t *table) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	for _, row := range t.rows {
+		if row.method == r.Method && row.pattern == r.URL.Path {
+			row.handler(w, r)
+			return
+		}
+	}
+}
+
+type tree struct {
+	handlers map[string]map[string]http.HandlerFunc
+}
+
+func (t *tree) Delete(path string, h http.HandlerFunc) { t.handlers["DELETE"][path] = h }
+
 func main() {
 	s := &server{}
+	t := &table{}
+	t.add("POST", "/things", s.create)
+	t.add("GET", "/things/:id", s.show)
+	new(tree).Delete("/tree/:id", s.show)
+	go http.ListenAndServe(":8081", t)
 	(&http.Server{Handler: s}).ListenAndServe()
 }
