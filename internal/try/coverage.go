@@ -59,7 +59,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 	var namedRoutes, namedChecked int
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		c := routeCoverage{Route: name, Races: slices.Contains(raced, name), ReadBack: wasRead && slices.Contains(readable, name)}
-		if strings.Contains(name, "{rest}") {
+		if strings.Contains(name, "{rest}") && t.registrationName(name) == name {
 			t.warn(name + " counts as one route, but may serve several; list them in try.hurl")
 		}
 		hasInvariants := false
@@ -99,10 +99,34 @@ func (t *serviceCommand) measureCoverage() (why string) {
 	if why == "" && t.seed == 0 && 2*namedChecked < namedRoutes {
 		why = "fewer than half of the write routes that you named were checked"
 	}
-	if !chosen && t.seed == 0 && 2*t.report.CheckedRoutes < len(t.report.Routes) {
+	if !chosen && t.seed == 0 && 2*t.report.CheckedRoutes < len(t.report.Routes) && !t.checkedHalfOfRegistrations() {
 		return `fewer than half of the write routes were checked; "try init" drafts a scenario file in which you can correct or select the requests`
 	}
 	return why
+}
+
+// registrationName returns the name of a route, unless its path is a guess about a handler that inspects the request
+// path. All such routes of one handler and method get the same name.
+func (t *serviceCommand) registrationName(route string) string {
+	for _, r := range t.routes {
+		if r.Subtree != "" && route == strings.TrimSpace(r.Method+" "+r.Path) {
+			return r.Method + " below " + r.Subtree
+		}
+	}
+	return route
+}
+
+// checkedHalfOfRegistrations reports whether half of the write routes were checked, if the guessed paths of a handler
+// count once for each method. A wrong guess must not make the verdict undecided.
+func (t *serviceCommand) checkedHalfOfRegistrations() bool {
+	all, checked := map[string]bool{}, map[string]bool{}
+	for _, c := range t.report.Routes {
+		name := t.registrationName(c.Route)
+		if all[name] = true; c.Skipped == "" {
+			checked[name] = true
+		}
+	}
+	return 2*len(checked) >= len(all)
 }
 
 // readableWrites returns the writes of the workload whose values one of its reads returns.

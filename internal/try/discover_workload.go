@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
 )
@@ -133,11 +134,15 @@ func (t *serviceCommand) hasServer(kinds ...needs.ServerKind) bool {
 
 var apiKeyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?key$`)
 
-// apiKeys returns the values of settings that may authenticate a client.
+// apiKeys returns the values of settings that may authenticate a client: keys first, and then passwords.
 func (t *serviceCommand) apiKeys() (all []string) {
-	for _, v := range t.needs.Env {
-		if apiKeyName.MatchString(v.Name) && v.Value != "" && len(all) < 4 {
-			all = append(all, v.Value)
+	const maxOfKind = 4
+	for _, matches := range []func(string) bool{apiKeyName.MatchString, fallback.IsAdminPasswordSetting} {
+		limit := len(all) + maxOfKind
+		for _, v := range t.needs.Env {
+			if matches(v.Name) && v.Value != "" && len(all) < limit {
+				all = append(all, v.Value)
+			}
 		}
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -84,34 +85,38 @@ func countReferences(r *routes.Route) int {
 // exploreWrite looks for a request that the route accepts, and for reads that return its value. It reports whether
 // any request succeeded.
 func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
-	var chosen web.Request
+	var chosen, scripted web.Request
 	var ids []string
 	as, paired := s.newResponseName(r.Path), false
-	for _, d := range s.draftsForRoute(r, s.fillPathParameters(r.Path, "")) {
+	for _, d := range slices.Concat(s.draftsForRoute(r, s.fillPathParameters(r.Path, "")), s.fallbackDrafts(r)) {
 		if d.base.As = as; paired || ok && d.style >= existingValues {
 			continue
 		}
 		request, value, resp := s.sendDraft(d, 0)
 		s.status[r.Method+" "+r.Path] = cmp.Or(s.status[r.Method+" "+r.Path], resp.Status)
 		if resp.Status == http.StatusMethodNotAllowed || resp.Status == http.StatusUnauthorized {
-			return false
+			break
 		}
 		if !isSuccess(resp.Status) {
 			continue
 		}
 		created := s.candidateIDPlaceholders(&request, resp)
-		paired = request.Writes() && len(s.pairs) < maxPairs && s.findReadForWrite(request, value, resp, s.candidateReads(r, created))
+		s.guessed[as] = d.isFallback
+		paired = request.Writes() && len(s.pairs) < maxPairs && s.findReadForWrite(request, value, resp, s.candidateReads(r, request.Path, created))
+		if !ok || paired && d.style != uniqueNumbers { // ordinary amounts fit the other requests better than unique numbers do
+			scripted = request
+		}
 		if paired || !ok {
 			chosen, ids, ok = request, created, true
 		}
 	}
 	if paired || ok && r.Method == http.MethodPost {
 		s.successfulWrites = append(s.successfulWrites, chosen)
-		s.recordResource(r, chosen, ids)
+		s.recordResource(r, scripted, ids)
 	} else if !ok || s.acceptsAnyMethod(r.Path) {
 		return ok
 	}
-	s.result.Script = append(s.result.Script, chosen)
+	s.result.Script = append(s.result.Script, scripted)
 	if !paired && !slices.ContainsFunc(s.pairs, func(p *writeReadPair) bool { return p.write.Path == chosen.Path }) {
 		s.recordExcluded(&chosen, map[bool]string{true: "no read returns its value", false: "the limit on verified writes is reached"}[len(s.pairs) < maxPairs])
 	}
@@ -138,7 +143,7 @@ var (
 
 // candidateReads returns the requests that may return the value of a write, most likely first. Reads of a single item
 // come before lists.
-func (s *surveyor) candidateReads(w *routes.Route, ids []string) web.Requests {
+func (s *surveyor) candidateReads(w *routes.Route, writePath string, ids []string) web.Requests {
 	const maxRoutes = 8
 	gets := slices.DeleteFunc(slices.Clone(s.Routes), func(r routes.Route) bool {
 		return cmp.Or(r.Method, http.MethodGet) != http.MethodGet || harmfulPath.MatchString(r.Path)
@@ -170,7 +175,16 @@ func (s *surveyor) candidateReads(w *routes.Route, ids []string) web.Requests {
 			add(to, r, path+query)
 		}
 	}
+	if path := fallback.ReadPathOfWrite(writePath); path != "" && !s.readReachesOtherRoute(w.Method, path) {
+		add(&lists, *w, path)
+	}
 	return append(ones, lists...)
+}
+
+// readReachesOtherRoute reports whether a GET request for the path of a write would reach an unrelated handler.
+func (s *surveyor) readReachesOtherRoute(writeMethod, path string) bool {
+	w, r := routes.Match(s.Routes, writeMethod, path), routes.Match(s.Routes, http.MethodGet, path)
+	return w != nil && r != nil && withoutParameterNames(w.Path) != withoutParameterNames(r.Path)
 }
 
 // listQueries returns query strings that may make a list return all its items, followed by the empty query.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -87,6 +88,9 @@ func (s *surveyor) candidateValues(f routes.Field, style bodyStyle) []string {
 func privilegeRank(role string) int { return strings.Count(strings.ToLower(role), "admin") }
 
 func candidateNumbers(f routes.Field, style bodyStyle) []string {
+	if unique := fallback.UniqueNumberChoices(f.Max); style == uniqueNumbers && unique != nil {
+		return unique
+	}
 	name, usual := normalizeName(f.Name), 10
 	switch {
 	case style == smallestAmounts:

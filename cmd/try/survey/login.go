@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"net/url"
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -44,8 +47,8 @@ func (s *surveyor) routesWithPassword(pattern *regexp.Regexp) (all []*routes.Rou
 	return all
 }
 
-// setUpAuthentication looks for a way to authenticate requests. It tries the user's login requests, a new account, and
-// API keys from the service's settings.
+// setUpAuthentication looks for a way to authenticate requests. It tries the user's login requests, a new account, the
+// default admin account, and API keys from the service's settings.
 func (s *surveyor) setUpAuthentication() {
 	s.Progress("login", 1, 1)
 	s.loginRequests = slices.Clone(s.Login)
@@ -71,7 +74,7 @@ func (s *surveyor) setUpAuthentication() {
 	s.loginRequests = s.loginRequests[:len(s.Login)] // only the user's own
 }
 
-// findSignUpAndLogin returns the requests that create an account and log in with it.
+// findSignUpAndLogin returns the requests that create an account and log in with it, or else a login as admin.
 func (s *surveyor) findSignUpAndLogin() web.Requests {
 	logins := s.routesWithPassword(loginPattern)
 	for _, up := range s.routesWithPassword(signUpPattern) {
@@ -99,6 +102,26 @@ func (s *surveyor) findSignUpAndLogin() web.Requests {
 				return web.Requests{account}
 			}
 			break
+		}
+	}
+	return s.findAdminLogin(logins)
+}
+
+// findAdminLogin tries the admin account that many services create at their first start.
+func (s *surveyor) findAdminLogin(logins []*routes.Route) web.Requests {
+	for _, in := range logins {
+		for _, account := range fallback.AdminLogins(s.Header, s.Keys) {
+			password := account.Password
+			if quoted := strconv.Quote(password); in.Body == routes.JSON {
+				password = quoted[1 : len(quoted)-1]
+			} else if in.Body == routes.Form {
+				password = url.QueryEscape(password)
+			}
+			login := s.draftInStyle(in, in.Path, allFields).toRequest()
+			login.Body = strings.NewReplacer("$value", account.User, testPassword, password).Replace(login.Body)
+			if isSuccess(s.sendWithValue(login, s.newValue()).Status) {
+				return web.Requests{login}
+			}
 		}
 	}
 	return nil

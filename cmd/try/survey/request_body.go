@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -20,17 +21,19 @@ const (
 	allFields       bodyStyle = iota // every field that a client may send
 	minimalFields                    // the required fields, and one that holds the unique value
 	fixedKeyFields                   // every field, with a fixed key that a read can use in its path
+	uniqueNumbers                    // every field, with the unique value in the numeric ones
 	existingValues                   // every field, with the values of existing rows, such as a coupon code
 	smallestAmounts                  // like existingValues, with numbers that fit any stock or balance
 )
 
 // requestDraft is a generated request whose field values can still be changed if the service rejects it.
 type requestDraft struct {
-	base     web.Request
-	encoding routes.Encoding
-	style    bodyStyle
-	list     bool
-	fields   []draftField
+	base       web.Request
+	encoding   routes.Encoding
+	style      bodyStyle
+	list       bool
+	fields     []draftField
+	isFallback bool // see fallbackDrafts
 }
 
 // draftField is a field with its candidate JSON values. The first is the current one, and "" omits the field.
@@ -44,29 +47,62 @@ type draftField struct {
 
 // draftsForRoute returns candidate requests for a route, most likely first.
 func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestDraft) {
-	base := web.Request{Method: cmp.Or(r.Method, http.MethodPost), Path: path, Header: s.headersForRoute(r)}
 	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields} {
-		d := &requestDraft{base: base, style: style, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
-		for _, query := range s.draftFields(r.Query, style, false) {
-			if query.query = true; len(r.Fields) == 0 || style == fixedKeyFields {
-				d.fields = append(d.fields, query)
-			}
-		}
-		if i := slices.IndexFunc(d.fields, func(f draftField) bool { return normalizeName(f.name) == "id" }); i >= 0 && base.Method != http.MethodPost && !strings.Contains(r.Path, "{") {
-			id := cmp.Or(s.idPlaceholderFor(resourceName(r.Path)+"_id"), defaultParameterValue) // only the body names the resource
-			if strings.Contains(fmt.Sprint(d.fields[i].choices), `"`) {
-				id = strconv.Quote(id)
-			}
-			d.fields[i].choices = slices.Insert(d.fields[i].choices, 0, id)
-		}
-		if r.Body == routes.Raw || r.Body == routes.Unknown {
-			d.base.Body = "$value"
-		}
+		d := s.draftInStyle(r, path, style)
 		if !slices.ContainsFunc(all, func(other *requestDraft) bool { return other.toRequest() == d.toRequest() }) {
 			all = append(all, d)
 		}
 	}
 	return all
+}
+
+// fallbackDrafts returns the requests to try if no read returns the value of those from draftsForRoute. They put the
+// unique value in the numbers, in a guessed field, or in the path.
+func (s *surveyor) fallbackDrafts(r *routes.Route) (all []*requestDraft) {
+	paths := []string{s.fillPathParameters(r.Path, "")}
+	if fallback.PathCanHoldValue(r.Path, len(r.Fields)) {
+		paths = append(paths, s.fillPathParameters(r.Path, "$value"))
+	}
+	for i, path := range paths {
+		if i > 0 {
+			all = append(all, s.draftsForRoute(r, path)...)
+		}
+		d := s.draftInStyle(r, path, uniqueNumbers)
+		if text := d.toRequest().String(); strings.Contains(text, "$number") && !strings.Contains(text, "$value") {
+			all = append(all, d)
+		}
+		if len(r.Fields) == 0 && r.Body != routes.None {
+			for _, encoding := range []routes.Encoding{routes.JSON, routes.Form} {
+				field := draftField{name: fallback.UnknownBodyField, choices: []string{`"$value"`}}
+				all = append(all, &requestDraft{base: d.base, encoding: encoding, fields: []draftField{field}})
+			}
+		}
+	}
+	for _, d := range all {
+		d.isFallback = true
+	}
+	return all
+}
+
+func (s *surveyor) draftInStyle(r *routes.Route, path string, style bodyStyle) *requestDraft {
+	base := web.Request{Method: cmp.Or(r.Method, http.MethodPost), Path: path, Header: s.headersForRoute(r)}
+	d := &requestDraft{base: base, style: style, encoding: r.Body, list: r.List, fields: s.draftFields(r.Fields, style, base.Method != http.MethodPost)}
+	for _, query := range s.draftFields(r.Query, style, false) {
+		if query.query = true; len(r.Fields) == 0 || style == fixedKeyFields {
+			d.fields = append(d.fields, query)
+		}
+	}
+	if i := slices.IndexFunc(d.fields, func(f draftField) bool { return normalizeName(f.name) == "id" }); i >= 0 && base.Method != http.MethodPost && !strings.Contains(r.Path, "{") {
+		id := cmp.Or(s.idPlaceholderFor(resourceName(r.Path)+"_id"), defaultParameterValue) // only the body names the resource
+		if strings.Contains(fmt.Sprint(d.fields[i].choices), `"`) {
+			id = strconv.Quote(id)
+		}
+		d.fields[i].choices = slices.Insert(d.fields[i].choices, 0, id)
+	}
+	if r.Body == routes.Raw || r.Body == routes.Unknown {
+		d.base.Body = "$value"
+	}
+	return d
 }
 
 var (
@@ -178,6 +214,10 @@ func (d *requestDraft) adjustAfterRejection(errorBody string) (changed bool) {
 			words = append(words, name)
 		}
 		if !slices.Contains(words, name) && (len(name) < 5 || !strings.Contains(strings.Join(words, ""), name)) {
+			continue
+		}
+		if fallback.RejectsFieldAsUnknown(errorBody) && f.choices[0] != "" {
+			f.choices, changed = []string{""}, true
 			continue
 		}
 		if m := validValuesHint.FindStringSubmatch(errorBody); m != nil && !f.hinted && listOfValues.MatchString(m[1]) {

@@ -90,7 +90,8 @@ type surveyor struct {
 	resources        []resourceType
 	successfulWrites web.Requests // in the order in which they succeeded
 	pairs            []*writeReadPair
-	others           web.Requests // requests from the user for which no matching read or write was found
+	others           web.Requests    // requests from the user for which no matching read or write was found
+	guessed          map[string]bool // by web.Request.As, whether a write comes from fallbackDrafts
 	status           map[string]int
 	result           Result
 }
@@ -104,7 +105,7 @@ type clientSession struct {
 
 // Run sends trial requests to the service in world, to find writes and the reads that return their values.
 func Run(world World, options Options) (*Result, error) {
-	s := &surveyor{Options: options, world: world, client: &clientSession{number: 6}, header: options.Header, status: map[string]int{}}
+	s := &surveyor{Options: options, world: world, client: &clientSession{number: 6}, header: options.Header, status: map[string]int{}, guessed: map[string]bool{}}
 	if s.Progress == nil {
 		s.Progress = func(string, int, int) {}
 	}
@@ -121,13 +122,23 @@ func Run(world World, options Options) (*Result, error) {
 	return &s.result, s.err
 }
 
+// valuesPerClient limits the number of unique values in a survey; see web.Request.With.
+const valuesPerClient = 10_000
+
 // newValue returns a value that has not been written before.
 func (s *surveyor) newValue() int {
-	const each = 10_000
-	if s.values++; s.values == each {
+	if s.values++; s.values == valuesPerClient {
 		s.err = cmp.Or(s.err, errors.New("the service has too many routes to try them all; select some with --request"))
 	}
-	return s.client.number*each + s.values
+	return s.client.number*valuesPerClient + s.values
+}
+
+// valueForRead is like newValue, but does not use up a value if the read has no placeholder for one.
+func (s *surveyor) valueForRead(read web.Request) int {
+	if next := s.client.number*valuesPerClient + 1; read.With(next) == read.With(next+1) {
+		return next
+	}
+	return s.newValue()
 }
 
 // send sends a message. If the service limits the rate, it backs off and retries.

@@ -136,8 +136,8 @@ func (s *surveyor) pairUserWrite(write web.Request, value int, resp program.Mess
 	})
 	before := len(s.pairs)
 	if len(reads) == 0 || !s.findReadForWrite(write, value, resp, reads) {
-		if w, r := routes.Match(s.Routes, write.Method, path), routes.Match(s.Routes, http.MethodGet, path); w != nil && r != nil && withoutParameterNames(w.Path) != withoutParameterNames(r.Path) {
-			return false // the read would reach an unrelated handler
+		if s.readReachesOtherRoute(write.Method, path) {
+			return false
 		}
 		if len(reads) > 0 { // the value has had time to appear, which would hide that the write is asynchronous
 			value, resp = s.sendWithNewValue(write)

@@ -35,14 +35,14 @@ func (w writtenValue) hasSameLocation(other writtenValue) bool {
 // pinToCurrentItem expands the placeholders in read, so that it keeps referring to the most recently created resource
 // even after others are created.
 func (s *surveyor) pinToCurrentItem(read web.Request) web.Request {
-	m := s.client.vars.Fill(read.With(s.newValue()))
+	m := s.client.vars.Fill(read.With(s.valueForRead(read)))
 	read.Path, read.Body = m.Path, m.Body
 	return read
 }
 
 // isVisible reports whether w can be read back.
 func (s *surveyor) isVisible(w writtenValue) bool {
-	resp := s.sendWithValue(w.at, s.newValue())
+	resp := s.sendWithValue(w.at, s.valueForRead(w.at))
 	return isSuccess(resp.Status) && (w.at.Proves || w.write.Shown(resp, w.value))
 }
 
@@ -159,6 +159,9 @@ func (s *surveyor) classifyPair(first writtenValue, readers web.Requests) (why s
 // recordUnreliable records that an acknowledged write cannot always be read back. It returns the reason for excluding
 // the write.
 func (s *surveyor) recordUnreliable(p *writeReadPair) string {
+	if s.guessed[p.write.As] { // for example, only the first deposit equals the balance
+		return "no read returns its value"
+	}
 	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s sometimes misses a value that %s %s wrote", p.read, p.write.Method, p.write.Path))
 	s.result.Stale = s.result.Stale || p.write.Method != http.MethodPost || strings.Contains(p.read.Path, "$")
 	return "reads sometimes miss its value"
