@@ -15,12 +15,12 @@ type UnmarshalerSyntax struct {
 	Layout string // the layout that is passed to time.Parse
 	Quoted bool   // the text is a JSON string
 
-	literals []string // what the text, or a part of it, is compared with
+	literals []string // the literals that are compared with the text or a part of it
 	split    bool
 	format   string // the format that is passed to fmt.Sprintf
 }
 
-// Scan adds what the body of a method reveals. text returns the value of a string expression, or "" if it is unknown.
+// Scan collects hints from the body of a method. text returns the value of a string expression, or "" if it is unknown.
 func (s *UnmarshalerSyntax) Scan(info *types.Info, body *ast.BlockStmt, text func(ast.Expr) string) {
 	for n := range ast.Preorder(body) {
 		switch n := n.(type) {

@@ -35,5 +35,5 @@ func ReadPathOfWrite(path string) string {
 
 var unknownFieldResponse = regexp.MustCompile(`(?i)unknown (key|field)|unexpected (field|property)`)
 
-// RejectsFieldAsUnknown reports whether an error response asks to omit the fields that it names.
+// RejectsFieldAsUnknown reports whether an error response rejects the fields that it names as unknown.
 func RejectsFieldAsUnknown(body string) bool { return unknownFieldResponse.MatchString(body) }
