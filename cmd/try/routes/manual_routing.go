@@ -69,7 +69,7 @@ func (w *interpreter) findAcceptedRequests(r *routeRegistration, base string) (a
 	if !branches && len(accepted) > 0 {
 		return accepted
 	}
-	// The guessed paths may all have failed a test that was not understood. Such a method gets one route for the subtree.
+	// If all guessed paths of a method fail a test that is not understood, it gets one route for the subtree.
 	visits, _ := w.analyzePerMethod(r, joinPath(base, fallback.AnySegment), true)
 	for _, v := range visits {
 		covered := slices.ContainsFunc(accepted, func(a *handlerAnalysis) bool { return a.method == v.method || a.method == "" })

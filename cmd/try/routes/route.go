@@ -24,8 +24,8 @@ type Route struct {
 	Handler string   // the handler's name, such as UserHandler.Login
 	Place   string   // file:line of the handler, or of the registration if the handler is not in the source
 
-	// Subtree is set if Path was inferred from a handler that inspects the request path. It is the path under which that
-	// handler is registered.
+	// Subtree is set if Path was inferred from a handler that inspects the request path. It is the path under which
+	// that handler is registered.
 	Subtree string
 }
 
