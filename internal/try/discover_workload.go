@@ -41,9 +41,6 @@ func (t *serviceCommand) analyzeSource(ctx context.Context) error {
 	var kinds []string
 	for _, w := range t.needs.Servers {
 		kinds = append(kinds, string(w.Kind))
-		if !w.Optional && realKinds[string(w.Kind)] != "" || t.hasServer(w.Kind) {
-			t.addServer(w) // other servers are added only when the program dials them
-		}
 	}
 	if len(kinds) > 0 {
 		text += ", and a client of " + words.List(kinds)
