@@ -54,9 +54,14 @@ func (l *configLog) proposeUpgradeIfReady() {
 			return
 		}
 	}
-	if oldest > max(l.configuration.MinRelease, release.V040) {
-		l.proposeEntry(view.Upgrade{Release: oldest, Epoch: l.configuration.Epoch, Time: hlc.At(l.wall)})
+	if oldest <= max(l.configuration.MinRelease, release.V040) {
+		return
 	}
+	entry := view.Upgrade{Release: oldest, Epoch: l.configuration.Epoch, Time: l.configuration.UpgradedAt}
+	if !l.configuration.HasShardLogs() {
+		entry.Time = hlc.At(l.wall)
+	}
+	l.proposeEntry(entry)
 }
 
 // isKnownToAllOwners reports whether v, the local version of a key, is also the version that every other owner had at

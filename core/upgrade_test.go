@@ -144,6 +144,18 @@ func TestUpgradeFollowsOldestMember(t *testing.T) {
 	}
 }
 
+// After the upgrade from 0.4.0, each idempotent transaction first looks for a decision of that release. Later upgrades
+// must not bring that request back.
+func TestLaterUpgradeAddsNoRequests(t *testing.T) {
+	c := newClusterOfRelease(t, release.V050)
+	clear(c.cut)
+	c.advance(5 * time.Second)
+	c.wantMinRelease(release.V060)
+	if at := c.nodes["n1"].machine.Configuration().UpgradedAt; at != 0 {
+		t.Errorf("the cluster never ran 0.4.0, but claims to have left it at %v", at)
+	}
+}
+
 func TestUpgradeWaitsForAllMembers(t *testing.T) {
 	c := newOldCluster(t)
 	leader := c.nodes["n1"].machine.Stats().Leader

@@ -85,7 +85,7 @@ type Configuration struct {
 	Reports     []ReportedProgress // sorted by the member's incarnation
 	Rounds      uint64             // how often the last surviving write of a dead replica id has been determined
 	MinRelease  release.Number     // the oldest release that a member may run; zero in a cluster of release 0.4.0
-	UpgradedAt  hlc.Time           // when MinRelease was last raised; zero if never
+	UpgradedAt  hlc.Time           // when the cluster left release 0.4.0; zero if a later release created it
 	Logs        []ShardLog         // unretired shard logs, sorted by replica id
 
 	// Derived from the fields above.

@@ -41,7 +41,7 @@ type Seal struct {
 type Upgrade struct {
 	Release release.Number
 	Epoch   uint64   // in which the proposer saw that all members run Release
-	Time    hlc.Time // the proposer's clock
+	Time    hlc.Time // the next Configuration.UpgradedAt
 }
 
 // HasShardLogs reports whether the cluster has shard logs. It has none until all members have left release 0.4.0.
