@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -51,6 +52,10 @@ type Config struct {
 
 	// KeepTombstones disables the garbage collection of tombstones. Setting it on one node affects the whole cluster.
 	KeepTombstones bool
+
+	// MaxRelease is the highest minimum release that the node supports for its cluster; release.Formats. The replay of
+	// a recording lowers it to act like the release that was recorded.
+	MaxRelease release.Number
 
 	Limits Limits
 }
@@ -262,10 +267,11 @@ func (c *Config) setDefaults() {
 	setDefault(&c.MaxSetBytes, 128<<10)
 	setDefault(&c.CopyBytes, 2<<20)
 	setDefault(&c.CopyPause, 15*time.Millisecond)
+	setDefault(&c.MaxRelease, release.Formats)
 	c.Limits = c.Limits.WithDefaults()
 }
 
-func setDefault[T time.Duration | int](field *T, value T) {
+func setDefault[T time.Duration | int | release.Number](field *T, value T) {
 	if *field <= 0 {
 		*field = value
 	}

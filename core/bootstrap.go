@@ -84,7 +84,7 @@ func (m *Machine) castBootstrapVote(repeat bool) {
 	if m.stage == stageDeleted {
 		return
 	}
-	proposal, fresh, replaced, ok := m.bootstrapper.Vote()
+	proposal, fresh, replaced, ok := m.bootstrapper.VoteUpTo(m.config.MaxRelease)
 	if !ok {
 		return
 	}

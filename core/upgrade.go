@@ -19,7 +19,7 @@ import (
 
 // awaitsUpgrade reports whether this node leads the configuration log of a cluster that cannot use all formats yet.
 func (l *configLog) awaitsUpgrade() bool {
-	return l.configuration.MinRelease < release.Formats && l.IsLeader()
+	return l.configuration.MinRelease < l.config.MaxRelease && l.IsLeader()
 }
 
 // requestReleases forgets the releases that the members have announced, and requests them again.
@@ -27,7 +27,7 @@ func (l *configLog) requestReleases() {
 	for _, i := range l.others {
 		l.peers[i].release = 0
 		if l.awaitsUpgrade() {
-			l.sendToMember(i, 0, &wire.Release{Number: release.Formats, Asked: true})
+			l.sendToMember(i, 0, &wire.Release{Number: l.config.MaxRelease, Asked: true})
 		}
 	}
 	l.proposeUpgradeIfReady()
@@ -37,7 +37,7 @@ func (l *configLog) requestReleases() {
 func (l *configLog) receiveRelease(from int, announced *wire.Release) {
 	l.peers[from].release = announced.Number
 	if announced.Asked {
-		l.sendToMember(from, 0, &wire.Release{Number: release.Formats})
+		l.sendToMember(from, 0, &wire.Release{Number: l.config.MaxRelease})
 	}
 	l.proposeUpgradeIfReady()
 }
@@ -48,7 +48,7 @@ func (l *configLog) proposeUpgradeIfReady() {
 	if !l.awaitsUpgrade() || l.stopRequested || l.readOnly || !l.configuration.AllReplicasServing() {
 		return
 	}
-	oldest := release.Formats
+	oldest := l.config.MaxRelease
 	for _, i := range l.others {
 		if oldest = min(oldest, l.peers[i].release); !l.isPeerAvailable(i) {
 			return

@@ -152,10 +152,15 @@ func (f *Bootstrapper) ReceiveVote(incarnation view.IncarnationID, proposal view
 // persisted before it is sent. replaced is true if it replaces an earlier vote. ok is false while the node cannot
 // vote.
 func (f *Bootstrapper) Vote() (proposal view.BootstrapProposal, fresh, replaced, ok bool) {
+	return f.VoteUpTo(release.Formats)
+}
+
+// VoteUpTo is like Vote, but proposes a minimum release of at most limit.
+func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapProposal, fresh, replaced, ok bool) {
 	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
 		return view.BootstrapProposal{}, false, false, false
 	}
-	proposal = view.BootstrapProposal{MinRelease: release.Formats, ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
+	proposal = view.BootstrapProposal{MinRelease: limit, ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
 	for i := range f.peers {
 		proposal.Founders[i] = f.peers[i].member
 		// An earlier release cannot vote for a later one. This node's own vote counts too, so it never returns to one.

@@ -3,6 +3,7 @@ package recording
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -62,6 +64,7 @@ func NewReplayer(r io.Reader) (*Replayer, error) {
 		}
 		records = append(records, record)
 	}
+	header.Machine.MaxRelease = cmp.Or(header.Machine.MaxRelease, release.V050) // recorded only since 0.6.0
 	p.Machine, err = core.New(header.Machine, records, header.Position)
 	return p, err
 }

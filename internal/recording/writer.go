@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -43,6 +45,7 @@ type previousInputFields struct {
 func NewWriter(header Header, records []core.Record, emit func(block []byte) (next []byte)) (*Writer, error) {
 	w := &Writer{emit: emit, redact: header.Hidden}
 	header.Records = len(records)
+	header.Machine.MaxRelease = cmp.Or(header.Machine.MaxRelease, release.Formats)
 	text, err := json.Marshal(header)
 	if err != nil {
 		return nil, fmt.Errorf("recording: %w", err)
