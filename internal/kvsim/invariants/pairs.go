@@ -294,6 +294,9 @@ func reviewPairs(t lab.Tally, required []*factorPair, enforce bool) lab.ReviewSe
 		rarest := slices.MinFunc(kept, func(a, b *factorPair) int { return int(t.At(a.row, columnRuns)) - int(t.At(b.row, columnRuns)) })
 		section.Summary = fmt.Sprintf("%d of %d required feature combinations were tested; rarest: %s (%s)", len(kept), len(required), rarest.name,
 			words.Counted(t.At(rarest.row, columnRuns), "seed"))
+		if !enforce && len(kept) < len(required) {
+			section.Summary += "; only a longer sweep must test all"
+		}
 	}
 	return section
 }

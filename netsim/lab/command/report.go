@@ -97,19 +97,19 @@ func (c *commandState) reportSweep(system lab.System, s *lab.SweepResult, whole 
 	describeProbes(&b, system, s)
 	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), formatSparkline(s.Ground.NewPairsPerBlock()))
 	fmt.Fprintf(&b, "  recovery     time from the end of faults to the last delayed response: p99 %s, max %s%s\n",
-		formatSeconds(s.Recovery.Percentile(99)), formatSeconds(s.Recovery.Longest), slowestSeedSuffix(s))
+		formatSeconds(s.Recovery.Percentile(99)), formatSeconds(s.Recovery.Longest), c.slowestSeedSuffix(s))
 	c.describeReview(&b, s.Review)
 	_, err := io.WriteString(c.stdout, b.String())
 	return exitWithVerdict(s.Verdict(), err)
 }
 
-// slowestSeedSuffix returns text such as " (seed 7)" for the seed that took longest to respond after the faults ended.
-// It returns "" if no response was delayed.
-func slowestSeedSuffix(s *lab.SweepResult) string {
+// slowestSeedSuffix returns, in parentheses, the command for the seed that took longest to respond after the faults
+// ended. It returns "" if no response was delayed.
+func (c *commandState) slowestSeedSuffix(s *lab.SweepResult) string {
 	if s.Recovery.Longest == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (seed %d)", s.Recovery.Seed)
+	return " (" + reproduceSeedCommand(c, s.Recovery.Seed) + ")"
 }
 
 // sweepHeadline returns the verdict line of a sweep.
@@ -227,6 +227,9 @@ func describeSystem(system lab.System) string {
 
 func describeProbes(b *strings.Builder, system lab.System, s *lab.SweepResult) {
 	required := system.Cast().Sometimes
+	if len(required) == 0 {
+		return
+	}
 	fmt.Fprintf(b, "  coverage     %d of %d required probes (rare events) reached", len(required)-len(s.Unreached), len(required))
 	if len(s.Unreached) > 0 {
 		fmt.Fprintf(b, "; not reached: %s\n", strings.Join(s.Unreached, ", "))

@@ -71,9 +71,9 @@ combine the outputs with merge.`,
 		},
 	}
 	c.addRunFlags(command)
-	if c.SweepScenario != "" { // show it in the help
-		command.Flags().Lookup("scenario").DefValue = c.SweepScenario
-		command.Long += fmt.Sprintf("\n\nWithout --scenario, a range of seeds runs %q, and a single seed runs %q.", c.SweepScenario, c.Systems[0].Name())
+	if flag := command.Flags().Lookup("scenario"); c.SweepScenario != "" {
+		flag.Usage += fmt.Sprintf(" (default %q, but %q for a single seed)", c.SweepScenario, flag.DefValue)
+		flag.DefValue = "" // which the help omits
 	}
 	c.addShowFlag(command)
 	command.Flags().BoolVar(&stop, "first-failure", false, "stop at the first failing seed")
