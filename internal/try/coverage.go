@@ -18,10 +18,12 @@ type routeCoverage struct {
 	Skipped  string `json:"skipped,omitempty"` // the reason, if neither applies
 }
 
+func nameOfRoute(r *routes.Route) string { return strings.TrimSpace(r.Method + " " + r.Path) }
+
 // routeName returns the name of the route that serves r, or of r itself if the source has no such route.
 func (t *serviceCommand) routeName(r web.Request) string {
 	if route := routes.Match(t.routes, r.Method, r.Path); route != nil {
-		return strings.TrimSpace(route.Method + " " + route.Path)
+		return nameOfRoute(route)
 	}
 	path, _, _ := strings.Cut(r.Path, "?")
 	return r.Method + " " + path
@@ -42,7 +44,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 	names, statuses := t.writeRouteNames(slices.Concat(t.script, t.named)), map[string]int{}
 	for _, r := range t.routes {
 		if r.Method != http.MethodGet && (r.Method != "" || r.Body != routes.None) {
-			names = append(names, strings.TrimSpace(r.Method+" "+r.Path))
+			names = append(names, nameOfRoute(&r))
 		}
 	}
 	for _, tried := range slices.Concat(t.survey.Skipped, t.report.Requests, t.validated) {
@@ -109,7 +111,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 // path. All such routes of one handler and method get the same name.
 func (t *serviceCommand) registrationName(route string) string {
 	for _, r := range t.routes {
-		if r.Subtree != "" && route == strings.TrimSpace(r.Method+" "+r.Path) {
+		if r.Subtree != "" && route == nameOfRoute(&r) {
 			return r.Method + " below " + r.Subtree
 		}
 	}
@@ -117,16 +119,20 @@ func (t *serviceCommand) registrationName(route string) string {
 }
 
 // checkedHalfOfRegistrations reports whether half of the write routes were checked, if the guessed paths of a handler
-// count once for each method. A wrong guess must not make the verdict undecided.
+// count once for each method, and a guessed route counts only if it was checked. A wrong guess must not make the
+// verdict undecided.
 func (t *serviceCommand) checkedHalfOfRegistrations() bool {
 	all, checked := map[string]bool{}, map[string]bool{}
 	for _, c := range t.report.Routes {
+		if c.Skipped != "" && slices.ContainsFunc(t.routes, func(r routes.Route) bool { return r.Guessed && nameOfRoute(&r) == c.Route }) {
+			continue
+		}
 		name := t.registrationName(c.Route)
 		if all[name] = true; c.Skipped == "" {
 			checked[name] = true
 		}
 	}
-	return 2*len(checked) >= len(all)
+	return len(checked) > 0 && 2*len(checked) >= len(all)
 }
 
 // readableWrites returns the writes of the workload whose values one of its reads returns.

@@ -55,6 +55,13 @@ func (t *serviceCommand) simulateOneClientWithoutFaults() (lab.Result, *lab.Hist
 // follow.
 func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.Failure, fromUser bool) (changed bool) {
 	about := func(r web.Request) bool { return r.About() == read.About() && !r.Opens }
+	guessed := func(r web.Request) bool { return about(r) && r.Writes() && slices.Contains(t.survey.Guessed, r.As) }
+	if f.Name != web.DuplicateWrite && !fromUser && slices.ContainsFunc(t.workload, guessed) {
+		if slices.ContainsFunc(t.workload, func(r web.Request) bool { return about(r) && r.Writes() && !guessed(r) }) {
+			return t.removeFromWorkload(guessed, "no read returns its value") // the other writes may pass without them
+		}
+		return t.removeFromWorkload(about, "no read returns its value")
+	}
 	for i := range t.workload {
 		r := &t.workload[i]
 		switch {
@@ -69,14 +76,20 @@ func (t *serviceCommand) adjustWorkloadAfterFailedRead(read web.Request, f *lab.
 	if changed || fromUser {
 		return changed
 	}
-	for i, described := range t.report.Requests {
-		if slices.ContainsFunc(t.workload, func(r web.Request) bool { return about(r) && r.String() == described.Request }) {
-			t.report.Requests[i].Meaning = survey.LeftOut + "the read misses a write, even without faults"
-		}
-	}
 	t.survey.Stale = t.survey.Stale || read.Lists == ""
 	t.survey.Doubts = append(t.survey.Doubts, f.Headline())
-	t.workload = slices.DeleteFunc(t.workload, about)
+	return t.removeFromWorkload(about, "the read misses a write, even without faults")
+}
+
+// removeFromWorkload removes the selected requests, and records why in the report. It reports whether any write is
+// left.
+func (t *serviceCommand) removeFromWorkload(selected func(web.Request) bool, why string) bool {
+	for i, described := range t.report.Requests {
+		if slices.ContainsFunc(t.workload, func(r web.Request) bool { return selected(r) && r.String() == described.Request }) {
+			t.report.Requests[i].Meaning = survey.LeftOut + why
+		}
+	}
+	t.workload = slices.DeleteFunc(t.workload, selected)
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
 }
 

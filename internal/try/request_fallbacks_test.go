@@ -31,6 +31,14 @@ func TestRequestFallbacks(t *testing.T) {
 	}
 }
 
+// TestWrongGuessesKeepPass checks that guessed routes, writes and reads do not count against a correct service.
+func TestWrongGuessesKeepPass(t *testing.T) {
+	for _, variant := range []string{"", "large", "highest"} {
+		out := tryExpecting(t, output.ExitOK, "--seeds", "2", "--faults", "none", "--env", "VARIANT="+variant, "./testdata/misleading")
+		contains(t, out, "1 of 6 write routes checked")
+	}
+}
+
 // TestCoverageOfGuessedPaths checks that the guessed paths of a handler count against the verdict once for each method.
 func TestCoverageOfGuessedPaths(t *testing.T) {
 	checked := web.Requests{{Method: "POST", Path: "/a/x"}}

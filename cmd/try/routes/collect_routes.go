@@ -99,7 +99,7 @@ func (w *interpreter) buildRoute(f analyzedHandler, m routerMount) Route {
 	r := Route{
 		Method: v.method, Path: canonicalPattern(joinPath(m.prefix, v.requestPath)), Body: v.body, List: v.list,
 		Fields: toExportedFields(v.fields), Query: toExportedFields(v.query), Headers: appendUnique(m.headers, v.headers...),
-		Handler: v.handler, Place: w.formatPosition(v.where),
+		Handler: v.handler, Place: w.formatPosition(v.where), Guessed: f.guessed,
 	}
 	if v.requestPath == "/" && m.prefix != "" && isOneOf(f.router.rootRouter().pkg, "chi", "fiber") {
 		r.Path = canonicalPattern(m.prefix)
@@ -122,7 +122,7 @@ func (w *interpreter) buildRoute(f analyzedHandler, m routerMount) Route {
 
 // withUnresolvedWrites adds the write routes that the source appears to register in a way that the interpreter did not
 // follow: calls and literals with a method, a constant path and a function. Their paths may lack a prefix, but omitting
-// them would overstate the share of routes that were checked.
+// them would overstate the share of routes that were checked. Such a call or literal also confirms a guessed route.
 func (w *interpreter) withUnresolvedWrites(found []Route) []Route {
 	stem := func(path string) string { return strings.TrimSuffix(strings.TrimSuffix(path, "{rest}"), "/") }
 	for _, file := range w.files {
@@ -134,9 +134,15 @@ func (w *interpreter) withUnresolvedWrites(found []Route) []Route {
 			case *ast.CompositeLit:
 				r = w.describeRegistration(append([]ast.Expr{n.Type}, n.Elts...))
 			}
-			if r.Path != "" && !slices.ContainsFunc(found, func(known Route) bool {
+			matches := func(known Route) bool {
 				return known.Method == r.Method && (strings.HasSuffix(stem(known.Path), stem(r.Path)) || strings.HasSuffix(stem(known.Subtree), stem(r.Path)))
-			}) {
+			}
+			if r.Path == "" || slices.ContainsFunc(found, func(known Route) bool { return matches(known) && !known.Guessed }) {
+				continue
+			}
+			if i := slices.IndexFunc(found, matches); i >= 0 {
+				found[i].Guessed = false
+			} else {
 				r.Place = w.formatPosition(n.Pos())
 				found = append(found, r)
 			}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -95,6 +96,33 @@ func TestPathsThatHandlersCheck(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			expectOfSource(t, "", `func main() { http.HandleFunc("/a/", func(w http.ResponseWriter, r *http.Request) {`+test.body+`}) }`, test.want)
 		})
+	}
+}
+
+func TestGuessedRoutes(t *testing.T) {
+	found := expectOfSource(t, `restful "github.com/emicklei/go-restful/v3"`, `
+type row struct { method, path string; handler http.HandlerFunc }
+var plugins = []func(){plugin}
+func replace(w http.ResponseWriter, r *http.Request) { w.Write(nil) }
+func plugin() { http.HandleFunc("/guessed/plugin", show) }
+func add(r *restful.Request, w *restful.Response) {}
+func main() {
+	http.HandleFunc("POST /called", create)
+	_ = []row{{"PUT", "/confirmed", replace}}
+	_ = map[string]http.HandlerFunc{"/guessed/map": func(w http.ResponseWriter, r *http.Request) { w.Write(nil) }}
+	ws := new(restful.WebService)
+	ws.Path("/guessed")
+	ws.Route(ws.POST("").To(add))
+}`, `
+POST /called <create> json(Name)
+PUT /confirmed <replace>
+POST /guessed <add>
+ /guessed/map <main>
+ /guessed/plugin <show>`)
+	for _, r := range found {
+		if r.Guessed != strings.HasPrefix(r.Path, "/guessed") {
+			t.Errorf("%s: Guessed is %v", r.Path, r.Guessed)
+		}
 	}
 }
 

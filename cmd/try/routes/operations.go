@@ -29,7 +29,7 @@ func (w *interpreter) registerOperation(name string, args []abstractValue, where
 	if api, ok := args[0].(*externalValue); ok {
 		r.router = api
 	}
-	r.handlers = []abstractValue{operationHandler{r.handlers[0]}}
+	r.handlers, r.guessed = []abstractValue{operationHandler{r.handlers[0]}}, true
 	w.addRegistration(r)
 	return true
 }

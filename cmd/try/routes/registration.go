@@ -24,6 +24,7 @@ type routeRegistration struct {
 	mount      bool // the handler sees only the rest of the path
 	listens    bool // the handler is a server's root handler
 	fromTable  bool // a row of a route table; ignored if a call registers the same handler
+	guessed    bool // see Route.Guessed
 }
 
 // isRouteRegistrationFuncName reports whether a function with the given name may register an HTTP handler with a
@@ -83,6 +84,7 @@ func (w *interpreter) addRegistration(r *routeRegistration) {
 			r.methods = f.methods
 		}
 	}
+	r.guessed = r.guessed || r.fromTable || w.unreached
 	w.registrations = append(w.registrations, r)
 }
 
@@ -161,6 +163,7 @@ func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractVa
 	if router.rootRouter().pkg == "echo" || hasParameterOfType(r.handlers[0], "echo.Context") { // echo takes middleware after the handler
 		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
 	}
+	r.guessed = fallback.RoleInFramework(f.name) == fallback.HandlerSetter
 	w.addRegistration(r)
 	return &externalValue{pkg: router.pkg, name: f.name, parent: router, last: r, args: []abstractValue{}}, true
 }

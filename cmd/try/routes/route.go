@@ -27,6 +27,10 @@ type Route struct {
 	// Subtree is set if Path was inferred from a handler that inspects the request path. It is the path under which
 	// that handler is registered.
 	Subtree string
+
+	// Guessed is set if the only evidence for the route is a heuristic: an entry of a route table, a function that main
+	// does not reach, or the conventions of huma or go-restful. The program may not serve it.
+	Guessed bool
 }
 
 // Field is a field of a request body, or a query parameter.

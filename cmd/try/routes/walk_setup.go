@@ -22,6 +22,7 @@ type interpreter struct {
 	frame       *callFrame
 	branchDepth int              // number of undecided branches around the statement
 	request     *handlerAnalysis // the request being served; empty during setup
+	unreached   bool             // main does not reach the code being walked
 
 	fields       map[types.Object]abstractValue // the last known value of each struct field, in any object
 	settings     map[string]abstractValue       // the defaults of flags and configuration keys
@@ -72,6 +73,8 @@ func (w *interpreter) walkStartupCode() {
 	}
 	slices.SortStableFunc(w.deferred, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
 	w.walkPendingCallbacks()
+	w.unreached = true
+	defer func() { w.unreached = false }()
 	unvisited := slices.DeleteFunc(slices.Clone(w.functions), func(d *ast.FuncDecl) bool { return w.stats[d.Body] != nil })
 	for _, d := range fallback.UnreachedRouteFuncs(w.info, unvisited, w.mayRegisterRoute, len(w.registrations) == 0) {
 		w.limit = w.steps + setupSteps/20

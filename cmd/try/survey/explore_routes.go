@@ -101,7 +101,7 @@ func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
 			continue
 		}
 		created := s.candidateIDPlaceholders(&request, resp)
-		s.guessed[as] = d.isFallback
+		s.guessed[as] = d.isFallback || r.Guessed
 		paired = request.Writes() && len(s.pairs) < maxPairs && s.findReadForWrite(request, value, resp, s.candidateReads(r, request.Path, created))
 		if !ok || paired && d.style != uniqueNumbers { // ordinary amounts fit the other requests better than unique numbers do
 			scripted = request

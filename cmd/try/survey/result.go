@@ -38,7 +38,9 @@ func (s *surveyor) buildResult() {
 		if p.read.Proves && len(s.pairs) > 1 { // password hashing would dominate a run
 			p.write.Most = 2
 		}
-		s.addToWorkload(p.write, text)
+		if s.addToWorkload(p.write, text); s.isGuess(p) {
+			s.result.Guessed = append(s.result.Guessed, p.write.As)
+		}
 		if p.removal != nil {
 			p.removal.Private = private
 			s.addToWorkload(*p.removal, "removes")

@@ -65,6 +65,9 @@ type Result struct {
 	Limited  bool // the service limits the request rate
 	// Refusal is the error response that best explains why nothing could be written, with its request.
 	Refusal Refusal
+	// Guessed holds the names (web.Request.As) of the writes in Requests whose route, unique value or read is a guess.
+	// If such a value cannot be read back, the guess may be wrong, so that is no reason for doubt.
+	Guessed []string
 }
 
 // Refusal is a rejected request and its response.
@@ -91,7 +94,7 @@ type surveyor struct {
 	successfulWrites web.Requests // in the order in which they succeeded
 	pairs            []*writeReadPair
 	others           web.Requests    // requests from the user for which no matching read or write was found
-	guessed          map[string]bool // by web.Request.As, whether a write comes from fallbackDrafts
+	guessed          map[string]bool // by web.Request.As, whether a discovered write or its route is a guess
 	status           map[string]int
 	result           Result
 }

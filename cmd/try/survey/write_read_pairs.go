@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -134,6 +135,9 @@ func (s *surveyor) classifyPair(first writtenValue, readers web.Requests) (why s
 	if p.read.Takes {
 		return ""
 	}
+	if s.isGuess(p) && !p.write.Adds && strings.Contains(p.write.String(), "$number") && s.keepsHighestNumber(p) {
+		return "a lower number does not replace a higher one"
+	}
 	doubled := ""
 	for _, list := range readers {
 		if strings.Contains(list.Path, "$"+p.write.As+"_") || p.write.Method != http.MethodPost && !p.write.Adds {
@@ -156,10 +160,24 @@ func (s *surveyor) classifyPair(first writtenValue, readers web.Requests) (why s
 	return ""
 }
 
+// isGuess reports whether the route, the unique value or the read of a discovered write is a guess.
+func (s *surveyor) isGuess(p *writeReadPair) bool {
+	guessed, discovered := s.guessed[p.write.As]
+	return guessed || discovered && !p.read.Proves && routes.Match(s.Routes, p.read.Method, p.read.Path) == nil
+}
+
+// keepsHighestNumber reports whether the service ignores a number that is lower than the stored one, as with a high
+// score. A single client does not notice that, because its unique numbers increase.
+func (s *surveyor) keepsHighestNumber(p *writeReadPair) bool {
+	lower := s.newValue()
+	s.writeNewValue(p)
+	return isSuccess(s.sendWithValue(p.write, lower).Status) && !s.becomesVisible(writtenValue{p, lower, s.pinToCurrentItem(p.read)})
+}
+
 // recordUnreliable records that an acknowledged write cannot always be read back. It returns the reason for excluding
 // the write.
 func (s *surveyor) recordUnreliable(p *writeReadPair) string {
-	if s.guessed[p.write.As] { // for example, only the first deposit equals the balance
+	if s.isGuess(p) { // for example, only the first deposit equals the balance
 		return "no read returns its value"
 	}
 	s.result.Doubts = append(s.result.Doubts, fmt.Sprintf("%s sometimes misses a value that %s %s wrote", p.read, p.write.Method, p.write.Path))
