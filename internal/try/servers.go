@@ -164,6 +164,9 @@ func (t *serviceCommand) addServer(needed needs.Server) *server {
 	return t.servers[i]
 }
 
+// startServer is a variable so that tests can hide an installed server.
+var startServer = outside.Start
+
 // startRealServers concurrently starts or connects to the real servers that are not running yet. If one is not
 // installed, startServers may substitute a simulated one.
 func (t *serviceCommand) startRealServers(ctx context.Context) error {
@@ -178,7 +181,7 @@ func (t *serviceCommand) startRealServers(ctx context.Context) error {
 			if s.address != "" {
 				s.real, err = outside.Connect(ctx, outside.Kind(s.kind), s.address)
 			} else {
-				s.real, err = outside.Start(ctx, outside.Kind(s.kind))
+				s.real, err = startServer(ctx, outside.Kind(s.kind))
 			}
 			_, replaced := servers.Lookup(s.kind)
 			switch missing := errors.Is(err, outside.ErrNotInstalled); {

@@ -97,23 +97,27 @@ func (t *serviceCommand) run(ctx context.Context) error {
 	defer stop()
 	go func() {
 		err := t.startRealServers(ctx)
-		if started <- err; err != nil {
+		if started <- err; err != nil && !t.fallbacksMayAvoid(err) {
 			stop()
 		}
 	}()
 	built := t.buildPrograms(building)
-	if err := <-started; err != nil && (built == nil || errors.Is(built, stepper.ErrInterrupted)) {
-		return err
+	serverErr := <-started
+	if serverErr != nil && !t.fallbacksMayAvoid(serverErr) && (built == nil || errors.Is(built, stepper.ErrInterrupted)) {
+		return serverErr
 	}
 	if built != nil {
 		return built
 	}
-	return t.testService(ctx)
+	unusable := t.discoverWithFallbacks(ctx)
+	if serverErr != nil && unusable != nil && t.crash == nil {
+		return serverErr
+	}
+	return t.testService(ctx, unusable)
 }
 
-// testService tests the programs once they are built.
-func (t *serviceCommand) testService(ctx context.Context) error {
-	unusable := t.discoverWithFallbacks(ctx)
+// testService tests the programs after the discovery of their workload, which has returned the error unusable.
+func (t *serviceCommand) testService(ctx context.Context, unusable error) error {
 	if t.drafting && len(t.script)+len(t.survey.Rejected) > 0 {
 		return t.writeDraft()
 	}

@@ -2,6 +2,7 @@ package try
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"path"
@@ -12,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 
 // A discoveryOutcome rates the result of the start and the trial requests. A higher value is closer to a verdict.
@@ -55,6 +57,13 @@ func (t *serviceCommand) discoverWithFallbacks(ctx context.Context) error {
 		t.warn("the service crashed before try guessed its settings: " + discarded.crash.Text)
 	}
 	return second
+}
+
+// fallbacksMayAvoid reports whether err is about a server that is not installed, and the guesses require fewer servers.
+func (t *serviceCommand) fallbacksMayAvoid(err error) bool {
+	return errors.Is(err, outside.ErrNotInstalled) && t.fallbackNeeds != nil && slices.ContainsFunc(t.fallbackNeeds.Servers, func(guess needs.Server) bool {
+		return guess.Optional && slices.ContainsFunc(t.needs.Servers, func(s needs.Server) bool { return s.Kind == guess.Kind && !s.Optional })
+	})
 }
 
 // useFallbacks prepares new programs and servers with the guessed requirements.

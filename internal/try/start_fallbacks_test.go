@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 
 // tryGuessed tests the service in testdata/guessed, and checks that the output has the lines of only one attempt.
@@ -65,6 +66,23 @@ func TestFlagsOverrideFallbacks(t *testing.T) {
 	out := tryGuessed(t, output.ExitFailed, "--env", "VARIANT=panics", "--env", "SEAL=", ".")
 	contains(t, out, "no seal")
 	omits(t, out, "config.json")
+}
+
+// TestFallbacksAvoidMissingServer uses a service that seems to need PostgreSQL, unless its setting DB is understood.
+func TestFallbacksAvoidMissingServer(t *testing.T) {
+	defer func() { startServer = outside.Start }()
+	startServer = func(context.Context, outside.Kind) (*outside.Server, error) { return nil, outside.ErrNotInstalled }
+	source := readFile(t, "testdata/guessed/main.go")
+	t.Chdir(t.TempDir())
+	writeFiles(t, map[string]string{
+		"go.mod": "module app\n\ngo 1.26\n", "both/main.go": source, "lib/pq/pq.go": "package pq\n", "sqlite/sqlite.go": "package sqlite\n",
+		"both/drivers.go": "package main\n\nimport (_ \"app/lib/pq\"; _ \"app/sqlite\")\n",
+		".env":            "DB=sqlite\nDATABASE_URL=postgres://localhost/app\n",
+	})
+	omits(t, tryGuessed(t, output.ExitOK, "--env", "VARIANT=late", "./both"), "postgres1")
+	// The error remains if the guesses do not help, and with --real.
+	contains(t, tryGuessed(t, output.ExitError, "--env", "STORAGE=tape", "./both"), "the service needs postgres")
+	contains(t, tryGuessed(t, output.ExitError, "--env", "VARIANT=late", "--real", "postgres", "./both"), "the service needs postgres")
 }
 
 // TestFileFlagOverridesGeneratedFile checks files that --file names directly, and through their directory.
