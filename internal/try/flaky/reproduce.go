@@ -115,6 +115,9 @@ func (s *packageSearch) nativeCommand(t *testReport) string {
 		args = append(args, "-count=1", "-overlay", overlay)
 	case f.Cause != gotest.CauseOrder:
 		args = append(args, "-count=1000", "-failfast")
+		if risk := s.guard.knownRisk(append([]string{"", t.Test}, f.Run.Tests...)); risk != "" {
+			t.Notes = append(t.Notes, "go test -count=1000 would repeat any side effects of this test: "+risk)
+		}
 	}
 	return s.commandLine("go test", args)
 }

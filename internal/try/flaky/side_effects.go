@@ -62,6 +62,16 @@ func (g *repeatGuard) risk(test string) string {
 	return notShown
 }
 
+// knownRisk returns the first risk that was set for one of the tests, or "". Unlike allows, it refuses no run.
+func (g *repeatGuard) knownRisk(tests []string) (risk string) {
+	g.mutex.Lock()
+	defer g.mutex.Unlock()
+	for _, test := range tests {
+		risk = cmp.Or(risk, g.risks[test])
+	}
+	return risk
+}
+
 // refusal returns the risk that has prevented a native run of a test, or "".
 func (g *repeatGuard) refusal(test string) string {
 	g.mutex.Lock()

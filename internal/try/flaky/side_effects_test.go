@@ -120,6 +120,18 @@ func TestSideEffects(t *testing.T) {
 	}
 }
 
+func TestWarningOfRepeatingCommand(t *testing.T) {
+	for _, risk := range []string{"", "it connects to localhost:5432"} {
+		s := packageSearch{command: &command{}, pkg: &gotest.Package{ImportPath: "shop"}, guard: newRepeatGuard(false)}
+		s.guard.setRisk("TestOrder", risk)
+		report := &testReport{Result: gotest.Result{Test: "TestOrder", Finding: &gotest.Finding{Cause: gotest.CauseSeed}}}
+		contains(t, s.nativeCommand(report), "-count=1000")
+		if notes := strings.Join(report.Notes, "\n"); (notes == "") != (risk == "") || !strings.HasSuffix(notes, risk) {
+			t.Errorf("the risk %q gives the notes %q", risk, notes)
+		}
+	}
+}
+
 func TestStartupThatIsNotSimulated(t *testing.T) {
 	dir := t.TempDir()
 	for source, want := range map[string]bool{
