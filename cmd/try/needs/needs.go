@@ -85,8 +85,8 @@ type Requirements struct {
 	// GRPC is true if the program imports gRPC.
 	GRPC bool
 
-	// Alternatives holds the result of each analysis that the other fields combine. The first relies on the files of the
-	// module and on the names of settings. The second, if any, guesses more. A caller that can start the program
+	// Alternatives holds the result of each analysis that the other fields combine. The first relies on the files of
+	// the module and on the names of settings. The second, if any, guesses more. A caller that can start the program
 	// repeatedly should try them in this order, so that a wrong guess does no harm.
 	Alternatives []*Requirements
 }

@@ -83,7 +83,8 @@ func TestReportsMaskCutSecrets(t *testing.T) {
 	}
 }
 
-// TestEventsComeAlone checks the requirements of gotestsum: nothing on standard error, and only events on standard output.
+// TestEventsComeAlone checks the requirements of gotestsum: nothing on standard error, and only events on standard
+// output.
 func TestEventsComeAlone(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	write(t, log, `{"Action":"pass","Package":"p"}`)

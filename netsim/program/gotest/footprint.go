@@ -4,8 +4,8 @@ package gotest
 
 import "cmp"
 
-// Footprint records the effects of a test outside its process, over all of its simulated runs. The zero value means that
-// they are unknown.
+// Footprint records the effects of a test outside its process, over all of its simulated runs. The zero value means
+// that they are unknown.
 type Footprint struct {
 	// Effect is the first such effect of any run, including those of TestMain and of init functions.
 	Effect string
