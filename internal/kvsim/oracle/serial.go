@@ -60,21 +60,22 @@ type serialModel struct {
 func (a *historyChecker) checkSerializability() *Violation {
 	m, ops := a.newSerialModel()
 	// Writes with an unknown outcome make the search much larger, and are rarely needed to find an order. Leave them
-	// out at first, and add those that write a key of a response that cannot be explained. Add all of them before
-	// giving up.
+	// out at first, and add a few at a time that may explain a response. Add all of them before giving up.
 	included := make(map[*event]bool)
 	for {
 		subset := slices.DeleteFunc(slices.Clone(ops), func(o serialOp) bool { return o.knownAt == never && !included[o.event] })
 		if ok, _ := m.searchSerialOrder(subset, never); ok {
 			return nil
 		}
-		culprit, before := m.firstUnserializableEvent(subset), len(included)
-		for _, o := range ops {
-			if o.knownAt == never && o.invoked <= culprit.knownAt && slices.ContainsFunc(o.writes, func(w *write) bool { return a.requestChangesKey(culprit, w.Key) }) {
-				included[o.event] = true
-			}
+		culprit := m.firstUnserializableEvent(subset)
+		suspects := slices.DeleteFunc(slices.Clone(ops), func(o serialOp) bool {
+			return o.knownAt != never || included[o.event] || o.invoked > culprit.knownAt ||
+				!slices.ContainsFunc(o.writes, func(w *write) bool { return a.requestChangesKey(culprit, w.Key) })
+		})
+		for _, o := range m.likeliestCauses(culprit, subset, suspects) {
+			included[o.event] = true
 		}
-		if len(included) > before {
+		if len(suspects) > 0 {
 			continue
 		}
 		if ok, decided := m.searchSerialOrder(ops, culprit.knownAt); !ok && decided {
@@ -88,6 +89,21 @@ func (a *historyChecker) checkSerializability() *Violation {
 			included[o.event] = true
 		}
 	}
+}
+
+// likeliestCauses returns those of the suspects, which have an unknown outcome, to add to ops so as to explain the
+// response of culprit. That is one which does so by itself, or else those that replace a value, or else all.
+func (m *serialModel) likeliestCauses(culprit *event, ops, suspects []serialOp) []serialOp {
+	for i, suspect := range slices.Backward(suspects) {
+		if ok, _ := m.searchSerialOrder(append(slices.Clip(ops), suspect), culprit.knownAt); ok {
+			return suspects[i : i+1]
+		}
+	}
+	resets := slices.DeleteFunc(slices.Clone(suspects), func(o serialOp) bool { return !slices.ContainsFunc(o.writes, (*write).replacesWholeValue) })
+	if len(resets) > 0 {
+		return resets
+	}
+	return suspects
 }
 
 // requestChangesKey reports whether the request of e includes a change to key.
